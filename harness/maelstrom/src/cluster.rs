@@ -192,6 +192,7 @@ impl Programs {
             return self.follow(until_ns, controller, observer);
         }
         let outcome = self.engine.run(until_ns, controller, observer);
+        self.programs().for_each(Program::refuse_alarm);
         match self.hub.trouble() {
             Some(why) => Err(LimitError::Outside(why)),
             None => outcome,
@@ -229,10 +230,15 @@ impl Programs {
     }
 
     fn processes(&self) -> impl Iterator<Item = &Process> {
+        self.programs().filter_map(Program::process)
+    }
+
+    /// The programs that are neither paused nor crashed.
+    fn programs(&self) -> impl Iterator<Item = &Program> {
         let ids = (0..self.servers as u16).map(NodeId);
         ids.filter(|id| !self.engine.is_paused(*id)).filter_map(|id| {
             match self.engine.member(id)? {
-                Member::Program(program) => program.process(),
+                Member::Program(program) => Some(program),
                 _ => None,
             }
         })

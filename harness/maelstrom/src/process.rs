@@ -1,5 +1,7 @@
 //! A program as a process: its lines, its faults, and its end.
 
+#[cfg(target_os = "linux")]
+mod alarm;
 mod guard;
 #[cfg_attr(not(target_os = "linux"), path = "process/idle_elsewhere.rs")]
 mod idle;
@@ -192,6 +194,11 @@ impl Process {
     /// What the program does now.
     pub fn rest(&mut self) -> Rest {
         if self.is_told() { self.watched.look(&self.input) } else { Rest::Busy }
+    }
+
+    /// Describes a timer that [`Self::rest`] does not see. This takes too long to be asked after each message.
+    pub fn alarm(&self) -> Option<&'static str> {
+        self.watched.alarm()
     }
 
     /// Suspends or resumes the program and all its children.

@@ -92,12 +92,7 @@ impl Program {
                 _ if self.hub.is_real => return,
                 Rest::Idle if process.is_told() => return,
                 Rest::Idle => {}
-                Rest::Timer(what) => {
-                    let name = self.hub.name(self.id);
-                    return self.hub.give_up(format!(
-                        "{name} has a timer: {what}; virtual time has none: {NEEDS_REAL_TIME}"
-                    ));
-                }
+                Rest::Timer(what) => return self.refuse_timer(&what),
                 Rest::Busy => {
                     looks += 1;
                     if looks < LOOKS_AT_ONCE {
@@ -111,6 +106,20 @@ impl Program {
                 }
             }
         }
+    }
+
+    /// Ends a run in virtual time if the kernel keeps a timer for the program.
+    pub(crate) fn refuse_alarm(&self) {
+        if let Some(what) = self.process().and_then(Process::alarm) {
+            self.refuse_timer(what);
+        }
+    }
+
+    fn refuse_timer(&self, what: &str) {
+        let name = self.hub.name(self.id);
+        self.hub.give_up(format!(
+            "{name} has a timer: {what}; virtual time has none: {NEEDS_REAL_TIME}"
+        ));
     }
 
     /// Whether the run cannot go on, because this program does not wait for its next message, or for another reason.

@@ -26,6 +26,10 @@ impl Process {
         match *self {}
     }
 
+    pub fn is_told(&self) -> bool {
+        match *self {}
+    }
+
     pub fn flush(&mut self) {
         match *self {}
     }
@@ -43,6 +47,10 @@ impl Process {
     }
 
     pub fn rest(&mut self) -> Rest {
+        match *self {}
+    }
+
+    pub fn alarm(&self) -> Option<&'static str> {
         match *self {}
     }
 

@@ -15,6 +15,7 @@ use std::time::Duration;
 use nix::time::ClockId;
 use nix::unistd::Pid;
 
+use super::alarm::alarm;
 use super::sleep::{Sleep, Timeout, sleep};
 
 /// What a program does.
@@ -49,14 +50,21 @@ struct Thread {
     children: Option<File>,
 }
 
+#[derive(PartialEq)]
+enum State {
+    Asleep,
+    Awake,
+    Gone,
+}
+
 /// The largest number of threads of a program so far.
 pub(super) static THREADS_MAX: AtomicUsize = AtomicUsize::new(0);
 
 /// The beginning of the data that the linker of Go writes into each program.
 const GO: &[u8] = b"\xff Go buildinf:";
-/// The name of the threads of tokio for blocking calls, as far as Linux keeps it. They end after 10 seconds without a
-/// call. Timers of the program wait in `epoll_wait` instead.
-const TOKIO: &str = "tokio-runtime-w\n";
+/// The names that versions of tokio give their threads, as far as Linux keeps them. Those for blocking calls end after
+/// 10 seconds without a call. Timers of the program wait in `epoll_wait` instead.
+const TOKIO: [&str; 2] = ["tokio-rt-worker\n", "tokio-runtime-w\n"];
 const TOKIO_SECONDS: RangeInclusive<f64> = 9.99..=10.0;
 /// Threads with timers in the runtime of Java, named in the same way.
 const JAVA: [&str; 8] = [
@@ -88,7 +96,7 @@ impl Watched {
         if rustix::io::ioctl_fionread(input).is_ok_and(|unread| unread > 0) {
             return Rest::Busy;
         }
-        if self.has_same_threads()
+        if self.has_as_many_threads()
             && let [thread] = &self.threads[..]
         {
             let call = read(&thread.call);
@@ -101,7 +109,7 @@ impl Watched {
         }
         if self.has_worked()
             || !self.find_threads()
-            || !self.threads.first().is_some_and(Thread::is_asleep)
+            || self.threads.first().is_none_or(|thread| thread.state() == State::Awake)
         {
             return Rest::Busy;
         }
@@ -120,13 +128,18 @@ impl Watched {
         }
     }
 
+    /// Describes a timer that the kernel keeps for the process or one of its children.
+    pub fn alarm(&self) -> Option<&'static str> {
+        std::iter::once(self).chain(&self.children()).find_map(|one| alarm(one.folder.as_ref()))
+    }
+
     /// Whether the processor has worked for the process since the last call. A process that has ended does not work.
     fn has_worked(&mut self) -> bool {
         let now = self.clock.and_then(|clock| clock.now().ok()).map_or(self.worked, Duration::from);
         std::mem::replace(&mut self.worked, now) != now
     }
 
-    fn has_same_threads(&self) -> bool {
+    fn has_as_many_threads(&self) -> bool {
         let data = self.tasks.as_ref().and_then(|tasks| tasks.metadata().ok());
         // Each folder adds a link to the one that contains it.
         data.is_some_and(|data| data.st_nlink() == self.threads.len() as u64 + 2)
@@ -134,7 +147,7 @@ impl Watched {
 
     /// Opens the files of new threads. Returns `false` if the process has ended.
     fn find_threads(&mut self) -> bool {
-        if self.has_same_threads() {
+        if self.has_as_many_threads() {
             return true;
         }
         let tasks = format!("{}/task", self.folder);
@@ -165,10 +178,18 @@ impl Watched {
         let mut timer = None;
         for place in 0..self.threads.len() {
             let thread = &self.threads[place];
-            if !thread.is_asleep() {
-                // The next look begins with it.
-                self.threads.swap(0, place);
-                return Rest::Busy;
+            match thread.state() {
+                State::Asleep => {}
+                State::Awake => {
+                    // The next look begins with it.
+                    self.threads.swap(0, place);
+                    return Rest::Busy;
+                }
+                State::Gone => {
+                    // The number of threads is the same, so there is a new one. The next look finds it.
+                    self.threads.clear();
+                    return Rest::Busy;
+                }
             }
             if let Some(Sleep::Until(timeout)) = sleep(&read(&thread.call), self.process) {
                 timer = timer.or_else(|| self.timer(place, &timeout));
@@ -184,7 +205,7 @@ impl Watched {
         let name = name.unwrap_or_default();
         let is_of_runtime = match timeout.call {
             "nanosleep" => self.is_go(),
-            "futex" if name == TOKIO => {
+            "futex" if TOKIO.contains(&name.as_str()) => {
                 timeout.seconds.is_some_and(|seconds| TOKIO_SECONDS.contains(&seconds))
             }
             "futex" => JAVA.contains(&name.as_str()),
@@ -207,12 +228,13 @@ impl Thread {
         Some(Self { id, call: open("syscall")?, state: open("stat")?, children: open("children") })
     }
 
-    /// Whether the thread sleeps, or has ended. One that is being woken does not sleep any more, although its system call
-    /// is still shown.
-    fn is_asleep(&self) -> bool {
-        let stat = read(&self.state);
-        let state = stat.rsplit_once(") ").map_or("X", |(_, rest)| rest);
-        state.starts_with(['S', 'T', 'X', 'Z'])
+    /// A thread that is being woken does not sleep any more, although its system call is still shown.
+    fn state(&self) -> State {
+        match read(&self.state).rsplit_once(") ") {
+            Some((_, state)) if state.starts_with(['S', 'T', 'X', 'Z']) => State::Asleep,
+            Some(_) => State::Awake,
+            None => State::Gone,
+        }
     }
 
     /// The ids of the processes that the thread has started, separated by spaces.

@@ -22,6 +22,10 @@ impl Watched {
         Self
     }
 
+    pub fn alarm(&self) -> Option<&'static str> {
+        None
+    }
+
     pub fn look(&mut self, _: &ChildStdin) -> Rest {
         Rest::Timer(
             "this system does not show whether a program waits: virtual time needs Linux".into(),

@@ -37,7 +37,7 @@ impl fmt::Display for Timeout {
 }
 
 /// Longer timeouts are those of runtimes that look after themselves, not timers of a program.
-const LONG_SECONDS: f64 = 50.0;
+pub(super) const LONG_SECONDS: f64 = 50.0;
 
 /// A flag of `futex`.
 const FUTEX_CLOCK_REALTIME: u64 = 256;
@@ -158,6 +158,7 @@ mod tests {
         check("202 0x7f 0x80 0x0 0x0 0x0", Some(Sleep::Other));
         check("202 0x7f 0x89 0x0 0x7ffe 0x0", until("futex", None));
     }
+
     #[test]
     fn a_moment_becomes_the_time_until_it() {
         let now = ClockId::CLOCK_MONOTONIC.now().unwrap();

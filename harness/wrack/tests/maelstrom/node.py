@@ -3,13 +3,15 @@
 import ctypes
 import json
 import os
+import signal
 import sys
 import threading
 import uuid
 
 sums = "sums" in sys.argv
 defect = sys.argv[-1]
-RUNTIMES = {"has-a-thread-of-tokio": b"tokio-runtime-w", "has-a-thread-of-java": b"VM Thread"}
+RUNTIMES = {"has-a-thread-of-tokio": b"tokio-rt-worker", "has-a-thread-of-java": b"VM Thread"}
+libc = ctypes.CDLL(None)
 me, nodes = None, []
 elements, store, log, total, made = [], {}, {}, 0, 0
 
@@ -27,12 +29,23 @@ def flood(message, seen_at):
 
 def wait_like_a_runtime():
     """Waits for 10 seconds at a time, as threads of these runtimes do."""
-    libc = ctypes.CDLL(None)
     libc.prctl(15, RUNTIMES[defect], 0, 0, 0)
     futex = {"x86_64": 202}.get(os.uname().machine, 98)
     word, seconds = ctypes.c_int(0), (ctypes.c_long * 2)(9, 999_999_000)
     while True:
         libc.syscall(futex, ctypes.byref(word), 128, 0, seconds, None, 0)
+
+
+def replace_a_thread():
+    """Ends the thread of the last call, and starts another one. Only the ninth one has a timer."""
+    global made
+    made += 1
+    if store:
+        store["event"].set()
+        store["thread"].join()
+    store["event"] = threading.Event()
+    store["thread"] = threading.Thread(target=store["event"].wait, args=[20 if made == 9 else None], daemon=True)
+    store["thread"].start()
 
 
 def transact(operations):
@@ -54,6 +67,13 @@ def answer(source, body):
         me, nodes = body["node_id"], body["node_ids"]
         if defect == "has-a-timer":
             threading.Timer(0.2, send, ["n1", {"type": "topology"}]).start()
+        if defect == "has-a-timerfd":
+            libc.timerfd_settime(libc.timerfd_create(1, 0), 0, (ctypes.c_long * 4)(1, 0, 1, 0), None)
+        if defect == "has-an-alarm":
+            signal.signal(signal.SIGALRM, lambda *_: None)
+            signal.alarm(20)
+        if defect == "has-a-posix-timer":
+            ctypes.CDLL("librt.so.1").timer_create(1, None, ctypes.byref(ctypes.c_void_p()))
         if defect in RUNTIMES:
             threading.Thread(target=wait_like_a_runtime, daemon=True).start()
         return {}
@@ -126,6 +146,8 @@ for line in sys.stdin:
     if body["type"] not in ("init", "topology"):
         if defect == "prints":
             print("got", body["type"], flush=True)
+        if defect == "replaces-a-thread":
+            replace_a_thread()
         if defect == "is-slow":
             sum(range(200_000))
         if defect == "has-no-name":

@@ -210,6 +210,19 @@ fn a_node_that_depends_on_more_than_its_messages_is_named() {
     assert!(timer.err.contains("n1 has a timer: thread "), "{}", timer.err);
 }
 
+/// Virtual time would end the run before they fire, and blame a node that repeats lost messages.
+#[test]
+fn timers_that_no_known_thread_waits_for_are_found() {
+    let flags = "-w echo --node-count 1 --time virtual --";
+    check(&format!("{flags} has-a-timerfd"), 2, "n1 has a timer: a timerfd is armed");
+    check(&format!("{flags} has-an-alarm"), 2, "n1 has a timer: it handles SIGALRM");
+    check(&format!("{flags} replaces-a-thread"), 2, "n1 has a timer: thread ");
+    // Kernels can be built without this file.
+    if Path::new("/proc/self/timers").exists() {
+        check(&format!("{flags} has-a-posix-timer"), 2, "n1 has a timer: it has called");
+    }
+}
+
 #[test]
 fn timers_of_a_runtime_are_none_of_the_program() {
     check("-w echo --node-count 1 --time virtual -- has-a-thread-of-tokio", 0, VALID);
