@@ -169,7 +169,10 @@ impl Programs {
 
     /// Ends the programs, and returns the recording with a digest of everything that they wrote.
     pub fn finish(self) -> (Recording, u64) {
-        let recording = self.engine.finish();
+        let mut recording = self.engine.finish();
+        // Remarks bypass the trace, so that a new kind of them leaves the hashes of stored runs as they are.
+        recording.facts.extend(self.hub.remarks.take().into_values());
+        recording.facts.sort_by_key(|record| record.ns);
         let peer_messages = Some(self.hub.peer_messages.get());
         (Recording { peer_messages, ..recording }, self.hub.digest.get())
     }

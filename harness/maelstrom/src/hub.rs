@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 use serde_json::{Map, Value as Json};
-use wrack_history::{SmolStr, Value};
+use wrack_history::{FactRecord, SmolStr, Value};
 use wrack_scenario::system::{Programs, Requests, Time};
 use wrack_sim::{NodeId, Reply, Request, Response};
 
@@ -38,6 +38,8 @@ pub(crate) struct Hub {
     trouble: RefCell<Option<String>>,
     /// The first violation of the protocol by each program.
     objections: RefCell<BTreeMap<NodeId, String>>,
+    /// The first finding of each kind that breaks no guarantee.
+    pub remarks: RefCell<BTreeMap<&'static str, FactRecord>>,
     /// Whether all programs were ready once.
     pub has_begun: Cell<bool>,
     /// Whether time is that of the machine.
@@ -66,12 +68,15 @@ struct Open {
     id: u64,
     step: Step,
     entries: Vec<Value>,
+    is_answered: bool,
 }
 
 /// What follows from a message to a client.
 pub(crate) enum Reaction {
     /// The client gets this response.
     Respond(NodeId, Response),
+    /// The same for a request that was answered before. The first response may have been lost.
+    RespondAgain(NodeId, Response),
     /// The client sends another request.
     Ask(Arc<str>),
     /// The client does not wait for it any more.
@@ -100,6 +105,7 @@ impl Hub {
             is_ready: RefCell::new(vec![false; servers]),
             trouble: RefCell::default(),
             objections: RefCell::default(),
+            remarks: RefCell::default(),
             has_begun: Cell::default(),
             is_real: programs.time == Time::Real,
             digest: Cell::default(),
@@ -256,7 +262,12 @@ impl Hub {
             },
             Err(why) => return Err(why),
         };
-        Ok(Reaction::Respond(to, Response { number: request.number, reply }))
+        let response = Response { number: request.number, reply };
+        let open = client.open.as_mut().expect("the answer belongs to it");
+        Ok(match std::mem::replace(&mut open.is_answered, true) {
+            true => Reaction::RespondAgain(to, response),
+            false => Reaction::Respond(to, response),
+        })
     }
 }
 
@@ -282,7 +293,7 @@ impl Client {
             }
         }
         let (request, id) = (Arc::clone(request), self.last_id);
-        self.open = Some(Open { request, id, step, entries: Vec::new() });
+        self.open = Some(Open { request, id, step, entries: Vec::new(), is_answered: false });
         id
     }
 

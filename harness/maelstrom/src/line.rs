@@ -1,9 +1,12 @@
 //! A message as a line of JSON.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value as Json};
 use wrack_history::SmolStr;
 
 /// A message between programs and services, as its sender wrote it.
@@ -37,6 +40,21 @@ pub(crate) struct Envelope {
     pub src: Option<SmolStr>,
     pub dest: Option<SmolStr>,
     pub body: Option<Head>,
+    #[serde(flatten)]
+    others: BTreeMap<SmolStr, IgnoredAny>,
+}
+
+impl Envelope {
+    /// Whether there is a key that the protocol does not have. Maelstrom numbers messages with `id`.
+    pub fn has_unknown_key(&self) -> bool {
+        self.others.keys().any(|key| key != "id")
+    }
+}
+
+/// The whole body of a message.
+#[derive(Deserialize)]
+pub(crate) struct Content {
+    pub body: Map<String, Json>,
 }
 
 /// The parts of a body that every body can have.

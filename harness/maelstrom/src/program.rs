@@ -5,15 +5,14 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use serde_json::Value as Json;
-use wrack_history::Fact;
+use wrack_history::{Fact, FactRecord, Value};
 use wrack_scenario::system::CONNECTED;
 use wrack_sim::chance::Digest;
 use wrack_sim::{Cx, Node, NodeId, Wire};
 
 use crate::NEEDS_REAL_TIME;
 use crate::hub::{Hub, Reaction};
-use crate::line::{Envelope, Line, Route, quoted};
+use crate::line::{Content, Envelope, Line, Route, quoted};
 use crate::process::{Process, Rest};
 
 /// With virtual time, a program that works longer than this on one message has no place to stop.
@@ -31,6 +30,11 @@ const MESSAGES: &str = "each line of standard output is a message";
 const PLACES: &str = "each message names its sender and its receiver";
 const REPLIES: &str = "each reply answers its request";
 const RUNS: &str = "the program runs until it is stopped";
+
+/// Findings that break no guarantee, but often show a mistake.
+const LATE: &str = "replies after the client has sent its next request";
+const REPEATED: &str = "replies to a request a second time";
+const UNKNOWN_KEY: &str = "writes a key beside `src`, `dest` and `body`, which Maelstrom refuses";
 
 /// A program under test.
 pub struct Program {
@@ -155,6 +159,15 @@ impl Program {
         cx.note(Fact::AssertionFailed { name: rule.into(), message: message.into() });
     }
 
+    /// Records the first finding of a kind, with the line that shows it.
+    fn remark(&self, what: &'static str, line: &str, cx: &Cx<'_, Self>) {
+        self.hub.remarks.borrow_mut().entry(what).or_insert_with(|| {
+            let name = format!("{what}: {}", quoted(line)).into();
+            let fact = Fact::Custom { name, value: Value::Nil };
+            FactRecord { ns: cx.now(), node: self.id.0, fact }
+        });
+    }
+
     /// Handles a line that the program has written.
     fn take(&mut self, line: &str, cx: &mut Cx<'_, Self>) {
         self.hub.digest.set(Digest::mix([
@@ -173,6 +186,9 @@ impl Program {
                 return self.object(MESSAGES, why, cx);
             }
         };
+        if envelope.has_unknown_key() {
+            self.remark(UNKNOWN_KEY, line, cx);
+        }
         let sender = envelope.src.as_deref().and_then(|src| self.hub.find(src));
         let Some((dest, true)) = envelope.dest.zip(Some(sender.is_some())) else {
             let why = "`src` is the name of the program, and `dest` that of the receiver";
@@ -204,16 +220,22 @@ impl Program {
     /// Handles a message to a client or to Wrack itself.
     fn reply(&mut self, client: Option<NodeId>, line: &str, cx: &mut Cx<'_, Self>) {
         self.hub.journal.add(cx.now(), line);
-        let message: Json = serde_json::from_str(line).expect("it was read before");
-        let body = message["body"].as_object().expect("it was read before");
+        let body = &match serde_json::from_str(line) {
+            Ok(Content { body }) => body,
+            Err(error) => return self.object(MESSAGES, format!("{}: {error}", quoted(line)), cx),
+        };
         let reaction = match client {
             Some(client) => self.hub.take((self.id, client), body),
             None => self.hub.take_first(self.id, body),
         };
         match reaction {
             Ok(Reaction::Respond(to, response)) => cx.send(to, Wire::Response(response)),
+            Ok(Reaction::RespondAgain(to, response)) => {
+                self.remark(REPEATED, line, cx);
+                cx.send(to, Wire::Response(response));
+            }
             Ok(Reaction::Ask(line)) => self.tell(&line, cx),
-            Ok(Reaction::Late) => {}
+            Ok(Reaction::Late) => self.remark(LATE, line, cx),
             Ok(Reaction::Ready) => {
                 let early = std::mem::take(&mut self.early);
                 early.iter().for_each(|line| self.tell(line, cx));

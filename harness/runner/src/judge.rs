@@ -8,6 +8,7 @@ use wrack_history::catalogue::{DesignInfo, defaults};
 use wrack_history::run::{RESULT_FORMAT, Run};
 use wrack_history::{Fact, FactRecord, Judgement, Settings, SmolStr, Verdict, shell};
 use wrack_scenario::{Expectation, Scenario, nearest};
+use wrack_words::fact::is_remark;
 
 use crate::case::Case;
 use crate::catalogue::{DesignEntry, Own};
@@ -246,7 +247,8 @@ pub(crate) fn describe(order: &Order<'_>, execution: Execution, judgements: Vec<
     }
     run.facts = recording.facts;
     if order.trace < TraceLevel::Texts {
-        run.facts.retain(is_for_the_report);
+        let facts = std::mem::take(&mut run.facts).into_iter();
+        run.facts = facts.filter(|one| is_for_the_report(one) || is_remark(one, &run)).collect();
         run.facts.shrink_to_fit();
     }
     compare(&mut run, variant);

@@ -113,7 +113,8 @@ fn faults(context: &RunContext<'_>, rows: &mut Vec<Event>) {
 }
 
 fn nodes(run: &Run, rows: &mut Vec<Event>) {
-    for record in run.facts.iter().filter(|record| fact::is_change(&record.fact)) {
+    let facts = run.facts.iter();
+    for record in facts.filter(|one| fact::is_change(&one.fact) || fact::is_remark(one, run)) {
         let is_silent = matches!(record.fact, Fact::Crashed | Fact::Paused);
         let seen = is_silent.then(|| format!("{} does not respond", text::node(run, record.node)));
         let event = happened(record.ns, "node", "node", fact::clause(record, run));

@@ -20,6 +20,12 @@ pub fn is_change(fact: &Fact) -> bool {
     }
 }
 
+/// Whether a fact is a finding about a message of a program that breaks no guarantee. Only runs of programs count
+/// messages between nodes, and programs define no facts of their own.
+pub fn is_remark(record: &FactRecord, run: &Run) -> bool {
+    run.peer_messages.is_some() && matches!(record.fact, Fact::Custom { .. })
+}
+
 /// A fact without its node: `restarts`.
 pub fn predicate(record: &FactRecord, run: &Run) -> String {
     let node = |node: &u16| text::node(run, *node);

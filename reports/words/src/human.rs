@@ -9,7 +9,7 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::run::Slo;
 use wrack_history::{Judgement, Run, Verdict};
 
-use crate::{cause, summary, text, traffic};
+use crate::{cause, fact, summary, text, traffic};
 
 const ANOMALIES_MAX: usize = 10;
 const FAULTS_MAX: usize = 40;
@@ -29,12 +29,20 @@ pub fn text(run: &Run, links: &Links<'_>) -> String {
     lines.extend(notes(run));
     lines.extend(section("operations", traffic::lines(run)));
     lines.extend(section("anomalies", anomalies(run)));
+    lines.extend(section("protocol", remarks(run)));
     lines.extend(section("faults", faults(run)));
     lines.extend(section("guarantees", run.judgements.iter().map(promise)));
     lines.extend(section("objectives", run.slos.iter().map(objective)));
     lines.extend(section("alerts", run.alerts.iter().map(alert)));
     lines.extend(section("next", next(links)));
     document(lines)
+}
+
+fn remarks(run: &Run) -> impl Iterator<Item = String> {
+    let remarks = run.facts.iter().filter(|record| fact::is_remark(record, run));
+    remarks.map(|record| {
+        format!("first at {}: {}", text::moment(record.ns), fact::clause(record, run))
+    })
 }
 
 /// Joins lines and replaces control characters by spaces.

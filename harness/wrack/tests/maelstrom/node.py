@@ -159,6 +159,15 @@ for line in sys.stdin:
             reply["in_reply_to"] = 1_000_000
         if defect == "answers-twice":
             send(source, reply)
+        if defect == "answers-late" and body["msg_id"] > 1:
+            send(source, {**reply, "in_reply_to": 1})
+        if defect == "adds-a-key":
+            print(json.dumps({"colour": "red", "src": me, "dest": source, "body": reply}), flush=True)
+            continue
+        if defect == "has-a-list-as-body":
+            send(source, ["echo_ok"])
+        if defect == "writes-half-a-character":
+            reply["note"] = "\ud800"
         if defect == "stops" and me == "n1":
             sys.exit("out of ideas")
     send(source, reply)

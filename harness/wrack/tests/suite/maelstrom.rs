@@ -82,8 +82,28 @@ fn violations_of_the_protocol_are_found() {
     check("-w echo --node-count 1 -- knows-a-stranger", 1, "there is no n99");
     let expected = "the client sent no message with the number 1000000";
     check("-w echo --node-count 1 -- answers-nothing", 1, expected);
-    check("-w echo --node-count 1 -- answers-twice", 0, VALID);
+    check("-w echo --node-count 1 -- has-a-list-as-body", 1, "expected a map");
+    check("-w echo --node-count 1 -- writes-half-a-character", 1, line);
     check("-w echo --node-count 2 -- stops", 1, "its standard error ends with: out of ideas");
+}
+
+#[test]
+fn harmless_mistakes_are_shown_once_with_their_line() {
+    let remarks = |defect: &str| {
+        let folder = tempfile::tempdir().unwrap();
+        let ran = test(folder.path(), &format!("-w echo --node-count 1 -- {defect}"));
+        assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
+        ran.out.split("\n\n").find_map(|part| part.strip_prefix("protocol\n")).map(str::to_owned)
+    };
+    assert_eq!(remarks(""), None);
+    for (defect, expected) in [
+        ("answers-twice", "n1 replies to a request a second time: {"),
+        ("answers-late", "n1 replies after the client has sent its next request: {"),
+        ("adds-a-key", "which Maelstrom refuses: {\"colour\": \"red\""),
+    ] {
+        let text = remarks(defect).unwrap();
+        assert!(text.contains(expected) && text.lines().count() == 1, "{text}");
+    }
 }
 
 /// Programs that cannot take part, each with a reason that names the mistake.
