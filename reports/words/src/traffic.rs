@@ -21,7 +21,7 @@ pub fn lines(run: &Run) -> Vec<String> {
     let per_mille = run.counts.ok * 1_000 / total;
     let availability =
         format!("availability  {}.{}% of operations ended ok", per_mille / 10, per_mille % 10);
-    [Some(messages), Some(availability), latency(run)].into_iter().flatten().collect()
+    [Some(messages), Some(availability), latency(run), stable(run)].into_iter().flatten().collect()
 }
 
 /// Quantiles of the operations that ended ok.
@@ -30,6 +30,17 @@ fn latency(run: &Run) -> Option<String> {
     let mut took: Vec<u64> = ok.map(|one| one.complete.ns - one.invoke.ns).collect();
     took.sort_unstable();
     let last = took.len().checked_sub(1)?;
-    let at = |percent: usize| text::short_duration(took[last * percent / 100]);
-    Some(format!("latency       p50 {}, p95 {}, p99 {}, max {}", at(50), at(95), at(99), at(100)))
+    Some(format!("latency       {}", quantiles(|percent| took[last * percent as usize / 100])))
+}
+
+/// Quantiles of the time for which reads omitted an acknowledged element of a set: Maelstrom's stable latencies.
+fn stable(run: &Run) -> Option<String> {
+    let mut all = run.judgements.iter().flat_map(|judgement| &judgement.distributions);
+    let times = all.find(|one| one.name == "time until stable" && one.region.is_none())?;
+    Some(format!("stable after  {}", quantiles(|percent| times.quantile(percent * 10_000))))
+}
+
+fn quantiles(ns_at: impl Fn(u32) -> u64) -> String {
+    let at = |percent| text::short_duration(ns_at(percent));
+    format!("p50 {}, p95 {}, p99 {}, max {}", at(50), at(95), at(99), at(100))
 }

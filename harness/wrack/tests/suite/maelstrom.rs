@@ -180,6 +180,15 @@ fn a_partition_cannot_matter_to_nodes_that_send_each_other_nothing() {
 }
 
 #[test]
+fn a_broadcast_is_stable_after_the_latency_of_its_messages() {
+    let folder = tempfile::tempdir().unwrap();
+    let ran = test(folder.path(), "-w broadcast --node-count 2 --latency 100");
+    let line = ran.out.lines().find(|line| line.starts_with("  stable after")).unwrap();
+    let max: f64 = line.strip_suffix(" ms").unwrap().rsplit(' ').next().unwrap().parse().unwrap();
+    assert!((70.0..=100.0).contains(&max), "{line}");
+}
+
+#[test]
 fn all_messages_are_listed_as_they_arrived() {
     let folder = tempfile::tempdir().unwrap();
     assert_eq!(test(folder.path(), "-w broadcast --node-count 2").code, 0);
