@@ -219,6 +219,9 @@ impl Programs {
             self.late_ns_max = self.late_ns_max.max(now_ns.min(until_ns).saturating_sub(due_ns));
             self.engine.run(now_ns.min(until_ns), controller, observer)?;
             self.read_all();
+            if let Some(why) = self.hub.trouble() {
+                return Err(LimitError::Outside(why));
+            }
             if now_ns >= until_ns {
                 return Ok(());
             }

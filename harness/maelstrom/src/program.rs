@@ -10,10 +10,10 @@ use wrack_scenario::system::CONNECTED;
 use wrack_sim::chance::Digest;
 use wrack_sim::{Cx, Node, NodeId, Wire};
 
-use crate::NEEDS_REAL_TIME;
 use crate::hub::{Hub, Reaction};
 use crate::line::{Content, Envelope, Line, Route, quoted};
 use crate::process::{Process, Rest};
+use crate::{NEEDS_N0, NEEDS_REAL_TIME};
 
 /// With virtual time, a program that works longer than this on one message has no place to stop.
 const WORKS_MAX: Duration = Duration::from_secs(10);
@@ -209,6 +209,12 @@ impl Program {
                 }
                 let route = if is_service { Route::Request } else { Route::Peers };
                 cx.send(to, Wire::Peer(Line { text: line.into(), route }));
+            }
+            // Programs for Maelstrom's `--node-count` can rely on this name.
+            None if dest == "n0" => {
+                let name = self.hub.name(self.id);
+                self.hub
+                    .give_up(format!("{name} writes to n0, but the first node is n1: {NEEDS_N0}"));
             }
             None if !self.hub.is_wrack(&dest) => {
                 self.object(PLACES, format!("{}: there is no {dest}", quoted(line)), cx);

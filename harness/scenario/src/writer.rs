@@ -291,6 +291,7 @@ fn programs_of(system: &System, programs: &Programs) -> String {
         .optional("requests", programs.requests.map(|requests| quoted(requests.name())))
         .key("command", here(&kind.command))
         .key("nodes", system.nodes.len())
+        .optional("numbered_from", (programs.numbered_from == 0).then(|| "0".into()))
         .key("time", quoted(programs.time.name()));
     if programs.topology != TOPOLOGIES[0] {
         lines = lines.key("topology", quoted(programs.topology));
@@ -524,7 +525,7 @@ mod tests {
 
     #[test]
     fn programs_are_written_with_their_command() {
-        let system = "[system]\nprotocol = \"maelstrom\"\ncommand = \"python3 {here}/a.py 'b c'\"\nnodes = 4\n\
+        let system = "[system]\nprotocol = \"maelstrom\"\ncommand = \"python3 {here}/a.py 'b c'\"\nnodes = 4\nnumbered_from = 0\n\
                       time = \"real\"\ntopology = \"line\"\nenvironment = { A = \"1\" }\npromises = [\"LIN\"]";
         let whole = format!(
             "title = \"t\"\nstory = \"s\"\nhypothesis = \"h\"\n{system}\n[workload]\nname = \"register\""

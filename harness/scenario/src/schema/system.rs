@@ -49,6 +49,9 @@ pub(super) struct System {
     time: Option<Time>,
     /// The neighbours that the request `topology` names; `grid` if absent.
     topology: Option<Topology>,
+    /// 0 if the first of such programs is called `n0`; 1 if absent.
+    #[schemars(range(min = 0, max = 1))]
+    numbered_from: Option<u8>,
 }
 
 /// A protocol on standard input and output.

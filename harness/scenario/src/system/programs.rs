@@ -18,6 +18,8 @@ pub struct Programs {
     pub time: Time,
     /// The neighbours that the request `topology` names: one of [`TOPOLOGIES`].
     pub topology: &'static str,
+    /// The number in the name of the first node: 0 or 1.
+    pub numbered_from: usize,
 }
 
 /// How time passes for programs.

@@ -1,5 +1,6 @@
 //! The flags of `wrack maelstrom`. Those of Maelstrom have its names and its meaning.
 
+use std::ops::Range;
 use std::path::PathBuf;
 
 use clap::builder::PossibleValuesParser;
@@ -20,7 +21,7 @@ pub enum Maelstrom {
     Test(Box<MaelstromTest>),
 }
 
-#[derive(Debug, Args)]
+#[derive(Clone, Debug, Args)]
 #[command(args_override_self = true)]
 pub struct MaelstromTest {
     /// Program that runs a node
@@ -32,6 +33,9 @@ pub struct MaelstromTest {
     /// Number of nodes
     #[arg(long, value_name = "NUM", default_value_t = 5, value_parser = clap::value_parser!(u8).range(1..=25))]
     pub node_count: u8,
+    /// Names of the nodes, instead of their number: n0,n1,n2 or n1,n2,n3
+    #[arg(long, value_name = "NAMES", value_parser = nodes, conflicts_with = "node_count")]
+    pub nodes: Option<Range<u8>>,
     /// Number of clients: 10, or 2n for two per node
     #[arg(long, value_name = "NUM", default_value = "1n", value_parser = concurrency)]
     pub concurrency: Concurrency,
@@ -80,6 +84,9 @@ pub struct MaelstromTest {
     /// Seed of operations, faults and latencies
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = seed)]
     pub seed: u64,
+    /// Number of runs, each with the next seed; the first one that fails is the last
+    #[arg(long, value_name = "NUM", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..), conflicts_with = "format")]
+    pub test_count: u32,
     /// Output folder
     #[arg(long, value_name = "DIR", default_value = "wrack-out")]
     pub out: PathBuf,
@@ -89,6 +96,13 @@ pub struct MaelstromTest {
     /// Arguments of the program, after `--`
     #[arg(last = true, value_name = "ARG")]
     pub arguments: Vec<String>,
+}
+
+impl MaelstromTest {
+    /// The numbers in the names of the nodes.
+    pub fn numbers(&self) -> Range<u8> {
+        self.nodes.clone().unwrap_or(1..self.node_count + 1)
+    }
 }
 
 /// A number of clients.
@@ -131,6 +145,14 @@ pub enum TimeKind {
     Virtual,
     /// For nodes with timers
     Real,
+}
+
+fn nodes(text: &str) -> Result<Range<u8>, String> {
+    let names = text.split(',').map(str::trim);
+    let count = names.clone().take(25).count() as u8;
+    let fits = |numbers: &Range<u8>| names.clone().eq(numbers.clone().map(|one| format!("n{one}")));
+    let found = [0..count, 1..count + 1].into_iter().find(fits);
+    found.ok_or_else(|| "write up to 25 names that count from n0 or n1, such as n1,n2,n3".into())
 }
 
 fn concurrency(text: &str) -> Result<Concurrency, String> {

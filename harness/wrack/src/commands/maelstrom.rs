@@ -4,13 +4,14 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 use wrack_history::duration::{MILLISECOND, SECOND, format};
+use wrack_history::seed::SEED_END;
 use wrack_runner::difference::first_event;
 use wrack_runner::{Case, TraceLevel, level_names};
 use wrack_scenario::system::Requests;
 
 use super::files;
 use super::run::run;
-use super::system::{NEEDS_REAL_TIME, threads_max, with_programs};
+use super::system::{NEEDS_N0, NEEDS_REAL_TIME, threads_max, with_programs};
 use crate::Catalogue;
 use crate::cli::{self, Concurrency, LatencyDist, Maelstrom, MaelstromTest, Nemesis, TimeKind};
 use crate::exit::{Exit, Failure};
@@ -22,17 +23,37 @@ const QUIET: &str = "5s";
 
 pub fn maelstrom(designs: &Catalogue, command: &Maelstrom) -> Result<Exit, Failure> {
     let Maelstrom::Test(options) = command;
-    let first = options.time.unwrap_or(TimeKind::Virtual);
-    match test(designs, options, first) {
-        Err(failure) if options.time.is_none() && failure.message.contains(NEEDS_REAL_TIME) => {
-            anstream::eprintln!("running in real time: {}", failure.message);
-            test(designs, options, TimeKind::Real)
+    let mut options = MaelstromTest::clone(options);
+    for seed in (options.seed..SEED_END).take(options.test_count as usize) {
+        options.seed = seed;
+        let exit = fit_and_test(designs, &mut options)?;
+        if exit != Exit::AsExpected {
+            return Ok(exit);
         }
-        outcome => outcome,
+    }
+    Ok(Exit::AsExpected)
+}
+
+/// Runs one seed. Starts again if the nodes need real time or a node `n0`, unless the flags say otherwise.
+fn fit_and_test(designs: &Catalogue, options: &mut MaelstromTest) -> Result<Exit, Failure> {
+    loop {
+        let outcome = test(designs, options);
+        let Err(Failure { message, .. }) = &outcome else { return outcome };
+        let reason = |advice: &str| Some(message.split_once(&format!(": {advice}"))?.0);
+        if let (None, Some(why)) = (options.time, reason(NEEDS_REAL_TIME)) {
+            anstream::eprintln!("running in real time: {why}");
+            options.time = Some(TimeKind::Real);
+        } else if let (None, Some(why)) = (&options.nodes, reason(NEEDS_N0)) {
+            anstream::eprintln!("numbering the nodes from n0: {why}");
+            options.nodes = Some(0..options.node_count);
+        } else {
+            return outcome;
+        }
     }
 }
 
-fn test(designs: &Catalogue, options: &MaelstromTest, time: TimeKind) -> Result<Exit, Failure> {
+fn test(designs: &Catalogue, options: &MaelstromTest) -> Result<Exit, Failure> {
+    let time = options.time.unwrap_or(TimeKind::Virtual);
     let path = options.out.join("maelstrom").join(format!("{}.toml", options.workload));
     let text = scenario(options, time)?;
     write_file(&path, |to| to.write_all(text.as_bytes()))?;
@@ -72,7 +93,7 @@ fn result(options: &MaelstromTest) -> PathBuf {
 }
 
 fn print_logs(options: &MaelstromTest) {
-    for node in 1..=options.node_count {
+    for node in options.numbers() {
         let log = result(options).join("members").join(format!("n{node}.log"));
         let text = std::fs::read(log).unwrap_or_default();
         for line in String::from_utf8_lossy(&text).lines() {
@@ -114,7 +135,8 @@ fn verify_repeatable(
 
 /// The scenario that the flags describe.
 fn scenario(options: &MaelstromTest, time: TimeKind) -> Result<String, Failure> {
-    let MaelstromTest { workload, node_count, time_limit, topology, .. } = options;
+    let MaelstromTest { workload, time_limit, topology, .. } = options;
+    let node_count = options.numbers().len();
     let requests = Requests::named(workload).expect("the command line accepts only these");
     let mut text = format!(
         "title = {}\nstory = \"Clients send requests to {node_count} nodes.\"\n\
@@ -126,6 +148,9 @@ fn scenario(options: &MaelstromTest, time: TimeKind) -> Result<String, Failure> 
         quoted(&command(options)?),
         if time == TimeKind::Virtual { "virtual" } else { "real" },
     );
+    if options.numbers().start == 0 {
+        text += "numbered_from = 0\n";
+    }
     if requests == Requests::Broadcast {
         let _ = writeln!(text, "topology = \"{topology}\"");
     }
@@ -186,7 +211,7 @@ fn latency(mean: u32, options: &MaelstromTest) -> String {
 /// The section `[workload]`.
 fn load(options: &MaelstromTest, requests: Requests) -> String {
     let Concurrency { count, is_per_node } = options.concurrency;
-    let clients = if is_per_node { count * u32::from(options.node_count) } else { count };
+    let clients = if is_per_node { count * options.numbers().len() as u32 } else { count };
     let mut text = format!(
         "[workload]\nname = \"{}\"\nclients = {clients}\nrate = \"{}/s\"\n",
         requests.workload(),

@@ -155,6 +155,8 @@ for line in sys.stdin:
             continue
         if defect == "knows-a-stranger":
             send("n99", {"type": "hello"})
+        if defect == "knows-n0":
+            send("n0", {"type": "hello"})
         if defect == "answers-nothing":
             reply["in_reply_to"] = 1_000_000
         if defect == "answers-twice":

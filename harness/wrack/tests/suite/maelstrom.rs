@@ -341,6 +341,29 @@ fn no_program_survives_the_end_of_wrack() {
     }
 }
 
+/// Maelstrom's `--node-count` counts from `n0`.
+#[test]
+fn nodes_that_rely_on_n0_get_it() {
+    check("-w echo --node-count 2 -- knows-n0", 0, VALID);
+    check("-w echo --nodes n0,n1 -- knows-n0", 0, VALID);
+    check("-w echo --nodes n1 -- knows-n0", 2, "n1 writes to n0, but the first node is n1");
+    check("-w echo --nodes n1 --time real -- knows-n0", 2, "n1 writes to n0");
+    check("-w echo --nodes n1,n3", 64, "names that count from n0 or n1");
+}
+
+#[test]
+fn a_test_is_repeated_with_the_next_seed_until_it_fails() {
+    let check = |defect: &str, code: i32, expected: &[&str]| {
+        let folder = tempfile::tempdir().unwrap();
+        let ran =
+            test(folder.path(), &format!("-w echo --nodes n1 --seed 4 --test-count 2 -- {defect}"));
+        let seeds = ran.out.lines().filter_map(|line| Some(line.split_once(" --seed ")?.1));
+        assert_eq!((ran.code, &seeds.collect::<Vec<_>>()[..]), (code, expected), "{}", ran.out);
+    };
+    check("", 0, &["4", "5"]);
+    check("prints", 1, &["4"]);
+}
+
 #[test]
 fn unknown_flags_are_errors() {
     check(

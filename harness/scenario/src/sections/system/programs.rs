@@ -6,7 +6,7 @@ use std::path::Path;
 use toml::de::DeValue;
 use wrack_history::SmolStr;
 
-use super::{Heading, NODES, NODES_MAX, STARTS_WITHIN_NS, filled, names_of, texts};
+use super::{Heading, NODES, NODES_MAX, STARTS_WITHIN_NS, filled, texts};
 use crate::fields::Fields;
 use crate::mistake::Mistake;
 use crate::suggestion::unknown;
@@ -39,6 +39,8 @@ pub(super) fn read(fields: &mut Fields) -> Option<(Kind, Programs, Access)> {
     let known = |name: &SmolStr| TOPOLOGIES.iter().copied().find(|one| one == name);
     let topology = topology.as_ref().and_then(known).unwrap_or(TOPOLOGIES[0]);
     let count = fields.read("nodes", |item| value::whole(item, 1, NODES_MAX)).unwrap_or(NODES);
+    let numbered_from =
+        fields.read("numbered_from", |item| value::whole(item, 0, 1)).unwrap_or(1) as usize;
     let command = fields.read_required("command", |item| filled(item, &OF_PROGRAMS));
     let environment = texts(fields, "environment", &OF_PROGRAMS);
     let members = 0..count as usize;
@@ -46,7 +48,7 @@ pub(super) fn read(fields: &mut Fields) -> Option<(Kind, Programs, Access)> {
     let by = Carrier::Messages;
     Some((
         kind,
-        Programs { requests, time, topology },
+        Programs { requests, time, topology, numbered_from },
         Access { to: members, timeout_ns: None, by },
     ))
 }
@@ -86,13 +88,14 @@ pub(super) fn system(
     path: &Path,
     (kind, programs, client): (Kind, Programs, Access),
 ) -> System {
+    let numbers = (programs.numbered_from..).take(kind.members.len());
     System {
         name,
         title,
         package,
         expect,
         path: path.to_owned(),
-        nodes: names_of(&kind),
+        nodes: numbers.map(|number| format!("n{number}").into()).collect(),
         kinds: vec![kind],
         addresses: Vec::new(),
         proxies: None,
