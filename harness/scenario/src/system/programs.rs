@@ -55,7 +55,7 @@ pub const CONNECTED: &str = "nodes send each other messages";
 pub(crate) const ANSWERS_WITHIN_NS: u64 = 5 * SECOND;
 
 /// How long programs with timers may take to serve again after a fault: as long as Maelstrom waits for them.
-const RECOVERS_WITHIN_NS: u64 = 10 * SECOND;
+pub const RECOVERS_WITHIN_NS: u64 = 10 * SECOND;
 
 /// A set of requests, with the name that Maelstrom gives it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

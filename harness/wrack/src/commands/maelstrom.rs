@@ -7,7 +7,7 @@ use wrack_history::duration::{MILLISECOND, SECOND, format};
 use wrack_history::seed::SEED_END;
 use wrack_runner::difference::first_event;
 use wrack_runner::{Case, TraceLevel, level_names};
-use wrack_scenario::system::Requests;
+use wrack_scenario::system::{RECOVERS_WITHIN_NS, Requests};
 
 use super::files;
 use super::run::run;
@@ -17,9 +17,6 @@ use crate::cli::{self, Concurrency, LatencyDist, Maelstrom, MaelstromTest, Nemes
 use crate::exit::{Exit, Failure};
 use crate::output::write_file;
 use crate::results;
-
-/// How long clients go on after the faults, to see whether the nodes serve again.
-const QUIET: &str = "5s";
 
 pub fn maelstrom(designs: &Catalogue, command: &Maelstrom) -> Result<Exit, Failure> {
     let Maelstrom::Test(options) = command;
@@ -166,7 +163,9 @@ fn scenario(options: &MaelstromTest, time: TimeKind) -> Result<String, Failure> 
         writeln!(text, "\n[network]\npeer_latency = {peers}\nclient_latency = \"10us..100us\"\n");
     text += &load(options, requests);
     text += &faults(options)?;
-    let _ = writeln!(text, "[phases]\nfaults = \"{time_limit}s\"\nquiet = \"{QUIET}\"\n");
+    // After the faults, clients go on for as long as LIVE gives the nodes to serve again.
+    let quiet = format(if time == TimeKind::Real { RECOVERS_WITHIN_NS } else { 5 * SECOND });
+    let _ = writeln!(text, "[phases]\nfaults = \"{time_limit}s\"\nquiet = \"{quiet}\"\n");
     if let Some(share) = options.availability {
         let percent = (share * 1_000_000.0).round() / 10_000.0;
         let _ = writeln!(text, "[[slo]]\nmetric = \"availability\"\nat_least = \"{percent}%\"\n");

@@ -341,6 +341,16 @@ fn no_program_survives_the_end_of_wrack() {
     }
 }
 
+/// Otherwise a node that serves again after 7 seconds would be blamed for not doing so within 10.
+#[test]
+fn in_real_time_clients_ask_for_as_long_as_nodes_may_recover() {
+    let folder = tempfile::tempdir().unwrap();
+    // This node ends the run at once.
+    test(folder.path(), "-w echo --nodes n1 --time real -- knows-n0");
+    let scenario = fs::read_to_string(folder.path().join("wrack-out/maelstrom/echo.toml")).unwrap();
+    assert!(scenario.contains("quiet = \"10s\""), "{scenario}");
+}
+
 /// Maelstrom's `--node-count` counts from `n0`.
 #[test]
 fn nodes_that_rely_on_n0_get_it() {
