@@ -10,7 +10,11 @@ import uuid
 
 sums = "sums" in sys.argv
 defect = sys.argv[-1]
-RUNTIMES = {"has-a-thread-of-tokio": b"tokio-rt-worker", "has-a-thread-of-java": b"VM Thread"}
+RUNTIMES = {
+    "has-a-thread-of-tokio": b"tokio-rt-worker",
+    "has-a-thread-of-older-tokio": b"tokio-runtime-w",
+    "has-a-thread-of-java": b"VM Thread",
+}
 libc = ctypes.CDLL(None)
 me, nodes = None, []
 elements, store, log, total, made = [], {}, {}, 0, 0

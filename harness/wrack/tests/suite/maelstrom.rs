@@ -93,6 +93,7 @@ fn harmless_mistakes_are_shown_once_with_their_line() {
         let folder = tempfile::tempdir().unwrap();
         let ran = test(folder.path(), &format!("-w echo --node-count 1 -- {defect}"));
         assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
+        assert!(ran.out.starts_with(VALID), "{}", ran.out);
         ran.out.split("\n\n").find_map(|part| part.strip_prefix("protocol\n")).map(str::to_owned)
     };
     assert_eq!(remarks(""), None);
@@ -255,6 +256,7 @@ fn timers_that_no_known_thread_waits_for_are_found() {
 #[test]
 fn timers_of_a_runtime_are_none_of_the_program() {
     check("-w echo --node-count 1 --time virtual -- has-a-thread-of-tokio", 0, VALID);
+    check("-w echo --node-count 1 --time virtual -- has-a-thread-of-older-tokio", 0, VALID);
     check("-w echo --node-count 1 --time virtual -- has-a-thread-of-java", 0, VALID);
     let folder = tempfile::tempdir().unwrap();
     let variables = "echo $GOGC $GOMEMLIMIT >&2";
