@@ -30,11 +30,5 @@ pub use line::Line;
 pub use member::Member;
 pub use process::threads_max;
 
-/// The end of the reason why a program does not keep to virtual time.
-pub const NEEDS_REAL_TIME: &str = "use real time";
-
-/// The end of the reason why programs cannot run without a node `n0`.
-pub const NEEDS_N0: &str = "use `numbered_from = 0`";
-
 /// The services that every program can use, in the order in which they follow the clients.
 pub const SERVICES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];

@@ -6,14 +6,13 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use wrack_history::{Fact, FactRecord, Value};
-use wrack_scenario::system::CONNECTED;
+use wrack_scenario::system::{CONNECTED, NEEDS_N0, NEEDS_REAL_TIME};
 use wrack_sim::chance::Digest;
 use wrack_sim::{Cx, Node, NodeId, Wire};
 
 use crate::hub::{Hub, Reaction};
 use crate::line::{Content, Envelope, Line, Route, quoted};
 use crate::process::{Process, Rest};
-use crate::{NEEDS_N0, NEEDS_REAL_TIME};
 
 /// With virtual time, a program that works longer than this on one message has no place to stop.
 const WORKS_MAX: Duration = Duration::from_secs(10);

@@ -24,7 +24,7 @@ use crate::replay::View;
 
 pub use again::judge_again;
 pub use fit::{Unfit, fit};
-pub use wrack_maelstrom::{NEEDS_N0, NEEDS_REAL_TIME, threads_max};
+pub use wrack_maelstrom::threads_max;
 
 /// The beginning of the reason for an unknown verdict about time.
 pub(crate) const STALLED: &str = "this machine stalled for";

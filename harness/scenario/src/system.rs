@@ -18,7 +18,9 @@ use crate::secret::Secrets;
 use crate::{secret, sections, syntax};
 
 pub(crate) use programs::ANSWERS_WITHIN_NS;
-pub use programs::{CONNECTED, Programs, RECOVERS_WITHIN_NS, Requests, TOPOLOGIES, Time};
+pub use programs::{
+    CONNECTED, NEEDS_N0, NEEDS_REAL_TIME, Programs, RECOVERS_WITHIN_NS, Requests, TOPOLOGIES, Time,
+};
 
 /// Faults of processes, links and clients, full disks and clock steps. Others cannot be injected into a running system.
 pub const FAULTS: [&str; 11] = [

@@ -84,7 +84,7 @@ pub struct MaelstromTest {
     /// Seed of operations, faults and latencies
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = seed)]
     pub seed: u64,
-    /// Number of runs, each with the next seed; the first one that fails is the last
+    /// Number of runs, each with the next seed; stops after a run that fails
     #[arg(long, value_name = "NUM", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..), conflicts_with = "format")]
     pub test_count: u32,
     /// Output folder

@@ -7,11 +7,11 @@ use wrack_history::duration::{MILLISECOND, SECOND, format};
 use wrack_history::seed::SEED_END;
 use wrack_runner::difference::first_event;
 use wrack_runner::{Case, TraceLevel, level_names};
-use wrack_scenario::system::{RECOVERS_WITHIN_NS, Requests};
+use wrack_scenario::system::{NEEDS_N0, NEEDS_REAL_TIME, RECOVERS_WITHIN_NS, Requests};
 
 use super::files;
 use super::run::run;
-use super::system::{NEEDS_N0, NEEDS_REAL_TIME, threads_max, with_programs};
+use super::system::{threads_max, with_programs};
 use crate::Catalogue;
 use crate::cli::{self, Concurrency, LatencyDist, Maelstrom, MaelstromTest, Nemesis, TimeKind};
 use crate::exit::{Exit, Failure};

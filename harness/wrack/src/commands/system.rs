@@ -5,14 +5,9 @@ use wrack_history::Run;
 use crate::exit::{Exit, Failure};
 
 #[cfg(not(feature = "systems"))]
-pub use elsewhere::{
-    NEEDS_N0, NEEDS_REAL_TIME, Placement, again, is_repeated, stored, threads_max, with_programs,
-};
+pub use elsewhere::{Placement, again, is_repeated, stored, threads_max, with_programs};
 #[cfg(feature = "systems")]
-pub use here::{
-    NEEDS_N0, NEEDS_REAL_TIME, Placement, again, all, is_repeated, stored, threads_max,
-    with_programs,
-};
+pub use here::{Placement, again, all, is_repeated, stored, threads_max, with_programs};
 
 /// The engine of results of running systems.
 pub const EXTERNAL: &str = "external";
@@ -40,8 +35,6 @@ mod elsewhere {
     use crate::{Catalogue, cli};
 
     const MISSING: &str = wrack_history::built_without!("systems");
-    pub const NEEDS_N0: &str = "use `numbered_from = 0`";
-    pub const NEEDS_REAL_TIME: &str = "use real time";
 
     pub struct Placement<'a>(PhantomData<&'a ()>);
 
@@ -114,7 +107,7 @@ mod here {
 
     /// Whether this program repeats the beginning of an outer one, which has printed its messages already.
     pub use wrack_hosts::is_inside as is_repeated;
-    pub use wrack_runner::system::{NEEDS_N0, NEEDS_REAL_TIME, threads_max};
+    pub use wrack_runner::system::threads_max;
 
     /// Replaces the designs of scenarios by running systems.
     ///
