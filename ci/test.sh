@@ -150,9 +150,9 @@ if $all; then
     step "quick benchmarks, in the test profile"
     cargo test --workspace --locked --bench engine --bench runs -- "gossip/5 nodes|leader isolated"
 
-    step "madsim, which needs its own build: carriers, command line, and 13 scenarios with one seed"
-    cargo mad test --locked -p wrack-carriers -p wrack --lib --test raft -- --skip on_turmoil
-    cargo mad test --locked -p wrack-carriers -p wrack --test suite engines::
+    step "madsim, which needs its own build: engines, command line, and 13 scenarios with one seed"
+    cargo mad test --locked -p wrack-engines -p wrack --lib --test raft -- --skip on_turmoil
+    cargo mad test --locked -p wrack-engines -p wrack --test suite engines::
     ENGINES=madsim SEEDS=1 WRACK=target/madsim/debug/wrack bash ci/engines.sh
 
     step "import of exported metrics into Prometheus"

@@ -29,7 +29,7 @@ mod unaided;
 mod under;
 
 use wrack_history::Run;
-use wrack_words::{cause, fact, human, summary, text};
+use wrack_plain_text::{cause, fact, human, summary, text};
 
 pub use check::text as check_human;
 pub use export::csv::table as csv;
@@ -63,7 +63,7 @@ pub use unaided::Unaided;
 pub use unaided::human as unaided_human;
 pub use unaided::markdown as unaided_markdown;
 pub use under::anomalies as anomalies_under;
-pub use wrack_words::Links;
+pub use wrack_plain_text::Links;
 
 /// The report of one run as one HTML file.
 ///

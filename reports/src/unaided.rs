@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use wrack_history::Seed;
-use wrack_words::text;
+use wrack_plain_text::text;
 
 use crate::text_table;
 

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use wrack_carriers::engines;
 use wrack_checkers::Guarantee;
+use wrack_engines::engines;
 use wrack_history::catalogue::{DesignInfo, EngineInfo};
 use wrack_scenario::{Scenario, nearest};
 use wrack_sequential::{Model, OwnModel};
@@ -130,7 +130,7 @@ impl Catalogue {
     /// Adds a tokio service, whose hosts run on turmoil. Scenarios name it like a design.
     #[cfg(feature = "service")]
     #[must_use]
-    pub fn service<S: wrack_service::Service>(mut self) -> Self {
+    pub fn service<S: wrack_tokio_service::Service>(mut self) -> Self {
         let engine = (crate::service::engine(), true);
         self.enter(S::INFO, engine, crate::service::on_turmoil::<S>);
         self

@@ -7,10 +7,10 @@
 
 use wrack_history::picture::{Causes, Continued, Decisive};
 use wrack_history::{Anomaly, Branch, Fact, Run, SmolStr, TraceEvent, TraceKind, TracedMessage};
+use wrack_plain_text::fact::clause;
+use wrack_plain_text::operation::process_invocation;
+use wrack_plain_text::text;
 use wrack_scenario::{Expectation, Scenario};
-use wrack_words::fact::clause;
-use wrack_words::operation::process_invocation;
-use wrack_words::text;
 
 use crate::{Case, parallel};
 

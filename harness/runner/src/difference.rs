@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_history::duration::seconds;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{Operation, Run, Trace};
-use wrack_words::operation::sentence;
+use wrack_plain_text::operation::sentence;
 
 use crate::determinism;
 

@@ -1,7 +1,7 @@
 //! Executes a scenario: its design, clients and faults on an engine, through all phases.
 
-use wrack_carriers::{Delivered, RunSetup, engines};
 use wrack_checkers::{Invariant, Judge};
+use wrack_engines::{Delivered, RunSetup, engines};
 use wrack_history::catalogue::{DesignInfo, EngineInfo};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::run::Phases;

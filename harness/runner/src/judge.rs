@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use wrack_carriers::{engines, thread};
 use wrack_checkers::{Derived, Evidence, Guarantee, Judge};
+use wrack_engines::{engines, thread};
 use wrack_history::catalogue::{DesignInfo, defaults};
 use wrack_history::run::{RESULT_FORMAT, Run};
 use wrack_history::{Fact, FactRecord, Judgement, Settings, SmolStr, Verdict, shell};
+use wrack_plain_text::fact::is_remark;
 use wrack_scenario::{Expectation, Scenario, nearest};
-use wrack_words::fact::is_remark;
 
 use crate::case::Case;
 use crate::catalogue::{DesignEntry, Own};

@@ -52,5 +52,5 @@ pub use check::{
 pub use execute::{Execution, TraceLevel};
 pub use group::{Group, GroupSummary, Outcome};
 pub use judge::STATES_MAX;
-pub use wrack_carriers::engines;
 pub use wrack_checkers::{ANOMALIES, is_transactional, level_names};
+pub use wrack_engines::engines;

@@ -8,7 +8,7 @@ mod series;
 mod space_time;
 pub(crate) mod story;
 
-use wrack_carriers::engines::SIM;
+use wrack_engines::engines::SIM;
 use wrack_history::picture::Picture;
 use wrack_history::{Anomaly, Operation, Run};
 use wrack_scenario::{Alerting, Bound, Objective, Scenario};

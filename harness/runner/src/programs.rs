@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::LazyLock;
 
-use wrack_carriers::engines;
+use wrack_engines::engines;
 use wrack_history::catalogue::EngineInfo;
 use wrack_history::duration::{MILLISECOND, format};
 use wrack_history::run::Phases;

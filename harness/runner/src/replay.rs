@@ -7,8 +7,8 @@ use std::ops::RangeInclusive;
 use wrack_history::duration::seconds;
 use wrack_history::fact::place;
 use wrack_history::{Anomaly, Fact, FactRecord, Operation, Run, SmolStr, Trace, TraceKind};
-use wrack_words::fact::clause;
-use wrack_words::operation::{outcome, process_invocation};
+use wrack_plain_text::fact::clause;
+use wrack_plain_text::operation::{outcome, process_invocation};
 
 use crate::{picture, story};
 

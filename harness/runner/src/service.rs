@@ -5,8 +5,8 @@ use std::sync::LazyLock;
 use wrack_history::catalogue::EngineInfo;
 use wrack_history::run::Phases;
 use wrack_nemesis::Nemesis;
-use wrack_service::{Delivered, HOSTS_MAX, Service, simulate};
 use wrack_sim::Observer;
+use wrack_tokio_service::{Delivered, HOSTS_MAX, Service, simulate};
 
 use crate::clients::{client_plans, final_readers, names_of};
 use crate::execute::{
@@ -45,7 +45,7 @@ pub fn on_turmoil<S: Service>(order: &Order<'_>) -> Execution {
     let names = names_of(&cluster, clients.len() - readers.len(), readers.len());
     let (heal_ns, quiet_ns) = (scenario.phases.faults_ns, scenario.phases.quiet_ns);
     let ends_from_ns = heal_ns + quiet_ns + FINAL_READS_AFTER_NS;
-    let run = wrack_service::Order {
+    let run = wrack_tokio_service::Order {
         seed: order.seed,
         names: names.clone(),
         cluster,

@@ -2,7 +2,7 @@
 //! and then in a quiet period. Then pending work is completed. Finally, final reads record the
 //! resulting state.
 
-use wrack_carriers::Delivered;
+use wrack_engines::Delivered;
 use wrack_history::History;
 use wrack_sim::{Design, Engine, LimitError, Member, NodeId, Recording};
 

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use wrack_history::duration::seconds;
 use wrack_history::fault::{NO_EFFECT, ResolvedFault};
 use wrack_history::{Anomaly, Run, Trace, TraceKind, TracedMessage};
+use wrack_plain_text::operation::{outcome, process_invocation, sentence};
 use wrack_scenario::{Remarks, Scenario};
-use wrack_words::operation::{outcome, process_invocation, sentence};
 
 use crate::resolve;
 

@@ -12,11 +12,11 @@ use wrack_history::picture::Mark;
 use wrack_history::run::Phases;
 use wrack_history::{Anomaly, Run};
 use wrack_nemesis::Nemesis;
+use wrack_running_systems::{Delivered, Last, run};
 use wrack_scenario::Subject;
 use wrack_scenario::system::FAULTS;
 use wrack_sim::client::ClientPlan;
 use wrack_sim::{NodeId, Observer, Recorder};
-use wrack_systems::{Delivered, Last, run};
 
 use crate::clients::{client_plans, keys, names_of};
 use crate::execute::{Execution, Order, Samples, Watch, cluster_of, phases};
@@ -78,7 +78,7 @@ pub fn on_system(order: &Order<'_>) -> Execution {
         sessions,
     });
     let has = |kind: &str| scenario.faults.iter().any(|entry| entry.fault.kind == kind);
-    let run_order = wrack_systems::Order {
+    let run_order = wrack_running_systems::Order {
         system: system.clone(),
         seed: order.seed,
         names: names.clone(),
@@ -138,7 +138,7 @@ pub fn logged(run: &Run, anomaly: &Anomaly, folder: &Path) -> Vec<Mark> {
     }
     let end_ns = *View::around(run, Some(anomaly)).window.end();
     let members = run.nodes.len() - run.clients as usize;
-    wrack_systems::logged(&folder.join(MEMBERS), &run.nodes[..members], end_ns)
+    wrack_running_systems::logged(&folder.join(MEMBERS), &run.nodes[..members], end_ns)
 }
 
 /// The empty result of a system that did not start, with the reason.

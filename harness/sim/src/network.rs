@@ -181,7 +181,7 @@ struct Rule {
     rule: LinkRule,
 }
 
-/// All links of a run. Hidden: `wrack-hosts` carries real frames by it.
+/// All links of a run. Hidden: `wrack-isolated-hosts` carries real frames by it.
 #[doc(hidden)]
 pub struct Network {
     servers: usize,

@@ -202,6 +202,8 @@ mod trial;
 
 /// The types of a guarantee and of the evidence that it judges.
 pub use wrack_checkers::{Evidence, Guarantee, Invariant, Judge};
+/// Parts of designs: a replicated table of keys, and the table by which a node recognises retried commands.
+pub use wrack_design_kit as parts;
 pub use wrack_history as history;
 pub use wrack_history::catalogue::{
     DefaultSetting, DesignInfo, Extent, GuaranteeInfo, ModelInfo, NamedDoc, ParameterInfo,
@@ -210,8 +212,6 @@ pub use wrack_history::catalogue::{
 pub use wrack_history::{
     Anomaly, Fact, FactRecord, Judgement, Operation, Outcome, Settings, SmolStr, Value, Verdict,
 };
-/// Parts of designs: a replicated table of keys, and the table by which a node recognises retried commands.
-pub use wrack_parts as parts;
 pub use wrack_runner::Catalogue;
 /// The types of a sequential model, which defines the legal results of operations that do not overlap.
 pub use wrack_sequential::{Effect, Model, ModelError};
@@ -228,11 +228,11 @@ pub use wrack_workloads::{Entry as Workload, Question};
 #[cfg(feature = "service")]
 pub use wrack_io::{fs, net};
 #[cfg(feature = "service")]
-pub use wrack_service::{Host, Service};
+pub use wrack_tokio_service::{Host, Service};
 
 /// The wall clock of the simulated host that runs on this thread, for `wrack_clock::install`.
 #[cfg(feature = "service")]
-pub use wrack_service::clock::wall_ns as host_clock;
+pub use wrack_tokio_service::clock::wall_ns as host_clock;
 
 pub use trial::{Trial, scenario};
 
@@ -247,6 +247,6 @@ pub use trial::{Trial, scenario};
 #[cfg(feature = "cli")]
 pub fn main(catalogue: Catalogue) -> std::process::ExitCode {
     #[cfg(feature = "systems")]
-    wrack_hosts::begin();
+    wrack_isolated_hosts::begin();
     exit::guarded(|| commands::dispatch(&catalogue))
 }

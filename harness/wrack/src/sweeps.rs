@@ -11,11 +11,11 @@ use serde::{Deserialize, Serialize};
 use wrack_history::gameday::Standing;
 use wrack_history::seed::SEED_END;
 use wrack_history::{Seed, SmolStr, shell};
+use wrack_plain_text::text::counted;
 use wrack_runner::guide::Guide;
 use wrack_runner::swarm::Coverage;
 use wrack_runner::sweep::{self, GroupReport, Record, Report, Tally};
 use wrack_runner::{Group, GroupSummary};
-use wrack_words::text::counted;
 
 use crate::exit::{Exit, Failure};
 use crate::output::{print, read_text, write_file};

@@ -6,10 +6,10 @@ use std::path::Path;
 
 use wrack_history::gameday::Standing;
 use wrack_history::{Run, shell};
+use wrack_plain_text::{Links, human};
 use wrack_runner::catalogue::mistakes;
 use wrack_runner::{Case, Group, parallel};
 use wrack_scenario::{Expectation, Scenario, bring_in_openslo, read_openslo};
-use wrack_words::{Links, human};
 
 use crate::source::{self, Source};
 use crate::{Catalogue, Design, Guarantee, Model, Workload};

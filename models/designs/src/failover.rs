@@ -109,7 +109,7 @@ const INFO: DesignInfo = DesignInfo {
         ("a retried command is recognised", "It is in the log twice, and takes effect once."),
         ("the primary is gone", "It has not answered the monitor for the time `patience`."),
     ]),
-    functions: wrack_parts::FUNCTIONS,
+    functions: wrack_design_kit::FUNCTIONS,
     parameters: &[
         ParameterInfo::integer("databases", (3, 99), 3, "number of databases, named db-1, db-2 …")
             .drawn_from(3, 5),

@@ -91,7 +91,7 @@ const INFO: DesignInfo = DesignInfo {
         ("a retried command is recognised", "The store has already applied it."),
         ("a write meets a newer version", "The store rejects it."),
     ]),
-    functions: wrack_parts::FUNCTIONS,
+    functions: wrack_design_kit::FUNCTIONS,
     parameters: &[
         ParameterInfo::integer(
             "services",

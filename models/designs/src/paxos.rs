@@ -79,7 +79,7 @@ const INFO: DesignInfo = DesignInfo {
         "a proposer is overtaken",
         "Another one has a higher ballot for the same key.",
     )],
-    functions: wrack_parts::FUNCTIONS,
+    functions: wrack_design_kit::FUNCTIONS,
     parameters: &[ParameterInfo::integer("nodes", (1, 99), 5, "number of nodes, named n1, n2 …")
         .drawn_from(3, 5)],
     guarantees: &["AGREE", "ASSERT", "DUP", "LIN", "LIVE", "LUPD", "PHANTOM"],

@@ -85,7 +85,7 @@ const INFO: DesignInfo = DesignInfo {
         ("a retry is not affordable", "The budget is used up, and the client gets an answer."),
         ("there is no room for a call", "The backend rejects it at once."),
     ]),
-    functions: wrack_parts::FUNCTIONS,
+    functions: wrack_design_kit::FUNCTIONS,
     parameters: &[
         ParameterInfo::integer(
             "gateways",

@@ -109,7 +109,7 @@ const INFO: DesignInfo = DesignInfo {
             "The old owner has stopped serving it, and the next one has not confirmed it yet.",
         ),
     ]),
-    functions: wrack_parts::FUNCTIONS,
+    functions: wrack_design_kit::FUNCTIONS,
     parameters: &[
         ParameterInfo::integer("shards", (1, 100), 4, "number of shards, named shard-1, shard-2 …")
             .drawn_from(2, 7),

@@ -147,7 +147,7 @@ const INFO: DesignInfo = DesignInfo {
             "The store has a higher epoch while the lease still runs on the owner's clock.",
         ),
     ]),
-    functions: wrack_parts::FUNCTIONS,
+    functions: wrack_design_kit::FUNCTIONS,
     parameters: &[
         ParameterInfo::integer(
             "owners",

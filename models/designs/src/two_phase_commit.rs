@@ -31,10 +31,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use wrack_design_kit::is_read;
 use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::{Settings, SmolStr, Value};
-use wrack_parts::is_read;
 use wrack_sim::{Cluster, Design, Flow, NodeId, Request};
 
 use self::message::{Message, Part, Peer};

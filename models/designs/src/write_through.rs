@@ -82,7 +82,7 @@ const INFO: DesignInfo = DesignInfo {
         ("a retried change is recognised", "The database has already committed it."),
         ("a row is too old for the cache", "The cache has learned of a newer one since."),
     ]),
-    functions: wrack_parts::FUNCTIONS,
+    functions: wrack_design_kit::FUNCTIONS,
     parameters: &[
         ParameterInfo::integer("apps", (1, 100), 2, "number of apps, named app-1, app-2 …")
             .drawn_from(1, 4),

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 
 use wrack_history::picture::{Mark, Message, SpaceTime};
 use wrack_history::{FactRecord, Run, Trace, TraceEvent, TraceKind, TracedMessage};
-use wrack_words::fact::predicate;
-use wrack_words::text;
+use wrack_plain_text::fact::predicate;
+use wrack_plain_text::text;
 
 const MESSAGES_MAX: usize = 1_500;
 const MARKS_MAX: usize = 1_500;

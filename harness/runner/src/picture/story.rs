@@ -9,9 +9,9 @@ use wrack_history::picture::{Meaning, Step, StepKind, Story};
 use wrack_history::{
     Anomaly, Fact, FactRecord, Operation, Run, SmolStr, Trace, TraceEvent, TraceKind, TracedMessage,
 };
-use wrack_words::fact::{clause, is_change};
-use wrack_words::operation::{invocation, process_invocation, result};
-use wrack_words::text;
+use wrack_plain_text::fact::{clause, is_change};
+use wrack_plain_text::operation::{invocation, process_invocation, result};
+use wrack_plain_text::text;
 
 use super::named;
 use crate::{replay, story};

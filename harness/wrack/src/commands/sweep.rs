@@ -7,11 +7,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use wrack_history::seed::SEED_END;
+use wrack_plain_text::text::counted;
 use wrack_runner::swarm::{Coverage, is_general};
 use wrack_runner::sweep::{GroupReport, Record, Tally};
 use wrack_runner::{Case, parallel};
 use wrack_scenario::Scenario;
-use wrack_words::text::counted;
 
 use super::system::with_programs;
 use super::{files, limit_jobs, now, run, with_engine};

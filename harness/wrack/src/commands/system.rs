@@ -106,7 +106,7 @@ mod here {
     use crate::{Catalogue, cli};
 
     /// Whether this program repeats the beginning of an outer one, which has printed its messages already.
-    pub use wrack_hosts::is_inside as is_repeated;
+    pub use wrack_isolated_hosts::is_inside as is_repeated;
     pub use wrack_runner::system::threads_max;
 
     /// Replaces the designs of scenarios by running systems.
@@ -216,7 +216,7 @@ mod here {
             let message = "a description of a system cannot come from a pipe: save it as a file";
             return Err(Failure::usage(format!("{}: {message}", pipe.display())));
         }
-        match wrack_hosts::contain() {
+        match wrack_isolated_hosts::contain() {
             Ok(None) => Ok(()),
             Ok(Some(code)) => std::process::exit(code.into()),
             Err(error) => Err(Failure { exit: Exit::File, message: error.to_string() }),

@@ -13,8 +13,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use wrack_design_kit::{is_read, keyed, own_key};
 use wrack_history::{Fact, SmolStr, Value};
-use wrack_parts::{is_read, keyed, own_key};
 use wrack_sim::{Control, Cx, Node, NodeId, Reply, Request, Wire};
 
 use super::class::Class;

@@ -12,8 +12,8 @@
 
 use std::sync::Arc;
 
+use wrack_design_kit::is_read;
 use wrack_history::{Fact, SmolStr};
-use wrack_parts::is_read;
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
 use super::Rules;

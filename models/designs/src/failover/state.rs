@@ -1,6 +1,6 @@
 //! The state of a database: the committed entries of its log, applied in order.
 
-use wrack_parts::{Recall, Sessions, Table};
+use wrack_design_kit::{Recall, Sessions, Table};
 use wrack_sim::{FlowContext, Reply, Request};
 
 use super::message::Message;

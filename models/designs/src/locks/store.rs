@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use wrack_design_kit::{Recall, Sessions};
 use wrack_history::{Fact, SmolStr};
-use wrack_parts::{Recall, Sessions};
 use wrack_sim::{FlowContext, NodeId, Reply, Wire};
 
 use super::message::{Answer, Change, Held, Message, Peer, Question};

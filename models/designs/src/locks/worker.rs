@@ -10,8 +10,8 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use wrack_design_kit::{is_read, keyed, own_key};
 use wrack_history::{SmolStr, Value};
-use wrack_parts::{is_read, keyed, own_key};
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
 use super::message::{Answer, Change, Held, Message, Peer, Question};

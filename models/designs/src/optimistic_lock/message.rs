@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use wrack_parts::{Applied, Cell};
+use wrack_design_kit::{Applied, Cell};
 use wrack_sim::{Reply, Request, Wire};
 
 pub type Message = Wire<Peer>;

@@ -11,8 +11,8 @@
 
 use std::sync::Arc;
 
+use wrack_design_kit::{is_read, keyed, own_key};
 use wrack_history::SmolStr;
-use wrack_parts::{is_read, keyed, own_key};
 use wrack_sim::{Cx, Node, NodeId, Reply, Request, Wire};
 
 use super::message::{Message, Peer, Versioned, Write};

@@ -9,8 +9,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use wrack_design_kit::{Recall, Sessions};
 use wrack_history::{Fact, SmolStr};
-use wrack_parts::{Recall, Sessions};
 use wrack_sim::{FlowContext, Request, Wire};
 
 use super::message::{Message, Peer, Versioned, Write};

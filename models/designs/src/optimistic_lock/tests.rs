@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use wrack_design_kit::Cell;
 use wrack_history::Value;
-use wrack_parts::Cell;
 use wrack_sim::chance::Purpose;
 use wrack_sim::node::{Context, Effect, Effects, LazyStream};
 use wrack_sim::{Disk, Idempotency, Node, NodeId, Reply, Request, Tag, Wire};

@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use wrack_design_kit::is_read;
 use wrack_history::{Fact, SmolStr, Value};
-use wrack_parts::is_read;
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
 use super::Rules;
@@ -47,7 +47,7 @@ enum Answer {
 struct Orders {
     cx: FlowContext<Message>,
     rules: Rules,
-    orders: wrack_parts::Table,
+    orders: wrack_design_kit::Table,
     /// The last change of each session: its sequence number and its reply. A client has one
     /// operation open at a time, so a request with a lower number is a delayed duplicate, and no
     /// client waits for its response.
@@ -62,7 +62,7 @@ pub async fn orders(cx: FlowContext<Message>, rules: Rules) {
     let mut service = Orders {
         cx,
         rules,
-        orders: wrack_parts::Table::default(),
+        orders: wrack_design_kit::Table::default(),
         sessions: BTreeMap::new(),
         outbox: Table::new(rules.claims),
         row: 0,

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use wrack_parts::Table;
+use wrack_design_kit::Table;
 use wrack_sim::{FlowContext, NodeId, Reply, Wire};
 
 use super::Rules;

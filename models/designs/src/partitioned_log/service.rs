@@ -3,8 +3,8 @@
 //! One consumer at a time reads a partition, in order. So events that must stay in order belong in
 //! one partition, and the key identifies them.
 
+use wrack_design_kit::{is_read, keyed, own_key};
 use wrack_history::SmolStr;
-use wrack_parts::{is_read, keyed, own_key};
 use wrack_sim::chance::Digest;
 use wrack_sim::{FlowContext, Wire};
 

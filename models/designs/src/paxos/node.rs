@@ -12,9 +12,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use wrack_design_kit::{keyed, own_key};
 use wrack_history::SmolStr;
 use wrack_history::duration::MILLISECOND;
-use wrack_parts::{keyed, own_key};
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
 use super::Rules;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use wrack_design_kit::{Cell, Recall, Sessions, is_read};
 use wrack_history::{SmolStr, Value};
-use wrack_parts::{Cell, Recall, Sessions, is_read};
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Tag};
 
 use super::message::Message;

@@ -14,8 +14,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use wrack_design_kit::is_read;
 use wrack_history::{Fact, SmolStr, Value};
-use wrack_parts::is_read;
 use wrack_sim::{FlowContext, Idempotency, NodeId, Reply, Request, Wire};
 
 use super::message::{Charge, Message, Peer};

@@ -8,8 +8,8 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use wrack_design_kit::{Recall, Sessions, Table};
 use wrack_history::{Fact, SmolStr};
-use wrack_parts::{Recall, Sessions, Table};
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
 use super::message::{Event, Message, Peer};

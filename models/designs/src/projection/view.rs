@@ -18,8 +18,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use wrack_design_kit::{is_read, keyed, own_key};
 use wrack_history::{Fact, SmolStr, Value};
-use wrack_parts::{is_read, keyed, own_key};
 use wrack_sim::disk::DiskError;
 use wrack_sim::{Cx, Node, NodeId, Reply, Request, Wire};
 

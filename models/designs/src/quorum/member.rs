@@ -9,8 +9,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use wrack_design_kit::is_read;
 use wrack_history::{SmolStr, Value};
-use wrack_parts::is_read;
 use wrack_sim::disk::DiskError;
 use wrack_sim::{Cx, Node, NodeId, Reply, Request, Wire};
 

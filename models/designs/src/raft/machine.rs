@@ -1,8 +1,8 @@
 //! The replicated state machine, with the sessions of its clients (§8; thesis §6.3). It knows neither
 //! terms nor messages, so that another implementation of Raft can replicate it, too.
 
+use wrack_design_kit::{Recall, Sessions, Table};
 use wrack_history::{SmolStr, Value};
-use wrack_parts::{Recall, Sessions, Table};
 use wrack_sim::disk::{frame, read};
 use wrack_sim::{Context, Reply, Request};
 

@@ -12,7 +12,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use wrack_parts::{is_read, keyed, own_key};
+use wrack_design_kit::{is_read, keyed, own_key};
 use wrack_sim::{Cx, Node, NodeId, Reply, Request, Wire};
 
 use super::message::{Message, Peer};

@@ -7,9 +7,9 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use wrack_design_kit::{Recall, Sessions, Table, is_read};
 use wrack_history::Fact;
 use wrack_history::duration::SECOND;
-use wrack_parts::{Recall, Sessions, Table, is_read};
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
 use super::Rules;

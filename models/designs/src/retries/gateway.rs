@@ -8,9 +8,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use wrack_design_kit::{keyed, own_key};
 use wrack_history::SmolStr;
 use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_parts::{keyed, own_key};
 use wrack_sim::{FlowContext, Reply, Request, Wire};
 
 use super::message::{Message, Peer};

@@ -12,9 +12,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use wrack_design_kit::{is_read, keyed, own_key};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::{Fact, SmolStr};
-use wrack_parts::{is_read, keyed, own_key};
 use wrack_sim::{FlowContext, Idempotency, NodeId, Reply, Request, Wire};
 
 use super::SERVICES;

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use wrack_design_kit::{Cell, Sessions};
 use wrack_history::SmolStr;
-use wrack_parts::{Cell, Sessions};
 use wrack_sim::{NodeId, Request, Wire};
 
 pub type Message = Wire<Peer>;

@@ -14,9 +14,9 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use wrack_design_kit::{Recall, Sessions, is_read, keyed, own_key};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::{Fact, SmolStr};
-use wrack_parts::{Recall, Sessions, is_read, keyed, own_key};
 use wrack_sim::chance::Digest;
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 

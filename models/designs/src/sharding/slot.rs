@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use wrack_design_kit::{Applied, Cell, Recall, Sessions};
 use wrack_history::{SmolStr, Value};
-use wrack_parts::{Applied, Cell, Recall, Sessions};
 use wrack_sim::{NodeId, Request};
 
 use super::message::{Handover, Versioned};

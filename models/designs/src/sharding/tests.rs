@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use wrack_design_kit::{Cell, Sessions};
 use wrack_history::duration::SECOND;
 use wrack_history::{Setting, Value};
-use wrack_parts::{Cell, Sessions};
 use wrack_sim::{NodeId, Request};
 
 use super::Sharding;

@@ -10,7 +10,7 @@
 
 use std::sync::Arc;
 
-use wrack_parts::{Cell, is_read};
+use wrack_design_kit::{Cell, is_read};
 use wrack_sim::{Cx, Node, NodeId, Request, Wire};
 
 use super::message::{Message, Overwrite, Peer};

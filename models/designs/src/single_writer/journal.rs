@@ -11,8 +11,8 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use wrack_design_kit::own_key;
 use wrack_history::Fact;
-use wrack_parts::own_key;
 use wrack_sim::disk::DiskError;
 use wrack_sim::{Cx, Request};
 

@@ -17,8 +17,8 @@
 
 use std::sync::Arc;
 
+use wrack_design_kit::is_read;
 use wrack_history::{Fact, SmolStr};
-use wrack_parts::is_read;
 use wrack_sim::disk::DiskError;
 use wrack_sim::{Cx, Node, NodeId, Reply, Request, Wire};
 

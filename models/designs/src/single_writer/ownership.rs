@@ -15,8 +15,8 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use wrack_design_kit::Recall;
 use wrack_history::{Fact, SmolStr, Value};
-use wrack_parts::Recall;
 use wrack_sim::{Cx, Idempotency, NodeId, Reply, Request, Wire};
 
 use super::journal::Placed;

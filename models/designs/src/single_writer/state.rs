@@ -1,11 +1,11 @@
 //! The state that the store keeps and its owner works on: the keys, and the answers by session.
 //!
 //! The effect of a command and its answer change together, in one step and in one record on the disk
-//! ([`wrack_parts::Sessions`] explains why).
+//! ([`wrack_design_kit::Sessions`] explains why).
 
 use serde::{Deserialize, Serialize};
+use wrack_design_kit::{Applied, Cell, Recall, Sessions, Table};
 use wrack_history::{SmolStr, Value};
-use wrack_parts::{Applied, Cell, Recall, Sessions, Table};
 use wrack_sim::Idempotency;
 
 use super::message::{Command, Overwrite};
@@ -69,8 +69,8 @@ impl State {
 mod tests {
     use std::sync::Arc;
 
+    use wrack_design_kit::Recall;
     use wrack_history::Value;
-    use wrack_parts::Recall;
     use wrack_sim::{Idempotency, NodeId, Reply, Request, Tag};
 
     use super::State;

@@ -17,8 +17,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use wrack_design_kit::Recall;
 use wrack_history::{Fact, SmolStr, Value};
-use wrack_parts::Recall;
 use wrack_sim::{FlowContext, NodeId, Request, Wire};
 
 use super::message::{Command, Message, Overwrite, Peer};

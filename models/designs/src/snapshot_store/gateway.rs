@@ -10,8 +10,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use wrack_design_kit::{keyed, own_key};
 use wrack_history::{SmolStr, Value};
-use wrack_parts::{keyed, own_key};
 use wrack_sim::{Cx, Node, NodeId, Reply, Wire};
 
 use super::message::{Attempt, Commit, Message, Peer};

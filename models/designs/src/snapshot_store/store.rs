@@ -13,9 +13,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use wrack_design_kit::{Recall, Sessions};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::{Fact, Value};
-use wrack_parts::{Recall, Sessions};
 use wrack_sim::{FlowContext, Reply, Request, Wire};
 
 use super::Validate;

@@ -13,8 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use wrack_design_kit::is_read;
 use wrack_history::{SmolStr, Value};
-use wrack_parts::is_read;
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
 use super::Rules;

@@ -11,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use wrack_design_kit::{Recall, Sessions};
 use wrack_history::{Fact, SmolStr, Value};
-use wrack_parts::{Recall, Sessions};
 use wrack_sim::{FlowContext, Idempotency, NodeId, Reply, Wire};
 
 use super::message::{Message, Part, Peer, Vote};

@@ -4,8 +4,8 @@
 
 use std::sync::Arc;
 
+use wrack_design_kit::{Recall, Sessions, Table};
 use wrack_history::SmolStr;
-use wrack_parts::{Recall, Sessions, Table};
 use wrack_sim::{FlowContext, Reply, Request, Wire};
 
 use super::message::{Message, Peer, Row};

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use wrack_design_kit::Cell;
 use wrack_history::{SmolStr, Value};
-use wrack_parts::Cell;
 use wrack_sim::{Reply, Request, Wire};
 
 pub type Message = Wire<Peer>;

@@ -1,8 +1,8 @@
 //! The rules of the cache and the apps, each on one node. `scenarios/write-through` tests each variant.
 
+use wrack_design_kit::Cell;
 use wrack_history::duration::SECOND;
 use wrack_history::{Settings, Value};
-use wrack_parts::Cell;
 use wrack_sim::{Control, NodeId, Reply};
 
 use super::WriteThrough;

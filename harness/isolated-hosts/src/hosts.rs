@@ -1,0 +1,151 @@
+//! The hosts of a run: each is a network namespace with a virtual cable to the switch.
+
+use std::fs::File;
+use std::net::Ipv4Addr;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::{io, thread};
+
+use nix::sched::{CloneFlags, setns, unshare};
+use wrack_history::SmolStr;
+use wrack_history::load::Environment;
+use wrack_sim::NodeId;
+use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
+
+use crate::address::{KIND_MAX, Plan};
+use crate::cable::{self, Cable};
+use crate::contain;
+use crate::fabric::Fabric;
+use crate::health::Health;
+use crate::port::{self, Port};
+use crate::switch::Switch;
+
+/// The number of sets of hosts that this program has created. It makes the names of their ports unique.
+static SETS: AtomicU32 = AtomicU32::new(0);
+
+/// Hosts that reach each other through a switch, and cannot reach anything else. They are deleted when this is dropped.
+pub struct Hosts {
+    names: Vec<SmolStr>,
+    plan: Plan,
+    networks: Vec<File>,
+    switch: Switch,
+}
+
+impl Hosts {
+    /// Creates hosts with these names: first `servers` members, then the clients. `environment` sets the latencies.
+    ///
+    /// Errors: this program is not inside [`contain`](crate::contain), or there are more than 250 members or clients.
+    pub fn new(
+        seed: u64,
+        names: &[SmolStr],
+        servers: usize,
+        environment: &Environment,
+    ) -> io::Result<Self> {
+        let plan = Plan { hosts: names.len(), servers };
+        if servers.max(names.len().saturating_sub(servers)) > KIND_MAX {
+            return Err(io::Error::other(format!(
+                "at most {KIND_MAX} members and {KIND_MAX} clients are possible"
+            )));
+        }
+        let Some(network) = contain::network() else {
+            return Err(io::Error::other(
+                "hosts can only be created inside `wrack_isolated_hosts::contain`",
+            ));
+        };
+        let set = SETS.fetch_add(1, Ordering::Relaxed);
+        let (networks, ports) = in_thread(|| {
+            // The caller's thread may have entered a host.
+            setns(network, CloneFlags::CLONE_NEWNET)?;
+            networks(plan, set, network)
+        })?;
+        let switch = Switch::start(ports, Fabric::new(seed, plan, environment))?;
+        Ok(Self { names: names.to_vec(), plan, networks, switch })
+    }
+
+    /// The names of members, then of clients.
+    pub fn names(&self) -> &[SmolStr] {
+        &self.names
+    }
+
+    /// The address of a host.
+    pub fn address(&self, host: NodeId) -> Ipv4Addr {
+        self.plan.address(host)
+    }
+
+    /// Moves this thread to a host: sockets that it opens from now on belong to that host. Threads that it starts
+    /// inherit this.
+    pub fn enter(&self, host: NodeId) -> io::Result<()> {
+        Ok(setns(&self.networks[host.index()], CloneFlags::CLONE_NEWNET)?)
+    }
+
+    /// Adds a link rule. It applies to every frame that is sent or due from now on.
+    pub fn add_rule(&self, fault: FaultHandle, rule: LinkRule) -> RuleId {
+        self.switch.add_rule(fault, rule)
+    }
+
+    /// Makes a rule that cuts links refuse connections instead of dropping frames silently: a host that sends on a cut
+    /// connection receives a TCP reset. The other end notices nothing until it sends, too.
+    pub fn refuse(&self, rule: RuleId) {
+        self.switch.refuse(rule);
+    }
+
+    /// Removes a rule. The frames that it held back are sent on.
+    pub fn remove_rule(&self, rule: RuleId) {
+        self.switch.remove_rule(rule);
+    }
+
+    /// The number of frames that the fault has affected so far.
+    pub fn touched(&self, fault: FaultHandle) -> u64 {
+        self.switch.touched(fault)
+    }
+
+    /// Frames, losses and delays of the switch so far.
+    pub fn health(&self) -> Health {
+        self.switch.health()
+    }
+
+    /// The contents of `/etc/hosts` on every host.
+    pub(crate) fn table(&self) -> String {
+        let hosts = self.plan.ids().zip(&self.names);
+        let lines = hosts.map(|(host, name)| format!("{} {name}\n", self.address(host)));
+        ["127.0.0.1 localhost\n".to_owned(), "::1 localhost\n".to_owned()]
+            .into_iter()
+            .chain(lines)
+            .collect()
+    }
+}
+
+/// Runs `work` in a new thread, because it changes the namespaces of its thread.
+pub(crate) fn in_thread<T: Send>(work: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
+    thread::scope(|scope| scope.spawn(work).join().expect("the work does not panic"))
+}
+
+/// Creates the networks of all hosts. The switch's ends of their cables are in this thread's network namespace.
+fn networks(plan: Plan, set: u32, switch: &File) -> io::Result<(Vec<File>, Vec<Port>)> {
+    let room = port::room()?;
+    let cables = plan.ids().map(|host| Cable {
+        port: format!("w{set}.{}", host.0),
+        switch,
+        hardware: Plan::hardware(host),
+        address: plan.address(host),
+        room,
+    });
+    let cables: Vec<_> = cables.collect();
+    let networks = thread::scope(|scope| {
+        let threads = cables.iter().map(|cable| scope.spawn(|| new_network(cable)));
+        let threads: Vec<_> = threads.collect();
+        let joined = threads.into_iter().map(|thread| thread.join().expect("it does not panic"));
+        joined.collect::<io::Result<Vec<_>>>()
+    })?;
+    let ports = cables.iter().map(|cable| {
+        cable::raise(&cable.port)?;
+        Port::open(&cable.port)
+    });
+    Ok((networks, ports.collect::<io::Result<_>>()?))
+}
+
+/// Creates a network namespace with a cable to the switch. This thread stays in the namespace, and must end afterwards.
+fn new_network(cable: &Cable) -> io::Result<File> {
+    unshare(CloneFlags::CLONE_NEWNET)?;
+    cable::lay(cable)?;
+    File::open("/proc/thread-self/ns/net")
+}

@@ -1,0 +1,96 @@
+//! Runs processes on isolated hosts, connected by a switch that injects network faults.
+//!
+//! A program calls [`begin`] first and then [`contain`]. It continues inside namespaces from which no packet can leave
+//! the machine. There it creates [`Hosts`]. Each host is a network namespace with one virtual cable to a switch in this
+//! program. The switch applies the link rules of the simulator to every frame. So a partition, a loss or a delay has
+//! the same meaning for a real system as in a simulated run. A [`Process`] is a program on such a host.
+//!
+//! ```no_run
+//! use std::fs::File;
+//! use std::path::Path;
+//! use std::process::ExitCode;
+//!
+//! use wrack_history::load::Environment;
+//! use wrack_history::setting::Delay;
+//! use wrack_isolated_hosts::{Hosts, Process, Program};
+//! use wrack_sim::NodeId;
+//! use wrack_sim::network::{LinkAction, LinkRule, Messages};
+//!
+//! fn main() -> std::io::Result<ExitCode> {
+//!     wrack_isolated_hosts::begin();
+//!     if let Some(code) = wrack_isolated_hosts::contain()? {
+//!         return Ok(code.into());
+//!     }
+//!     let [peer_latency, client_latency, sync_latency] = [0; 3].map(Delay::constant);
+//!     let environment = Environment { peer_latency, client_latency, sync_latency };
+//!     let hosts = Hosts::new(7, &["n1", "n2", "c1"].map(Into::into), 2, &environment)?;
+//!     let redis = Program::new("redis-server", Path::new("data/n1"))
+//!         .args(["--bind", "0.0.0.0", "--protected-mode", "no"]);
+//!     let mut n1 = Process::start(&hosts, NodeId(0), &redis, File::create("data/n1.log")?)?;
+//!     hosts.enter(NodeId(2))?; // This thread is now on the client's host and can reach `hosts.address(NodeId(0))`.
+//!     let (from, to) = ([NodeId(0)].into_iter().collect(), [NodeId(2)].into_iter().collect());
+//!     let rule = LinkRule { id: 0, from, to, messages: Messages::All, action: LinkAction::Cut };
+//!     let cut = hosts.add_rule(0, rule);
+//!     hosts.remove_rule(cut);
+//!     println!("the cut touched {} frames", hosts.touched(0));
+//!     n1.kill()?;
+//!     Ok(ExitCode::SUCCESS)
+//! }
+//! ```
+//!
+//! The crate needs no other program. It needs no root privileges where the system lets ordinary users create
+//! namespaces. It works only on Linux; on other systems, [`contain`] returns an error that names alternatives.
+
+#![allow(clippy::disallowed_methods, reason = "time, threads and the environment are real here")]
+
+#[cfg(target_os = "linux")]
+mod address;
+#[cfg(target_os = "linux")]
+mod attend;
+#[cfg(target_os = "linux")]
+mod cable;
+#[cfg(target_os = "linux")]
+mod clock;
+#[cfg(target_os = "linux")]
+mod contain;
+#[cfg(target_os = "linux")]
+mod disk;
+#[cfg(not(target_os = "linux"))]
+mod elsewhere;
+#[cfg(target_os = "linux")]
+mod fabric;
+#[cfg(target_os = "linux")]
+mod guest;
+mod health;
+#[cfg(target_os = "linux")]
+mod hosts;
+#[cfg(target_os = "linux")]
+mod netlink;
+#[cfg(target_os = "linux")]
+mod port;
+#[cfg(target_os = "linux")]
+mod process;
+mod program;
+#[cfg(target_os = "linux")]
+mod refusal;
+#[cfg(target_os = "linux")]
+mod reset;
+#[cfg(target_os = "linux")]
+mod room;
+#[cfg(target_os = "linux")]
+mod switch;
+#[cfg(target_os = "linux")]
+mod user;
+
+#[cfg(not(target_os = "linux"))]
+pub use self::elsewhere::{Disk, Hosts, Process, begin, check_clocks, contain, is_inside};
+pub use self::health::Health;
+pub use self::program::{Program, inherited};
+#[cfg(target_os = "linux")]
+pub use self::{
+    clock::check_clocks,
+    contain::{begin, contain, is_inside},
+    disk::Disk,
+    hosts::Hosts,
+    process::Process,
+};
