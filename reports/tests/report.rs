@@ -5,8 +5,8 @@ mod gameday;
 mod sample;
 
 use wrack_history::check::Check;
+use wrack_history::check::{Assumption, SESSIONS_ONLY};
 use wrack_history::gate::Unit;
-use wrack_history::import::{Assumption, SESSIONS_ONLY};
 use wrack_history::picture::{
     Budget, Burn, Causes, Continued, Decisive, Mark, Meaning, Message, Metric, Series, SpaceTime,
     Step, StepKind, Story, series,

@@ -1,8 +1,53 @@
-//! The result of checking a history that was recorded elsewhere.
+//! A history that was recorded elsewhere, and the result of checking it.
 
 use crate::certificate::{Linearization, Order};
-use crate::import::{Assumption, SESSIONS_ONLY};
+use crate::history::History;
 use crate::run::Run;
+use crate::value::Value;
+
+/// What a check needs of a file. Hidden: it keeps the checks independent of the importers.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct Recording {
+    /// The history in the form that the model expects.
+    pub history: History,
+    /// The initial value of all objects; `Nil`: the initial value of the model.
+    pub initial: Value,
+    /// All decisions that the file does not determine.
+    pub assumed: Vec<Assumption>,
+}
+
+impl Recording {
+    /// Whether the history has a real-time order.
+    pub fn has_times(&self) -> bool {
+        !self.assumed.iter().any(Assumption::excludes_real_time)
+    }
+}
+
+/// A decision about a fact that the file does not contain.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Assumption {
+    /// The subject: `format`, `model`, `initial`, `failed_cas`, `nil_reads`, `keys`, `times` (see
+    /// [`SESSIONS_ONLY`]), `unit`, `order`, `clocks`, `processes`, `writes`, `nemesis`.
+    pub name: &'static str,
+    /// The assumed value.
+    pub value: Value,
+    /// The assumption as a sentence.
+    pub words: String,
+}
+
+/// The value of the assumption `times` if a history contains only the order within each session.
+/// Its sessions become its processes. The order between operations of different processes then has
+/// no meaning.
+pub const SESSIONS_ONLY: &str = "sessions";
+
+impl Assumption {
+    /// Whether this says that only the order within each process is known.
+    #[doc(hidden)]
+    pub fn excludes_real_time(&self) -> bool {
+        self.name == "times" && self.value == Value::from(SESSIONS_ONLY)
+    }
+}
 
 /// A history that was read from a file, and its judgements.
 #[derive(Clone, Debug, Default)]

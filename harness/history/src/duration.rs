@@ -37,7 +37,8 @@ pub fn parse(text: &str) -> Result<u64, String> {
 }
 
 /// Reads a decimal number times `scale` without floating point, rounded down.
-pub(crate) fn scaled(number: &str, scale: u64) -> Option<u64> {
+#[doc(hidden)]
+pub fn scaled(number: &str, scale: u64) -> Option<u64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
     let mut total = whole.parse::<u64>().ok()?.checked_mul(scale)?;
     if fraction.is_empty() || fraction.len() > 18 || !fraction.bytes().all(|b| b.is_ascii_digit()) {

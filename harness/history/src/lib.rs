@@ -14,7 +14,6 @@ pub mod fault;
 pub mod gameday;
 pub mod gate;
 pub mod history;
-pub mod import;
 pub mod limit;
 pub mod load;
 #[doc(hidden)]
@@ -24,7 +23,8 @@ pub mod picture;
 pub mod run;
 pub mod seed;
 pub mod setting;
-mod shared;
+#[doc(hidden)]
+pub mod shared;
 pub mod shell;
 pub mod swarm;
 pub mod text;

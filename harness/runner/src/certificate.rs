@@ -9,7 +9,7 @@ mod linearization;
 use std::collections::BTreeMap;
 
 use wrack_history::certificate::{Certificate, FORMAT, Order};
-use wrack_history::import::Imported;
+use wrack_history::check::Recording;
 use wrack_history::{Operation, Outcome, SmolStr, Value};
 use wrack_sequential::Specification;
 
@@ -23,7 +23,7 @@ const LINEARIZABLE: SmolStr = SmolStr::new_static("linearizable");
 /// Returns the proven levels, or `linearizable`. Errors: the first violation, as a sentence.
 pub fn verify(
     certificate: &Certificate,
-    imported: &Imported,
+    recording: &Recording,
     own: &Own,
 ) -> Result<Vec<SmolStr>, String> {
     if certificate.format != FORMAT {
@@ -31,16 +31,16 @@ pub fn verify(
     }
     let mut shown = Vec::new();
     for order in &certificate.orders {
-        let replay = Replay::of(certificate, order, imported)?;
+        let replay = Replay::of(certificate, order, recording)?;
         for level in &order.levels {
             replay.verify(level).map_err(|reason| format!("{level}: {reason}"))?;
             shown.push(level.clone());
         }
     }
     if !certificate.linearizations.is_empty() {
-        let (initial, own) = (&imported.initial, own.models());
+        let (initial, own) = (&recording.initial, own.models());
         let specification = Specification { model: &certificate.model, initial, own };
-        let operations = &imported.history.operations;
+        let operations = &recording.history.operations;
         linearization::verify(specification, &certificate.linearizations, operations)?;
         shown.push(LINEARIZABLE);
     }
@@ -102,9 +102,9 @@ impl<'a> Replay<'a> {
     fn of(
         certificate: &Certificate,
         order: &Order,
-        imported: &'a Imported,
+        recording: &'a Recording,
     ) -> Result<Self, String> {
-        let operations = commits(order, &imported.history.operations)?;
+        let operations = commits(order, &recording.history.operations)?;
         let serial = order.snapshots.is_empty();
         if !serial && order.snapshots.len() != operations.len() {
             return Err("the number of snapshots differs from the number of commits".into());
@@ -135,10 +135,10 @@ impl<'a> Replay<'a> {
             txns.push(Txn { operation, snapshot, reads: Vec::new(), writes, previous: None });
         }
         let mut replay =
-            Self { txns, writers: Vec::new(), real_time: imported.has_times(), dirty: None };
-        let failed = failed(&imported.history.operations, &operations)?;
+            Self { txns, writers: Vec::new(), real_time: recording.has_times(), dirty: None };
+        let failed = failed(&recording.history.operations, &operations)?;
         let reading = Reading { keys: &keys, numbers: &numbers, is_list, failed };
-        replay.resolve(&reading, &imported.initial)?;
+        replay.resolve(&reading, &recording.initial)?;
         replay.writers = keys.into_iter().map(|key| key.writers).collect();
         replay.link_sessions();
         Ok(replay)
@@ -551,14 +551,15 @@ impl<'a> Reading<'_, 'a> {
 #[cfg(test)]
 mod tests {
     use wrack_history::certificate::{Certificate, FORMAT, Order};
-    use wrack_history::import::{Imported, Reading, read};
+    use wrack_history::check::Recording;
+    use wrack_importers::{Reading, read};
 
     use super::verify;
     use crate::catalogue::Own;
 
-    fn imported(text: &str) -> Imported {
+    fn recording(text: &str) -> Recording {
         let reading = Reading { model: "rw-register", ..Reading::default() };
-        read("history", text.as_bytes(), &reading).unwrap()
+        read("history", text.as_bytes(), &reading).unwrap().into()
     }
 
     fn check(
@@ -579,7 +580,7 @@ mod tests {
             orders: vec![order],
             linearizations: Vec::new(),
         };
-        match (verify(&certificate, &imported(text), &Own::default()), expected) {
+        match (verify(&certificate, &recording(text), &Own::default()), expected) {
             (Ok(_), Ok(())) => (),
             (Err(reason), Err(part)) => assert!(reason.contains(part), "{reason}"),
             (found, expected) => panic!("{found:?}, not {expected:?}"),

@@ -9,8 +9,7 @@ use std::collections::BTreeSet;
 use wrack_checkers::{Evidence, Guarantee, Levels};
 use wrack_history::catalogue::ParameterKind;
 use wrack_history::certificate::Linearization;
-use wrack_history::check::Check;
-use wrack_history::import::{Assumption, Imported};
+use wrack_history::check::{Assumption, Check, Recording};
 use wrack_history::run::Phases;
 use wrack_history::{
     Judgement, Moment, Operation, Run, Setting, Settings, Value, Verdict, duration, shell,
@@ -74,19 +73,19 @@ impl CheckOptions<'_> {
 }
 
 /// Judges a history from the file `path`.
-pub fn check(path: &str, imported: Imported, question: &Question<'_>) -> Check {
-    check_beside(path, imported, question, &CheckOptions::default())
+pub fn check(path: &str, recording: Recording, question: &Question<'_>) -> Check {
+    check_beside(path, recording, question, &CheckOptions::default())
 }
 
 /// Judges a history from the file `path`, with further options.
 pub fn check_beside(
     path: &str,
-    imported: Imported,
+    recording: Recording,
     question: &Question<'_>,
     beside: &CheckOptions<'_>,
 ) -> Check {
-    let (real_time, no_times) = (imported.has_times(), properties::no_times(&imported));
-    let Imported { mut history, initial, mut assumed, .. } = imported;
+    let (real_time, no_times) = (recording.has_times(), properties::no_times(&recording));
+    let Recording { mut history, initial, mut assumed } = recording;
     if question.model == "kv" {
         history.operations.iter_mut().for_each(without_empty_texts);
     }

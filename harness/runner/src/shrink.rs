@@ -401,7 +401,6 @@ impl Size {
 }
 
 #[cfg(test)]
-#[path = "../benches/repository/mod.rs"]
 mod repository;
 
 #[cfg(test)]

@@ -456,7 +456,7 @@ pub enum VersionOrder {
     Acknowledged,
 }
 
-impl From<FailedCas> for wrack_history::import::FailedCas {
+impl From<FailedCas> for wrack_importers::FailedCas {
     fn from(failed: FailedCas) -> Self {
         match failed {
             FailedCas::Observed => Self::Observed,

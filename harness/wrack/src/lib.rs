@@ -200,11 +200,16 @@ mod source;
 mod sweeps;
 mod trial;
 
+/// Operations, facts, verdicts and runs, their codecs, and the readers of histories that other programs recorded.
+pub mod history {
+    pub use wrack_history::*;
+    pub use wrack_importers as import;
+}
+
 /// The types of a guarantee and of the evidence that it judges.
 pub use wrack_checkers::{Evidence, Guarantee, Invariant, Judge};
 /// Parts of designs: a replicated table of keys, and the table by which a node recognises retried commands.
 pub use wrack_design_kit as parts;
-pub use wrack_history as history;
 pub use wrack_history::catalogue::{
     DefaultSetting, DesignInfo, Extent, GuaranteeInfo, ModelInfo, NamedDoc, ParameterInfo,
     ParameterKind, Tolerance, VariantInfo, WorkloadInfo,

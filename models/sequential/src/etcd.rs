@@ -524,7 +524,7 @@ mod tests {
     use crate::testing::{check, check_refused, info, ok};
 
     fn parse(text: &str) -> Value {
-        wrack_history::import::value("a value", text).unwrap()
+        wrack_importers::value("a value", text).unwrap()
     }
 
     fn put(key: &str, at: i64, value: &str, answer: &str) -> Operation {

@@ -1,6 +1,6 @@
 //! Results that the model ignores, so that users do not assume that they were judged.
 
-use wrack_history::import::Assumption;
+use wrack_history::check::Assumption;
 use wrack_history::{Operation, Value};
 use wrack_sequential::{Model, Specification};
 

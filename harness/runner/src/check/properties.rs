@@ -2,7 +2,7 @@
 
 use wrack_checkers::Guarantee;
 use wrack_history::catalogue::ParameterKind;
-use wrack_history::import::{Assumption, Imported};
+use wrack_history::check::{Assumption, Recording};
 use wrack_history::{History, Judgement, Operation, Value, Verdict};
 
 /// Whether objects of this model with this initial value depend on time.
@@ -23,8 +23,8 @@ pub(super) struct Properties<'a> {
 }
 
 /// Why durations cannot be measured in a history; `None` if they can.
-pub(super) fn no_times(imported: &Imported) -> Option<String> {
-    let times = imported.assumed.iter().find(|one| one.name == "times")?;
+pub(super) fn no_times(recording: &Recording) -> Option<String> {
+    let times = recording.assumed.iter().find(|one| one.name == "times")?;
     Some(match times.value == Value::from("partial") {
         true => format!("this guarantee measures durations, but {}", times.words),
         false => "this guarantee measures durations, but the history has no times".to_owned(),

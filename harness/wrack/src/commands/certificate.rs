@@ -4,8 +4,8 @@ use std::fs::File;
 use std::io::BufReader;
 
 use wrack_history::certificate::Certificate;
-use wrack_history::import::Reading;
 use wrack_history::shell;
+use wrack_importers::Reading;
 use wrack_runner::certificate;
 
 use super::check::{format, initial, read_history};
@@ -32,7 +32,7 @@ pub fn verify(designs: &Catalogue, options: &VerifyCertificate) -> Result<Exit, 
     let reading = Reading { model: &read.model, initial, failed_cas: None, from };
     let imported = read_history(&options.history, &reading)?;
     let name = options.history.display();
-    match certificate::verify(&read, &imported, designs.own()) {
+    match certificate::verify(&read, &imported.into(), designs.own()) {
         Ok(levels) if levels.is_empty() => {
             print(format!("{name}: the certificate contains no orders, so it proves nothing\n"))?;
             Ok(Exit::Unknown)

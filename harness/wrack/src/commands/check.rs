@@ -7,8 +7,8 @@ mod watch;
 use std::path::Path;
 
 use clap::ValueEnum;
-use wrack_history::import::{self, Reading, Recorded};
 use wrack_history::{Setting, Value, duration, shell};
+use wrack_importers::{Reading, Recorded};
 use wrack_runner::{ANOMALIES, Asked, CheckOptions, Question};
 
 use crate::Catalogue;
@@ -62,7 +62,7 @@ pub fn check(designs: &Catalogue, options: &cli::Check) -> Result<Exit, Failure>
                 let report = |progress: wrack_runner::Progress<'_>| watch.update(&progress);
                 let beside = CheckOptions { ignored: &ignored, watch: Some(&report) };
                 let mut check =
-                    wrack_runner::check_beside(&source.name, imported, &question, &beside);
+                    wrack_runner::check_beside(&source.name, imported.into(), &question, &beside);
                 check.run.replay = again(options);
                 watch.outcome(|outcome| outcome.add(&check, options))?;
             }
@@ -89,7 +89,7 @@ pub fn model(options: &cli::Check) -> Result<(&str, Option<Value>), Failure> {
         let (name, value) = setting.split_once('=').ok_or_else(|| {
             Failure::usage(format!("a setting of a model is written NAME=VALUE, not \"{setting}\""))
         })?;
-        let plain = import::value("--model", value).unwrap_or_else(|_| value.into());
+        let plain = wrack_importers::value("--model", value).unwrap_or_else(|_| value.into());
         Ok(Value::pair(name.into(), plain))
     };
     let settings = settings.split(',').map(setting).collect::<Result<Vec<_>, Failure>>()?;
@@ -187,7 +187,7 @@ fn acknowledged(guarantees: &mut [Asked]) -> Result<(), Failure> {
 
 /// Parses the value of `--initial`.
 pub fn initial(text: Option<&str>) -> Result<Option<Value>, Failure> {
-    let read = text.map(|text| import::value("--initial", text));
+    let read = text.map(|text| wrack_importers::value("--initial", text));
     read.transpose().map_err(|error| Failure::usage(error.to_string()))
 }
 
@@ -227,7 +227,7 @@ fn read(
     initial: Option<Value>,
     options: &cli::Check,
     guess: Option<&mut Guess>,
-) -> Result<import::Imported, Failure> {
+) -> Result<wrack_importers::Imported, Failure> {
     let from = options.from.as_deref().map(format).transpose()?;
     let failed_cas = options.failed_cas.map(Into::into);
     let model = model(options)?.0;
@@ -250,15 +250,18 @@ fn read(
 }
 
 /// Reads a history that was recorded elsewhere.
-pub fn read_history(path: &Path, reading: &Reading<'_>) -> Result<import::Imported, Failure> {
+pub fn read_history(
+    path: &Path,
+    reading: &Reading<'_>,
+) -> Result<wrack_importers::Imported, Failure> {
     let mut sources = parts::sources(&[path.to_owned()], false)?;
     let source = sources.pop().expect("one path is one history");
     source.read(reading)?.imported(reading).map_err(parts::failure)
 }
 
-pub fn format(name: &str) -> Result<&'static import::Format, Failure> {
-    import::by_name(name).ok_or_else(|| {
-        let names: Vec<&str> = import::ALL.iter().map(|format| format.name).collect();
+pub fn format(name: &str) -> Result<&'static wrack_importers::Format, Failure> {
+    wrack_importers::by_name(name).ok_or_else(|| {
+        let names: Vec<&str> = wrack_importers::ALL.iter().map(|format| format.name).collect();
         Failure::usage(format!("unknown format \"{name}\": use one of {}", names.join(", ")))
     })
 }

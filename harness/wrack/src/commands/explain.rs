@@ -8,7 +8,7 @@ use wrack_history::catalogue::{
     VariantInfo,
 };
 use wrack_history::setting::Setting;
-use wrack_history::{Catalogue as Names, import, shell};
+use wrack_history::{Catalogue as Names, shell};
 use wrack_scenario::Scenario;
 
 use super::files;
@@ -63,7 +63,7 @@ fn page_of(catalogue: &Names, is: &dyn Fn(&str) -> bool) -> Option<String> {
         return Some(exit::TABLE.iter().map(line).collect());
     }
     if is(HISTORY) {
-        return Some(import::RECORDING.to_owned());
+        return Some(wrack_importers::RECORDING.to_owned());
     }
     let designs = catalogue.designs.iter();
     if let Some(info) = designs.clone().find(|d| is(d.name) || d.codes.iter().any(|c| is(c))) {
@@ -93,7 +93,7 @@ fn page_of(catalogue: &Names, is: &dyn Fn(&str) -> bool) -> Option<String> {
     if let Some(info) = catalogue.anomalies.iter().find(|anomaly| is(anomaly.name)) {
         return Some(format!("{} (anomaly of transactions)\n\n{}\n", info.name, wrap(info.doc)));
     }
-    if let Some(format) = import::ALL.iter().find(|format| is(format.name)) {
+    if let Some(format) = wrack_importers::ALL.iter().find(|format| is(format.name)) {
         return Some(format!("{} (format of histories)\n\n{}\n", format.name, wrap(format.doc)));
     }
     let variants = designs.flat_map(|info| info.variants.iter().map(move |one| (info.name, one)));
@@ -117,7 +117,7 @@ fn unknown(catalogue: &Names, name: &str) -> Failure {
     }
     let scenarios = source::names();
     let mut names: Vec<&str> = vec!["exit-codes", HISTORY];
-    names.extend(import::ALL.iter().map(|format| format.name));
+    names.extend(wrack_importers::ALL.iter().map(|format| format.name));
     names.extend(scenarios.iter().map(String::as_str));
     names.extend(catalogue.designs.iter().flat_map(|design| {
         let variants = design.variants.iter().map(|variant| variant.name);

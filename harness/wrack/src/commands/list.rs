@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use wrack_history::catalogue::EngineInfo;
-use wrack_history::{import, shell};
+use wrack_history::shell;
 use wrack_runner::engines;
 use wrack_scenario::Scenario;
 
@@ -94,8 +94,10 @@ fn rows(designs: &Catalogue, kind: Kind) -> Result<Vec<Row>, Failure> {
         Kind::Systems => systems(designs),
         Kind::Engines => engines::ALL.into_iter().map(engine).collect(),
         Kind::Formats => {
-            let row = |format: &&import::Format| Row::new(format.name, first_sentence(format.doc));
-            import::ALL.iter().map(row).collect()
+            let row = |format: &&wrack_importers::Format| {
+                Row::new(format.name, first_sentence(format.doc))
+            };
+            wrack_importers::ALL.iter().map(row).collect()
         }
     })
 }

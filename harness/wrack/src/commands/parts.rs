@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
-use wrack_history::import::{self, ImportError, Reading, Recorded};
+use wrack_importers::{ImportError, Reading, Recorded};
 
 use crate::exit::Failure;
 use crate::source::STANDARD_INPUT;
@@ -139,6 +139,6 @@ impl Source {
     pub fn model_of_results(&self) -> Option<&'static str> {
         let is_of_jepsen = |file: &&PathBuf| OF_JEPSEN.iter().any(|name| file.ends_with(name));
         let results = self.files.first().filter(is_of_jepsen)?.with_file_name(RESULTS);
-        import::model_of_results(&String::from_utf8_lossy(&std::fs::read(results).ok()?))
+        wrack_importers::model_of_results(&String::from_utf8_lossy(&std::fs::read(results).ok()?))
     }
 }

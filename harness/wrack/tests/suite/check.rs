@@ -6,7 +6,7 @@ use std::process::Stdio;
 
 use crate::program::{Ran, ran, root, run, short_scenario, wrack};
 
-const DATA: &str = "harness/history/tests/data";
+const DATA: &str = "harness/importers/tests/data";
 
 fn check(file: &str, words: &[&str]) -> Ran {
     let path = format!("{DATA}/{file}");

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use wrack_history::certificate::{Certificate, FORMAT};
-use wrack_history::check::Check;
-use wrack_history::{Judgement, Verdict, import};
+use wrack_history::check::{Check, Recording};
+use wrack_history::{Judgement, Verdict};
 use wrack_runner::{Own, Question, STATES_MAX, asked};
 
-#[path = "../../../history/tests/conformance/cases.rs"]
+#[path = "../../../importers/tests/conformance/cases.rs"]
 mod cases;
 
 use cases::{Case, cases};
@@ -26,7 +26,7 @@ const SLOW: &[&str] = &["histories/polysi-plume/twitter"];
 
 /// What is found, and whether the file has times.
 fn judged(case: &Case) -> (Check, bool) {
-    let imported = case.read().unwrap_or_else(|error| panic!("{error}"));
+    let recording = Recording::from(case.read().unwrap_or_else(|error| panic!("{error}")));
     let own = Own::default();
     let guarantees = case.guarantee.map(|text| asked(text, &own).expect("the guarantee exists"));
     let guarantees: Vec<_> = guarantees.into_iter().collect();
@@ -38,9 +38,9 @@ fn judged(case: &Case) -> (Check, bool) {
         certify: true,
         own: &own,
     };
-    let check = wrack_runner::check(&case.name, imported.clone(), &question);
-    verify(case, &check, &imported);
-    (check, imported.has_times())
+    let check = wrack_runner::check(&case.name, recording.clone(), &question);
+    verify(case, &check, &recording);
+    (check, recording.has_times())
 }
 
 fn algorithm(check: &Check) -> String {
@@ -50,7 +50,7 @@ fn algorithm(check: &Check) -> String {
 }
 
 /// What holds has a certificate, and that is accepted.
-fn verify(case: &Case, check: &Check, imported: &import::Imported) {
+fn verify(case: &Case, check: &Check, recording: &Recording) {
     let certificate = Certificate {
         format: FORMAT.into(),
         model: case.model.into(),
@@ -60,7 +60,7 @@ fn verify(case: &Case, check: &Check, imported: &import::Imported) {
     if !check.uncertified.is_empty() {
         return;
     }
-    let shown = wrack_runner::certificate::verify(&certificate, imported, &Own::default());
+    let shown = wrack_runner::certificate::verify(&certificate, recording, &Own::default());
     let shown = shown.unwrap_or_else(|reason| panic!("{}: {reason}", case.name));
     let hold = check.levels.iter().filter(|(_, holds)| *holds == Some(true));
     let is_linearizable = usize::from(has_linearizations(check));

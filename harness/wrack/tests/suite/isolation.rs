@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::program::{Ran, run};
 
-const DATA: &str = "harness/history/tests/data";
+const DATA: &str = "harness/importers/tests/data";
 
 fn check(file: &str, words: &[&str]) -> Ran {
     let path = format!("{DATA}/{file}");

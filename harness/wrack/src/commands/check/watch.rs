@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 
 use wrack_history::check::Check;
 use wrack_history::history::Counts;
-use wrack_history::import::Imported;
 use wrack_history::{Judgement, Run, Verdict, duration};
+use wrack_importers::Imported;
 use wrack_runner::Progress;
 
 use super::outcome::Outcome;

@@ -1,0 +1,407 @@
+//! Operations of the clients in etcd's robustness tests: one JSON object per operation, one file
+//! per client.
+//!
+//! ```text
+//! {"ClientId":4,"Input":{"Type":"range","Range":{"Start":"a","End":"z","Limit":10,"Revision":0}},
+//!  "Call":12,"Output":{"Range":{"KVs":[…],"Count":2},"Revision":3,"Error":""},"Return":15}
+//! ```
+//! `Call` and `Return` are nanoseconds on one clock, so the files of a run are parts of one
+//! history. After an error, an operation that could change data is indeterminate, and a read has no
+//! result. A client with an indeterminate operation continues as another process. The format
+//! replaces long values by their hash. A range request for keys only returns no values, and `nil`
+//! stands for each missing value. A condition compares the revision of a key, or its version if the
+//! expected version is not 0.
+//! The model `etcd` has no leases, so they are refused. Defragmentation and compaction are skipped,
+//! because they change nothing that a client reads.
+//! Source: <https://github.com/etcd-io/etcd>, `tests/robustness/report` and `model`.
+
+use std::borrow::Cow;
+
+use serde::Deserialize;
+use smol_str::SmolStr;
+use wrack_history::value::Value;
+
+use super::clock::Written;
+use super::event::{Event, Kind, Subject};
+use super::forms::{Form, Forms, Notation, first_object};
+use super::jepsen_json::from_json;
+use super::recorder::Recorder;
+use super::source::Source;
+use super::{Format, Read, Stop, contains};
+
+pub const FORMAT: Format = Format {
+    name: "etcd-robustness",
+    doc: "Operations of etcd's robustness tests: JSON objects with ClientId, Input, Call, Output and \
+          Return. The files of a folder are parts of one history.",
+    recognises,
+    read: Read::Recorded(read),
+    failed_cas: None,
+    initial: Value::Nil,
+};
+
+fn recognises(head: &[u8]) -> bool {
+    let names = ["\"ClientId\"", "\"Input\"", "\"Type\""];
+    first_object(head).is_some() && names.iter().all(|name| contains(head, name))
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Line<'a> {
+    client_id: u32,
+    #[serde(borrow)]
+    input: Input<'a>,
+    call: u64,
+    #[serde(borrow)]
+    output: Output<'a>,
+    #[serde(rename = "Return")]
+    complete: u64,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Input<'a> {
+    #[serde(borrow, rename = "Type")]
+    kind: Cow<'a, str>,
+    #[serde(borrow, default)]
+    range: Option<Range<'a>>,
+    #[serde(borrow, default)]
+    txn: Option<Txn<'a>>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Range<'a> {
+    #[serde(borrow)]
+    start: Cow<'a, str>,
+    #[serde(borrow, default)]
+    end: Cow<'a, str>,
+    #[serde(default)]
+    limit: i64,
+    #[serde(default)]
+    keys_only: bool,
+    #[serde(default)]
+    revision: i64,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Txn<'a> {
+    #[serde(borrow, default)]
+    conditions: Option<Vec<Condition<'a>>>,
+    #[serde(borrow, default)]
+    operations_on_success: Option<Vec<Small<'a>>>,
+    #[serde(borrow, default)]
+    operations_on_failure: Option<Vec<Small<'a>>>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase", deny_unknown_fields)]
+struct Condition<'a> {
+    #[serde(borrow)]
+    key: Cow<'a, str>,
+    #[serde(default)]
+    expected_revision: i64,
+    #[serde(default)]
+    expected_version: i64,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Small<'a> {
+    #[serde(borrow, rename = "Type")]
+    kind: Cow<'a, str>,
+    #[serde(borrow, default)]
+    range: Option<Range<'a>>,
+    #[serde(borrow, default)]
+    put: Option<Put<'a>>,
+    #[serde(borrow, default)]
+    delete: Option<Delete<'a>>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Put<'a> {
+    #[serde(borrow)]
+    key: Cow<'a, str>,
+    #[serde(borrow)]
+    value: Hashed<'a>,
+    #[serde(default, rename = "LeaseID")]
+    lease: i64,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Delete<'a> {
+    #[serde(borrow)]
+    key: Cow<'a, str>,
+}
+
+/// A value, or its hash if it is long.
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Hashed<'a> {
+    #[serde(borrow, default)]
+    value: Cow<'a, str>,
+    #[serde(default)]
+    hash: u64,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Output<'a> {
+    #[serde(borrow, default)]
+    txn: Option<Answered<'a>>,
+    #[serde(borrow, default)]
+    range: Option<Found<'a>>,
+    #[serde(default)]
+    revision: i64,
+    #[serde(default)]
+    partial_response: bool,
+    #[serde(borrow, default)]
+    error: Cow<'a, str>,
+    /// The error of a request that etcd refused without any effect.
+    #[serde(borrow, default)]
+    client_error: Cow<'a, str>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Answered<'a> {
+    #[serde(default)]
+    failure: bool,
+    #[serde(borrow, default)]
+    results: Option<Vec<Found<'a>>>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Found<'a> {
+    #[serde(borrow, rename = "KVs", default)]
+    keys: Option<Vec<Pair<'a>>>,
+    #[serde(default)]
+    count: i64,
+    #[serde(default)]
+    deleted: i64,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Pair<'a> {
+    #[serde(borrow)]
+    key: Cow<'a, str>,
+    #[serde(borrow)]
+    value: Hashed<'a>,
+    mod_revision: i64,
+}
+
+fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
+    let mut forms = Forms::new(source, Notation::Json);
+    while let Some(form) = forms.next_form()? {
+        let line = from_json::<Line<'_>>(form)?;
+        if matches!(&*line.input.kind, "defragment" | "compact") {
+            continue;
+        }
+        let (function, value, changes) = asked(form, &line.input)?;
+        if line.complete < line.call {
+            return Err(form.wrong(0, "this operation returns before it is called"));
+        }
+        let subject = Subject::Client(line.client_id);
+        let time = |ns| Some(Written::Ns(ns));
+        let invoke = Event { subject, function, value, time: time(line.call), ..Event::default() };
+        let Output { error, client_error, partial_response, .. } = &line.output;
+        let kind = match (error.is_empty() && !partial_response, client_error.is_empty()) {
+            (true, true) => Kind::Ok,
+            (false, _) if changes => Kind::Info,
+            _ => Kind::Fail,
+        };
+        let value = if kind == Kind::Ok { answered(form, &line)? } else { Value::Nil };
+        let why = if error.is_empty() { client_error } else { error };
+        let error = (kind != Kind::Ok).then(|| SmolStr::from(why.as_ref()));
+        let complete = Event { kind, value, time: time(line.complete), error, ..Event::default() };
+        recorder.operation(form.place, invoke, Some(complete))?;
+    }
+    Ok(())
+}
+
+/// The function and its argument, and whether the operation can change data.
+fn asked(form: Form<'_>, input: &Input<'_>) -> Result<(SmolStr, Value, bool), Stop> {
+    match (&*input.kind, &input.range, &input.txn) {
+        ("range", Some(asked), _) => {
+            let mut list = range(asked);
+            list.push(asked.revision.into());
+            Ok((SmolStr::new_static("range"), Value::list(list), false))
+        }
+        ("txn", _, Some(txn)) => {
+            let condition = |condition: &Condition<'_>| {
+                let (key, revision) = (condition.key.as_ref().into(), condition.expected_revision);
+                match condition.expected_version {
+                    0 => Value::pair(key, revision.into()),
+                    version => Value::list([key, revision.into(), version.into()]),
+                }
+            };
+            let conditions = txn.conditions.as_deref().unwrap_or_default().iter().map(condition);
+            let success = txn.operations_on_success.as_deref().unwrap_or_default();
+            let failure = txn.operations_on_failure.as_deref().unwrap_or_default();
+            let smalls = |list: &[Small<'_>]| {
+                list.iter()
+                    .map(|one| small(form, one))
+                    .collect::<Result<Vec<_>, _>>()
+                    .map(Value::list)
+            };
+            let value = Value::list([Value::list(conditions), smalls(success)?, smalls(failure)?]);
+            let changes = |one: &Small<'_>| one.kind != "range-operation";
+            let changes = success.iter().chain(failure).any(changes);
+            Ok((SmolStr::new_static("txn"), value, changes))
+        }
+        (kind, ..) => Err(form
+            .wrong(0, format!("the operation \"{kind}\" is not part of the model etcd"))
+            .suggest("the model supports range and txn, without leases")),
+    }
+}
+
+fn range(range: &Range<'_>) -> Vec<Value> {
+    vec![range.start.as_ref().into(), range.end.as_ref().into(), range.limit.into()]
+}
+
+fn small(form: Form<'_>, small: &Small<'_>) -> Result<Value, Stop> {
+    let wrong = |reason: String| form.wrong(0, reason);
+    match (&*small.kind, &small.range, &small.put, &small.delete) {
+        ("range-operation", Some(asked), ..) => {
+            Ok(Value::list([vec!["range".into()], range(asked)].concat()))
+        }
+        ("put-operation", _, Some(put), _) if put.lease == 0 => {
+            Ok(Value::list(["put".into(), put.key.as_ref().into(), hashed(&put.value)]))
+        }
+        ("put-operation", _, Some(_), _) => {
+            Err(wrong("a put with a lease is not part of the model etcd".into()))
+        }
+        ("delete-operation", _, _, Some(delete)) => {
+            Ok(Value::list(["delete".into(), delete.key.as_ref().into()]))
+        }
+        (kind, ..) => Err(wrong(format!("unknown operation \"{kind}\""))),
+    }
+}
+
+fn hashed(value: &Hashed<'_>) -> Value {
+    match value.hash {
+        0 => value.value.as_ref().into(),
+        hash => format!("#{hash}").as_str().into(),
+    }
+}
+
+fn answered(form: Form<'_>, line: &Line<'_>) -> Result<Value, Stop> {
+    let revision = Value::from(line.output.revision);
+    match (&line.output.range, &line.output.txn) {
+        (Some(found), _) if line.input.range.is_some() => {
+            let keys_only = line.input.range.as_ref().is_some_and(|range| range.keys_only);
+            Ok(Value::list([revision, found.count.into(), pairs(found, keys_only)]))
+        }
+        (_, Some(answered)) if line.input.txn.is_some() => {
+            let results = answered.results.as_deref().unwrap_or_default().iter();
+            let asked = line.input.txn.as_ref().and_then(|txn| match answered.failure {
+                true => txn.operations_on_failure.as_deref(),
+                false => txn.operations_on_success.as_deref(),
+            });
+            let keys_only = |at: usize| {
+                let range = asked.and_then(|asked| asked.get(at)?.range.as_ref());
+                range.is_some_and(|range| range.keys_only)
+            };
+            let results = results.enumerate().map(|(at, found)| {
+                Value::pair((found.count + found.deleted).into(), pairs(found, keys_only(at)))
+            });
+            Ok(Value::list([revision, (!answered.failure).into(), Value::list(results)]))
+        }
+        _ => Err(form.wrong(0, "the output of this operation does not match its input")),
+    }
+}
+
+fn pairs(found: &Found<'_>, keys_only: bool) -> Value {
+    Value::list(found.keys.as_deref().unwrap_or_default().iter().map(|pair| {
+        let value = if keys_only { Value::Nil } else { hashed(&pair.value) };
+        Value::list([pair.key.as_ref().into(), value, pair.mod_revision.into()])
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::{check, lines, refused};
+    use super::super::{Reading, read_parts};
+
+    const RANGE: &str = r#"{"ClientId":4,"Input":{"Type":"range","Range":{"Start":"a","End":"z","Limit":10,"Revision":0},"Txn":null},"Call":12,"Output":{"Txn":null,"Range":{"KVs":[{"Key":"k","Value":{"Value":"5","Hash":0},"ModRevision":2}],"Count":1},"Revision":3,"PartialResponse":false,"Error":""},"Return":15}"#;
+    const PUT: &str = r#"{"ClientId":7,"Input":{"Type":"txn","Range":null,"Txn":{"Conditions":[{"Key":"k","ExpectedRevision":0}],"OperationsOnSuccess":[{"Type":"put-operation","Range":{"Start":"","End":"","Limit":0},"Put":{"Key":"k","Value":{"Value":"","Hash":9},"LeaseID":0},"Delete":{"Key":""}}],"OperationsOnFailure":[{"Type":"range-operation","Range":{"Start":"k","End":"","Limit":0},"Put":{"Key":"","Value":{"Value":"","Hash":0},"LeaseID":0},"Delete":{"Key":""}}]}},"Call":10,"Output":{"Txn":{"Failure":false,"Results":[{"KVs":null,"Count":0,"Deleted":0}]},"Range":null,"Revision":2,"Error":""},"Return":14}"#;
+
+    #[test]
+    fn files_of_clients_are_one_history_in_order_of_time() {
+        let expected = [
+            r##"7 txn([[["k", 0]], [["put", "k", "#9"]], [["range", "k", "", 0]]]) ok [2, true, [[0, []]]] [0, 2]"##,
+            r#"4 range(["a", "z", 10, 0]) ok [3, 1, [["k", "5", 2]]] [1, 3]"#,
+        ];
+        check("etcd", &format!("{RANGE}\n{PUT}\n"), &expected);
+        let reading = Reading { model: "etcd", ..Reading::default() };
+        let parts = [RANGE, PUT].map(|part| (String::from("part"), part.as_bytes()));
+        assert_eq!(lines(&read_parts("run", parts, &reading).unwrap()), expected);
+        let parts = [(String::from("part"), "w 0 1".as_bytes())];
+        let reading = Reading { model: "rw-register", ..Reading::default() };
+        let error = read_parts("run", parts, &reading).unwrap_err();
+        assert_eq!(
+            error.to_string(),
+            "part:1:1: a history in the format awdit must be a single file: check the files one by one"
+        );
+    }
+
+    #[test]
+    fn a_write_with_an_error_is_indeterminate_and_its_client_continues_as_another_process() {
+        let doubt = PUT.replace("\"Error\":\"\"", "\"Error\":\"timed out\"");
+        let later = RANGE.replace("\"ClientId\":4", "\"ClientId\":7").replace("12,", "13,");
+        let failed = RANGE.replace("\"Error\":\"\"", "\"Error\":\"timed out\"");
+        check(
+            "etcd",
+            &format!("{doubt}\n{later}\n{failed}"),
+            &[
+                r##"7 txn([[["k", 0]], [["put", "k", "#9"]], [["range", "k", "", 0]]]) info nil [0, 3] timed out"##,
+                r#"4 range(["a", "z", 10, 0]) fail nil [1, 5] timed out"#,
+                r#"8 range(["a", "z", 10, 0]) ok [3, 1, [["k", "5", 2]]] [2, 4]"#,
+            ],
+        );
+    }
+
+    #[test]
+    fn operations_can_be_indented_and_request_keys_only() {
+        let indented = RANGE.replace("{\"", "{\n  \"").replace("\":", "\": ");
+        let expected = r#"4 range(["a", "z", 10, 0]) ok [3, 1, [["k", "5", 2]]] [0, 1]"#;
+        check("etcd", &indented, &[expected]);
+        let keys_only = RANGE
+            .replace("\"Limit\":10", "\"Limit\":10,\"KeysOnly\":true")
+            .replace("{\"Value\":\"5\",\"Hash\":0}", "{}");
+        check("etcd", &keys_only, &[&expected.replace("\"5\"", "nil")]);
+        let version =
+            PUT.replace("\"ExpectedRevision\":0", "\"ExpectedRevision\":0,\"ExpectedVersion\":2");
+        let expected = r##"7 txn([[["k", 0, 2]], [["put", "k", "#9"]], [["range", "k", "", 0]]]) ok [2, true, [[0, []]]] [0, 1]"##;
+        check("etcd", &version, &[expected]);
+    }
+
+    #[test]
+    fn operations_that_the_model_does_not_support_are_refused() {
+        let lease = PUT.replace(
+            "\"LeaseID\":0},\"Delete\":{\"Key\":\"\"}}],\"OperationsOnF",
+            "\"LeaseID\":5},\"Delete\":{\"Key\":\"\"}}],\"OperationsOnF",
+        );
+        refused("etcd", &lease, "f:1:1: a put with a lease is not part of the model etcd");
+        let revoke = RANGE.replace("\"range\"", "\"leaseRevoke\"");
+        refused(
+            "etcd",
+            &revoke,
+            "f:1:1: the operation \"leaseRevoke\" is not part of the model etcd: the model supports range and \
+             txn, without leases",
+        );
+        let early = RANGE.replace("\"Return\":15", "\"Return\":1");
+        refused("etcd", &early, "f:1:1: this operation returns before it is called");
+        let other = RANGE.replace("\"range\",\"Range\"", "\"txn\",\"Range\"");
+        refused(
+            "etcd",
+            &other,
+            "f:1:1: the operation \"txn\" is not part of the model etcd: the model supports range and txn, \
+             without leases",
+        );
+    }
+}

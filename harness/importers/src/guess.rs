@@ -1,0 +1,119 @@
+//! Derives the model of a history from its functions.
+
+use std::collections::BTreeSet;
+
+use wrack_history::operation::Operation;
+use wrack_history::value::Value;
+
+/// The model that supports the recorded functions of these operations.
+pub fn model(operations: &[Operation]) -> Option<&'static str> {
+    let names: BTreeSet<String> =
+        operations.iter().map(|one| one.function.to_lowercase()).collect();
+    let has = |any: &[&str]| any.iter().any(|name| names.contains(*name));
+    let micros = operations
+        .iter()
+        .filter(|one| one.function == "txn")
+        .filter_map(|one| one.argument.as_list());
+    let micros: BTreeSet<&str> = micros.flatten().filter_map(first_word).collect();
+    let does = |any: &[&str]| any.iter().any(|name| micros.contains(name));
+    let reads_lists = || {
+        let found = operations.iter().filter(|one| one.function == "read" && one.is_ok());
+        let mut found = found.map(|one| &one.result).filter(|found| !found.is_nil()).peekable();
+        found.peek().is_some() && found.all(|found| found.as_list().is_some())
+    };
+    Some(match () {
+        () if has(&["send", "poll"]) || does(&["send", "poll"]) => "log",
+        () if has(&["range"]) => "etcd",
+        () if does(&["append", "a"]) => "list-append",
+        () if does(&["w", "write", "r", "read"]) => "rw-register",
+        () if has(&["transfer"]) => "bank",
+        () if has(&["acquire", "lock"]) => "mutex",
+        () if has(&["generate"]) => "unique-ids",
+        () if has(&["enqueue", "dequeue", "drain"]) => "queue",
+        () if has(&["push"]) => "stack",
+        () if has(&["cas"]) => "cas-register",
+        () if has(&["contains", "remove"]) => "set",
+        () if has(&["increment", "inc", "decrement"]) => "counter",
+        () if has(&["broadcast", "add"]) => {
+            if reads_lists() {
+                "g-set"
+            } else {
+                "counter"
+            }
+        }
+        () if has(&["append", "put", "delete"]) => "kv",
+        () if has(&["write"]) => "register",
+        () => return None,
+    })
+}
+
+/// The function of a micro-operation.
+fn first_word(micro: &Value) -> Option<&str> {
+    match micro.as_list()?.first()? {
+        Value::Text(name) => Some(name),
+        _ => None,
+    }
+}
+
+/// Models of Knossos, and the equivalent models of Wrack.
+const KNOSSOS: [(&str, &str); 7] = [
+    ("CASRegister", "cas-register"),
+    ("FIFOQueue", "queue"),
+    ("MultiRegister", "multi-register"),
+    ("Mutex", "mutex"),
+    ("Register", "register"),
+    ("Set", "g-set"),
+    ("UnorderedQueue", "unordered-queue"),
+];
+
+/// The model that Jepsen used. Its `results.edn` contains the model if Knossos checked the history.
+///
+/// ```
+/// use wrack_importers::model_of_results;
+///
+/// let results = "{:valid? true, :configs ({:model #knossos.model.CASRegister{:value 3}})}";
+/// assert_eq!(model_of_results(results), Some("cas-register"));
+/// assert_eq!(model_of_results("{:valid? true}"), None);
+/// ```
+pub fn model_of_results(results: &str) -> Option<&'static str> {
+    let names = results.split("#knossos.model.").skip(1);
+    let names = names.map(|rest| rest.split(|c: char| !c.is_alphanumeric()).next());
+    let mut models =
+        names.filter_map(|name| KNOSSOS.iter().find(|(known, _)| Some(*known) == name));
+    models.next().map(|(_, model)| *model)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{Reading, Recorded};
+
+    #[test]
+    fn the_model_is_derived_from_the_functions() {
+        let check = |events: &[(&str, &str)], expected: &str| {
+            let event = |(process, (function, value)): (usize, &(&str, &str))| {
+                let event = |kind| {
+                    format!("{{:type :{kind} :process {process} :f :{function} :value {value}}}\n")
+                };
+                event("invoke") + &event("ok")
+            };
+            let text = events.iter().enumerate().map(event).collect::<String>();
+            let recorded = Recorded::of_file("f", text.as_bytes(), &Reading::default());
+            let model =
+                recorded.and_then(|recorded| recorded.model()).map_err(|error| error.to_string());
+            assert_eq!(model.unwrap_or_else(|error| panic!("{error}")), expected, "{events:?}");
+        };
+        check(&[("write", "1"), ("read", "1")], "register");
+        check(&[("write", "[0 1]"), ("cas", "[0 [1 2]]")], "cas-register");
+        check(&[("txn", "[[:r 1 nil] [:append 1 2]]")], "list-append");
+        check(&[("txn", "[[:r 1 nil] [:w 1 2]]")], "rw-register");
+        check(&[("add", "1"), ("read", "[1]")], "g-set");
+        check(&[("add", "1"), ("read", "1")], "counter");
+        check(&[("enqueue", "1"), ("dequeue", "1")], "queue");
+        let unknown = "{:type :invoke :process 0 :f :juggle}";
+        let unknown = Recorded::of_file("f", unknown.as_bytes(), &Reading::default()).unwrap();
+        assert_eq!(
+            unknown.model().unwrap_err().to_string(),
+            "f:1:1: cannot derive the model of this history from its functions: set it with --model"
+        );
+    }
+}

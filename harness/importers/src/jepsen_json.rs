@@ -1,0 +1,273 @@
+//! Jepsen's events as JSON, in the format of elle-cli: an array of objects, or one object per line.
+//!
+//! ```text
+//! [{"index":0,"time":12,"type":"invoke","process":3,"f":"write","value":7},
+//!  {"index":1,"time":20,"type":"ok","process":3,"f":"write","value":7}]
+//! ```
+//! `index` defines their order, or `time` if there is no index. An object inside of a value becomes
+//! a list of pairs that is sorted by key. A key that looks like an integer becomes an integer,
+//! because JSON allows only strings as keys.
+//! Source: <https://github.com/ligurio/elle-cli>.
+
+use std::borrow::Cow;
+use std::fmt;
+
+use serde::Deserialize;
+use serde::de::{Deserializer, MapAccess, SeqAccess, Visitor};
+use serde_json::value::RawValue;
+use smol_str::SmolStr;
+use wrack_history::value::Value;
+
+use super::event::{Event, Kind, Subject};
+use super::forms::{Form, Forms, Notation, first_object};
+use super::recorder::Recorder;
+use super::source::Source;
+use super::{Format, Read, Stop, clock, contains, edn, records};
+
+pub const FORMAT: Format = Format {
+    name: "jepsen-json",
+    doc: "Jepsen's events as JSON: an array of objects with type, process, f and value, or one \
+          object per line.",
+    recognises,
+    read: Read::Recorded(read),
+    failed_cas: None,
+    initial: Value::Nil,
+};
+
+fn recognises(head: &[u8]) -> bool {
+    let Some(inside) = first_object(head).filter(|inside| inside.starts_with(b"\"")) else {
+        return false;
+    };
+    let inside: Vec<u8> =
+        inside.iter().filter(|byte| !byte.is_ascii_whitespace()).copied().collect();
+    let kinds = ["invoke", "ok", "fail", "info"];
+    kinds.iter().any(|kind| contains(&inside, &format!("\"type\":\"{kind}\"")))
+        && contains(&inside, "\"f\":")
+}
+
+fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
+    recorder.line = Some(line);
+    let mut forms = Forms::new(source, Notation::Json);
+    while let Some(form) = forms.next_form()? {
+        match event(form)? {
+            Some(event) => recorder.event(form.place, event)?,
+            // The object has other field names, or is a nemesis event, whose value can have any
+            // form.
+            None => records::object(form, recorder)?,
+        }
+    }
+    Ok(())
+}
+
+/// Writes an invocation in this format.
+pub fn line(process: u32, function: &str, value: &Value) -> String {
+    let value = serde_json::to_string(value).unwrap_or_default();
+    format!(r#"{{"type":"invoke","process":{process},"f":"{function}","value":{value}}}"#)
+}
+
+#[derive(Deserialize)]
+struct Line<'a> {
+    #[serde(borrow, rename = "type")]
+    kind: Cow<'a, str>,
+    process: u32,
+    #[serde(borrow, rename = "f", default)]
+    function: Option<Cow<'a, str>>,
+    #[serde(default)]
+    value: Foreign,
+    #[serde(default)]
+    key: Option<Foreign>,
+    #[serde(default)]
+    index: Option<u64>,
+    #[serde(borrow, default)]
+    time: Option<&'a RawValue>,
+    #[serde(borrow, default)]
+    error: Option<&'a RawValue>,
+}
+
+/// The event of an object in Jepsen's format; `None` if the object has another format.
+///
+/// Errors: the text is not valid JSON.
+fn event(form: Form<'_>) -> Result<Option<Event>, Stop> {
+    let line = match serde_json::from_str::<Line<'_>>(form.text) {
+        Ok(line) => line,
+        Err(error) if error.is_data() => return Ok(None),
+        Err(error) => return Err(malformed(form, &error)),
+    };
+    let Some(kind) = Kind::by_name(&line.kind) else { return Ok(None) };
+    let time = line.time.map_or(Ok(None), |time| clock::of_event(time.get()));
+    let Ok(time) = time else { return Ok(None) };
+    Ok(Some(Event {
+        kind,
+        subject: Subject::Client(line.process),
+        function: line.function.unwrap_or_default().trim().into(),
+        value: line.value.0,
+        key: line.key.map(|key| key.0),
+        index: line.index,
+        time,
+        error: line.error.map(RawValue::get).filter(|error| *error != "null").map(SmolStr::new),
+    }))
+}
+
+/// Parses one object. Errors contain the position of the mistake.
+pub fn from_json<'f, T: Deserialize<'f>>(form: Form<'f>) -> Result<T, Stop> {
+    serde_json::from_str(form.text).map_err(|error| malformed(form, &error))
+}
+
+fn malformed(form: Form<'_>, error: &serde_json::Error) -> Stop {
+    let before = form.text.split_inclusive('\n').take(error.line().saturating_sub(1));
+    let before = before.map(str::len).sum::<usize>();
+    let at = (before + error.column().saturating_sub(1)).min(form.text.len());
+    let text = error.to_string();
+    let stop = form.wrong(at, text.split(" at line ").next().unwrap_or(&text));
+    let rest = &form.text.as_bytes()[at..];
+    let begins = |words: &[&str]| words.iter().any(|word| rest.starts_with(word.as_bytes()));
+    if begins(&["NaN", "Infinity", "-Infinity", "undefined"]) {
+        return stop.suggest("JSON does not support this value: write null");
+    }
+    if begins(&["'", "None", "True", "False"]) {
+        return stop.suggest("this is Python notation: write the value with json.dumps");
+    }
+    stop
+}
+
+/// A value in the notation of other tools: like [`Value`], but it can also contain objects.
+#[derive(Debug, Default)]
+pub struct Foreign(pub Value);
+
+impl<'de> Deserialize<'de> for Foreign {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(ForeignVisitor).map(Self)
+    }
+}
+
+struct ForeignVisitor;
+
+impl<'de> Visitor<'de> for ForeignVisitor {
+    type Value = Value;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("null, a boolean, a 64-bit integer, a string, an array or an object")
+    }
+
+    fn visit_unit<E>(self) -> Result<Value, E> {
+        Ok(Value::Nil)
+    }
+
+    fn visit_bool<E>(self, truth: bool) -> Result<Value, E> {
+        Ok(Value::Bool(truth))
+    }
+
+    fn visit_i64<E>(self, integer: i64) -> Result<Value, E> {
+        Ok(Value::Integer(integer))
+    }
+
+    fn visit_u64<E: serde::de::Error>(self, integer: u64) -> Result<Value, E> {
+        i64::try_from(integer).map(Value::Integer).map_err(|_| {
+            E::custom(format!(
+                "{integer} does not fit into an integer of 64 bits: write it as a string"
+            ))
+        })
+    }
+
+    /// Some programs write all numbers as floating-point numbers.
+    fn visit_f64<E: serde::de::Error>(self, fraction: f64) -> Result<Value, E> {
+        edn::whole(&format!("{fraction:?}")).map(Value::Integer).ok_or_else(|| {
+            E::custom(format!(
+                "{fraction} does not fit into an integer of 64 bits: write it as a string"
+            ))
+        })
+    }
+
+    fn visit_str<E>(self, text: &str) -> Result<Value, E> {
+        Ok(Value::Text(text.into()))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut sequence: A) -> Result<Value, A::Error> {
+        let mut values = Vec::new();
+        while let Some(Foreign(value)) = sequence.next_element()? {
+            values.push(value);
+        }
+        Ok(Value::list(values))
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Value, A::Error> {
+        let mut pairs = Vec::new();
+        while let Some((key, Foreign(value))) = map.next_entry::<Cow<'de, str>, _>()? {
+            let integer = key.parse::<i64>().ok().filter(|integer| integer.to_string() == *key);
+            let key = integer.map_or_else(|| Value::from(key.as_ref()), Value::Integer);
+            pairs.push(Value::pair(key, value));
+        }
+        pairs.sort_unstable();
+        Ok(Value::list(pairs))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::{check, refused};
+
+    #[test]
+    fn events_are_objects_in_an_array_or_one_per_line() {
+        let lines = r#"{"type":"invoke","f":"write","value":1,"process":0,"time":11,"index":0}
+            {"process":"nemesis","type":"info","f":"sample","value":{"a":1.5}}
+            {"type":"ok","f":"write","value":1,"process":0,"more":[1e99]}"#;
+        let expected = &["0 write(1) ok nil [0, 2]"];
+        check("register", lines, expected);
+        check("register", &format!("[{}]", lines.replace("}\n", "},\n")), expected);
+    }
+
+    #[test]
+    fn an_object_is_a_list_of_pairs_and_its_keys_may_be_integers() {
+        check(
+            "bank",
+            r#"[{"type":"invoke","f":"transfer","value":{"from":6,"to":1,"amount":2},"process":0},
+                {"type":"ok","f":"transfer","value":{"from":6,"to":1,"amount":2},"process":0},
+                {"type":"invoke","f":"read","process":0},
+                {"type":"ok","f":"read","value":{"10":5,"9":-1,"a":0},"process":0}]"#,
+            &[
+                "0 transfer([6, 1, 2]) ok nil [0, 1]",
+                "0 read(nil) ok [[9, -1], [10, 5], [\"a\", 0]] [2, 3]",
+            ],
+        );
+    }
+
+    #[test]
+    fn a_mistake_is_refused_at_its_place() {
+        let check = |text: &str, expected: &str| refused("register", text, expected);
+        check("{\"type\":\"invoke\",\n \"f\":read}", "f:2:6: expected value");
+        check(
+            "{\"type\":\"invoke\",\"f\":\"read\",\"process\":NaN}",
+            "f:1:39: expected value: JSON does not support this value: write null",
+        );
+        check(
+            "{'type': 'invoke', 'f': 'read', 'process': 0}",
+            "f:1:2: key must be a string: this is Python notation: write the value with json.dumps",
+        );
+        check(
+            r#"{"type":"invoke","f":"write","process":0,"value":1.5}"#,
+            "f:1:50: 1.5 does not fit into an integer of 64 bits: write it as a string",
+        );
+        check(
+            "{\"type\":\"invoke\",\"f\":\"write\",\"process\":0,\"value\":\n9223372036854775808}",
+            "f:2:1: 9223372036854775808 does not fit into an integer of 64 bits: write it as a string",
+        );
+        check(
+            r#"{"type":"ok","f":"read","value":1,"process":0}"#,
+            "f:1:1: process 0 completes an operation, but has none open: if the beginning of the history is \
+             missing, add the invocation, such as {\"type\":\"invoke\",\"process\":0,\"f\":\"read\",\"value\":1}, \
+             or delete this line",
+        );
+    }
+
+    #[test]
+    fn other_notations_of_events_are_accepted() {
+        check(
+            "register",
+            r#"{"type":"invoke","f":"write","process":"0","value":1.0}
+               {"type":"Ok","f":"write","process":0}
+               {"type":"info","f":["start"],"process":"nemesis","value":{"n1":{"duration":12.5}}}
+               {"type":"invoke","f":"read","process":"1","time":"nil"}"#,
+            &["0 write(1) ok nil [0, 1]", "1 read(nil) info nil [3, never]"],
+        );
+    }
+}

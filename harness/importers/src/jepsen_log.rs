@@ -1,0 +1,222 @@
+//! The console log of a Jepsen run, with one event per line, and its `history.txt`, which contains
+//! only the events.
+//!
+//! ```text
+//! INFO  jepsen.util - 4  :invoke  :cas  [3 0]
+//! 2026-05-02 10:00:00,012{GMT} INFO [jepsen worker 4] jepsen.util: 4  :info  :cas  :timed-out
+//! 4  :invoke  :cas  [3 0]
+//! ```
+//! A line is an event if a process follows `jepsen.util`, or if it starts with a process and a
+//! type. A function and a value in EDN must follow, and an error can follow. If the value of a
+//! `:fail` or `:info` is a keyword, it is the error. Other lines are ignored. The time at the start
+//! of a line, if present, is the time of the event. In these logs, a failed cas observed another
+//! value.
+//! Source: <https://github.com/jepsen-io/jepsen>, `jepsen.util/log-op` and `op->str`.
+
+use wrack_history::duration::SECOND;
+use wrack_history::value::Value;
+
+use super::clock::{self, Written};
+use super::edn::Reader;
+use super::event::{Event, Kind, Subject};
+use super::forms::{Form, utf8};
+use super::recorder::Recorder;
+use super::source::{Place, Source};
+use super::{FailedCas, Format, Read, Stop, contains, jepsen_edn};
+
+const LOGGER: &str = "jepsen.util";
+
+pub const FORMAT: Format = Format {
+    name: "jepsen-log",
+    doc: "The console log of a Jepsen run: lines with `jepsen.util`, process, type, function and value; or its \
+          history.txt, which contains only the events.",
+    recognises,
+    read: Read::Recorded(read),
+    failed_cas: Some(FailedCas::Observed),
+    initial: Value::Nil,
+};
+
+/// A log can start with many lines that are not events.
+fn recognises(head: &[u8]) -> bool {
+    head.split(|byte| *byte == b'\n').any(|line| {
+        let of_jepsen = contains(line, "jepsen.") && contains(line, "INFO");
+        let event = || std::str::from_utf8(line).is_ok_and(|line| event_of(line).is_some());
+        of_jepsen || event()
+    })
+}
+
+fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
+    // Threads that write to the same log can read the clock in another order.
+    recorder.slack_ns = SECOND;
+    recorder.line = Some(line);
+    let (mut text, mut events, mut is_blank) = (Vec::new(), 0_u64, true);
+    while let Some(place) = source.line(&mut text)? {
+        is_blank &= text.trim_ascii().is_empty();
+        without_colours(&mut text);
+        let line = match std::str::from_utf8(&text) {
+            Ok(line) => line,
+            Err(_) if contains(&text, LOGGER) => utf8(&text, place)?,
+            Err(_) => continue,
+        };
+        if let Some(event) = event(Form { place, text: line })? {
+            events += 1;
+            recorder.event(place, event)?;
+        }
+    }
+    match events == 0 && !is_blank {
+        true => Err(Stop::at(Place::START, "this file contains no event of Jepsen")
+            .suggest("write an event as a line such as 0  :invoke  :write  1")),
+        false => Ok(()),
+    }
+}
+
+/// Removes the color codes of terminals.
+fn without_colours(line: &mut Vec<u8>) {
+    while let Some(start) = line.iter().position(|byte| *byte == 0x1b) {
+        let length = line[start..].iter().position(u8::is_ascii_alphabetic);
+        line.drain(start..length.map_or(line.len(), |length| start + length + 1));
+    }
+}
+
+/// Writes an invocation in this format.
+fn line(process: u32, function: &str, value: &Value) -> String {
+    format!("{process}\t:invoke\t:{function}\t{}", jepsen_edn::written(value))
+}
+
+/// The text after Jepsen's logger name, and whether the line contains that name.
+fn said(line: &str) -> (&str, bool) {
+    let behind = line.find(LOGGER).map(|at| &line[at + LOGGER.len()..]);
+    (behind.unwrap_or(line).trim_start_matches([' ', '\t', '-', ':']), behind.is_some())
+}
+
+/// The event in a line, from its process on.
+fn event_of(line: &str) -> Option<&str> {
+    let (text, is_logged) = said(line);
+    let mut words = text.split_whitespace();
+    let is_process =
+        words.next().is_some_and(|word| word == "nemesis" || word.parse::<i64>().is_ok());
+    (is_process && (is_logged || words.next().is_some_and(is_type))).then_some(text)
+}
+
+fn is_type(word: &str) -> bool {
+    word.strip_prefix(':').and_then(Kind::by_name).is_some()
+}
+
+/// Errors: the line has a type and a function like an event, but no valid process.
+fn is_no_event(line: Form<'_>) -> Result<(), Stop> {
+    let (text, _) = said(line.text);
+    let words: Vec<&str> = text.split_whitespace().take(3).collect();
+    match words.as_slice() {
+        [process, kind, function] if is_type(kind) && function.starts_with(':') => {
+            let at = line.text.len() - text.len();
+            let reason = format!("{process} is not a process: use a number or nemesis");
+            Err(line.wrong(at, reason))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// The event of a line, if it contains one.
+fn event(line: Form<'_>) -> Result<Option<Event>, Stop> {
+    let Some(text) = event_of(line.text) else {
+        return is_no_event(line).map(|()| None);
+    };
+    let place = line.place.after(&line.text.as_bytes()[..line.text.len() - text.len()]);
+    let mut reader = Reader::new(Form { place, text });
+    let subject = jepsen_edn::read_subject(&mut reader)?;
+    let kind = jepsen_edn::read_kind(&mut reader)?;
+    let (function, mistake) = jepsen_edn::read_function(&mut reader)?;
+    let time = clock::date(line.text).map(Written::Ns);
+    let mut event = Event { subject, kind, function, time, ..Event::default() };
+    if event.subject == Subject::Nemesis {
+        return Ok(Some(event));
+    }
+    mistake.map_or(Ok(()), Err)?;
+    let at = reader.next_word();
+    let value = reader.skipped()?;
+    if !reader.is_done() {
+        event.error = Some(reader.skipped()?.into());
+    } else if matches!(event.kind, Kind::Fail | Kind::Info) && value.starts_with(':') {
+        event.error = Some(value.into());
+        return Ok(Some(event));
+    }
+    event.value = Reader::new(reader.part(at, value)).value()?;
+    Ok(Some(event))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::{check, refused};
+    use super::super::{Reading, read};
+
+    #[test]
+    fn lines_with_a_process_are_events_and_others_are_not() {
+        check(
+            "cas-register",
+            "INFO  jepsen.core - nemesis done\n\
+             INFO  jepsen.util - 0\t:invoke\t:write\t1\n\
+             INFO  jepsen.util - Run complete, writing\n\
+             INFO  jepsen.util - nemesis\t:info\t:sample\tnil\n\
+             INFO  jepsen.util - 4   :invoke :cas    [3 0]\n\
+             INFO  jepsen.util - 0\t:info\t:write\t:timed-out\n\
+             2026-01-01 [jepsen worker 4] jepsen.util: 4\t:fail\t:cas\t[3 0]\n\
+             INFO  jepsen.util - 4\t:invoke\t:read\tnil\n\
+             INFO  jepsen.util - 4\t:fail\t:read\t:timed-out\n\
+             INFO  jepsen.util - 4\t:invoke\t:read\tnil\n\
+             INFO  jepsen.util - 4\t:ok\t:read\tnil",
+            &[
+                "0 write(1) info nil [0, 3] :timed-out",
+                "4 cas([3, 0]) ok false [2, 4]",
+                "4 read(nil) fail nil [5, 6] :timed-out",
+                "4 read(nil) ok nil [7, 8]",
+            ],
+        );
+    }
+
+    #[test]
+    fn the_clock_in_front_of_a_line_is_its_time() {
+        let text = "2026-05-02 10:00:00,500{GMT}\tINFO\t[main] jepsen.core: Test version 7\n\
+            2026-05-02 10:00:01,000{GMT}\tINFO\t[jepsen worker 0] jepsen.util: 0\t:invoke\t:write\t1\n\
+            2026-05-02 10:01:01,010{GMT}\tINFO\t[jepsen worker 0] jepsen.util: 0\t:ok\t:write\t1\n";
+        let reading = Reading { model: "register", ..Reading::default() };
+        let imported = read("f", text.as_bytes(), &reading).unwrap();
+        let [write] = &imported.history.operations[..] else { panic!("one") };
+        assert_eq!(write.complete.ns - write.invoke.ns, 60_010_000_000);
+        assert!(imported.assumed.iter().all(|said| said.name != "times"), "{:?}", imported.assumed);
+    }
+
+    #[test]
+    fn history_txt_contains_only_events() {
+        check(
+            "queue",
+            "285\t:invoke\t:enqueue\t9063\n285\t:ok\t:enqueue\t9063\n:nemesis\t:info\t:start\tnil\n\
+             286 :invoke :dequeue nil\n\x1b[32m286\x1b[0m :ok :dequeue 9063\n",
+            &["285 enqueue(9063) ok nil [0, 1]", "286 dequeue(nil) ok 9063 [3, 4]"],
+        );
+        refused(
+            "queue",
+            "INFO jepsen.core nothing happened",
+            "f:1:1: this file contains no event of Jepsen: write an event as a line such as 0  :invoke  :write  1",
+        );
+    }
+
+    #[test]
+    fn an_event_with_an_invalid_process_is_refused() {
+        let text = "0\t:invoke\t:write\t1\n0\t:ok\t:write\t1\nn/a\t:invoke\t:write\t2\n";
+        refused("register", text, "f:3:1: n/a is not a process: use a number or nemesis");
+    }
+
+    #[test]
+    fn a_truncated_event_is_refused_with_its_position() {
+        let start = "INFO  jepsen.util - 0\t:invoke\t:write\t1\nINFO  jepsen.util - 0\t";
+        let check =
+            |line: &str, expected: &str| refused("register", &format!("{start}{line}"), expected);
+        check(":o", "f:2:23: unknown :type: use :invoke, :ok, :fail or :info");
+        check(":ok", "f:2:26: the text ends within a value");
+        check(":ok\t:write\t[", "f:2:35: the text ends within a value");
+        check(
+            ":ok\t:write\t1.5",
+            "f:2:34: 1.5 does not fit into an integer of 64 bits: write it as a string",
+        );
+    }
+}

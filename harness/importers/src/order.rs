@@ -1,0 +1,163 @@
+//! Orders a history by its times instead of the positions of its lines.
+//!
+//! Operations are closed intervals: if two of them touch, they are concurrent, as in Porcupine. If
+//! one client ends an operation and begins the next at the same time, the order of these two is
+//! kept. If several clients do so at the same time, no order of intervals can express it, and all
+//! of these operations are concurrent.
+
+use rustc_hash::FxHashMap;
+use wrack_history::history::History;
+use wrack_history::operation::{Moment, Operation};
+
+/// The start or end of an operation, or an event of the nemesis.
+struct End {
+    ns: u64,
+    /// Order at equal times: invocations precede completions. The events of a client that continues
+    /// at that time are between them.
+    rank: u8,
+    /// Twice the position of the operation, plus one for its completion.
+    number: usize,
+    of: Subject,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Subject {
+    Process(u32),
+    Nemesis,
+}
+
+/// Renumbers all events in the order of their times. Each operation is treated as if it began
+/// `error_ns` earlier and ended `error_ns` later than recorded.
+///
+/// Returns the previous position of each operation.
+pub fn by_time(history: &mut History, error_ns: u64) -> Vec<usize> {
+    let History { operations, nemesis } = history;
+    let mut ends = Vec::with_capacity(2 * operations.len() + nemesis.len());
+    for (at, operation) in operations.iter_mut().enumerate() {
+        let of = Subject::Process(operation.process);
+        let Operation { invoke, complete, .. } = operation;
+        invoke.ns = invoke.ns.saturating_sub(error_ns);
+        ends.push(End { ns: invoke.ns, rank: 0, number: 2 * at, of });
+        if *complete != Moment::NEVER {
+            complete.ns = complete.ns.saturating_add(error_ns);
+            ends.push(End { ns: complete.ns, rank: 2, number: 2 * at + 1, of });
+        }
+    }
+    let acts = nemesis.iter().enumerate();
+    ends.extend(acts.map(|(number, act)| End {
+        ns: act.at.ns,
+        rank: 0,
+        number,
+        of: Subject::Nemesis,
+    }));
+    ends.sort_unstable_by_key(|end| (end.ns, end.rank, end.number));
+    for tick in ends.chunk_by_mut(|one, next| one.ns == next.ns) {
+        keep_order_of_one(tick);
+    }
+    for (index, End { number, of, .. }) in ends.into_iter().enumerate() {
+        let moment = match of {
+            Subject::Nemesis => &mut nemesis[number].at,
+            Subject::Process(_) if number % 2 == 0 => &mut operations[number / 2].invoke,
+            Subject::Process(_) => &mut operations[number / 2].complete,
+        };
+        moment.index = index as u64;
+    }
+    nemesis.sort_by_key(|act| act.at.index);
+    let mut order: Vec<usize> = (0..operations.len()).collect();
+    order.sort_by_key(|at| operations[*at].invoke.index);
+    let mut sorted: Vec<Option<Operation>> = operations.drain(..).map(Some).collect();
+    operations
+        .extend(order.iter().map(|at| sorted[*at].take().expect("each position occurs once")));
+    order
+}
+
+/// Handles events with the same time. If exactly one client ends an operation and begins another,
+/// its events keep their order. They are placed between the invocations and the completions of all
+/// other clients.
+fn keep_order_of_one(tick: &mut [End]) {
+    if tick.len() < 3 {
+        return;
+    }
+    let begins = |end: &&End| end.rank == 0 && end.of != Subject::Nemesis;
+    let mut last_begun = FxHashMap::default();
+    for end in tick.iter().filter(begins) {
+        if let Subject::Process(process) = end.of {
+            last_begun.insert(process, end.number);
+        }
+    }
+    let goes_on = |end: &&End| match end.of {
+        Subject::Process(process) => {
+            end.rank == 2 && last_begun.get(&process).is_some_and(|begun| end.number < *begun)
+        }
+        Subject::Nemesis => false,
+    };
+    let mut going_on = tick.iter().filter(goes_on).map(|end| end.of);
+    let Some(one) = going_on.next() else { return };
+    if going_on.all(|other| other == one) {
+        tick.iter_mut().filter(|end| end.of == one).for_each(|end| end.rank = 1);
+        tick.sort_by_key(|end| (end.rank, end.number));
+    }
+}
+
+/// Appends the operations of another file. If both files contain the same process, it is the same
+/// client, unless its operations in the two files overlap in time. In that case, the process of the
+/// second file gets a new number.
+pub fn join(all: &mut History, mut more: History) {
+    let known = spans(&all.operations);
+    let processes = all.operations.iter().chain(&more.operations).map(|one| one.process);
+    let mut free = processes.max().map_or(0, |last| last.saturating_add(1));
+    let mut renamed = FxHashMap::default();
+    for (process, (from, until)) in spans(&more.operations) {
+        let overlaps = known.get(&process).is_some_and(|known| from < known.1 && known.0 < until);
+        if overlaps {
+            renamed.insert(process, free);
+            free = free.saturating_add(1);
+        }
+    }
+    let ids = all.operations.iter().map(|one| one.id + 1).max().unwrap_or(0);
+    for operation in &mut more.operations {
+        operation.id += ids;
+        if let Some(process) = renamed.get(&operation.process) {
+            if operation.session == operation.process {
+                operation.session = *process;
+            }
+            operation.process = *process;
+        }
+    }
+    let faults = all.nemesis.iter().map(|act| act.fault + 1).max().unwrap_or(0);
+    more.nemesis.iter_mut().for_each(|act| act.fault += faults);
+    all.operations.append(&mut more.operations);
+    all.nemesis.append(&mut more.nemesis);
+}
+
+/// The first and last time of each process.
+fn spans(operations: &[Operation]) -> std::collections::BTreeMap<u32, (u64, u64)> {
+    let mut spans = std::collections::BTreeMap::new();
+    for Operation { process, invoke, complete, .. } in operations {
+        let until = if *complete == Moment::NEVER { invoke.ns } else { complete.ns };
+        let span = spans.entry(*process).or_insert((invoke.ns, until));
+        *span = (span.0.min(invoke.ns), span.1.max(until));
+    }
+    spans
+}
+
+/// Gives an operation a new process if the previous operation of its client may still be open. The
+/// session does not change. Returns the number of such operations.
+pub fn one_at_a_time(operations: &mut [Operation]) -> u64 {
+    let mut free = operations.iter().map(|one| one.process).max().unwrap_or(0);
+    let mut clients = FxHashMap::<u32, (u32, usize)>::default();
+    let mut count = 0;
+    for at in 0..operations.len() {
+        let client = operations[at].process;
+        let (number, last) = *clients.entry(client).or_insert((client, at));
+        let Operation { complete, .. } = operations[last];
+        let at_work = operations[last].is_info() || complete.ns > operations[at].invoke.ns;
+        let number = if last != at && at_work { free.saturating_add(1) } else { number };
+        if last != at && at_work {
+            (free, count) = (number, count + 1);
+        }
+        clients.insert(client, (number, at));
+        operations[at].process = number;
+    }
+    count
+}

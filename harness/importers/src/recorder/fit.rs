@@ -1,0 +1,91 @@
+//! Decides whether an event can follow the recorded ones, and finds its operation.
+
+use wrack_history::operation::Moment;
+
+use super::omitted::NO_FUNCTION;
+use super::{Recorder, blank};
+use crate::Stop;
+use crate::event::{Event, Kind, Subject};
+use crate::source::Place;
+
+/// The operation that an event belongs to.
+pub struct Fit {
+    pub process: u32,
+    /// The position of the open operation of the process.
+    pub open: Option<usize>,
+}
+
+impl Recorder {
+    /// Whether the index or time of this event is lower than that of the previous one.
+    pub(super) fn goes_back(&self, event: &Event) -> bool {
+        match (event.index, self.indexes.last()) {
+            (Some(index), Some(last)) => index <= *last,
+            _ => {
+                event.time.is_some_and(|time| time.number().saturating_add(self.slack_ns) < self.ns)
+            }
+        }
+    }
+
+    /// The open operation of a process.
+    pub(super) fn open_of(&self, process: u32) -> Option<usize> {
+        let is_open = |last: &usize| self.history.operations[*last].complete == Moment::NEVER;
+        self.last.get(&process).copied().filter(is_open)
+    }
+
+    /// Checks whether an event can follow the recorded ones, and finds its operation.
+    pub(super) fn fits(&self, place: Place, event: &Event) -> Result<Fit, Stop> {
+        if event.subject == Subject::Nemesis {
+            return Ok(Fit { process: 0, open: None });
+        }
+        let process = self.process(place, event)?;
+        let open = self.open_of(process);
+        let fits = match (event.kind, open.map(|open| &self.history.operations[open])) {
+            (Kind::Invoke, _) if self.completed_only.is_some() => {
+                let place = self.completed_only.expect("it is some");
+                let process = self.history.operations[0].process;
+                Err(self.has_no_beginning(place, process, &self.history.operations[0]))
+            }
+            (Kind::Invoke, Some(_)) => {
+                let reason = format!(
+                    "process {process} invokes an operation, but its last one is still open"
+                );
+                Err(Stop::at(place, reason).suggest(
+                    "record the outcome of that one, `info` if it is unknown, or give each client its own \
+                     process",
+                ))
+            }
+            (Kind::Invoke, None) => {
+                let before = process.checked_sub(1).filter(|_| event.subject == Subject::Unnamed);
+                if before.and_then(|before| self.open_of(before)).is_some() {
+                    let reason =
+                        "operations have no process, and this one begins before the last one ends";
+                    return Err(
+                        Stop::at(place, reason).suggest("add the process of each operation")
+                    );
+                }
+                match event.function.is_empty() && self.implied.is_none() {
+                    true => Err(Stop::at(place, NO_FUNCTION)),
+                    false => Ok(()),
+                }
+            }
+            (_, Some(open))
+                if !event.function.is_empty()
+                    && !event.function.eq_ignore_ascii_case(&open.function) =>
+            {
+                let reason = format!(
+                    "process {process} completes \"{}\", but its open operation is \"{}\"",
+                    event.function, open.function
+                );
+                Err(Stop::at(place, reason))
+            }
+            (_, Some(_)) => Ok(()),
+            // Some isolation levels do not depend on time, so they need no invocations.
+            (_, None) if self.implied.is_some() && !self.invoked => Ok(()),
+            (_, None) => {
+                let (function, argument) = (event.function.clone(), event.value.clone());
+                Err(self.has_no_beginning(place, process, &blank(process, function, argument)))
+            }
+        };
+        fits.map(|()| Fit { process, open })
+    }
+}

@@ -1,0 +1,141 @@
+//! Wrack's own JSON Lines: see [`codec`]. The format defines the meaning of all values.
+
+use wrack_history::codec::{self, CodecError, Recorded};
+use wrack_history::history::History;
+use wrack_history::operation::Moment;
+use wrack_history::value::Value;
+
+use super::forms::{Forms, Notation, first_object};
+use super::source::{Place, Source};
+use super::{Assumption, Format, Plain, Read, Stop, contains, order};
+
+pub const FORMAT: Format = Format {
+    name: "wrack",
+    doc: "Wrack's own histories: JSON Lines that start with {\"format\":\"wrack-history\"}.",
+    recognises,
+    read: Read::Plain(read),
+    failed_cas: None,
+    initial: Value::Nil,
+};
+
+fn recognises(head: &[u8]) -> bool {
+    let inside = first_object(head).map(|inside| &inside[..inside.len().min(HEADER_BYTES)]);
+    inside.is_some_and(|inside| contains(inside, "\"wrack-history\""))
+}
+
+/// The header fits into this size, except for a long `truth`.
+const HEADER_BYTES: usize = 200;
+
+fn read(source: &mut Source<'_>) -> Result<Plain, Stop> {
+    let recorded = match is_indented(source.head()?) {
+        true => indented(source)?,
+        false => codec::read(&mut *source)?,
+    };
+    if !recorded.finished {
+        let place = Place { column: 1, ..source.place() };
+        return Err(Stop::at(place, "the last line, which counts the operations, is missing")
+            .suggest("the history is truncated; to check the existing part, add the line {\"event\":\"end\",\"operations\":N}"));
+    }
+    let mut history = recorded.history;
+    if has_order_of_time(&history) {
+        return Ok(Plain { history, assumed: None });
+    }
+    order::by_time(&mut history, 0);
+    let words =
+        "the lines are out of order, and are sorted by their time; equal times are concurrent";
+    let assumed = Assumption { name: "order", value: "time".into(), words: words.into() };
+    Ok(Plain { history, assumed: Some(assumed) })
+}
+
+/// Whether the times never decrease from one line to the next.
+fn has_order_of_time(history: &History) -> bool {
+    let ends = history.operations.iter().flat_map(|one| [one.invoke, one.complete]);
+    let ends = ends.chain(history.nemesis.iter().map(|event| event.at));
+    let mut times = vec![0; 2 * history.operations.len() + history.nemesis.len()];
+    for Moment { index, ns } in ends.filter(|moment| *moment != Moment::NEVER) {
+        times[index as usize] = ns;
+    }
+    let last = times.iter().rposition(|ns| *ns > 0).map_or(0, |last| last + 1);
+    times[..last].is_sorted()
+}
+
+/// Whether the first event extends over several lines, or all events are in an array.
+fn is_indented(head: &[u8]) -> bool {
+    let first = head.trim_ascii_start().split(|byte| *byte == b'\n').next().unwrap_or_default();
+    !first.trim_ascii_end().ends_with(b"}")
+}
+
+/// Reads events that `jq` or an editor has indented. Each event becomes one line again.
+fn indented(source: &mut Source<'_>) -> Result<Recorded, Stop> {
+    let (mut lines, mut places) = (Vec::new(), Vec::new());
+    let mut forms = Forms::new(source, Notation::Json);
+    while let Some(form) = forms.next_form()? {
+        // JSON strings contain no line breaks.
+        lines.extend(form.text.bytes().map(|byte| if byte == b'\n' { b' ' } else { byte }));
+        lines.push(b'\n');
+        places.push(form.place);
+    }
+    codec::read(lines.as_slice()).map_err(|error| match error {
+        CodecError::Malformed { line, message, .. } => {
+            let place = places.get(line as usize - 1).or(places.last());
+            Stop::at(place.copied().unwrap_or(Place::START), message)
+        }
+        error => error.into(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::{check, refused};
+
+    const START: &str = "{\"format\":\"wrack-history\",\"version\":1}\n\
+        {\"event\":\"invoke\",\"ns\":1,\"id\":0,\"process\":0,\"key\":\"k\",\"function\":\"cas\",\"argument\":[1,2]}\n";
+
+    #[test]
+    fn a_history_in_the_native_format_is_not_changed() {
+        let end = "{\"event\":\"ok\",\"ns\":2,\"id\":0,\"result\":false}\n{\"event\":\"end\",\"operations\":1}\n";
+        check("cas-register", &format!("{START}{end}"), &["0 k.cas([1, 2]) ok false [0, 1]"]);
+    }
+
+    #[test]
+    fn a_truncated_history_is_refused() {
+        refused(
+            "cas-register",
+            START,
+            "f:3:1: the last line, which counts the operations, is missing: the history is truncated; to \
+             check the existing part, add the line {\"event\":\"end\",\"operations\":N}",
+        );
+        refused(
+            "cas-register",
+            &START[..START.len() - 2],
+            "f:2:88: the history is truncated within a line",
+        );
+    }
+
+    #[test]
+    fn a_history_can_be_indented_and_end_without_a_line_break() {
+        let end = "{\"event\":\"ok\",\"ns\":2,\"id\":0,\"result\":false}\n{\"event\":\"end\",\"operations\":1}";
+        let expected = ["0 k.cas([1, 2]) ok false [0, 1]"];
+        let text = format!("{START}{end}");
+        check("cas-register", &text, &expected);
+        let indented = text.replace('{', "{\n  ").replace(',', ",\n  ").replace('}', "\n}");
+        check("cas-register", &indented, &expected);
+        check("cas-register", &format!("[{}]", indented.replace("}\n{", "},{")), &expected);
+        refused(
+            "cas-register",
+            &indented.replace("\"id\":0,\n  \"result\"", "\"id\":7,\n  \"result\""),
+            "f:15:1: operation 7 is completed, but it is not open",
+        );
+    }
+
+    #[test]
+    fn lines_out_of_order_are_sorted_by_time() {
+        let late = START.replace("\"ns\":1", "\"ns\":9");
+        let text = late
+            + "{\"event\":\"ok\",\"ns\":12,\"id\":0,\"result\":false}\n\
+               {\"event\":\"invoke\",\"ns\":1,\"id\":1,\"process\":1,\"key\":\"k\",\"function\":\"read\"}\n\
+               {\"event\":\"ok\",\"ns\":2,\"id\":1}\n{\"event\":\"end\",\"operations\":2}\n";
+        let expected = ["1 k.read(nil) ok nil [0, 1]", "0 k.cas([1, 2]) ok false [2, 3]"];
+        check("cas-register", &text, &expected);
+    }
+}
