@@ -292,12 +292,9 @@ fn a_history_without_end_is_refused_once_an_operation_is_too_long() {
 
 #[test]
 fn every_history_of_the_conformance_folder_is_read() {
-    #[expect(clippy::disallowed_methods, reason = "the folder is not part of the project")]
-    let Ok(folder) = std::env::var("WRACK_CONFORMANCE_DATA") else {
-        return;
-    };
-    let cases = cases::cases(Path::new(&folder));
-    assert!(!cases.is_empty(), "no histories below {folder}");
+    let Some(folder) = wrack_skip::conformance_data() else { return };
+    let cases = cases::cases(&folder);
+    assert!(!cases.is_empty(), "no histories below {}", folder.display());
     let complaint = |case: &cases::Case| match (case.read(), case.refused) {
         (Ok(_), None) => None,
         (Ok(_), Some(_)) => Some(format!("{} as {} must be refused", case.name, case.model)),

@@ -46,14 +46,7 @@ fn the_recorder_in_python_writes_a_history() {
     let ran = Command::new("python3").args(["-c", &block("python")]).current_dir(&folder).output();
     let written = std::fs::read_to_string(folder.join("history.jsonl"));
     std::fs::remove_dir_all(&folder).unwrap();
-    match ran {
-        Ok(ran) => {
-            assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
-            assert_eq!(operations(&written.unwrap()), expected(true));
-        }
-        Err(error) => {
-            assert!(std::env::var_os("CI").is_none(), "python3 cannot be run: {error}");
-            println!("skipped: python3 cannot be run: {error}");
-        }
-    }
+    let ran = ran.expect("python3 is installed");
+    assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
+    assert_eq!(operations(&written.unwrap()), expected(true));
 }

@@ -42,7 +42,7 @@ const PATIENCE: Duration = Duration::from_secs(20);
 /// The timeout where no answer is expected. It determines how long the case takes.
 const SILENCE: Duration = Duration::from_millis(200);
 
-/// The exit code if the machine forbids namespaces.
+/// The exit code of a case that cannot run, because the machine forbids namespaces or other clocks.
 pub const REFUSED: u8 = 77;
 
 /// Runs a case inside the namespaces.
@@ -61,6 +61,12 @@ pub fn run(name: &str) -> ExitCode {
         process::exit(1)
     });
     match name {
+        "clocks" => {
+            if let Err(why) = check_clocks() {
+                eprintln!("{why}");
+                return ExitCode::from(REFUSED);
+            }
+        }
         "nothing" => {}
         "copies" => {
             io::copy(&mut io::stdin(), &mut io::stdout()).unwrap();
@@ -346,9 +352,6 @@ fn a_full_disk_accepts_no_more_data() {
 }
 
 fn a_clock_steps_there_and_back() {
-    if let Err(why) = check_clocks() {
-        return println!("skipped: {why}");
-    }
     let hosts = hosts();
     let mut process = start(&hosts, MEMBERS[0], "clock");
     hosts.enter(CLIENT).unwrap();

@@ -55,9 +55,9 @@ pub fn test(filter: Option<&str>) -> ExitCode {
         let inside = CASES.iter().map(|(name, _)| *name);
         let all = inside.chain(OUTSIDE.iter().map(|(name, _)| *name));
         let wanted = all.filter(|name| filter.is_none_or(|filter| name.contains(filter)));
-        let refusal = tester.refusal();
+        let (namespaces, clocks) = (tester.refusal("nothing"), tester.refusal("clocks"));
         for name in wanted {
-            let (count, word) = match &refusal {
+            let (count, word) = match if name.contains("clock") { &clocks } else { &namespaces } {
                 Some(refusal) => (&mut ignored, format!("ignored, {refusal}")),
                 None => match tester.check(name) {
                     Ok(()) => (&mut passed, "ok".to_owned()),
@@ -99,11 +99,11 @@ impl Tester {
         command
     }
 
-    /// The reason why this machine refuses namespaces to this user, if it does.
-    fn refusal(&self) -> Option<String> {
-        let Output { status, stderr, .. } = self.case("nothing").output().unwrap();
+    /// The reason why this machine refuses what a probe tries, `nothing` or `clocks`, if it does.
+    fn refusal(&self, probe: &str) -> Option<String> {
+        let Output { status, stderr, .. } = self.case(probe).output().unwrap();
         let is_refused = status.code() == Some(REFUSED.into());
-        is_refused.then(|| String::from_utf8_lossy(&stderr).trim().to_owned())
+        is_refused.then(|| String::from_utf8_lossy(&stderr).trim().replace('\n', " "))
     }
 
     fn check(&self, name: &str) -> Result<(), String> {

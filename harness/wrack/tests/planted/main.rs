@@ -81,7 +81,7 @@ fn main() -> ExitCode {
     }
     the_gate_fails_on_a_broken_reference_and_names_it();
     the_gate_fails_on_a_design_that_is_not_deterministic();
-    println!("the gate found both bugs");
+    println!("\ntest result: ok. 2 passed; 0 failed; 0 ignored");
     ExitCode::SUCCESS
 }
 

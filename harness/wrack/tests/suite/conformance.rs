@@ -4,7 +4,6 @@
 //! a folder and prints the counts; `cases` says what the folder must look like.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use wrack_history::certificate::{Certificate, FORMAT};
 use wrack_history::check::{Check, Recording};
@@ -86,12 +85,10 @@ struct Counts {
 
 #[test]
 fn every_recorded_history_is_judged_as_labelled() {
-    let Some(folder) = std::env::var_os("WRACK_CONFORMANCE_DATA") else {
-        return;
-    };
+    let Some(folder) = wrack_skip::conformance_data() else { return };
     let mut families = BTreeMap::<String, Counts>::new();
     let mut complaints = Vec::new();
-    let cases = cases(Path::new(&folder));
+    let cases = cases(&folder);
     for case in cases.into_iter().filter(|case| !case.is_of_transactions()) {
         let (check, _) = judged(&case);
         let (verdict, by) = (check.run.verdict, algorithm(&check));
@@ -139,16 +136,14 @@ fn every_recorded_history_is_judged_as_labelled() {
 
 #[test]
 fn every_recorded_history_of_transactions_satisfies_the_levels_of_its_label() {
-    let Some(folder) = std::env::var_os("WRACK_CONFORMANCE_DATA") else {
-        return;
-    };
+    let Some(folder) = wrack_skip::conformance_data() else { return };
     let mut levels = BTreeMap::<&str, Counts>::new();
     let mut complaints = Vec::new();
     let is_judged = |case: &Case| {
         let slow = SLOW.iter().any(|prefix| case.name.starts_with(prefix));
         case.is_of_transactions() && case.refused.is_none() && !slow
     };
-    for case in cases(Path::new(&folder)).into_iter().filter(is_judged) {
+    for case in cases(&folder).into_iter().filter(is_judged) {
         let (check, has_times) = judged(&case);
         for (level, label) in &case.levels {
             let holds = check.levels.iter().find(|(name, _)| name == level).and_then(|one| one.1);

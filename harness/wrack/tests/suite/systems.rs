@@ -17,8 +17,6 @@ use crate::program::{Ran, ran, root, wrack};
 const ORDINARY: u32 = 65_534;
 /// Long enough for a busy machine.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// Part of the error message on a machine that forbids namespaces.
-const REFUSED: &str = "this system refuses namespaces";
 
 /// Wrack with this working folder. If the test runs as root, `is_ordinary` starts Wrack as an ordinary user.
 fn program(folder: &Path, is_ordinary: bool) -> Command {
@@ -60,13 +58,52 @@ fn patiently<T>(mut start: impl FnMut() -> std::io::Result<T>) -> T {
     }
 }
 
-/// Whether this machine forbids namespaces. If so, prints that the test is skipped.
-fn is_refused(ran: &Ran) -> bool {
-    let is_refused = ran.err.contains(REFUSED);
-    if is_refused {
-        println!("skipped: {}", ran.err.trim());
+/// What a test needs of the machine.
+enum Need {
+    Namespaces,
+    Etcd,
+    PostgreSql,
+    Redis,
+    Sentinel,
+}
+
+impl Need {
+    /// Why this machine does not meet the need, if it does not.
+    fn missing(&self) -> Option<String> {
+        let is_there = |path: &str| Path::new(path).exists();
+        let (is_there, package) = match self {
+            Self::Namespaces => return refusal_of_namespaces(),
+            Self::Etcd => (is_there("/usr/bin/etcd"), "etcd-server"),
+            Self::Redis => (is_there("/usr/bin/redis-server"), "redis-server"),
+            Self::Sentinel => (is_there("/usr/bin/redis-sentinel"), "redis-sentinel"),
+            Self::PostgreSql => {
+                let mut versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten();
+                (versions.any(|one| one.unwrap().path().join("bin/initdb").exists()), "postgresql")
+            }
+        };
+        (!is_there).then(|| format!("install the package {package}"))
     }
-    is_refused
+}
+
+/// Wrack's error if this machine forbids namespaces to this user or to an ordinary one.
+fn refusal_of_namespaces() -> Option<String> {
+    let errors = [false, true].map(|is_ordinary| run_with_bit_rot(is_ordinary).err);
+    errors.into_iter().find(|error| error.contains("this system refuses namespaces"))
+}
+
+/// A run that enters its namespaces, and then ends at once.
+fn run_with_bit_rot(is_ordinary: bool) -> Ran {
+    let folder = tempfile::tempdir().unwrap();
+    run(program(folder.path(), is_ordinary), &["run", "raft/record-rots", "--system", "etcd"])
+}
+
+/// Whether this machine lacks something that the test needs. If so, reports that the test is skipped.
+fn lacks(needs: &[Need]) -> bool {
+    let missing: Vec<String> = needs.iter().filter_map(Need::missing).collect();
+    if !missing.is_empty() {
+        wrack_skip::skip(&missing.join("; "));
+    }
+    !missing.is_empty()
 }
 
 /// The text of the page.
@@ -148,6 +185,9 @@ fn check_result(folder: &Path) {
 
 #[test]
 fn a_service_is_valid_without_its_bug_and_invalid_with_it() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
     let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let [broken, mended] = thread::scope(|scope| {
         let run = |is_mended| {
@@ -156,28 +196,24 @@ fn a_service_is_valid_without_its_bug_and_invalid_with_it() {
         };
         [false, true].map(run).map(|run| run.join().unwrap())
     });
-    if !is_refused(&broken) {
-        check_found(&broken);
-        check_result(folders[0].path());
+    check_found(&broken);
+    check_result(folders[0].path());
+    assert_eq!(mended.code, 0, "{}\n{}", mended.out, mended.err);
+    assert!(mended.out.starts_with("valid: 1 seed"), "{}", mended.out);
+    for expected in [
+        "from the others, connections refused",
+        "clock-step: +90.5s at n1",
+        "milliseconds with a wrong clock",
+        "disk-full: 0 bytes fit at n3",
+        "milliseconds without free space",
+    ] {
+        assert!(mended.out.contains(expected), "{expected}\n{}", mended.out);
     }
-    if !is_refused(&mended) {
-        assert_eq!(mended.code, 0, "{}\n{}", mended.out, mended.err);
-        assert!(mended.out.starts_with("valid: 1 seed"), "{}", mended.out);
-        for expected in [
-            "from the others, connections refused",
-            "clock-step: +90.5s at n1",
-            "milliseconds with a wrong clock",
-            "disk-full: 0 bytes fit at n3",
-            "milliseconds without free space",
-        ] {
-            assert!(mended.out.contains(expected), "{expected}\n{}", mended.out);
-        }
-        let history = "wrack-out/cut-off/reference/0/history.jsonl";
-        let history = fs::read_to_string(folders[1].path().join(history)).unwrap();
-        // Only requests that were under way at the cut can time out, one a client.
-        let timeouts = history.matches("timeout").count();
-        assert!(timeouts <= 8, "{timeouts} timeouts, although connections are refused");
-    }
+    let history = "wrack-out/cut-off/reference/0/history.jsonl";
+    let history = fs::read_to_string(folders[1].path().join(history)).unwrap();
+    // Only requests that were under way at the cut can time out, one a client.
+    let timeouts = history.matches("timeout").count();
+    assert!(timeouts <= 8, "{timeouts} timeouts, although connections are refused");
 }
 
 /// Checks that a run of the service found its bug while n2 was cut off.
@@ -236,13 +272,8 @@ fn without_isolated_hosts_proxies_cut_off_a_member() {
     check_found(&run(program(path, false), &words));
 }
 
-/// Cuts the leader of a system that comes with Wrack off, as an ordinary user. `None` if a program is missing, or if this
-/// machine forbids namespaces.
-fn cut_leader_off(system: &str, needs: &[&str], options: &[&str]) -> Option<Ran> {
-    if let Some(missing) = needs.iter().find(|path| !Path::new(path).exists()) {
-        println!("skipped: {missing} is missing");
-        return None;
-    }
+/// Cuts the leader of a system that comes with Wrack off, as an ordinary user.
+fn cut_leader_off(system: &str, options: &[&str]) -> Ran {
     let scenario = block(&page(), "`cut-off.toml`:")
         .replace(r#""n2""#, r#"{ role = "leader" }"#)
         .replace(r#"quiet = "1s""#, r#"quiet = "3s""#);
@@ -250,40 +281,58 @@ fn cut_leader_off(system: &str, needs: &[&str], options: &[&str]) -> Option<Ran>
     let scenario = scenario + "\n[minimum]\nopen_in_fault = 1\n";
     fs::write(folder.path().join("cut-off.toml"), scenario).unwrap();
     let words = [&["run", "./cut-off.toml", "--system", system], options].concat();
-    let ran = run(program(folder.path(), true), &words);
-    (!is_refused(&ran)).then_some(ran)
+    run(program(folder.path(), true), &words)
 }
 
 #[test]
 fn redis_lacks_orders_after_a_dual_write_and_has_all_of_an_outbox() {
-    let cut =
-        |system| cut_leader_off(system, &["/usr/bin/redis-server", "/usr/lib/postgresql"], &[]);
+    if lacks(&[Need::Namespaces, Need::PostgreSql, Need::Redis]) {
+        return;
+    }
     let [dual, outbox] = thread::scope(|scope| {
-        let runs = ["dual-write", "outbox"].map(|system| scope.spawn(move || cut(system)));
-        runs.map(|run| run.join().unwrap())
+        let cut = |system| scope.spawn(move || cut_leader_off(system, &[]));
+        ["dual-write", "outbox"].map(cut).map(|run| run.join().unwrap())
     });
-    if let (Some(dual), Some(outbox)) = (dual, outbox) {
-        assert!(dual.out.starts_with("INVALID, as expected (reference → LOST)"), "{}", dual.out);
-        assert!(outbox.out.starts_with("valid: 1 seed"), "{}\n{}", outbox.out, outbox.err);
+    assert!(dual.out.starts_with("INVALID, as expected (reference → LOST)"), "{}", dual.out);
+    assert!(outbox.out.starts_with("valid: 1 seed"), "{}\n{}", outbox.out, outbox.err);
+}
+
+fn check_etcd(options: &[&str]) {
+    let ran = cut_leader_off("etcd", options);
+    // On a busy machine, the verdict can be unknown.
+    assert!(matches!(ran.code, 0 | 2), "{}\n{}", ran.out, ran.err);
+    assert!(ran.out.contains("1 of 1 fault had an effect"), "{}\n{}", ran.out, ran.err);
+}
+
+#[test]
+fn etcd_keeps_its_promise_on_isolated_hosts() {
+    if !lacks(&[Need::Namespaces, Need::Etcd]) {
+        check_etcd(&[]);
     }
 }
 
 #[test]
-fn etcd_keeps_its_promise_on_isolated_hosts_and_behind_proxies() {
-    let runs = thread::scope(|scope| {
-        let run =
-            |options| scope.spawn(move || cut_leader_off("etcd", &["/usr/bin/etcd"], options));
-        [&[][..], &["--no-isolation"]].map(run).map(|run| run.join().unwrap())
-    });
-    for ran in runs.into_iter().flatten() {
-        // On a busy machine, the verdict can be unknown.
-        assert!(matches!(ran.code, 0 | 2), "{}\n{}", ran.out, ran.err);
-        assert!(ran.out.contains("1 of 1 fault had an effect"), "{}\n{}", ran.out, ran.err);
+fn etcd_keeps_its_promise_behind_proxies() {
+    if !lacks(&[Need::Etcd]) {
+        check_etcd(&["--no-isolation"]);
     }
+}
+
+/// Whether Sentinel replaces the primary within the short partition is open, and with that the verdict.
+#[test]
+fn the_primary_of_redis_with_sentinel_is_found_and_cut_off() {
+    if lacks(&[Need::Namespaces, Need::Redis, Need::Sentinel]) {
+        return;
+    }
+    let ran = cut_leader_off("redis", &[]);
+    assert!(ran.out.contains("1 of 1 fault had an effect"), "{}\n{}", ran.out, ran.err);
 }
 
 #[test]
 fn other_commands_run_a_system_in_the_place_of_a_design() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
     const DAY: &str = r#"title = "A member goes away"
 objective = "See what clients notice."
 [[step]]
@@ -313,12 +362,7 @@ scenario = "short.toml"
                 let ran = run(program(path, false), &words);
                 // On a busy machine, the verdict can be unknown.
                 let is_expected = expected.iter().all(|expected| ran.out.contains(expected));
-                assert!(
-                    is_refused(&ran) || is_expected && [0, 2].contains(&ran.code),
-                    "{}\n{}",
-                    ran.out,
-                    ran.err
-                );
+                assert!(is_expected && [0, 2].contains(&ran.code), "{}\n{}", ran.out, ran.err);
             });
         }
     });
@@ -348,6 +392,9 @@ print(read("key")[2])
 
 #[test]
 fn a_member_that_ends_at_its_start_ends_the_run() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
     let folder = tempfile::tempdir().unwrap();
     let system = r#"[system]
 command = "sh -c 'echo the disk of {host} is missing; echo $PASSWORD has ${#PASSWORD} letters; exit 3'"
@@ -360,9 +407,6 @@ write = { request = "PUT /{key}" }
     fs::write(folder.path().join("dies.toml"), system).unwrap();
     let words = ["run", "raft/leader-isolated", "--system", "dies.toml"];
     let ran = run(program(folder.path(), false), &words);
-    if is_refused(&ran) {
-        return;
-    }
     assert_eq!(ran.code, 2, "{}\n{}", ran.out, ran.err);
     // The member gets the secret, and no output shows it.
     let password = "secret-1 has 12 letters";
@@ -417,26 +461,21 @@ write = { request = "PUT /{key}" }
     let group = format!("-{}", wrack.id());
     Command::new("kill").args([signal, "--", &group]).status().unwrap();
     let ran = ran(wrack.wait_with_output().unwrap());
-    if !is_refused(&ran) {
-        assert!(began.elapsed() < PATIENCE, "{}", ran.err);
-        wait_for_processes(path, |processes| processes == 0);
-        let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap();
-        assert!(!mounts.contains(path.to_str().unwrap()), "{mounts}");
-    }
-}
-
-/// Whether this process ignores SIGINT, and with it every program that it starts. A shell starts background jobs so.
-fn ignores_interrupts() -> bool {
-    let status = fs::read_to_string("/proc/self/status").unwrap();
-    let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:")).unwrap();
-    u64::from_str_radix(ignored.trim(), 16).unwrap() & 0b10 != 0
+    assert!(began.elapsed() < PATIENCE, "{}", ran.err);
+    wait_for_processes(path, |processes| processes == 0);
+    let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap();
+    assert!(!mounts.contains(path.to_str().unwrap()), "{mounts}");
 }
 
 #[test]
 fn nothing_is_left_of_an_interrupted_run() {
-    let interrupts = (!ignores_interrupts()).then_some("-INT");
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    // The background jobs of a shell ignore SIGINT, and programs inherit that, unless their parent has a handler.
+    ctrlc::set_handler(|| std::process::exit(130)).unwrap();
     thread::scope(|scope| {
-        for signal in interrupts.into_iter().chain(["-TERM", "-KILL"]) {
+        for signal in ["-INT", "-TERM", "-KILL"] {
             scope.spawn(move || interrupt(signal));
         }
     });
@@ -445,12 +484,12 @@ fn nothing_is_left_of_an_interrupted_run() {
 /// Only some pauses meet the holder of the lock, so the verdict of a single run is open.
 #[test]
 fn members_of_a_running_system_pause_in_place_of_a_failpoint() {
+    if lacks(&[Need::Namespaces, Need::Redis]) {
+        return;
+    }
     let folder = tempfile::tempdir().unwrap();
     let words = ["run", "locks/write-after-a-pause", "--system", "redis-lock"];
     let ran = run(program(folder.path(), true), &words);
-    if is_refused(&ran) || !Path::new("/usr/bin/redis-server").exists() {
-        return;
-    }
     assert!(ran.err.contains("left out: the failpoint worker.before_save"), "{}", ran.err);
     assert!(ran.out.contains("3 of 3 faults had an effect"), "{}\n{}", ran.out, ran.err);
 }
@@ -464,14 +503,10 @@ fn systems_that_come_with_wrack_are_listed() {
 
 #[test]
 fn what_a_running_system_cannot_have_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    let ran = run(program(folder.path(), false), &["run", "raft/record-rots", "--system", "etcd"]);
-    if !is_refused(&ran) {
-        assert_eq!(ran.code, 65, "{}\n{}", ran.out, ran.err);
-        assert!(
-            ran.err.contains("a running system does not support the fault bit-rot"),
-            "{}",
-            ran.err
-        );
+    if lacks(&[Need::Namespaces]) {
+        return;
     }
+    let ran = run_with_bit_rot(false);
+    assert_eq!(ran.code, 65, "{}\n{}", ran.out, ran.err);
+    assert!(ran.err.contains("a running system does not support the fault bit-rot"), "{}", ran.err);
 }
