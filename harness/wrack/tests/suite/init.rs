@@ -10,8 +10,18 @@ use crate::program::{Ran, ran, root, wrack};
 /// that of the other.
 pub static MY_CHECK: Mutex<()> = Mutex::new(());
 
-pub fn init(words: &[&str], folder: &Path) -> Ran {
+fn init(words: &[&str], folder: &Path) -> Ran {
     ran(wrack().arg("init").args(words).current_dir(folder).output().unwrap())
+}
+
+/// Creates the project `my-check` in this folder, so that it can use the libraries that the workspace has built.
+pub fn init_my_check(folder: &Path) -> Ran {
+    let wrote = init(&["my-check"], folder);
+    assert_eq!(wrote.code, 0, "{}", wrote.err);
+    let manifest = folder.join("my-check/Cargo.toml");
+    let text = std::fs::read_to_string(&manifest).unwrap();
+    std::fs::write(manifest, text + include_str!("shared-features.toml")).unwrap();
+    wrote
 }
 
 /// Runs cargo in the project, with the target folder of the workspace, so that dependencies are not built again.
@@ -34,8 +44,7 @@ pub fn cargo(words: &[&str], project: &Path) -> Ran {
 fn the_test_of_a_new_project_finds_its_bug_and_passes_once_it_is_fixed() {
     let _alone = MY_CHECK.lock().unwrap_or_else(PoisonError::into_inner);
     let folder = tempfile::tempdir().unwrap();
-    let wrote = init(&["my-check"], folder.path());
-    assert_eq!(wrote.code, 0, "{}", wrote.err);
+    let wrote = init_my_check(folder.path());
     assert!(wrote.out.contains("cd my-check && cargo wrack sweep my-check"), "{}", wrote.out);
     let project = folder.path().join("my-check");
 

@@ -1,7 +1,7 @@
 //! Runs the program `wrack` in tests, and writes short scenarios for it.
 //!
 //! The program is the one that cargo builds with the tests, unless the environment variable `WRACK` names another.
-//! `ci/test.sh` sets it to the installed program, which is ten times as fast.
+//! As `ci/test.sh` builds it, or as a release build, it is ten times as fast.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};

@@ -2,7 +2,7 @@
 
 use std::sync::PoisonError;
 
-use crate::init::{MY_CHECK, cargo, init};
+use crate::init::{MY_CHECK, cargo, init_my_check};
 use crate::program::root;
 
 /// The block that follows this line of the page.
@@ -18,7 +18,7 @@ fn each_step_of_the_tutorial_works() {
     let page = std::fs::read_to_string(root().join("docs/test-your-design.md")).unwrap();
     let _alone = MY_CHECK.lock().unwrap_or_else(PoisonError::into_inner);
     let folder = tempfile::tempdir().unwrap();
-    assert_eq!(init(&["my-check"], folder.path()).code, 0);
+    init_my_check(folder.path());
     let project = folder.path().join("my-check");
     for file in ["src/lib.rs", "scenarios/follower-isolated.toml", "tests/holds.rs"] {
         std::fs::write(project.join(file), block(&page, &format!("`{file}`:"))).unwrap();
