@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests reports in a real Chromium; see browser.py. Screenshots and printed pages are written to ARTIFACTS.
-# Exits 77 if the browser, Python or axe-core is missing and cannot be installed.
+# Exits 77 if the browser, Python or npm is missing, or if axe-core cannot be fetched.
 #
 # usage: ci/browser.sh WRACK FOLDER [ARTIFACTS]
 set -euo pipefail
@@ -9,14 +9,12 @@ folder=$2/browser
 artifacts=${3:-$folder/pictures}
 
 browser=$(command -v chromium || command -v chromium-browser || command -v google-chrome || true)
-if [ -z "$browser" ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
-    apt-get update -qq && apt-get install -y -qq chromium >/dev/null
-    browser=$(command -v chromium || true)
-fi
-[ -n "$browser" ] && command -v python3 >/dev/null && command -v npm >/dev/null || exit 77
+[ -n "$browser" ] && command -v python3 >/dev/null && command -v npm >/dev/null ||
+    { echo "install the packages chromium, npm and python3" && exit 77; }
 
 mkdir -p "$folder/axe"
-(cd "$folder/axe" && npm pack --silent axe-core@4.10.3 >/dev/null && tar xzf axe-core-*.tgz) || exit 77
+(cd "$folder/axe" && npm pack --silent axe-core@4.10.3 >/dev/null && tar xzf axe-core-*.tgz) ||
+    { echo "axe-core could not be fetched with npm" && exit 77; }
 
 # The report of a run with an anomaly and a baseline has all panels.
 raft=scenarios/raft/leader-isolated.toml

@@ -24,7 +24,7 @@ if ! command -v cargo-zigbuild >/dev/null; then
     export PATH="$folder/zig/bin:$PATH"
     if ! cargo-zigbuild --version >/dev/null 2>&1; then
         { python3 -m venv "$folder/zig" && "$folder/zig/bin/pip" install --quiet --disable-pip-version-check \
-            cargo-zigbuild==0.24.1 ziglang==0.17.1; } >&2 || exit 77
+            cargo-zigbuild==0.24.1 ziglang==0.17.1; } >&2 || { echo "Zig could not be installed with pip" >&2 && exit 77; }
     fi
 fi
 cargo zigbuild --profile dist --locked --bin wrack --features "$features" --target-dir "$folder" --target "$host.2.28" "$@" >&2

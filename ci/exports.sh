@@ -8,11 +8,12 @@ wrack=$1
 folder=$2/exports
 mkdir -p "$folder"
 
+missing() { echo "install the packages prometheus and python3" && exit 77; }
 if ! { command -v promtool && command -v prometheus; } >/dev/null; then
-    [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null || exit 77
-    { apt-get update -qq && apt-get install -y -qq --no-install-recommends prometheus; } >/dev/null 2>&1 || exit 77
+    [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null || missing
+    { apt-get update -qq && apt-get install -y -qq --no-install-recommends prometheus; } >/dev/null 2>&1 || missing
 fi
-command -v python3 >/dev/null || exit 77
+command -v python3 >/dev/null || missing
 
 for length in 10s 1m 3h; do
     cat >"$folder/$length.toml" <<END

@@ -38,7 +38,7 @@ tar xzf "$packages"/wrack-*.tar.gz -C "$folder"
 unpacked=$(echo "$folder"/wrack-*)
 main_job "tar archive" "$unpacked/bin/wrack" "$unpacked/share"
 
-python3 -m venv "$folder/venv" || exit 77
+python3 -m venv "$folder/venv" || { echo "install the package python3-venv" && exit 77; }
 wheel=$(echo "$packages"/wrack-*.whl)
 install() { "$folder/venv/bin/pip" install --quiet --disable-pip-version-check --no-index "$@"; }
 if install "file://$wheel#sha256=$(printf '%064d' 0)" 2>/dev/null; then fail "pip rejects a wrong checksum"; fi

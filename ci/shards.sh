@@ -16,7 +16,7 @@ is_there() { command -v "${commands[@]}" >/dev/null && [ "$(command -v "${comman
 if ! is_there && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
     { apt-get update -qq && apt-get install -y -qq slurm-wlm munge parallel jq; } >/dev/null
 fi
-is_there && [ "$(id -u)" = 0 ] || exit 77
+is_there && [ "$(id -u)" = 0 ] || { echo "it needs root, and the packages slurm-wlm, munge, parallel and jq" && exit 77; }
 
 mkdir -p planted
 # A second variant with a planted bug, which the scenario wrongly expects to be valid.

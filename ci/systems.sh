@@ -1,16 +1,12 @@
 #!/usr/bin/env bash
 # Tests etcd and the HTTP service of docs/test-a-running-system.md for 20 s each, at the same time, on isolated hosts and as
-# an ordinary user. Exits 77 if etcd or Python is missing and cannot be installed. A machine that forbids namespaces passes.
+# an ordinary user. Exits 77 if etcd or Python is missing, or if the machine forbids namespaces.
 #
 # usage: ci/systems.sh WRACK
 set -euo pipefail
 page=$(dirname "$(readlink -f "$0")")/../docs/test-a-running-system.md
 
-is_there() { command -v etcd && command -v python3; } >/dev/null
-if ! is_there && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
-    { apt-get update -qq && apt-get install -y -qq --no-install-recommends etcd-server python3; } >/dev/null 2>&1 || true
-fi
-is_there || { echo "etcd or python3 is missing" && exit 77; }
+{ command -v etcd && command -v python3; } >/dev/null || { echo "install the packages etcd-server and python3" && exit 77; }
 
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
@@ -31,7 +27,7 @@ check() {
         code=0
         "${as_user[@]}" ./wrack run ./cut-off.toml --system "$1" --out "out-$1" >"$1.out" 2>"$1.err" || code=$?
         if grep -q "this system refuses namespaces" "$1.err"; then
-            echo "not tested: $(cat "$1.err")" && exit 0
+            tr '\n' ' ' <"$1.err" && echo && exit 77
         fi
         [ "$code" = 2 ] || break
     done
@@ -42,6 +38,6 @@ check() {
 check etcd 0 valid &
 etcd=$!
 failed=0
-(check shop.toml 1 "INVALID, not as expected (reference → LIN)") || failed=1
-wait "$etcd" || failed=1
+(check shop.toml 1 "INVALID, not as expected (reference → LIN)") || failed=$((failed == 1 ? 1 : $?))
+wait "$etcd" || failed=$((failed == 1 ? 1 : $?))
 exit "$failed"

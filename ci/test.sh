@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Runs all tests of the project from a clean checkout, locally and in CI. CONTRIBUTING.md lists what is tested
-# where.
+# Runs the tests of the project, locally and in CI. CONTRIBUTING.md lists what is tested where.
 #
-# Requires Rust and a C compiler. The script installs a browser, etcd, Zig and linters for CI templates if it can.
-# Tests without their tools are skipped and listed at the end; with CI=true, skipped tests are a failure.
+# Requires Rust, a C compiler and Python; ci/install.sh installs the rest if it can. The end of the output lists each test
+# that failed or did not run. With CI=true, a test that did not run is a failure.
 #
 # usage: ci/test.sh [--all]       --all adds slow tests that rarely find bugs
+# shellcheck disable=SC2317,SC2329 # `step` calls the functions
 set -euo pipefail
 cd "$(dirname "$0")/.."
 case "${1:-}" in
@@ -13,161 +13,104 @@ case "${1:-}" in
     --all) all=true ;;
     *) echo "usage: ci/test.sh [--all]" >&2 && exit 64 ;;
 esac
-# The folder for reports of the gate (JUnit, SARIF, Markdown) and screenshots of reports.
-artifacts=${ARTIFACTS:-target/artifacts}
-root=$(mktemp -d)
-background=
-trap '[ -z "$background" ] || kill "$background"; rm -rf "$root"' EXIT
 
-# Version managers such as pyenv start a script before each Python program, which takes longer than the program.
-if python=$(python3 -c 'import sys; print(sys.executable)') && [ "$python" != "$(command -v python3)" ]; then
-    PATH=$(dirname "$python"):$PATH
-fi
-
-times=()
-skipped=()
-name=
-began=0
-# Starts a step, and records the duration of the previous one.
-step() {
-    [ -z "$name" ] || times+=("$(printf '%3d:%02d  %s' $(((SECONDS - began) / 60)) $(((SECONDS - began) % 60)) "$name")")
-    name=$1
-    began=$SECONDS
-    [ -z "$name" ] || printf '\n== %s\n' "$name"
-}
-# Waits for the script in the background, and prints its log.
-finish() {
-    local code=0
-    wait "$background" || code=$?
-    background=
-    cat "$1"
-    return "$code"
-}
-# Runs a command that exits with 77 if a tool is missing and cannot be installed.
-optional() {
-    local code=0
-    "$@" || code=$?
-    case $code in
-        0) ;;
-        77) skipped+=("$name: a tool is missing, and could not be installed") ;;
-        *) exit 1 ;;
-    esac
-}
-
-step "formatting"
-cargo fmt --all --check
-
-# Lints and tests do not use all cores, so the release binary is built at the same time. Link-time optimisation, and
-# that of the crate with the commands, take longer than they save here.
-build=(bash ci/build.sh)
-$all || build+=(--config 'profile.dist.lto="off"' --config profile.dist.package.wrack.opt-level=0)
-"${build[@]}" >"$root/program" 2>"$root/build.log" &
-background=$!
-
-step "lints"
-cargo clippy --workspace --all-targets --locked -- -D warnings
-
-# With examples, all dependencies have the same features as for the lints, so that they are not checked again.
-step "documentation"
-RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --lib --bins --examples
-
-step "build of the tests"
-cargo test --workspace --locked --no-run
-
-step "release binary"
-code=0
-finish /dev/null || code=$?
-case $code in
-    0) wrack=$(cat "$root/program") ;;
-    77)
-        skipped+=("packages: Zig is missing, and could not be installed")
-        cargo build --profile dist --locked --features postgresql,redis
-        wrack=target/dist/wrack
-        ;;
-    *) cat "$root/build.log" && exit 1 ;;
-esac
-wrack=$(readlink -f "$wrack")
-export WRACK=$wrack
-
-step "tests; those of the command line use the release binary"
-cargo test --workspace --locked
-
-step "example service without fsync"
-# All packages are selected, because fewer features would rebuild dependencies. The tests of such examples are
-# called `holds`.
-cargo test --workspace --locked --features kv-service/no-fsync --test holds
-
-step "scenario gate: all variants over 20 seeds, one of them twice for determinism"
-"$wrack" gate scenarios --policy ci/gate.toml --out "$artifacts/gate"
-
-step "the committed scoreboard is up to date"
-"$wrack" scoreboard --format markdown >"$root/scoreboard.md"
-diff "$root/scoreboard.md" models/designs/SCOREBOARD.md || {
-    echo "if the change is intended: wrack scoreboard --format markdown > models/designs/SCOREBOARD.md"
-    exit 1
-}
-
+target=$(mkdir -p "${CARGO_TARGET_DIR:-target}" && cd "${CARGO_TARGET_DIR:-target}" && pwd)
+# The folder for the logs of the steps, the reports of the gate (JUnit, SARIF, Markdown) and screenshots of reports.
+artifacts=${ARTIFACTS:-$target/artifacts}
+logs=$artifacts/steps
+# shellcheck source=ci/steps.sh
+source ci/steps.sh
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+wrack=$target/debug/wrack
 first=$((RANDOM << 15 | RANDOM))
-step "reference designs with other clients and networks than in their scenarios, 3 random seeds"
-"$wrack" references --seeds "$first..$((first + 3))" --out "$artifacts/references"
 
-# Packages are compressed on one core.
-if [ "$code" = 0 ]; then
-    (bash ci/package.sh "$wrack" && bash ci/packages-test.sh) >"$root/packages.log" 2>&1 &
-    background=$!
-fi
-step "the same verdicts on simulator and turmoil: 13 scenarios, 3 seeds"
-bash ci/engines.sh
+# Incremental builds take a sixth longer the first time.
+export CARGO_INCREMENTAL=0 CARGO_TERM_COLOR=never
+# On a single thread, a test that is skipped does not know its name.
+[ "$(getconf _NPROCESSORS_ONLN)" -gt 1 ] || export RUST_TEST_THREADS=2
 
-if [ "$code" = 0 ]; then
-    step "packages, installed in an empty folder"
-    optional finish "$root/packages.log"
-fi
+# All packages are always selected, because other features would rebuild the dependencies.
+build=(--config 'build.rustc-workspace-wrapper="ci/rustc.sh"' --workspace --locked)
+cargo_test() {
+    cargo test "${build[@]}" --no-fail-fast "$@"
+}
 
-step "etcd and an HTTP service on isolated hosts, as an ordinary user"
-optional bash ci/systems.sh "$wrack"
+scoreboard_is_current() {
+    "$wrack" scoreboard --format markdown >"$scratch/scoreboard.md"
+    diff "$scratch/scoreboard.md" models/designs/SCOREBOARD.md || {
+        echo "if the change is intended: wrack scoreboard --format markdown > models/designs/SCOREBOARD.md"
+        return 1
+    }
+}
 
-step "reports in a browser, and templates for CI systems"
-bash ci/templates.sh "$wrack" "$root/templates" >"$root/templates.log" 2>&1 &
-background=$!
-optional bash ci/browser.sh "$wrack" "$root" "$artifacts/report"
-optional finish "$root/templates.log"
+build_release() {
+    bash ci/build.sh >"$scratch/program"
+}
 
-if $all; then
-    step "unit tests with all cases, seed $first: comparison with naive algorithms, stories, shrinking"
-    PROPTEST_RNG_SEED=$first WRACK_ALL_CASES=1 cargo test --workspace --locked --lib
+with_release() {
+    WRACK=$wrack "$@"
+}
 
-    step "reference designs with 50 random seeds"
-    "$wrack" references --seeds "$((first + 3))..$((first + 53))" --out "$artifacts/references"
+packages() {
+    bash ci/package.sh
+    bash ci/packages-test.sh
+}
 
-    step "each feature of the library alone"
-    bash ci/features.sh
+installs_from_git() {
+    cargo install --git "file://$PWD" --locked --quiet --root "$scratch" wrack
+    cd "$scratch"
+    bin/wrack run raft/leader-isolated
+}
 
-    step "installation from a Git repository"
-    cargo install --git "file://$PWD" --locked --quiet --root "$root" wrack
-    (cd "$root" && bin/wrack run raft/leader-isolated)
-
-    step "quick benchmarks, in the test profile"
-    cargo test --workspace --locked --bench engine --bench runs -- "gossip/5 nodes|leader isolated"
-
-    step "madsim, which needs its own build: engines, command line, and 13 scenarios with one seed"
+on_madsim() {
     cargo mad test --locked -p wrack-engines -p wrack --lib --test raft -- --skip on_turmoil
     cargo mad test --locked -p wrack-engines -p wrack --test suite engines::
     ENGINES=madsim SEEDS=1 WRACK=target/madsim/debug/wrack bash ci/engines.sh
+}
 
-    step "import of exported metrics into Prometheus"
-    optional bash ci/exports.sh "$wrack" "$root"
+all_cases() {
+    PROPTEST_RNG_SEED=$first WRACK_ALL_CASES=1 cargo test --workspace --locked --lib
+}
 
-    step "sweeps with GNU parallel and Slurm, with a killed shard"
-    optional bash ci/shards.sh "$wrack" "$root/shards"
-fi
-step ""
+step "installation of missing tools" bash ci/install.sh
+python=$(python3 -c 'import sys; print(sys.executable)') || { echo "install the package python3" >&2 && exit 1; }
+# Version managers such as pyenv start a script before each Python program, which takes longer than the program.
+[ "$python" = "$(command -v python3)" ] || PATH=$(dirname "$python"):$PATH
 
-printf '\nduration of each step in minutes; %d:%02d in total\n' $((SECONDS / 60)) $((SECONDS % 60))
-printf '%s\n' "${times[@]}"
-if [ "${#skipped[@]}" -gt 0 ]; then
-    printf '\nskipped:\n'
-    printf '  %s\n' "${skipped[@]}"
-    [ "${CI:-}" != true ] || exit 1
-fi
-printf '\nall tests passed\n'
+step "formatting" cargo fmt --all --check
+step "lints of Python" bash ci/lint-scripts.sh python
+step "lints of shell scripts" bash ci/lint-scripts.sh shell
+step "tests of this script" python3 -B -m unittest discover -s ci/tests
+step "build of program and tests, with lints" cargo build "${build[@]}" --all-targets --keep-going
+if failed; then finish; fi
+
+step "tests" cargo_test --tests
+step "examples in the documentation" cargo_test --doc
+step "example service without fsync" cargo_test --features kv-service/no-fsync --test holds
+step "gate: all variants over 20 seeds, one of them twice" \
+    "$wrack" gate scenarios --policy ci/gate.toml --out "$artifacts/gate"
+step "the scoreboard is current" scoreboard_is_current
+step "reference designs with other clients and networks, 3 random seeds" \
+    "$wrack" references --seeds "$first..$((first + 3))" --out "$artifacts/references"
+step "etcd and an HTTP service on isolated hosts, as an ordinary user" bash ci/systems.sh "$wrack"
+step "reports in a browser" bash ci/browser.sh "$wrack" "$scratch" "$artifacts/report"
+$all || finish
+
+step "documentation without warnings" env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --lib
+step "unit tests with all cases, seed $first" all_cases
+step "build of the program for packages" build_release
+failed || wrack=$(cat "$scratch/program")
+step "tests of the command line with that program" with_release cargo_test --test suite
+step "the same verdicts on simulator and turmoil" with_release bash ci/engines.sh
+step "reference designs with 50 random seeds" \
+    "$wrack" references --seeds "$((first + 3))..$((first + 53))" --out "$artifacts/references"
+step "packages, installed in an empty folder" packages
+step "templates for CI systems" bash ci/templates.sh "$wrack" "$scratch/templates"
+step "each feature of the library alone" bash ci/features.sh
+step "installation from a Git repository" installs_from_git
+step "quick benchmarks" cargo_test --bench engine --bench runs -- "gossip/5 nodes|leader isolated"
+step "madsim: engines, command line, and 13 scenarios with one seed" on_madsim
+step "import of exported metrics into Prometheus" bash ci/exports.sh "$wrack" "$scratch"
+step "sweeps with GNU parallel and Slurm, with a killed shard" bash ci/shards.sh "$wrack" "$scratch/shards"
+finish

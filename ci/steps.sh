@@ -1,0 +1,33 @@
+# shellcheck shell=bash
+# Runs steps and sums them up. The script that reads this file sets `logs` to a folder, which is emptied.
+
+rm -rf "${logs:?}"
+mkdir -p "$logs"
+steps=0
+
+# step NAME COMMAND...: runs the command, and keeps its output, exit code and times for summary.py. A failure does not
+# end the script; `failed` tells of it. A command that cannot run on this machine prints why, and exits with 77.
+step() {
+    local name=$1 file TIMEFORMAT=$'%R\t%U\t%S'
+    shift
+    printf -v file '%s/%02d' "$logs" $((++steps))
+    printf '\n== %s\n' "$name"
+    set +e
+    # In its own shell, a function ends at its first failing command.
+    { time { (set -e && "$@") 2>&1; }; } 2>"$file.time" | tee "$file.log"
+    code=${PIPESTATUS[0]}
+    set -e
+    # The decimal mark of `time` depends on the language.
+    printf '%s\t%s\t%s\n' "$code" "$(tr , . <"$file.time")" "$name" >"$file.step"
+}
+
+# Whether the last step failed.
+failed() {
+    [ "$code" != 0 ]
+}
+
+# Prints the summary, and ends the script with its exit code.
+finish() {
+    python3 "$(dirname "${BASH_SOURCE[0]}")/summary.py" "$logs"
+    exit
+}

@@ -1,0 +1,108 @@
+"""Ends ci/test.sh: the time of each step, the tests that failed or did not run, and the counts.
+
+usage: ci/summary.py FOLDER
+
+FOLDER contains NN.log and NN.step for each step. NN.step is one line with tabs: exit code, seconds,
+seconds of processor time in user and in kernel mode, and name.
+Exits with 1 if a test failed, or if CI is `true` and a test that is not optional did not run.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+from dataclasses import dataclass, field
+from pathlib import Path
+
+# The exit code of a script that cannot run on this machine. Its last line says why.
+CANNOT_RUN = 77
+
+RESULT = re.compile(r"^test result: \w+\. (\d+) passed;", re.MULTILINE)
+FAILED = re.compile(r"^test (.+) \.\.\. FAILED$", re.MULTILINE)
+IGNORED = re.compile(r"^test (.+) \.\.\. ignored(?:, (.*))?$", re.MULTILINE)
+# Written by the crate wrack-skip. Rust's harness counts such a test as passed.
+NOT_RUN = re.compile(r"^not run( \(optional\))?: (.+)$", re.MULTILINE)
+
+
+@dataclass
+class Step:
+    """A step of ci/test.sh that has ended."""
+
+    name: str
+    code: int
+    seconds: float
+    processor_seconds: float
+    log: str
+
+
+@dataclass
+class Tally:
+    """What became of the tests. A step that runs no tests of Rust counts as one test."""
+
+    passed: int = 0
+    failed: list[str] = field(default_factory=list)
+    skipped: list[str] = field(default_factory=list)
+    optional: list[str] = field(default_factory=list)
+
+    def add(self, step: Step) -> None:
+        """Counts the tests of a step."""
+        if step.code == CANNOT_RUN:
+            reason = step.log.strip().rpartition("\n")[2]
+            self.skipped.append(f"{step.name}: {reason}")
+            return
+        results = RESULT.findall(step.log)
+        passed = sum(map(int, results)) if results else int(step.code == 0)
+        failed = FAILED.findall(step.log)
+        if step.code != 0 and not failed:
+            failed = [f"{step.name}: exit code {step.code}"]
+        elif passed == 0 and not failed:
+            failed = [f"{step.name}: no test ran"]
+        not_run = NOT_RUN.findall(step.log)
+        self.passed += passed - len(not_run)
+        self.failed += failed
+        for optional, line in not_run:
+            (self.optional if optional else self.skipped).append(line)
+        for test, reason in IGNORED.findall(step.log):
+            self.skipped.append(f"{test}: {reason or 'it is marked as ignored'}")
+
+
+def read(path: Path) -> Step:
+    """The step with this file NN.step."""
+    code, seconds, user, kernel, name = path.read_text().rstrip("\n").split("\t")
+    log = path.with_suffix(".log").read_text(errors="replace")
+    return Step(name, int(code), float(seconds), float(user) + float(kernel), log)
+
+
+def minutes(seconds: float) -> str:
+    """A duration as a cell of the table."""
+    return "{:3}:{:02}".format(*divmod(round(seconds), 60))
+
+
+def main(folder: Path) -> int:
+    """Prints the summary, and returns the exit code."""
+    steps = [read(path) for path in sorted(folder.glob("*.step"))]
+    tally = Tally()
+    print("\n  time     CPU  step")
+    for step in steps:
+        tally.add(step)
+        print(f"{minutes(step.seconds)}  {minutes(step.processor_seconds)}  {step.name}")
+    seconds = sum(step.seconds for step in steps)
+    processor_seconds = sum(step.processor_seconds for step in steps)
+    print(f"{minutes(seconds)}  {minutes(processor_seconds)}  in total")
+
+    is_strict = os.environ.get("CI") == "true"
+    for heading, lines in [
+        ("skipped, because optional data are missing", tally.optional),
+        ("skipped, which is a failure with CI=true", tally.skipped),
+        ("failed", tally.failed),
+    ]:
+        if lines:
+            print(f"\n{heading}:", *lines, sep="\n  ")
+    skipped = len(tally.skipped) + len(tally.optional)
+    print(f"\n{tally.passed} passed, {len(tally.failed)} failed, {skipped} skipped")
+    return int(bool(tally.failed or (is_strict and tally.skipped)))
+
+
+if __name__ == "__main__":
+    sys.exit(main(Path(sys.argv[1])))
