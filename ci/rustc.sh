@@ -6,13 +6,17 @@
 # usage: ci/rustc.sh RUSTC ARGUMENT...
 set -euo pipefail
 
-# The crates in which runs and checks spend their time. Each has unit tests.
-fast=" checkers design-kit designs history nemesis runner sequential sim workloads "
-both=(-D warnings -C debuginfo=0)
+# The crates in which runs and checks spend their time. Level 1 calls the generic functions of unoptimised crates where
+# they have them, which only the checkers can afford.
+case ${CARGO_PKG_NAME:-} in
+    wrack-checkers) level=1 ;;
+    wrack-design-kit | wrack-designs | wrack-engines | wrack-history | wrack-nemesis) level=2 ;;
+    wrack-runner | wrack-sequential | wrack-sim | wrack-workloads) level=2 ;;
+    *) level=0 ;;
+esac
 
-if [[ $fast == *" ${CARGO_PKG_NAME:+${CARGO_PKG_NAME#wrack-}} "* && " $* " == *" --crate-type lib "* ]]; then
-    # Level 1 would call the generic functions of unoptimised crates. Clippy makes code slower; it sees this crate
-    # together with its unit tests.
-    exec "$@" "${both[@]}" -C opt-level=2 -C codegen-units=1 -C debug-assertions=off -C overflow-checks=on
+if [[ $level != 0 && " $* " == *" --crate-type lib "* ]]; then
+    # Clippy makes code slower. It sees these libraries together with their unit tests.
+    exec "$@" -D warnings -C opt-level="$level" -C codegen-units=1
 fi
-exec clippy-driver "$@" "${both[@]}"
+exec clippy-driver "$@" -D warnings

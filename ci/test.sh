@@ -9,8 +9,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 case "${1:-}" in
-    "") all=false ;;
-    --all) all=true ;;
+    "") all=false seeds=3 ;;
+    --all) all=true seeds=20 ;;
     *) echo "usage: ci/test.sh [--all]" >&2 && exit 64 ;;
 esac
 
@@ -25,8 +25,9 @@ trap 'rm -rf "$scratch"' EXIT
 wrack=$target/debug/wrack
 first=$((RANDOM << 15 | RANDOM))
 
-# Incremental builds take a sixth longer the first time.
-export CARGO_INCREMENTAL=0 CARGO_TERM_COLOR=never
+# Each of these makes a first build slower. Overflows are still checked.
+export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=false
+export CARGO_TERM_COLOR=never
 # On a single thread, a test that is skipped does not know its name.
 [ "$(getconf _NPROCESSORS_ONLN)" -gt 1 ] || export RUST_TEST_THREADS=2
 
@@ -34,6 +35,11 @@ export CARGO_INCREMENTAL=0 CARGO_TERM_COLOR=never
 build=(--config 'build.rustc-workspace-wrapper="ci/rustc.sh"' --workspace --locked)
 cargo_test() {
     cargo test "${build[@]}" --no-fail-fast "$@"
+}
+
+gate() {
+    sed -E "s/^(seeds = (\"0\.\.)?)20/\1$seeds/" ci/gate.toml >"$scratch/gate.toml"
+    "$wrack" gate scenarios --policy "$scratch/gate.toml" --out "$artifacts/gate"
 }
 
 scoreboard_is_current() {
@@ -70,7 +76,7 @@ on_madsim() {
 }
 
 all_cases() {
-    PROPTEST_RNG_SEED=$first WRACK_ALL_CASES=1 cargo test --workspace --locked --lib
+    CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=true PROPTEST_RNG_SEED=$first WRACK_ALL_CASES=1 cargo_test --lib
 }
 
 step "installation of missing tools" bash ci/install.sh
@@ -88,23 +94,22 @@ if failed; then finish; fi
 step "tests" cargo_test --tests
 step "examples in the documentation" cargo_test --doc
 step "example service without fsync" cargo_test --features kv-service/no-fsync --test holds
-step "gate: all variants over 20 seeds, one of them twice" \
-    "$wrack" gate scenarios --policy ci/gate.toml --out "$artifacts/gate"
-step "the scoreboard is current" scoreboard_is_current
-step "reference designs with other clients and networks, 3 random seeds" \
-    "$wrack" references --seeds "$first..$((first + 3))" --out "$artifacts/references"
+step "gate: all variants over $seeds seeds, one of them twice" gate
+step "scoreboard: broken variants over 20 seeds" scoreboard_is_current
+step "reference designs with other clients and networks, seed $first" \
+    "$wrack" references --seeds "$first..$((first + 1))" --out "$artifacts/references"
 step "etcd and an HTTP service on isolated hosts, as an ordinary user" bash ci/systems.sh "$wrack"
 step "reports in a browser" bash ci/browser.sh "$wrack" "$scratch" "$artifacts/report"
 $all || finish
 
 step "documentation without warnings" env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --lib
-step "unit tests with all cases, seed $first" all_cases
+step "unit tests with all cases and debug assertions, seed $first" all_cases
 step "build of the program for packages" build_release
 failed || wrack=$(cat "$scratch/program")
 step "tests of the command line with that program" with_release cargo_test --test suite
 step "the same verdicts on simulator and turmoil" with_release bash ci/engines.sh
 step "reference designs with 50 random seeds" \
-    "$wrack" references --seeds "$((first + 3))..$((first + 53))" --out "$artifacts/references"
+    "$wrack" references --seeds "$((first + 1))..$((first + 51))" --out "$artifacts/references"
 step "packages, installed in an empty folder" packages
 step "templates for CI systems" bash ci/templates.sh "$wrack" "$scratch/templates"
 step "each feature of the library alone" bash ci/features.sh

@@ -30,7 +30,8 @@ pub fn cargo(words: &[&str], project: &Path) -> Ran {
     // Cargo sets variables for the tests that it runs. The cargo in this test must not inherit them, except for its
     // home and its build mode.
     let is_of_test = |name: &str| {
-        name.starts_with("CARGO_") && !matches!(name, "CARGO_HOME" | "CARGO_INCREMENTAL")
+        let kept = ["CARGO_HOME", "CARGO_INCREMENTAL", "CARGO_PROFILE_"];
+        name.starts_with("CARGO_") && !kept.iter().any(|start| name.starts_with(start))
     };
     for (name, _) in std::env::vars().filter(|(name, _)| is_of_test(name)) {
         command.env_remove(name);

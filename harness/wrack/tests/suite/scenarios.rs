@@ -10,7 +10,7 @@ fn json(words: &[&str]) -> serde_json::Value {
     serde_json::from_str(&ran.out).unwrap_or_else(|_| panic!("exit {}: {}", ran.code, ran.err))
 }
 
-/// Runs all scenarios with three seeds. `ci/test.sh` runs the gate with 20.
+/// Runs all scenarios with three seeds. `ci/test.sh --all` runs the gate with 20.
 #[test]
 fn every_variant_of_every_scenario_is_as_expected() {
     let folder = tempfile::tempdir().unwrap();
