@@ -1,4 +1,4 @@
-//! STALE: reads are at most `bound` behind, by the recorded order of versions.
+//! STALE: reads are at most `bound` behind the acknowledged versions.
 //!
 //! Valid for a bound of 5 s: the read returns 1 although 2 was acknowledged 3 s before it began.
 //! ```text
@@ -9,8 +9,12 @@
 //!
 //! A bound of 0 is regularity, weaker than linearizability.
 //!
-//! The judgement also contains the time that each acknowledged write took to become visible. For
-//! each region this is the time until the last read began that still returned an older version.
+//! This file judges by the order of versions that a design recorded. A history that was recorded
+//! elsewhere has none, and [`unordered`] searches for one.
+//!
+//! The judgement of a run also contains the time that each acknowledged write took to become
+//! visible. For each region this is the time until the last read began that still returned an older
+//! version.
 //!
 //! Source: Golab, Li and Shah, "Analyzing consistency properties for fun and profit", 2011, define
 //! Δ-atomicity; this is the variant for a known order of versions.
@@ -24,7 +28,13 @@ use crate::versions::{Version, Versioned, versions};
 use crate::words::{done_at, noun, sentence};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge, doubted};
 
+mod behind;
 mod fills;
+mod key;
+mod limits;
+mod search;
+pub(crate) mod unordered;
+mod zones;
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -32,9 +42,14 @@ pub const GUARANTEE: Guarantee = Guarantee {
         name: "bounded staleness in time",
         doc: "A read may be behind, but not by more than the bound: it never returns a version if \
               a newer one was acknowledged more than `bound` before the read began.\n\n\
-              The order of versions comes from the authority and from unique values, never from a \
-              number that the design returns. The report states the largest observed staleness, \
-              which is the smallest bound that would have held.\n\n\
+              In a run, the order of versions comes from the authority and from unique values, \
+              never from a number that the design returns. The report states the largest observed \
+              staleness, which is the smallest bound that would have held.\n\n\
+              In a recorded history, some order must keep the bound in which each write, delete \
+              and cas takes effect between its invocation and its completion, and before it is \
+              read. Values may repeat, and a cas compares the newest version. The report states \
+              the smallest bound that would hold, or a lower and an upper limit of it if the \
+              search reaches its budget.\n\n\
               Typical causes of a violation: an invalidation is lost; a projection misses an event \
               and never resynchronises; a cache fill arrives after the invalidation; a time to \
               live is longer than the bound.",
@@ -59,6 +74,9 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     let mut judgement = Judgement::new(GUARANTEE.info.code);
     let bound = settings.duration("bound").expect("it has a default");
     judgement.bound = Some(duration::format(bound));
+    if evidence.nodes.is_empty() && evidence.facts.is_empty() {
+        return unordered::judge(judgement, evidence, unordered::Age::SinceAcknowledged, bound);
+    }
     let keys = match versions(evidence) {
         Ok(keys) => keys,
         Err(reason) => return doubted(judgement, reason),
