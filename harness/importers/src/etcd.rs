@@ -11,9 +11,11 @@
 //! replaces long values by their hash. A range request for keys only returns no values, and `nil`
 //! stands for each missing value. A condition compares the revision of a key, or its version if the
 //! expected version is not 0.
-//! The model `etcd` has no leases, so they are refused. Defragmentation and compaction are skipped,
-//! because they change nothing that a client reads.
+//! Defragmentation and compaction are skipped, because they change nothing that a client reads.
+//! The files `watch.json` have the same format, with [`watch`]es in place of operations.
 //! Source: <https://github.com/etcd-io/etcd>, `tests/robustness/report` and `model`.
+
+mod watch;
 
 use std::borrow::Cow;
 
@@ -27,12 +29,12 @@ use super::forms::{Form, Forms, Notation, first_object};
 use super::jepsen_json::from_json;
 use super::recorder::Recorder;
 use super::source::Source;
-use super::{Format, Read, Stop, contains};
+use super::{Assumption, Format, Read, Stop, contains};
 
 pub const FORMAT: Format = Format {
     name: "etcd-robustness",
     doc: "Operations of etcd's robustness tests: JSON objects with ClientId, Input, Call, Output and \
-          Return. The files of a folder are parts of one history.",
+          Return, and watches with Request and Responses. The files of a folder are parts of one history.",
     recognises,
     read: Read::Recorded(read),
     failed_cas: None,
@@ -41,8 +43,13 @@ pub const FORMAT: Format = Format {
 
 fn recognises(head: &[u8]) -> bool {
     let names = ["\"ClientId\"", "\"Input\"", "\"Type\""];
-    first_object(head).is_some() && names.iter().all(|name| contains(head, name))
+    let is_operation =
+        first_object(head).is_some() && names.iter().all(|name| contains(head, name));
+    is_operation || watch::begins(head)
 }
+
+const NOT_JUDGED: &str = "not judged: compact and defragment requests, errors of watches, Version of \
+                          keys, IsCreate and PrevValue of events";
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
@@ -66,6 +73,14 @@ struct Input<'a> {
     range: Option<Range<'a>>,
     #[serde(borrow, default)]
     txn: Option<Txn<'a>>,
+    lease_grant: Option<Lease>,
+    lease_revoke: Option<Lease>,
+}
+
+#[derive(Deserialize)]
+struct Lease {
+    #[serde(rename = "LeaseID")]
+    id: i64,
 }
 
 #[derive(Deserialize)]
@@ -137,7 +152,7 @@ struct Delete<'a> {
 }
 
 /// A value, or its hash if it is long.
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct Hashed<'a> {
     #[serde(borrow, default)]
@@ -155,7 +170,7 @@ struct Output<'a> {
     range: Option<Found<'a>>,
     #[serde(default)]
     revision: i64,
-    #[serde(default)]
+    #[serde(default, alias = "Persisted")]
     partial_response: bool,
     #[serde(borrow, default)]
     error: Cow<'a, str>,
@@ -195,13 +210,21 @@ struct Pair<'a> {
 }
 
 fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
+    assume(recorder, ("etcd", "partly"), NOT_JUDGED);
     let mut forms = Forms::new(source, Notation::Json);
     while let Some(form) = forms.next_form()? {
+        if watch::begins(form.text.as_bytes()) {
+            watch::read(form, recorder)?;
+            continue;
+        }
         let line = from_json::<Line<'_>>(form)?;
         if matches!(&*line.input.kind, "defragment" | "compact") {
             continue;
         }
         let (function, value, changes) = asked(form, &line.input)?;
+        if line.input.kind == "leaseGrant" {
+            assume(recorder, ("leases", "lasting"), "a lease ends only when a client revokes it");
+        }
         if line.complete < line.call {
             return Err(form.wrong(0, "this operation returns before it is called"));
         }
@@ -223,15 +246,27 @@ fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
     Ok(())
 }
 
+fn assume(recorder: &mut Recorder, (name, value): (&'static str, &str), words: &str) {
+    if recorder.assumed.iter().all(|said| said.name != name) {
+        recorder.assumed.push(Assumption { name, value: value.into(), words: words.into() });
+    }
+}
+
 /// The function and its argument, and whether the operation can change data.
 fn asked(form: Form<'_>, input: &Input<'_>) -> Result<(SmolStr, Value, bool), Stop> {
-    match (&*input.kind, &input.range, &input.txn) {
-        ("range", Some(asked), _) => {
+    match (&*input.kind, input) {
+        ("leaseGrant", Input { lease_grant: Some(lease), .. }) => {
+            Ok((SmolStr::new_static("lease-grant"), lease.id.into(), true))
+        }
+        ("leaseRevoke", Input { lease_revoke: Some(lease), .. }) => {
+            Ok((SmolStr::new_static("lease-revoke"), lease.id.into(), true))
+        }
+        ("range", Input { range: Some(asked), .. }) => {
             let mut list = range(asked);
             list.push(asked.revision.into());
             Ok((SmolStr::new_static("range"), Value::list(list), false))
         }
-        ("txn", _, Some(txn)) => {
+        ("txn", Input { txn: Some(txn), .. }) => {
             let condition = |condition: &Condition<'_>| {
                 let (key, revision) = (condition.key.as_ref().into(), condition.expected_revision);
                 match condition.expected_version {
@@ -253,9 +288,13 @@ fn asked(form: Form<'_>, input: &Input<'_>) -> Result<(SmolStr, Value, bool), St
             let changes = success.iter().chain(failure).any(changes);
             Ok((SmolStr::new_static("txn"), value, changes))
         }
-        (kind, ..) => Err(form
+        (kind @ ("range" | "txn" | "leaseGrant" | "leaseRevoke"), _) => {
+            let field = kind[..1].to_uppercase() + &kind[1..];
+            Err(form.wrong(0, format!("the Input of a {kind} needs the field {field}")))
+        }
+        (kind, _) => Err(form
             .wrong(0, format!("the operation \"{kind}\" is not part of the model etcd"))
-            .suggest("the model supports range and txn, without leases")),
+            .suggest("Type is range, txn, leaseGrant, leaseRevoke, compact or defragment")),
     }
 }
 
@@ -264,21 +303,19 @@ fn range(range: &Range<'_>) -> Vec<Value> {
 }
 
 fn small(form: Form<'_>, small: &Small<'_>) -> Result<Value, Stop> {
-    let wrong = |reason: String| form.wrong(0, reason);
     match (&*small.kind, &small.range, &small.put, &small.delete) {
         ("range-operation", Some(asked), ..) => {
             Ok(Value::list([vec!["range".into()], range(asked)].concat()))
         }
-        ("put-operation", _, Some(put), _) if put.lease == 0 => {
-            Ok(Value::list(["put".into(), put.key.as_ref().into(), hashed(&put.value)]))
-        }
-        ("put-operation", _, Some(_), _) => {
-            Err(wrong("a put with a lease is not part of the model etcd".into()))
+        ("put-operation", _, Some(put), _) => {
+            let lease = (put.lease != 0).then(|| put.lease.into());
+            let put = ["put".into(), put.key.as_ref().into(), hashed(&put.value)];
+            Ok(Value::list(put.into_iter().chain(lease)))
         }
         ("delete-operation", _, _, Some(delete)) => {
             Ok(Value::list(["delete".into(), delete.key.as_ref().into()]))
         }
-        (kind, ..) => Err(wrong(format!("unknown operation \"{kind}\""))),
+        (kind, ..) => Err(form.wrong(0, format!("unknown operation \"{kind}\""))),
     }
 }
 
@@ -292,6 +329,7 @@ fn hashed(value: &Hashed<'_>) -> Value {
 fn answered(form: Form<'_>, line: &Line<'_>) -> Result<Value, Stop> {
     let revision = Value::from(line.output.revision);
     match (&line.output.range, &line.output.txn) {
+        _ if line.input.kind.starts_with("lease") => Ok(revision),
         (Some(found), _) if line.input.range.is_some() => {
             let keys_only = line.input.range.as_ref().is_some_and(|range| range.keys_only);
             Ok(Value::list([revision, found.count.into(), pairs(found, keys_only)]))
@@ -381,27 +419,29 @@ mod tests {
     }
 
     #[test]
+    fn leases_are_granted_used_and_revoked() {
+        let grant = r#"{"ClientId":1,"Input":{"Type":"leaseGrant","LeaseGrant":{"LeaseID":5}},"Call":1,"Output":{"LeaseGrant":{},"Revision":1},"Return":2}"#;
+        let put = PUT.replacen("\"LeaseID\":0", "\"LeaseID\":5", 1);
+        let revoke = r#"{"ClientId":1,"Input":{"Type":"leaseRevoke","LeaseRevoke":{"LeaseID":5}},"Call":20,"Output":{"Error":"timed out"},"Return":21}"#;
+        let expected = [
+            "1 lease-grant(5) ok 1 [0, 1]",
+            r##"7 txn([[["k", 0]], [["put", "k", "#9", 5]], [["range", "k", "", 0]]]) ok [2, true, [[0, []]]] [2, 3]"##,
+            "1 lease-revoke(5) info nil [4, 5] timed out",
+        ];
+        check("etcd", &format!("{grant}\n{put}\n{revoke}"), &expected);
+    }
+
+    #[test]
     fn operations_that_the_model_does_not_support_are_refused() {
-        let lease = PUT.replace(
-            "\"LeaseID\":0},\"Delete\":{\"Key\":\"\"}}],\"OperationsOnF",
-            "\"LeaseID\":5},\"Delete\":{\"Key\":\"\"}}],\"OperationsOnF",
-        );
-        refused("etcd", &lease, "f:1:1: a put with a lease is not part of the model etcd");
-        let revoke = RANGE.replace("\"range\"", "\"leaseRevoke\"");
         refused(
             "etcd",
-            &revoke,
-            "f:1:1: the operation \"leaseRevoke\" is not part of the model etcd: the model supports range and \
-             txn, without leases",
+            &RANGE.replace("\"range\"", "\"snapshot\""),
+            "f:1:1: the operation \"snapshot\" is not part of the model etcd: Type is range, txn, \
+             leaseGrant, leaseRevoke, compact or defragment",
         );
         let early = RANGE.replace("\"Return\":15", "\"Return\":1");
         refused("etcd", &early, "f:1:1: this operation returns before it is called");
         let other = RANGE.replace("\"range\",\"Range\"", "\"txn\",\"Range\"");
-        refused(
-            "etcd",
-            &other,
-            "f:1:1: the operation \"txn\" is not part of the model etcd: the model supports range and txn, \
-             without leases",
-        );
+        refused("etcd", &other, "f:1:1: the Input of a txn needs the field Txn");
     }
 }

@@ -1,4 +1,4 @@
-//! A key-value store with revisions and small transactions, as etcd specifies it.
+//! A key-value store with revisions, small transactions, leases and watches, as etcd specifies it.
 //!
 //! ```text
 //! revision 1, nothing
@@ -13,17 +13,28 @@
 //! does not exist), or the number of its writes since it was created. A range returns the number of
 //! keys and the first ones in the order of their names, in the current state or at an older
 //! revision. All keys together are one object, because they share the revision.
+//!
+//! Revoking a lease deletes the keys whose last put named it, all in one revision. A put with a lease
+//! that does not exist changes nothing. Leases do not expire. A watch is a read of the changes
+//! between two revisions.
+//!
 //! Source: the model of etcd's robustness tests, `tests/robustness/model`.
 
-use std::collections::BTreeMap;
-use std::hash::{Hash, Hasher};
-use std::sync::Arc;
+mod reading;
+mod state;
+mod watch;
 
-use rustc_hash::{FxHashMap, FxHasher};
+use std::collections::BTreeMap;
+
+use rustc_hash::FxHashMap;
 use wrack_history::catalogue::ModelInfo;
 use wrack_history::{Operation, SmolStr, Value};
 
 use crate::{Effect, Model, ModelError, Values, learned};
+use state::NO_LEASE;
+pub use state::State;
+pub use watch::{BrokenWatch, broken_watch};
+use watch::{Event, Watch};
 
 /// The store; initially empty at revision 1.
 #[derive(Clone, Debug, Default)]
@@ -34,25 +45,6 @@ pub struct Etcd {
     names: Vec<SmolStr>,
     /// The known changes of each revision: key, and value or `None` for a deletion.
     told: FxHashMap<i64, Vec<(u32, Option<u32>)>>,
-}
-
-/// The revision, and all changes up to it.
-#[derive(Clone, Debug)]
-pub struct State {
-    revision: i64,
-    last: Option<Arc<Change>>,
-}
-
-/// A write or deletion of one key, and the change before it.
-#[derive(Debug)]
-pub struct Change {
-    revision: i64,
-    key: u32,
-    /// The number of the value; `None` if the key was deleted.
-    value: Option<u32>,
-    before: Option<Arc<Change>>,
-    /// The digest of this change and all earlier ones.
-    digest: u64,
 }
 
 /// The request of an operation, and its result.
@@ -71,6 +63,10 @@ enum Ask {
         on_success: Vec<Small>,
         on_failure: Vec<Small>,
     },
+    Grant(i64),
+    Revoke(i64),
+    /// It contains the responses, so its step has no answer.
+    Watch(Watch),
 }
 
 /// The expected revision or version of a key.
@@ -87,7 +83,7 @@ struct Condition {
 /// One operation of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum Small {
-    Put(u32, u32),
+    Put { key: u32, value: u32, lease: i64 },
     Delete(u32),
     Range(Range),
 }
@@ -119,6 +115,11 @@ struct Found {
 type Told = (u32, Option<u32>, i64);
 
 impl Answer {
+    /// The answer to a request without conditions.
+    fn of(revision: i64, results: Vec<Found>) -> Self {
+        Self { revision, succeeded: true, results }
+    }
+
     /// Whether a client that received `answer` may have recorded `self`.
     fn is_told_by(&self, answer: &Self) -> bool {
         let same = |(learned, found): (&Found, &Found)| {
@@ -135,78 +136,37 @@ impl Answer {
     }
 }
 
-impl PartialEq for State {
-    fn eq(&self, other: &Self) -> bool {
-        self.revision == other.revision && same(self.last.as_ref(), other.last.as_ref())
-    }
-}
-
-impl Eq for State {}
-
-impl Hash for State {
-    fn hash<H: Hasher>(&self, hasher: &mut H) {
-        self.revision.hash(hasher);
-        self.last.as_ref().map(|last| last.digest).hash(hasher);
-    }
-}
-
-/// Whether two chains of changes are equal. The comparison stops at their common part.
-fn same(mut one: Option<&Arc<Change>>, mut other: Option<&Arc<Change>>) -> bool {
-    loop {
-        match (one, other) {
-            (None, None) => return true,
-            (Some(a), Some(b)) if Arc::ptr_eq(a, b) => return true,
-            (Some(a), Some(b)) => {
-                let content =
-                    |change: &Change| (change.digest, change.revision, change.key, change.value);
-                if content(a) != content(b) {
-                    return false;
-                }
-                (one, other) = (a.before.as_ref(), b.before.as_ref());
+impl Step {
+    /// The operations that a transaction executed, with their results.
+    fn executed(&self) -> impl Iterator<Item = (&Small, &Found)> {
+        let (all, results) = match (&self.ask, &self.answer) {
+            (Ask::Transaction { on_success, on_failure, .. }, Some(answer)) => {
+                (&if answer.succeeded { on_success } else { on_failure }[..], &answer.results[..])
             }
-            _ => return false,
+            _ => (&[][..], &[][..]),
+        };
+        all.iter().zip(results)
+    }
+
+    /// The changes that it certainly made. A put with a lease is not certain.
+    fn made(&self) -> Vec<Event> {
+        let revision = self.answer.as_ref().map_or(0, |answer| answer.revision);
+        let made = self.executed().filter_map(|(small, found)| match *small {
+            Small::Put { key, value, lease: NO_LEASE } => Some((key, Some(value))),
+            Small::Delete(key) if found.count > 0 => Some((key, None)),
+            _ => None,
+        });
+        made.map(|(key, value)| Event { revision, key, value }).collect()
+    }
+
+    /// The changes that its ranges or its watch returned.
+    fn seen(&self) -> Vec<Event> {
+        if let Ask::Watch(watch) = &self.ask {
+            return watch.events().collect();
         }
-    }
-}
-
-impl Drop for Change {
-    /// Drops the chain in a loop, because recursion could overflow the stack.
-    fn drop(&mut self) {
-        let mut next = self.before.take();
-        while let Some(mut change) = next.and_then(Arc::into_inner) {
-            next = change.before.take();
-        }
-    }
-}
-
-impl State {
-    fn changes(&self) -> impl Iterator<Item = &Change> {
-        let mut next = self.last.as_deref();
-        std::iter::from_fn(move || {
-            let change = next?;
-            next = change.before.as_deref();
-            Some(change)
-        })
-    }
-
-    /// The value and the revision of a key, if it exists.
-    fn get(&self, key: u32) -> Option<(u32, i64)> {
-        let change = self.changes().find(|change| change.key == key)?;
-        Some((change.value?, change.revision))
-    }
-
-    /// The number of writes of a key since it was created.
-    fn version(&self, key: u32) -> i64 {
-        let of_key = self.changes().filter(|change| change.key == key);
-        of_key.take_while(|change| change.value.is_some()).count() as i64
-    }
-
-    fn put(&mut self, revision: i64, key: u32, value: Option<u32>) {
-        let mut hasher = FxHasher::default();
-        let before = self.last.as_ref().map(|last| last.digest);
-        (before, revision, key, value).hash(&mut hasher);
-        let (digest, before) = (hasher.finish(), self.last.take());
-        self.last = Some(Arc::new(Change { revision, key, value, before, digest }));
+        let results = self.answer.iter().flat_map(|answer| &answer.results);
+        let keys = results.flat_map(|found| &found.keys).filter(|(_, value, _)| value.is_some());
+        keys.map(|&(key, value, revision)| Event { revision, key, value }).collect()
     }
 }
 
@@ -220,17 +180,28 @@ impl Model for Etcd {
               revision]` or `[key, revision, version]` and operations `[\"put\", key, value]`, \
               `[\"delete\", key]` and `[\"range\", start, end, limit]`; it returns `[revision, \
               succeeded, results]`. `range` takes `[start, end, limit, revision]` and returns \
-              `[revision, count, keys]` with keys `[key, value, revision]`.",
+              `[revision, count, keys]` with keys `[key, value, revision]`.\n\n\
+              `lease-grant` and `lease-revoke` take the number of a lease and return the revision. \
+              `[\"put\", key, value, lease]` attaches a key to a lease, and revoking the lease \
+              deletes the key. Leases do not expire.\n\n\
+              `watch` takes `[key, is_prefix, first_revision]` and returns its responses: a list of \
+              events `[key, value, revision]`, with nil for a deletion, or the revision of a \
+              progress notification. It must receive exactly the changes of its keys up to its last \
+              response: ordered, unique, reliable, atomic, resumable and bookmarkable, as etcd \
+              promises.",
     };
 
     fn initial(&self) -> State {
-        State { revision: 1, last: None }
+        State::empty()
     }
 
     fn compile(&mut self, operation: &Operation) -> Result<Step, ModelError> {
         let read = match operation.function.as_str() {
             "range" => self.read_range(operation),
             "txn" => self.read_transaction(operation),
+            "lease-grant" => reading::read_lease(operation, Ask::Grant),
+            "lease-revoke" => reading::read_lease(operation, Ask::Revoke),
+            "watch" => self.read_watch(operation),
             _ => return Err(ModelError::unknown_function::<Self>(operation)),
         };
         let read = read.inspect(|step| self.learn(step));
@@ -246,18 +217,21 @@ impl Model for Etcd {
     fn step(&self, state: &State, step: &Step) -> Option<State> {
         let mut next = state.clone();
         let answer = match &step.ask {
-            Ask::Range(range, 0) => Answer {
-                revision: state.revision,
-                succeeded: true,
-                results: vec![self.range(state, range, i64::MAX)],
-            },
             // A read of a future revision is an error and has no result.
             Ask::Range(_, revision) if *revision > state.revision => return None,
-            Ask::Range(range, revision) => Answer {
-                revision: state.revision,
-                succeeded: true,
-                results: vec![self.range(state, range, *revision)],
-            },
+            Ask::Range(range, revision) => {
+                let revision = if *revision == 0 { state.revision } else { *revision };
+                Answer::of(state.revision, vec![self.range(state, range, revision)])
+            }
+            Ask::Watch(watch) => return self.has_sent(state, watch).then_some(next),
+            Ask::Grant(lease) => {
+                next.grant(*lease);
+                Answer::of(next.revision, Vec::new())
+            }
+            Ask::Revoke(lease) => {
+                next.revoke(*lease);
+                Answer::of(next.revision, Vec::new())
+            }
             Ask::Transaction { conditions, on_success, on_failure } => {
                 let holds = |condition: &Condition| match condition.version {
                     0 => state.get(condition.key).map_or(0, |(_, at)| at) == condition.revision,
@@ -266,14 +240,14 @@ impl Model for Etcd {
                 let succeeded = conditions.iter().all(holds);
                 let all = if succeeded { on_success } else { on_failure };
                 let results = self.carry_out(&mut next, all);
-                // The transaction that created this revision must have made all changes that any
-                // result reports for it. Otherwise one of these results could never occur.
-                if next.revision > state.revision && !self.as_told(&next) {
-                    return None;
-                }
                 Answer { revision: next.revision, succeeded, results }
             }
         };
+        // The step that created this revision must have made all changes that any result reports
+        // for it. Otherwise one of these results could never occur.
+        if next.revision > state.revision && !self.as_told(&next) {
+            return None;
+        }
         step.answer.as_ref().is_none_or(|learned| learned.is_told_by(&answer)).then_some(next)
     }
 
@@ -291,7 +265,8 @@ impl Model for Etcd {
 
     fn effect(&self, step: &Step) -> Effect {
         match &step.ask {
-            Ask::Range(..) => Effect::None,
+            Ask::Range(..) | Ask::Watch(_) => Effect::None,
+            Ask::Grant(_) | Ask::Revoke(_) => Effect::Any,
             Ask::Transaction { on_success, on_failure, .. } => {
                 let all = match step.answer.as_ref().map(|answer| answer.succeeded) {
                     Some(true) => [on_success.as_slice(), &[]],
@@ -308,7 +283,7 @@ impl Model for Etcd {
     fn out_of_reach(&self, state: &State, goal: &Step) -> bool {
         let wanted = goal.answer.as_ref().map(|answer| answer.revision);
         // A transaction that changes something returns the new revision.
-        let own = i64::from(self.effect(goal) != Effect::None && self.surely_changes(goal));
+        let own = i64::from(!goal.made().is_empty());
         wanted.is_some_and(|wanted| wanted < state.revision + own)
     }
 }
@@ -325,40 +300,11 @@ impl Etcd {
 
     /// Records the changes that a result reports, by revision.
     fn learn(&mut self, step: &Step) {
-        let Some(answer) = &step.answer else { return };
-        for found in &answer.results {
-            for (key, value, revision) in &found.keys {
-                if value.is_some() {
-                    self.tell(*revision, (*key, *value));
-                }
+        for Event { revision, key, value } in step.made().into_iter().chain(step.seen()) {
+            let told = self.told.entry(revision).or_default();
+            if !told.contains(&(key, value)) {
+                told.push((key, value));
             }
-        }
-        let Ask::Transaction { on_success, on_failure, .. } = &step.ask else { return };
-        let all = if answer.succeeded { on_success } else { on_failure };
-        for (small, found) in all.iter().zip(&answer.results) {
-            match small {
-                Small::Put(key, value) => self.tell(answer.revision, (*key, Some(*value))),
-                Small::Delete(key) if found.count > 0 => self.tell(answer.revision, (*key, None)),
-                Small::Delete(_) | Small::Range(_) => {}
-            }
-        }
-    }
-
-    fn tell(&mut self, revision: i64, change: (u32, Option<u32>)) {
-        let told = self.told.entry(revision).or_default();
-        if !told.contains(&change) {
-            told.push(change);
-        }
-    }
-
-    /// Whether a step certainly created a revision: a put does, a delete only if the key existed.
-    fn surely_changes(&self, step: &Step) -> bool {
-        match (&step.ask, &step.answer) {
-            (Ask::Transaction { on_success, on_failure, .. }, Some(answer)) => {
-                let all = if answer.succeeded { on_success } else { on_failure };
-                all.iter().any(|small| matches!(small, Small::Put(..)))
-            }
-            _ => false,
         }
     }
 
@@ -369,16 +315,16 @@ impl Etcd {
         for small in all {
             results.push(match small {
                 Small::Range(range) => self.range(state, range, i64::MAX),
-                Small::Put(key, value) => {
-                    state.put(next, *key, Some(*value));
-                    state.revision = next;
+                Small::Put { key, value, lease } => {
+                    if state.accepts(*lease) {
+                        state.put(next, (*key, Some(*value)), *lease);
+                    }
                     Found::default()
                 }
                 Small::Delete(key) => {
                     let count = i64::from(state.get(*key).is_some());
                     if count > 0 {
-                        state.put(next, *key, None);
-                        state.revision = next;
+                        state.put(next, (*key, None), NO_LEASE);
                     }
                     Found { count, keys: Vec::new() }
                 }
@@ -410,110 +356,6 @@ impl Etcd {
         }
         Found { count, keys }
     }
-
-    fn key(&mut self, name: &Value) -> Option<u32> {
-        let Value::Text(name) = name else {
-            return None;
-        };
-        if let Some(number) = self.numbers.get(name) {
-            return Some(*number);
-        }
-        let number = self.names.len() as u32;
-        self.names.push(name.clone());
-        self.numbers.insert(name.clone(), number);
-        Some(number)
-    }
-
-    fn read_range(&mut self, operation: &Operation) -> Option<Step> {
-        let [start, end, limit, revision] = operation.argument.as_list()? else {
-            return None;
-        };
-        let ask = Ask::Range(range([start, end, limit])?, revision.as_integer()?);
-        let answer = match learned(operation) {
-            None => None,
-            Some(result) => {
-                let [revision, count, keys] = result.as_list()? else {
-                    return None;
-                };
-                let results = vec![self.found(count, keys)?];
-                Some(Answer { revision: revision.as_integer()?, succeeded: true, results })
-            }
-        };
-        Some(Step { ask, answer })
-    }
-
-    fn read_transaction(&mut self, operation: &Operation) -> Option<Step> {
-        let [conditions, on_success, on_failure] = operation.argument.as_list()? else {
-            return None;
-        };
-        let condition = |condition: &Value| {
-            let (key, revision, version) = match condition.as_list()? {
-                [key, revision] => (key, revision, 0),
-                [key, revision, version] => (key, revision, version.as_integer()?),
-                _ => return None,
-            };
-            Some(Condition { key: self.key(key)?, revision: revision.as_integer()?, version })
-        };
-        let conditions = conditions.as_list()?.iter().map(condition).collect::<Option<_>>()?;
-        let on_success = self.smalls(on_success)?;
-        let on_failure = self.smalls(on_failure)?;
-        let answer = match learned(operation) {
-            None => None,
-            Some(result) => Some(self.answered(result, [&on_success, &on_failure])?),
-        };
-        Some(Step { ask: Ask::Transaction { conditions, on_success, on_failure }, answer })
-    }
-
-    fn answered(&mut self, result: &Value, smalls: [&Vec<Small>; 2]) -> Option<Answer> {
-        let [revision, Value::Bool(succeeded), results] = result.as_list()? else {
-            return None;
-        };
-        let (results, asked) = (results.as_list()?, smalls[usize::from(!succeeded)]);
-        if results.len() != asked.len() {
-            return None;
-        }
-        let found = |result: &Value| match result.as_list()? {
-            [count, keys] => self.found(count, keys),
-            _ => None,
-        };
-        let results = results.iter().map(found).collect::<Option<_>>()?;
-        Some(Answer { revision: revision.as_integer()?, succeeded: *succeeded, results })
-    }
-
-    fn smalls(&mut self, list: &Value) -> Option<Vec<Small>> {
-        let small = |small: &Value| match small.as_list()? {
-            [Value::Text(name), key, value] if name == "put" => {
-                let value = self.values.number(value);
-                Some(Small::Put(self.key(key)?, value))
-            }
-            [Value::Text(name), key] if name == "delete" => Some(Small::Delete(self.key(key)?)),
-            [Value::Text(name), start, end, limit] if name == "range" => {
-                Some(Small::Range(range([start, end, limit])?))
-            }
-            _ => None,
-        };
-        list.as_list()?.iter().map(small).collect()
-    }
-
-    fn found(&mut self, count: &Value, keys: &Value) -> Option<Found> {
-        let key = |key: &Value| {
-            let [name, value, revision] = key.as_list()? else {
-                return None;
-            };
-            let value = (!value.is_nil()).then(|| self.values.number(value));
-            Some((self.key(name)?, value, revision.as_integer()?))
-        };
-        let keys = keys.as_list()?.iter().map(key).collect::<Option<_>>()?;
-        Some(Found { count: count.as_integer()?, keys })
-    }
-}
-
-fn range([start, end, limit]: [&Value; 3]) -> Option<Range> {
-    let (Value::Text(start), Value::Text(end)) = (start, end) else {
-        return None;
-    };
-    let limit = usize::try_from(limit.as_integer()?).ok()?;
-    Some(Range { start: start.clone(), end: end.clone(), limit })
 }
 
 #[cfg(test)]
@@ -601,13 +443,6 @@ mod tests {
     fn a_transaction_with_unknown_outcome_may_have_taken_effect() {
         let doubt = info("txn", parse(r#"[[["a",0]],[["put","a","5"]],[]]"#));
         check::<Etcd>(&[doubt, put("b", 0, "1", "[3,true,[[0,[]]]]")], true);
-    }
-
-    #[test]
-    fn a_long_history_is_dropped_without_recursion() {
-        let mut state = super::State { revision: 1, last: None };
-        (0..1_000_000).for_each(|revision| state.put(revision, 0, Some(0)));
-        drop(state);
     }
 
     #[test]

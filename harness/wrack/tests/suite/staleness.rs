@@ -1,1 +1,85 @@
-//! To be written.
+//! `wrack check`: bounded staleness of ordinary histories, and reports of etcd's robustness tests.
+
+use std::path::Path;
+
+use crate::program::{Ran, run};
+
+fn write(path: &Path, text: &str) {
+    std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+    std::fs::write(path, text).unwrap();
+}
+
+#[track_caller]
+fn says(ran: &Ran, code: i32, words: &str) {
+    assert_eq!(ran.code, code, "{}{}", ran.out, ran.err);
+    assert!(ran.out.contains(words), "{words}: {}{}", ran.out, ran.err);
+}
+
+#[test]
+fn the_output_has_the_smallest_bound_of_puts_deletes_and_cas() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("sessions.jsonl");
+    let operations = [
+        (r#""f":"put","key":"ann","value":"in""#, 0),
+        (r#""f":"put","key":"bob","value":"in""#, 100),
+        (r#""f":"cas","key":"bob","value":["in","away"]"#, 200),
+        (r#""f":"delete","key":"ann""#, 300),
+        (r#""f":"put","key":"ann","value":"in""#, 400),
+        (r#""f":"delete","key":"ann""#, 500),
+        (r#""f":"get","key":"bob","value":"in""#, 1_210),
+        (r#""f":"get","key":"ann","value":"in""#, 3_510),
+    ];
+    let line = |(what, at): (&str, u32)| {
+        format!("{{\"client\":1,{what},\"start_ms\":{at},\"end_ms\":{}}}\n", at + 10)
+    };
+    write(&path, &operations.map(line).concat());
+    for code in ["STALE", "DELTA"] {
+        let check = |bound| {
+            run(&["check", path.to_str().unwrap(), "--guarantee", &format!("{code}:bound={bound}")])
+        };
+        says(&check("3s"), 0, "3.000 s would hold");
+        says(&check("2s"), 1, "3.000 s would hold; broken: 1 of 2 keys (ann)");
+        says(
+            &check("500ms"),
+            1,
+            "had replaced that value by 0.210 s, 1.000 s before the read began",
+        );
+    }
+}
+
+#[test]
+fn a_report_of_etcd_is_judged_with_its_leases_and_watches() {
+    let folder = tempfile::tempdir().unwrap();
+    let operation = |input: &str, output: &str, revision: u32| {
+        let times = format!(r#""Call":{revision}0,"Return":{revision}5"#);
+        format!(
+            r#"{{"ClientId":0,"Input":{{{input}}},"Output":{{{output}"Revision":{revision}}},{times}}}"#
+        )
+    };
+    let put = r#"{"Type":"put-operation","Put":{"Key":"lock","Value":{"Value":"me"},"LeaseID":3}}"#;
+    let operations = [
+        operation(r#""Type":"leaseGrant","LeaseGrant":{"LeaseID":3}"#, "", 1),
+        operation(
+            &format!(r#""Type":"txn","Txn":{{"OperationsOnSuccess":[{put}]}}"#),
+            r#""Txn":{"Results":[{}]},"#,
+            2,
+        ),
+        operation(r#""Type":"leaseRevoke","LeaseRevoke":{"LeaseID":3}"#, "", 3),
+    ];
+    write(&folder.path().join("client-0/operations.json"), &operations.join("\n"));
+    write(&folder.path().join("server-a/member/wal/0.wal"), "");
+    write(&folder.path().join("client-0/notes.txt"), "");
+    let check = |events: &str| {
+        let responses = format!(
+            r#"{{"Events":[{events}],"Time":40}},{{"IsProgressNotify":true,"Revision":3,"Time":50}}"#
+        );
+        let watch =
+            format!(r#"{{"Request":{{"Key":"lock","Revision":1}},"Responses":[{responses}]}}"#);
+        write(&folder.path().join("client-1/watch.json"), &watch);
+        run(&["check", folder.path().to_str().unwrap()])
+    };
+    let locked = r#"{"Type":"put-operation","Key":"lock","Value":{"Value":"me"},"Revision":2}"#;
+    let freed = r#"{"Type":"delete-operation","Key":"lock","Revision":3}"#;
+    says(&check(&format!("{locked},{freed}")), 0, "not read: client-0/notes.txt, server-a");
+    says(&check(locked), 1, "is not reliable: it reached revision 3 without the deletion of lock");
+}

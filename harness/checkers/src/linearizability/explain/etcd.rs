@@ -1,0 +1,15 @@
+//! Watches of etcd that break a promise.
+
+use wrack_sequential::etcd::broken_watch;
+
+use super::{Explainer, Explanation, explanation};
+
+impl<'a> Explainer<'a> {
+    pub(super) fn etcd(&self) -> Option<Explanation<'a>> {
+        let broken = broken_watch(self.whole)?;
+        explanation(
+            broken.words,
+            broken.operations.into_iter().map(|position| self.whole[position]),
+        )
+    }
+}
