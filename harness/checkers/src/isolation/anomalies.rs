@@ -28,7 +28,8 @@ pub const ANOMALIES: &[NamedDoc] = &[
         "G-single",
         "Read skew: a cycle with exactly one rw step. A transaction observed one effect of another \
          transaction and missed a second one. Violates parallel-snapshot-isolation. Adya 1999. The \
-         suffix -process or -realtime means that the cycle needs the order of a session or real time.",
+         suffix -process or -realtime means that the cycle needs the order of a session or real time, \
+         also if only the order of two versions in it follows from that.",
     ),
     NamedDoc::new(
         "G-nonadjacent",
@@ -38,7 +39,8 @@ pub const ANOMALIES: &[NamedDoc] = &[
     NamedDoc::new(
         "G2-item",
         "A cycle with several rw steps on items, two of which are adjacent. Violates repeatable-read \
-         and serializable. Adya 1999.",
+         and serializable. A cycle also has this name if serializability forces the order of two \
+         versions in it. Adya 1999.",
     ),
     NamedDoc::new(
         "G2",

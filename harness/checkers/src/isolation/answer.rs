@@ -107,7 +107,7 @@ impl Answer {
             let kind = finding.kind.trim_end_matches("-process").trim_end_matches("-realtime");
             ignored.contains(&kind) || ignored.contains(&finding.kind.as_str())
         };
-        if level == Level::StrictSerializable && !history.real_time {
+        if level.has_real_time() && !history.real_time {
             let reason = "the history has no real-time order between sessions".to_owned();
             self.verdicts.entry(level).or_insert(Err(reason));
             return;

@@ -25,7 +25,7 @@ pub fn describe(history: &Transactions<'_>, level: Level, broken: Broken) -> Fin
     match broken {
         Broken::Cycle(mut steps) => {
             words::with_keys(history, &mut steps);
-            let kind = kinds::name(level, &steps);
+            let kind = kind_of_cycle(history, level, &steps);
             let mut all: Vec<u32> = steps.iter().map(|step| step.from).collect();
             all.extend(steps.iter().filter_map(|step| step.reader));
             Finding {
@@ -59,17 +59,16 @@ pub fn describe(history: &Transactions<'_>, level: Level, broken: Broken) -> Fin
         Broken::Both { key, writers, mut cycles } => {
             cycles.iter_mut().for_each(|steps| words::with_keys(history, steps));
             let [one, other] = writers.map(name);
+            let kind: SmolStr = kinds::name_derived(level, &cycles[0]).into();
             let words = format!(
-                "{}: {one} and {other} both wrote {}. If {one}'s version is older: {}. If {other}'s \
+                "{kind}: {one} and {other} both wrote {}. If {one}'s version is older: {}. If {other}'s \
                  version is older: {}",
-                kinds::name(level, &cycles[0]),
                 named(key),
                 circle(history, &cycles[0]),
                 circle(history, &cycles[1])
             );
             let all: Vec<u32> = cycles.iter().flatten().map(|step| step.from).collect();
             let [steps, _] = cycles;
-            let kind: SmolStr = kinds::name(level, &steps).into();
             let (operations, key) = (operations(&all), Some(named(key)));
             Finding { kind, breaks, operations, key, words, steps }
         }
@@ -84,6 +83,37 @@ pub fn describe(history: &Transactions<'_>, level: Level, broken: Broken) -> Fin
             ),
             steps: Vec::new(),
         },
+    }
+}
+
+fn kind_of_cycle(history: &Transactions<'_>, level: Level, steps: &[Step]) -> String {
+    if !steps.iter().all(|step| is_evident(history, step)) {
+        return kinds::name_derived(level, steps);
+    }
+    let name = kinds::name(level, steps);
+    // Only a read proves that an indeterminate transaction committed.
+    let are_ok = steps.iter().all(|step| history.operation(step.from).is_ok());
+    if are_ok { name } else { name.replace("G0", "G1c") }
+}
+
+/// Whether a step holds in every order of versions that the reads allow.
+fn is_evident(history: &Transactions<'_>, step: &Step) -> bool {
+    let is_before_next = |key: u32, version: u32| {
+        history.written(step.to, key).is_some_and(|next| history.is_older(version, next))
+    };
+    match step.kind {
+        graph::Kind::Forced => false,
+        graph::Kind::WriteWrite => history
+            .writes
+            .row(step.from)
+            .iter()
+            .any(|write| is_before_next(write.key, write.version)),
+        graph::Kind::ReadWrite => history.reads.row(step.from).iter().any(|read| {
+            let updates = history.reads.row(step.to).contains(read)
+                && history.written(step.to, read.key).is_some();
+            updates || is_before_next(read.key, read.version)
+        }),
+        _ => true,
     }
 }
 

@@ -11,6 +11,10 @@
 //! The suffix `-process` or `-realtime` means that the cycle needs the order of a session or real
 //! time. Some cycles have a more specific name: lost update, write skew, long fork, fractured read,
 //! and the session guarantees.
+//!
+//! A name says which level the cycle violates. If the history leaves the order of versions open,
+//! some steps hold only at the level that is being decided. Such a cycle proves nothing about
+//! weaker levels, so it gets a name that claims no more than this level: see [`name_derived`].
 
 use super::finding::Step;
 use super::graph::Kind;
@@ -30,6 +34,33 @@ pub fn name(level: Level, steps: &[Step]) -> String {
         false => class(steps),
     };
     special.map_or_else(general, str::to_owned)
+}
+
+/// The name of a cycle with steps that follow from the demands of this level.
+///
+/// A forced order of two versions stands for an rw step: the opposite order would close a cycle
+/// with one.
+pub fn name_derived(level: Level, steps: &[Step]) -> String {
+    let name = name(level, steps);
+    let class = name.trim_end_matches("-process").trim_end_matches("-realtime");
+    let class = match class {
+        "write-skew" => "G2-item",
+        "long-fork" => "G-nonadjacent",
+        "lost-update" => "G-single",
+        "G0" | "G1c" if count(steps, Kind::Forced) > 0 || !level.has_real_time() => "G-single",
+        class => class,
+    };
+    match level {
+        _ if !ordered(level) || level <= Level::ReadCommitted => name,
+        _ if level.has_real_time() => format!("{class}-realtime"),
+        Level::StrongSessionSerializable => "G2-item-process".into(),
+        Level::Prefix if name == "long-fork" => name,
+        _ if level.has_sessions() => format!("{class}-process"),
+        Level::RepeatableRead | Level::Serializable if class != "G2-item" => "G2-item".into(),
+        Level::SnapshotIsolation if class == "G-single" => "G-nonadjacent".into(),
+        Level::ParallelSnapshotIsolation if name != "lost-update" => class.into(),
+        _ => name,
+    }
 }
 
 /// Whether the forced steps of a level refer to an order of versions.

@@ -16,6 +16,7 @@ pub enum Level {
     Serializable,
     StrongSessionSnapshotIsolation,
     StrongSessionSerializable,
+    StrongSnapshotIsolation,
     StrictSerializable,
 }
 
@@ -60,8 +61,14 @@ impl Level {
                 | Self::Prefix
                 | Self::StrongSessionSnapshotIsolation
                 | Self::StrongSessionSerializable
+                | Self::StrongSnapshotIsolation
                 | Self::StrictSerializable
         )
+    }
+
+    /// Whether the level respects real time.
+    pub fn has_real_time(self) -> bool {
+        matches!(self, Self::StrongSnapshotIsolation | Self::StrictSerializable)
     }
 }
 
@@ -235,6 +242,19 @@ pub const ALL: &[LevelInfo] = &[
         implies: &[Level::Serializable, Level::StrongSessionSnapshotIsolation],
     },
     LevelInfo {
+        level: Level::StrongSnapshotIsolation,
+        code: "STSI",
+        name: "strong-snapshot-isolation",
+        doc: with_preamble!(
+            "Snapshot isolation in which the snapshot of a transaction contains every transaction that \
+             completed before it was invoked. Write skew is allowed, stale reads are not. The result is \
+             unknown if a history has no real-time order between sessions. `wrack check` judges this \
+             level only if it is named.\n\nSource: Daudjee and Salem, Lazy Database Replication with \
+             Snapshot Isolation, 2006."
+        ),
+        implies: &[Level::StrongSessionSnapshotIsolation],
+    },
+    LevelInfo {
         level: Level::StrictSerializable,
         code: "SSER",
         name: "strict-serializable",
@@ -244,7 +264,7 @@ pub const ALL: &[LevelInfo] = &[
              transaction at a time. The result is unknown if a history has no real-time order between \
              sessions.\n\nSource: Papadimitriou 1979; Herlihy and Wing 1990, section 3.2."
         ),
-        implies: &[Level::StrongSessionSerializable],
+        implies: &[Level::StrongSessionSerializable, Level::StrongSnapshotIsolation],
     },
 ];
 

@@ -24,7 +24,8 @@
 //! * `nearly` decides levels without real time for histories that contradict it in few places, each
 //!   of which is a `part` of the history;
 //! * `answer` combines the decisions for all requested levels; `kinds` names the anomalies, and
-//!   `describe` and `words` describe them.
+//!   `describe` and `words` describe them;
+//! * `names` knows what other tools call the levels.
 
 pub mod anomalies;
 mod answer;
@@ -35,6 +36,7 @@ mod finding;
 mod graph;
 mod kinds;
 mod level;
+pub mod names;
 mod nearly;
 mod observed;
 mod part;
@@ -90,6 +92,7 @@ guarantees! {
     SERIALIZABLE: Serializable,
     STRONG_SESSION_SNAPSHOT_ISOLATION: StrongSessionSnapshotIsolation,
     STRONG_SESSION_SERIALIZABLE: StrongSessionSerializable,
+    STRONG_SNAPSHOT_ISOLATION: StrongSnapshotIsolation,
     STRICT_SERIALIZABLE: StrictSerializable,
 }
 
@@ -137,7 +140,10 @@ pub fn levels(evidence: &Evidence<'_>, only: Option<&str>) -> Levels {
 /// write. If an ignored cycle violates a level, the level is unknown, because no other cycles are
 /// searched.
 pub fn levels_beside(evidence: &Evidence<'_>, only: Option<&str>, ignored: &[&str]) -> Levels {
-    let asked = ALL.iter().filter(|info| only.is_none_or(|name| name == info.name));
+    // Among all levels, strong snapshot isolation would take stale reads away from SSER.
+    let by_default = |level| level != Level::StrongSnapshotIsolation;
+    let asked =
+        ALL.iter().filter(|info| only.map_or(by_default(info.level), |name| name == info.name));
     judge_levels(evidence, &asked.map(|info| info.level).collect::<Vec<_>>(), ignored)
 }
 

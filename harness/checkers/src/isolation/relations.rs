@@ -41,7 +41,7 @@ impl View {
             reads: true,
             overwrites: true,
             sessions: level.has_sessions(),
-            real_time: level == Level::StrictSerializable,
+            real_time: level.has_real_time(),
             only_ok: level == Level::ReadUncommitted,
         };
         match level {
@@ -52,9 +52,9 @@ impl View {
             | Level::Causal
             | Level::ParallelSnapshotIsolation => Self { overwrites: false, ..whole },
             Level::Prefix => Self { split: true, writers_see: false, ..whole },
-            Level::SnapshotIsolation | Level::StrongSessionSnapshotIsolation => {
-                Self { split: true, ..whole }
-            }
+            Level::SnapshotIsolation
+            | Level::StrongSessionSnapshotIsolation
+            | Level::StrongSnapshotIsolation => Self { split: true, ..whole },
             Level::RepeatableRead
             | Level::Serializable
             | Level::StrongSessionSerializable

@@ -61,13 +61,54 @@ fn the_selected_level_decides_the_verdict() {
     assert_eq!(check("rw-write-skew-t0.jsonl", &words("serializable")).code, 1);
     let strict = check("not-causal.awdit.txt", &words("strict-serializable"));
     assert_eq!(strict.code, 2, "it has no times: {}", strict.out);
-    let wrong = check("rw-write-skew-t0.jsonl", &words("serialisable"));
+    let wrong = check("rw-write-skew-t0.jsonl", &words("serializeable"));
     assert_eq!(wrong.code, 64);
     assert!(wrong.err.contains("serializable"), "{}", wrong.err);
     let registers = ["--model", "register", "--consistency", "causal"];
     let registers = check("etcd-fresh.log", &registers);
     assert_eq!(registers.code, 64);
     assert!(registers.err.contains("list-append or rw-register"), "{}", registers.err);
+}
+
+#[test]
+fn a_level_of_elle_is_judged_as_itself_or_refused_with_a_stronger_one() {
+    let folder = tempfile::tempdir().unwrap();
+    let (path, proof) = (folder.path().join("late.edn"), folder.path().join("proof.json"));
+    let (path, proof) = (path.to_str().unwrap(), proof.to_str().unwrap());
+    let txn = |process: u32, micro: &str| {
+        ["invoke", "ok"]
+            .map(|kind| format!("{{:type :{kind} :f :txn :process {process} :value [{micro}]}}\n"))
+            .concat()
+    };
+    std::fs::write(path, txn(3, "[:w :x 5]") + &txn(4, "[:r :x nil]")).unwrap();
+    let late = |level| run(&["check", path, "--consistency", level, "--certificate", proof]);
+    for (level, code) in [
+        ("PL-SS", 1),
+        ("strong-snapshot-isolation", 1),
+        ("consistent-view", 0),
+        ("strong-session-snapshot-isolation", 0),
+    ] {
+        assert_eq!(late(level).code, code, "{level}");
+    }
+    let claimed = std::fs::read_to_string(proof).unwrap().replace("strong-session-", "strong-");
+    std::fs::write(proof, claimed).unwrap();
+    assert_eq!(run(&["verify-certificate", proof, path]).code, 1);
+    let skew = ["--consistency", "strong-snapshot-isolation", "--certificate", proof];
+    assert_eq!(
+        check("rw-write-skew-t0.jsonl", &[&skew[..], &["--model", "rw-register"]].concat()).code,
+        0
+    );
+    assert_eq!(
+        run(&["verify-certificate", proof, &format!("{DATA}/rw-write-skew-t0.jsonl")]).code,
+        0
+    );
+    let (refused, unknown) = (late("update-serializable"), late("strong-serializabel"));
+    assert!(
+        refused.code == 64 && refused.err.contains("stronger level serializable"),
+        "{}",
+        refused.err
+    );
+    assert!(unknown.code == 64 && !unknown.err.contains("tip"), "{}", unknown.err);
 }
 
 #[test]

@@ -75,6 +75,20 @@ fn compare(seed: u64, style: Style) {
     }
 }
 
+/// The weakest level that an anomaly of this name violates, as the catalogue describes it.
+fn violated_by(name: &str) -> Option<Level> {
+    let class = name.trim_end_matches("-process");
+    let anomaly = super::anomalies::ANOMALIES.iter().find(|anomaly| anomaly.name == class)?;
+    let (_, level) = anomaly.doc.split_once("Violates ")?;
+    let level = level.split([' ', '.', ',']).next()?;
+    let level = ALL.iter().find(|info| info.name == level)?.level;
+    Some(match level {
+        _ if class == name => level,
+        Level::RepeatableRead => Level::StrongSessionSerializable,
+        _ => Level::StrongSessionSnapshotIsolation,
+    })
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
@@ -86,6 +100,21 @@ proptest! {
     #[test]
     fn every_level_of_registers_is_decided_as_by_trying_all_orders(seed in any::<u64>()) {
         compare(seed, Style::Register);
+    }
+
+    #[test]
+    fn the_name_of_an_anomaly_claims_only_levels_that_are_broken(seed in any::<u64>()) {
+        for style in [Style::ListAppend, Style::Register] {
+            let operations = random::history(seed, style);
+            let observed = observe(&operations, style, &Value::Nil, true).unwrap();
+            let judge = |level| Answer::of(&observed, &[level], &[]).judgements(&observed.transactions, &[level]).remove(0);
+            let judgements: Vec<_> = ALL.iter().map(|info| judge(info.level)).collect();
+            for anomaly in judgements.iter().flat_map(|judgement| &judgement.anomalies) {
+                let level = violated_by(anomaly.explanation.split(':').next().unwrap());
+                let verdict = level.map_or(Verdict::Invalid, |level| judgements[level as usize].verdict);
+                assert_eq!(verdict, Verdict::Invalid, "{anomaly:?}\n{}", random::shown(&operations));
+            }
+        }
     }
 
     #[test]

@@ -425,7 +425,7 @@ impl History<'_> {
                 }
             }
         }
-        if level == Level::StrictSerializable {
+        if matches!(level, Level::StrongSnapshotIsolation | Level::StrictSerializable) {
             let known = self.session().into_iter().chain(self.real_time());
             known.for_each(|(one, other)| time[one][other] = true);
         }
@@ -437,8 +437,8 @@ impl History<'_> {
                 let seen = closure(&either(&ww, &wr));
                 is_acyclic(&either(&ww, &wr)) && is_acyclic_once(&then(&seen, &rw))
             }
-            Level::SnapshotIsolation => {
-                let seen = either(&ww, &wr);
+            Level::SnapshotIsolation | Level::StrongSnapshotIsolation => {
+                let seen = either(&either(&ww, &wr), &time);
                 is_acyclic(&either(&seen, &then(&seen, &rw)))
             }
             _ => is_acyclic(&either(&either(&ww, &wr), &either(&rw, &either(&time, &none)))),
