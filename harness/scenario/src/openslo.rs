@@ -9,6 +9,8 @@
 
 #[cfg(feature = "openslo")]
 mod documents;
+#[cfg(feature = "openslo")]
+mod unused;
 
 use toml::de::DeTable;
 
@@ -17,7 +19,7 @@ use crate::scenario::Objective;
 use crate::writer;
 
 #[cfg(feature = "openslo")]
-pub use documents::read;
+pub use {documents::read, unused::unused};
 
 /// The key of a scenario that names the file.
 const KEY: &str = "openslo";
@@ -32,6 +34,12 @@ pub fn read(
     let mistake = Mistake::new(0..0, "this build does not support OpenSLO files", "unsupported");
     let why = wrack_history::built_without!("openslo");
     Err(crate::Diagnostics::new(path, text, vec![mistake.help(why)]))
+}
+
+/// Names nothing, because this build reads no OpenSLO file.
+#[cfg(not(feature = "openslo"))]
+pub fn unused(_: &str, _: &[Objective]) -> Vec<String> {
+    Vec::new()
 }
 
 /// Returns the scenario `text` with the objectives of the OpenSLO file that it refers to, as

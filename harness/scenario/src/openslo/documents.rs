@@ -27,6 +27,10 @@ const KINDS: &[&str] = &[
     "Service",
 ];
 
+/// The annotations of an SLO that Wrack reads.
+const ANNOTATIONS: &[&str] =
+    &["wrack-deadline", "wrack-function", "wrack-metric", "wrack-target", "wrack-unit"];
+
 /// A document with the fields that Wrack uses; other kinds are skipped.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -98,6 +102,11 @@ pub fn read(path: &str, text: &str, catalogue: &Catalogue) -> Result<Vec<Objecti
     for document in &documents {
         if let Some(mistake) = version(document, text).or_else(|| kind(document, text)) {
             mistakes.push(mistake);
+            continue;
+        }
+        let misspelt = misspelt(document, text);
+        if !misspelt.is_empty() {
+            mistakes.extend(misspelt);
             continue;
         }
         let targets = document.spec.objectives.iter().filter(|_| document.kind.value == "SLO");
@@ -239,8 +248,14 @@ impl Reading<'_> {
     /// The target in millionths, if there is one.
     fn share(&self, target: &Target) -> Result<Option<u32>, Mistake> {
         // OpenSLO allows only targets below 100 %.
-        if self.annotation("wrack-target").is_some_and(|target| target.value == "100%") {
-            return Ok(Some(1_000_000));
+        match self.annotation("wrack-target") {
+            Some(all) if all.value == "100%" => return Ok(Some(1_000_000)),
+            Some(other) => {
+                let title = "`wrack-target` can only be `100%`";
+                let place = span(self.text, &other.referenced);
+                return Err(Mistake::new(place, title, "write other shares as `target`"));
+            }
+            None => (),
         }
         let (given, whole) = match (&target.target, &target.target_percent) {
             (Some(given), _) => (given, 1.0),
@@ -310,6 +325,18 @@ fn kind(document: &Document, text: &str) -> Option<Mistake> {
     let kind = &document.kind;
     let is_known = KINDS.contains(&kind.value.as_str());
     (!is_known).then(|| unknown("kind", &kind.value, span(text, &kind.referenced), KINDS))
+}
+
+/// The annotations that are meant for Wrack, and that it does not know.
+fn misspelt(document: &Document, text: &str) -> Vec<Mistake> {
+    let annotations = document.metadata.annotations.iter();
+    let own = annotations.filter(|(name, _)| name.to_lowercase().starts_with("wrack"));
+    let mistake = |(name, value): (&String, &Spanned<String>)| {
+        let value = span(text, &value.referenced);
+        let key = text[..value.start].rfind(name.as_str());
+        unknown("annotation", name, key.map_or(value, |at| at..at + name.len()), ANNOTATIONS)
+    };
+    own.filter(|(name, _)| !ANNOTATIONS.contains(&name.as_str())).map(mistake).collect()
 }
 
 /// Converts an error of the YAML parser.
@@ -449,6 +476,16 @@ spec:
         check(&RATIO.replace("kind: SLO", "kind: Service"), (1, 1), "contains no SLO");
         check(&RATIO.replace("kind: SLO", "kind: slo"), (2, 7), "did you mean `SLO`");
         check("apiVersion: [", (1, 13), "not an OpenSLO file");
+    }
+
+    #[test]
+    fn an_unknown_annotation_for_wrack_is_refused() {
+        let with = |from, to| THRESHOLD.replace(from, to);
+        check(&with("wrack-unit", "Wrack.Unit"), (5, 63), "did you mean `wrack-unit`");
+        check(&with("wrack-function", "wrack-func"), (5, 41), "did you mean `wrack-function`");
+        check(&with("wrack-metric", "wrack/metric"), (5, 18), "did you mean `wrack-metric`");
+        check(&with("wrack-unit: ms", "wrack-target: 99%"), (5, 77), "can only be `100%`");
+        assert!(read("slos.yaml", &with("wrack-function", "team"), &catalogue()).is_ok());
     }
 
     #[test]

@@ -1,0 +1,120 @@
+//! Names the settings of an OpenSLO file that have no effect on its objectives.
+
+use serde_json::Value;
+
+use crate::scenario::{Bound, Objective};
+
+/// One line for each document with unused settings. `objectives` are those that were read from
+/// `text`.
+pub fn unused(text: &str, objectives: &[Objective]) -> Vec<String> {
+    let documents = serde_saphyr::from_multiple::<Value>(text).unwrap_or_default();
+    let mut objectives = objectives.iter();
+    let line = |document: &Value| {
+        let word = |pointer| document.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
+        let (kind, name) = (word("/kind"), word("/metadata/name"));
+        let targets = document["spec"]["objectives"].as_array().filter(|_| kind == "SLO");
+        let Some(targets) = targets.filter(|targets| !targets.is_empty()) else {
+            return Some(format!("the {kind} `{name}`, which has no objectives"));
+        };
+        let mut used = ["apiVersion", "kind", "metadata.name", "spec.budgetingMethod"]
+            .map(String::from)
+            .to_vec();
+        for (position, (target, objective)) in targets.iter().zip(&mut objectives).enumerate() {
+            used.extend(
+                annotations(document, objective).map(|name| format!("metadata.annotations.{name}")),
+            );
+            used.extend(
+                keys(target, objective).map(|key| format!("spec.objectives.{position}.{key}")),
+            );
+        }
+        let mut paths = Vec::new();
+        collect(document, "", &used, &mut paths);
+        (!paths.is_empty()).then(|| format!("of the SLO `{name}`: {}", paths.join(", ")))
+    };
+    documents.iter().filter_map(line).collect()
+}
+
+fn annotations(document: &Value, objective: &Objective) -> impl Iterator<Item = &'static str> {
+    let has_value = document["spec"]["objectives"][0].get("value").is_some();
+    let is_duration = matches!(objective.bound, Bound::AtMost(_));
+    let all = [
+        ("wrack-metric", true),
+        ("wrack-function", true),
+        ("wrack-deadline", objective.deadline_ns.is_some()),
+        ("wrack-unit", is_duration),
+        ("wrack-target", is_duration || !has_value),
+    ];
+    all.into_iter().filter_map(|(name, is_used)| is_used.then_some(name))
+}
+
+fn keys(target: &Value, objective: &Objective) -> impl Iterator<Item = &'static str> {
+    let has_share = matches!(objective.bound, Bound::AtMost(_)) || target.get("value").is_none();
+    let all = [
+        ("op", !matches!(objective.bound, Bound::AtLeast(_))),
+        ("value", true),
+        ("target", has_share),
+        ("targetPercent", has_share && target.get("target").is_none()),
+        ("timeSliceWindow", objective.slices.is_some()),
+        ("timeSliceTarget", objective.slices.is_some_and(|one| one.good_per_million.is_some())),
+    ];
+    all.into_iter().filter_map(|(key, is_used)| is_used.then_some(key))
+}
+
+/// Adds the shortest paths below which nothing is used. `prefix` is empty or ends with a dot.
+fn collect(value: &Value, prefix: &str, used: &[String], paths: &mut Vec<String>) {
+    let entries = value.as_object().into_iter().flatten().map(|(key, one)| (key.clone(), one));
+    let items = value.as_array().into_iter().flatten().enumerate();
+    for (key, inner) in entries.chain(items.map(|(position, one)| (position.to_string(), one))) {
+        let (path, below) = (format!("{prefix}{key}"), format!("{prefix}{key}."));
+        if used.iter().any(|used| used.starts_with(&below)) {
+            collect(inner, &below, used, paths);
+        } else if !used.contains(&path) {
+            paths.push(path);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::unused;
+    use crate::openslo::read;
+    use crate::testing::catalogue;
+
+    #[test]
+    fn settings_and_documents_without_effect_are_named() {
+        let text = "\
+apiVersion: openslo/v1
+kind: SLO
+metadata:
+  name: quick
+  annotations: { wrack-metric: latency, wrack-deadline: 1s, team: shop }
+spec:
+  alertPolicies: [page]
+  objectives:
+    - { op: lte, value: 2, targetPercnt: 50, timeSliceWindow: 1m }
+---
+apiVersion: openslo/v1
+kind: SLO
+metadata: { name: up, annotations: { wrack-metric: availability } }
+spec: { objectives: [{ target: 0.9 }] }
+---
+apiVersion: openslo/v1
+kind: AlertPolicy
+metadata: { name: page }
+";
+        let lines = unused(text, &read("slos.yaml", text, &catalogue()).unwrap());
+        let [first, policy] = &lines[..] else { panic!("two lines: {lines:?}") };
+        let mut paths: Vec<&str> =
+            first.trim_start_matches("of the SLO `quick`: ").split(", ").collect();
+        paths.sort_unstable();
+        let expected = [
+            "metadata.annotations.team",
+            "metadata.annotations.wrack-deadline",
+            "spec.alertPolicies",
+            "spec.objectives.0.targetPercnt",
+            "spec.objectives.0.timeSliceWindow",
+        ];
+        assert_eq!(paths, expected);
+        assert_eq!(policy, "the AlertPolicy `page`, which has no objectives");
+    }
+}
