@@ -10,6 +10,7 @@ use std::ops::RangeInclusive;
 
 use wrack_history::{Operation, Outcome, SmolStr, duration};
 
+use super::state::Change;
 use super::{Ask, Etcd, Small, State, Step};
 use crate::{Effect, Model};
 
@@ -19,6 +20,12 @@ pub(super) struct Event {
     pub revision: i64,
     pub key: u32,
     pub value: Option<u32>,
+}
+
+impl Event {
+    fn of(change: &Change) -> Self {
+        Self { revision: change.revision, key: change.key, value: change.value }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -72,8 +79,7 @@ impl Etcd {
             return false;
         }
         let changes = state.changes().take_while(|change| change.revision >= *covered.start());
-        let changes =
-            changes.map(|one| Event { revision: one.revision, key: one.key, value: one.value });
+        let changes = changes.map(Event::of);
         let due: BTreeSet<Event> =
             changes.filter(|one| self.is_due(watch, &covered, one)).collect();
         due == watch.events().collect()
@@ -247,11 +253,7 @@ impl Known {
             match (creating.next(), creating.next()) {
                 (Some((position, next)), None) => {
                     let made = next.changes().take_while(|change| change.revision == next.revision);
-                    let made = made.map(|one| Event {
-                        revision: one.revision,
-                        key: one.key,
-                        value: one.value,
-                    });
+                    let made = made.map(Event::of);
                     self.changes.extend(made.map(|change| (change, position)));
                     state = next;
                 }

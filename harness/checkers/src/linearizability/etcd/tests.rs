@@ -247,6 +247,12 @@ fn random_runs_are_valid_and_invalid() {
 }
 
 #[test]
+fn a_watch_without_any_request_is_unknown() {
+    let alone = history("p2 watch - [a,true,2] 9..9 [[[a,x,2]]]").operations;
+    assert_eq!(crate::check(alone, "etcd").verdict, Verdict::Unknown);
+}
+
+#[test]
 fn each_broken_promise_of_a_watch_is_named() {
     let requests = "p1 lease-grant  - 9 1..2 1
                     p1 txn          - [[],[[put,a,x,9],[put,ab,y]],[]] 3..4 [2,true,[[0,[]],[0,[]]]]
