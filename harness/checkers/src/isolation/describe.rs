@@ -87,10 +87,10 @@ pub fn describe(history: &Transactions<'_>, level: Level, broken: Broken) -> Fin
 }
 
 fn kind_of_cycle(history: &Transactions<'_>, level: Level, steps: &[Step]) -> String {
-    if !steps.iter().all(|step| is_evident(history, step)) {
-        return kinds::name_derived(level, steps);
-    }
-    let name = kinds::name(level, steps);
+    let name = match steps.iter().all(|step| is_evident(history, step)) {
+        true => kinds::name(level, steps),
+        false => kinds::name_derived(level, steps),
+    };
     // Only a read proves that an indeterminate transaction committed.
     let are_ok = steps.iter().all(|step| history.operation(step.from).is_ok());
     if are_ok { name } else { name.replace("G0", "G1c") }
