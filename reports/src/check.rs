@@ -34,7 +34,8 @@ pub fn text(check: &Check, explain: bool) -> String {
     }
     lines.extend(section("keys", keys(check)));
     lines.extend(section("levels", levels(check)));
-    if run.judgements.len() > 1 && check.levels.is_empty() {
+    let has_bound = run.judgements.iter().any(|judgement| judgement.bound.is_some());
+    if (run.judgements.len() > 1 || has_bound) && check.levels.is_empty() {
         lines.extend(section("guarantees", run.judgements.iter().map(promise)));
     }
     let assumed = check.assumed.iter();

@@ -72,6 +72,7 @@ use wrack_sequential::counter::is_increment;
 use wrack_sequential::{OwnModel, Specification};
 
 pub use isolation::anomalies::ANOMALIES;
+pub use isolation::names::level_named;
 pub use isolation::{Levels, is_transactional, level_names, levels, levels_beside};
 pub use linearizability::{KeyVerdict, Witness, is_linearizable, verdicts, witnesses};
 
@@ -255,11 +256,11 @@ impl Guarantee {
             }
             "LOST" => model != "bank",
             "PHANTOM" => is_set || is_register,
+            "STALE" | "DELTA" if model == "kv" => !functions.contains(&"append"),
             "STALE" | "DRIFT" | "KST" | "RYW" | "MR" | "MW" | "WFR" => {
                 is_register || model == "counter"
             }
-            "CAUS" => is_register,
-            "DELTA" => model == "register",
+            "CAUS" | "DELTA" => is_register,
             "SETFULL" => is_set,
             "SUM" => model == "counter",
             "CONS" => {
@@ -341,6 +342,7 @@ pub const ALL: &[Guarantee] = &[
     isolation::STRONG_SESSION_SERIALIZABLE,
     isolation::STRONG_SESSION_SNAPSHOT_ISOLATION,
     staleness::GUARANTEE,
+    isolation::STRONG_SNAPSHOT_ISOLATION,
     counter_bounds::GUARANTEE,
     unique_ids::GUARANTEE,
     writes_follow_reads::GUARANTEE,

@@ -31,6 +31,7 @@ pub fn model(operations: &[Operation]) -> Option<&'static str> {
         () if has(&["generate"]) => "unique-ids",
         () if has(&["enqueue", "dequeue", "drain"]) => "queue",
         () if has(&["push"]) => "stack",
+        () if has(&["cas"]) && has(&["delete"]) => "kv",
         () if has(&["cas"]) => "cas-register",
         () if has(&["contains", "remove"]) => "set",
         () if has(&["increment", "inc", "decrement"]) => "counter",

@@ -106,7 +106,8 @@ impl Recorded {
             Part::Plain(plain) => &plain.history.operations,
             Part::Recorded(recorder) => &recorder.history.operations,
         };
-        guess::model(operations).ok_or_else(|| {
+        let of_format = (self.format.name == super::etcd::FORMAT.name).then_some("etcd");
+        of_format.or_else(|| guess::model(operations)).ok_or_else(|| {
             let reason = "cannot derive the model of this history from its functions";
             Stop::at(Place::START, reason).suggest("set it with --model").in_file(&self.path)
         })

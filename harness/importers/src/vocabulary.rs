@@ -173,6 +173,9 @@ const ALL: &[Vocabulary] = &[
         &[
             function("range", &[], Takes::Value, Gives::Value),
             function("txn", &[], Takes::Value, Gives::Value),
+            function("lease-grant", &[], Takes::Value, Gives::Value),
+            function("lease-revoke", &[], Takes::Value, Gives::Value),
+            function("watch", &[], Takes::Value, Gives::Value),
         ],
     ),
     vocabulary(
@@ -191,6 +194,7 @@ const ALL: &[Vocabulary] = &[
             WRITE,
             APPEND,
             function("delete", &["del", "remove"], Takes::Nothing, Gives::Nothing),
+            function("cas", &["compare-and-set", "compare-and-swap"], Takes::Cas, Gives::Success),
         ],
     ),
     vocabulary("list", Keys::Independent, &[APPEND, READ_ALL]),

@@ -221,6 +221,10 @@ impl<'a> Replay<'a> {
                 self.no_conflict()?;
                 self.sessions_in_snapshots()
             }
+            "strong-snapshot-isolation" => {
+                self.verify("strong-session-snapshot-isolation")?;
+                self.in_real_time(|place| self.txns[place].snapshot)
+            }
             "serializable" | "repeatable-read" => self.alone(),
             "strong-session-serializable" => {
                 self.alone()?;
@@ -229,7 +233,7 @@ impl<'a> Replay<'a> {
             "strict-serializable" => {
                 self.alone()?;
                 self.sessions_in_snapshots()?;
-                self.in_real_time()
+                self.in_real_time(|place| place)
             }
             _ => Err("unknown isolation level".into()),
         }
@@ -329,20 +333,23 @@ impl<'a> Replay<'a> {
         Ok(())
     }
 
-    fn in_real_time(&self) -> Result<(), String> {
+    /// Checks that the first `seen(place)` commits contain all that completed before an invocation.
+    fn in_real_time(&self, seen: impl Fn(usize) -> usize) -> Result<(), String> {
         if !self.real_time {
             return Err("the history has no real-time order between sessions".into());
         }
-        let mut earliest = (u64::MAX, 0);
+        let mut earliest_from = vec![(u64::MAX, 0); self.txns.len() + 1];
         for (place, txn) in self.txns.iter().enumerate().rev() {
+            earliest_from[place] =
+                earliest_from[place + 1].min((txn.operation.effect_by().index, place));
+        }
+        for (place, txn) in self.txns.iter().enumerate().rev() {
+            let earliest = earliest_from[seen(place)];
             if earliest.0 < txn.operation.invoke.index {
                 let (one, other) = (self.id(earliest.1), self.id(place));
                 return Err(format!(
                     "{one} completed before {other} was invoked, but follows it in the order"
                 ));
-            }
-            if txn.operation.is_ok() {
-                earliest = earliest.min((txn.operation.complete.index, place));
             }
         }
         Ok(())

@@ -45,7 +45,7 @@ mod value;
 mod writer;
 
 pub use diagnostic::{Diagnostic, Diagnostics, Related, Span};
-pub use openslo::{import as bring_in_openslo, read as read_openslo};
+pub use openslo::{import as bring_in_openslo, read as read_openslo, unused as unused_in_openslo};
 pub use playlist::{
     Check, PLAYLIST_SCHEMA, Plan, Playlist, Role, Signal, Step, Stop, is_playlist, read_playlist,
 };

@@ -1,5 +1,6 @@
 //! The command line, as clap reads it.
 
+mod level;
 mod maelstrom;
 
 use std::num::NonZeroUsize;
@@ -393,7 +394,7 @@ pub struct Check {
     /// What proves the order of versions, for RYW, MR, MW and WFR
     #[arg(long, value_enum)]
     pub order: Option<VersionOrder>,
-    /// Isolation level that transactions must satisfy; by default all levels are reported
+    /// Isolation level that transactions must satisfy, also by Elle's name; by default all levels are reported
     #[arg(long, value_name = "LEVEL", value_parser = levels())]
     pub consistency: Option<String>,
     /// Transaction anomaly that the database permits by design, such as internal; or LOST
@@ -436,8 +437,8 @@ pub struct VerifyCertificate {
     pub from: Option<String>,
 }
 
-fn levels() -> PossibleValuesParser {
-    PossibleValuesParser::new(wrack_runner::level_names().map(|(name, _)| name))
+fn levels() -> level::LevelParser {
+    level::LevelParser
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

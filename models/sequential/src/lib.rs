@@ -306,7 +306,10 @@ pub fn only_observes(function: &str) -> bool {
 /// element and returns it. A cas also reveals something, but clients invoke it for its change.
 pub fn observes(function: &str) -> bool {
     only_observes(function)
-        || matches!(function, "dequeue" | "pop" | "delete-min" | "generate" | "txn")
+        || matches!(
+            function,
+            "dequeue" | "pop" | "delete-min" | "generate" | "txn" | "range" | "watch"
+        )
 }
 
 /// Whether the operation completed with ok and returned content of its object.

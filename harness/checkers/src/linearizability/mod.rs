@@ -50,6 +50,7 @@
 //! | `queue`, `stack`, `priority-queue` | the time that each value is inside | `containers/` |
 //! | `unordered-queue` | each value by itself | `unordered_queue.rs` |
 //! | `bank` | totals and overdrafts; sums of transfers, then the search | `bank.rs`, `balances.rs` |
+//! | `etcd` | watches against results, then the search | `etcd.rs` |
 //! | `timestamps`, `unique-ids` | comparison of the results | `timestamps.rs`, `unique_ids.rs` |
 //!
 //! # Around the decision
@@ -68,6 +69,7 @@ mod containers;
 mod counter;
 mod counterexample;
 mod depth;
+mod etcd;
 mod explain;
 mod keys;
 mod kv;
@@ -226,6 +228,7 @@ fn decide(specification: Specification<'_>, operations: &[&Operation], states_ma
         "register" => register::decide(specification, operations, states_max),
         "cas-register" => register::decide_with_cas(specification, operations, states_max),
         "counter" => counter::decide(specification, operations, states_max),
+        "etcd" => etcd::decide(specification, operations, states_max),
         "g-set" => set::decide_growing(specification, operations, states_max),
         "kv" => kv::decide(specification, operations, states_max),
         "list" => log::decide_list(specification, operations, states_max),

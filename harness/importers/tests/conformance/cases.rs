@@ -63,7 +63,7 @@ impl Case {
         }
         let mut files = Vec::new();
         walk(&self.path, &mut files);
-        files.retain(|path| path.ends_with("operations.json"));
+        files.retain(|path| path.ends_with("operations.json") || path.ends_with("watch.json"));
         wrack_importers::read_parts(
             &self.name,
             files.iter().map(|path| open(path)),

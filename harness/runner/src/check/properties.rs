@@ -36,8 +36,9 @@ impl Properties<'_> {
     pub fn missing(&self, guarantee: &Guarantee) -> Option<String> {
         if !guarantee.applies(self.model, &self.functions) {
             return Some(format!(
-                "it does not apply to these functions of the model {}",
-                self.model
+                "it does not apply to these functions of the model {}: {}",
+                self.model,
+                self.functions.join(", ")
             ));
         }
         let mut parameters = guarantee.info.parameters.iter();

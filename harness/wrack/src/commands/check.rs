@@ -2,6 +2,7 @@
 
 mod document;
 mod outcome;
+pub mod unread;
 mod watch;
 
 use std::path::Path;
@@ -238,6 +239,7 @@ fn read(
     };
     let recorded = first.map_or_else(|| source.read(&reading), Ok)?;
     let mut imported = recorded.imported(&reading).map_err(parts::failure)?;
+    imported.assumed.extend(source.unread());
     if let Some(known) = known {
         let said = imported.assumed.iter_mut().filter(|said| said.name == "model");
         said.for_each(|said| said.words = format!("the model is {model}, {known}"));

@@ -26,7 +26,10 @@ pub fn explain(designs: &Catalogue, name: &str) -> Result<Exit, Failure> {
     let page = match page(&catalogue, name) {
         Some(page) => page.replace("`wrack ", &format!("`{} ", shell::program())),
         None if source::exists(Path::new(name)) => scenarios(&catalogue, name)?,
-        None => return Err(unknown(&catalogue, name)),
+        None => match wrack_checkers::level_named(name) {
+            Some(level) => return explain(designs, level.map_err(Failure::usage)?),
+            None => return Err(unknown(&catalogue, name)),
+        },
     };
     print(page).map(|()| Exit::AsExpected)
 }

@@ -153,10 +153,15 @@ pub fn scenario_text(source: &Source, catalogue: &Names) -> Result<String, Failu
     bring_in_openslo(&text(source)?, |file| {
         let path = folder.join(file);
         let shown = path.display().to_string();
-        read_openslo(&shown, &read_text(&path)?, catalogue).map_err(|diagnostics| {
+        let text = read_text(&path)?;
+        let objectives = read_openslo(&shown, &text, catalogue).map_err(|diagnostics| {
             anstream::eprintln!("{}", diagnostics.render(true));
             Failure::input(format!("{shown}: the OpenSLO file has errors"))
-        })
+        })?;
+        for unused in wrack_scenario::unused_in_openslo(&text, &objectives) {
+            remark(format_args!("{shown}: not used: {unused}"));
+        }
+        Ok(objectives)
     })
 }
 

@@ -9,8 +9,9 @@ use wrack_importers::{ImportError, Reading, Recorded};
 use crate::exit::Failure;
 use crate::source::STANDARD_INPUT;
 
-/// Prefix of the file that each client writes, plain or compressed.
+/// Prefixes of the files that each client writes, plain or compressed.
 const PART: &str = "operations.json";
+const WATCHES: &str = "watch.json";
 /// Names of the history in the folder of a Jepsen run, the most complete file first.
 const OF_JEPSEN: [&str; 5] =
     ["history.edn", "history.edn.gz", "history.json", "history.txt", "jepsen.log"];
@@ -27,7 +28,7 @@ pub struct Source {
 }
 
 /// The histories at these paths. Each file is one history, and so is each folder of a Jepsen run.
-/// In any other folder, each `operations.json` at any depth is a part of one history. `joined`
+/// In any other folder, each `operations.json` and `watch.json` at any depth is a part of one history. `joined`
 /// makes all paths parts of one history.
 ///
 /// Errors: a folder without a history; a file or folder that cannot be read.
@@ -99,7 +100,9 @@ fn find(folder: &Path, files: &mut Vec<PathBuf>) -> Result<(), Failure> {
     for path in paths {
         if path.is_dir() {
             find(&path, files)?;
-        } else if path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(PART)) {
+        } else if path.file_name().is_some_and(|name| {
+            [PART, WATCHES].iter().any(|part| name.to_string_lossy().starts_with(part))
+        }) {
             files.push(path);
         }
     }
@@ -133,6 +136,11 @@ impl Source {
             (_, last) => Recorded::of_parts(&self.name, parts.into_iter().chain(last), reading),
         };
         recorded.map_err(failure)
+    }
+
+    /// Names the files in the folder of a history with parts that are not read.
+    pub fn unread(&self) -> Option<wrack_importers::Assumption> {
+        super::check::unread::below(Path::new(&self.name), &self.files)
     }
 
     /// The model that Jepsen used, if a `results.edn` next to the history names one.

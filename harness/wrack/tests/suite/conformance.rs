@@ -15,10 +15,6 @@ mod cases;
 
 use cases::{Case, cases};
 
-/// Histories that are too hard so far: `unknown` is right of them, a wrong verdict is not. etcd's robustness run
-/// needs the order of revisions that its watchers saw, which is not read.
-const UNDECIDED: &[&str] = &["histories/etcd-robustness/TestRobustness_Kubernetes_ClusterOfSize3"];
-
 /// Histories of thousands of transactions without times, whose versions have no known order: they take
 /// minutes in an unoptimised build.
 const SLOW: &[&str] = &["histories/polysi-plume/twitter"];
@@ -108,9 +104,6 @@ fn every_recorded_history_is_judged_as_labelled() {
             (Verdict::Unknown, Some(true)) if is_vacuous => counts.vacuous += 1,
             (Verdict::Unknown, Some(_)) => {
                 counts.unknown += 1;
-                if UNDECIDED.contains(&case.name.as_str()) {
-                    continue;
-                }
                 complaints.push(format!("unknown: {} ({by})", case.name));
             }
             (Verdict::Valid, Some(true)) | (Verdict::Invalid, Some(false)) => counts.right += 1,

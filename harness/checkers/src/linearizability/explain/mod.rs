@@ -6,6 +6,7 @@
 mod bank;
 mod containers;
 mod counter;
+mod etcd;
 mod kv;
 mod log;
 mod multi_register;
@@ -40,6 +41,7 @@ pub(super) fn explain(
     let told = match specification.model {
         "bank" => explainer.bank(),
         "counter" => explainer.counter(),
+        "etcd" => explainer.etcd(),
         "mutex" => explainer.mutex(),
         _ if small.len() > COMPARED_MAX => None,
         "g-set" | "set" => explainer.set(),
