@@ -41,6 +41,8 @@ pub fn verify(
         let (initial, own) = (&recording.initial, own.models());
         let specification = Specification { model: &certificate.model, initial, own };
         let operations = &recording.history.operations;
+        let initial = specification.settled(operations);
+        let specification = Specification { initial: &initial, ..specification };
         linearization::verify(specification, &certificate.linearizations, operations)?;
         shown.push(LINEARIZABLE);
     }

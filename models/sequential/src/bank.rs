@@ -67,7 +67,7 @@ impl Model for Bank {
         doc: "Accounts with balances, initially 0. `transfer` with `[from, to, amount]` moves \
               money. A transfer that would make a balance negative is refused: it fails or returns \
               `false`. `read` returns a list of `[account, balance]`, for all accounts or some of \
-              them. `open` with `[account, balance]` creates an account, which must be empty until \
+              them; in a list of bare balances the position is the account, from 0. `open` with `[account, balance]` creates an account, which must be empty until \
               then.",
     };
 
@@ -77,7 +77,7 @@ impl Model for Bank {
 
     fn start_at(&mut self, initial: &Value) -> Result<(), ModelError> {
         let wrong = || ModelError::wrong_initial::<Self>(initial);
-        for (account, balance) in balances(initial).ok_or_else(wrong)? {
+        for (account, balance) in balances(&as_pairs(initial)).ok_or_else(wrong)? {
             let account = self.account(account);
             *balance_mut(&mut self.initial, account) = balance.into();
         }
@@ -180,8 +180,9 @@ impl Bank {
             return Ok(Step::Read(None));
         };
         let wanted = "a list of [account, balance] as its result";
+        let pairs = as_pairs(list);
         let found =
-            balances(list).ok_or_else(|| ModelError::wrong_value(operation, wanted, list))?;
+            balances(&pairs).ok_or_else(|| ModelError::wrong_value(operation, wanted, list))?;
         let mut found: Vec<(u32, i64)> =
             found.into_iter().map(|(account, balance)| (self.account(account), balance)).collect();
         found.sort_unstable();
@@ -232,6 +233,18 @@ impl Bank {
         *balance_mut(&mut next, to) += amount;
         trim(&mut next);
         Some(next)
+    }
+}
+
+/// Converts a list of bare balances to `[position, balance]` pairs. Other values stay as they are.
+pub fn as_pairs(balances: &Value) -> Value {
+    match balances.as_list() {
+        Some(list) if list.iter().all(|balance| balance.as_integer().is_some()) => {
+            let pair =
+                |(account, balance): (i64, &Value)| Value::pair(account.into(), balance.clone());
+            Value::list((0..).zip(list).map(pair))
+        }
+        _ => balances.clone(),
     }
 }
 

@@ -23,6 +23,8 @@ pub type Contents = (i64, BTreeSet<Value>);
 pub enum Step {
     /// It returned this content; `None` if the result is unknown.
     Read(Option<Contents>),
+    /// It returned an element twice, which is never legal.
+    Twice,
     /// It adds this number to the sum.
     Increment(i64),
     /// The element is in the set afterwards.
@@ -38,8 +40,8 @@ impl Model for Cart {
         name: "cart",
         doc: "A sum, initially 0, and a set, initially empty. `increment` adds an integer to the \
               sum, `add` and `remove` add and remove one element of the set, and `read` returns \
-              the pair of the sum and a list of the elements, in any order. A sum that does not \
-              fit in 64 bits is illegal.",
+              the pair of the sum and a list with each element once, in any order. A sum that does \
+              not fit in 64 bits is illegal.",
     };
 
     fn initial(&self) -> Contents {
@@ -49,10 +51,10 @@ impl Model for Cart {
     fn compile(&mut self, operation: &Operation) -> Result<Step, ModelError> {
         let argument = &operation.argument;
         Ok(match operation.function.as_str() {
-            "read" => Step::Read(match learned(operation) {
-                Some(found) => Some(contents(operation, found)?),
-                None => None,
-            }),
+            "read" => match learned(operation) {
+                Some(found) => read(operation, found)?,
+                None => Step::Read(None),
+            },
             "increment" => {
                 let wrong = || ModelError::wrong_value(operation, "a whole number", argument);
                 Step::Increment(argument.as_integer().ok_or_else(wrong)?)
@@ -68,6 +70,7 @@ impl Model for Cart {
         let mut sum = *sum;
         match step {
             Step::Read(None) => {}
+            Step::Twice => return None,
             Step::Read(Some(found)) => {
                 if *found != (sum, elements.clone()) {
                     return None;
@@ -90,16 +93,22 @@ impl Model for Cart {
 
     fn effect(&self, step: &Step) -> Effect {
         match step {
-            Step::Read(_) => Effect::None,
+            Step::Read(_) | Step::Twice => Effect::None,
             _ => Effect::Any,
         }
     }
 }
 
-fn contents(operation: &Operation, found: &Value) -> Result<Contents, ModelError> {
+fn read(operation: &Operation, found: &Value) -> Result<Step, ModelError> {
     let read = |value: &Value| {
         let (sum, elements) = value.as_pair()?;
-        Some((sum.as_integer()?, elements.as_list()?.iter().cloned().collect()))
+        let (sum, list) = (sum.as_integer()?, elements.as_list()?);
+        let elements: BTreeSet<Value> = list.iter().cloned().collect();
+        Some(if elements.len() < list.len() {
+            Step::Twice
+        } else {
+            Step::Read(Some((sum, elements)))
+        })
     };
     read(found).ok_or_else(|| ModelError::wrong_value(operation, "a sum and a list", found))
 }

@@ -46,7 +46,7 @@ impl Model for Counter {
     const INFO: &'static ModelInfo = &ModelInfo {
         name: "counter",
         doc: "A sum, initially 0. `add` adds an integer to it and returns the new sum, or nil if \
-              the system does not report it. `read` returns the sum. A sum that does not fit in 64 \
+              the system does not report it. `read` returns the sum; nil is 0. A sum that does not fit in 64 \
               bits is illegal.",
     };
 

@@ -21,7 +21,8 @@ impl Model for GrowingSet {
     const INFO: &'static ModelInfo = &ModelInfo {
         name: "g-set",
         doc: "A set of elements, initially empty. `add` adds an element, which may already be \
-              present, and no operation removes one. `read` returns all elements once, as a list \
+              present, and no operation removes one; a result `true` or `false` states whether the \
+              element was new. `read` returns all elements once, as a list \
               in any order.",
     };
 

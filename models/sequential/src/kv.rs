@@ -52,7 +52,7 @@ impl Model for KeyValue {
     const INFO: &'static ModelInfo = &ModelInfo {
         name: "kv",
         doc: "One value per key, initially missing. `write` replaces it, `delete` removes it, \
-              `append` appends a text, and `read` returns it. `cas` with `[expected, new]` \
+              `append` appends a text to a text, and `read` returns it. `cas` with `[expected, new]` \
               replaces it if it is the expected one, and returns `true`, else `false`. A missing \
               value is the empty text: a read returns it as nil or as \"\".",
     };

@@ -166,7 +166,7 @@ pub enum ModelError {
     #[error("there is no model \"{0}\": see `{program} list models`", program = shell::program())]
     NoModel(String),
     /// The model does not accept this initial value.
-    #[error("the model {model} does not accept the initial value {initial}")]
+    #[error("the model {model} does not accept the initial value {initial}{}", settings(model))]
     WrongInitial {
         /// The model's name.
         model: &'static str,
@@ -195,6 +195,15 @@ pub enum ModelError {
         /// The invalid value.
         found: Value,
     },
+}
+
+/// The end of an error message, with the settings that a model has.
+fn settings(model: &str) -> &'static str {
+    match model {
+        "lock" => ": write ttl with a unit (lock:ttl=30s), and reentrant as true or a number",
+        "semaphore" => ": write the number of permits as in semaphore:permits=2",
+        _ => "",
+    }
 }
 
 impl ModelError {
@@ -238,6 +247,17 @@ impl<'a> Specification<'a> {
     /// The model of this name with its default initial value.
     pub fn of(model: &'a str) -> Self {
         Self { model, initial: &Value::Nil, own: &[] }
+    }
+
+    /// The initial value with which each key of this history is judged. A model sees only the
+    /// operations of one key, but a lock must know where sessions begin and end.
+    pub fn settled(&self, operations: &[Operation]) -> Value {
+        match (self.model, self.initial) {
+            ("lock", Value::Nil) => lock::with_sessions(&[], operations),
+            ("lock", Value::List(settings)) => lock::with_sessions(settings, operations),
+            ("bank", initial) => bank::as_pairs(initial),
+            (_, initial) => initial.clone(),
+        }
     }
 
     /// A new model of type `M` with the initial value.
@@ -284,6 +304,11 @@ pub fn learned(operation: &Operation) -> Option<&Value> {
     (operation.outcome == Outcome::Ok).then_some(&operation.result)
 }
 
+/// Whether the operation returned `false`: the object declined it.
+pub fn is_refused(operation: &Operation) -> bool {
+    learned(operation) == Some(&Value::Bool(false))
+}
+
 /// Whether the operation is ok and changed its object, unlike reads and refused cas.
 pub fn is_acknowledged_change(operation: &Operation) -> bool {
     operation.is_ok() && may_change(operation)
@@ -292,8 +317,7 @@ pub fn is_acknowledged_change(operation: &Operation) -> bool {
 /// Whether the operation changes its object if it takes effect. False for reads, refused orders and refused cas
 /// operations, true for a cas with unknown outcome.
 pub fn may_change(operation: &Operation) -> bool {
-    let refused = matches!(operation.function.as_str(), "cas" | "buy")
-        && learned(operation) == Some(&Value::Bool(false));
+    let refused = matches!(operation.function.as_str(), "cas" | "buy") && is_refused(operation);
     !only_observes(&operation.function) && !refused
 }
 

@@ -3,113 +3,113 @@
 //! ```text
 //! free  acquire by a = 3 → a, token 3   release by a → free   acquire by b = 4 → b, token 4
 //! ```
-//! The owner is the client named in the result or the argument (`{client: a, fence: 3}`), else the
-//! session. After an operation with unknown outcome a client may continue under another name. So
-//! the owner of such an operation, and of sessions that begin after it, is unknown and matches any
-//! owner.
-//!
-//! With a time to live the lock expires this long after it was granted, at some time between
-//! invocation and completion. Then another client may acquire it, and a release by the former owner
-//! changes nothing.
+//! `lock/owners.rs` determines the client of an operation, and `lock/state.rs` its effect.
 //!
 //! Source: the locks of Jepsen's Hazelcast suite (reentrant, owner-aware, fenced); Kleppmann, "How to do distributed
 //! locking", 2016, for the tokens.
 
-use rustc_hash::FxHashMap;
+mod owners;
+mod state;
+
+use std::cell::Cell;
+
 use wrack_history::catalogue::ModelInfo;
 use wrack_history::{Operation, Value, duration};
 
-use crate::{Model, ModelError, learned};
+use crate::{Effect, Model, ModelError, is_refused, learned};
+use owners::Owners;
+pub(crate) use owners::with_sessions;
+pub use state::Possible;
 
-/// `acquire` and `release`; initially free.
+/// The number of possible states that the model follows at once.
+pub const POSSIBLE_MAX: usize = 64;
+
+/// `acquire`, `extend` and `release`; initially free.
+///
+/// Shape: a session continues another one only if the settings come from
+/// [`Specification::settled`](crate::Specification::settled).
 #[derive(Clone, Debug)]
 pub struct Lock {
     ttl_ns: Option<u64>,
     /// How many times its owner may hold it at once.
     holds_max: u32,
-    owners: FxHashMap<Value, u32>,
-    /// Whether an operation was indeterminate, so that its client may have a later session.
-    doubtful: bool,
+    owners: Owners,
+    has_dropped: Cell<bool>,
 }
 
 impl Default for Lock {
     fn default() -> Self {
-        Self { ttl_ns: None, holds_max: 1, owners: FxHashMap::default(), doubtful: false }
+        Self { ttl_ns: None, holds_max: 1, owners: Owners::default(), has_dropped: false.into() }
     }
 }
 
-/// An unknown owner.
-const UNKNOWN: u32 = 0;
-
 /// The effect of an operation on a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Step {
-    /// The owner acquires the lock.
-    Acquire {
-        /// The number of the owner.
-        owner: u32,
-        /// The fencing token, if the operation returned one.
-        fence: Option<i64>,
-        /// Start and end of the operation; 0 if the lock has no time to live.
-        span_ns: (u64, u64),
-    },
-    /// The owner releases the lock once.
-    Release {
-        /// The number of the owner.
-        owner: u32,
-    },
+pub struct Step {
+    /// What the client does.
+    pub action: Action,
+    /// The number of the client.
+    pub owner: u32,
+    /// The earliest and the latest time of the effect; 0 if the lock has no time to live.
+    pub span_ns: (u64, u64),
 }
 
-/// The state of a lock.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Held {
-    owner: u32,
-    /// How many times the owner holds it; 0 if it is free.
-    holds: u32,
-    /// The highest token so far.
-    fence: i64,
-    /// The token of its owner.
-    current: Option<i64>,
-    /// The earliest time at which it expires.
-    until_ns: u64,
-    /// A lower bound for the current time.
-    now_ns: u64,
+/// What a client does with a lock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Action {
+    /// It acquires the lock, with the fencing token if the operation returned one.
+    Acquire(Option<i64>),
+    /// It renews the time to live.
+    Extend,
+    /// It releases the lock once.
+    Release,
+    /// Nothing: the operation returned `false`.
+    Refused,
 }
 
 impl Model for Lock {
-    type State = Held;
+    /// The states that the steps so far can have led to, sorted.
+    type State = Vec<Possible>;
     type Step = Step;
     const INFO: &'static ModelInfo = &ModelInfo {
         name: "lock",
-        doc: "A lock with an owner: `acquire` is legal if the lock is free, `release` if its \
-              client holds it. The client is the one named in a value `{client, fence}`, else the \
-              session.\n\n\
-              `acquire` may return a fencing token, as a number or as `fence`, which must be \
-              higher than all earlier ones.\n\n\
-              Settings: with `lock:ttl=30s` the lock expires 30 s after it was granted; with \
-              `lock:reentrant=2` its owner may hold it twice at once, with `lock:reentrant=true` \
-              any number of times.",
+        doc: "A lock with an owner: `acquire` is legal if the lock is free, `extend` and `release` \
+              if their client holds it. An operation that returns `false`, as a `tryLock` does, has \
+              no effect and is always legal.\n\n\
+              `acquire` may return a fencing token, which must be higher than all earlier ones: any \
+              integer, also 0, by itself or as `fence` or `token` in a map.\n\n\
+              The client is the one that the operation or its session names in a map `{client}`, \
+              else the session. A session whose last operation, on any key, has an unknown outcome \
+              may continue as one session that begins later; either of them may be one client with \
+              a name. Which sessions are one client is decided for each lock by itself.\n\n\
+              With `lock:ttl=30s` the lock expires 30 s after it was granted or last extended. Then \
+              any client may acquire it; until one does, the owner may still extend it. A `release` \
+              by another client than the owner is legal, and changes nothing.\n\n\
+              With `lock:reentrant=2` the owner may hold the lock twice at once, with \
+              `lock:reentrant=true` any number of times. It enters again before the lock expires, \
+              keeps its token, and does not extend the lock by that.",
     };
 
-    fn initial(&self) -> Held {
-        Held { fence: i64::MIN, ..Held::default() }
+    fn initial(&self) -> Vec<Possible> {
+        vec![Possible::default()]
     }
 
     fn start_at(&mut self, initial: &Value) -> Result<(), ModelError> {
         let wrong = || ModelError::wrong_initial::<Self>(initial);
         for setting in initial.as_list().ok_or_else(wrong)? {
-            match setting.as_pair().ok_or_else(wrong)? {
-                (Value::Text(name), value) if name == "ttl" => {
-                    self.ttl_ns = Some(time(value).ok_or_else(wrong)?);
+            let Some((Value::Text(name), value)) = setting.as_pair() else {
+                return Err(wrong());
+            };
+            match (name.as_str(), value) {
+                ("ttl", Value::Text(ttl)) => {
+                    self.ttl_ns = Some(duration::parse(ttl).map_err(|_| wrong())?);
                 }
-                (Value::Text(name), value) if name == "reentrant" => {
-                    self.holds_max = match value {
-                        Value::Bool(true) => u32::MAX,
-                        Value::Bool(false) => 1,
-                        Value::Integer(most @ 1..) => u32::try_from(*most).unwrap_or(u32::MAX),
-                        _ => return Err(wrong()),
-                    };
+                ("reentrant", Value::Bool(any)) => self.holds_max = if *any { u32::MAX } else { 1 },
+                ("reentrant", Value::Integer(most @ 1..)) => {
+                    self.holds_max = u32::try_from(*most).unwrap_or(u32::MAX);
                 }
+                (owners::NAMES, _) => self.owners.names = value.clone(),
+                (owners::LIVES, _) => self.owners.lives = value.clone(),
                 _ => return Err(wrong()),
             }
         }
@@ -117,121 +117,105 @@ impl Model for Lock {
     }
 
     fn compile(&mut self, operation: &Operation) -> Result<Step, ModelError> {
-        let owner = self.owner(operation);
-        match operation.function.as_str() {
-            "acquire" => {
-                let span = (operation.invoke.ns, operation.effect_by().ns);
-                let span_ns = if self.ttl_ns.is_some() { span } else { (0, 0) };
-                Ok(Step::Acquire { owner, fence: learned(operation).and_then(fence), span_ns })
-            }
-            "release" => Ok(Step::Release { owner }),
-            _ => Err(ModelError::unknown_function::<Self>(operation)),
-        }
+        let action = match operation.function.as_str() {
+            "acquire" => Action::Acquire(learned(operation).and_then(token)),
+            "extend" => Action::Extend,
+            "release" => Action::Release,
+            _ => return Err(ModelError::unknown_function::<Self>(operation)),
+        };
+        let action = if is_refused(operation) { Action::Refused } else { action };
+        let span_ns = match self.ttl_ns {
+            Some(_) => (operation.invoke.ns, operation.effect_by().ns),
+            None => (0, 0),
+        };
+        Ok(Step { action, owner: self.owners.number(operation), span_ns })
     }
 
-    fn step(&self, state: &Held, step: &Step) -> Option<Held> {
-        match *step {
-            Step::Acquire { owner, fence, span_ns } => self.acquire(state, owner, fence, span_ns),
-            Step::Release { owner } => {
-                let is_owner = state.holds > 0 && is_same(state.owner, owner);
-                match is_owner {
-                    true => Some(Held { holds: state.holds - 1, ..*state }),
-                    // The lock may have expired before.
-                    false => self.ttl_ns.map(|_| *state),
-                }
-            }
+    fn step(&self, states: &Vec<Possible>, step: &Step) -> Option<Vec<Possible>> {
+        if step.action == Action::Refused {
+            return Some(states.clone());
         }
+        let mut next = Vec::new();
+        states.iter().for_each(|state| self.follow(state, step, &mut next));
+        state::join(&mut next);
+        if next.len() > POSSIBLE_MAX {
+            next.truncate(POSSIBLE_MAX);
+            self.has_dropped.set(true);
+        }
+        (!next.is_empty()).then_some(next)
     }
 
-    fn show(&self, state: &Held) -> String {
-        let named = self.owners.iter().find(|(_, number)| **number == state.owner);
-        let owner = named.map_or("an unknown client".to_owned(), |(name, _)| match name {
-            Value::Integer(session) => format!("session {session}"),
-            name => name.to_string(),
-        });
-        match state.holds {
-            0 => "free".to_owned(),
-            1 => format!("held by {owner}"),
-            holds => format!("held {holds} times by {owner}"),
-        }
+    fn show(&self, states: &Vec<Possible>) -> String {
+        let show = |state: &Possible| {
+            let Some(hold) = state.hold else { return "free".to_owned() };
+            let times =
+                if hold.count > 1 { format!(" {} times", hold.count) } else { String::new() };
+            let until = self.ttl_ns.map(|ttl| duration::seconds(hold.since_ns.saturating_add(ttl)));
+            let until = until.map(|until| format!(" until {until} at least")).unwrap_or_default();
+            format!("held{times} by {}{until}", self.owners.show(hold.owner))
+        };
+        let mut shown: Vec<String> = states.iter().map(show).collect();
+        shown.dedup();
+        shown.join(", or ")
     }
-}
 
-/// Whether two owners may be the same client.
-fn is_same(one: u32, other: u32) -> bool {
-    one == other || one == UNKNOWN || other == UNKNOWN
+    fn effect(&self, step: &Step) -> Effect {
+        if step.action == Action::Refused { Effect::None } else { Effect::Any }
+    }
+
+    /// Neither the time nor the token goes back.
+    fn out_of_reach(&self, states: &Vec<Possible>, goal: &Step) -> bool {
+        states.iter().all(|state| match goal.action {
+            Action::Refused => false,
+            Action::Acquire(Some(token)) if Some(token) < state.token => true,
+            _ => state.now_ns > goal.span_ns.1,
+        })
+    }
 }
 
 impl Lock {
-    fn acquire(
-        &self,
-        state: &Held,
-        owner: u32,
-        fence: Option<i64>,
-        (from_ns, to_ns): (u64, u64),
-    ) -> Option<Held> {
-        let again = state.holds > 0 && is_same(state.owner, owner) && state.holds < self.holds_max;
-        if again && (fence.is_none() || state.current.is_none() || fence == state.current) {
-            let current = state.current.or(fence);
-            let fence = fence.map_or(state.fence, |fence| fence.max(state.fence));
-            return Some(Held { holds: state.holds + 1, current, fence, ..*state });
-        }
-        let mut now_ns = state.now_ns.max(from_ns);
-        if state.holds > 0 {
-            self.ttl_ns?;
-            now_ns = now_ns.max(state.until_ns);
-        }
-        if now_ns > to_ns || fence.is_some_and(|fence| fence <= state.fence) {
-            return None;
-        }
-        Some(Held {
-            owner,
-            holds: 1,
-            fence: fence.unwrap_or(state.fence),
-            current: fence,
-            until_ns: self.ttl_ns.map_or(0, |ttl| now_ns.saturating_add(ttl)),
-            now_ns,
-        })
+    /// The time to live, if the lock expires.
+    pub fn ttl_ns(&self) -> Option<u64> {
+        self.ttl_ns
     }
 
-    fn owner(&mut self, operation: &Operation) -> u32 {
-        let named = [&operation.result, &operation.argument];
-        let named = named.into_iter().find_map(|value| part(value, "client"));
-        let is_new = |owners: &FxHashMap<Value, u32>, name: &Value| !owners.contains_key(name);
-        let name = match named {
-            Some(client) => client.clone(),
-            None => Value::Integer(operation.session.into()),
-        };
-        if operation.is_info() {
-            self.doubtful = true;
-        }
-        if named.is_none() && (operation.is_info() || self.doubtful && is_new(&self.owners, &name))
-        {
-            return UNKNOWN;
-        }
-        let next = self.owners.len() as u32 + 1;
-        *self.owners.entry(name).or_insert(next)
+    /// Whether its owner may hold it more than once.
+    pub fn is_reentrant(&self) -> bool {
+        self.holds_max > 1
+    }
+
+    /// Whether the owners of two steps can be one client.
+    pub fn may_be_one(&self, one: &Step, other: &Step) -> bool {
+        self.owners.may_be_one(one.owner, other.owner)
+    }
+
+    /// Whether the owner of the step holds the lock in each of the possible states.
+    pub fn is_held_by(&self, states: &[Possible], step: &Step) -> bool {
+        states.iter().all(|state| state.hold.is_some_and(|hold| hold.owner == step.owner))
+    }
+
+    /// Whether the owner of the step can be the client that holds the lock.
+    pub fn may_be_held_by(&self, states: &[Possible], step: &Step) -> bool {
+        let mut holds = states.iter().filter_map(|state| state.hold);
+        holds.any(|hold| self.owners.may_be_one(hold.owner, step.owner))
+    }
+
+    /// Whether a step left more than [`POSSIBLE_MAX`] states. A later step that seems illegal may
+    /// then be legal.
+    pub fn has_dropped_states(&self) -> bool {
+        self.has_dropped.get()
     }
 }
 
 /// The value of this name in a map, which is a list of pairs.
 fn part<'a>(value: &'a Value, name: &str) -> Option<&'a Value> {
     let mut pairs = value.as_list()?.iter().filter_map(Value::as_pair);
-    pairs.find(|(key, _)| **key == Value::from(name)).map(|(_, part)| part)
+    pairs.find(|(key, _)| matches!(key, Value::Text(key) if key == name)).map(|(_, part)| part)
 }
 
-/// The fencing token in a result. Hazelcast returns 0 or less if there is none.
-fn fence(answer: &Value) -> Option<i64> {
-    part(answer, "fence").unwrap_or(answer).as_integer().filter(|fence| *fence > 0)
-}
-
-/// A time to live: `30s`, or nanoseconds.
-fn time(value: &Value) -> Option<u64> {
-    match value {
-        Value::Text(text) => duration::parse(text).ok(),
-        Value::Integer(ns) => u64::try_from(*ns).ok(),
-        _ => None,
-    }
+/// The fencing token in the result of an acquire.
+pub fn token(result: &Value) -> Option<i64> {
+    part(result, "fence").or_else(|| part(result, "token")).unwrap_or(result).as_integer()
 }
 
 #[cfg(test)]
@@ -239,7 +223,7 @@ mod tests {
     use wrack_history::{Moment, Operation, Value};
 
     use super::Lock;
-    use crate::testing::{check_refused, info, ok};
+    use crate::testing::{check_refused, ok};
     use crate::{Model, replay};
 
     fn by(session: u32, function: &str, answer: impl Into<Value>) -> Operation {
@@ -261,9 +245,9 @@ mod tests {
         check(&[], &[acquire.clone(), by(2, "release", Value::Nil)], false);
         check(&[], &[acquire.clone(), by(2, "acquire", Value::Nil)], false);
         check(&[], &[by(1, "release", Value::Nil)], false);
-        // After an operation with unknown outcome a client may continue under another name.
-        let doubtful = Operation { session: 1, ..info("release", Value::Nil) };
-        check(&[], &[acquire.clone(), doubtful, by(9, "acquire", Value::Nil)], true);
+        check(&[], &[acquire.clone(), by(2, "acquire", false), by(1, "extend", true)], true);
+        check(&[], &[acquire.clone(), by(1, "release", false), by(2, "acquire", true)], false);
+        check(&[], &[acquire, by(2, "extend", true)], false);
     }
 
     #[test]
@@ -304,20 +288,13 @@ mod tests {
             complete: Moment { index: to, ns: to },
             ..by(session, "acquire", Value::Nil)
         };
-        let ttl = |ns: i64| [("ttl", Value::from(ns))];
+        let release = |session| Operation { function: "release".into(), ..at(60, 61, session) };
+        let ttl = |ns: i64| [("ttl", Value::from(format!("{ns}ns").as_str()))];
         check(&ttl(50), &[at(0, 10, 1), at(40, 60, 2)], true);
         check(&ttl(50), &[at(0, 10, 1), at(40, 49, 2)], false);
         check(&ttl(50), &[at(0, 10, 1), at(40, 60, 2), at(61, 99, 3)], false);
-        check(
-            &ttl(50),
-            &[at(0, 10, 1), at(40, 60, 2), by(1, "release", true), at(61, 99, 3)],
-            false,
-        );
-        check(
-            &ttl(50),
-            &[at(0, 10, 1), at(40, 60, 2), by(2, "release", true), at(61, 99, 3)],
-            true,
-        );
+        check(&ttl(50), &[at(0, 10, 1), at(40, 60, 2), release(1), at(61, 99, 3)], false);
+        check(&ttl(50), &[at(0, 10, 1), at(40, 60, 2), release(2), at(61, 99, 3)], true);
     }
 
     #[test]
@@ -328,5 +305,7 @@ mod tests {
         );
         let wrong = Value::list([Value::pair("permits".into(), 2.into())]);
         assert!(Lock::default().start_at(&wrong).is_err());
+        let without_unit = Value::list([Value::pair("ttl".into(), 30.into())]);
+        assert!(Lock::default().start_at(&without_unit).is_err());
     }
 }

@@ -5,14 +5,13 @@
 //! ```
 //! Any client may release it. A client continues as a new process after an operation with unknown
 //! outcome, and may still hold the mutex that it acquired as the old process. An owner by process
-//! would therefore cause false anomalies. An attempt that was refused is a failed operation, and
-//! has no effect.
+//! would therefore cause false anomalies. An attempt that was refused has no effect.
 //! Source: Jepsen's Knossos, whose mutex has no owner either.
 
 use wrack_history::catalogue::ModelInfo;
 use wrack_history::{Operation, Value};
 
-use crate::{Model, ModelError};
+use crate::{Effect, Model, ModelError, is_refused};
 
 /// `acquire` and `release`; initially free, or held if [`Model::start_at`] receives `true`.
 #[derive(Clone, Debug, Default)]
@@ -27,6 +26,8 @@ pub enum Step {
     Acquire,
     /// It changes from held to free.
     Release,
+    /// Nothing: the operation returned `false`.
+    Refused,
 }
 
 impl Model for Mutex {
@@ -36,7 +37,8 @@ impl Model for Mutex {
     const INFO: &'static ModelInfo = &ModelInfo {
         name: "mutex",
         doc: "Held or free, initially free. `acquire` is legal if it is free, and `release` if it \
-              is held, by any client. A refused attempt is a failed operation.",
+              is held, by any client. An operation that returns `false`, as a `tryLock` does, has \
+              no effect and is always legal. For owners and fencing tokens see `lock`.",
     };
 
     fn initial(&self) -> bool {
@@ -53,6 +55,7 @@ impl Model for Mutex {
 
     fn compile(&mut self, operation: &Operation) -> Result<Step, ModelError> {
         match operation.function.as_str() {
+            "acquire" | "release" if is_refused(operation) => Ok(Step::Refused),
             "acquire" => Ok(Step::Acquire),
             "release" => Ok(Step::Release),
             _ => Err(ModelError::unknown_function::<Self>(operation)),
@@ -64,8 +67,15 @@ impl Model for Mutex {
     }
 
     fn step(&self, held: &bool, step: &Step) -> Option<bool> {
-        let acquires = *step == Step::Acquire;
-        (*held != acquires).then_some(acquires)
+        match step {
+            Step::Acquire => (!held).then_some(true),
+            Step::Release => held.then_some(false),
+            Step::Refused => Some(*held),
+        }
+    }
+
+    fn effect(&self, step: &Step) -> Effect {
+        if *step == Step::Refused { Effect::None } else { Effect::Any }
     }
 
     /// A mutex is free only after a release, and held only after an acquire.

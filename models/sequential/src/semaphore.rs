@@ -10,7 +10,7 @@
 use wrack_history::catalogue::ModelInfo;
 use wrack_history::{Operation, Value};
 
-use crate::{Model, ModelError};
+use crate::{Effect, Model, ModelError, is_refused};
 
 /// `acquire` and `release` of one permit, or of the number in the argument.
 #[derive(Clone, Debug)]
@@ -33,7 +33,8 @@ impl Model for Semaphore {
         name: "semaphore",
         doc: "Permits that any client may acquire and release. `acquire` is legal if enough \
               permits are free, and `release` if enough are acquired. Both take the number of \
-              permits as their argument, 1 by default.\n\n\
+              permits as their argument, 1 by default. An operation that returns `false` has no \
+              effect and is always legal.\n\n\
               Settings: `semaphore:permits=2` sets the number of permits, 1 by default.",
     };
 
@@ -56,7 +57,14 @@ impl Model for Semaphore {
     }
 
     fn compile(&mut self, operation: &Operation) -> Result<i64, ModelError> {
-        let count = operation.argument.as_integer().filter(|count| *count > 0).unwrap_or(1);
+        let count = match operation.argument.as_integer().unwrap_or(1) {
+            ..0 => {
+                let wanted = "a number of permits that is not negative";
+                return Err(ModelError::wrong_value(operation, wanted, &operation.argument));
+            }
+            _ if is_refused(operation) => 0,
+            count => count,
+        };
         match operation.function.as_str() {
             "acquire" => Ok(count),
             "release" => Ok(-count),
@@ -70,6 +78,10 @@ impl Model for Semaphore {
 
     fn step(&self, taken: &i64, step: &i64) -> Option<i64> {
         taken.checked_add(*step).filter(|taken| (0..=self.permits).contains(taken))
+    }
+
+    fn effect(&self, step: &i64) -> Effect {
+        if *step == 0 { Effect::None } else { Effect::Any }
     }
 
     /// Only a release can make an illegal acquire legal, and only an acquire an illegal release.

@@ -37,7 +37,7 @@ impl Model for Stock {
     const INFO: &'static ModelInfo = &ModelInfo {
         name: "stock",
         doc: "A number of pieces. `buy` takes as many as its argument says and returns true, or \
-              returns false if fewer are left. `read` returns what is left.",
+              returns false if fewer are left. `read` returns what is left; nil is 0.",
     };
 
     fn initial(&self) -> i64 {
@@ -62,7 +62,14 @@ impl Model for Stock {
                 }
                 ref other => Err(wrong(other)),
             },
-            "read" => Ok(Step::Read(learned(operation).and_then(Value::as_integer))),
+            "read" => match learned(operation) {
+                None => Ok(Step::Read(None)),
+                Some(Value::Nil) => Ok(Step::Read(Some(0))),
+                Some(Value::Integer(left)) => Ok(Step::Read(Some(*left))),
+                Some(other) => {
+                    Err(ModelError::wrong_value(operation, "a number as its result", other))
+                }
+            },
             _ => Err(ModelError::unknown_function::<Self>(operation)),
         }
     }

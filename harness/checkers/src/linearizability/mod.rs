@@ -47,6 +47,7 @@
 //! | `log`, `list` | the order of entries that the reads show | `log.rs`, `succession.rs` |
 //! | `counter` | bounds of the sum; counting of equal adds | `counter.rs`, `succession.rs` |
 //! | `mutex` | acquire and release alternate | `mutex.rs`, `succession.rs` |
+//! | `lock` | order of tokens; the search with few indeterminate calls | `lock.rs` |
 //! | `queue`, `stack`, `priority-queue` | the time that each value is inside | `containers/` |
 //! | `unordered-queue` | each value by itself | `unordered_queue.rs` |
 //! | `bank` | totals and overdrafts; sums of transfers, then the search | `bank.rs`, `balances.rs` |
@@ -73,6 +74,7 @@ mod etcd;
 mod explain;
 mod keys;
 mod kv;
+mod lock;
 mod log;
 mod mutex;
 mod open;
@@ -161,7 +163,8 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         judgement.examine("broken keys", broken.len() as u64);
         broken.truncate(ANOMALIES_MAX);
         let sum = broken.iter().map(|(operations, _)| operations.len()).sum();
-        let specification = evidence.specification();
+        let initial = evidence.specification().settled(operations);
+        let specification = Specification { initial: &initial, ..evidence.specification() };
         let anomalies = keys::map(&broken, sum, |(operations, core)| {
             let small = shrink::shrink(specification, operations, core);
             explain::explain(operations, &small)
@@ -216,8 +219,10 @@ type Key<'a> = (&'a SmolStr, &'a [&'a Operation]);
 fn decide_all<'a>(evidence: &'a Evidence<'_>) -> (Vec<Key<'a>>, Vec<Decided>) {
     let by_key = evidence.by_key().iter();
     let keys: Vec<Key<'a>> = by_key.map(|(key, operations)| (*key, &operations[..])).collect();
+    let initial = evidence.specification().settled(&evidence.history.operations);
+    let specification = Specification { initial: &initial, ..evidence.specification() };
     let decided = keys::map(&keys, evidence.history.operations.len(), |(_, operations)| {
-        decide(evidence.specification(), operations, evidence.states_max)
+        decide(specification, operations, evidence.states_max)
     });
     (keys, decided)
 }
@@ -232,6 +237,7 @@ fn decide(specification: Specification<'_>, operations: &[&Operation], states_ma
         "g-set" => set::decide_growing(specification, operations, states_max),
         "kv" => kv::decide(specification, operations, states_max),
         "list" => log::decide_list(specification, operations, states_max),
+        "lock" => lock::decide(specification, operations, states_max),
         "log" => log::decide(specification, operations, states_max),
         "mutex" => mutex::decide(specification, operations),
         "priority-queue" => {

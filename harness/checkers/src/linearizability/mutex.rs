@@ -22,6 +22,7 @@ pub(super) fn decide(
     let part = |step: Step| match step {
         Step::Acquire => Part::Change(ACQUIRE),
         Step::Release => Part::Change(RELEASE),
+        Step::Refused => Part::Look(0, u64::MAX),
     };
     let parts: Vec<Part> = calls.iter().map(|call| part(call.step)).collect();
     let succession = Succession {

@@ -9,10 +9,10 @@
 //!   first step removes all operations that completed before some event.
 //! * Sets: without an element, in adds, removes and reads. For a single element, without the
 //!   operations before a change of it.
-//! * Queues, stacks and priority queues: without a value, that is, without its insertion and its
+//! * Queues of all kinds and stacks: without a value, that is, without its insertion and its
 //!   removal; without empty removals.
 //! * Counters: without the results of adds.
-//! * Lists, logs, texts, several registers, locks, banks, queues without an order: see [`objects`].
+//! * Lists, logs, texts, several registers, locks, banks: see [`objects`].
 //!   For banks, the first step removes everything before a read of all accounts, which provides the
 //!   initial balances.
 //! * Unique identifiers and timestamps: without any operation.
@@ -216,13 +216,12 @@ impl<'a> Shrinker<'a> {
             return (part != all && self.is_broken(&part)).then_some(part);
         }
         let part = match self.specification.model {
-            "bank" | "lock" | "mutex" | "semaphore" | "unordered-queue" => {
-                objects::with_doubts(all, kept)
-            }
+            "bank" | "mutex" | "semaphore" => objects::with_doubts(all, kept),
             "counter" => without_answers(all, kept)?,
             "g-set" | "set" => set::without_elements(self.specification, all, kept),
             "kv" => objects::without_texts(self.specification.initial, all, kept),
             "list" | "log" => objects::without_entries(self.specification.initial, all, kept),
+            "lock" => objects::without_holds(self.specification, all, kept),
             "multi-register" => objects::without_accesses(all, kept),
             "timestamps" | "unique-ids" => selected(all, kept).cloned().collect(),
             model if containers::functions(model).is_some() => {

@@ -53,10 +53,26 @@ use super::call::{Call, Event};
 use super::configuration::{Bits, Configuration, Frontier, Kinds};
 use super::open::Open;
 
-/// Additional knowledge about a model; it may forbid only steps that no legal order takes.
+/// Additional knowledge about a model; it may forbid only steps that some legal order avoids, if
+/// there is one.
 pub(super) trait Guide<M: Model> {
     /// Whether the call may change this state at the event of this index.
     fn may_leave(&self, _state: &M::State, _by: &Call<M::Step>, _now: u64) -> bool {
+        true
+    }
+
+    /// Whether an indeterminate call is worth taking in this state. `owed` has the open calls that
+    /// change the state and have not taken effect: first the required ones, then one indeterminate
+    /// call of each class.
+    fn is_of_use<'c>(
+        &self,
+        _state: &M::State,
+        _call: &Call<M::Step>,
+        _owed: &mut dyn Iterator<Item = &'c Call<M::Step>>,
+    ) -> bool
+    where
+        M::Step: 'c,
+    {
         true
     }
 
@@ -361,6 +377,7 @@ impl<'a, M: Model, const W: usize> Walk<'a, M, W> {
             let call = self.open.doubtful[class].call;
             if !self.is_left(configuration, class)
                 || !self.meet(call)
+                || !self.is_of_use(configuration, call)
                 || self.is_idle(configuration, call, goal)
             {
                 continue;
@@ -415,6 +432,15 @@ impl<'a, M: Model, const W: usize> Walk<'a, M, W> {
     /// Whether an indeterminate call of the class may still take effect.
     fn is_left(&self, configuration: &Configuration<M::State, W>, class: usize) -> bool {
         configuration.used(class) < self.open.doubtful[class].invoked
+    }
+
+    /// Whether the guide allows an indeterminate call.
+    fn is_of_use(&self, from: &Configuration<M::State, W>, call: u32) -> bool {
+        let open = &self.open;
+        let required = open.changes.iter().copied().filter(|call| !from.done.has(open.slot(*call)));
+        let left = open.alive.iter().filter(|class| self.is_left(from, **class));
+        let owed = required.chain(left.map(|class| open.doubtful[*class].call));
+        self.guide.is_of_use(&from.state, open.call(call), &mut owed.map(|call| open.call(call)))
     }
 
     /// Whether this is the first call of its class in this extension.

@@ -16,7 +16,7 @@ use wrack_sequential::{Model, ModelError, Specification, Visitor};
 
 use super::call::calls;
 use super::containers::{self, Order};
-use super::keys;
+use super::{keys, unordered_queue};
 use crate::Evidence;
 use heuristic::{Heuristic, Lookahead};
 use walk::witness;
@@ -30,7 +30,8 @@ pub type Witness = Result<Vec<u64>, String>;
 /// Bounds: `states_max` of the evidence, for each key that needs a search.
 pub fn witnesses(evidence: &Evidence<'_>) -> Vec<(SmolStr, Witness)> {
     let keys: Vec<_> = evidence.by_key().iter().collect();
-    let specification = evidence.specification();
+    let initial = evidence.specification().settled(&evidence.history.operations);
+    let specification = Specification { initial: &initial, ..evidence.specification() };
     let found = keys::map(&keys, evidence.history.operations.len(), |(_, operations)| {
         witness_of(specification, operations, evidence.states_max)
     });
@@ -49,6 +50,7 @@ pub(super) fn witness_of(
         "queue" => seek.of_container::<Queue>(),
         "stack" => seek.of_container::<Stack>(),
         "register" | "cas-register" => seek.of_register(),
+        "unordered-queue" => seek.of_unordered_queue(),
         _ => seek.of_any(),
     };
     let order = found.map_err(|error| error.to_string()).flatten()?;
@@ -69,6 +71,13 @@ impl Seek<'_> {
     /// An order for a container: by stays if they provide one.
     fn of_container<O: Order + Default>(self) -> Found {
         match containers::order::<O>(self.specification, self.operations, self.states_max)? {
+            Some(order) => Ok(Ok(order)),
+            None => self.of_any(),
+        }
+    }
+
+    fn of_unordered_queue(self) -> Found {
+        match unordered_queue::order(self.specification, self.operations, self.states_max)? {
             Some(order) => Ok(Ok(order)),
             None => self.of_any(),
         }

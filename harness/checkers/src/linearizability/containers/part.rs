@@ -13,7 +13,7 @@ use wrack_sequential::stack::Stack;
 pub(in super::super) fn functions(model: &str) -> Option<(&'static str, &'static str)> {
     match model {
         "priority-queue" => Some((PriorityQueue::INSERT, PriorityQueue::REMOVE)),
-        "queue" => Some((Queue::INSERT, Queue::REMOVE)),
+        "queue" | "unordered-queue" => Some((Queue::INSERT, Queue::REMOVE)),
         "stack" => Some((Stack::INSERT, Stack::REMOVE)),
         _ => None,
     }

@@ -8,6 +8,7 @@ mod containers;
 mod counter;
 mod etcd;
 mod kv;
+mod lock;
 mod log;
 mod multi_register;
 mod mutex;
@@ -42,6 +43,7 @@ pub(super) fn explain(
         "bank" => explainer.bank(),
         "counter" => explainer.counter(),
         "etcd" => explainer.etcd(),
+        "lock" => explainer.lock(),
         "mutex" => explainer.mutex(),
         _ if small.len() > COMPARED_MAX => None,
         "g-set" | "set" => explainer.set(),
@@ -55,6 +57,7 @@ pub(super) fn explain(
         "stack" => explainer.stack(),
         "timestamps" => explainer.timestamps(),
         "unique-ids" => explainer.unique_ids(),
+        "unordered-queue" => explainer.container(),
         _ => None,
     };
     let Explanation { text, operations } = told.unwrap_or_else(|| explainer.list());

@@ -2,6 +2,7 @@
 
 use wrack_history::Outcome;
 use wrack_history::duration::seconds;
+use wrack_sequential::is_refused;
 
 use super::{Explainer, Explanation, explanation};
 use crate::words::{count, of};
@@ -15,10 +16,11 @@ impl<'a> Explainer<'a> {
 
     /// More operations of one kind completed than the other kind allows.
     fn too_many(&self, kind: &str, other: &str, so: &str) -> Option<Explanation<'a>> {
-        let certain = || self.small.iter().filter(|one| one.is_ok() && one.function == kind);
+        let changes = || self.small.iter().filter(|one| !is_refused(one));
+        let certain = || changes().filter(|one| one.is_ok() && one.function == kind);
         let last = certain().max_by_key(|operation| operation.complete)?;
         let end = self.full(last).complete;
-        let possible = self.small.iter().filter(|one| {
+        let possible = changes().filter(|one| {
             one.function == other && one.outcome != Outcome::Fail && one.invoke.index < end.index
         });
         let held = *self.initial == true.into();

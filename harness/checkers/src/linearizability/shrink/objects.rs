@@ -1,9 +1,11 @@
 //! The operations that can be left out of the history of each object.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::{Moment, Operation, Outcome, Value};
 use wrack_sequential::kv::plain;
+use wrack_sequential::lock::{Action, Lock};
+use wrack_sequential::{Model, Specification, is_refused};
 
 use super::{selected, without_reads, without_values};
 use crate::linearizability::kv::pieces::{Kind, Piece, Pieces};
@@ -170,6 +172,45 @@ pub(super) fn with_doubts(all: &[Operation], kept: &[bool]) -> Vec<Operation> {
     all.iter().zip(kept).filter_map(stays).collect()
 }
 
+/// Locks. A *hold* is an ok acquire and the next operations of its owner, if these are ok renewals
+/// and an ok release, one after the other. It stays or goes as a whole, with its acquire: without
+/// it the lock is free for longer. Other operations become indeterminate, and so do all of a
+/// reentrant lock that expires, whose later holds may depend on this one.
+pub(super) fn without_holds(
+    specification: Specification<'_>,
+    all: &[Operation],
+    kept: &[bool],
+) -> Vec<Operation> {
+    let Ok(mut lock) = specification.start::<Lock>() else { return all.to_vec() };
+    if lock.is_reentrant() && lock.ttl_ns().is_some() {
+        return with_doubts(all, kept);
+    }
+    let (mut kept, mut gone) = (kept.to_vec(), vec![false; all.len()]);
+    let mut holds = BTreeMap::<u32, Vec<usize>>::new();
+    let changes = all.iter().enumerate().filter(|(_, one)| one.outcome != Outcome::Fail);
+    for (place, operation) in changes.filter(|(_, one)| !is_refused(one)) {
+        let Ok(step) = lock.compile(operation) else { continue };
+        let hold = holds.entry(step.owner).or_default();
+        let follows = hold.last().is_some_and(|last| all[*last].precedes(operation));
+        match step.action {
+            _ if !operation.is_ok() => hold.clear(),
+            Action::Acquire(_) => *hold = vec![place],
+            Action::Extend if follows => hold.push(place),
+            Action::Release if follows => {
+                let stays = kept[hold[0]];
+                for place in hold.drain(..).chain([place]) {
+                    (kept[place], gone[place]) = (stays, !stays);
+                }
+            }
+            _ => hold.clear(),
+        }
+    }
+    let rest = all.iter().zip(kept).zip(gone).filter(|(_, gone)| !gone);
+    let (all, kept): (Vec<Operation>, Vec<bool>) =
+        rest.map(|((operation, kept), _)| (operation.clone(), kept)).unzip();
+    with_doubts(&all, &kept)
+}
+
 /// A bank that starts from a read of all accounts: the operations after it, and those that may be.
 pub(super) fn since(read: &Operation, all: &[Operation]) -> Vec<Operation> {
     let later = all.iter().filter(|one| one.outcome != Outcome::Fail && !one.precedes(read));
@@ -184,7 +225,7 @@ pub(super) fn since(read: &Operation, all: &[Operation]) -> Vec<Operation> {
 /// A mutex: the operations after the last moment at which none was open or indeterminate and the
 /// state was the initial one. All earlier operations can be left out, because they left no effect.
 pub(super) fn since_quiet(mut all: Vec<Operation>) -> Vec<Operation> {
-    all.retain(|operation| operation.outcome != Outcome::Fail);
+    all.retain(|operation| operation.outcome != Outcome::Fail && !is_refused(operation));
     let (mut balance, mut open_until, mut start) = (0_i64, 0, 0);
     for (index, operation) in all.iter().enumerate() {
         if open_until < operation.invoke.index && balance == 0 {

@@ -259,7 +259,11 @@ fn a_lock_is_held_by_one_client_until_it_runs_out() {
     assert_eq!(judge(ttl("30ms")).verdict, Verdict::Valid);
     let broken = judge(ttl("90ms"));
     assert_eq!(broken.verdict, Verdict::Invalid);
-    assert!(broken.anomalies[0].explanation.contains("no order of these 2 operations is legal"));
+    assert_eq!(
+        broken.anomalies[0].explanation,
+        "process 2 acquired the lock of k at 0.061 s, but process 1 had acquired it at 0.002 s, and \
+         it did not expire before 0.091 s"
+    );
     assert_eq!(judge(Value::Nil).verdict, Verdict::Invalid);
 }
 
