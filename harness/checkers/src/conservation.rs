@@ -8,8 +8,7 @@
 //! ```text
 //! read = [[a, 10], [b, 0]]   transfer [a, b, 3]   read = [[a, 7], [b, 0]]
 //! ```
-//! Accounts that are opened during the run with new money raise the total: a read contains every
-//! account opened before the read began, and none that was opened after it completed.
+//! `conservation/expected.rs` determines the accounts and the total that each read must show.
 //!
 //! Where nodes keep books, the checker judges their entries. Invalid, because the gateway charged
 //! the card, but the ledger has no entry for it:
@@ -24,13 +23,15 @@
 use std::collections::BTreeSet;
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, ParameterKind};
-use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value};
+use wrack_history::{Anomaly, Judgement, Operation, Settings};
 
 use crate::tally::Tally;
 use crate::words::{done_at, list};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use expected::Expected;
 
 pub(crate) mod books;
+mod expected;
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -38,10 +39,13 @@ pub const GUARANTEE: Guarantee = Guarantee {
         name: "conservation of totals",
         doc: "Transfers between accounts neither create nor destroy money: every read of all \
               balances returns the same total.\n\n\
-              Every ok read returns a list of `[account, balance]` pairs for the same accounts. \
-              The balances add up to the same total, and none is negative unless `overdraft` \
+              Every ok read returns a list of `[account, balance]` pairs, or of bare balances whose \
+              positions are the accounts. The balances add up to the same total, and none is negative unless `overdraft` \
               allows it. The expected total is `total` if it is set, else the total of the initial \
-              value, else the total of the first read.\n\n\
+              value, else the total of the first read. `open` adds an account and its money.\n\n\
+              All reads show the same accounts, except that a transfer may create its target: reads \
+              may show that account once the transfer was invoked, and must show it after another \
+              read did. With `same_accounts=false` any account may come and go.\n\n\
               Where nodes keep books, their entries are judged instead of reads: the amounts of \
               each entry add up to 0, and at the end of the run all books that contain an account \
               agree on every operation.\n\n\
@@ -55,6 +59,11 @@ pub const GUARANTEE: Guarantee = Guarantee {
                 "Expected total of all balances.",
             ),
             ParameterInfo::flag("overdraft", false, "Whether balances may be negative."),
+            ParameterInfo::flag(
+                "same_accounts",
+                true,
+                "Whether only `open` and transfers add accounts, and none is removed.",
+            ),
         ],
     },
     judge: Judge::Evidence(judge),
@@ -66,30 +75,12 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         books::judge(evidence, &mut judgement);
         return judgement;
     }
-    let overdraft = settings.flag("overdraft").expect("it has a default");
     let mut tally = Tally::default();
     let (mut wrong, mut totals) = (0, BTreeSet::new());
     for (&key, operations) in evidence.by_key() {
-        let initial = Expected::of(evidence.initial);
-        let total = settings.integer("total").map(i128::from).or(initial.total);
-        let mut expected = Expected { total, ..initial };
-        let opened = Opened::of(operations);
-        if !opened.0.is_empty() {
-            // The expected state holds no account that was not opened.
-            expected.total.get_or_insert(0);
-            expected.accounts.get_or_insert_default();
-        }
-        let reads = operations.iter().filter(|one| one.is_ok() && one.function == "read");
-        // Reads of some accounts do not count: only those with the most accounts.
-        let named = |read: &Operation| read.argument.as_list().map(<[Value]>::len);
-        let known = expected.accounts.as_ref().map(Vec::len);
-        let most = reads.clone().filter_map(|read| named(read)).chain(known).max();
-        let reads = reads.filter(|read| named(read).is_none_or(|count| Some(count) == most));
-        for read in reads {
-            let why = match opened.0.is_empty() {
-                true => expected.contradiction(&read.result, overdraft),
-                false => opened.contradiction(read, &expected, overdraft),
-            };
+        let mut expected = Expected::new(evidence.initial, settings, operations);
+        for read in expected.reads.clone() {
+            let why = expected.contradiction(read);
             judgement.examine("reads", 1);
             tally.look(read, why.is_some());
             let Some(why) = why else {
@@ -121,120 +112,6 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
 
 fn of(read: &Operation) -> String {
     if read.key.is_empty() { String::new() } else { format!("of {} ", read.key) }
-}
-
-/// Accounts opened during the run: the operation, the account and its balance.
-struct Opened<'a>(Vec<(&'a Operation, &'a Value, i64)>);
-
-impl<'a> Opened<'a> {
-    fn of(operations: &[&'a Operation]) -> Self {
-        let opens =
-            operations.iter().filter(|one| one.function == "open" && one.outcome != Outcome::Fail);
-        let parts = |one: &&'a Operation| {
-            let (account, balance) = one.argument.as_pair()?;
-            Some((*one, account, balance.as_integer()?))
-        };
-        Self(opens.filter_map(parts).collect())
-    }
-
-    /// Why a read is wrong, given the expected state at the start of the run.
-    fn contradiction(
-        &self,
-        read: &Operation,
-        first: &Expected<'_>,
-        overdraft: bool,
-    ) -> Option<String> {
-        let found = read.result.as_list().map(balances);
-        let Some(Ok(found)) = found else {
-            return Some(format!("{}, which is not a list of balances,", read.result));
-        };
-        let before = || self.0.iter().filter(|(open, ..)| open.precedes(read));
-        let by_then = || self.0.iter().filter(|(open, ..)| open.invoke.index < read.complete.index);
-        let accounts = || first.accounts.iter().flatten().copied();
-        let must: BTreeSet<&Value> = accounts().chain(before().map(|(_, name, _)| *name)).collect();
-        let may: BTreeSet<&Value> = accounts().chain(by_then().map(|(_, name, _)| *name)).collect();
-        let names: BTreeSet<&Value> = found.iter().map(|(name, _)| *name).collect();
-        if let Some(missing) = must.difference(&names).next() {
-            return Some(format!("no account {missing}, although it existed,"));
-        }
-        if let Some(more) = names.difference(&may).next() {
-            return Some(format!("an account {more}, which had not been opened,"));
-        }
-        let sum = |opens: &mut dyn Iterator<Item = i64>| {
-            first.total.unwrap_or(0) + opens.map(i128::from).sum::<i128>()
-        };
-        let least = sum(&mut before().map(|(.., balance)| *balance));
-        let most = sum(&mut by_then().map(|(.., balance)| *balance));
-        let all = total(&found);
-        if !(least..=most).contains(&all) {
-            return Some(format!("a total of {all} instead of {least} to {most}"));
-        }
-        let negative = found.iter().find(|(_, balance)| *balance < 0 && !overdraft);
-        negative.map(|(name, balance)| format!("a negative balance of {balance} in account {name}"))
-    }
-}
-
-/// The expected content of every read.
-#[derive(Default)]
-struct Expected<'a> {
-    total: Option<i128>,
-    accounts: Option<Vec<&'a Value>>,
-}
-
-impl<'a> Expected<'a> {
-    /// The expected state by the initial value, if there is one.
-    fn of(initial: &'a Value) -> Self {
-        let Some(balances) = initial.as_list().and_then(|list| balances(list).ok()) else {
-            return Self::default();
-        };
-        Self { total: Some(total(&balances)), accounts: Some(accounts(&balances)) }
-    }
-
-    /// Why a read is wrong. The first read sets the expected state if nothing else does.
-    fn contradiction(&mut self, read: &'a Value, overdraft: bool) -> Option<String> {
-        let Some(entries) = read.as_list() else {
-            return Some(format!("{read}, which is not a list of balances,"));
-        };
-        let balances = match balances(entries) {
-            Ok(balances) => balances,
-            Err(entry) => return Some(format!("{entry}, which is not an account with a balance,")),
-        };
-        let found = total(&balances);
-        let expected = *self.total.get_or_insert(found);
-        let known = self.accounts.get_or_insert_with(|| accounts(&balances));
-        let found_accounts = accounts(&balances);
-        let negative = balances.iter().find(|(_, balance)| *balance < 0);
-        match negative {
-            _ if found_accounts != *known => {
-                Some(format!("the accounts {} instead of {}", list(&found_accounts), list(known)))
-            }
-            _ if found != expected => Some(format!("a total of {found} instead of {expected}")),
-            Some((account, balance)) if !overdraft => {
-                Some(format!("a negative balance of {balance} in account {account}"))
-            }
-            _ => None,
-        }
-    }
-}
-
-/// Accounts with their balances, or the first entry that is not such a pair.
-fn balances(list: &[Value]) -> Result<Vec<(&Value, i64)>, &Value> {
-    list.iter()
-        .map(|entry| {
-            let (account, balance) = entry.as_pair().ok_or(entry)?;
-            Ok((account, balance.as_integer().ok_or(entry)?))
-        })
-        .collect()
-}
-
-fn total(balances: &[(&Value, i64)]) -> i128 {
-    balances.iter().map(|(_, balance)| i128::from(*balance)).sum()
-}
-
-fn accounts<'a>(balances: &[(&'a Value, i64)]) -> Vec<&'a Value> {
-    let mut accounts: Vec<&Value> = balances.iter().map(|(account, _)| *account).collect();
-    accounts.sort_unstable();
-    accounts
 }
 
 #[cfg(test)]
@@ -289,10 +166,50 @@ mod tests {
         Case::new("bank", &history("[[a,5]]")).accepted_by(&GUARANTEE);
         Case::new("bank", &history("[[a,5],[b,7]]")).accepted_by(&GUARANTEE);
         Case::new("bank", &history("[[a,4]]"))
-            .rejected_by(&GUARANTEE, "process 2 read a total of 4 instead of 5 to 12 at 0.011 s");
+            .rejected_by(&GUARANTEE, "process 2 read a total of 4 instead of 5 at 0.011 s");
+        Case::new("bank", &history("[[a,5],[b,6]]"))
+            .rejected_by(&GUARANTEE, "process 2 read a total of 11 instead of 12 at 0.011 s");
         Case::new("bank", &history("[]")).rejected_by(
             &GUARANTEE,
             "process 2 read no account \"a\", although it existed, at 0.011 s",
+        );
+    }
+
+    #[test]
+    fn a_transfer_may_create_its_target() {
+        let history = |early: &str, late: &str| {
+            format!(
+                "p1 read     - - 1..2 [[a,9]]
+                 p1 read     - - 3..4 {early}
+                 p2 transfer - [a,n,4] 5..?
+                 p1 read     - - 6..7 [[a,9]]
+                 p1 read     - - 8..9 [[a,5],[n,4]]
+                 p1 read     - - 10..11 {late}"
+            )
+        };
+        let (one, both) = ("[[a,9]]", "[[a,5],[n,4]]");
+        Case::new("bank", &history(one, both)).accepted_by(&GUARANTEE);
+        let any = || Settings::default().with("same_accounts", Setting::Flag(false));
+        for (early, late, why) in [
+            (both, both, "the accounts \"a\" and \"n\" instead of \"a\" at 0.004 s"),
+            (one, one, "the accounts \"a\" instead of \"a\" and \"n\" at 0.011 s"),
+            (one, "[[a,5],[n,4],[x,0]]", "\"n\" and \"x\" instead of \"a\" and \"n\" at 0.011 s"),
+        ] {
+            let judgement = Case::new("bank", &history(early, late)).judge(&GUARANTEE);
+            assert!(judgement.anomalies[0].explanation.ends_with(why), "{judgement:?}");
+            Case::new("bank", &history(early, late)).settings(any()).accepted_by(&GUARANTEE);
+        }
+        Case::new("bank", &history(one, "[[a,9],[n,4]]"))
+            .rejected_by(&GUARANTEE, "process 1 read a total of 13 instead of 9 at 0.011 s");
+    }
+
+    #[test]
+    fn the_position_of_a_bare_balance_is_its_account() {
+        let history = |read: &str| format!("p1 read - - 1..2 [4,4]\n p1 read - - 3..4 {read}");
+        Case::new("bank", &history("[[1,3],[0,5]]")).accepted_by(&GUARANTEE);
+        Case::new("bank", &history("[9,-1]")).rejected_by(
+            &GUARANTEE,
+            "process 1 read a negative balance of -1 in account 1 at 0.004 s",
         );
     }
 
