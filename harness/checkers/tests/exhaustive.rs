@@ -1,5 +1,8 @@
-//! A small part of the comparisons in `examples/exhaustive`, different in each run.
+//! A small part of the comparisons in `examples/exhaustive`. `PROPTEST_RNG_SEED` selects other
+//! histories for the twins; those of registers are different in each run.
 
+#[path = "../examples/exhaustive/locks.rs"]
+mod locks;
 #[path = "../examples/exhaustive/objects.rs"]
 mod objects;
 #[path = "../examples/exhaustive/random.rs"]
@@ -10,8 +13,12 @@ mod small;
 use std::hash::{BuildHasher, Hasher, RandomState};
 
 use objects::ALL;
+use proptest::prelude::*;
+use random::twins::twin;
 use random::{Random, XorShift};
 use small::{compare, shapes};
+use wrack_checkers::{Evidence, by_code, witnesses};
+use wrack_history::Settings;
 
 /// A new seed for each run, which is printed.
 fn fresh_seed() -> u64 {
@@ -42,20 +49,53 @@ fn histories_of_three_and_four_operations_are_judged_as_by_the_reference() {
     }
 }
 
-#[test]
-fn random_histories_of_every_model_are_judged_as_by_the_reference() {
-    let seed = fresh_seed();
-    for object in &ALL {
+proptest! {
+    // Each case has many histories, so that it can check how many of them are valid.
+    #![proptest_config(ProptestConfig {
+        cases: 3,
+        max_shrink_iters: 0,
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    })]
+
+    #[test]
+    fn random_histories_of_every_model_are_judged_as_by_its_twin(seed: u64) {
+        for object in &ALL {
+            let mut dice = XorShift::new(seed);
+            let keys = (0..130).flat_map(|_| Random::of_keys(object, &mut dice).valid_keys());
+            let valid = keys.filter(|is_valid| *is_valid).count();
+            prop_assert!((160..385).contains(&valid), "{}: {valid} of 390 are valid", object.model);
+        }
+    }
+
+    #[test]
+    fn locks_with_clients_and_all_settings_are_judged_as_by_the_twin(seed: u64) {
         let mut dice = XorShift::new(seed);
-        let valid = (0..2_000).filter(|_| Random::new(object, &mut dice).compare()).count();
-        assert!((1_000..1_900).contains(&valid), "{}: {valid} of 2,000 are valid", object.model);
+        let valid = (0..400).filter(|_| is_valid_and_shown(&locks::history(&mut dice))).count();
+        prop_assert!((190..380).contains(&valid), "{valid} of 400 are valid");
     }
 }
 
+/// Compares the verdicts. A valid history must have an order, and an invalid one an explanation.
+fn is_valid_and_shown(random: &Random) -> bool {
+    let (Random { history, initial, model, .. }, is_valid) = (random, random.compare());
+    let evidence = Evidence { initial, ..Evidence::of_history(history, model) };
+    let is_proven = witnesses(&evidence).iter().all(|(_, order)| order.is_ok());
+    assert_eq!(is_proven, is_valid, "an order of {random}");
+    let judgement = by_code("LIN").unwrap().judge(&evidence, &Settings::default());
+    let is_explained = judgement.anomalies.iter().any(|anomaly| !anomaly.operations.is_empty());
+    assert_eq!(is_explained, !is_valid, "{judgement:?} of {random}");
+    is_valid
+}
+
 #[test]
-fn every_model_of_single_objects_has_its_random_histories() {
+fn every_model_has_a_twin_and_random_histories() {
+    // The twins of these models stand beside their checkers.
     let transactional = ["etcd", "list-append", "rw-register"];
     let all = wrack_sequential::ALL.iter().map(|info| info.name);
     let expected: Vec<&str> = all.filter(|name| !transactional.contains(name)).collect();
+    for model in &expected {
+        assert!(twin(model).is_some(), "{model} needs a twin in examples/exhaustive/twins.rs");
+    }
     assert_eq!(ALL.map(|object| object.model).to_vec(), expected);
 }

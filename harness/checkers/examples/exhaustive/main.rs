@@ -1,4 +1,4 @@
-//! Long comparisons of the checker with reference implementations.
+//! Long comparisons of the checker with the twins of the models.
 //!
 //! ```text
 //! cargo run --release -p wrack-checkers --example exhaustive
@@ -6,10 +6,12 @@
 //! ```
 //! The first command checks every history of up to 4 operations of a register with cas over 3
 //! values, ok and indeterminate, once up to renaming and symmetry. The second checks the given
-//! number of random histories of 5 to 8 operations for each model, or for one. Both stop at the
+//! number of random histories of 5 to 8 operations for each model, or for one; for locks also
+//! as many with clients, times and settings. Both stop at the
 //! first difference. The tests run a small part of both, and `LONG-RUNS.md` of this crate lists the
 //! completed runs.
 
+mod locks;
 mod objects;
 mod random;
 mod small;
@@ -41,6 +43,10 @@ fn main() -> ExitCode {
         let mut dice = XorShift::new(seed);
         let valid = (0..count).filter(|_: &u64| Random::new(object, &mut dice).compare()).count();
         println!("{}: {count} random histories of seed {seed}, {valid} valid", object.model);
+        if object.model == "lock" {
+            let valid = (0..count).filter(|_| locks::history(&mut dice).compare()).count();
+            println!("lock with clients: {count} random histories of seed {seed}, {valid} valid");
+        }
     }
     if objects.is_empty() { usage() } else { ExitCode::SUCCESS }
 }

@@ -87,8 +87,11 @@ impl Object {
     pub fn start(&self, draw: &mut Draw<'_>) -> (Value, Vec<Value>) {
         let held = (self.initial)(draw);
         let told = match (self.model, held.as_slice()) {
-            ("bank", _) => accounts(&held, ACCOUNTS.len()),
-            ("cart" | "lock" | "semaphore" | "timestamps", _) => Value::Nil,
+            ("bank", _) => accounts(&held, 2 + draw.below(2) as usize),
+            ("cart" | "lock" | "timestamps", _) => Value::Nil,
+            ("semaphore", [_, permits]) => {
+                Value::list([Value::pair("permits".into(), permits.clone())])
+            }
             ("multi-register", [Value::Nil, Value::Nil]) | ("unique-ids", _) | (_, []) => {
                 Value::Nil
             }
@@ -105,7 +108,7 @@ impl Object {
     }
 }
 
-const ACCOUNTS: [&str; 3] = ["a", "b", "c"];
+const ACCOUNTS: [i64; 3] = [0, 1, 2];
 
 /// One object for every model with operations on a single object, in order of their names.
 pub const ALL: [Object; 22] = [
@@ -201,7 +204,7 @@ pub const ALL: [Object; 22] = [
         model: "mutex",
         initial: |draw| vec![draw.often().into()],
         ask: ask_mutex,
-        answer: mutex,
+        answer: |held, asked, draw| mutex(held, asked, draw).or_else(|| refusal(draw)),
         guess: |_, _| Value::Nil,
     },
     Object {
@@ -232,9 +235,12 @@ pub const ALL: [Object; 22] = [
     },
     Object {
         model: "semaphore",
-        initial: |_| vec![false.into()],
-        ask: ask_mutex,
-        answer: mutex,
+        initial: |draw| vec![0.into(), (1 + draw.below(3)).into()],
+        ask: |draw| {
+            let count = draw.below(3);
+            (ask_mutex(draw).0, draw.maybe(count.into()))
+        },
+        answer: semaphore,
         guess: |_, _| Value::Nil,
     },
     Object {
@@ -269,7 +275,10 @@ pub const ALL: [Object; 22] = [
         },
         guess: |asked, draw| match asked.function.as_str() {
             "buy" => draw.often().into(),
-            _ => draw.below(8).into(),
+            _ => {
+                let left = draw.below(8);
+                draw.maybe(left.into())
+            }
         },
     },
     Object {
@@ -532,6 +541,22 @@ fn lock(held: &mut Vec<Value>, asked: &Operation, draw: &mut Draw<'_>) -> Option
     Some(draw.maybe(held[1].clone()))
 }
 
+/// The first value is the number of acquired permits, the second the number of all.
+fn semaphore(held: &mut Vec<Value>, asked: &Operation, draw: &mut Draw<'_>) -> Option<Value> {
+    let count = asked.argument.as_integer().unwrap_or(1);
+    let acquired = integer(&held[0]) + if asked.function == "acquire" { count } else { -count };
+    if !(0..=integer(&held[1])).contains(&acquired) {
+        return refusal(draw);
+    }
+    held[0] = acquired.into();
+    Some(draw.maybe(true.into()))
+}
+
+/// An operation without effect fails, or returns false.
+fn refusal(draw: &mut Draw<'_>) -> Option<Value> {
+    draw.often().then_some(false.into())
+}
+
 fn mutex(held: &mut Vec<Value>, asked: &Operation, _: &mut Draw<'_>) -> Option<Value> {
     let wanted = Value::from(asked.function == "acquire");
     let free = held[0] != wanted;
@@ -577,8 +602,8 @@ fn registers(held: &mut Vec<Value>, asked: &Operation, _: &mut Draw<'_>) -> Opti
     }))
 }
 
-fn balances(_: &mut Draw<'_>) -> Vec<Value> {
-    [3, 1, 0].map(Value::from).into()
+fn balances(draw: &mut Draw<'_>) -> Vec<Value> {
+    [3, draw.below(3) - 1, 0].map(Value::from).into()
 }
 
 /// The first accounts with their balances.
@@ -593,18 +618,25 @@ fn ask_bank(draw: &mut Draw<'_>) -> Asked {
     }
     let (from, to) = (draw.below(3) as usize, draw.below(3) as usize);
     let amount = draw.below(3).into();
+    if !draw.style.plain && draw.below(6) == 0 {
+        return asked("open", Value::pair(ACCOUNTS[to].into(), amount));
+    }
     asked("transfer", Value::list([ACCOUNTS[from].into(), ACCOUNTS[to].into(), amount]))
 }
 
 fn bank(held: &mut Vec<Value>, asked: &Operation, draw: &mut Draw<'_>) -> Option<Value> {
+    if let Some((account, amount)) = asked.argument.as_pair() {
+        let balance = &mut held[integer(account) as usize];
+        return (*balance == 0.into()).then(|| *balance = amount.clone()).map(|()| Value::Nil);
+    }
     let Some([from, to, amount]) = asked.argument.as_list() else {
         let count = if draw.style.plain { ACCOUNTS.len() as i64 } else { draw.below(4) };
-        return Some(accounts(held, count as usize));
+        let bare = Value::list(held[..count as usize].to_vec());
+        return Some(if draw.often() { bare } else { accounts(held, count as usize) });
     };
-    let place = |name: &Value| ACCOUNTS.iter().position(|one| *name == (*one).into());
-    let (from, to) = (place(from).expect("an account"), place(to).expect("an account"));
+    let (from, to) = (integer(from) as usize, integer(to) as usize);
     if integer(&held[from]) < integer(amount) {
-        return draw.often().then_some(false.into());
+        return refusal(draw);
     }
     held[from] = (integer(&held[from]) - integer(amount)).into();
     held[to] = (integer(&held[to]) + integer(amount)).into();
@@ -612,8 +644,10 @@ fn bank(held: &mut Vec<Value>, asked: &Operation, draw: &mut Draw<'_>) -> Option
 }
 
 fn guess_bank(asked: &Operation, draw: &mut Draw<'_>) -> Value {
-    if asked.function == "transfer" {
-        return draw.maybe(false.into());
+    match asked.function.as_str() {
+        "transfer" => return draw.maybe(false.into()),
+        "open" => return Value::Nil,
+        _ => (),
     }
     let held: Vec<Value> = (0..3).map(|_| draw.below(4).into()).collect();
     accounts(&held, 1 + draw.below(3) as usize)

@@ -1,12 +1,17 @@
-//! Random histories for every model, and a reference that implements the definition directly.
+//! Random histories for every model, and their comparison with its twin.
 //!
 //! In half of them, an object applies the operations in some order that respects time and provides
 //! the results, so they are known to be valid. In a quarter one result is replaced by a random one,
 //! and in a quarter all are.
 
-use wrack_checkers::{Evidence, verdicts};
+#![allow(dead_code, reason = "the example, its test and the tests of the library each use a part")]
+
+#[path = "twins.rs"]
+pub mod twins;
+
+use wrack_checkers::{Evidence, KeyVerdict, verdicts};
 use wrack_history::{History, Moment, Operation, Outcome, Value, Verdict};
-use wrack_sequential::{Model, Specification};
+use wrack_sequential::Specification;
 
 use super::objects::{Asked, Draw, Object, Style};
 
@@ -34,7 +39,7 @@ impl XorShift {
     }
 }
 
-/// One random history of one object.
+/// One random history.
 #[derive(Debug)]
 pub struct Random {
     /// The name of its model.
@@ -44,7 +49,6 @@ pub struct Random {
     /// The operations.
     pub history: History,
     /// How they were drawn.
-    #[allow(dead_code, reason = "only the tests of the library read it")]
     pub style: Style,
     /// Whether an object provided all results.
     pub is_true: bool,
@@ -60,8 +64,42 @@ impl Random {
     /// Generates a history of `count` operations.
     pub fn of(object: &Object, count: u64, dice: &mut XorShift) -> Self {
         let style = Style { unique: dice.below(2) == 0, plain: dice.below(2) == 0 };
+        let start = object.start(&mut Draw { dice, style, number: 0 });
+        Self::started(object, (style, start), count, dice)
+    }
+
+    /// Generates a history of three keys, whose operations overlap.
+    pub fn of_keys(object: &Object, dice: &mut XorShift) -> Self {
+        let style = Style { unique: dice.below(2) == 0, plain: dice.below(2) == 0 };
+        let start = object.start(&mut Draw { dice, style, number: 0 });
+        let mut parts = [0, 1, 2].map(|key: u64| {
+            let count = OPERATIONS.0 + dice.below(OPERATIONS.1 - OPERATIONS.0 + 1);
+            let mut part = Self::started(object, (style, start.clone()), count, dice);
+            for one in &mut part.history.operations {
+                (one.key, one.id) = (format!("k{key}").into(), 3 * one.id + key);
+                one.process = one.id as u32;
+                for at in [&mut one.invoke, &mut one.complete] {
+                    at.index = at.index.saturating_mul(3).saturating_add(key);
+                }
+            }
+            part
+        });
+        let all = parts.iter_mut().flat_map(|part| part.history.operations.drain(..));
+        let mut operations: Vec<Operation> = all.collect();
+        operations.sort_by_key(|operation| operation.invoke.index);
+        let (history, is_true) =
+            (History { operations, nemesis: Vec::new() }, parts.iter().all(|part| part.is_true));
+        Self { model: object.model, initial: start.0, history, style, is_true }
+    }
+
+    /// Generates operations on an object with this initial value and this state.
+    fn started(
+        object: &Object,
+        (style, (initial, mut held)): (Style, (Value, Vec<Value>)),
+        count: u64,
+        dice: &mut XorShift,
+    ) -> Self {
         let (reach, room) = (1 + dice.below(12), count.max(OPERATIONS.1));
-        let (initial, mut held) = object.start(&mut Draw { dice, style, number: 0 });
         let mut operations: Vec<Operation> = (0..count)
             .map(|number| {
                 let (function, argument) = (object.ask)(&mut Draw { dice, style, number });
@@ -94,18 +132,35 @@ impl Random {
         Specification { initial: &self.initial, ..Specification::of(self.model) }
     }
 
-    /// Checks the history in both ways, and returns the common verdict.
+    /// Checks the history in both ways, and returns whether all keys are valid.
     /// Panics if the verdicts differ, or contradict the known one.
     pub fn compare(&self) -> bool {
+        self.valid_keys().into_iter().all(|is_valid| is_valid)
+    }
+
+    /// The same for each key.
+    pub fn valid_keys(&self) -> Vec<bool> {
         let Self { model, initial, history, is_true, .. } = self;
-        let expected = every_order(self.specification(), &history.operations);
         let evidence = Evidence { initial, ..Evidence::of_history(history, model) };
-        let agreed = if expected { Verdict::Valid } else { Verdict::Invalid };
-        for key in verdicts(&evidence) {
-            assert_eq!(key.verdict, agreed, "by {}: {self:#?}", key.algorithm);
-        }
-        assert!(expected || !is_true, "an object has given these answers: {self:#?}");
-        expected
+        let compare = |key: KeyVerdict| {
+            let expected = twins::is_linearizable(model, initial, &history.operations, &key.key);
+            let agreed = if expected { Verdict::Valid } else { Verdict::Invalid };
+            assert_eq!(key.verdict, agreed, "{key:?} of {self}");
+            assert!(expected || !is_true, "an object has given these answers: {self}");
+            expected
+        };
+        verdicts(&evidence).into_iter().map(compare).collect()
+    }
+}
+
+impl std::fmt::Display for Random {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        writeln!(f, "{} from {}", self.model, self.initial)?;
+        self.history.operations.iter().try_for_each(|one| {
+            let Operation { session, key, function, argument, outcome, result, .. } = one;
+            let span = (one.invoke.ns, one.complete.ns);
+            writeln!(f, "{session} {key} {function} {argument} {span:?} {outcome:?} {result}")
+        })
     }
 }
 
@@ -157,41 +212,11 @@ fn in_order_of_effect(operations: &[Operation], room: u64, dice: &mut XorShift) 
     moments.into_iter().map(|(_, place)| place).collect()
 }
 
-/// Whether some order of all ok operations and some of the indeterminate ones is legal. Computes
-/// for every set of operations the states that some order of them can leave.
+/// Whether the operations of one key are linearizable, according to the twin of the model.
 pub fn every_order(specification: Specification<'_>, operations: &[Operation]) -> bool {
-    let mut model = specification.any().expect("the object can start there");
-    let operations: Vec<&Operation> =
-        operations.iter().filter(|operation| operation.outcome != Outcome::Fail).collect();
-    let steps: Vec<u32> = operations
+    let Specification { model, initial, .. } = specification;
+    operations
         .iter()
-        .map(|operation| model.compile(operation).expect("the model can read it"))
-        .collect();
-    let count = operations.len();
-    let set = |of: &dyn Fn(&Operation) -> bool| -> usize {
-        (0..count).filter(|one| of(operations[*one])).map(|one| 1 << one).sum()
-    };
-    let before: Vec<usize> =
-        operations.iter().map(|one| set(&|other| other.precedes(one))).collect();
-    let required = set(&Operation::is_ok);
-    let mut left: Vec<Vec<u32>> = vec![Vec::new(); 1 << count];
-    left[0].push(model.initial());
-    for taken in 0..1usize << count {
-        let states = std::mem::take(&mut left[taken]);
-        if !states.is_empty() && taken & required == required {
-            return true;
-        }
-        for one in 0..count {
-            if taken & 1 << one != 0 || before[one] & !taken != 0 {
-                continue;
-            }
-            for next in states.iter().filter_map(|state| model.step(state, &steps[one])) {
-                let known = &mut left[taken | 1 << one];
-                if !known.contains(&next) {
-                    known.push(next);
-                }
-            }
-        }
-    }
-    false
+        .take(1)
+        .all(|one| twins::is_linearizable(model, initial, operations, &one.key))
 }
