@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use wrack_history::operation::Operation;
 use wrack_history::value::Value;
 
+use super::vocabulary::{Vocabulary, token};
+
 /// The model that supports the recorded functions of these operations.
 pub fn model(operations: &[Operation]) -> Option<&'static str> {
     let names: BTreeSet<String> =
@@ -27,7 +29,10 @@ pub fn model(operations: &[Operation]) -> Option<&'static str> {
         () if does(&["append", "a"]) => "list-append",
         () if does(&["w", "write", "r", "read"]) => "rw-register",
         () if has(&["transfer"]) => "bank",
-        () if has(&["acquire", "lock"]) => "mutex",
+        () if names.iter().any(|name| of_lock(name) == Some("acquire")) => {
+            let renews = names.iter().any(|name| of_lock(name) == Some("extend"));
+            if renews || operations.iter().any(has_token) { "lock" } else { "mutex" }
+        }
         () if has(&["generate"]) => "unique-ids",
         () if has(&["enqueue", "dequeue", "drain"]) => "queue",
         () if has(&["push"]) => "stack",
@@ -46,6 +51,24 @@ pub fn model(operations: &[Operation]) -> Option<&'static str> {
         () if has(&["write"]) => "register",
         () => return None,
     })
+}
+
+/// The function of a lock that has this name.
+fn of_lock(name: &str) -> Option<&'static str> {
+    Some(Vocabulary::of("lock")?.function(name)?.name)
+}
+
+/// Whether an acquire returned a number that neither repeats its argument nor can mean true or false.
+fn has_token(operation: &Operation) -> bool {
+    let Operation { argument, result, .. } = operation;
+    let of_key = result.as_pair().zip(argument.as_pair()).filter(|(one, other)| one.0 == other.0);
+    let inner = of_key.map_or(result, |((_, inner), _)| inner);
+    let is_token =
+        |value: &Value| token(value).is_some() && !matches!(value, Value::Integer(0 | 1));
+    let repeats = result == argument && inner.as_integer().is_some();
+    !repeats
+        && (is_token(result) || is_token(inner))
+        && of_lock(&operation.function) == Some("acquire")
 }
 
 /// The function of a micro-operation.
@@ -110,6 +133,9 @@ mod tests {
         check(&[("add", "1"), ("read", "[1]")], "g-set");
         check(&[("add", "1"), ("read", "1")], "counter");
         check(&[("enqueue", "1"), ("dequeue", "1")], "queue");
+        check(&[("tryLock", "false"), ("lock", "7"), ("unlock", "7")], "mutex");
+        check(&[("lock", "{:fence 1}"), ("unlock", "nil")], "lock");
+        check(&[("acquire", "nil"), ("keep_alive", "nil")], "lock");
         let unknown = "{:type :invoke :process 0 :f :juggle}";
         let unknown = Recorded::of_file("f", unknown.as_bytes(), &Reading::default()).unwrap();
         assert_eq!(

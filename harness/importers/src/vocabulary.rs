@@ -1,5 +1,7 @@
 //! The functions of Wrack's models, and their names in other tools.
 
+use wrack_history::value::Value;
+
 use super::transactions::Objects;
 
 /// The functions of one model.
@@ -111,6 +113,17 @@ impl Vocabulary {
     }
 }
 
+/// The value of this name in a map.
+pub fn part<'a>(map: &'a Value, name: &str) -> Option<&'a Value> {
+    let mut pairs = map.as_list()?.iter().filter_map(Value::as_pair);
+    pairs.find(|(key, _)| **key == name.into()).map(|(_, part)| part)
+}
+
+/// The number in the result of an acquire that may be a fencing token.
+pub fn token(result: &Value) -> Option<i64> {
+    part(result, "fence").or_else(|| part(result, "token")).unwrap_or(result).as_integer()
+}
+
 /// The letters and digits of a name in lower case.
 fn letters(name: &str) -> impl Iterator<Item = char> {
     name.chars().filter(|c| c.is_alphanumeric()).map(|c| c.to_ascii_lowercase())
@@ -139,6 +152,11 @@ const QUEUE: &[Function] = &[
     function("dequeue", &["deq", "pop", "take", "receive"], Takes::Nothing, Gives::Value),
 ];
 
+/// Names of `acquire`, `extend` and `release` in libraries of locks.
+const ACQUIRE: &[&str] = &["lock", "try-lock", "try-acquire", "acquire-lock"];
+const EXTEND: &[&str] = &["renew", "refresh", "keep-alive", "extend-lock", "renew-lock"];
+const RELEASE: &[&str] = &["unlock", "release-lock"];
+
 const ALL: &[Vocabulary] = &[
     vocabulary(
         "bank",
@@ -146,7 +164,7 @@ const ALL: &[Vocabulary] = &[
         &[
             function("open", &["create", "create-account"], Takes::Account, Gives::Nothing),
             function("read", &["r"], Takes::Nothing, Gives::Balances),
-            function("transfer", &[], Takes::Transfer, Gives::Nothing),
+            function("transfer", &[], Takes::Transfer, Gives::Truth),
         ],
     ),
     vocabulary(
@@ -208,8 +226,9 @@ const ALL: &[Vocabulary] = &[
         Keys::Independent,
         &[
             // The values can contain the client and the token that it received.
-            function("acquire", &["lock"], Takes::Value, Gives::Value),
-            function("release", &["unlock"], Takes::Value, Gives::Nothing),
+            function("acquire", ACQUIRE, Takes::Value, Gives::Value),
+            function("extend", EXTEND, Takes::Value, Gives::Value),
+            function("release", RELEASE, Takes::Value, Gives::Value),
         ],
     ),
     vocabulary(
@@ -240,8 +259,8 @@ const ALL: &[Vocabulary] = &[
         "mutex",
         Keys::Independent,
         &[
-            function("acquire", &["lock"], Takes::Nothing, Gives::Nothing),
-            function("release", &["unlock"], Takes::Nothing, Gives::Nothing),
+            function("acquire", ACQUIRE, Takes::Nothing, Gives::Truth),
+            function("release", RELEASE, Takes::Nothing, Gives::Truth),
         ],
     ),
     vocabulary(
@@ -269,8 +288,8 @@ const ALL: &[Vocabulary] = &[
         "semaphore",
         Keys::Independent,
         &[
-            function("acquire", &[], Takes::Value, Gives::Nothing),
-            function("release", &[], Takes::Value, Gives::Nothing),
+            function("acquire", &["try-acquire"], Takes::Value, Gives::Truth),
+            function("release", &[], Takes::Value, Gives::Truth),
         ],
     ),
     vocabulary(
