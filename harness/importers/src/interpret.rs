@@ -51,6 +51,7 @@ pub fn interpret(
         None => Vec::new(),
     };
     let kept = separate(vocabulary, &functions, operations, keys);
+    let conventions = super::conventions::apply(reading, operations, &places)?;
     let failed_cas = reading.failed_cas.or(format.failed_cas);
     if echoes(&functions, operations) {
         let sums = operations.iter_mut().zip(&functions).filter(|(_, one)| one.gives == Gives::Sum);
@@ -74,6 +75,7 @@ pub fn interpret(
     assumed.extend(failures.assumption(failed_cas));
     let operations = &mut history.operations;
     assumed.extend(nil_reads.or_else(|| nil_micros(operations, &functions, &initial)));
+    assumed.extend(conventions);
     assumed.extend(kept);
     assumed.extend(match recorder.sessions_only || completed_only {
         true => Some(sessions::times(completed_only)),

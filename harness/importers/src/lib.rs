@@ -12,6 +12,7 @@
 mod awdit;
 mod canonical;
 mod clock;
+mod conventions;
 mod dbcop;
 mod dbcop_text;
 mod drain;

@@ -7,7 +7,7 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::{Operation, Outcome};
-use wrack_sequential::{AnyModel, Effect, Model, ModelError};
+use wrack_sequential::{AnyModel, Effect, Model, ModelError, Specification};
 
 use crate::Evidence;
 use crate::unique::{Source, Unique};
@@ -104,7 +104,9 @@ struct Frame {
 impl Search {
     fn new(evidence: &Evidence<'_>) -> Result<Self, ModelError> {
         // An unknown model is an error, even if no operation took effect.
-        evidence.specification().any()?;
+        let initial = evidence.specification().settled(&evidence.history.operations);
+        let specification = Specification { initial: &initial, ..evidence.specification() };
+        specification.any()?;
         let mut models = Vec::new();
         let mut numbers = FxHashMap::default();
         let mut number_of = FxHashMap::<u32, usize>::default();
@@ -116,7 +118,7 @@ impl Search {
             let key = match numbers.get(&operation.key) {
                 Some(key) => *key,
                 None => {
-                    models.push(evidence.specification().any()?);
+                    models.push(specification.any()?);
                     numbers.insert(&operation.key, models.len() - 1);
                     models.len() - 1
                 }
