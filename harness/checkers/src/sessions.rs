@@ -10,7 +10,7 @@
 //! | MW | its own ok writes | its ok writes, and the reads of sessions that have read one of these |
 //! | WFR | its own reads | its writes, and the reads of sessions that have read one of these |
 //!
-//! [`timeline`] finds the obligations in one pass over the history. If the order of versions is
+//! [`timeline`] finds the obligations from the order within each session. If the order of versions is
 //! recorded, the checker compares each obligation with it ([`known`]). Otherwise, as in a history
 //! recorded elsewhere, the guarantee is violated iff no order of the versions of a key satisfies
 //! all obligations ([`some`]). This finds fewer violations, but no false ones. Guarantees that are
@@ -36,7 +36,7 @@ use crate::{
 };
 use known::Known;
 use some::{AnyOrder, Cycle};
-use timeline::Timeline;
+use timeline::{Clocks, Timeline};
 
 /// The assumption about the order of versions, for a history without a recorded order.
 pub(crate) const ORDER: ParameterInfo = ParameterInfo::choice(
@@ -112,6 +112,15 @@ pub(crate) fn judge_together(
     evidence: &Evidence<'_>,
     asked: &[(&str, &Settings)],
 ) -> Vec<Judgement> {
+    judge_apart(evidence, asked, None)
+}
+
+/// The same if the clocks of two sessions can differ by `gap_ns`.
+pub(crate) fn judge_apart(
+    evidence: &Evidence<'_>,
+    asked: &[(&str, &Settings)],
+    gap_ns: Option<u64>,
+) -> Vec<Judgement> {
     let is_acknowledged =
         |settings: &Settings| settings.choice(ORDER.name).as_deref() == Some(ACKNOWLEDGED);
     let acknowledged = asked.iter().any(|(_, settings)| is_acknowledged(settings));
@@ -124,7 +133,7 @@ pub(crate) fn judge_together(
             all.iter_mut().for_each(|(rule, one)| judge_known(one, &timeline, *rule));
         }
         Err(reason) if evidence.facts.is_empty() && !evidence.is_set() => {
-            match Timeline::unknown(evidence) {
+            match Timeline::unknown(evidence, Clocks { gap_ns }) {
                 Ok(timeline) => {
                     let open =
                         Open { timeline: &timeline, acknowledged, initial: evidence.initial };

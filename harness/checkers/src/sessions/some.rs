@@ -8,6 +8,7 @@ use petgraph::algo::kosaraju_scc;
 use petgraph::graph::{DiGraph, NodeIndex};
 use petgraph::visit::EdgeRef;
 use rustc_hash::FxHashMap;
+use wrack_history::Operation;
 
 use super::timeline::{Order, Timeline};
 
@@ -79,44 +80,59 @@ impl<'t, 'a> AnyOrder<'t, 'a> {
             }
         }
         let mut order = Self { timeline, graph, rule: 0 };
-        if acknowledged {
-            order.acknowledge();
+        let by_index = |one: &Operation| (one.invoke.index, one.complete.index);
+        match timeline.clocks.gap_ns {
+            _ if !acknowledged => (),
+            None => order.acknowledge(|_| 0, by_index),
+            Some(gap_ns) => {
+                let by_time =
+                    |one: &Operation| (one.invoke.ns, one.complete.ns.saturating_add(gap_ns));
+                order.acknowledge(|_| 0, by_time);
+                order.acknowledge(|one| one.session, by_index);
+            }
         }
         order
     }
 
     /// Adds the order of acknowledgements: a write that was acknowledged before another write of
-    /// its key was invoked is the older version.
+    /// its key and its `group` was invoked is the older version. `span` gives both moments.
     ///
     /// A node stands for all writes acknowledged so far, so a write needs three edges.
-    fn acknowledge(&mut self) {
+    fn acknowledge(
+        &mut self,
+        group: fn(&Operation) -> u32,
+        span: impl Fn(&Operation) -> (u64, u64),
+    ) {
         let writes = (0u32..).zip(&self.timeline.accesses).filter(|(_, access)| !access.is_read);
         let mut events: Vec<(u64, bool, u32)> = Vec::new();
         for (number, access) in writes {
-            events.push((access.operation.invoke.index, false, number));
+            let (invoke, complete) = span(access.operation);
+            events.push((invoke, false, number));
             if access.operation.is_ok() {
-                events.push((access.operation.complete.index, true, number));
+                events.push((complete, true, number));
             }
         }
         events.sort_unstable();
-        let mut until = vec![None; self.timeline.keys];
-        let mut since = vec![Vec::new(); self.timeline.keys];
+        // By key and group: the last node, and the writes that were acknowledged since.
+        let mut acknowledged = FxHashMap::<(u32, u32), (Option<NodeIndex>, Vec<u32>)>::default();
         for (_, completes, write) in events {
-            let key = self.timeline.accesses[write as usize].key as usize;
+            let access = &self.timeline.accesses[write as usize];
+            let (until, since) =
+                acknowledged.entry((access.key, group(access.operation))).or_default();
             if completes {
-                since[key].push(write);
+                since.push(write);
                 continue;
             }
-            if !since[key].is_empty() {
+            if !since.is_empty() {
                 let node = self.graph.add_node(());
-                for done in std::mem::take(&mut since[key]) {
+                for done in std::mem::take(since) {
                     self.graph.add_edge(self.version(done), node, Because::proven(done));
                 }
-                if let Some(before) = until[key].replace(node) {
+                if let Some(before) = until.replace(node) {
                     self.graph.add_edge(before, node, Because::NOTHING);
                 }
             }
-            if let Some(before) = until[key] {
+            if let Some(before) = *until {
                 self.graph.add_edge(before, self.version(write), Because::proven(write));
             }
         }

@@ -1,4 +1,4 @@
-//! Finds the obligations of each operation in one pass over the history.
+//! Finds the obligations of each operation from the order within each session.
 
 use rustc_hash::FxHashMap;
 use wrack_history::{Operation, Outcome, Value};
@@ -32,6 +32,23 @@ pub(super) struct Timeline<'a> {
     pub accesses: Vec<Access<'a>>,
     /// The values of the versions after the initial ones; empty if the order is recorded.
     values: Vec<&'a Value>,
+    pub clocks: Clocks,
+}
+
+/// What the times prove about operations of different sessions.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Clocks {
+    /// The largest difference between the clocks of two sessions; `None` if the order of all events
+    /// is certain.
+    pub gap_ns: Option<u64>,
+}
+
+impl Clocks {
+    /// Whether one operation certainly completed before the other was invoked.
+    fn precedes(self, one: &Operation, other: &Operation) -> bool {
+        let is_apart = |gap_ns| one.complete.ns.saturating_add(gap_ns) < other.invoke.ns;
+        one.precedes(other) && (one.session == other.session || self.gap_ns.is_none_or(is_apart))
+    }
 }
 
 impl<'a> Access<'a> {
@@ -44,9 +61,11 @@ impl<'a> Access<'a> {
 
 /// Sorts accesses and links each read to the access that created its version. Omits reads of values
 /// that were written only later, because PHANTOM reports them.
-fn linked<'a>(accesses: Vec<(Option<&Operation>, Access<'a>)>) -> Vec<Access<'a>> {
+fn linked<'a>(accesses: Vec<(Option<&Operation>, Access<'a>)>, clocks: Clocks) -> Vec<Access<'a>> {
     let mut accesses = accesses;
-    accesses.retain(|(maker, access)| maker.is_none_or(|maker| !access.operation.precedes(maker)));
+    accesses.retain(|(maker, access)| {
+        maker.is_none_or(|maker| !clocks.precedes(access.operation, maker))
+    });
     accesses.sort_unstable_by_key(|(_, access)| access.operation.invoke.index);
     let numbers =
         (0u32..).zip(&accesses).map(|(number, (_, access))| (access.operation.id, number));
@@ -91,13 +110,14 @@ impl<'a> Timeline<'a> {
                 accesses.push((maker, access));
             }
         }
-        Self { keys: keys.len(), accesses: linked(accesses), values: Vec::new() }
+        let clocks = Clocks::default();
+        Self { keys: keys.len(), accesses: linked(accesses, clocks), values: Vec::new(), clocks }
     }
 
     /// The timeline of a history that identifies versions only by their values.
     ///
     /// Errors: a value with several possible writes, or an operation that no register has.
-    pub fn unknown(evidence: &Evidence<'a>) -> Result<Self, String> {
+    pub fn unknown(evidence: &Evidence<'a>, clocks: Clocks) -> Result<Self, String> {
         let by_key = evidence.by_key();
         let keys = by_key.len();
         let mut accesses = Vec::new();
@@ -136,10 +156,10 @@ impl<'a> Timeline<'a> {
         for (_, access) in accesses.iter_mut().filter(|(_, access)| !access.is_read) {
             let made = found(access.operation).and_then(|value| makers.get(&(access.key, value)));
             // PHANTOM reports values that were written only later.
-            let made = made.filter(|(_, maker)| !access.operation.precedes(maker));
+            let made = made.filter(|(_, maker)| !clocks.precedes(access.operation, maker));
             access.replaced = made.map(|(version, _)| *version as u32);
         }
-        Ok(Self { keys, accesses: linked(accesses), values })
+        Ok(Self { keys, accesses: linked(accesses, clocks), values, clocks })
     }
 
     pub fn operation(&self, access: u32) -> &'a Operation {
@@ -173,11 +193,12 @@ impl<'a> Timeline<'a> {
 
     /// Finds all obligations.
     ///
-    /// One pass over the events is sufficient: a session learns a version when an operation
-    /// completes, and an operation is bound by the versions that its session had learned at its
-    /// invocation. A session may continue in a new process while an earlier operation is still
-    /// open; such overlapping operations do not constrain each other. A session that reads a write
-    /// learns the versions that the writing session had learned when it invoked the write.
+    /// A session learns a version when an operation completes, and an operation is bound by the
+    /// versions that its session had learned at its invocation. A session may continue in a new
+    /// process while an earlier operation is still open; such overlapping operations do not
+    /// constrain each other. A session that reads a write learns the versions that the writing
+    /// session had learned when it invoked the write. That needs a second pass, because with wrong
+    /// clocks the read can stand before the write.
     pub fn sweep<O: Order>(&self, rule: Rule, order: &mut O) {
         let mut events: Vec<(u64, bool, u32)> = Vec::with_capacity(2 * self.accesses.len());
         for (number, access) in (0..).zip(&self.accesses) {
@@ -190,10 +211,19 @@ impl<'a> Timeline<'a> {
         let (own, of_session) = (Vec::new(), FxHashMap::default());
         let mut sessions = Sessions { timeline: self, rule, own, of_session };
         let mut carried = vec![0; self.accesses.len()];
-        for (_, completes, number) in events {
+        for &(_, completes, number) in &events {
             match completes {
                 false => carried[number as usize] = sessions.invoke(order, number),
-                true => sessions.complete(order, number, &carried),
+                true => sessions.complete(order, number),
+            }
+        }
+        if rule.owed_by == OwedBy::Reads {
+            return;
+        }
+        for (_, completes, number) in events {
+            match completes {
+                false => sessions.invoke_follower(order, number),
+                true => sessions.complete_follower(order, number, &carried),
             }
         }
     }
@@ -261,15 +291,10 @@ impl<F: Copy> Sessions<'_, '_, F> {
         {
             order.oblige(*floor, number);
         }
-        if access.is_read
-            && let Some(floor) = state.followed.get(&access.key)
-        {
-            order.oblige(*floor, number);
-        }
         state.learned_keys.len() as u32
     }
 
-    fn complete<O: Order<Floor = F>>(&mut self, order: &mut O, number: u32, carried: &[u32]) {
+    fn complete<O: Order<Floor = F>>(&mut self, order: &mut O, number: u32) {
         let access = &self.timeline.accesses[number as usize];
         let state = self.index_of(access.operation.session);
         if self.rule.is_learned_from(access) {
@@ -283,9 +308,30 @@ impl<F: Copy> Sessions<'_, '_, F> {
                 .or_default()
                 .push((state.learned_keys.len() as u32, floor));
         }
-        if let (OwedBy::Followers, Some(maker)) = (self.rule.owed_by, access.maker)
+    }
+
+    /// Adds the obligations of a read to the versions that its session has taken over.
+    fn invoke_follower<O: Order<Floor = F>>(&mut self, order: &mut O, number: u32) {
+        let access = &self.timeline.accesses[number as usize];
+        let state = self.index_of(access.operation.session) as usize;
+        if access.is_read
+            && let Some(floor) = self.own[state].followed.get(&access.key)
+        {
+            order.oblige(*floor, number);
+        }
+    }
+
+    fn complete_follower<O: Order<Floor = F>>(
+        &mut self,
+        order: &mut O,
+        number: u32,
+        carried: &[u32],
+    ) {
+        let access = &self.timeline.accesses[number as usize];
+        if let Some(maker) = access.maker
             && self.rule.is_bound(&self.timeline.accesses[maker as usize])
         {
+            let state = self.index_of(access.operation.session);
             self.follow(order, state, (number, maker), carried[maker as usize]);
         }
     }
