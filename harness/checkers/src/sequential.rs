@@ -10,7 +10,8 @@
 //! p1  |- write x 1 -|  |- read y nil -|
 //! p2  |- write y 1 -|  |- read x nil -|
 //! ```
-//! The order contains all ok operations, and some of those with unknown outcome.
+//! The order contains all ok operations, and some of those with unknown outcome. A client that
+//! continues in a new process after an unknown outcome keeps the order of its ok operations.
 //!
 //! Deciding it is NP-hard (Gibbons and Korach 1997). The checker tries three methods, each of them
 //! sound:
@@ -23,7 +24,7 @@
 
 mod search;
 
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Verdict};
 use wrack_sequential::is_ok_observation;
@@ -41,7 +42,9 @@ pub const GUARANTEE: Guarantee = Guarantee {
         code: "SEQ",
         name: "sequential consistency",
         doc: "All operations on all keys appear to execute one after the other on a single copy of \
-              the data, and the operations of each process in the order of their invocation.\n\n\
+              the data, and the operations of each process in the order of their invocation. A \
+              process that replaces another one of its session after an unknown outcome follows the \
+              ok operations of that one.\n\n\
               Unlike linearizability, this order need not agree with real time: a process may lag \
               behind, as long as the results of the operations do not reveal it. The check covers \
               the whole history, because keys that are consistent one by one may be inconsistent \
@@ -68,21 +71,38 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     // Reads of other objects may return values that no operation wrote.
     let is_register = matches!(evidence.model, "register" | "cas-register" | "kv");
     let unique = is_register.then(|| Unique::of(evidence).ok()).flatten();
+    let clients = clients(operations);
+    let is_all = operations.iter().all(|operation| clients.contains(&operation.session));
+    let unit = if is_all { Unit::Session } else { Unit::Process };
     let algorithm = if is_linearizable(evidence) {
         "linearizable key by key"
-    } else if let Some(anomaly) = unique.as_ref().and_then(contradiction) {
+    } else if let Some(anomaly) = unique.as_ref().and_then(|unique| contradiction(unique, unit)) {
         judgement.contradict(anomaly);
         "order constraints"
     } else {
-        conclude(&mut judgement, evidence, search::search(evidence, unique.as_ref()));
+        conclude(&mut judgement, evidence, search::search(evidence, unique.as_ref(), &clients));
         "search"
     };
     judgement.algorithm = Some(algorithm.to_owned());
     judgement
 }
 
+/// The sessions that are a single client: a process ends only with an operation that may still be
+/// open, and the next process replaces it.
+fn clients(operations: &[Operation]) -> FxHashSet<u32> {
+    let mut last = FxHashMap::<u32, (&Operation, bool)>::default();
+    let mut begun = FxHashSet::default();
+    for operation in operations {
+        let is_new = begun.insert(operation.process);
+        let (before, is_client) = last.entry(operation.session).or_insert((operation, is_new));
+        *is_client &= before.process == operation.process || before.is_info() && is_new;
+        *before = operation;
+    }
+    last.into_iter().filter(|(_, (_, is_client))| *is_client).map(|(session, _)| session).collect()
+}
+
 /// Looks for a proof that there is no order.
-fn contradiction(unique: &Unique<'_>) -> Option<Anomaly> {
+fn contradiction(unique: &Unique<'_>, unit: Unit) -> Option<Anomaly> {
     let from_nowhere = unique
         .accesses
         .iter()
@@ -90,7 +110,7 @@ fn contradiction(unique: &Unique<'_>) -> Option<Anomaly> {
     let pattern = match from_nowhere {
         Some(read) => Pattern { name: "ThinAirRead", accesses: vec![read as u32] },
         None => {
-            let graph = Graph::new(unique, Unit::Process).ok()?;
+            let graph = Graph::new(unique, unit).ok()?;
             let accesses = causal::contradiction(&graph)?;
             Pattern { name: "CyclicOrder", accesses }
         }
@@ -296,10 +316,11 @@ mod tests {
             if *read {
                 let value = choice % if unique { writes + 1 } else { 3 };
                 let result = if value == 0 { String::new() } else { value.to_string() };
-                text += &format!("p{process} read {key} - {begin}..{end} {result}\n");
+                text += &format!("p{process}@{process} read {key} - {begin}..{end} {result}\n");
             } else {
                 value = if unique { value + 1 } else { choice % 2 + 1 };
-                text += &format!("p{process} write {key} {value} {begin}..{end} {outcome}\n");
+                text +=
+                    &format!("p{process}@{process} write {key} {value} {begin}..{end} {outcome}\n");
             }
         }
         let history = history(&text);

@@ -29,14 +29,16 @@ pub(super) struct Stuck {
 /// The memory limit for known configurations, in bytes.
 const BYTES_MAX: u64 = 512 << 20;
 
-/// Searches for an order of the whole history.
+/// Searches for an order of the whole history. In the sessions `clients`, each process follows the
+/// ok operations of the earlier ones.
 ///
 /// Errors: an unknown model, or an operation that the model does not accept.
 pub(super) fn search(
     evidence: &Evidence<'_>,
     unique: Option<&Unique<'_>>,
+    clients: &FxHashSet<u32>,
 ) -> Result<Answer, String> {
-    let mut search = Search::new(evidence).map_err(|error| error.to_string())?;
+    let mut search = Search::new(evidence, clients).map_err(|error| error.to_string())?;
     if let Some(unique) = unique {
         search.want(unique, &evidence.history.operations);
     }
@@ -69,6 +71,8 @@ struct Search {
     readers: Option<Readers>,
     /// The number of items that each process must execute.
     required: Vec<u32>,
+    /// For each process, the one with the last ok operation of its client before it.
+    follows: Vec<Option<usize>>,
     now: Configuration,
     /// The current value of each key, identified by its write.
     held: Vec<u32>,
@@ -102,7 +106,7 @@ struct Frame {
 }
 
 impl Search {
-    fn new(evidence: &Evidence<'_>) -> Result<Self, ModelError> {
+    fn new(evidence: &Evidence<'_>, clients: &FxHashSet<u32>) -> Result<Self, ModelError> {
         // An unknown model is an error, even if no operation took effect.
         let initial = evidence.specification().settled(&evidence.history.operations);
         let specification = Specification { initial: &initial, ..evidence.specification() };
@@ -111,6 +115,7 @@ impl Search {
         let mut numbers = FxHashMap::default();
         let mut number_of = FxHashMap::<u32, usize>::default();
         let mut processes = Vec::<Vec<Item>>::new();
+        let (mut follows, mut last_ok) = (Vec::new(), FxHashMap::<u32, usize>::default());
         for (place, operation) in (0u32..).zip(&evidence.history.operations) {
             if operation.outcome == Outcome::Fail {
                 continue;
@@ -127,8 +132,12 @@ impl Search {
             let is_read = matches!(models[key].effect(&step), Effect::None);
             let process = *number_of.entry(operation.process).or_insert_with(|| {
                 processes.push(Vec::new());
+                follows.push(last_ok.get(&operation.session).copied());
                 processes.len() - 1
             });
+            if operation.is_ok() && clients.contains(&operation.session) {
+                last_ok.insert(operation.session, process);
+            }
             let (required, leaves) = (operation.is_ok(), INITIAL);
             let key = key as u32;
             processes[process].push(Item {
@@ -149,6 +158,7 @@ impl Search {
         };
         Ok(Self {
             required: processes.iter().map(last_required).collect(),
+            follows,
             held: vec![INITIAL; models.len()],
             models,
             processes,
@@ -203,7 +213,9 @@ impl Search {
     }
 
     fn next(&self, process: u32) -> Option<&Item> {
-        self.processes[process as usize].get(self.now.places[process as usize] as usize)
+        let is_over = |before: usize| self.now.places[before] >= self.required[before];
+        let next = self.processes[process as usize].get(self.now.places[process as usize] as usize);
+        next.filter(|_| self.follows[process as usize].is_none_or(is_over))
     }
 
     fn run(&mut self, states_max: u64) -> Answer {
