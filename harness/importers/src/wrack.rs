@@ -1,8 +1,10 @@
 //! Wrack's own JSON Lines: see [`codec`]. The format defines the meaning of all values.
 
-use wrack_history::codec::{self, CodecError, Recorded};
+use std::io::BufRead;
+
+use wrack_history::codec::{self, CodecError, Reader, Recorded};
 use wrack_history::history::History;
-use wrack_history::operation::Moment;
+use wrack_history::operation::{Moment, Operation};
 use wrack_history::value::Value;
 
 use super::forms::{Forms, Notation, first_object};
@@ -27,36 +29,91 @@ fn recognises(head: &[u8]) -> bool {
 const HEADER_BYTES: usize = 200;
 
 fn read(source: &mut Source<'_>) -> Result<Plain, Stop> {
-    let recorded = match is_indented(source.head()?) {
+    let Events { recorded, names_sessions } = match is_indented(source.head()?) {
         true => indented(source)?,
-        false => codec::read(&mut *source)?,
+        false => events(&mut *source)?,
     };
     if !recorded.finished {
         let place = Place { column: 1, ..source.place() };
         return Err(Stop::at(place, "the last line, which counts the operations, is missing")
             .suggest("the history is truncated; to check the existing part, add the line {\"event\":\"end\",\"operations\":N}"));
     }
-    let mut history = recorded.history;
-    if has_order_of_time(&history) {
-        return Ok(Plain { history, assumed: None });
+    let (mut history, mut assumed) = (recorded.history, Vec::new());
+    let mut assume = |name, value: &str, words: &str| {
+        assumed.push(Assumption { name, value: value.into(), words: words.into() });
+    };
+    if !names_sessions && !history.operations.is_sorted_by(|a, b| a.process == b.process) {
+        if is_one_client(&history.operations) {
+            let words = "no line has a session: the processes replace each other in one session";
+            assume("sessions", "one", words);
+        } else {
+            history.operations.iter_mut().for_each(|one| one.session = one.process);
+            assume("sessions", "processes", "no line has a session: each process is a session");
+        }
     }
-    order::by_time(&mut history, 0);
-    let words =
-        "the lines are out of order, and are sorted by their time; equal times are concurrent";
-    let assumed = Assumption { name: "order", value: "time".into(), words: words.into() };
-    Ok(Plain { history, assumed: Some(assumed) })
+    let is_in_order = has_order_of_time(&history);
+    if !is_in_order {
+        order::by_time(&mut history, 0);
+        let words = "the lines are out of order, and are sorted by their time; equal times of \
+                     different clients are concurrent";
+        assume("order", "time", words);
+    }
+    if !is_in_order || history.operations.iter().any(Operation::is_info) {
+        let count = order::one_at_a_time(&mut history.operations);
+        if count > 0 {
+            let words = format!(
+                "{count} operations begin while the last one of their client may still be open: each \
+                 gets a new process in the same session"
+            );
+            assume("processes", "go-on", &words);
+        }
+    }
+    Ok(Plain { history, assumed })
+}
+
+/// The events of a file.
+struct Events {
+    recorded: Recorded,
+    /// Whether a line has the field `session`.
+    names_sessions: bool,
+}
+
+/// Errors: those of the codec, and an operation that ends before it begins.
+fn events(from: impl BufRead) -> Result<Events, CodecError> {
+    let mut reader = Reader::new(from)?.going_on();
+    let recorded = codec::read_rest(&mut reader)?;
+    let mut operations = recorded.history.operations.iter();
+    if let Some(Operation { id, invoke, complete, .. }) =
+        operations.find(|one| one.complete.ns < one.invoke.ns)
+    {
+        let message = format!(
+            "operation {id} ends at {} ns, before it begins at {} ns: take both times from one \
+             monotonic clock",
+            complete.ns, invoke.ns
+        );
+        return Err(CodecError::Malformed { line: complete.index + 2, column: 1, message });
+    }
+    Ok(Events { recorded, names_sessions: reader.names_sessions() })
+}
+
+/// Whether the operations follow each other, in a new process after an unknown outcome. Wrack omits
+/// the session 0, so it writes the history of a single client without sessions.
+fn is_one_client(operations: &[Operation]) -> bool {
+    operations.is_sorted_by(|one, next| {
+        let is_replaced = one.is_info() && one.process < next.process;
+        (one.process == next.process || is_replaced) && one.complete.ns <= next.invoke.ns
+    })
 }
 
 /// Whether the times never decrease from one line to the next.
 fn has_order_of_time(history: &History) -> bool {
     let ends = history.operations.iter().flat_map(|one| [one.invoke, one.complete]);
     let ends = ends.chain(history.nemesis.iter().map(|event| event.at));
-    let mut times = vec![0; 2 * history.operations.len() + history.nemesis.len()];
+    let mut times = vec![u64::MAX; 2 * history.operations.len() + history.nemesis.len()];
     for Moment { index, ns } in ends.filter(|moment| *moment != Moment::NEVER) {
         times[index as usize] = ns;
     }
-    let last = times.iter().rposition(|ns| *ns > 0).map_or(0, |last| last + 1);
-    times[..last].is_sorted()
+    times.is_sorted()
 }
 
 /// Whether the first event extends over several lines, or all events are in an array.
@@ -66,7 +123,7 @@ fn is_indented(head: &[u8]) -> bool {
 }
 
 /// Reads events that `jq` or an editor has indented. Each event becomes one line again.
-fn indented(source: &mut Source<'_>) -> Result<Recorded, Stop> {
+fn indented(source: &mut Source<'_>) -> Result<Events, Stop> {
     let (mut lines, mut places) = (Vec::new(), Vec::new());
     let mut forms = Forms::new(source, Notation::Json);
     while let Some(form) = forms.next_form()? {
@@ -75,7 +132,7 @@ fn indented(source: &mut Source<'_>) -> Result<Recorded, Stop> {
         lines.push(b'\n');
         places.push(form.place);
     }
-    codec::read(lines.as_slice()).map_err(|error| match error {
+    events(lines.as_slice()).map_err(|error| match error {
         CodecError::Malformed { line, message, .. } => {
             let place = places.get(line as usize - 1).or(places.last());
             Stop::at(place.copied().unwrap_or(Place::START), message)
@@ -125,6 +182,17 @@ mod tests {
             "cas-register",
             &indented.replace("\"id\":0,\n  \"result\"", "\"id\":7,\n  \"result\""),
             "f:15:1: operation 7 is completed, but it is not open",
+        );
+    }
+
+    #[test]
+    fn an_operation_that_ends_before_it_begins_is_refused() {
+        let end = "{\"event\":\"ok\",\"ns\":0,\"id\":0}\n{\"event\":\"end\",\"operations\":1}\n";
+        refused(
+            "cas-register",
+            &format!("{START}{end}"),
+            "f:3:1: operation 0 ends at 0 ns, before it begins at 1 ns: take both times from one \
+             monotonic clock",
         );
     }
 
