@@ -1,206 +1,178 @@
 //! `wrack check --follow`: checks a history while it is being written.
+//!
+//! As long as the text is kept, the verdict is that of `wrack check` on the lines so far, which is
+//! repeated as they grow. So both read the same formats and cannot disagree. Wrack's own format is
+//! first checked event by event ([`stream`]), which needs no text and so allows any length.
 
-use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{BufRead, BufReader};
+mod input;
+mod stream;
+
 use std::path::Path;
 
-use serde_json::json;
-use wrack_checkers::online::{Online, online};
-use wrack_history::codec::{CodecError, Completion, Event, Reader};
-use wrack_history::history::Counts;
-use wrack_history::text::Plain;
-use wrack_history::{Anomaly, Operation, Settings, SmolStr, Value, Verdict};
-use wrack_runner::Asked;
+use wrack_history::check::{Assumption, Check};
+use wrack_history::codec::Event;
+use wrack_history::{Moment, Verdict};
 
-use super::check::{asked, model};
+use super::check::document::document;
+use super::check::{self, check_one};
+use super::now;
+use super::parts::Source;
 use crate::Catalogue;
 use crate::cli::{self, Format};
 use crate::exit::{Exit, Failure};
 use crate::output::print;
+use input::Input;
+use stream::Stream;
 
-/// The path that stands for standard input.
-const STANDARD_INPUT: &str = "-";
+/// The longest text that is checked as a whole.
+const TEXT_BYTES_MAX: usize = 512 << 20;
+/// Guarantees that stay violated whatever operations begin later.
+const FOR_GOOD: [&str; 9] = ["DELTA", "LIN", "MR", "MW", "PHANTOM", "RYW", "STALE", "UNIQ", "WFR"];
+/// Formats in which each operation has a line before it begins. In others, a read can stand before
+/// the write that it returned.
+const OF_EVENTS: [&str; 4] = ["jepsen-edn", "jepsen-json", "jepsen-log", "wrack"];
 
-/// Checks one history event by event, until the first anomaly or the end of the history.
+const NO_END: &str = "the history has no end event, so it may be incomplete";
+const CUT_LINE: &str = "the last line is incomplete, and is not judged";
+const GOES_ON: &str = "the input goes on, and its later lines are not judged";
+
+/// Checks one history until an anomaly is certain or the history ends.
 pub fn follow(designs: &Catalogue, options: &cli::Check) -> Result<Exit, Failure> {
     let [path] = options.histories.as_slice() else {
         return Err(Failure::usage(
             "--follow reads one history: name one history, or omit --follow",
         ));
     };
-    if options.from.as_deref().is_some_and(|from| from != "wrack") {
-        return Err(Failure::usage("--follow reads only Wrack JSON Lines: omit --from"));
-    }
-    let (initial, asked) = asked(designs, options)?;
-    let judges = judges(model(options)?.0, &initial.unwrap_or_default(), asked)?;
-    let name = path.display().to_string();
-    let from: Box<dyn BufRead> = match name.as_str() {
-        STANDARD_INPUT => Box::new(std::io::stdin().lock()),
-        _ => Box::new(BufReader::new(
-            File::open(path).map_err(|error| Failure::file(path.display(), error))?,
-        )),
-    };
-    let mut following = Following::new(judges);
-    let finished =
-        following.all(BufReader::new(Plain::new(from))).map_err(|error| failure(path, error))?;
-    following.tell(&name, finished, options.format)
-}
-
-fn failure(path: &Path, error: CodecError) -> Failure {
-    match error {
-        CodecError::Io(error) => Failure::file(path.display(), error),
-        error => Failure::input(format!("{}: {error}", path.display())),
-    }
-}
-
-/// One online checker per requested guarantee. The default is LOG for the model `log`, else LIN.
-fn judges(model: &str, initial: &Value, mut asked: Vec<Asked>) -> Result<Vec<Judge>, Failure> {
-    if asked.is_empty() {
-        let code = if model == "log" { "LOG" } else { "LIN" };
-        let guarantee = wrack_checkers::by_code(code).expect("it is in the catalogue");
-        asked.push((guarantee, Settings::default()));
-    }
-    let judge = |(guarantee, settings): &Asked| {
-        let code = guarantee.info.code;
-        let checker = online(code, model, initial, settings).ok_or_else(|| {
-            Failure::usage(format!(
-                "{code} of the model {model} needs the whole history: omit --follow"
-            ))
-        })?;
-        Ok(Judge { code, checker })
-    };
-    asked.iter().map(judge).collect()
-}
-
-struct Judge {
-    code: &'static str,
-    checker: Box<dyn Online + Send>,
-}
-
-/// The state of the check after the events read so far.
-struct Following {
-    judges: Vec<Judge>,
-    open: BTreeMap<u64, Operation>,
-    counts: Counts,
-    events: u64,
-    held_max: usize,
-    anomaly: Option<Anomaly>,
-}
-
-/// Number of events between two measurements of the operations that the checkers hold.
-const LOOK_EVERY: u64 = 1_024;
-
-impl Following {
-    fn new(judges: Vec<Judge>) -> Self {
-        let (open, counts, events, held_max, anomaly) = Default::default();
-        Self { judges, open, counts, events, held_max, anomaly }
-    }
-
-    /// Reads events until the first anomaly or the end. Returns `false` without an end event.
-    fn all(&mut self, from: impl BufRead) -> Result<bool, CodecError> {
-        let mut reader = Reader::new(from)?;
-        while let Some(event) = reader.next_event()? {
-            self.events += 1;
-            match event {
-                Event::Invoke(operation) => {
-                    self.judges.iter_mut().for_each(|judge| judge.checker.invoke(&operation));
-                    self.open.insert(operation.id, operation);
-                }
-                Event::Complete(completion) => self.complete(completion),
-                Event::Nemesis(_) => (),
-            }
-            if self.events.is_multiple_of(LOOK_EVERY) || self.anomaly.is_some() {
-                self.look();
-            }
-            if self.anomaly.is_some() {
-                return Ok(true);
-            }
+    // A mistake in the flags must not wait for the input.
+    options.from.as_deref().map(check::format).transpose()?;
+    let is_named = options.model != cli::BY_FUNCTIONS;
+    let stream = if is_named { Stream::of(designs, options)? } else { None };
+    let mut input = Input::open(path)?;
+    let is_own = options.from.as_deref().is_none_or(|from| from == "wrack")
+        && stream::reader(input.first_line()?).is_ok();
+    let mut stream = stream.filter(|_| is_own);
+    if let Some(stream) = &mut stream {
+        stream.run(&mut input)?;
+        if !input.is_kept() {
+            return stream.tell(&path.display().to_string(), options.format).map(exit);
         }
-        self.look();
-        self.anomaly = self.judges.iter_mut().find_map(|judge| judge.checker.finish());
-        Ok(reader.finished())
     }
+    Repeated { designs, options, path, is_own, stream }.run(input)
+}
 
-    fn complete(&mut self, completion: Completion) {
-        let Completion { id, at, outcome, result, details } = completion;
-        let open = self.open.remove(&id).expect("the reader knows it as open");
-        let details = details.or(open.details);
-        let operation = Operation { outcome, result, complete: at, details, ..open };
-        self.counts.add(outcome);
-        self.anomaly = self.judges.iter_mut().find_map(|judge| judge.checker.complete(&operation));
-    }
+/// Checks the text so far, again and again.
+struct Repeated<'a> {
+    designs: &'a Catalogue,
+    options: &'a cli::Check,
+    path: &'a Path,
+    /// Whether the text is in Wrack's own format, which has an end event.
+    is_own: bool,
+    /// The check event by event, if the text had one.
+    stream: Option<Stream>,
+}
 
-    fn look(&mut self) {
-        let held: usize = self.judges.iter().map(|judge| judge.checker.held()).sum();
-        self.held_max = self.held_max.max(held + self.open.len());
-    }
+/// The check of a text.
+struct Checked {
+    check: Check,
+    /// Why the text may be only a part of the history.
+    cut: Option<&'static str>,
+}
 
-    fn tell(mut self, name: &str, finished: bool, format: Format) -> Result<Exit, Failure> {
-        self.counts.info += self.open.len() as u64;
-        let doubts: Vec<(&str, &str)> = self
-            .judges
-            .iter()
-            .filter_map(|judge| Some((judge.code, judge.checker.doubt()?)))
-            .collect();
-        let vacuous = (self.counts.ok == 0).then_some("no operation ended ok");
-        let cut = (!finished).then_some("the history has no end event, so it may be incomplete");
-        let verdict = match &self.anomaly {
-            Some(_) => Verdict::Invalid,
-            None if doubts.is_empty() && vacuous.or(cut).is_none() => Verdict::Valid,
-            None => Verdict::Unknown,
-        };
-        let Self { judges, counts, events, held_max, anomaly, .. } = &self;
-        if format == Format::Json {
-            let judgement = |judge: &Judge| {
-                let verdict = match anomaly {
-                    Some(anomaly) if anomaly.code == judge.code => Verdict::Invalid,
-                    Some(_) => Verdict::Unknown,
-                    None if judge.checker.doubt().is_some() => Verdict::Unknown,
-                    None => verdict,
-                };
-                let reason = judge.checker.doubt().or(vacuous).or(cut);
-                let reason = reason.filter(|_| verdict == Verdict::Unknown);
-                json!({"code": judge.code, "verdict": verdict, "reason": reason})
+impl Repeated<'_> {
+    fn run(&self, mut input: Input) -> Result<Exit, Failure> {
+        let (mut noted, mut cost) = (None, Default::default());
+        while input.gather(cost, TEXT_BYTES_MAX)? {
+            if input.has_ended() {
+                return self.tell(self.at_end(&input)?);
+            }
+            let began = now();
+            let note = match self.check(input.lines()) {
+                Ok(checked) if self.is_own && checked.cut.is_none() => return self.tell(checked),
+                Ok(Checked { check, .. }) if self.is_certain(&check) => {
+                    return self.tell(Checked { check, cut: Some(GOES_ON) });
+                }
+                Ok(Checked { check, .. }) => check.run.anomalies().next().map(|anomaly| {
+                    format!("{}: {}", anomaly.code, anomaly.explanation.replace('\n', " "))
+                }),
+                Err(failure) if failure.exit == Exit::Usage => return Err(failure),
+                Err(failure) => Some(failure.message).filter(|_| !input.lines().is_empty()),
             };
-            let document = json!({
-                "history": name,
-                "verdict": verdict,
-                "anomalies": anomaly.iter().collect::<Vec<_>>(),
-                "operations": counts,
-                "events": events,
-                "held_max": held_max,
-                "finished": finished,
-                "judgements": judges.iter().map(judgement).collect::<Vec<_>>(),
-            });
+            if let (Some(note), None) = (&note, &noted) {
+                anstream::eprintln!("so far, unless later lines change it: {note}");
+            }
+            (noted, cost) = (note, began.elapsed());
+        }
+        Err(Failure::input(format!(
+            "{}: --follow keeps at most {} MiB of this history: check it without --follow",
+            self.path.display(),
+            TEXT_BYTES_MAX >> 20
+        )))
+    }
+
+    /// Checks the whole input. Its writer may be in the middle of the last line.
+    fn at_end(&self, input: &Input) -> Result<Checked, Failure> {
+        self.check(input.text()).or_else(|failure| {
+            let is_cut = !input.text()[input.lines().len()..].trim_ascii().is_empty();
+            let checked = is_cut.then(|| self.check(input.lines()).ok()).flatten();
+            checked.map(|checked| Checked { cut: Some(CUT_LINE), ..checked }).ok_or(failure)
+        })
+    }
+
+    fn check(&self, text: &[u8]) -> Result<Checked, Failure> {
+        let end = self.is_own.then(|| missing_end(text)).flatten();
+        let text = [text, end.as_deref().unwrap_or_default().as_bytes()].concat();
+        let check = check_one(self.designs, self.options, Source::of_text(self.path, text.into()))?;
+        Ok(Checked { check, cut: end.map(|_| NO_END) })
+    }
+
+    /// Whether the check has an anomaly that no later line can explain.
+    fn is_certain(&self, check: &Check) -> bool {
+        let assumed = |name: &str| check.assumed.iter().find(|said| said.name == name);
+        let is_of_events =
+            |said: &Assumption| OF_EVENTS.iter().any(|name| said.value == (*name).into());
+        let streamed = self.stream.as_ref().and_then(Stream::violated);
+        let is_for_good = |code: &str| FOR_GOOD.contains(&code) || streamed == Some(code);
+        assumed("format").is_some_and(is_of_events)
+            && assumed("order").is_none()
+            && check.run.anomalies().any(|anomaly| is_for_good(&anomaly.code))
+    }
+
+    fn tell(&self, Checked { mut check, cut }: Checked) -> Result<Exit, Failure> {
+        if let Some(why) = cut {
+            let judgements = check.run.judgements.iter_mut();
+            judgements.filter(|one| one.verdict == Verdict::Valid).for_each(|one| one.doubt(why));
+            check.run.verdict = check.run.verdict.max(Verdict::Unknown);
+            check.assumed.push(Assumption { name: "end", value: "none".into(), words: why.into() });
+        }
+        if self.options.format == Format::Json {
+            let history = &check.run.history;
+            let operations = history.operations.len();
+            let ended = history.operations.iter().filter(|one| one.complete != Moment::NEVER);
+            let mut document = document(&check);
+            document["events"] = (operations + ended.count() + history.nemesis.len()).into();
+            document["held_max"] = operations.into();
+            document["finished"] = cut.is_none().into();
             print(format!("{document:#}\n"))?;
         } else {
-            let mut text = match anomaly {
-                Some(Anomaly { code, explanation, .. }) => {
-                    format!("{name}: INVALID, {code}: {explanation}\n")
-                }
-                None => format!("{name}: {verdict}\n"),
-            };
-            for (code, doubt) in doubts.iter().filter(|_| anomaly.is_none()) {
-                text += &format!("  {code}: {doubt}; a check of the whole history may decide it\n");
-            }
-            let Counts { ok, fail, info } = counts;
-            let codes: Vec<SmolStr> = judges.iter().map(|judge| judge.code.into()).collect();
-            text += &format!(
-                "  {events} events of {} operations ({ok} ok, {fail} fail, {info} info); {} checked, at \
-                 most {held_max} items held in memory\n",
-                counts.total(),
-                codes.join(", "),
-            );
-            for why in vacuous.into_iter().chain(cut) {
-                text += &format!("  {why}\n");
-            }
-            print(text)?;
+            print(wrack_reports::check_human(&check, false))?;
         }
-        Ok(match verdict {
-            Verdict::Valid => Exit::AsExpected,
-            Verdict::Unknown => Exit::Unknown,
-            Verdict::Invalid => Exit::NotAsExpected,
-        })
+        Ok(exit(check.run.verdict))
+    }
+}
+
+/// The end event for a text in Wrack's own format, if it is correct except that it has none.
+fn missing_end(text: &[u8]) -> Option<String> {
+    let (mut reader, mut operations) = (stream::reader(text).ok()?, 0_u64);
+    while let Some(event) = reader.next_event().ok()? {
+        operations += u64::from(matches!(event, Event::Invoke(_)));
+    }
+    (!reader.finished()).then(|| format!("\n{{\"event\":\"end\",\"operations\":{operations}}}\n"))
+}
+
+fn exit(verdict: Verdict) -> Exit {
+    match verdict {
+        Verdict::Valid => Exit::AsExpected,
+        Verdict::Unknown => Exit::Unknown,
+        Verdict::Invalid => Exit::NotAsExpected,
     }
 }
