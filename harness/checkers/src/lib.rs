@@ -51,6 +51,7 @@ mod set_full;
 mod staleness;
 mod strong_convergence;
 mod tally;
+mod timing;
 mod unique;
 mod unique_ids;
 mod version_lag;
@@ -75,6 +76,7 @@ pub use isolation::anomalies::ANOMALIES;
 pub use isolation::names::level_named;
 pub use isolation::{Levels, is_transactional, level_names, levels, levels_beside};
 pub use linearizability::{KeyVerdict, Witness, is_linearizable, verdicts, witnesses};
+pub use timing::Timing;
 
 /// Tests use the random histories and the reference of `examples/exhaustive`.
 #[cfg(test)]

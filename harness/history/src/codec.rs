@@ -344,6 +344,8 @@ pub struct Reader<R: BufRead> {
     processes: FxHashMap<u32, ProcessState>,
     finished: bool,
     truth: Option<Truth>,
+    goes_on: bool,
+    names_sessions: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -366,6 +368,8 @@ impl<R: BufRead> Reader<R> {
             processes: FxHashMap::default(),
             finished: false,
             truth: None,
+            goes_on: false,
+            names_sessions: false,
         };
         if !reader.next_line()? {
             reader.line = 1;
@@ -383,6 +387,18 @@ impl<R: BufRead> Reader<R> {
         }
         reader.truth = header.truth;
         Ok(reader)
+    }
+
+    /// Accepts a process that continues after an info outcome. The caller gives it a new number.
+    #[doc(hidden)]
+    pub fn going_on(self) -> Self {
+        Self { goes_on: true, ..self }
+    }
+
+    /// Whether an event so far had the field `session`.
+    #[doc(hidden)]
+    pub fn names_sessions(&self) -> bool {
+        self.names_sessions
     }
 
     /// The `truth` in the first line.
@@ -446,6 +462,7 @@ impl<R: BufRead> Reader<R> {
             return Err(self.at_field("id", format!("operation {id} is open already")));
         }
         self.operations += 1;
+        self.names_sessions |= line.session.is_some();
         Ok(Operation {
             id,
             process,
@@ -467,7 +484,7 @@ impl<R: BufRead> Reader<R> {
             let message = format!("operation {id} is completed, but it is not open");
             return Err(self.at_field("id", message));
         };
-        let retired = outcome == Outcome::Info;
+        let retired = outcome == Outcome::Info && !self.goes_on;
         let state = if retired { ProcessState::Retired } else { ProcessState::Idle };
         self.processes.insert(process, state);
         let at = self.moment(line.ns)?;
@@ -568,7 +585,12 @@ impl<R: BufRead> Reader<R> {
 
 /// Reads a whole history.
 pub fn read(from: impl BufRead) -> Result<Recorded, CodecError> {
-    let mut reader = Reader::new(from)?;
+    read_rest(&mut Reader::new(from)?)
+}
+
+/// Reads all events of a reader that has returned none yet.
+#[doc(hidden)]
+pub fn read_rest(reader: &mut Reader<impl BufRead>) -> Result<Recorded, CodecError> {
     let mut history = History::default();
     let mut places = FxHashMap::<u64, usize>::default();
     let mut shared = Shared::default();
@@ -592,7 +614,7 @@ pub fn read(from: impl BufRead) -> Result<Recorded, CodecError> {
         }
     }
     let (open, finished) = (reader.open(), reader.finished());
-    Ok(Recorded { history, open, finished, truth: reader.truth })
+    Ok(Recorded { history, open, finished, truth: reader.truth.take() })
 }
 
 #[cfg(test)]

@@ -119,8 +119,8 @@ enum Read {
 #[derive(Debug, Default)]
 struct Plain {
     history: History,
-    /// An assumption that was made while reading.
-    assumed: Option<Assumption>,
+    /// The assumptions that were made while reading.
+    assumed: Vec<Assumption>,
 }
 
 /// The meaning of a cas that ended `fail`.
@@ -178,7 +178,8 @@ impl Imported {
     }
 
     /// Allows for errors of the clocks that timed the operations. Each operation may have begun up
-    /// to `error_ns` earlier and ended up to `error_ns` later.
+    /// to `error_ns` earlier and ended up to `error_ns` later. Operations of one client can then
+    /// overlap, too; `wrack check --clock-error` keeps their order.
     ///
     /// Errors: some events have no time.
     ///
@@ -194,15 +195,24 @@ impl Imported {
     /// assert!(!imported.history.operations[0].precedes(&imported.history.operations[1]));
     /// ```
     pub fn allow_clock_error(&mut self, error_ns: u64) -> Result<(), String> {
+        self.assume_clock_error(error_ns)?;
+        order::by_time(&mut self.history, error_ns);
+        Ok(())
+    }
+
+    /// States the error of the clocks, for a check that allows for it. The times stay as recorded.
+    ///
+    /// Errors: some events have no time.
+    #[doc(hidden)]
+    pub fn assume_clock_error(&mut self, error_ns: u64) -> Result<(), String> {
         if self.assumed.iter().any(|said| said.name == "times") {
             return Err("some events have no time, so a clock error cannot be applied".into());
         }
-        order::by_time(&mut self.history, error_ns);
         self.assumed.retain(|said| said.name != "clocks");
         let error = duration::format(error_ns);
         let words = format!(
             "clocks may be wrong by {error}: each operation may have begun {error} earlier and ended {error} \
-             later"
+             later; the order within each client is certain"
         );
         self.assumed.push(Assumption { name: "clocks", value: error.as_str().into(), words });
         Ok(())

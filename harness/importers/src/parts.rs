@@ -149,7 +149,10 @@ impl Part {
         match (self, other) {
             (Self::Plain(mut all), Self::Plain(more)) => {
                 order::join(&mut all.history, more.history);
-                Some(Self::Plain(Plain { assumed: all.assumed.or(more.assumed), ..all }))
+                let mut more = more.assumed;
+                more.retain(|said| all.assumed.iter().all(|known| known.name != said.name));
+                all.assumed.extend(more);
+                Some(Self::Plain(all))
             }
             (Self::Recorded(mut all), Self::Recorded(more)) => {
                 all.join(*more);

@@ -6,7 +6,7 @@ mod properties;
 
 use std::collections::BTreeSet;
 
-use wrack_checkers::{Evidence, Guarantee, Levels};
+use wrack_checkers::{Evidence, Guarantee, Levels, Timing};
 use wrack_history::catalogue::ParameterKind;
 use wrack_history::certificate::Linearization;
 use wrack_history::check::{Assumption, Check, Recording};
@@ -52,6 +52,8 @@ pub fn verify_model(model: &str, initial: Option<&Value>, own: &Own) -> Result<(
 pub struct CheckOptions<'a> {
     /// Anomalies that the database permits: those of transactions, and `LOST`.
     pub ignored: &'a [&'a str],
+    /// The largest error of the clocks of clients; `None` if they had the same clock.
+    pub clock_error_ns: Option<u64>,
     /// Is called before and after each judgement.
     pub watch: Option<&'a dyn Fn(Progress<'_>)>,
 }
@@ -102,11 +104,12 @@ pub fn check_beside(
         real_time,
         ..Evidence::of_history(&history, question.model)
     };
-    let mut judgements = judge(&evidence, &guarantees, &properties, beside);
+    let timing = Timing::of(&evidence, beside.clock_error_ns);
+    let mut judgements = judge(&timing, &guarantees, &properties, beside);
     let mut levels = Vec::new();
     let mut orders = Vec::new();
     if wrack_checkers::is_transactional(question.model) && guarantees.is_empty() {
-        let judged = transactions(&evidence, question, beside, &mut assumed);
+        let judged = transactions(&timing, question, beside, &mut assumed);
         (judgements, orders) = (judged.judgements, judged.orders);
     } else {
         let (model, own) = (question.model, question.own.models());
@@ -120,7 +123,7 @@ pub fn check_beside(
         |judgement: &Judgement| judgement.code == "LIN" && judgement.verdict == Verdict::Valid;
     let (mut linearizations, mut uncertified) = (Vec::new(), Vec::new());
     if question.certify && judgements.iter().any(is_linearizable) {
-        for (key, witness) in wrack_checkers::witnesses(&evidence) {
+        for (key, witness) in timing.loosely(wrack_checkers::witnesses) {
             match witness {
                 Ok(operations) => linearizations.push(Linearization { key, operations }),
                 Err(reason) => uncertified.push(format!("{key:?}: {reason}")),
@@ -156,7 +159,7 @@ pub fn check_beside(
 
 /// Judges all applicable guarantees together. For the others, the judgement names what is missing.
 fn judge(
-    evidence: &Evidence<'_>,
+    timing: &Timing<'_, '_>,
     guarantees: &[Asked],
     properties: &Properties<'_>,
     beside: &CheckOptions<'_>,
@@ -166,7 +169,7 @@ fn judge(
     let judged = guarantees.iter().zip(&missing).filter(|(_, missing)| missing.is_none());
     let judged: Vec<(&Guarantee, Settings)> =
         judged.map(|((guarantee, settings), _)| (*guarantee, settings.clone())).collect();
-    let mut judged = wrack_checkers::judge_together(evidence, &judged);
+    let mut judged = timing.judge_together(&judged);
     let judge = |((guarantee, _), missing): (&Asked, Option<String>)| {
         beside.report(Progress::Judging(guarantee.info.code));
         let judgement = match missing {
@@ -186,13 +189,13 @@ fn judge(
 /// Judges the isolation levels of transactions, and whether acknowledged appends were lost, which
 /// no level covers. If the latter cannot be judged, the levels are still valid.
 fn transactions(
-    evidence: &Evidence<'_>,
+    timing: &Timing<'_, '_>,
     question: &Question<'_>,
     beside: &CheckOptions<'_>,
     assumed: &mut Vec<Assumption>,
 ) -> Levels {
     beside.report(Progress::Judging("isolation levels"));
-    let mut judged = wrack_checkers::levels_beside(evidence, question.consistency, beside.ignored);
+    let mut judged = timing.levels(question.consistency, beside.ignored);
     judged.judgements.iter().for_each(|judgement| beside.report(Progress::Judged(judgement)));
     if !beside.ignored.is_empty() {
         let words = format!("ignored anomalies: {}", beside.ignored.join(", "));
@@ -202,10 +205,11 @@ fn transactions(
             words,
         });
     }
-    if evidence.model == "list-append" && !beside.ignored.contains(&"LOST") {
+    if question.model == "list-append" && !beside.ignored.contains(&"LOST") {
         let lost = wrack_checkers::by_code("LOST").expect("it is in the catalogue");
         beside.report(Progress::Judging("LOST"));
-        let lost = lost.judge(evidence, &Settings::default());
+        let lost =
+            timing.judge_together(&[(lost, Settings::default())]).next().expect("it is judged");
         beside.report(Progress::Judged(&lost));
         match (lost.verdict, &lost.reason) {
             (Verdict::Unknown, Some(reason)) => {

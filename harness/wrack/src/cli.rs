@@ -352,16 +352,17 @@ pub struct Check {
     /// Merge all files by time into one history
     #[arg(long)]
     pub parts: bool,
-    /// Largest error of the clients' clocks: extends each operation by this time at both ends
+    /// Largest error of the clients' clocks: extends each operation by this time at both ends; the order within a
+    /// client stays certain
     #[arg(long, value_name = "TIME", value_parser = duration::parse)]
     pub clock_error: Option<u64>,
-    /// Check Wrack JSON Lines while they are written, from a file, a pipe or `-`, and stop at the first anomaly
+    /// Check a history while it is written, from a file, a pipe or `-`, and stop at the first anomaly
     ///
-    /// A file is read to its current end; for a growing file, pipe the output of `tail -f`. Memory depends on the
-    /// number of open and indeterminate operations, not on the length of the history. Supported are LIN of register,
-    /// g-set and set, SETFULL, LOG, RYW, MR, MW and WFR. For a cas-register, the check finds anomalies but cannot
-    /// prove their absence. The verdict is unknown where it needs the whole history, for example if a value was
-    /// written twice.
+    /// A file is read to its current end; for a growing file, pipe the output of `tail -f -n +1`. The verdict is that of
+    /// a check without this flag, or unknown. An anomaly that later lines can still explain is only noted until the
+    /// input ends. Up to 512 MiB of text are kept and checked again as they grow. Wrack's own JSON Lines can have any
+    /// length with --model and LIN of register, cas-register, g-set and set, SETFULL, LOG, or one of RYW, MR, MW and
+    /// WFR; beyond 4 MiB, their verdict is unknown where it needs the whole history, as for a cas.
     #[arg(long, conflicts_with_all = [
         "parts", "report", "certificate", "consistency", "explain", "failed_cas", "max_states", "ignored",
         "time_limit", "clock_error",

@@ -1,6 +1,6 @@
 //! `wrack check`: checks a history that was recorded elsewhere.
 
-mod document;
+pub mod document;
 mod outcome;
 pub mod unread;
 mod watch;
@@ -8,6 +8,7 @@ mod watch;
 use std::path::Path;
 
 use clap::ValueEnum;
+use wrack_history::check::Check;
 use wrack_history::{Setting, Value, duration, shell};
 use wrack_importers::{Reading, Recorded};
 use wrack_runner::{ANOMALIES, Asked, CheckOptions, Question};
@@ -23,7 +24,37 @@ use watch::Watch;
 pub fn check(designs: &Catalogue, options: &cli::Check) -> Result<Exit, Failure> {
     let sources = parts::sources(&options.histories, options.parts)?;
     let watch = Watch::start(options, sources.len());
-    let mut guess = Guess::of(&sources, options, &watch)?;
+    check_each(designs, options, (&sources, &watch), |checked, options| match checked {
+        Ok(check) => watch.outcome(|outcome| outcome.add(&check, options)),
+        Err(failure) => {
+            watch.outcome(|outcome| outcome.refuse(failure));
+            Ok(())
+        }
+    })?;
+    watch.outcome(|outcome: &mut Outcome| outcome.tell(options, sources.len()))
+}
+
+/// Reads and checks one history, and prints nothing.
+pub fn check_one(
+    designs: &Catalogue,
+    options: &cli::Check,
+    source: Source,
+) -> Result<Check, Failure> {
+    let mut last = None;
+    check_each(designs, options, (&[source], &Watch::default()), |checked, _| {
+        checked.map(|check| last = Some(check))
+    })?;
+    Ok(last.expect("one source is one history"))
+}
+
+/// Passes the outcome of each history to `tell`, with options that name the model.
+fn check_each(
+    designs: &Catalogue,
+    options: &cli::Check,
+    (sources, watch): (&[Source], &Watch),
+    mut tell: impl FnMut(Result<Check, Failure>, &cli::Check) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let mut guess = Guess::of(sources, options, watch)?;
     let named = guess.as_ref().map_or(options.model.as_str(), |guess| guess.model);
     let options = &cli::Check { model: named.to_owned(), ..options.clone() };
     if options.report.is_some() && sources.len() > 1 {
@@ -55,22 +86,24 @@ pub fn check(designs: &Catalogue, options: &cli::Check) -> Result<Exit, Failure>
     let certify = options.certificate.is_some();
     let (guarantees, own) = (guarantees.as_slice(), designs.own());
     let question = Question { model, guarantees, consistency, states_max, certify, own };
-    for source in &sources {
+    for source in sources {
         watch.begin(&source.name);
         match read(source, initial.clone(), options, guess.as_mut()) {
             Ok(imported) => {
                 watch.has_read(&imported);
                 let report = |progress: wrack_runner::Progress<'_>| watch.update(&progress);
-                let beside = CheckOptions { ignored: &ignored, watch: Some(&report) };
+                let clock_error_ns = options.clock_error;
+                let beside =
+                    CheckOptions { ignored: &ignored, clock_error_ns, watch: Some(&report) };
                 let mut check =
                     wrack_runner::check_beside(&source.name, imported.into(), &question, &beside);
                 check.run.replay = again(options);
-                watch.outcome(|outcome| outcome.add(&check, options))?;
+                tell(Ok(check), options)?;
             }
-            Err(failure) => watch.outcome(|outcome| outcome.refuse(failure)),
+            Err(failure) => tell(Err(failure), options)?,
         }
     }
-    watch.outcome(|outcome: &mut Outcome| outcome.tell(options, sources.len()))
+    Ok(())
 }
 
 /// The name of the model, and the initial value of its objects if the model has settings:
@@ -245,7 +278,7 @@ fn read(
         said.for_each(|said| said.words = format!("the model is {model}, {known}"));
     }
     if let Some(error_ns) = options.clock_error {
-        let allowed = imported.allow_clock_error(error_ns);
+        let allowed = imported.assume_clock_error(error_ns);
         allowed.map_err(|reason| Failure::input(format!("{}: {reason}", source.name)))?;
     }
     Ok(imported)

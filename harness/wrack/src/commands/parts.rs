@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
 use wrack_importers::{ImportError, Reading, Recorded};
 
@@ -25,6 +26,8 @@ pub struct Source {
     pub name: String,
     files: Vec<PathBuf>,
     has_parts: bool,
+    /// The content of the single file, if it has been read already.
+    text: Option<Rc<[u8]>>,
 }
 
 /// The histories at these paths. Each file is one history, and so is each folder of a Jepsen run.
@@ -37,7 +40,7 @@ pub fn sources(paths: &[PathBuf], joined: bool) -> Result<Vec<Source>, Failure> 
     if joined && sources.len() > 1 {
         let name = format!("{} and {} more", sources[0].name, sources.len() - 1);
         let files = sources.into_iter().flat_map(|source| source.files).collect();
-        sources = vec![Source { name, files, has_parts: true }];
+        sources = vec![Source { name, files, has_parts: true, text: None }];
     }
     Ok(sources)
 }
@@ -45,19 +48,20 @@ pub fn sources(paths: &[PathBuf], joined: bool) -> Result<Vec<Source>, Failure> 
 fn source(path: &Path) -> Result<Source, Failure> {
     let name = path.display().to_string();
     if !path.is_dir() {
-        return Ok(Source { name, files: vec![path.to_owned()], has_parts: false });
+        return Ok(Source { name, files: vec![path.to_owned()], has_parts: false, text: None });
     }
     if let Some(file) = of_jepsen(path) {
         return Ok(Source {
             name: file.display().to_string(),
             files: vec![file],
             has_parts: false,
+            text: None,
         });
     }
     let mut files = Vec::new();
     find(path, &mut files)?;
     if !files.is_empty() {
-        return Ok(Source { name, files, has_parts: true });
+        return Ok(Source { name, files, has_parts: true, text: None });
     }
     Err(Failure::input(match runs(path).as_slice() {
         [] => format!(
@@ -127,8 +131,17 @@ pub fn failure(error: ImportError) -> Failure {
 }
 
 impl Source {
+    /// The history in a file whose content has been read already.
+    pub fn of_text(path: &Path, text: Rc<[u8]>) -> Self {
+        let (name, files) = (path.display().to_string(), vec![path.to_owned()]);
+        Self { name, files, has_parts: false, text: Some(text) }
+    }
+
     /// Reads the events as recorded. `reading` does not need to name a model.
     pub fn read(&self, reading: &Reading<'_>) -> Result<Recorded, Failure> {
+        if let Some(text) = &self.text {
+            return Recorded::of_file(&self.name, &text[..], reading).map_err(failure);
+        }
         let parts = self.files.iter().map(|path| open(path));
         let mut parts = parts.collect::<Result<Vec<_>, _>>()?;
         let recorded = match (self.has_parts, parts.pop()) {

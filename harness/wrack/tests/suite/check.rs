@@ -374,11 +374,3 @@ fn a_history_without_its_end_is_invalid_or_unknown() {
     assert_eq!(empty.code, 2, "{}", empty.out);
     assert!(empty.out.contains("no operation ended ok"), "{}", empty.out);
 }
-
-#[test]
-fn follow_refuses_unsupported_models_and_formats() {
-    let ran = follow(2, &["--model", "queue"]);
-    assert_eq!(ran.code, 64, "{}", ran.err);
-    assert!(ran.err.contains("LIN of the model queue needs the whole history"), "{}", ran.err);
-    assert_eq!(check("etcd-fresh.log", &["--model", "cas-register", "--follow"]).code, 65);
-}

@@ -20,6 +20,7 @@ use crate::commands::now;
 use crate::exit::Exit;
 
 /// The progress of a running check.
+#[derive(Default)]
 pub struct Watch(Arc<Mutex<State>>);
 
 #[derive(Default)]
