@@ -1,6 +1,6 @@
 //! The result of `wrack check` as text for a terminal.
 
-use wrack_history::check::Check;
+use wrack_history::check::{Assumption, Check, UNUSED};
 use wrack_history::verdict::Counterexample;
 use wrack_history::{Anomaly, Judgement, Verdict};
 
@@ -11,11 +11,13 @@ const KEYS_MAX: usize = 20;
 
 /// The report of an imported history as plain text for a terminal.
 ///
-/// Shape: the first line is the file and its verdict. Anomalies, keys with violations, guarantees and
-/// assumptions follow; `explain` adds a minimal counterexample for each anomaly.
+/// Shape: the first line is the file and its verdict. What was not used, anomalies, keys with
+/// violations, guarantees and assumptions follow; `explain` adds a minimal counterexample for each anomaly.
 pub fn text(check: &Check, explain: bool) -> String {
     let run = &check.run;
     let mut lines = vec![first_line(check)];
+    let (unused, assumed): (Vec<_>, Vec<_>) = check.assumed.iter().partition(|one| is_unused(one));
+    lines.extend(unused.iter().map(|one| format!("  {}", one.words)));
     if run.verdict != Verdict::Valid {
         lines.push(format!("  {}", summary::examined_of(run)));
     }
@@ -38,9 +40,14 @@ pub fn text(check: &Check, explain: bool) -> String {
     if (run.judgements.len() > 1 || has_bound) && check.levels.is_empty() {
         lines.extend(section("guarantees", run.judgements.iter().map(promise)));
     }
-    let assumed = check.assumed.iter();
+    let assumed = assumed.iter();
     lines.extend(section("assumed", assumed.map(|a| format!("{:<11} {}", a.name, a.words))));
     document(lines)
+}
+
+/// Whether an assumption names a part of the input that was not judged.
+fn is_unused(Assumption { name, value, .. }: &Assumption) -> bool {
+    *name == UNUSED || *name == "answers" && *value == "ignored".into()
 }
 
 /// The file, its verdict, and the reason or evidence for it.

@@ -75,9 +75,10 @@ pub(crate) fn of(operation: &Operation) -> String {
     if operation.key.is_empty() { String::new() } else { format!(" of {}", operation.key) }
 }
 
-/// The time at which the client received the outcome: `12.031 s`.
+/// The time at which the client received the outcome: `12.031 s`. It has enough digits to differ from
+/// the invocation, and so from the end of each operation that precedes this one.
 pub(crate) fn done_at(operation: &Operation) -> String {
-    seconds(operation.complete.ns)
+    Moments::of([operation]).at(operation.complete.ns)
 }
 
 /// The operation as a clause, with its completion time if it has one.

@@ -28,7 +28,8 @@ impl Recording {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Assumption {
     /// The subject: `format`, `model`, `initial`, `failed_cas`, `nil_reads`, `keys`, `times` (see
-    /// [`SESSIONS_ONLY`]), `unit`, `order`, `clocks`, `processes`, `writes`, `nemesis`.
+    /// [`SESSIONS_ONLY`]), `unit`, `other_unit`, `order`, `clocks`, `processes`, `clients`, `writes`,
+    /// `nemesis`, `fields`, `errors`, `echoes`, `example`, `unused`, `doubt`.
     pub name: &'static str,
     /// The assumed value.
     pub value: Value,
@@ -40,6 +41,21 @@ pub struct Assumption {
 /// Its sessions become its processes. The order between operations of different processes then has
 /// no meaning.
 pub const SESSIONS_ONLY: &str = "sessions";
+
+/// The name of an assumption that lists the fields, results or files that were not used.
+#[doc(hidden)]
+pub const UNUSED: &str = "unused";
+/// The name of the assumption that the times may have another unit. Its value is a pair: the unit
+/// that was used and the other one, in nanoseconds.
+#[doc(hidden)]
+pub const OTHER_UNIT: &str = "other_unit";
+/// The name of the assumption that the times do not order the operations.
+#[doc(hidden)]
+pub const DOUBT: &str = "doubt";
+/// The name of the assumption that lists the names of clients. Its value has pairs of a session and
+/// a name.
+#[doc(hidden)]
+pub const CLIENTS: &str = "clients";
 
 impl Assumption {
     /// Whether this says that only the order within each process is known.

@@ -14,7 +14,14 @@ pub fn canonical(operation: &mut Operation, function: &Function) -> Result<(), S
         Takes::Nothing => *argument = Value::Nil,
         Takes::Value => {}
         Takes::Amount(times) => *argument = amount(argument, times)?,
-        Takes::Cas if argument.as_pair().is_some() => {}
+        Takes::Cas if argument.as_pair().is_some() => {
+            let map = argument.as_list().filter(|parts| parts[0].as_pair().is_some());
+            let names = [["expected", "new"], ["old", "new"], ["from", "to"]];
+            if let Some(pair) = map.and_then(|map| names.iter().find_map(|names| parts(map, names)))
+            {
+                *argument = pair;
+            }
+        }
         Takes::Cas => {
             return Err(format!("the argument of a cas must be [expected new], not {argument}"));
         }

@@ -17,6 +17,12 @@ pub enum Field {
     Value,
     Argument,
     Result,
+    /// The value that a cas compares with.
+    Expected,
+    /// The value that a cas writes.
+    New,
+    /// Whether a read found a value.
+    Found,
     /// The time of the invocation. A record with this field is a whole operation.
     Call,
     Return,
@@ -29,78 +35,60 @@ pub enum Field {
 }
 
 /// Number of fields.
-pub const COUNT: usize = 13;
+pub const COUNT: usize = 16;
 
-/// The names of each field, in the order of [`Field`]. The first one is the name that Wrack writes.
-const NAMES: [(Field, &[&str]); COUNT] = [
-    (Field::Type, &["type", "event", "kind", "phase"]),
+/// How certain the meaning of a name is. Of two names with one meaning, the higher one has it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Rank {
+    /// The name has other meanings, too.
+    Weak,
+    Common,
+    /// Jepsen uses the name.
+    Jepsen,
+    /// `--field` gives the meaning.
+    Given,
+}
+
+/// What a name says about its field.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Meaning {
+    pub field: Field,
+    pub rank: Rank,
+    /// The unit of a time, in nanoseconds.
+    pub unit_ns: Option<u64>,
+}
+
+/// The common and the weak names of each field, in the order of [`Field`]. The first one is the name
+/// that Wrack writes.
+const NAMES: [(Field, &str, &str); COUNT] = [
+    (Field::Type, "type", "event kind phase"),
     (
         Field::Process,
-        &[
-            "process",
-            "client",
-            "clientid",
-            "processid",
-            "proc",
-            "thread",
-            "threadid",
-            "worker",
-            "workerid",
-            "user",
-        ],
+        "process client clientid processid proc thread threadid worker workerid goroutine",
+        "user pid tid",
     ),
-    (
-        Field::Function,
-        &["f", "op", "operation", "function", "func", "method", "action", "command", "cmd"],
-    ),
-    (Field::Key, &["key", "k", "object", "register", "variable", "item"]),
-    (Field::Value, &["value", "v", "val"]),
-    (Field::Argument, &["argument", "arg", "args", "input", "in", "request"]),
-    (Field::Result, &["result", "output", "out", "response", "answer", "reply"]),
-    (
-        Field::Call,
-        &[
-            "call",
-            "start",
-            "invoke",
-            "invoked",
-            "begin",
-            "begun",
-            "started",
-            "calltime",
-            "starttime",
-            "invoketime",
-            "callts",
-            "startts",
-        ],
-    ),
-    (
-        Field::Return,
-        &[
-            "return",
-            "end",
-            "ret",
-            "returned",
-            "complete",
-            "completed",
-            "finish",
-            "finished",
-            "ended",
-            "returntime",
-            "endtime",
-            "completetime",
-            "returnts",
-            "endts",
-            "stop",
-        ],
-    ),
-    (Field::Time, &["time", "timestamp", "ts", "at", "clock"]),
-    (Field::Index, &["index", "idx", "seq", "sequence"]),
-    (Field::Outcome, &["outcome", "status", "ok", "success", "state"]),
-    (Field::Error, &["error", "err", "exception", "reason"]),
+    (Field::Function, "f op operation function func optype", "method action command cmd"),
+    (Field::Key, "key k", "object register variable item"),
+    (Field::Value, "value val", "v"),
+    (Field::Argument, "argument arg args input", "in request"),
+    (Field::Result, "result output response answer reply", "out"),
+    (Field::Expected, "expected expect expectedvalue", "old oldvalue"),
+    (Field::New, "new newvalue", ""),
+    (Field::Found, "found exists", ""),
+    (Field::Call, "call start invoke invoked begin begun started", ""),
+    (Field::Return, "return end complete completed finish finished ended stop", "ret returned"),
+    (Field::Time, "time timestamp", "ts at clock"),
+    (Field::Index, "index idx", "seq sequence"),
+    (Field::Outcome, "outcome status ok success", "state"),
+    (Field::Error, "error err exception errormessage errmsg timedout", "reason"),
 ];
 
-const UNITS: [(&str, u64); 13] = [
+const OF_JEPSEN: [&str; 7] = ["type", "process", "f", "key", "value", "index", "time"];
+
+/// Words that can follow the name of a time: `started_at`.
+const OF_TIMES: [&str; 5] = ["", "time", "timestamp", "ts", "at"];
+
+const UNITS: [(&str, u64); 14] = [
     ("nanoseconds", 1),
     ("nanos", 1),
     ("ns", 1),
@@ -112,31 +100,84 @@ const UNITS: [(&str, u64); 13] = [
     ("millis", MILLISECOND),
     ("ms", MILLISECOND),
     ("seconds", SECOND),
+    ("secs", SECOND),
     ("sec", SECOND),
     ("s", SECOND),
 ];
 
 impl Field {
-    /// The name that Wrack writes.
-    pub fn name(self) -> &'static str {
-        NAMES[self as usize].1[0]
+    /// All fields.
+    pub fn all() -> impl Iterator<Item = Self> {
+        NAMES.iter().map(|(field, ..)| *field)
     }
 
-    /// The field with this name, and the unit that the name contains, in nanoseconds.
-    pub fn by_name(name: &str) -> Option<(Self, Option<u64>)> {
-        let plain: String =
-            name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect();
-        let find = |name: &str| {
-            NAMES.iter().find(|(_, names)| names.contains(&name)).map(|(field, _)| *field)
-        };
-        if let Some(field) = find(&plain) {
-            return Some((field, None));
-        }
-        UNITS.iter().find_map(|(unit, ns)| {
-            let field = find(plain.strip_suffix(unit)?)?;
-            matches!(field, Self::Call | Self::Return | Self::Time).then_some((field, Some(*ns)))
-        })
+    /// The name that Wrack writes.
+    pub fn name(self) -> &'static str {
+        NAMES[self as usize].1.split(' ').next().expect("a field has a name")
     }
+
+    fn is_time(self) -> bool {
+        matches!(self, Self::Call | Self::Return | Self::Time)
+    }
+}
+
+impl Meaning {
+    /// The meaning of a name, if it is a common one.
+    pub fn of(name: &str) -> Option<Self> {
+        let plain = letters(name);
+        let find = |name: &str, unit_ns| {
+            NAMES.iter().find_map(|(field, common, weak)| {
+                let rank = match () {
+                    () if has(common, name) && OF_JEPSEN.contains(&plain.as_str()) => Rank::Jepsen,
+                    () if has(common, name) => Rank::Common,
+                    () => has(weak, name).then_some(Rank::Weak)?,
+                };
+                Some(Self { field: *field, rank, unit_ns })
+            })
+        };
+        let time = |name: &str, unit_ns| {
+            let mut found =
+                OF_TIMES.iter().filter_map(|end| find(name.strip_suffix(end)?, unit_ns));
+            found.find(|meaning| meaning.field.is_time())
+        };
+        let with_unit =
+            || UNITS.iter().find_map(|(unit, ns)| time(plain.strip_suffix(unit)?, Some(*ns)));
+        find(&plain, None).or_else(|| time(&plain, None)).or_else(with_unit)
+    }
+
+    /// The meaning that the user gives to a name.
+    pub fn given(field: Field, name: &str) -> Self {
+        let unit_ns = words(name).last().and_then(|word| unit(word));
+        Self { field, rank: Rank::Given, unit_ns }
+    }
+}
+
+/// The nanoseconds of the unit with this name.
+pub fn unit(word: &str) -> Option<u64> {
+    UNITS.iter().find(|(unit, _)| *unit == word).map(|(_, ns)| *ns)
+}
+
+/// Whether a list of words, separated by white space, contains this one.
+pub fn has(list: &str, word: &str) -> bool {
+    list.split_ascii_whitespace().any(|one| one == word)
+}
+
+/// The letters and digits of a text in lower case.
+pub fn letters(text: &str) -> String {
+    text.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+}
+
+/// The words of a name in lower case: `traceID`, `trace_id` and `Trace ID` have the same two.
+pub fn words(name: &str) -> Vec<String> {
+    let (mut spaced, mut last) = (String::new(), ' ');
+    for letter in name.chars() {
+        if last.is_lowercase() && letter.is_uppercase() {
+            spaced.push(' ');
+        }
+        spaced.push(if letter.is_alphanumeric() { letter } else { ' ' });
+        last = letter;
+    }
+    spaced.split_whitespace().map(str::to_lowercase).collect()
 }
 
 #[cfg(test)]
@@ -145,20 +186,26 @@ mod tests {
 
     #[test]
     fn a_field_is_recognised_by_many_names() {
-        let check = |name, expected| assert_eq!(Field::by_name(name), expected, "{name}");
+        let check = |name, expected| {
+            assert_eq!(Meaning::of(name).map(|one| (one.field, one.unit_ns)), expected, "{name}");
+        };
         check("process", Some((Field::Process, None)));
         check(" Client ID ", Some((Field::Process, None)));
         check("start_time_ms", Some((Field::Call, Some(MILLISECOND))));
+        check("finishedAt", Some((Field::Return, None)));
+        check("endTs", Some((Field::Return, None)));
         check("Return (µs)", Some((Field::Return, Some(MICROSECOND))));
         check("args", Some((Field::Argument, None)));
-        check("keys", None);
-        check("colour", None);
+        for unknown in ["keys", "colour", "response_time", ""] {
+            check(unknown, None);
+        }
     }
 
     #[test]
     fn names_are_in_the_order_of_fields_and_each_name_is_unique() {
-        let mut names: Vec<&str> = NAMES.iter().flat_map(|(_, names)| *names).copied().collect();
-        assert!(NAMES.iter().enumerate().all(|(at, (field, _))| *field as usize == at));
+        let lists = NAMES.iter().flat_map(|(_, common, weak)| [common, weak]);
+        let mut names: Vec<&str> = lists.flat_map(|list| list.split_whitespace()).collect();
+        assert!(Field::all().enumerate().all(|(at, field)| field as usize == at));
         names.sort_unstable();
         assert!(names.windows(2).all(|pair| pair[0] != pair[1]), "{names:?}");
     }

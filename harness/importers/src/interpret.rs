@@ -14,8 +14,8 @@
 //!   after a failed precondition (code 22 of Maelstrom) or an absent key (code 20), the cas
 //!   observed the object. A read that failed because its key does not exist observed nil, unless
 //!   failures are ignored.
-//! - **Results of additions to a counter** are the new sum, unless each result equals the added
-//!   amount.
+//! - **Results of additions to a counter** are the new sum, unless they share their field with
+//!   the argument and each equals the added amount. The same holds for the offsets of a log.
 //!
 //! Any other operation that ended `:fail` had no effect. An indeterminate operation stays open to
 //! the end.
@@ -29,9 +29,11 @@ use wrack_history::value::Value;
 use super::canonical::canonical;
 use super::failures::Failures;
 use super::recorder::Recorder;
+use super::records::Notes;
 use super::source::Place;
+use super::unused::Account;
 use super::vocabulary::{Function, Gives, Keys, Takes, Vocabulary};
-use super::{Assumption, Format, Imported, Reading, Stop, sessions, transactions};
+use super::{Assumption, Format, Imported, Reading, Stop, example, sessions, transactions};
 
 /// Converts a recorded history to the form that a model expects.
 pub fn interpret(
@@ -40,8 +42,12 @@ pub fn interpret(
     reading: &Reading<'_>,
 ) -> Result<Imported, Stop> {
     let completed_only = recorder.has_completions_only();
-    let Recorder { mut history, places, keys, timed, untimed, .. } = recorder;
+    let clients = recorder.named();
+    let Recorder { mut history, places, keys, timed, untimed, columns, notes, .. } = recorder;
     let operations = &mut history.operations;
+    if reading.model == "log" {
+        offsets(operations, &notes);
+    }
     let vocabulary = Vocabulary::of(reading.model);
     // Only the workload for long forks gives its transactions other names than `txn`.
     let forks = vocabulary.is_some_and(|vocabulary| vocabulary.implied().is_some())
@@ -53,15 +59,26 @@ pub fn interpret(
     let kept = separate(vocabulary, &functions, operations, keys);
     let conventions = super::conventions::apply(reading, operations, &places)?;
     let failed_cas = reading.failed_cas.or(format.failed_cas);
-    if echoes(&functions, operations) {
-        let sums = operations.iter_mut().zip(&functions).filter(|(_, one)| one.gives == Gives::Sum);
-        sums.for_each(|(operation, _)| operation.result = Value::Nil);
-    }
+    let echoes = echoes(&functions, operations, &notes);
     let mut failures = Failures::default();
+    let mut account = Account::default();
+    account.is_own = recorder.line.is_none() && columns.records > 0;
+    account.has_initial = reading.initial.is_some();
+    account.lacks_keys = kept.as_ref().is_some_and(|keys| keys.value == "none".into());
     for ((operation, function), place) in operations.iter_mut().zip(&functions).zip(&places) {
-        canonical(operation, function).map_err(|reason| Stop::at(*place, reason))?;
-        failures.decide(operation, function, failed_cas);
+        account.watch(operation, (function, *place), |operation| {
+            canonical(operation, function).map_err(|why| columns.explain(Stop::at(*place, why)))?;
+            failures.decide(operation, function, failed_cas);
+            Ok(())
+        })?;
     }
+    let unused = account.close(&columns)?;
+    if account.is_own && reading.initial.is_none() {
+        zero_is_written(operations, &functions, &places)?;
+    }
+    let first = operations.first().zip(places.first());
+    let has_times = timed > 0 && untimed == 0;
+    let example = first.map(|first| example::assumption(first, &clients, has_times));
     let reads = |function: &&Function| matches!(function.gives, Gives::Read | Gives::Transaction);
     let initial = match (&reading.initial, recorder.initial) {
         (Some(initial), _) => initial.clone(),
@@ -81,7 +98,8 @@ pub fn interpret(
         true => Some(sessions::times(completed_only)),
         false => times(timed, untimed),
     });
-    assumed.extend(recorder.assumed);
+    assumed.extend(columns.assumption().into_iter().chain(recorder.assumed));
+    assumed.extend([echoes, example, unused].into_iter().flatten());
     Ok(Imported { history, format, initial, assumed })
 }
 
@@ -158,11 +176,71 @@ fn unknown(
     })
 }
 
-/// Whether each addition returns the added amount or nothing. Jepsen's clients repeat their value
-/// this way.
-fn echoes(functions: &[&Function], operations: &[Operation]) -> bool {
-    let mut sums = operations.iter().zip(functions).filter(|(_, one)| one.gives == Gives::Sum);
-    sums.all(|(Operation { argument, result, .. }, _)| result.is_nil() || result == argument)
+/// Removes the results of additions if each one is the added amount, and has no field of its own.
+/// Jepsen's clients repeat their value this way.
+fn echoes(
+    functions: &[&Function],
+    operations: &mut [Operation],
+    notes: &Notes,
+) -> Option<Assumption> {
+    let is_sum = |function: &Function| function.gives == Gives::Sum;
+    let counter = Vocabulary::of("counter").expect("it is a model");
+    let adds = |name: &SmolStr| counter.function(name).is_some_and(is_sum);
+    let mut sums = functions.iter().zip(&*operations).filter(|(function, _)| is_sum(function));
+    if notes.answered.iter().any(adds)
+        || sums
+            .any(|(_, Operation { argument, result, .. })| !result.is_nil() && result != argument)
+    {
+        return None;
+    }
+    let sums = functions.iter().zip(operations).filter(|(function, _)| is_sum(function));
+    let count = sums.filter_map(|(_, one)| std::mem::take(&mut one.result).as_integer()).count();
+    (count > 0 && !notes.copied.iter().any(adds)).then(|| Assumption {
+        name: "echoes",
+        value: (count as i64).into(),
+        words: "each addition returns its own amount, so these results are no sums".into(),
+    })
+}
+
+/// Makes the appends to a log sends, whose results are offsets, unless they only repeat their values.
+fn offsets(operations: &mut [Operation], notes: &Notes) {
+    let is_append = |name: &SmolStr| name.eq_ignore_ascii_case("append") || name == "app";
+    let has_offset =
+        |one: &Operation| is_append(&one.function) && one.result.as_integer().is_some();
+    let are_offsets = notes.answered.iter().any(is_append)
+        || operations.iter().any(|one| has_offset(one) && one.result != one.argument);
+    for operation in operations {
+        if are_offsets && has_offset(operation) {
+            operation.function = SmolStr::new_static("send");
+        } else if notes.copied.contains(&operation.function) && operation.function == "send" {
+            operation.result = Value::Nil;
+        }
+    }
+}
+
+/// Errors: reads return a 0 that nothing writes, and never nil. Programs in Go and C record a missing
+/// value like this, but it can also be an anomaly.
+fn zero_is_written(
+    operations: &[Operation],
+    functions: &[&Function],
+    places: &[Place],
+) -> Result<(), Stop> {
+    let zero = Value::Integer(0);
+    let reads = |value: &Value| {
+        let mut all = functions.iter().zip(operations);
+        all.position(|(of, one)| of.gives == Gives::Read && one.is_ok() && one.result == *value)
+    };
+    let writes = |Operation { argument, .. }: &Operation| {
+        *argument.as_pair().map_or(argument, |(_, new)| new) == zero
+    };
+    match reads(&zero) {
+        Some(at) if !operations.iter().any(writes) && reads(&Value::Nil).is_none() => {
+            Err(Stop::at(places[at], "this read returns 0, which no operation writes").suggest(
+                "use --initial 0 if objects start at 0, or --initial null if they start empty",
+            ))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Sets the key of each operation, if the history has keys.

@@ -13,8 +13,10 @@ use smol_str::SmolStr;
 use wrack_history::value::Value;
 
 use super::clock;
+use super::columns::Columns;
 use super::edn::{Reader, Token, whole};
 use super::event::{Event, Kind, Subject};
+use super::fields::Field;
 use super::forms::{Form, Forms, Notation};
 use super::recorder::Recorder;
 use super::source::Source;
@@ -44,7 +46,8 @@ pub fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop
     recorder.line = Some(line);
     let mut forms = Forms::new(source, Notation::Edn);
     while let Some(form) = forms.next_form()? {
-        recorder.event(form.place, event(form)?)?;
+        let event = event(form, &mut recorder.columns)?;
+        recorder.event(form.place, event)?;
     }
     Ok(())
 }
@@ -67,16 +70,19 @@ pub fn written(value: &Value) -> String {
 /// The example in errors.
 const SAMPLE: &str = "write it like {:type :invoke, :process 0, :f :write, :value 1}";
 
-fn event(form: Form<'_>) -> Result<Event, Stop> {
+fn event(form: Form<'_>, columns: &mut Columns) -> Result<Event, Stop> {
     let (mut kind, mut subject) = (None, None);
     let mut event = Event::default();
     // Errors that apply only to events of clients.
     let (mut of_function, mut of_value, mut of_time) = (None, None, None);
+    let (has_layout, mut others, mut given) =
+        (columns.layout.names_fields(), Vec::new(), Vec::new());
     Reader::new(form).map(|reader, at, key| {
-        let Token::Keyword(key) = key else {
-            return reader.skip();
+        let key = match key {
+            Token::Keyword(key) => key,
+            _ => &form.text[at..reader.next_word()],
         };
-        match key {
+        match if has_layout { renamed(key, columns, form)? } else { key } {
             "type" => kind = Some(read_kind(reader)?),
             "process" => subject = Some(read_subject(reader)?),
             "f" => (event.function, of_function) = read_function(reader)?,
@@ -95,7 +101,9 @@ fn event(form: Form<'_>) -> Result<Event, Stop> {
             }
             "error" => event.error = read_error(reader)?,
             "" => return Err(reader.wrong(at, "this keyword has no name")),
-            _ => return reader.skip(),
+            "given argument" => given.push((Kind::Invoke, reader.value()?)),
+            "given result" => given.push((Kind::Ok, reader.value()?)),
+            _ => others.push((key, reader.skipped()?)),
         }
         Ok(())
     })?;
@@ -106,8 +114,32 @@ fn event(form: Form<'_>) -> Result<Event, Stop> {
         let needs_value = matches!(event.kind, Kind::Invoke | Kind::Ok);
         let mistake = of_function.or(of_value.filter(|_| needs_value)).or(of_time);
         mistake.map_or(Ok(()), Err)?;
+        if let Some((_, value)) = given.into_iter().find(|(kind, _)| *kind == event.kind) {
+            event.value = value;
+        }
+        columns.records += 1;
+        for (key, text) in others {
+            columns.skip(key.trim(), text, form.place)?;
+        }
     }
     Ok(event)
+}
+
+/// The name under which a key is read if `--field` is used; a name that has no meaning if the key is
+/// ignored, or if another key has taken its meaning. No keyword contains a space.
+fn renamed<'k>(key: &'k str, columns: &mut Columns, form: Form<'_>) -> Result<&'k str, Stop> {
+    let layout = &columns.layout;
+    let Some(field) = layout.meaning(key).map(|meaning| meaning.field) else {
+        let is_taken = layout.fields.iter().any(|(field, _)| field.name() == key);
+        return Ok(if is_taken || layout.ignores(key) { "not used" } else { key });
+    };
+    let at = columns.find(key, form.place, || None)?;
+    columns.all[at].use_as(field);
+    Ok(match field {
+        Field::Argument => "given argument",
+        Field::Result => "given result",
+        field => field.name(),
+    })
 }
 
 /// Reads the type of an event.

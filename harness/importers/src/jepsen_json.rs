@@ -18,9 +18,12 @@ use serde_json::value::RawValue;
 use smol_str::SmolStr;
 use wrack_history::value::Value;
 
+use super::columns::Columns;
 use super::event::{Event, Kind, Subject};
+use super::fields::Meaning;
 use super::forms::{Form, Forms, Notation, first_object};
 use super::recorder::Recorder;
+use super::records::{Name, is_no_error};
 use super::source::Source;
 use super::{Format, Read, Stop, clock, contains, edn, records};
 
@@ -49,8 +52,13 @@ fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
     recorder.line = Some(line);
     let mut forms = Forms::new(source, Notation::Json);
     while let Some(form) = forms.next_form()? {
-        match event(form)? {
-            Some(event) => recorder.event(form.place, event)?,
+        let is_usual =
+            !recorder.columns.layout.names_fields() && recorder.notes.are_events != Some(false);
+        match is_usual.then(|| event(form, &mut recorder.columns)).transpose()?.flatten() {
+            Some(event) => {
+                recorder.notes.are_events = Some(true);
+                recorder.event(form.place, event)?;
+            }
             // The object has other field names, or is a nemesis event, whose value can have any
             // form.
             None => records::object(form, recorder)?,
@@ -65,46 +73,80 @@ pub fn line(process: u32, function: &str, value: &Value) -> String {
     format!(r#"{{"type":"invoke","process":{process},"f":"{function}","value":{value}}}"#)
 }
 
-#[derive(Deserialize)]
+/// An object with Jepsen's names.
+#[derive(Default)]
 struct Line<'a> {
-    #[serde(borrow, rename = "type")]
-    kind: Cow<'a, str>,
-    process: u32,
-    #[serde(borrow, rename = "f", default)]
-    function: Option<Cow<'a, str>>,
-    #[serde(default)]
-    value: Foreign,
-    #[serde(default)]
-    key: Option<Foreign>,
-    #[serde(default)]
-    index: Option<u64>,
-    #[serde(borrow, default)]
+    kind: Option<Name<'a>>,
+    process: Option<u32>,
+    function: Option<Option<Name<'a>>>,
+    value: Option<Foreign>,
+    key: Option<Option<Foreign>>,
+    index: Option<Option<u64>>,
     time: Option<&'a RawValue>,
-    #[serde(borrow, default)]
     error: Option<&'a RawValue>,
+    /// The entries with other names.
+    others: Vec<(Cow<'a, str>, &'a RawValue)>,
 }
 
-/// The event of an object in Jepsen's format; `None` if the object has another format.
+/// Reads the entries of an object into a line.
+impl<'de> Visitor<'de> for &mut Line<'de> {
+    type Value = ();
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
+        while let Some(Name(name)) = map.next_key()? {
+            match &*name {
+                "type" if self.kind.is_none() => self.kind = Some(map.next_value()?),
+                "process" if self.process.is_none() => self.process = Some(map.next_value()?),
+                "f" if self.function.is_none() => self.function = Some(map.next_value()?),
+                "value" if self.value.is_none() => self.value = Some(map.next_value()?),
+                "key" if self.key.is_none() => self.key = Some(map.next_value()?),
+                "index" if self.index.is_none() => self.index = Some(map.next_value()?),
+                "time" if self.time.is_none() => self.time = Some(map.next_value()?),
+                "error" if self.error.is_none() => self.error = Some(map.next_value()?),
+                _ => self.others.push((name, map.next_value()?)),
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The event of an object in Jepsen's format; `None` if the object has another format, or other
+/// fields with a meaning.
 ///
 /// Errors: the text is not valid JSON.
-fn event(form: Form<'_>) -> Result<Option<Event>, Stop> {
-    let line = match serde_json::from_str::<Line<'_>>(form.text) {
-        Ok(line) => line,
+fn event(form: Form<'_>, columns: &mut Columns) -> Result<Option<Event>, Stop> {
+    let mut line = Line::default();
+    match serde_json::Deserializer::from_str(form.text).deserialize_map(&mut line) {
+        Ok(()) => {}
         Err(error) if error.is_data() => return Ok(None),
         Err(error) => return Err(malformed(form, &error)),
-    };
-    let Some(kind) = Kind::by_name(&line.kind) else { return Ok(None) };
+    }
+    let kind = line.kind.and_then(|Name(kind)| Kind::by_name(&kind));
     let time = line.time.map_or(Ok(None), |time| clock::of_event(time.get()));
-    let Ok(time) = time else { return Ok(None) };
+    let (Some(kind), Some(process), Ok(time)) = (kind, line.process, time) else { return Ok(None) };
+    for (name, _) in &line.others {
+        let at = columns.find(name, form.place, || Meaning::of(name))?;
+        if columns.all[at].meaning.is_some() {
+            return Ok(None);
+        }
+    }
+    columns.records += 1;
+    for (name, raw) in &line.others {
+        columns.skip(name, raw.get(), form.place)?;
+    }
     Ok(Some(Event {
         kind,
-        subject: Subject::Client(line.process),
-        function: line.function.unwrap_or_default().trim().into(),
-        value: line.value.0,
-        key: line.key.map(|key| key.0),
-        index: line.index,
+        subject: Subject::Client(process),
+        function: line.function.flatten().map(|Name(name)| name.trim().into()).unwrap_or_default(),
+        value: line.value.unwrap_or_default().0,
+        key: line.key.flatten().map(|key| key.0),
+        index: line.index.flatten(),
         time,
-        error: line.error.map(RawValue::get).filter(|error| *error != "null").map(SmolStr::new),
+        error: line.error.map(RawValue::get).filter(|error| !is_no_error(error)).map(SmolStr::new),
     }))
 }
 

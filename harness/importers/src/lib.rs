@@ -12,6 +12,7 @@
 mod awdit;
 mod canonical;
 mod clock;
+mod columns;
 mod conventions;
 mod dbcop;
 mod dbcop_text;
@@ -19,6 +20,7 @@ mod drain;
 mod edn;
 mod etcd;
 mod event;
+mod example;
 mod failures;
 mod faults;
 mod fields;
@@ -29,6 +31,7 @@ mod jepsen_edn;
 mod jepsen_json;
 mod jepsen_log;
 mod kafka;
+mod layout;
 mod order;
 mod parts;
 mod plume;
@@ -42,6 +45,7 @@ mod synth_txn;
 mod table;
 mod transactions;
 mod unfold;
+mod unused;
 mod vocabulary;
 mod wrack;
 mod zstd;
@@ -58,10 +62,13 @@ use wrack_history::value::Value;
 
 pub use guess::model_of_results;
 use interpret::interpret;
+pub use layout::Layout;
 use parts::Part;
 pub use parts::{Recorded, read_parts};
 use recorder::Recorder;
 use source::{Place, Source, small};
+#[doc(hidden)]
+pub use unused::assumption as unused;
 use vocabulary::Vocabulary;
 
 /// All formats, in the order in which they are tried if the format is not given. A more specific
@@ -295,10 +302,32 @@ impl Stop {
     }
 }
 
-/// Replaces control characters, which could change the state of a terminal.
+/// Replaces control characters, which could change the state of a terminal. A long text quotes a long
+/// part of the file, and loses its middle.
 fn plain(text: &str) -> String {
+    const KEPT: usize = 200;
     let steers = |c: char| c.is_control() && c != '\t';
+    let start = text.char_indices().nth(KEPT).map_or(text.len(), |(at, _)| at);
+    let end = text.char_indices().nth_back(KEPT).map_or(0, |(at, _)| at);
+    let text = if start < end { &format!("{}…{}", &text[..start], &text[end..]) } else { text };
     text.replace(steers, "\u{fffd}")
+}
+
+/// The start of a text that a sentence quotes.
+fn cut(text: &str) -> String {
+    const CHARS_MAX: usize = 60;
+    let end = text.char_indices().nth(CHARS_MAX);
+    end.map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+}
+
+/// The first of many names, for a sentence.
+fn some_of(names: &[impl AsRef<str>]) -> String {
+    const NAMES_MAX: usize = 12;
+    let shown: Vec<String> = names.iter().take(NAMES_MAX).map(|name| cut(name.as_ref())).collect();
+    match names.len() - shown.len() {
+        0 => shown.join(", "),
+        more => format!("{} and {more} more", shown.join(", ")),
+    }
 }
 
 impl From<CodecError> for Stop {
@@ -320,8 +349,8 @@ impl From<CodecError> for Stop {
 ///
 /// Shape: `path` is used only in errors. Compression and format are recognized from the content.
 /// Operations are in the order of their invocation; an operation without a completion is `info`.
-/// Bounds: the text of an operation has at most 16 MiB and 128 nested brackets. Memory grows only
-/// with the number of operations.
+/// Bounds: the text of an operation has at most 16 MiB and 128 nested brackets. A file has at most
+/// 1,000 different fields, 8 million operations and 4 GiB of text.
 /// Errors: [`ImportError::Malformed`] with the position of the first mistake.
 ///
 /// ```
@@ -375,14 +404,23 @@ fn read_source(
     source: &mut Source<'_>,
     known: Option<&'static Format>,
     reading: &Reading<'_>,
+    layout: &Layout,
 ) -> Result<(&'static Format, Part), Stop> {
     let read = |source: &mut Source<'_>| {
-        let format = known.map_or_else(|| recognise(source), Ok)?;
+        let format = match known.map_or_else(|| recognise(source), Ok) {
+            Err(_) if table::has_header(source.head()?, layout) => &table::FORMAT,
+            format => format?,
+        };
         let part = match format.read {
+            Read::Plain(_) if *layout != Layout::default() => {
+                let reason = format!("the format {} defines its fields and its unit", format.name);
+                return Err(Stop::at(Place::START, reason).suggest("omit --field and --time-unit"));
+            }
             Read::Plain(read) => Part::Plain(read(source)?),
             Read::Recorded(read) => {
-                let mut recorder = Recorder::with_implied(implied(reading.model));
-                read(source, &mut recorder)?;
+                let mut recorder =
+                    Recorder::with_implied(implied(reading.model)).with_layout(layout);
+                read(source, &mut recorder).map_err(|stop| recorder.columns.explain(stop))?;
                 recorder.end_file()?;
                 Part::Recorded(recorder.into())
             }
@@ -412,7 +450,7 @@ fn finish(
     reading: &Reading<'_>,
 ) -> Result<Imported, Stop> {
     if implied(reading.model).is_none() {
-        recorder.says_everything()?;
+        recorder.says_everything().map_err(|stop| recorder.columns.explain(stop))?;
     }
     recorder.finish();
     match reading.model {
@@ -445,8 +483,10 @@ fn recognise(source: &mut Source<'_>) -> Result<&'static Format, Stop> {
         };
         let line: String = String::from_utf8_lossy(line).trim().chars().take(SHOWN_MAX).collect();
         let reason = format!("unknown file format: the file starts with \"{line}\"");
+        let is_row = line.contains([',', ';', '\t']);
+        let or = if is_row { "; --field MEANING=NAME names the columns of a table" } else { "" };
         Stop::at(Place::START, reason)
-            .suggest(format!("{name}; `wrack explain history` describes how to write one"))
+            .suggest(format!("{name}{or}; `wrack explain history` describes how to write one"))
     })
 }
 

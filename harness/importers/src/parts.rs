@@ -5,8 +5,8 @@ use std::io::BufRead;
 use super::recorder::Recorder;
 use super::source::{Place, Source};
 use super::{
-    Assumption, Format, ImportError, Imported, Plain, Read, Reading, Stop, finish, guess, order,
-    plain_imported, read_source,
+    Assumption, Format, ImportError, Imported, Layout, Plain, Read, Reading, Stop, finish, guess,
+    order, plain_imported, read_source,
 };
 
 /// Reads a history that was recorded in several files, such as one per client.
@@ -49,10 +49,22 @@ impl Recorded {
     /// Errors: as [`read`](super::read).
     pub fn of_file(
         path: &str,
-        mut from: impl BufRead,
+        from: impl BufRead,
         reading: &Reading<'_>,
     ) -> Result<Self, ImportError> {
-        let read = |from| read_source(&mut Source::open(from)?, reading.from, reading);
+        Self::of_file_as(path, from, reading, &Layout::default())
+    }
+
+    /// Reads one file whose fields or unit of times the user states.
+    ///
+    /// Errors: as [`read`](super::read).
+    pub fn of_file_as(
+        path: &str,
+        mut from: impl BufRead,
+        reading: &Reading<'_>,
+        layout: &Layout,
+    ) -> Result<Self, ImportError> {
+        let read = |from| read_source(&mut Source::open(from)?, reading.from, reading, layout);
         let (format, part) = read(&mut from).map_err(|stop| stop.in_file(path))?;
         Ok(Self { path: path.to_owned(), names: vec![path.to_owned()], format, part })
     }
@@ -65,11 +77,29 @@ impl Recorded {
         parts: impl IntoIterator<Item = (String, R)>,
         reading: &Reading<'_>,
     ) -> Result<Self, ImportError> {
+        Self::of_parts_as(path, parts, reading, &Layout::default())
+    }
+
+    /// Reads several files whose fields or unit of times the user states.
+    ///
+    /// Errors: as [`read_parts`].
+    pub fn of_parts_as<R: BufRead>(
+        path: &str,
+        parts: impl IntoIterator<Item = (String, R)>,
+        reading: &Reading<'_>,
+        layout: &Layout,
+    ) -> Result<Self, ImportError> {
         let (mut names, mut whole) = (Vec::<String>::new(), None::<(&'static Format, Part)>);
         for (number, (name, mut part)) in (0..).zip(parts) {
             let known = whole.as_ref().map(|(format, _)| *format);
-            let read = read_part(&mut part, number, known, reading).and_then(|(format, part)| {
+            let read = read_part((&mut part, number), known, reading, layout);
+            let read = read.and_then(|(format, mut part)| {
                 has_times(&part, format)?;
+                if let (Some((_, Part::Recorded(all))), Part::Recorded(more)) =
+                    (&mut whole, &mut part)
+                {
+                    all.align(more).map_err(|reason| Stop::at(Place::START, reason))?;
+                }
                 Ok((format, part))
             });
             let (format, part) = read.map_err(|stop| stop.in_file(&name))?;
@@ -177,10 +207,10 @@ impl Part {
 
 /// Reads one file of several.
 fn read_part(
-    from: &mut dyn BufRead,
-    number: u32,
+    (from, number): (&mut dyn BufRead, u32),
     known: Option<&'static Format>,
     reading: &Reading<'_>,
+    layout: &Layout,
 ) -> Result<(&'static Format, Part), Stop> {
     let mut source = Source::open(from)?;
     source.number(number);
@@ -189,7 +219,7 @@ fn read_part(
     let format = reading.from.or(known.filter(|_| is_empty));
     match format.filter(|format| is_empty && matches!(format.read, Read::Plain(_))) {
         Some(format) => Ok((format, Part::Plain(Plain::default()))),
-        None => read_source(&mut source, format, reading),
+        None => read_source(&mut source, format, reading, layout),
     }
 }
 

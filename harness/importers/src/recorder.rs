@@ -8,6 +8,7 @@
 mod fit;
 mod held;
 mod omitted;
+mod ticks;
 mod whole;
 
 use rustc_hash::FxHashMap;
@@ -18,12 +19,17 @@ use wrack_history::operation::{Moment, Operation, Outcome};
 use wrack_history::shared::Shared;
 use wrack_history::value::Value;
 
-use super::clock::{self, Written};
+use super::clock::{Clock, Written};
+use super::columns::Columns;
 use super::event::{Event, Kind, Subject};
+use super::records::Notes;
 use super::source::Place;
-use super::{Assumption, Stop};
+use super::{Assumption, Layout, Stop};
 use fit::Fit;
 use omitted::NO_FUNCTION;
+
+/// Largest number of operations in a history.
+const OPERATIONS_MAX: usize = 8_000_000;
 
 /// Writes the invocation of an operation in a format, from process, function and value.
 pub type Line = fn(u32, &str, &Value) -> String;
@@ -53,6 +59,12 @@ pub struct Recorder {
     pub slack_ns: u64,
     /// Writes an invocation in the format of the file.
     pub line: Option<Line>,
+    /// The fields of the file.
+    pub columns: Columns,
+    /// What the records of a user's program have shown.
+    pub notes: Notes,
+    /// The unit of the times.
+    pub clock: Clock,
     /// The function of operations that do not name one.
     implied: Option<&'static str>,
     /// The position of the first operation without a function.
@@ -67,8 +79,6 @@ pub struct Recorder {
     held: Option<Vec<(Place, Event)>>,
     /// The recorded indexes, as long as each event has one.
     indexes: Vec<u64>,
-    /// The formats of the times.
-    times: clock::Kinds,
     /// Whether the times define the order.
     by_time: bool,
     /// The position of the first operation that has only a completion.
@@ -90,11 +100,33 @@ impl Recorder {
         Self { implied, ..Self::default() }
     }
 
+    /// Applies what the user states about the file.
+    pub fn with_layout(self, layout: &Layout) -> Self {
+        Self { columns: Columns::new(layout.clone()), clock: Clock::new(layout.unit_ns), ..self }
+    }
+
+    /// Errors: the history has no room for another operation.
+    fn has_room(&self, place: Place) -> Result<(), Stop> {
+        let History { operations, nemesis } = &self.history;
+        let held = self.held.as_ref().map_or(0, |events| events.len() / 2);
+        match operations.len() + nemesis.len() + held > OPERATIONS_MAX {
+            true => Err(Stop::at(place, "the history has more than 8 million operations")
+                .suggest("check each key or each part of the run by itself")),
+            false => Ok(()),
+        }
+    }
+
     /// Adds the next event, which is at `place`.
     pub fn event(&mut self, place: Place, mut event: Event) -> Result<(), Stop> {
+        self.has_room(place)?;
         self.number(place, &mut event.subject)?;
+        if let Some(time) = event.time {
+            let [ticks] = self.ticks(place, [time])?;
+            event.time = Some(Written::Ns(ticks));
+        }
         if self.held.is_none() {
-            let goes_back = self.goes_back(&event);
+            // Whole operations are sorted later, and so are the faults between them.
+            let goes_back = !self.by_time && self.goes_back(&event);
             match self.fits(place, &event) {
                 Ok(fit) if !goes_back => {
                     self.record(place, event, fit);
@@ -117,40 +149,37 @@ impl Recorder {
         mut invoke: Event,
         complete: Option<Event>,
     ) -> Result<(), Stop> {
+        self.has_room(place)?;
         self.number(place, &mut invoke.subject)?;
         let process = self.process(place, &invoke)?;
         if invoke.function.is_empty() && self.implied.is_none() {
             return Err(Stop::at(place, NO_FUNCTION));
         }
-        let mut moment = |event: &Event| {
-            let time = event.time.expect("a whole operation has times");
-            self.times.add(time);
-            Moment { index: 0, ns: time.number() }
-        };
-        let (begin, end) = (moment(&invoke), complete.as_ref().map(&mut moment));
-        self.timed += 1 + u64::from(end.is_some());
+        let times = [&invoke, complete.as_ref().unwrap_or(&invoke)];
+        let times = times.map(|event| event.time.expect("a whole operation has times"));
+        let [begin, end] = self.ticks(place, times)?.map(|ns| Moment { index: 0, ns });
+        if end < begin {
+            return Err(Stop::at(place, "this operation returns before it is called"));
+        }
+        self.timed += 1 + u64::from(complete.is_some());
         self.by_time = true;
         self.begin(place, process, begin, invoke);
-        if let (Some(operation), Some(event), Some(end)) =
-            (self.history.operations.last_mut(), complete, end)
-        {
+        if let (Some(operation), Some(event)) = (self.history.operations.last_mut(), complete) {
             complete_with(operation, end, event);
         }
         Ok(())
     }
 
-    /// Sorts and records the held events, and converts all times to nanoseconds.
+    /// Sorts and records the held events, decides what depends on the whole file, and converts all
+    /// times to nanoseconds.
     pub fn end_file(&mut self) -> Result<(), Stop> {
         self.indexes = Vec::new();
         if let Some(events) = self.held.take() {
             self.record_held(events)?;
         }
-        if self.timed > 0
-            && let Some(unit) = clock::settle(&mut self.history, self.times)
-        {
-            let words = format!("the times are read as {unit} since 1970");
-            self.assumed.push(Assumption { name: "unit", value: unit.into(), words });
-        }
+        self.assumed.extend(self.notes.settle(&mut self.history.operations, &self.columns)?);
+        let unit = self.clock.settle(&mut self.history);
+        self.assumed.extend(unit.map_err(|reason| Stop::at(Place::START, reason))?);
         Ok(())
     }
 
@@ -194,7 +223,6 @@ impl Recorder {
         match event.time {
             // If a clock jumps back, the order of the file is kept.
             Some(time) => {
-                self.times.add(time);
                 self.ns = self.ns.max(time.number());
                 self.timed += u64::from(counts);
             }

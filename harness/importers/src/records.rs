@@ -8,25 +8,33 @@
 //! and any order; see [`fields`](super::fields). In a whole operation, a single `value` is the
 //! argument or the result. The argument can be an object that contains the function, the key and
 //! the value, as in Porcupine's operations. An operation without a return time or with an error is
-//! indeterminate.
+//! indeterminate. The records can also be a list inside of one object.
+
+mod cell;
+mod meaning;
+mod notes;
+mod outcome;
+mod record;
 
 use std::borrow::Cow;
 use std::fmt;
 
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
-use smol_str::SmolStr;
 use wrack_history::value::Value;
 
-use super::clock::{self, Written};
-use super::edn;
-use super::event::{Event, Kind, Subject};
-use super::fields::{self, Field};
+use super::columns::Columns;
+use super::fields::{Field, Meaning, Rank};
 use super::forms::{Form, Forms, Notation, first_object};
-use super::jepsen_json::{Foreign, from_json};
+use super::jepsen_json::from_json;
 use super::recorder::Recorder;
-use super::source::{Place, Source};
+use super::source::Source;
 use super::{Format, Read, Stop};
+pub use cell::Cell;
+pub use meaning::add;
+pub use notes::Notes;
+pub use outcome::{is_no_error, is_success};
+pub use record::Record;
 
 pub const FORMAT: Format = Format {
     name: "records",
@@ -53,32 +61,130 @@ fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
 
 /// Records a JSON object.
 pub fn object(form: Form<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
-    let mut record = Record::new(form.place);
-    record.add(form, from_json(form)?);
-    for (of, fields) in INSIDE {
-        let Some(cell) = record.get(*of).copied() else { continue };
-        if let Ok(inside) = serde_json::from_str::<Object<'_>>(cell.text) {
-            let known = |(name, _): &(Cow<'_, str>, _)| {
-                Field::by_name(name).is_some_and(|(field, _)| fields.contains(&field))
-            };
-            let Object(entries) = inside;
-            if entries.iter().any(known) {
-                record.cells[*of as usize] = None;
-                record.add(form, Object(entries.into_iter().filter(known).collect()));
-            }
-        }
+    let Object(entries) = from_json(form)?;
+    match recorder.notes.are_events.is_none().then(|| list_of_records(&entries)).flatten() {
+        Some(list) => wrapped(form, (&entries, list), recorder),
+        None => record(form, &entries, recorder),
     }
-    record.take(recorder)
 }
 
-/// Fields of the record that can be inside of another field.
-const INSIDE: &[(Field, &[Field])] = &[
-    (Field::Argument, &[Field::Function, Field::Type, Field::Key, Field::Value, Field::Argument]),
-    (Field::Result, &[Field::Value, Field::Result, Field::Outcome, Field::Error]),
-];
+fn record(form: Form<'_>, entries: &[Entry<'_>], recorder: &mut Recorder) -> Result<(), Stop> {
+    let mut record = Record::new(form.place);
+    fill(&mut record, (form, entries), None, &mut recorder.columns)?;
+    add(&mut record, recorder)
+}
+
+/// The position of the only list of objects in an object that is no record itself.
+fn list_of_records(entries: &[Entry<'_>]) -> Option<usize> {
+    let meanings = entries.iter().filter_map(|(name, _)| Meaning::of(name));
+    let is_record = { meanings }.any(|one| matches!(one.field, Field::Process | Field::Function));
+    let is_list = |at: &usize| {
+        let text = entries[*at].1.get();
+        text.starts_with('[') && first_object(text.as_bytes()).is_some()
+    };
+    let mut lists = (0..entries.len()).filter(is_list);
+    lists.next().filter(|_| !is_record && lists.next().is_none())
+}
+
+/// Records the objects in one entry. The other entries describe the whole history, and are not used.
+fn wrapped(
+    form: Form<'_>,
+    (entries, list): (&[Entry<'_>], usize),
+    recorder: &mut Recorder,
+) -> Result<(), Stop> {
+    let others = entries.iter().enumerate().filter(|(at, _)| *at != list);
+    for (_, (name, _)) in others {
+        recorder.columns.find(&format!("{name} (beside the records)"), form.place, || None)?;
+    }
+    let list = Parts(form).next(entries[list].1);
+    let mut parts = Parts(list);
+    for raw in from_json::<Vec<&RawValue>>(list)? {
+        let form = parts.next(raw);
+        record(form, &from_json::<Object<'_>>(form)?.0, recorder)?;
+    }
+    Ok(())
+}
+
+/// Adds the entries of an object to a record. `outer` is the column of the object, if it is inside
+/// of the record.
+fn fill<'a>(
+    record: &mut Record<'a>,
+    (form, entries): (Form<'a>, &[Entry<'a>]),
+    outer: Option<usize>,
+    columns: &mut Columns,
+) -> Result<(), Stop> {
+    let mut parts = Parts(form);
+    for (name, raw) in entries {
+        let part @ Form { place, text } = parts.next(raw);
+        let column = match outer.map(|outer| &columns.all[outer]) {
+            None => columns.find(name, place, || Meaning::of(name))?,
+            Some(outer) => {
+                let (path, of) = (format!("{}.{name}", outer.name), outer.meaning);
+                columns.find(&path, place, || inside(of?.field, name))?
+            }
+        };
+        let inner = text.starts_with('{').then(|| from_json::<Object<'a>>(part)).transpose()?;
+        match inner.filter(|Object(inner)| opens(columns, column, inner, outer.is_some())) {
+            Some(Object(inner)) => {
+                columns.all[column].is_opened = true;
+                fill(record, (part, &inner), Some(column), columns)?;
+            }
+            None => record.put(Cell { text, is_json: true, column, place }, columns)?,
+        }
+    }
+    Ok(())
+}
+
+/// Whether the entries of an object are fields of the record. Otherwise the object is one value.
+fn opens(columns: &Columns, at: usize, entries: &[Entry<'_>], is_inner: bool) -> bool {
+    let column = &columns.all[at];
+    let has_fields = |outer: Meaning| {
+        let is_field = |(name, _): &Entry<'_>| inside(outer.field, name).is_some();
+        let is_blank = entries.is_empty() && outer.field == Field::Result;
+        outer.rank != Rank::Given && (column.is_opened || is_blank || entries.iter().any(is_field))
+    };
+    columns.layout.opens(&column.name) || !is_inner && column.meaning.is_some_and(has_fields)
+}
+
+/// The meaning of a name inside of another field. The `value` of an argument is never the result.
+fn inside(outer: Field, name: &str) -> Option<Meaning> {
+    use Field::{
+        Argument, Error, Expected, Found, Function, Key, New, Outcome, Result, Type, Value,
+    };
+    let meaning = Meaning::of(name)?;
+    let field = match (outer, meaning.field) {
+        (Argument, Value | Argument) => Argument,
+        (Argument | Function, Type | Function) => Function,
+        (Argument, field @ (Key | Expected | New)) => field,
+        (Function, field @ (Key | Value | Argument | Result | Expected | New)) => field,
+        (Result, Value | Result) => Result,
+        (Result, Type | Outcome) => Outcome,
+        (Result, field @ (Error | Found)) => field,
+        _ => return None,
+    };
+    Some(Meaning { field, rank: meaning.rank.min(Rank::Common), ..meaning })
+}
+
+/// Finds the positions of values in a form, from left to right.
+struct Parts<'a>(Form<'a>);
+
+impl<'a> Parts<'a> {
+    fn next(&mut self, raw: &'a RawValue) -> Form<'a> {
+        let (Form { place, text: rest }, text) = (self.0, raw.get());
+        let (before, rest) = rest.split_at(text.as_ptr() as usize - rest.as_ptr() as usize);
+        self.0 = Form { place: place.after(before.as_bytes()), text: rest };
+        Form { place: self.0.place, text }
+    }
+}
+
+type Entry<'a> = (Cow<'a, str>, &'a RawValue);
+
+/// A name in an object. It is copied only if it contains an escape.
+#[derive(serde::Deserialize)]
+pub struct Name<'a>(#[serde(borrow)] pub Cow<'a, str>);
 
 /// The names and raw values of an object.
-struct Object<'a>(Vec<(Cow<'a, str>, &'a RawValue)>);
+struct Object<'a>(Vec<Entry<'a>>);
 
 impl<'de: 'a, 'a> Deserialize<'de> for Object<'a> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
@@ -92,258 +198,13 @@ impl<'de: 'a, 'a> Deserialize<'de> for Object<'a> {
 
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
                 let mut entries = Vec::new();
-                while let Some(entry) = map.next_entry()? {
-                    entries.push(entry);
+                while let Some((Name(name), raw)) = map.next_entry()? {
+                    entries.push((name, raw));
                 }
                 Ok(Object(entries))
             }
         }
         deserializer.deserialize_map(Entries)
-    }
-}
-
-/// The content of a field.
-#[derive(Clone, Copy, Debug)]
-pub struct Cell<'a> {
-    pub text: &'a str,
-    /// Whether it is JSON. Otherwise it is a cell of a table.
-    pub is_json: bool,
-    /// The unit in the name of the field, in nanoseconds.
-    pub unit_ns: Option<u64>,
-    pub place: Place,
-}
-
-impl Cell<'_> {
-    /// Whether the field has no value.
-    fn is_empty(&self) -> bool {
-        matches!(self.text.trim(), "" | "null" | "nil" | "NULL" | "None" | "\"\"")
-    }
-
-    /// The text without quotes.
-    fn word(&self) -> Cow<'_, str> {
-        let text = self.text.trim();
-        let quoted = self.is_json && text.starts_with('"');
-        match quoted.then(|| serde_json::from_str::<String>(text)) {
-            Some(Ok(word)) => Cow::Owned(word),
-            _ => narrow(text),
-        }
-    }
-
-    fn wrong(&self, reason: impl Into<String>) -> Stop {
-        Stop::at(self.place, reason)
-    }
-
-    fn value(&self) -> Result<Value, Stop> {
-        let text = self.text.trim();
-        if self.is_json {
-            let read = serde_json::from_str(text).map(|Foreign(value)| value);
-            return read.map_err(|error| {
-                let error = error.to_string();
-                self.wrong(error.split(" at line ").next().unwrap_or(&error))
-            });
-        }
-        if self.is_empty() {
-            return Ok(Value::Nil);
-        }
-        if let Some(integer) = edn::whole(&narrow(text)) {
-            return Ok(integer.into());
-        }
-        match text {
-            "true" | "True" | "TRUE" => Ok(true.into()),
-            "false" | "False" | "FALSE" => Ok(false.into()),
-            _ if text.starts_with(['[', '(', '{']) => super::parse_value(text).map_err(|_| {
-                self.wrong(format!("{text} is not a list: write [1, 2] or [\"r\", \"x\", null]"))
-            }),
-            _ => Ok(text.into()),
-        }
-    }
-
-    fn time(&self) -> Result<Option<Written>, Stop> {
-        let written = clock::of_event(&self.word()).map_err(|reason| self.wrong(reason))?;
-        Ok(match (written, self.unit_ns) {
-            (Some(Written::Count(count)), Some(unit)) => {
-                Some(Written::Ns(count.saturating_mul(unit)))
-            }
-            // A fraction of the unit in the field's name, not of a second.
-            (Some(Written::Ns(_) | Written::Pointed(_)), Some(unit))
-                if !self.word().contains(':') =>
-            {
-                wrack_history::duration::scaled(&self.word(), unit).map(Written::Ns)
-            }
-            (written, _) => written,
-        })
-    }
-}
-
-/// Replaces full-width letters and digits, which East Asian keyboards produce, by ASCII.
-fn narrow(text: &str) -> Cow<'_, str> {
-    let is_wide = |c: char| ('\u{ff01}'..='\u{ff5e}').contains(&c);
-    if !text.contains(is_wide) {
-        return Cow::Borrowed(text);
-    }
-    let narrow = |c: char| if is_wide(c) { char::from((c as u32 - 0xfee0) as u8) } else { c };
-    Cow::Owned(text.chars().map(narrow).collect())
-}
-
-/// A record with its fields in the order of [`Field`].
-pub struct Record<'a> {
-    place: Place,
-    cells: [Option<Cell<'a>>; fields::COUNT],
-}
-
-impl<'a> Record<'a> {
-    pub fn new(place: Place) -> Self {
-        Self { place, cells: [None; fields::COUNT] }
-    }
-
-    /// Adds the fields of an object, which is part of this form.
-    fn add(&mut self, form: Form<'_>, Object(entries): Object<'a>) {
-        for (name, raw) in entries {
-            let text = raw.get();
-            let at = text.as_ptr() as usize - form.text.as_ptr() as usize;
-            let place = form.place.after(&form.text.as_bytes()[..at]);
-            if let Some((field, unit_ns)) = Field::by_name(&name) {
-                self.put(field, Cell { text, is_json: true, unit_ns, place });
-            }
-        }
-    }
-
-    /// Sets a field, unless it is set already.
-    pub fn put(&mut self, field: Field, cell: Cell<'a>) {
-        self.cells[field as usize].get_or_insert(cell);
-    }
-
-    fn get(&self, field: Field) -> Option<&Cell<'a>> {
-        self.cells[field as usize].as_ref().filter(|cell| !cell.is_empty())
-    }
-
-    fn has(&self, field: Field) -> bool {
-        self.cells[field as usize].is_some()
-    }
-
-    fn value(&self, field: Field) -> Result<Option<Value>, Stop> {
-        self.get(field).map(Cell::value).transpose()
-    }
-
-    /// The type of the event, if the record is one. In many files, the field `type` contains the
-    /// function instead.
-    fn kind(&self) -> Option<Kind> {
-        self.get(Field::Type).and_then(|cell| Kind::by_name(&cell.word()))
-    }
-
-    fn function(&self) -> SmolStr {
-        let of_type = || self.get(Field::Type).filter(|_| self.kind().is_none());
-        let cell = self.get(Field::Function).or_else(of_type);
-        cell.map(|cell| cell.word().trim_start_matches(':').into()).unwrap_or_default()
-    }
-
-    fn subject(&self) -> Result<Subject, Stop> {
-        let Some(cell) = self.get(Field::Process) else { return Ok(Subject::Unnamed) };
-        let word = cell.word();
-        match edn::whole(&word).map(u32::try_from) {
-            Some(Ok(process)) => Ok(Subject::Client(process)),
-            Some(Err(_)) => {
-                Err(cell.wrong(format!("the process {word} is not between 0 and 4294967295")))
-            }
-            None if word.chars().any(char::is_alphabetic) => Ok(Subject::by_name(&word)),
-            None => Err(cell.wrong(format!("{word} is neither a number nor a name"))),
-        }
-    }
-
-    /// Adds the record to the history.
-    pub fn take(&self, recorder: &mut Recorder) -> Result<(), Stop> {
-        let subject = self.subject()?;
-        let (function, key) = (self.function(), self.value(Field::Key)?);
-        let key = key.or_else(|| self.has(Field::Key).then_some(Value::Nil));
-        let event = Event { subject, function, key, ..Event::default() };
-        if self.has(Field::Call) {
-            return self.operation(event, recorder);
-        }
-        let Some(kind) = self.kind() else { return Err(self.is_neither()) };
-        let index = self.get(Field::Index).and_then(|cell| cell.word().parse().ok());
-        let time = self.get(Field::Time).map(Cell::time).transpose()?.flatten();
-        let error = self.get(Field::Error).map(|cell| cell.text.into());
-        let of_kind = if kind == Kind::Invoke { Field::Argument } else { Field::Result };
-        let value = match event.subject {
-            // The value of a nemesis event can have any form.
-            Subject::Nemesis => Value::Nil,
-            _ => self.value(Field::Value)?.or(self.value(of_kind)?).unwrap_or_default(),
-        };
-        recorder.event(self.place, Event { kind, value, index, time, error, ..event })
-    }
-
-    /// Records a whole operation.
-    fn operation(&self, invoke: Event, recorder: &mut Recorder) -> Result<(), Stop> {
-        let time = |field| self.get(field).map(Cell::time).transpose().map(Option::flatten);
-        let call = time(Field::Call)?;
-        let Some(call) = call else {
-            return Err(Stop::at(self.place, "this operation has no call time"));
-        };
-        let complete = time(Field::Return)?;
-        if complete.is_some_and(|complete| complete.number() < call.number()) {
-            return Err(Stop::at(self.place, "this operation returns before it is called"));
-        }
-        let value = self.value(Field::Value)?;
-        let argument = self.value(Field::Argument)?.or_else(|| value.clone()).unwrap_or_default();
-        let result = self.value(Field::Result)?.or(value).unwrap_or_default();
-        let kind = self.outcome(&invoke.function)?;
-        let subject = invoke.subject.clone();
-        let error = self.get(Field::Error).map(|cell| cell.text.into());
-        let event = Event { kind, subject, value: result, error, ..Event::default() };
-        let complete = complete.map(|time| Event { time: Some(time), ..event });
-        recorder.operation(
-            self.place,
-            Event { value: argument, time: Some(call), ..invoke },
-            complete,
-        )
-    }
-
-    /// The outcome of an operation. After an error, the effect of a write is unknown.
-    fn outcome(&self, function: &str) -> Result<Kind, Stop> {
-        if let Some(kind) = self.kind().filter(|kind| *kind != Kind::Invoke) {
-            return Ok(kind);
-        }
-        let Some(cell) = self.get(Field::Outcome) else {
-            let has_error = self.get(Field::Error).is_some();
-            return Ok(if has_error { Kind::Info } else { Kind::Ok });
-        };
-        let word = cell.word().to_lowercase();
-        match word.as_str() {
-            "ok" | "true" | "success" | "succeeded" | "done" | "committed" | "1" => Ok(Kind::Ok),
-            "fail" | "failed" | "aborted" | "rejected" => Ok(Kind::Fail),
-            // A cas that observed another value returned false.
-            "false" | "0" if function.to_lowercase().starts_with("c") => Ok(Kind::Fail),
-            "info" | "unknown" | "timeout" | "error" | "false" | "0" => Ok(Kind::Info),
-            _ => Err(cell
-                .wrong(format!("unknown outcome \"{word}\""))
-                .suggest("use ok, fail (no effect) or info (unknown effect)")),
-        }
-    }
-
-    /// The error for a record that is neither an event nor an operation. It shows a corrected
-    /// record.
-    fn is_neither(&self) -> Stop {
-        let known = |field: Field, sample: &str| {
-            let cell = self.get(field).map(|cell| match cell.is_json {
-                true => cell.text.trim().to_owned(),
-                false => serde_json::to_string(cell.text.trim()).unwrap_or_default(),
-            });
-            format!("\"{}\":{}", field.name(), cell.unwrap_or_else(|| sample.to_owned()))
-        };
-        let function = match self.function().as_str() {
-            "" => "\"write\"".to_owned(),
-            name => format!("\"{name}\""),
-        };
-        let fields = [
-            known(Field::Process, "0"),
-            format!("\"f\":{function}"),
-            known(Field::Value, "1"),
-            known(Field::Call, "10"),
-            known(Field::Return, "25"),
-        ];
-        let reason = "this record has neither a type (invoke, ok, fail, info) nor a call time";
-        Stop::at(self.place, reason)
-            .suggest(format!("write {{{}}} with times in nanoseconds", fields.join(",")))
     }
 }
 

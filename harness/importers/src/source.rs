@@ -11,6 +11,10 @@ use super::zstd::Frames;
 /// Number of bytes that suffice to recognize a format, and the minimum size of the buffer.
 const HEAD_BYTES: usize = 1 << 13;
 const BUFFER_BYTES: usize = 1 << 16;
+/// Largest size of a text. A small compressed file can expand to much more.
+const TEXT_BYTES_MAX: u64 = 4 << 30;
+/// How far the rest of a compressed file is searched for damage after a mistake.
+const REST_BYTES_MAX: u64 = 256 << 20;
 const GZIP: [u8; 2] = [0x1f, 0x8b];
 const ZSTD: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 /// Number of bytes that suffice to recognize compressed files and archives.
@@ -94,6 +98,8 @@ pub struct Source<'a> {
     buffer: Vec<u8>,
     at: usize,
     end: usize,
+    /// Number of bytes that were read into the buffer.
+    total: u64,
     /// The position of `buffer[at]`.
     place: Place,
 }
@@ -118,7 +124,7 @@ impl<'a> Source<'a> {
             None => Box::new(Plain::new(whole)),
         };
         let buffer = vec![0; BUFFER_BYTES];
-        Ok(Self { from, compression, buffer, at: 0, end: 0, place: Place::START })
+        Ok(Self { from, compression, buffer, at: 0, end: 0, total: 0, place: Place::START })
     }
 
     /// Sets the index of the file among the parts of a history. Call it before reading.
@@ -160,6 +166,9 @@ impl<'a> Source<'a> {
     pub fn damage(&self, error: io::Error) -> Stop {
         use io::ErrorKind::{InvalidData, InvalidInput, Other, UnexpectedEof};
         match self.compression {
+            _ if self.total > TEXT_BYTES_MAX => {
+                Stop::at(self.place, "the text is longer than 4 GiB")
+            }
             Some(name)
                 if matches!(error.kind(), InvalidData | InvalidInput | Other | UnexpectedEof) =>
             {
@@ -177,7 +186,7 @@ impl<'a> Source<'a> {
     /// Reads compressed data to its end, where the checksum is. Damaged data can look like a mistake
     /// in the text before.
     pub fn check_rest(&mut self) -> Result<(), Stop> {
-        match self.compression.map(|_| io::copy(self, &mut io::sink())) {
+        match self.compression.map(|_| io::copy(&mut self.take(REST_BYTES_MAX), &mut io::sink())) {
             Some(Err(error)) => Err(self.damage(error)),
             _ => Ok(()),
         }
@@ -201,8 +210,12 @@ impl<'a> Source<'a> {
     fn fill_more(&mut self) -> io::Result<bool> {
         loop {
             match self.from.read(&mut self.buffer[self.end..]) {
+                Ok(_) if self.total > TEXT_BYTES_MAX => {
+                    return Err(io::ErrorKind::FileTooLarge.into());
+                }
                 Ok(count) => {
                     self.end += count;
+                    self.total += count as u64;
                     return Ok(count > 0);
                 }
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}

@@ -40,6 +40,7 @@ fn recognises(head: &[u8]) -> bool {
 }
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct Line<'a> {
     #[serde(default)]
     meta: Option<serde::de::IgnoredAny>,

@@ -9,20 +9,23 @@
 //! are skipped. An empty cell means that the value is absent. [`records`](super::records) describes
 //! the meaning of a row.
 
+mod rows;
+
 use wrack_history::value::Value;
 
-use super::fields::Field;
-use super::forms::utf8;
+use super::columns::Columns;
+use super::fields::{Field, Meaning};
 use super::recorder::Recorder;
-use super::records::{Cell, Record};
-use super::source::{Source, small};
-use super::{Format, Read, Stop};
+use super::records::{self, Cell, Record};
+use super::source::Source;
+use super::{Format, Layout, Read, Stop};
+use rows::{Row, Rows};
 
 pub const FORMAT: Format = Format {
     name: "csv",
     doc: "Records of your own program as a table with a header: process, f, key, value, call and return, or type \
           and time; commas, semicolons or tabs separate the cells.",
-    recognises: |head| header(head).is_some(),
+    recognises: |head| has_header(head, &Layout::default()),
     read: Read::Recorded(read),
     failed_cas: None,
     initial: Value::Nil,
@@ -31,78 +34,85 @@ pub const FORMAT: Format = Format {
 /// Largest number of lines before the header.
 const TITLE_LINES_MAX: usize = 20;
 
+/// Whether a text starts like a table whose header names at least three fields.
+pub fn has_header(head: &[u8], layout: &Layout) -> bool {
+    header(head, layout).is_some()
+}
+
 /// The line of the header, from 0, and the delimiter.
-fn header(head: &[u8]) -> Option<(usize, u8)> {
+fn header(head: &[u8], layout: &Layout) -> Option<(usize, char)> {
+    let is_known = |name: &&str| {
+        let name = name.trim().trim_matches('"');
+        layout.meaning(name).or_else(|| Meaning::of(name)).is_some()
+    };
     let lines = head.split(|byte| *byte == b'\n').take(TITLE_LINES_MAX);
     lines.enumerate().find_map(|(number, line)| {
-        let line = std::str::from_utf8(line).ok()?;
-        let delimiter = [b',', b';', b'\t', b'|'].into_iter().max_by_key(|delimiter| {
-            line.split(char::from(*delimiter)).filter_map(column).count()
-        })?;
-        let known: Vec<Field> =
-            line.split(char::from(delimiter)).filter_map(column).map(|(field, _)| field).collect();
-        (known.len() > 2 && !line.contains('{')).then_some((number, delimiter))
+        let line = std::str::from_utf8(line).ok().filter(|line| !line.contains('{'))?;
+        let known = |delimiter: char| (line.split(delimiter).filter(is_known).count(), delimiter);
+        let (count, delimiter) = [',', ';', '\t', '|'].map(known).into_iter().max()?;
+        (count > 2).then_some((number, delimiter))
     })
 }
 
-fn column(name: &str) -> Option<(Field, Option<u64>)> {
-    Field::by_name(name.trim().trim_matches('"'))
-}
-
 fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
-    let Some((title_lines, delimiter)) = header(source.head()?) else {
+    let Some((title_lines, delimiter)) = header(source.head()?, &recorder.columns.layout) else {
         let place = source.place();
         return match source.head()?.iter().all(u8::is_ascii_whitespace) {
             true => Ok(()),
             false => Err(Stop::at(place, "this table has no header that names its columns")
-                .suggest("start with process,f,key,value,call,return")),
+                .suggest("start with process,f,key,value,call,return, or use --field")),
         };
     };
     let mut line = Vec::new();
     for _ in 0..title_lines {
-        source.line(&mut line)?;
+        if let Some(place) = source.line(&mut line)?.filter(|_| !line.trim_ascii().is_empty()) {
+            recorder.columns.find(&format!("line {}", place.line), place, || None)?;
+        }
     }
-    let start = source.place();
-    let mut reader = csv::ReaderBuilder::new()
-        .delimiter(delimiter)
-        .flexible(true)
-        .has_headers(false)
-        .from_reader(source);
-    let (mut columns, mut row) = (Vec::new(), csv::ByteRecord::new());
-    loop {
-        let more = reader.read_byte_record(&mut row).map_err(|error| match error.into_kind() {
-            csv::ErrorKind::Io(error) => Stop::Io(error),
-            kind => Stop::at(start, format!("{kind:?}")),
-        })?;
-        if !more {
-            return Ok(());
-        }
-        let mut place = start;
-        place.line += row.position().map_or(1, csv::Position::line) - 1;
-        let cell = |at: usize| {
-            let before = row.range(at).map_or(0, |range| range.start + at);
-            let mut place = place;
-            place.column = place.column.saturating_add(small(before));
-            let text = utf8(row.get(at).unwrap_or_default(), place)?;
-            Ok::<_, Stop>((text, place))
-        };
-        if columns.is_empty() {
-            for at in 0..row.len() {
-                columns.push(column(cell(at)?.0));
+    // Spreadsheets use semicolons where the comma is the decimal mark.
+    recorder.notes.has_decimal_commas = delimiter == ';';
+    let mut rows = Rows::new(source, delimiter);
+    let names = rows.next_row()?.expect("the header is a row");
+    let header = columns(&names, &mut recorder.columns)?;
+    let needed =
+        |at: &usize| recorder.columns.all[*at].meaning.is_some_and(|one| one.field != Field::Error);
+    let cells_min = header.iter().rposition(needed).map_or(0, |last| last + 1);
+    while let Some(row) = rows.next_row()? {
+        if row.cells().any(|(text, _)| !text.is_empty()) {
+            has_width(&row, cells_min..=header.len())?;
+            let mut record = Record::new(row.place);
+            for ((text, place), column) in row.cells().zip(header.iter().copied()) {
+                record.put(Cell { text, is_json: false, column, place }, &mut recorder.columns)?;
             }
-            continue;
+            records::add(&mut record, recorder)?;
         }
-        if row.iter().all(|cell| cell.trim_ascii().is_empty()) {
-            continue;
+    }
+    Ok(())
+}
+
+/// The column of each name in a header. A column without a name of its own is named by its number.
+fn columns(names: &Row<'_>, columns: &mut Columns) -> Result<Vec<usize>, Stop> {
+    let mut header = Vec::new();
+    for (name, place) in names.cells() {
+        let is_repeated = names.cells().take(header.len()).any(|(earlier, _)| earlier == name);
+        let numbered = format!("column {}", header.len() + 1);
+        let unique = if name.is_empty() || is_repeated { &numbered } else { name };
+        header.push(columns.find(unique, place, || Meaning::of(name))?);
+    }
+    Ok(header)
+}
+
+/// Errors: the row has too few or too many cells, so some may be in the wrong column.
+fn has_width(row: &Row<'_>, width: std::ops::RangeInclusive<usize>) -> Result<(), Stop> {
+    let (count, columns) = (row.cells().len(), *width.end());
+    let reason = || format!("this row has {count} cells, but the header has {columns}");
+    match row.cells().skip(columns).find(|(text, _)| !text.is_empty()) {
+        Some((_, place)) => Err(Stop::at(place, reason())
+            .suggest("put quotation marks around a cell that contains the delimiter")),
+        None if count < *width.start() => {
+            Err(Stop::at(row.place, reason()).suggest("write the empty cells, too"))
         }
-        let mut record = Record::new(place);
-        for (at, column) in columns.iter().enumerate() {
-            if let Some((field, unit_ns)) = *column {
-                let (text, place) = cell(at)?;
-                record.put(field, Cell { text, is_json: false, unit_ns, place });
-            }
-        }
-        record.take(recorder)?;
+        None => Ok(()),
     }
 }
 

@@ -90,7 +90,9 @@ fn the_outcomes_of_each_sample_are_read() {
 fn assumptions_are_reported() {
     let told = |name: &str| {
         let assumed = sample(name).assumed;
-        assumed.iter().map(|said| format!("{}={}", said.name, said.value)).collect::<Vec<_>>()
+        assert!(assumed.iter().any(|said| said.name == "example"));
+        let assumed = assumed.iter().filter(|said| said.name != "example");
+        assumed.map(|said| format!("{}={}", said.name, said.value)).collect::<Vec<_>>()
     };
     assert_eq!(
         told("etcd-fresh.log"),
@@ -122,6 +124,7 @@ fn assumptions_are_reported() {
             "failed_cas=\"by-error\"",
             "nil_reads=\"observed\"",
             "keys=\"independent\"",
+            "unit=\"nanoseconds\"",
         ]
     );
 }

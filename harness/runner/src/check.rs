@@ -1,8 +1,10 @@
 //! Judges a history that was recorded by another program.
 
 mod answers;
+mod clients;
 mod faults;
 mod properties;
+mod times;
 
 use std::collections::BTreeSet;
 
@@ -81,6 +83,25 @@ pub fn check(path: &str, recording: Recording, question: &Question<'_>) -> Check
 
 /// Judges a history from the file `path`, with further options.
 pub fn check_beside(
+    path: &str,
+    recording: Recording,
+    question: &Question<'_>,
+    beside: &CheckOptions<'_>,
+) -> Check {
+    let other = times::in_other_unit(&recording, question);
+    let mut check = check_as_read(path, recording, question, beside);
+    if let Some(other) = other {
+        let question = Question { certify: false, ..*question };
+        let other = check_as_read(path, other, &question, &CheckOptions { watch: None, ..*beside });
+        times::doubt_unit(&mut check, &other);
+    }
+    times::doubt_order(&mut check);
+    clients::name(&mut check);
+    check
+}
+
+/// Judges a history under the assumptions with which it was read.
+fn check_as_read(
     path: &str,
     recording: Recording,
     question: &Question<'_>,

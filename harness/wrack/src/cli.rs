@@ -347,6 +347,9 @@ pub const BY_FUNCTIONS: &str = "by-functions";
 pub struct Check {
     /// Files in any format of --from, plain, .gz or .zst, or `-`; the folder of a Jepsen run, or one of
     /// operations.json files, is one history
+    ///
+    /// Limits of a file: 4 GiB of text, 8 million operations, 16 MiB per line or operation, 1,000 fields, 128 levels of
+    /// nesting. If memory runs out under `ulimit -v`, the verdict is unknown.
     #[arg(required = true, value_name = "HISTORY")]
     pub histories: Vec<PathBuf>,
     /// Merge all files by time into one history
@@ -387,6 +390,8 @@ pub struct Check {
     /// Format of the history; by default recognised from the content
     #[arg(long, value_name = "FORMAT")]
     pub from: Option<String>,
+    #[command(flatten)]
+    pub layout: Layout,
     /// Guarantee to check, such as LIN or STALE:bound=1s; by default depends on the model
     ///
     /// Several guarantees are checked against one common order of versions.
@@ -436,6 +441,21 @@ pub struct VerifyCertificate {
     /// Format of the history; by default recognised from the content
     #[arg(long, value_name = "FORMAT")]
     pub from: Option<String>,
+    #[command(flatten)]
+    pub layout: Layout,
+}
+
+#[derive(Clone, Debug, Args)]
+pub struct Layout {
+    /// Meaning of a column or field, such as value=data; ignore=NAME if it has none
+    ///
+    /// The meanings are type, process, f, key, value, argument, result, expected, new, found, call, return, time,
+    /// index, outcome and error. A field inside of an object has a path: call=timing.start.
+    #[arg(long = "field", value_name = "MEANING=NAME")]
+    pub fields: Vec<String>,
+    /// Unit of all times that are numbers; by default derived from their names and sizes
+    #[arg(long, value_name = "UNIT", value_parser = ["s", "ms", "us", "ns"])]
+    pub time_unit: Option<String>,
 }
 
 fn levels() -> level::LevelParser {

@@ -3,7 +3,7 @@
 use wrack_history::history::{History, NemesisEvent};
 use wrack_history::operation::{Moment, Operation, Outcome};
 
-use super::{Recorder, Written, clock};
+use super::{Recorder, Written};
 use crate::event::{Arranged, Event, Kind, Subject, arrange};
 use crate::source::Place;
 use crate::{Assumption, Stop};
@@ -34,14 +34,9 @@ impl Recorder {
     pub(super) fn hold(&mut self) {
         let History { operations, nemesis } = std::mem::take(&mut self.history);
         let has_times = self.timed > 0;
-        let written = |ns| match self.times {
-            clock::Kinds { has_units: true, .. } => Written::Ns(ns),
-            clock::Kinds { has_points: true, .. } => Written::Pointed(ns),
-            _ => Written::Count(ns),
-        };
         let event = |at: Moment| Event {
             index: self.indexes.get(at.index as usize).copied(),
-            time: has_times.then(|| written(at.ns)),
+            time: has_times.then_some(Written::Ns(at.ns)),
             ..Event::default()
         };
         let mut events = Vec::with_capacity(2 * operations.len() + nemesis.len());
@@ -84,6 +79,9 @@ impl Recorder {
             without_function: self.without_function,
             assumed: std::mem::take(&mut self.assumed),
             initial: self.initial.take(),
+            columns: std::mem::take(&mut self.columns),
+            notes: std::mem::take(&mut self.notes),
+            clock: self.clock,
             line: self.line,
             slack_ns: self.slack_ns,
             ..Self::with_implied(self.implied)

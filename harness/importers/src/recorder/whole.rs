@@ -1,14 +1,53 @@
 //! Completes a history: joins several files, and adds order, processes and faults that no file
 //! contains.
 
+use smol_str::SmolStr;
+use wrack_history::check::CLIENTS;
 use wrack_history::value::Value;
 
-use super::{Recorder, clock};
-use crate::{Assumption, faults, order};
+use super::Recorder;
+use crate::{Assumption, clock, faults, order, some_of};
 
 impl Recorder {
-    /// Adds the content of another file of the same history.
+    /// Prepares another file of the same history: a name gets the number that it has here.
+    ///
+    /// Errors: the files name their clients or count their times in different ways.
+    pub fn align(&mut self, other: &mut Self) -> Result<(), String> {
+        self.clock.join(other.clock)?;
+        self.has_numbers |= other.has_numbers;
+        if self.has_numbers && !(self.names.is_empty() && other.names.is_empty()) {
+            return Err(
+                "some files have numbers for processes, and others names: use one kind".into()
+            );
+        }
+        if other.names.is_empty() {
+            return Ok(());
+        }
+        let mut free = self.history.operations.iter().map(|one| one.process + 1).max().unwrap_or(0);
+        let mut numbers = Vec::new();
+        for (_, name) in other.named() {
+            numbers.push(*self.names.entry(name).or_insert(free));
+            free += u32::from(numbers.last() == Some(&free));
+        }
+        for operation in &mut other.history.operations {
+            operation.process = numbers[operation.process as usize];
+            operation.session = operation.process;
+        }
+        Ok(())
+    }
+
+    /// The clients with names, sorted by their numbers.
+    pub fn named(&self) -> Vec<(u32, SmolStr)> {
+        let mut named: Vec<_> = self.names.iter().map(|(name, at)| (*at, name.clone())).collect();
+        named.sort_unstable();
+        named
+    }
+
+    /// Adds the content of another file of the same history, which was [aligned](Self::align).
     pub fn join(&mut self, other: Self) {
+        self.columns.join(other.columns);
+        self.notes.answered.extend(other.notes.answered);
+        self.notes.copied.extend(other.notes.copied);
         let known = self.history.operations.len();
         if !self.keys.is_empty() || !other.keys.is_empty() {
             self.keys.resize(known, Value::Nil);
@@ -38,6 +77,7 @@ impl Recorder {
             }
             let operations = self.history.operations.iter_mut();
             operations.zip(0..).for_each(|(operation, id)| operation.id = id);
+            self.assumed.extend(self.clock.doubt(&self.history.operations));
         }
         if self.timed > 0 {
             clock::count_from_first(&mut self.history);
@@ -54,6 +94,7 @@ impl Recorder {
             }));
         }
         self.assumed.extend(faults::pair(&mut self.history.nemesis));
+        self.assumed.extend(clients(&self.named()));
         if self.unnamed > 0 {
             let words = "the file contains no processes: each operation gets its own process";
             self.assumed.push(Assumption {
@@ -63,4 +104,17 @@ impl Recorder {
             });
         }
     }
+}
+
+/// Lists the names of clients.
+fn clients(named: &[(u32, SmolStr)]) -> Option<Assumption> {
+    let pair = |(session, name): &(u32, SmolStr)| {
+        Value::pair(i64::from(*session).into(), Value::Text(name.clone()))
+    };
+    let names: Vec<&str> = named.iter().map(|(_, name)| name.as_str()).collect();
+    (!named.is_empty()).then(|| Assumption {
+        name: CLIENTS,
+        value: Value::list(named.iter().map(pair)),
+        words: format!("each name is one client: {}", some_of(&names)),
+    })
 }

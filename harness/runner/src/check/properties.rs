@@ -11,6 +11,11 @@ pub(super) fn measures(model: &str, initial: &Value) -> bool {
     model == "lock" && { settings }.any(|(name, _)| *name == "ttl".into())
 }
 
+/// Whether a guarantee has a bound in time.
+pub(super) fn has_duration(guarantee: &Guarantee) -> bool {
+    guarantee.info.parameters.iter().any(|one| matches!(one.kind, ParameterKind::Duration))
+}
+
 /// The properties of a history on which guarantees depend.
 pub(super) struct Properties<'a> {
     pub model: &'a str,
@@ -41,9 +46,8 @@ impl Properties<'_> {
                 self.functions.join(", ")
             ));
         }
-        let mut parameters = guarantee.info.parameters.iter();
-        let measures = parameters.any(|one| matches!(one.kind, ParameterKind::Duration));
-        let measures = measures || self.model_measures && guarantee.info.code == "LIN";
+        let measures =
+            has_duration(guarantee) || self.model_measures && guarantee.info.code == "LIN";
         self.no_times.clone().filter(|_| measures)
     }
 }

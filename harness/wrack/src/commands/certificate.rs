@@ -30,7 +30,7 @@ pub fn verify(designs: &Catalogue, options: &VerifyCertificate) -> Result<Exit, 
     let initial = initial(options.initial.as_deref())?;
     let from = options.from.as_deref().map(format).transpose()?;
     let reading = Reading { model: &read.model, initial, failed_cas: None, from };
-    let imported = read_history(&options.history, &reading)?;
+    let imported = read_history(&options.history, &reading, &options.layout)?;
     let name = options.history.display();
     match certificate::verify(&read, &imported.into(), designs.own()) {
         Ok(levels) if levels.is_empty() => {

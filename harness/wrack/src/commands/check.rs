@@ -1,8 +1,8 @@
 //! `wrack check`: checks a history that was recorded elsewhere.
 
 pub mod document;
+mod memory;
 mod outcome;
-pub mod unread;
 mod watch;
 
 use std::path::Path;
@@ -22,6 +22,9 @@ use watch::Watch;
 
 /// Reads and checks each history in turn, and prints the outcome.
 pub fn check(designs: &Catalogue, options: &cli::Check) -> Result<Exit, Failure> {
+    if let Some(exit) = memory::supervise(options) {
+        return exit;
+    }
     let sources = parts::sources(&options.histories, options.parts)?;
     let watch = Watch::start(options, sources.len());
     check_each(designs, options, (&sources, &watch), |checked, options| match checked {
@@ -169,6 +172,8 @@ fn again(options: &cli::Check) -> String {
     if let Some(rule) = options.failed_cas.and_then(|rule| rule.to_possible_value()) {
         say("failed-cas", rule.get_name());
     }
+    options.layout.fields.iter().for_each(|field| say("field", field));
+    options.layout.time_unit.iter().for_each(|unit| say("time-unit", unit));
     options.clock_error.iter().for_each(|ns| say("clock-error", &duration::format(*ns)));
     options.guarantees.iter().for_each(|guarantee| say("guarantee", guarantee));
     options.consistency.iter().for_each(|level| say("consistency", level));
@@ -225,6 +230,8 @@ pub fn initial(text: Option<&str>) -> Result<Option<Value>, Failure> {
     read.transpose().map_err(|error| Failure::usage(error.to_string()))
 }
 
+const BY_RESULTS: &str = "according to results.edn";
+
 /// The model that Wrack derives from the history if `--model` is absent.
 struct Guess {
     model: &'static str,
@@ -246,11 +253,11 @@ impl Guess {
             return Ok(None);
         };
         if let Some(model) = source.model_of_results() {
-            return Ok(Some(Self { model, known: "according to results.edn", first: None }));
+            return Ok(Some(Self { model, known: BY_RESULTS, first: None }));
         }
         watch.begin(&source.name);
         let from = options.from.as_deref().map(format).transpose()?;
-        let first = source.read(&Reading { from, ..Reading::default() })?;
+        let first = source.read(&Reading { from, ..Reading::default() }, &options.layout)?;
         let model = first.model().map_err(parts::failure)?;
         Ok(Some(Self { model, known: "according to its functions", first: Some(first) }))
     }
@@ -270,9 +277,9 @@ fn read(
         Some(guess) => (Some(guess.known), guess.first.take()),
         None => (None, None),
     };
-    let recorded = first.map_or_else(|| source.read(&reading), Ok)?;
+    let recorded = first.map_or_else(|| source.read(&reading, &options.layout), Ok)?;
     let mut imported = recorded.imported(&reading).map_err(parts::failure)?;
-    imported.assumed.extend(source.unread());
+    imported.assumed.extend(source.unused(known == Some(BY_RESULTS)));
     if let Some(known) = known {
         let said = imported.assumed.iter_mut().filter(|said| said.name == "model");
         said.for_each(|said| said.words = format!("the model is {model}, {known}"));
@@ -288,10 +295,11 @@ fn read(
 pub fn read_history(
     path: &Path,
     reading: &Reading<'_>,
+    layout: &cli::Layout,
 ) -> Result<wrack_importers::Imported, Failure> {
     let mut sources = parts::sources(&[path.to_owned()], false)?;
     let source = sources.pop().expect("one path is one history");
-    source.read(reading)?.imported(reading).map_err(parts::failure)
+    source.read(reading, layout)?.imported(reading).map_err(parts::failure)
 }
 
 pub fn format(name: &str) -> Result<&'static wrack_importers::Format, Failure> {

@@ -5,8 +5,9 @@ use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use wrack_importers::{ImportError, Reading, Recorded};
+use wrack_importers::{Assumption, ImportError, Layout, Reading, Recorded};
 
+use crate::cli;
 use crate::exit::Failure;
 use crate::source::STANDARD_INPUT;
 
@@ -25,6 +26,8 @@ pub struct Source {
     /// The name in output and errors.
     pub name: String,
     files: Vec<PathBuf>,
+    /// The other files and folders in the folder that was named.
+    others: Vec<PathBuf>,
     has_parts: bool,
     /// The content of the single file, if it has been read already.
     text: Option<Rc<[u8]>>,
@@ -39,8 +42,9 @@ pub fn sources(paths: &[PathBuf], joined: bool) -> Result<Vec<Source>, Failure> 
     let mut sources = paths.iter().map(|path| source(path)).collect::<Result<Vec<_>, _>>()?;
     if joined && sources.len() > 1 {
         let name = format!("{} and {} more", sources[0].name, sources.len() - 1);
+        let others = sources.iter().flat_map(|source| source.others.clone()).collect();
         let files = sources.into_iter().flat_map(|source| source.files).collect();
-        sources = vec![Source { name, files, has_parts: true, text: None }];
+        sources = vec![Source { name, files, others, has_parts: true, text: None }];
     }
     Ok(sources)
 }
@@ -48,20 +52,21 @@ pub fn sources(paths: &[PathBuf], joined: bool) -> Result<Vec<Source>, Failure> 
 fn source(path: &Path) -> Result<Source, Failure> {
     let name = path.display().to_string();
     if !path.is_dir() {
-        return Ok(Source { name, files: vec![path.to_owned()], has_parts: false, text: None });
+        let files = vec![path.to_owned()];
+        return Ok(Source { name, files, others: Vec::new(), has_parts: false, text: None });
     }
+    let inside = |file: PathBuf| file.strip_prefix(path).map_or(file.clone(), Path::to_owned);
     if let Some(file) = of_jepsen(path) {
-        return Ok(Source {
-            name: file.display().to_string(),
-            files: vec![file],
-            has_parts: false,
-            text: None,
-        });
+        let others =
+            entries(path)?.into_iter().filter(|other| *other != file).map(inside).collect();
+        let name = file.display().to_string();
+        return Ok(Source { name, files: vec![file], others, has_parts: false, text: None });
     }
-    let mut files = Vec::new();
-    find(path, &mut files)?;
+    let (mut files, mut others) = (Vec::new(), Vec::new());
+    find(path, &mut files, &mut others)?;
     if !files.is_empty() {
-        return Ok(Source { name, files, has_parts: true, text: None });
+        let others = others.into_iter().map(inside).collect();
+        return Ok(Source { name, files, others, has_parts: true, text: None });
     }
     Err(Failure::input(match runs(path).as_slice() {
         [] => format!(
@@ -94,20 +99,27 @@ fn runs(folder: &Path) -> Vec<PathBuf> {
     folders.filter(|folder| of_jepsen(folder).is_some()).collect()
 }
 
-/// Finds all parts below a folder, sorted by name.
-fn find(folder: &Path, files: &mut Vec<PathBuf>) -> Result<(), Failure> {
+/// The files and folders in a folder, sorted by name.
+fn entries(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
     let failed = |error: std::io::Error| Failure::file(folder.display(), error);
     let entries = std::fs::read_dir(folder).map_err(failed)?;
     let entries = entries.map(|entry| entry.map(|entry| entry.path()));
     let mut paths = entries.collect::<Result<Vec<_>, _>>().map_err(failed)?;
     paths.sort();
-    for path in paths {
+    Ok(paths)
+}
+
+/// Finds all parts and all other files below a folder, sorted by name.
+fn find(folder: &Path, files: &mut Vec<PathBuf>, others: &mut Vec<PathBuf>) -> Result<(), Failure> {
+    for path in entries(folder)? {
         if path.is_dir() {
-            find(&path, files)?;
+            find(&path, files, others)?;
         } else if path.file_name().is_some_and(|name| {
             [PART, WATCHES].iter().any(|part| name.to_string_lossy().starts_with(part))
         }) {
             files.push(path);
+        } else {
+            others.push(path);
         }
     }
     Ok(())
@@ -130,30 +142,40 @@ pub fn failure(error: ImportError) -> Failure {
     }
 }
 
+/// Parses `--field` and `--time-unit`.
+fn layout(options: &cli::Layout) -> Result<Layout, String> {
+    let layout = options.fields.iter().try_fold(Layout::default(), |all, one| all.field(one))?;
+    options.time_unit.iter().try_fold(layout, |layout, unit| layout.time_unit(unit))
+}
+
 impl Source {
     /// The history in a file whose content has been read already.
     pub fn of_text(path: &Path, text: Rc<[u8]>) -> Self {
         let (name, files) = (path.display().to_string(), vec![path.to_owned()]);
-        Self { name, files, has_parts: false, text: Some(text) }
+        Self { name, files, others: Vec::new(), has_parts: false, text: Some(text) }
     }
 
     /// Reads the events as recorded. `reading` does not need to name a model.
-    pub fn read(&self, reading: &Reading<'_>) -> Result<Recorded, Failure> {
+    pub fn read(&self, reading: &Reading<'_>, options: &cli::Layout) -> Result<Recorded, Failure> {
+        let layout = &layout(options).map_err(Failure::usage)?;
         if let Some(text) = &self.text {
-            return Recorded::of_file(&self.name, &text[..], reading).map_err(failure);
+            return Recorded::of_file_as(&self.name, &text[..], reading, layout).map_err(failure);
         }
         let parts = self.files.iter().map(|path| open(path));
         let mut parts = parts.collect::<Result<Vec<_>, _>>()?;
         let recorded = match (self.has_parts, parts.pop()) {
-            (false, Some((name, file))) => Recorded::of_file(&name, file, reading),
-            (_, last) => Recorded::of_parts(&self.name, parts.into_iter().chain(last), reading),
+            (false, Some((name, file))) => Recorded::of_file_as(&name, file, reading, layout),
+            (_, last) => {
+                Recorded::of_parts_as(&self.name, parts.into_iter().chain(last), reading, layout)
+            }
         };
         recorded.map_err(failure)
     }
 
-    /// Names the files in the folder of a history with parts that are not read.
-    pub fn unread(&self) -> Option<wrack_importers::Assumption> {
-        super::check::unread::below(Path::new(&self.name), &self.files)
+    /// Names the files of the folder that are not read.
+    pub fn unused(&self, uses_results: bool) -> Option<Assumption> {
+        let others = self.others.iter().filter(|path| !(uses_results && path.ends_with(RESULTS)));
+        wrack_importers::unused(&others.map(|path| path.display().to_string()).collect::<Vec<_>>())
     }
 
     /// The model that Jepsen used, if a `results.edn` next to the history names one.

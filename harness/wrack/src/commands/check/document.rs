@@ -1,7 +1,7 @@
 //! A checked history as one JSON document.
 
 use serde_json::{Map, Value as Json, json};
-use wrack_history::check::Check;
+use wrack_history::check::{Check, UNUSED};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{Judgement, Run, Value};
 
@@ -10,13 +10,17 @@ pub fn document(check: &Check) -> Json {
     let run = &check.run;
     let key = |(key, verdict)| json!({"key": key, "verdict": verdict});
     let keys: Vec<Json> = run.judgements.iter().flat_map(Judgement::keys).map(key).collect();
-    let assumed = check.assumed.iter().map(|one| (one.name.to_string(), plain(&one.value)));
+    let (unused, assumed): (Vec<_>, Vec<_>) =
+        check.assumed.iter().partition(|one| one.name == UNUSED);
+    let unused = unused.iter().filter_map(|one| one.value.as_list()).flatten().map(plain);
+    let assumed = assumed.iter().map(|one| (one.name.to_string(), plain(&one.value)));
     let mut document = json!({
         "history": check.path,
         "verdict": run.verdict,
         "anomalies": run.anomalies().collect::<Vec<_>>(),
         "keys": keys,
         "assumed": assumed.collect::<Map<_, _>>(),
+        "unused": unused.collect::<Vec<_>>(),
         "algorithm": run.judgements.iter().find_map(|judgement| judgement.algorithm.as_deref()),
         "operations": run.counts,
         "judgements": run.judgements.iter().map(judgement).collect::<Vec<_>>(),
