@@ -91,11 +91,11 @@ pub(crate) fn told(operation: &Operation) -> String {
 
 /// The interval in which the operation was open: `(12.020 s to 12.031 s)`.
 pub(crate) fn span(operation: &Operation) -> String {
-    Moments::default().span(operation)
+    Moments::of([operation]).span(operation)
 }
 
 /// Formats points in time with as many digits as are necessary to tell them apart.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy)]
 pub(crate) struct Moments {
     /// The number of decimal places; 0 selects the default.
     digits: usize,

@@ -2,7 +2,9 @@
 //!
 //! Every reader of named fields passes each field through here, so none is dropped unnoticed.
 
-use rustc_hash::FxHashMap;
+use std::hash::BuildHasher;
+
+use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use smol_str::SmolStr;
 use wrack_history::shell;
 use wrack_history::value::Value;
@@ -48,6 +50,18 @@ pub struct Left {
     pub varies: bool,
     /// Whether some content has a word such as "timeout".
     pub tells_failure: bool,
+    /// The hashes of the first contents.
+    sample: FxHashSet<u64>,
+}
+
+/// Number of contents of a column that show whether they repeat.
+const SAMPLE: u64 = 1_000;
+
+impl Left {
+    /// Whether the contents occur in more records than those of one operation.
+    pub fn repeats(&self, records_per_operation: u64) -> bool {
+        self.sample.len() as u64 * records_per_operation < self.count.min(SAMPLE)
+    }
 }
 
 impl Columns {
@@ -98,6 +112,7 @@ impl Columns {
             match (&mut known.left, column.left) {
                 (Some(left), Some(more)) => {
                     left.count += more.count;
+                    left.sample.extend(more.sample);
                     left.varies |= more.varies || left.first != more.first;
                     left.tells_failure |= more.tells_failure;
                 }
@@ -194,9 +209,13 @@ impl Column {
         if matches!(text, "" | "null" | "nil" | "\"\"") {
             return;
         }
-        let new =
-            || Left { place, first: text.into(), count: 0, varies: false, tells_failure: false };
-        let left = self.left.get_or_insert_with(new);
+        let left = self.left.get_or_insert_with(|| {
+            let (count, varies, tells_failure, sample) = Default::default();
+            Left { place, first: text.into(), count, varies, tells_failure, sample }
+        });
+        if left.count < SAMPLE {
+            left.sample.insert(FxBuildHasher.hash_one(text));
+        }
         let is_other = left.first != text;
         if is_other || left.count == 0 {
             left.tells_failure = left.tells_failure || tells_failure(text);

@@ -31,6 +31,7 @@ use super::failures::Failures;
 use super::recorder::Recorder;
 use super::records::Notes;
 use super::source::Place;
+use super::spelling::Values;
 use super::unused::Account;
 use super::vocabulary::{Function, Gives, Keys, Takes, Vocabulary};
 use super::{Assumption, Format, Imported, Reading, Stop, example, sessions, transactions};
@@ -63,6 +64,7 @@ pub fn interpret(
     let mut failures = Failures::default();
     let mut account = Account::default();
     account.is_own = recorder.line.is_none() && columns.records > 0;
+    account.is_log = reading.model == "log";
     account.has_initial = reading.initial.is_some();
     account.lacks_keys = kept.as_ref().is_some_and(|keys| keys.value == "none".into());
     for ((operation, function), place) in operations.iter_mut().zip(&functions).zip(&places) {
@@ -73,8 +75,12 @@ pub fn interpret(
         })?;
     }
     let unused = account.close(&columns)?;
+    let values = Values { operations, functions: &functions, places: &places };
     if account.is_own && reading.initial.is_none() {
-        zero_is_written(operations, &functions, &places)?;
+        values.zero_is_written()?;
+    }
+    if columns.records > 0 {
+        values.have_one_form()?;
     }
     let first = operations.first().zip(places.first());
     let has_times = timed > 0 && untimed == 0;
@@ -215,31 +221,6 @@ fn offsets(operations: &mut [Operation], notes: &Notes) {
         } else if notes.copied.contains(&operation.function) && operation.function == "send" {
             operation.result = Value::Nil;
         }
-    }
-}
-
-/// Errors: reads return a 0 that nothing writes, and never nil. Programs in Go and C record a missing
-/// value like this, but it can also be an anomaly.
-fn zero_is_written(
-    operations: &[Operation],
-    functions: &[&Function],
-    places: &[Place],
-) -> Result<(), Stop> {
-    let zero = Value::Integer(0);
-    let reads = |value: &Value| {
-        let mut all = functions.iter().zip(operations);
-        all.position(|(of, one)| of.gives == Gives::Read && one.is_ok() && one.result == *value)
-    };
-    let writes = |Operation { argument, .. }: &Operation| {
-        *argument.as_pair().map_or(argument, |(_, new)| new) == zero
-    };
-    match reads(&zero) {
-        Some(at) if !operations.iter().any(writes) && reads(&Value::Nil).is_none() => {
-            Err(Stop::at(places[at], "this read returns 0, which no operation writes").suggest(
-                "use --initial 0 if objects start at 0, or --initial null if they start empty",
-            ))
-        }
-        _ => Ok(()),
     }
 }
 

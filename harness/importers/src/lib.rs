@@ -40,6 +40,7 @@ mod recorder;
 mod records;
 mod sessions;
 mod source;
+mod spelling;
 mod synth_lin;
 mod synth_txn;
 mod table;

@@ -203,7 +203,15 @@ impl Recorder {
                 self.invoked = true;
                 self.begin(place, process, at, event);
             }
-            (_, Some(open)) => complete_with(&mut self.history.operations[open], at, event),
+            (_, Some(open)) => {
+                if self.key_of(open).is_none()
+                    && let Some(key) = event.key.take().filter(|key| !key.is_nil())
+                {
+                    self.keys.resize(self.keys.len().max(open + 1), Value::Nil);
+                    self.keys[open] = key;
+                }
+                complete_with(&mut self.history.operations[open], at, event);
+            }
             (_, None) => {
                 self.completed_only.get_or_insert(place);
                 self.begin(place, process, at, event.clone());

@@ -14,7 +14,7 @@ const BUFFER_BYTES: usize = 1 << 16;
 /// Largest size of a text. A small compressed file can expand to much more.
 const TEXT_BYTES_MAX: u64 = 4 << 30;
 /// How far the rest of a compressed file is searched for damage after a mistake.
-const REST_BYTES_MAX: u64 = 256 << 20;
+const REST_BYTES_MAX: u64 = 64 << 20;
 const GZIP: [u8; 2] = [0x1f, 0x8b];
 const ZSTD: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 /// Number of bytes that suffice to recognize compressed files and archives.

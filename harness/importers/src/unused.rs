@@ -17,18 +17,21 @@ use super::vocabulary::{Function, Gives, Takes};
 use super::{Assumption, Stop, cut, some_of};
 
 /// The last words of names whose fields describe an operation without being part of it.
-const NOTES: &str = "note notes comment description msg message level logger debug meta metadata \
-    node server host hostname addr address port endpoint url replica leader region zone dc \
-    latency duration elapsed took rtt time timestamp ts date index idx seq sequence row line \
-    attempt attempts retry retries size bytes length run seed test trace span op request req txn tx \
-    client thread worker process pid tid session connection conn final";
+const NOTES: &str = "note notes comment description level logger debug meta metadata node server \
+    host hostname addr address port endpoint replica leader region zone dc latency duration elapsed \
+    took rtt attempt attempts retry retries run seed test trace span op request req txn tx client \
+    thread worker process pid tid session connection conn final";
+
+/// The same for fields that are notes only if the operations have their values and results.
+const MAYBE_NOTES: &str =
+    "msg message time timestamp ts date index idx seq sequence row line size bytes length";
 
 /// Words in the names of fields with values, by the meaning that they suggest.
 const CONTENTS: [(Field, &str); 6] = [
     (
         Field::Result,
         "result results res ret retval return returned output out response reply answer got actual \
-         observed seen read found exists applied swapped acquired",
+         observed seen read found exists applied swapped acquired fence token offset",
     ),
     (Field::Expected, "expected expect old prev previous"),
     (Field::Value, "value values val data payload body content written amount delta new"),
@@ -59,6 +62,8 @@ pub struct Account {
     pub is_own: bool,
     /// Whether the model has keys, and the file names none.
     pub lacks_keys: bool,
+    /// Whether appends return offsets.
+    pub is_log: bool,
     /// Whether a write of nil changes an object.
     pub has_initial: bool,
 }
@@ -116,6 +121,13 @@ impl Account {
     /// Errors: the verdict could depend on it; writes have no values.
     pub fn close(&self, columns: &Columns) -> Result<Option<Assumption>, Stop> {
         columns.has_all_given()?;
+        if columns.has(Field::Call)
+            && !columns.has(Field::Return)
+            && !columns.has(Field::Type)
+            && let Some(advice) = columns.advice()
+        {
+            return Err(Stop::at(Place::START, "no operation has a return time").suggest(advice));
+        }
         self.refuse_fields(columns)?;
         self.refuse_empty_writes(columns)?;
         let mut names: Vec<String> = columns.unused().map(|one| one.name.to_string()).collect();
@@ -181,21 +193,28 @@ impl Account {
         if is_note || column.name == "column 1" {
             return None;
         }
+        let is_sparse = left.count < columns.records;
+        let is_constant = !left.varies && !is_sparse;
+        let is_number = left.first.starts_with(|first: char| first.is_ascii_digit());
+        let lacking = self.lacking().filter(|_| !is_constant || is_number);
+        if last.is_some_and(|last| has(MAYBE_NOTES, last)) {
+            return lacking.filter(|field| self.is_own && (is_sparse || *field == Field::Value));
+        }
         let named = CONTENTS.iter().find(|(_, list)| words.iter().any(|word| has(list, word)));
         let named = named.map(|(field, _)| *field).or(column.meaning.map(|meaning| meaning.field));
-        let is_sparse = left.count < columns.records;
-        let is_flag = has("true false", &left.first.to_lowercase());
-        let is_scalar = !left.first.starts_with(['[', '{']);
-        let is_set = is_flag && left.first.eq_ignore_ascii_case("true");
-        match (named, self.lacking()) {
-            (Some(Field::Result | Field::Value), Some(lacking)) | (None, Some(lacking)) => {
-                Some(lacking)
-            }
-            (Some(_), Some(_)) => named,
-            (Some(_), None) => named.filter(|_| left.varies || is_sparse || is_set),
-            _ if self.is_own && is_flag && (left.varies || is_sparse) => Some(Field::Error),
-            _ if self.lacks_keys && is_scalar && left.varies => Some(Field::Key),
-            _ => (self.is_own && is_sparse).then_some(Field::Result),
+        let first = left.first.trim_matches('"').to_lowercase();
+        let is_flag = has("true false yes no", &first);
+        let numbers_operations = words == ["id"]
+            && !left.repeats(1 + u64::from(columns.has(Field::Type) || !self.is_own));
+        let is_key =
+            self.lacks_keys && left.varies && !first.starts_with(['[', '{']) && !numbers_operations;
+        match (named, lacking) {
+            (None | Some(Field::Result | Field::Value), Some(Field::Value)) => lacking,
+            (Some(_), _) if lacking.is_some() || !is_constant || first == "true" => named,
+            (Some(_), _) => None,
+            _ if is_key && !is_sparse => Some(Field::Key),
+            _ if self.is_own && is_flag && !is_constant => Some(Field::Outcome),
+            _ => lacking.or((self.is_own && is_sparse).then_some(Field::Result)),
         }
     }
 
@@ -207,7 +226,7 @@ impl Account {
         let gives = |one: &&Tally| {
             learns(one.function)
                 || one.function.gives == Gives::Sum
-                || one.function.name == "append"
+                || self.is_log && one.function.name == "append"
         };
         let no_results = all().filter(gives).any(|one| one.first_ok.is_some() && !one.has_result);
         match (no_arguments, no_results) {

@@ -1,6 +1,7 @@
 //! Decides whether an event can follow the recorded ones, and finds its operation.
 
 use wrack_history::operation::Moment;
+use wrack_history::value::Value;
 
 use super::omitted::NO_FUNCTION;
 use super::{Recorder, blank};
@@ -30,6 +31,11 @@ impl Recorder {
     pub(super) fn open_of(&self, process: u32) -> Option<usize> {
         let is_open = |last: &usize| self.history.operations[*last].complete == Moment::NEVER;
         self.last.get(&process).copied().filter(is_open)
+    }
+
+    /// The key of the operation at this position, if it has one in a separate field.
+    pub(super) fn key_of(&self, at: usize) -> Option<&Value> {
+        self.keys.get(at).filter(|key| !key.is_nil())
     }
 
     /// Checks whether an event can follow the recorded ones, and finds its operation.
@@ -78,7 +84,15 @@ impl Recorder {
                 );
                 Err(Stop::at(place, reason))
             }
-            (_, Some(_)) => Ok(()),
+            (_, Some(_)) => match (&event.key, open.and_then(|open| self.key_of(open))) {
+                (Some(key), Some(known)) if key != known && !key.is_nil() => {
+                    let reason = format!(
+                        "process {process} completes an operation on {key}, but its open one is on {known}"
+                    );
+                    Err(Stop::at(place, reason))
+                }
+                _ => Ok(()),
+            },
             // Some isolation levels do not depend on time, so they need no invocations.
             (_, None) if self.implied.is_some() && !self.invoked => Ok(()),
             (_, None) => {

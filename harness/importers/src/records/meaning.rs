@@ -123,11 +123,12 @@ impl<'a> Reader<'_, 'a> {
 
     /// Whether this is a read which says that it found no value.
     fn is_absent(&mut self, function: &str) -> Result<bool, Stop> {
-        if !self.record.has(Field::Found) || !is_read(function) {
-            return Ok(false);
+        let Some(cell) = self.record.peek(Field::Found) else { return Ok(false) };
+        if is_read(function) || self.rank(&cell) == Some(Rank::Given) {
+            self.record.take(Field::Found);
         }
-        let Some(cell) = self.record.take(Field::Found) else { return Ok(false) };
         match of_outcome(&cell.word()) {
+            _ if !is_read(function) => Ok(false),
             Some(said @ (Said::Ok | Said::No)) => Ok(said == Said::No),
             _ => Err(cell.wrong(format!("{} is neither true nor false", cell.text))),
         }

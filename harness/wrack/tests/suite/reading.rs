@@ -58,7 +58,7 @@ fn recorded_files_get_their_known_verdict_or_none() {
                 case()
             );
             let layout =
-                recorder.fields.iter().try_fold(Layout::default(), |all, one| all.field(one));
+                recorder.field.iter().try_fold(Layout::default(), |all, one| all.field(one));
             let layout = recorder.unit().into_iter().try_fold(layout.unwrap(), Layout::time_unit);
             assert_eq!(verdict(&text, &world, &layout.unwrap()), Ok(world.is_valid), "{}", case());
         }
@@ -100,6 +100,11 @@ fn a_field_that_could_change_the_verdict_needs_a_meaning() {
     let flag = "process,f,key,value,call,return,acked\n0,write,x,1,1,2,false\n1,read,x,,3,4,true\n";
     says(flag, "", 65, "\"acked\"");
     says(flag, "--field outcome=acked", 0, "outcome info");
+    let numbered = "id,process,f,value,call,return\n1,0,write,1,1,2\n2,1,read,1,3,4\n";
+    says(numbered, "", 0, "not used: id");
+    says(&format!("{numbered}1,1,read,1,5,6\n"), "", 65, "--field key=id");
+    let taken = "process,f,value,message,call,return\n0,enqueue,a,,1,2\n1,dequeue,,a,3,4\n";
+    says(taken, "", 65, "--field result=message");
     let twice = "process,f,value,start,begin,end\n0,write,1,1,2,3\n";
     says(twice, "", 65, "\"start\" and \"begin\" could both mean call");
     let unknown = "wer,was,wert,von,bis\n0,write,1,1,2\n";
@@ -159,10 +164,36 @@ fn a_missing_value_of_go_is_not_guessed() {
     let table = |last: &str, rows: &str| format!("process,f,value,call,return,{last}\n{rows}");
     let lost = "0,put,1,1,2,true\n1,get,0,3,4,false\n";
     says(&table("ok", lost), "", 65, "--field found=ok");
-    says(&table("ok", lost), "--field found=ok --field ignore=write.result", 1, "read nil");
+    says(&table("ok", lost), "--field found=ok", 1, "read nil");
     says(&table("err", "0,put,1,1,2,<nil>\n1,get,,3,4,redis: nil\n"), "", 1, "found no value");
     says(&table("err", "1,get,0,1,2,\n0,put,1,3,4,\n"), "", 65, "--initial 0");
     says(&table("status", "0,put,1,1,2,0\n"), "", 65, "--field error=status");
+}
+
+#[test]
+fn a_read_that_only_spells_a_value_differently_is_no_anomaly() {
+    let history = |written: &str, found: &str| {
+        format!(
+            r#"{{"process":0,"f":"write","value":{written},"call":1,"return":2}}
+               {{"process":1,"f":"read","value":{found},"call":3,"return":4}}"#
+        )
+    };
+    for (written, found) in
+        [("1", "\"1\""), ("[1]", "1"), ("\"a\"", "\"b'a'\""), ("1", "{\"n\":1}")]
+    {
+        says(&history(written, found), "", 65, "in the same form");
+    }
+    says(&history("1", "\"N/A\""), "", 65, "if it found no value");
+    says(&history("1", "\"2\""), "", 1, "no client wrote");
+}
+
+#[test]
+fn the_key_of_a_completion_is_used() {
+    let events = |rows: &str| {
+        format!("type,process,f,key,value\ninvoke,0,write,a,1\nok,0,write,a,1\n{rows}")
+    };
+    says(&events("invoke,1,read,,\nok,1,read,a,1\n"), "", 0, "1 read on 1 key");
+    says(&events("invoke,1,read,a,\nok,1,read,b,1\n"), "", 65, "its open one is on \"a\"");
 }
 
 #[test]

@@ -53,8 +53,8 @@ enum Failure {
 /// The habits of one recorder.
 pub struct Recorder {
     pub language: Language,
-    /// The options that state what the file means.
-    pub fields: Vec<String>,
+    /// The value of `--field` that explains a name which Wrack cannot know.
+    pub field: Option<String>,
     is_table: bool,
     has_events: bool,
     /// The names of client, function, key, value, argument, result, call, return and error.
@@ -150,15 +150,14 @@ impl Recorder {
             6 | 7 if !has_events => (Some(8), dice.pick(&["problem", "lost"])),
             _ => (None, ""),
         };
-        let mut fields = Vec::new();
         if let Some(at) = meaning {
             names[at] = name;
             failure = if at == 8 { Failure::Error } else { failure };
-            fields.push(format!(
-                "{}={name}",
-                ["key", "value", "", "result", "", "", "error"][at - 2]
-            ));
         }
+        let field = meaning.map(|at| match at {
+            2 if values == Values::Nested => format!("key={}.{name}", names[4]),
+            _ => format!("{}={name}", ["key", "value", "", "result", "", "", "error"][at - 2]),
+        });
         let no_error = match language {
             Go if is_table => Text("<nil>".into()),
             Go => dice.pick(&[None, Some("")]).map_or(Nothing, |text| Text(text.into())),
@@ -177,7 +176,7 @@ impl Recorder {
             time: dice.pick(times(language)),
             note: dice.one_in(2).then(|| dice.pick(&notes)),
             language,
-            fields,
+            field,
             is_table,
             has_events,
             names,
