@@ -49,7 +49,8 @@ pub const UNUSED: &str = "unused";
 /// that was used and the other one, in nanoseconds.
 #[doc(hidden)]
 pub const OTHER_UNIT: &str = "other_unit";
-/// The name of the assumption that the times do not order the operations.
+/// The name of the assumption that the times are too coarse. Its value is `order` if the order of
+/// the operations rests on them, else `durations`.
 #[doc(hidden)]
 pub const DOUBT: &str = "doubt";
 /// The name of the assumption that lists the names of clients. Its value has pairs of a session and

@@ -133,12 +133,11 @@ impl Columns {
         self.all.iter().filter(move |column| column.left.is_some() || is_idle(column))
     }
 
-    /// Errors: `--field` gives a meaning to a name that does not occur.
+    /// Errors: `--field` gives a meaning to a name that does not occur. A run can be without errors.
     pub fn has_all_given(&self) -> Result<(), Stop> {
         let occurs = |name: &str| self.all.iter().any(|one| one.name.eq_ignore_ascii_case(name));
-        let Some((_, name)) = self.layout.fields.iter().find(|(_, name)| !occurs(name)) else {
-            return Ok(());
-        };
+        let mut given = self.layout.fields.iter().filter(|(field, _)| *field != Field::Error);
+        let Some((_, name)) = given.find(|(_, name)| !occurs(name)) else { return Ok(()) };
         let names: Vec<&str> = self.all.iter().map(|column| column.name.as_str()).collect();
         let stop = Stop::at(Place::START, format!("the file has no field \"{name}\""));
         Err(match names.is_empty() {

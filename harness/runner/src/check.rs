@@ -89,13 +89,14 @@ pub fn check_beside(
     beside: &CheckOptions<'_>,
 ) -> Check {
     let other = times::in_other_unit(&recording, question);
+    let model_measures = properties::measures(question.model, &recording.initial);
     let mut check = check_as_read(path, recording, question, beside);
     if let Some(other) = other {
         let question = Question { certify: false, ..*question };
         let other = check_as_read(path, other, &question, &CheckOptions { watch: None, ..*beside });
         times::doubt_unit(&mut check, &other);
     }
-    times::doubt_order(&mut check);
+    times::doubt_coarse(&mut check, question, model_measures);
     clients::name(&mut check);
     check
 }

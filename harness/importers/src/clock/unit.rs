@@ -199,8 +199,9 @@ impl Clock {
         Ok(())
     }
 
-    /// Why the times do not order these operations, if they do not. The operations are sorted.
-    pub fn doubt(&self, operations: &[Operation]) -> Option<Assumption> {
+    /// Why the times neither order nor measure these operations, if they do not. The operations are
+    /// sorted: by these times, or else by the lines of the file, whose order remains.
+    pub fn doubt(&self, operations: &[Operation], is_by_time: bool) -> Option<Assumption> {
         let is_written = self.numbers.is_some() || self.named.is_some() || self.has_zones.is_some();
         let words = if !is_written || operations.len() < 2 {
             return None;
@@ -210,13 +211,14 @@ impl Clock {
         } else if are_simultaneous(operations) {
             "most operations begin and end at the same time, so the times order nothing: record them \
              with a finer clock"
-        } else if all_overlap(operations) {
+        } else if is_by_time && all_overlap(operations) {
             "all operations overlap, even those of one client, so the times order nothing: record when \
              each one began and ended"
         } else {
             return None;
         };
-        Some(Assumption { name: DOUBT, value: "times".into(), words: words.into() })
+        let value = if is_by_time { "order" } else { "durations" };
+        Some(Assumption { name: DOUBT, value: value.into(), words: words.into() })
     }
 }
 
@@ -224,10 +226,12 @@ impl Clock {
 fn are_simultaneous(operations: &[Operation]) -> bool {
     const MANY: usize = 8;
     let enough = operations.len().div_ceil(2).max(MANY).min(operations.len());
-    let ticks = operations.chunk_by(|one, next| one.invoke.ns == next.invoke.ns);
-    ticks.filter(|tick| tick.len() >= enough).any(|tick| {
-        let lasts =
-            tick.iter().filter(|one| one.is_ok() && one.complete.ns > one.invoke.ns).count();
+    // Half of the operations include one of the two in the middle.
+    [operations.len() / 2, (operations.len() - 1) / 2].into_iter().any(|middle| {
+        let ns = operations[middle].invoke.ns;
+        let tick = &operations[operations.partition_point(|one| one.invoke.ns < ns)..];
+        let tick = &tick[..tick.partition_point(|one| one.invoke.ns == ns)];
+        let lasts = tick.iter().filter(|one| one.is_ok() && one.complete.ns > ns).count();
         tick.len() - lasts >= enough && tick.iter().any(|one| one.session != tick[0].session)
     })
 }

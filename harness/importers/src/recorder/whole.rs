@@ -77,8 +77,8 @@ impl Recorder {
             }
             let operations = self.history.operations.iter_mut();
             operations.zip(0..).for_each(|(operation, id)| operation.id = id);
-            self.assumed.extend(self.clock.doubt(&self.history.operations));
         }
+        self.assumed.extend(self.clock.doubt(&self.history.operations, self.by_time));
         if self.timed > 0 {
             clock::count_from_first(&mut self.history);
         }

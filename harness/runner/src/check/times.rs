@@ -51,13 +51,22 @@ pub(super) fn doubt_unit(check: &mut Check, other: &Check) {
     conclude(check);
 }
 
-/// Makes valid judgements unknown if they need an order between clients that the times do not give.
-pub(super) fn doubt_order(check: &mut Check) {
+/// If the times are too coarse, makes judgements unknown that measure durations, and valid ones that
+/// need an order between clients.
+pub(super) fn doubt_coarse(check: &mut Check, question: &Question<'_>, model_measures: bool) {
     let Some(doubt) = find(&check.assumed, DOUBT) else { return };
     let is_level = |code: &str| wrack_checkers::level_names().any(|(_, level)| level == code);
-    for judgement in check.run.judgements.iter_mut().filter(|one| one.verdict == Verdict::Valid) {
+    for judgement in check.run.judgements.iter_mut().filter(|one| one.verdict != Verdict::Unknown) {
         let code = judgement.code.as_str();
-        if code == "SSER" || !is_level(code) && !WITHOUT_CLOCKS.contains(&code) {
+        let has_bound = question.own.guarantee(code).is_some_and(has_duration);
+        let needs_order = code == "SSER" || !is_level(code) && !WITHOUT_CLOCKS.contains(&code);
+        if has_bound || model_measures && code == "LIN" {
+            *judgement = Judgement::new(code);
+            judgement.doubt(&doubt.words);
+        } else if needs_order
+            && doubt.value == "order".into()
+            && judgement.verdict == Verdict::Valid
+        {
             judgement.doubt(&doubt.words);
         }
     }

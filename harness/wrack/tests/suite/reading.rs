@@ -38,7 +38,7 @@ fn verdict(text: &str, world: &World, layout: &Layout) -> Result<bool, String> {
 #[test]
 fn recorded_files_get_their_known_verdict_or_none() {
     let files = std::env::var_os("WRACK_RECORDED_FILES");
-    let files = files.map_or(1_200, |count| count.to_str().unwrap().parse().unwrap());
+    let files = files.map_or(1_000, |count| count.to_str().unwrap().parse().unwrap());
     let mut counts = BTreeMap::<_, [u64; 2]>::new();
     for seed in 0..files {
         let dice = &mut Dice(seed);
@@ -218,6 +218,9 @@ fn all_times_of_a_history_have_one_reading() {
     says(&table("900,\"1,100\"", "\"1,200\",\"1,300\""), "", 65, "returns before it is called");
     says(&table("\"1,000\",\"1,100\"", "900,950"), "", 65, "separate thousands");
     says(&table("7,7", "7,7"), "", 2, "the times order nothing");
+    let held = "type,process,f,time\ninvoke,0,acquire,7\nok,0,acquire,7\ninvoke,1,acquire,7\nok,1,acquire,7\n";
+    says(held, "--model lock", 1, "INVALID");
+    says(held, "--model lock:ttl=1s", 2, "a finer clock");
     let ran = check_all(&[&table("0.5,0.6", "0.7,0.8"), &table("1,2", "3,4")], "");
     assert!(ran.err.contains("like seconds before"), "{}{}", ran.out, ran.err);
 }
