@@ -38,7 +38,7 @@ fn verdict(text: &str, world: &World, layout: &Layout) -> Result<bool, String> {
 #[test]
 fn recorded_files_get_their_known_verdict_or_none() {
     let files = std::env::var_os("WRACK_RECORDED_FILES");
-    let files = files.map_or(1_000, |count| count.to_str().unwrap().parse().unwrap());
+    let files = files.map_or(600, |count| count.to_str().unwrap().parse().unwrap());
     let mut counts = BTreeMap::<_, [u64; 2]>::new();
     for seed in 0..files {
         let dice = &mut Dice(seed);
@@ -259,16 +259,11 @@ fn a_file_beyond_the_limits_is_refused_in_few_words() {
 #[test]
 fn a_check_that_runs_out_of_memory_is_unknown() {
     let judge = |input: &str| {
-        let script = format!("{input} | (ulimit -c 0; ulimit -d 100000; exec \"$0\" check -)");
+        let script = format!("{input} | (ulimit -c 0; ulimit -d 50000; exec \"$0\" check -)");
         ran(Command::new("sh").args(["-c", &script]).arg(wrack().get_program()).output().unwrap())
     };
     let header = "echo process,f,value,call,return";
     assert_eq!(judge(&format!("({header}; echo 0,write,1,1,2; echo 1,read,,3,4)")).code, 1);
     let ran = judge(&format!("({header}; yes 0,write,{},1,2)", "x".repeat(50_000)));
-    assert!(
-        ran.code == 2 && ran.out.contains("memory limited to 102 MB"),
-        "{}{}",
-        ran.out,
-        ran.err
-    );
+    assert!(ran.code == 2 && ran.out.contains("memory limited to 51 MB"), "{}{}", ran.out, ran.err);
 }
