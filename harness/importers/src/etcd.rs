@@ -43,8 +43,11 @@ pub const FORMAT: Format = Format {
 
 fn recognises(head: &[u8]) -> bool {
     let names = ["\"ClientId\"", "\"Input\"", "\"Type\""];
-    let is_operation =
-        first_object(head).is_some() && names.iter().all(|name| contains(head, name));
+    // Other programs that dump Porcupine's operations have these names, too.
+    let requests = ["\"Range\"", "\"Txn\"", "\"Lease", "\"defragment\"", "\"compact\""];
+    let is_operation = first_object(head).is_some()
+        && names.iter().all(|name| contains(head, name))
+        && requests.iter().any(|name| contains(head, name));
     is_operation || watch::begins(head)
 }
 
