@@ -80,6 +80,6 @@ fn a_report_of_etcd_is_judged_with_its_leases_and_watches() {
     };
     let locked = r#"{"Type":"put-operation","Key":"lock","Value":{"Value":"me"},"Revision":2}"#;
     let freed = r#"{"Type":"delete-operation","Key":"lock","Revision":3}"#;
-    says(&check(&format!("{locked},{freed}")), 0, "not read: client-0/notes.txt, server-a");
+    says(&check(&format!("{locked},{freed}")), 0, "not used: client-0/notes.txt, server-a/");
     says(&check(locked), 1, "is not reliable: it reached revision 3 without the deletion of lock");
 }
