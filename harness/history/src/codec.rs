@@ -13,6 +13,8 @@
 //! empty. The first line of a generated history contains its `truth` (see [`Truth`]). The reader is
 //! strict: an unknown, missing or misplaced field is an error with its line and column.
 
+mod as_written;
+
 use std::io::{self, BufRead, Write};
 
 use rustc_hash::FxHashMap;
@@ -424,10 +426,7 @@ impl<R: BufRead> Reader<R> {
         if self.finished {
             return Err(self.malformed(1, "there is another event after the end event"));
         }
-        let line = serde_json::from_slice::<Line>(&self.buffer).map_err(|e| self.syntax(&e))?;
-        if let Some(field) = line.misplaced() {
-            return Err(self.at_field(field, format!("`{field}` does not belong to this event")));
-        }
+        let line = as_written::line(&self.buffer).map_or_else(|| self.any_form(), Ok)?;
         let event = match line.event {
             Kind::Invoke => self.invoke(line).map(Event::Invoke),
             Kind::Ok => self.complete(line, Outcome::Ok).map(Event::Complete),
@@ -439,6 +438,17 @@ impl<R: BufRead> Reader<R> {
         }?;
         self.index += 1;
         Ok(Some(event))
+    }
+
+    /// Parses the line in the buffer, however it is written.
+    fn any_form(&self) -> Result<Line, CodecError> {
+        let line = serde_json::from_slice::<Line>(&self.buffer).map_err(|e| self.syntax(&e))?;
+        match line.misplaced() {
+            Some(field) => {
+                Err(self.at_field(field, format!("`{field}` does not belong to this event")))
+            }
+            None => Ok(line),
+        }
     }
 
     fn invoke(&mut self, line: Line) -> Result<Operation, CodecError> {
@@ -467,7 +477,7 @@ impl<R: BufRead> Reader<R> {
             id,
             process,
             session: line.session.unwrap_or(0),
-            key: line.key.clone().unwrap_or_default(),
+            key: line.key.unwrap_or_default(),
             function: self.required(line.function, "function")?,
             argument: line.argument,
             result: Value::Nil,
