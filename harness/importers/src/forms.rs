@@ -197,7 +197,7 @@ impl<'s, 'a> Forms<'s, 'a> {
             }
             let mut done = false;
             let mut count = 0;
-            for byte in chunk {
+            while let Some(byte) = chunk.get(count) {
                 count += 1;
                 state = match (state, *byte) {
                     (State::Plain, b'"') => State::Text,
@@ -218,7 +218,11 @@ impl<'s, 'a> Forms<'s, 'a> {
                         done = depth == 0;
                         State::Plain
                     }
-                    (State::Text, _) | (State::Escape, _) => State::Text,
+                    (State::Text, _) | (State::Escape, _) => {
+                        let rest = &chunk[count..];
+                        count += memchr::memchr2(b'"', b'\\', rest).unwrap_or(rest.len());
+                        State::Text
+                    }
                     (State::Comment, b'\n') => State::Plain,
                     (State::Comment, _) => State::Comment,
                 };

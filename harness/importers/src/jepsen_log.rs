@@ -13,6 +13,9 @@
 //! value.
 //! Source: <https://github.com/jepsen-io/jepsen>, `jepsen.util/log-op` and `op->str`.
 
+use std::sync::LazyLock;
+
+use memchr::memmem::Finder;
 use wrack_history::duration::SECOND;
 use wrack_history::value::Value;
 
@@ -72,7 +75,7 @@ fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
 
 /// Removes the color codes of terminals.
 fn without_colours(line: &mut Vec<u8>) {
-    while let Some(start) = line.iter().position(|byte| *byte == 0x1b) {
+    while let Some(start) = memchr::memchr(0x1b, line) {
         let length = line[start..].iter().position(u8::is_ascii_alphabetic);
         line.drain(start..length.map_or(line.len(), |length| start + length + 1));
     }
@@ -85,7 +88,8 @@ fn line(process: u32, function: &str, value: &Value) -> String {
 
 /// The text after Jepsen's logger name, and whether the line contains that name.
 fn said(line: &str) -> (&str, bool) {
-    let behind = line.find(LOGGER).map(|at| &line[at + LOGGER.len()..]);
+    static FINDER: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new(LOGGER));
+    let behind = FINDER.find(line.as_bytes()).map(|at| &line[at + LOGGER.len()..]);
     (behind.unwrap_or(line).trim_start_matches([' ', '\t', '-', ':']), behind.is_some())
 }
 

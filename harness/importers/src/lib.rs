@@ -496,7 +496,7 @@ const SHOWN_MAX: usize = 40;
 
 /// Whether a text contains `part`.
 fn contains(head: &[u8], part: &str) -> bool {
-    head.windows(part.len()).any(|window| window == part.as_bytes())
+    memchr::memmem::find(head, part.as_bytes()).is_some()
 }
 
 #[cfg(test)]

@@ -75,11 +75,11 @@ impl Place {
 
     /// The position after this text.
     pub fn after(self, text: &[u8]) -> Self {
-        match text.iter().rposition(|byte| *byte == b'\n') {
+        match memchr::memrchr(b'\n', text) {
             None => Self { column: self.column.saturating_add(small(text.len())), ..self },
             Some(last) => Self {
                 file: self.file,
-                line: self.line + text.iter().filter(|byte| **byte == b'\n').count() as u64,
+                line: self.line + memchr::memchr_iter(b'\n', text).count() as u64,
                 column: small(text.len() - last),
             },
         }

@@ -278,7 +278,8 @@ pub fn mistakes(catalogue: &Catalogue) -> Vec<String> {
         mistakes.extend(unknown(&promises, "guarantee", design.guarantees, &codes));
         mistakes.extend(unknown(&format!("{of} tolerates"), "fault", &tolerated, &faults));
         // Designs may serve functions that no workload calls, so only likely typos are reported.
-        let misspelt = |name: &&str| nearest(name, &functions).is_some();
+        let misspelt =
+            |name: &&str| !functions.contains(name) && nearest(name, &functions).is_some();
         let served: Vec<&str> = design.functions.iter().copied().filter(misspelt).collect();
         mistakes.extend(unknown(&format!("{of} serves"), "function", &served, &functions));
     }

@@ -145,15 +145,16 @@ impl<'f> Reader<'f> {
         let begin = self.at;
         let mut plain = true;
         loop {
-            match self.bytes.get(self.at) {
-                None => return Err(self.wrong(start, "this string has no closing quote")),
-                Some(b'"') => break,
-                Some(b'\\') => {
-                    plain = false;
-                    self.at += 2;
-                }
-                Some(_) => self.at += 1,
+            let rest = self.bytes.get(self.at..).unwrap_or_default();
+            let Some(length) = memchr::memchr2(b'"', b'\\', rest) else {
+                return Err(self.wrong(start, "this string has no closing quote"));
+            };
+            self.at += length;
+            if rest[length] == b'"' {
+                break;
             }
+            plain = false;
+            self.at += 2;
         }
         let text = &self.form.text[begin..self.at];
         self.at += 1;

@@ -89,6 +89,7 @@ fn check_each(
     let certify = options.certificate.is_some();
     let (guarantees, own) = (guarantees.as_slice(), designs.own());
     let question = Question { model, guarantees, consistency, states_max, certify, own };
+    let again = again(options);
     for source in sources {
         watch.begin(&source.name);
         match read(source, initial.clone(), options, guess.as_mut()) {
@@ -100,7 +101,7 @@ fn check_each(
                     CheckOptions { ignored: &ignored, clock_error_ns, watch: Some(&report) };
                 let mut check =
                     wrack_runner::check_beside(&source.name, imported.into(), &question, &beside);
-                check.run.replay = again(options);
+                check.run.replay.clone_from(&again);
                 tell(Ok(check), options)?;
             }
             Err(failure) => tell(Err(failure), options)?,
