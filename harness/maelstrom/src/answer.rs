@@ -1,11 +1,14 @@
 //! Turns the body of a reply into the result of an operation.
 
+use serde_json::value::RawValue;
 use serde_json::{Map, Value as Json};
-use wrack_history::Value;
+use wrack_history::{SmolStr, Value};
 use wrack_scenario::system::Requests;
 use wrack_sim::{Reply, Request};
 
-use crate::request::Step;
+use crate::json::normal;
+use crate::line::Body;
+use crate::request::{Dialect, Offsets, Step};
 
 /// What a client learns from the reply to its last request.
 #[derive(Clone, Debug, PartialEq)]
@@ -14,47 +17,36 @@ pub(crate) enum Answer {
     Done(Reply),
     /// The consumer of a log begins at this offset.
     From(i64),
-    /// Entries of a log: pairs of offset and entry, in the order of the reply.
-    Entries(Vec<Value>),
-    /// The log has noted the position of the consumer.
-    Committed,
+    /// Entries of each log: pairs of offset and entry, in the order of the reply.
+    Entries(Vec<(SmolStr, Vec<Value>)>),
 }
 
 /// Interprets a reply.
 ///
 /// Errors: the reply does not have the form that its request asks for.
 pub(crate) fn answer(
-    requests: Requests,
-    (request, step): (&Request, Step),
-    body: &Map<String, Json>,
+    dialect: Dialect,
+    (request, step): (&Request, &Step),
+    body: &Body<'_>,
 ) -> Result<Answer, String> {
-    let kind = body.get("type").and_then(Json::as_str).unwrap_or_default();
-    if kind == "error" {
-        return error(requests, request, body).map(Answer::Done);
+    let requests = dialect.requests;
+    if body.kind() == "error" {
+        return Ok(Answer::Done(error(requests, request, &body.fields)));
     }
-    let asked = crate::request::body(requests, request, step);
-    let asked = asked["type"].as_str().expect("a request has a type");
+    let asked = dialect.kind(request, step);
     let expected = format!("{asked}_ok");
-    if kind != expected {
+    if body.kind() != expected {
         return Err(format!("the answer to `{asked}` has the type `{expected}` or `error`"));
     }
-    let field =
-        |name: &str| body.get(name).ok_or_else(|| format!("`{expected}` has the field `{name}`"));
+    let missing = |name: &str| format!("`{expected}` has the field `{name}`");
+    let field = |name: &str| body.fields.get(name).ok_or_else(|| missing(name));
     let list = |name: &str| {
-        let list = field(name)?.as_array();
-        list.ok_or_else(|| format!("the field `{name}` of `{expected}` is a list"))
+        items(field(name)?).ok_or_else(|| format!("the field `{name}` of `{expected}` is a list"))
     };
     match step {
-        Step::Committed => {
-            let offsets = field("offsets")?.as_object();
-            let offsets = offsets.ok_or("`offsets` is an object: an offset for each key")?;
-            return match offsets.get(request.key.as_str()) {
-                None | Some(Json::Null) => Ok(Answer::From(0)),
-                Some(offset) => Ok(Answer::From(offset.as_i64().ok_or("an offset is an integer")?)),
-            };
-        }
-        Step::Poll(from) => return entries(request, from, field("msgs")?).map(Answer::Entries),
-        Step::Commit(_) => return Ok(Answer::Committed),
+        Step::Committed(_) => return committed(dialect.log(&request.key), field("offsets")?),
+        Step::Poll(logs) => return polled(dialect, logs, field("msgs")?),
+        Step::Commit(_) => return Ok(Answer::Done(Reply::Ok(Value::Nil))),
         Step::Main => {}
     }
     let result = match (requests, request.function.as_str()) {
@@ -65,10 +57,12 @@ pub(crate) fn answer(
             }
             echo
         }
-        (Requests::UniqueIds, _) => match value(field("id")?) {
-            Value::Nil => return Err("an identifier is not null".into()),
-            id => id,
-        },
+        (Requests::UniqueIds, _) => {
+            match identifier(body.written("id").ok_or_else(|| missing("id"))?) {
+                Value::Nil => return Err("an identifier is not null".into()),
+                id => id,
+            }
+        }
         (Requests::Broadcast, "read") => Value::list(list("messages")?.iter().map(value)),
         (Requests::GSet, "read") => Value::list(list("value")?.iter().map(value)),
         (Requests::GCounter | Requests::PnCounter, "read") => {
@@ -92,13 +86,13 @@ pub(crate) fn answer(
 
 /// The result of an operation that ended with an error. Some errors are answers: there is no such key, or it has
 /// another value.
-fn error(requests: Requests, request: &Request, body: &Map<String, Json>) -> Result<Reply, String> {
-    let code =
-        body.get("code").and_then(Json::as_i64).ok_or("an error has a `code`, an integer")?;
+fn error(requests: Requests, request: &Request, body: &Map<String, Json>) -> Reply {
+    // Go omits the code 0, a timeout. Like that, every code that the protocol does not have leaves the outcome open.
+    let code = body.get("code").and_then(Json::as_i64).unwrap_or(0);
     let text = body.get("text").and_then(Json::as_str).unwrap_or_default();
     let why = format!("error {code}: {text}").trim_end_matches([':', ' ']).into();
     let is_nil = |value: &Value| value.as_pair().is_some_and(|(from, _)| from.is_nil());
-    Ok(match (request.function.as_str(), code) {
+    match (request.function.as_str(), code) {
         ("read", 20) if requests == Requests::LinKv => Reply::Ok(Value::Nil),
         // The request compared with a value that no key has, so it does not show whether there is a value.
         ("cas", 20) if is_nil(&request.argument) => Reply::Fail(why),
@@ -106,29 +100,51 @@ fn error(requests: Requests, request: &Request, body: &Map<String, Json>) -> Res
         // An observation without a result is no observation.
         ("read" | "poll", _) | (_, 1 | 10 | 11 | 12 | 14 | 20 | 21 | 22 | 30) => Reply::Fail(why),
         _ => Reply::Unknown(why),
-    })
+    }
 }
 
-/// The entries of one key in the reply to a poll.
-fn entries(request: &Request, from: i64, messages: &Json) -> Result<Vec<Value>, String> {
-    const FORM: &str = "`msgs` has a list of pairs of offset and message for each key";
-    let messages = messages.as_object().ok_or(FORM)?;
-    if let Some(other) = messages.keys().find(|key| **key != request.key) {
-        return Err(format!("`msgs` has only the key that was asked for, not `{other}`"));
+/// The elements of a list. Go writes an empty one as null.
+fn items(list: &Json) -> Option<&[Json]> {
+    if list.is_null() { Some(&[]) } else { list.as_array().map(Vec::as_slice) }
+}
+
+/// Where the consumer of a log begins.
+fn committed(log: &str, offsets: &Json) -> Result<Answer, String> {
+    if !offsets.is_object() && !offsets.is_null() {
+        return Err("`offsets` is an object: an offset for each key".into());
     }
-    let Some(entries) = messages.get(request.key.as_str()) else { return Ok(Vec::new()) };
-    let entries = if entries.is_null() { &[][..] } else { entries.as_array().ok_or(FORM)? };
-    let entry = |entry: &Json| match entry.as_array().map(Vec::as_slice) {
-        Some([offset, message]) => {
-            let offset = offset.as_i64().ok_or(FORM)?;
-            if offset < from {
-                return Err(format!("no offset is below the one that was asked for, {from}"));
-            }
-            Ok(Value::pair(offset.into(), value(message)))
+    let offset = if offsets[log].is_null() { Some(0) } else { offsets[log].as_i64() };
+    // Programs say -1 for a log without a commit, and no client of Maelstrom polls from there.
+    Ok(Answer::From(offset.ok_or("an offset is an integer")?.max(0)))
+}
+
+const POLLED: &str = "`msgs` has a list of pairs of offset and message for each key";
+
+/// The entries in the reply to a poll.
+fn polled(dialect: Dialect, logs: &Offsets, messages: &Json) -> Result<Answer, String> {
+    if !messages.is_null() {
+        let is_asked = |name: &str| logs.iter().any(|(key, _)| dialect.log(key) == name);
+        let is_empty = |list| items(list).is_some_and(<[Json]>::is_empty);
+        let mut all = messages.as_object().ok_or(POLLED)?.iter();
+        if let Some((other, _)) = all.find(|(name, list)| !is_asked(name) && !is_empty(*list)) {
+            return Err(format!("`msgs` has only keys that were asked for, not `{other}`"));
         }
-        _ => Err(FORM.to_owned()),
+    }
+    let of_log = |(key, from): &(SmolStr, i64)| {
+        let entries = items(&messages[dialect.log(key)]).ok_or(POLLED)?;
+        let entries = entries.iter().map(|pair| entry(pair, *from));
+        Ok((key.clone(), entries.collect::<Result<_, String>>()?))
     };
-    entries.iter().map(entry).collect()
+    logs.iter().map(of_log).collect::<Result<_, String>>().map(Answer::Entries)
+}
+
+fn entry(pair: &Json, from: i64) -> Result<Value, String> {
+    let Some([offset, message]) = items(pair) else { return Err(POLLED.into()) };
+    let offset = offset.as_i64().ok_or(POLLED)?;
+    if offset < from {
+        return Err(format!("no offset is below the one that was asked for, {from}"));
+    }
+    Ok(Value::pair(offset.into(), value(message)))
 }
 
 /// Checks that the reply to a transaction is the transaction, with the results of its reads.
@@ -159,8 +175,43 @@ fn check_transaction(asked: &Value, done: &Value, has_lists: bool) -> Result<(),
     Ok(())
 }
 
+/// An identifier as a value that equals another one only if both are the same JSON. Wrack's values have no objects,
+/// fractions or integers beyond 64 bits: such an identifier becomes a text with a prefix.
+fn identifier(written: &RawValue) -> Value {
+    const PREFIX: &str = "JSON ";
+    let text = normal(written);
+    match serde_json::from_str(&text) {
+        Ok(json) if is_plain(&json) && !json.as_str().is_some_and(|id| id.starts_with(PREFIX)) => {
+            value(&json)
+        }
+        _ => Value::Text(format!("{PREFIX}{text}").into()),
+    }
+}
+
+/// Whether [`value`] keeps all of it.
+fn is_plain(json: &Json) -> bool {
+    match json {
+        Json::Array(items) => items.iter().all(is_plain),
+        Json::Number(number) => number.is_i64(),
+        other => !other.is_object(),
+    }
+}
+
+/// Whether a reply has a field that its type does not have. Maelstrom checks that, except for errors and `init_ok`.
+pub(crate) fn has_surplus(body: &Body<'_>) -> bool {
+    let results = match body.kind() {
+        "add_ok" | "broadcast_ok" | "cas_ok" | "commit_offsets_ok" | "topology_ok" | "write_ok" => {
+            0
+        }
+        "error" | "init_ok" => return false,
+        _ => 1,
+    };
+    let is_own = |name: &&String| !["type", "msg_id", "in_reply_to"].contains(&name.as_str());
+    body.fields.keys().filter(is_own).count() > results
+}
+
 /// A value of JSON. Wrack's values have no objects and no fractions, so these become texts.
-pub(crate) fn value(json: &Json) -> Value {
+fn value(json: &Json) -> Value {
     match json {
         Json::Null => Value::Nil,
         Json::Bool(truth) => Value::Bool(*truth),
@@ -180,16 +231,19 @@ mod tests {
     use wrack_scenario::system::Requests;
     use wrack_sim::Reply;
 
-    use super::{Answer, answer};
-    use crate::request::Step;
+    use super::{Answer, answer, identifier};
+    use crate::line::Body;
     use crate::request::tests::request;
+    use crate::request::{Dialect, Step};
 
     fn read(
         requests: Requests,
         (function, argument): (&str, Value),
         body: serde_json::Value,
     ) -> Result<Answer, String> {
-        answer(requests, (&request(function, argument), Step::Main), body.as_object().unwrap())
+        let (dialect, line) = (Dialect { requests, like_maelstrom: true }, json!({"body":body}));
+        let asked = (&request(function, argument), &Step::Main);
+        answer(dialect, asked, &Body::of(&line.to_string()).unwrap())
     }
 
     #[test]
@@ -225,6 +279,33 @@ mod tests {
         check(json!([["r", 2, [3]], ["append", 1, 5]]), other);
         check(json!([["r", 1, 3], ["append", 1, 5]]), Err("operation 1 of `txn_ok` reads a list"));
         check(json!([["r", 1, [3]], ["append", 1, 6]]), Err("operation 2 of `txn_ok` writes 5"));
+    }
+
+    #[test]
+    fn null_is_an_empty_list() {
+        let empty = Ok(Answer::Done(Reply::Ok(Value::list([]))));
+        let body = json!({"type":"read_ok","messages":null,"value":null});
+        assert_eq!(read(Requests::Broadcast, ("read", Value::Nil), body.clone()), empty);
+        assert_eq!(read(Requests::GSet, ("read", Value::Nil), body), empty);
+    }
+
+    #[test]
+    fn an_error_without_a_code_leaves_the_outcome_open() {
+        let found = read(Requests::GSet, ("add", 1.into()), json!({"type":"error"}));
+        assert_eq!(found, Ok(Answer::Done(Reply::Unknown("error 0".into()))));
+    }
+
+    #[test]
+    fn identifiers_are_equal_only_if_their_json_is() {
+        let of = |text: &str| identifier(serde_json::from_str(text).unwrap());
+        let different = r#"1 1.0 "1" "1.0" [1] [1.0] ["1.0"] {"a":1} "{\"a\":1}" "JSON\u00201.0"
+            36893488147419103232 36893488147419103233 "36893488147419103233"
+            [36893488147419103232] [36893488147419103233] 18446744073709551615"#;
+        let different: Vec<&str> = different.split_whitespace().collect();
+        for one in &different {
+            assert_eq!(different.iter().filter(|other| of(other) == of(one)).count(), 1, "{one}");
+        }
+        assert_eq!(of(r#"{"a": 1, "b": 2.50}"#), of(r#"{"b":2.5,"a":1}"#));
     }
 
     #[test]

@@ -8,17 +8,20 @@ use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use tempfile::TempDir;
+use wrack_history::FactRecord;
 use wrack_scenario::System;
 use wrack_sim::client::ClientPlan;
 use wrack_sim::network::FaultHandle;
 use wrack_sim::{
-    Client, Controller, Engine, EngineConfig, LimitError, NodeId, Observer, Recording, World,
+    Client, Controller, Engine, EngineConfig, LimitError, NodeId, Observer, Recording, Watched,
+    World,
 };
 
 use crate::SERVICES;
 use crate::command::{Command, Place};
 use crate::hub::Hub;
 use crate::journal::Journal;
+use crate::links::Links;
 use crate::member::Member;
 use crate::process::{Process, sleep_exactly, wait};
 use crate::program::Program;
@@ -122,6 +125,7 @@ impl Programs {
             None => Journal::create(&folder).map_err(|error| error.to_string())?,
         };
         let hub = Rc::new(Hub::new(own, &config.names, servers, journal));
+        let links = Links::of(own, &config);
         let starter = Starter { system, folder, hub: Rc::clone(&hub) };
         // All programs start at the same time, although the simulator boots one after the other.
         let ids = (0..servers as u16).map(NodeId);
@@ -133,7 +137,7 @@ impl Programs {
         let (own, first_service) = (Rc::clone(&hub), config.names.len() - SERVICES.len());
         let boot = Box::new(move |id: NodeId, boots: u32| match id.index() {
             place if place >= first_service => {
-                Member::Service(Service::new(SERVICES[place - first_service]))
+                Member::Service(Service::new(SERVICES[place - first_service], own.dialect))
             }
             place if place >= servers => {
                 Member::Client(Client::new(clients[place - servers].clone()))
@@ -146,7 +150,10 @@ impl Programs {
                 Member::Program(Program::new(Rc::clone(&own), id, process))
             }
         });
-        let engine = Engine::new(config, boot, observer);
+        let mut engine = Engine::new(config, boot, observer);
+        if let Some(mut links) = links {
+            engine.run(1, &mut links, observer).map_err(|error| error.to_string())?;
+        }
         let mut cluster =
             Self { engine, hub, servers, began: None, late_ns_max: 0, _temporary: temporary };
         cluster.wait_until_ready(observer);
@@ -177,6 +184,12 @@ impl Programs {
         (Recording { peer_messages, ..recording }, self.hub.digest.get())
     }
 
+    /// Why a valid verdict would be vacuous: like Maelstrom, Wrack wants each type of request to succeed once.
+    pub fn doubts(&self) -> Vec<String> {
+        let unserved = self.hub.unserved().into_iter().filter(|_| self.hub.dialect.like_maelstrom);
+        unserved.map(|kind| format!("no `{kind}` request succeeded")).collect()
+    }
+
     /// The longest time by which an event was late, in nanoseconds; 0 with virtual time.
     pub fn late_ns_max(&self) -> u64 {
         self.late_ns_max
@@ -191,6 +204,7 @@ impl Programs {
         controller: &mut dyn Controller,
         observer: &mut dyn Observer,
     ) -> Result<(), LimitError> {
+        let controller = &mut NotBefore { ns: self.engine.now_ns(), controller };
         if self.hub.is_real {
             return self.follow(until_ns, controller, observer);
         }
@@ -270,6 +284,10 @@ impl Programs {
         let clients = self.servers as u16..(self.hub.members() - SERVICES.len()) as u16;
         let mut gate = Gate { clients, at_ns: None, held: None };
         while let Some(id) = self.hub.unready().filter(|_| self.hub.trouble().is_none()) {
+            if self.hub.is_topology_due(id) {
+                self.engine.interrupt(id, OUTPUT);
+                continue;
+            }
             if self.hub.is_real {
                 self.read_all();
             }
@@ -298,6 +316,30 @@ impl Programs {
         if let Err(error) = self.engine.run(at_ns + 1, gate, observer) {
             self.hub.give_up(error.to_string());
         }
+    }
+}
+
+/// Postpones the faults that were due while the programs started, which can take time.
+struct NotBefore<'a> {
+    ns: u64,
+    controller: &'a mut dyn Controller,
+}
+
+impl Controller for NotBefore<'_> {
+    fn next_ns(&self) -> Option<u64> {
+        self.controller.next_ns().map(|ns| ns.max(self.ns))
+    }
+
+    fn act(&mut self, world: &mut dyn World) {
+        self.controller.act(world);
+    }
+
+    fn watched(&self) -> Watched {
+        self.controller.watched()
+    }
+
+    fn on_fact(&mut self, record: &FactRecord, world: &mut dyn World) {
+        self.controller.on_fact(record, world);
     }
 }
 

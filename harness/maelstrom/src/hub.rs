@@ -1,19 +1,21 @@
 //! What all members of a cluster share: their names, and the requests that clients have sent.
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
-use serde_json::{Map, Value as Json};
+use serde_json::{Value as Json, json};
 use wrack_history::{FactRecord, SmolStr, Value};
 use wrack_scenario::system::{Programs, Requests, Time};
 use wrack_sim::{NodeId, Reply, Request, Response};
 
 use crate::SERVICES;
 use crate::answer::{Answer, answer};
+use crate::client::{Client, Progress};
 use crate::journal::Journal;
-use crate::request::{Step, body};
+use crate::line::{Body, message};
+use crate::request::{Dialect, Step};
 use crate::topology::neighbours;
 
 /// The sender of `init` and `topology`.
@@ -21,20 +23,22 @@ const WRACK: &str = "c0";
 /// The numbers of these two requests.
 const INIT: u64 = 1;
 const TOPOLOGY: u64 = 2;
-/// How many earlier requests of a client can still be delivered a second time.
-const REMEMBERED_MAX: usize = 64;
 
 /// Shared by the members of a cluster, which run on one thread.
 pub(crate) struct Hub {
-    requests: Requests,
-    has_topology: bool,
-    topology: Json,
+    pub dialect: Dialect,
+    /// The neighbours of each program, if the requests include `topology`.
+    topology: Option<Json>,
     /// The name of each member in messages.
     names: Vec<SmolStr>,
     ids: FxHashMap<SmolStr, NodeId>,
     servers: usize,
     clients: RefCell<Vec<Client>>,
-    is_ready: RefCell<Vec<bool>>,
+    /// The highest offset that an append to each log has returned.
+    acknowledged: RefCell<FxHashMap<SmolStr, i64>>,
+    /// Each type of request that clients have sent, and whether one of them has succeeded.
+    served: RefCell<BTreeMap<&'static str, bool>>,
+    stages: RefCell<Vec<Stage>>,
     trouble: RefCell<Option<String>>,
     /// The first violation of the protocol by each program.
     objections: RefCell<BTreeMap<NodeId, String>>,
@@ -46,6 +50,8 @@ pub(crate) struct Hub {
     pub is_real: bool,
     /// A digest of everything that programs wrote.
     pub digest: Cell<u64>,
+    /// Number of lines that programs have got.
+    pub delivered: Cell<u64>,
     /// Number of messages between programs, and between them and services.
     pub peer_messages: Cell<u64>,
     /// Whether a program has sent a message to another one.
@@ -53,22 +59,14 @@ pub(crate) struct Hub {
     pub journal: Journal,
 }
 
-#[derive(Default)]
-struct Client {
-    last_id: u64,
-    open: Option<Open>,
-    /// Numbers of earlier operations, with the numbers of their first messages.
-    earlier: VecDeque<(u64, u64)>,
-    /// The next offset of each log.
-    positions: FxHashMap<SmolStr, i64>,
-}
-
-struct Open {
-    request: Arc<Request>,
-    id: u64,
-    step: Step,
-    entries: Vec<Value>,
-    is_answered: bool,
+/// How far a program has got with its first messages.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Stage {
+    OwesInit,
+    /// It gets `topology` when all programs have answered `init`.
+    Waits,
+    OwesTopology,
+    Ready,
 }
 
 /// What follows from a message to a client.
@@ -81,6 +79,10 @@ pub(crate) enum Reaction {
     Ask(Arc<str>),
     /// The client does not wait for it any more.
     Late,
+    /// It is no reply, and the client ignores it.
+    Stray,
+    /// The program waits for the other ones.
+    Wait,
     /// The program has all that it needs to begin.
     Ready,
 }
@@ -95,20 +97,23 @@ impl Hub {
         let names: Vec<SmolStr> =
             names[..servers].iter().cloned().chain(of_clients).chain(services).collect();
         Self {
-            requests,
-            has_topology: requests == Requests::Broadcast,
-            topology: neighbours(programs.topology, &names[..servers]),
+            dialect: Dialect { requests, like_maelstrom: programs.like_maelstrom },
+            topology: (requests == Requests::Broadcast)
+                .then(|| neighbours(programs.topology, &names[..servers])),
             ids: names.iter().cloned().zip((0..).map(NodeId)).collect(),
             names,
             servers,
             clients: RefCell::new((0..clients).map(|_| Client::default()).collect()),
-            is_ready: RefCell::new(vec![false; servers]),
+            acknowledged: RefCell::default(),
+            served: RefCell::default(),
+            stages: RefCell::new(vec![Stage::OwesInit; servers]),
             trouble: RefCell::default(),
             objections: RefCell::default(),
             remarks: RefCell::default(),
             has_begun: Cell::default(),
             is_real: programs.time == Time::Real,
             digest: Cell::default(),
+            delivered: Cell::default(),
             peer_messages: Cell::default(),
             is_connected: Cell::default(),
             journal,
@@ -163,72 +168,85 @@ impl Hub {
         self.trouble.borrow().clone()
     }
 
-    /// Whether a program has answered its first messages.
-    pub fn is_ready(&self, id: NodeId) -> bool {
-        self.is_ready.borrow()[id.index()]
+    /// The types of requests that clients have sent, and of which none has succeeded.
+    pub fn unserved(&self) -> Vec<&'static str> {
+        let served = self.served.borrow();
+        served.iter().filter(|(_, is_served)| !**is_served).map(|(kind, _)| *kind).collect()
     }
 
-    /// The first program that is not ready.
+    /// Whether a program has answered its first messages.
+    pub fn is_ready(&self, id: NodeId) -> bool {
+        self.stages.borrow()[id.index()] == Stage::Ready
+    }
+
+    /// The first of the programs that are furthest from being ready.
     pub fn unready(&self) -> Option<NodeId> {
-        let place = self.is_ready.borrow().iter().position(|is_ready| !is_ready)?;
-        Some(NodeId(place as u16))
+        let (stage, place) = self.stages.borrow().iter().copied().zip(0..).min()?;
+        (stage != Stage::Ready).then_some(NodeId(place))
+    }
+
+    /// Whether the programs start as under Maelstrom: they hear each other at once, and get `topology` together.
+    pub fn starts_together(&self) -> bool {
+        self.dialect.like_maelstrom && !self.has_begun.get()
     }
 
     /// The first message to a program.
     pub fn init(&self, to: NodeId) -> Arc<str> {
-        self.is_ready.borrow_mut()[to.index()] = false;
+        self.stages.borrow_mut()[to.index()] = Stage::OwesInit;
         let names: Vec<&str> = self.names[..self.servers].iter().map(SmolStr::as_str).collect();
-        let body = serde_json::json!({
-            "type": "init", "node_id": self.name(to).as_str(), "node_ids": names,
-        });
+        let body = json!({ "type": "init", "node_id": self.name(to).as_str(), "node_ids": names });
         self.line(WRACK, to, INIT, body)
+    }
+
+    /// Whether a program has waited for its `topology` long enough.
+    pub fn is_topology_due(&self, id: NodeId) -> bool {
+        let stages = self.stages.borrow();
+        stages[id.index()] == Stage::Waits && !stages.contains(&Stage::OwesInit)
+    }
+
+    /// The second message to a program.
+    pub fn topology(&self, to: NodeId) -> Arc<str> {
+        self.stages.borrow_mut()[to.index()] = Stage::OwesTopology;
+        self.line(WRACK, to, TOPOLOGY, json!({ "type": "topology", "topology": self.topology }))
     }
 
     fn line(&self, from: &str, to: NodeId, id: u64, mut body: Json) -> Arc<str> {
         body["msg_id"] = id.into();
-        format!("{{\"src\":\"{from}\",\"dest\":\"{}\",\"body\":{body}}}", self.name(to)).into()
+        message(from, self.name(to), body)
     }
 
-    /// The message by which a client sends a request to a program. `None` for the copy of an old one.
+    /// The message by which a client sends a request to a program. `None` for a copy that is not sent again.
     pub fn ask(&self, to: NodeId, request: &Arc<Request>) -> Option<Arc<str>> {
-        let place = request.client.index() - self.servers;
-        let client = &mut self.clients.borrow_mut()[place];
-        let step = client.first_step(self.requests, request);
-        let open = client.open.as_ref().map(|open| (open.request.number, open.id));
-        let id = match open {
-            Some((number, id)) if number == request.number && step == Step::Main => id,
-            Some((number, _)) if number > request.number => {
-                let earlier = client.earlier.iter().find(|(number, _)| *number == request.number);
-                earlier?.1
-            }
-            _ => client.begin(request, step),
-        };
-        Some(self.line(self.name(request.client), to, id, body(self.requests, request, step)))
+        let client = &mut self.clients.borrow_mut()[request.client.index() - self.servers];
+        let (id, step) = client.ask(self.dialect, request)?;
+        Some(self.request(to, request, id, &step))
+    }
+
+    fn request(&self, to: NodeId, request: &Request, id: u64, step: &Step) -> Arc<str> {
+        self.served.borrow_mut().entry(self.dialect.kind(request, step)).or_default();
+        self.line(self.name(request.client), to, id, self.dialect.body(request, step))
     }
 
     /// Handles a message from a program to Wrack itself.
     ///
     /// Errors: it is not the reply that the program owes.
-    pub fn take_first(
-        &self,
-        from: NodeId,
-        message: &Map<String, Json>,
-    ) -> Result<Reaction, String> {
-        let (kind, id) = (message.get("type"), message.get("in_reply_to").and_then(Json::as_u64));
-        match (kind.and_then(Json::as_str).unwrap_or_default(), id) {
-            ("init_ok", Some(INIT)) if self.has_topology => {
-                let topology = serde_json::json!({ "type": "topology", "topology": self.topology });
-                Ok(Reaction::Ask(self.line(WRACK, from, TOPOLOGY, topology)))
-            }
+    pub fn take_first(&self, from: NodeId, body: &Body<'_>) -> Result<Reaction, String> {
+        let (stage, reaction) = match (body.kind(), body.in_reply_to()) {
+            ("init_ok", Some(INIT)) if self.topology.is_some() => match self.starts_together() {
+                true => (Stage::Waits, Reaction::Wait),
+                false => return Ok(Reaction::Ask(self.topology(from))),
+            },
             ("init_ok", Some(INIT)) | ("topology_ok", Some(TOPOLOGY)) => {
-                self.is_ready.borrow_mut()[from.index()] = true;
-                Ok(Reaction::Ready)
+                (Stage::Ready, Reaction::Ready)
             }
-            (_, Some(TOPOLOGY)) => Err("the answer to `topology` is `topology_ok`".into()),
+            (_, Some(TOPOLOGY)) => return Err("the answer to `topology` is `topology_ok`".into()),
             _ => {
-                Err("the answer to `init` is `init_ok`, with the `msg_id` as `in_reply_to`".into())
+                let why = "the answer to `init` is `init_ok`, with the `msg_id` as `in_reply_to`";
+                return Err(why.into());
             }
-        }
+        };
+        self.stages.borrow_mut()[from.index()] = stage;
+        Ok(reaction)
     }
 
     /// Handles a message from a program to a client.
@@ -237,91 +255,57 @@ impl Hub {
     pub fn take(
         &self,
         (from, to): (NodeId, NodeId),
-        message: &Map<String, Json>,
+        body: &Body<'_>,
+        now_ns: u64,
     ) -> Result<Reaction, String> {
         let client = &mut self.clients.borrow_mut()[to.index() - self.servers];
-        let id = message.get("in_reply_to").and_then(Json::as_u64);
-        let id =
-            id.ok_or("a message to a client has the `msg_id` of its request as `in_reply_to`")?;
+        let Some(id) = body.in_reply_to() else { return self.take_unnumbered(client, body) };
         if id == 0 || id > client.last_id {
             return Err(format!("the client sent no message with the number {id}"));
         }
-        let Some(open) = client.open.as_mut().filter(|open| open.id == id) else {
+        let Some(open) = client.open.as_ref().filter(|open| open.id == id) else {
             return Ok(Reaction::Late);
         };
         let request = Arc::clone(&open.request);
-        let reply = match answer(self.requests, (&request, open.step), message) {
-            Ok(Answer::Done(reply)) => reply,
-            Ok(next) => match client.go_on(&request, next) {
-                Ok(step) => {
-                    let body = body(self.requests, &request, step);
-                    let id = client.last_id;
-                    return Ok(Reaction::Ask(self.line(self.name(to), from, id, body)));
-                }
-                Err(reply) => reply,
-            },
-            Err(why) => return Err(why),
+        let answer = answer(self.dialect, (&request, &open.step), body)?;
+        self.note(&request, &open.step, &answer);
+        let acknowledged = self.acknowledged.borrow().get(&request.key).copied();
+        let reply = client.go_on(self.dialect, answer, Progress { now_ns, acknowledged });
+        let open = client.open.as_mut().expect("the answer belongs to it");
+        let Some(reply) = reply else {
+            return Ok(Reaction::Ask(self.request(from, &request, open.id, &open.step)));
         };
         let response = Response { number: request.number, reply };
-        let open = client.open.as_mut().expect("the answer belongs to it");
         Ok(match std::mem::replace(&mut open.is_answered, true) {
             true => Reaction::RespondAgain(to, response),
             false => Reaction::Respond(to, response),
         })
     }
-}
 
-impl Client {
-    /// The first request of an operation.
-    fn first_step(&self, requests: Requests, request: &Request) -> Step {
-        match (requests, request.function.as_str(), &request.argument) {
-            (Requests::Kafka, "poll", Value::Integer(from)) => Step::Poll(*from),
-            (Requests::Kafka, "poll", _) => {
-                self.positions.get(&request.key).map_or(Step::Committed, |next| Step::Poll(*next))
-            }
-            _ => Step::Main,
+    /// Handles a message to a client that names no request.
+    ///
+    /// Errors: it is meant as the reply that the client waits for.
+    fn take_unnumbered(&self, client: &Client, body: &Body<'_>) -> Result<Reaction, String> {
+        let open = client.open.as_ref().filter(|open| !open.is_answered);
+        let asked = open.map(|open| self.dialect.kind(&open.request, &open.step));
+        match asked.is_some()
+            && (body.kind().strip_suffix("_ok") == asked || body.kind() == "error")
+        {
+            true => Err("a reply has the `msg_id` of its request as `in_reply_to`".into()),
+            false => Ok(Reaction::Stray),
         }
     }
 
-    /// Begins an operation, and returns the number of its first message.
-    fn begin(&mut self, request: &Arc<Request>, step: Step) -> u64 {
-        self.last_id += 1;
-        if let Some(Open { request, id, .. }) = self.open.take() {
-            self.earlier.push_back((request.number, id));
-            if self.earlier.len() > REMEMBERED_MAX {
-                self.earlier.pop_front();
-            }
+    /// Records what has succeeded.
+    fn note(&self, request: &Request, step: &Step, answer: &Answer) {
+        let kind = self.dialect.kind(request, step);
+        if !matches!(answer, Answer::Done(Reply::Fail(_) | Reply::Unknown(_))) {
+            self.served.borrow_mut().insert(kind, true);
         }
-        let (request, id) = (Arc::clone(request), self.last_id);
-        self.open = Some(Open { request, id, step, entries: Vec::new(), is_answered: false });
-        id
-    }
-
-    /// The next request of the open operation, or the response if there is none.
-    fn go_on(&mut self, request: &Request, answer: Answer) -> Result<Step, Reply> {
-        let open = self.open.as_mut().expect("the answer belongs to it");
-        let last = |entries: &[Value]| entries.last()?.as_pair()?.0.as_integer();
-        let is_whole = !request.argument.is_nil();
-        let step = match answer {
-            Answer::From(offset) => Step::Poll(offset),
-            Answer::Entries(entries) => {
-                let reached = last(&entries);
-                open.entries.extend(entries);
-                match reached {
-                    Some(reached) if is_whole => Step::Poll(reached.saturating_add(1)),
-                    Some(reached) => {
-                        self.positions.insert(request.key.clone(), reached.saturating_add(1));
-                        Step::Commit(reached)
-                    }
-                    None => return Err(Reply::Ok(Value::list(std::mem::take(&mut open.entries)))),
-                }
-            }
-            Answer::Committed | Answer::Done(_) => {
-                return Err(Reply::Ok(Value::list(std::mem::take(&mut open.entries))));
-            }
-        };
-        self.last_id += 1;
-        (open.id, open.step) = (self.last_id, step);
-        Ok(step)
+        if let ("send", Answer::Done(Reply::Ok(Value::Integer(offset)))) = (kind, answer) {
+            let mut acknowledged = self.acknowledged.borrow_mut();
+            let highest = acknowledged.entry(request.key.clone()).or_insert(*offset);
+            *highest = (*highest).max(*offset);
+        }
     }
 }

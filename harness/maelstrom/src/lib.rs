@@ -12,12 +12,16 @@
 #![allow(clippy::disallowed_methods, reason = "programs run in real time, and have an environment")]
 
 mod answer;
+mod client;
 mod cluster;
 mod command;
 mod hub;
 mod journal;
+mod json;
 mod line;
+mod links;
 mod member;
+mod operations;
 #[cfg_attr(not(unix), path = "process/elsewhere.rs")]
 mod process;
 mod program;
@@ -28,6 +32,7 @@ mod topology;
 pub use cluster::{Programs, Setup};
 pub use line::Line;
 pub use member::Member;
+pub use operations::adapted;
 pub use process::threads_max;
 
 /// The services that every program can use, in the order in which they follow the clients.

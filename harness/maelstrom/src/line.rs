@@ -6,8 +6,11 @@ use std::sync::Arc;
 
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
 use serde_json::{Map, Value as Json};
 use wrack_history::SmolStr;
+
+use crate::json::Fields;
 
 /// A message between programs and services, as its sender wrote it.
 #[derive(Clone, Serialize, Deserialize)]
@@ -36,32 +39,63 @@ impl fmt::Debug for Line {
 
 /// The parts of a message that decide where it goes.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Envelope {
+pub(crate) struct Envelope<'a> {
     pub src: Option<SmolStr>,
     pub dest: Option<SmolStr>,
-    pub body: Option<Head>,
+    #[serde(borrow)]
+    pub body: Option<&'a RawValue>,
     #[serde(flatten)]
     others: BTreeMap<SmolStr, IgnoredAny>,
 }
 
-impl Envelope {
+impl<'a> Envelope<'a> {
     /// Whether there is a key that the protocol does not have. Maelstrom numbers messages with `id`.
     pub fn has_unknown_key(&self) -> bool {
         self.others.keys().any(|key| key != "id")
     }
+
+    /// The fields of the body; none if it is no object.
+    pub fn fields(&self) -> Fields<'a> {
+        self.body.and_then(|body| serde_json::from_str(body.get()).ok()).unwrap_or_default()
+    }
 }
 
-/// The whole body of a message.
-#[derive(Deserialize)]
-pub(crate) struct Content {
-    pub body: Map<String, Json>,
+/// The body of a message to a client.
+pub(crate) struct Body<'a> {
+    pub fields: Map<String, Json>,
+    line: &'a str,
 }
 
-/// The parts of a body that every body can have.
-#[derive(Debug, Deserialize)]
-pub(crate) struct Head {
-    #[serde(rename = "type")]
-    pub kind: Option<SmolStr>,
+impl<'a> Body<'a> {
+    /// Errors: the body of this line is no object.
+    pub fn of(line: &'a str) -> serde_json::Result<Self> {
+        #[derive(Deserialize)]
+        struct Message {
+            body: Map<String, Json>,
+        }
+        let Message { body } = serde_json::from_str(line)?;
+        Ok(Self { fields: body, line })
+    }
+
+    /// Its `type`; empty if that is no text.
+    pub fn kind(&self) -> &str {
+        self.fields.get("type").and_then(Json::as_str).unwrap_or_default()
+    }
+
+    /// The number of the request that it answers.
+    pub fn in_reply_to(&self) -> Option<u64> {
+        self.fields.get("in_reply_to")?.as_u64()
+    }
+
+    /// A field as it was written, with all digits of its numbers.
+    pub fn written(&self, name: &str) -> Option<&'a RawValue> {
+        serde_json::from_str::<Envelope<'a>>(self.line).ok()?.fields().remove(name)
+    }
+}
+
+/// A line of these parts. Names of members need no escapes.
+pub(crate) fn message(src: &str, dest: &str, body: impl fmt::Display) -> Arc<str> {
+    format!(r#"{{"src":"{src}","dest":"{dest}","body":{body}}}"#).into()
 }
 
 /// The largest number of characters of a line that a message of Wrack quotes.

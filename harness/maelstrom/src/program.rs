@@ -10,8 +10,9 @@ use wrack_scenario::system::{CONNECTED, NEEDS_N0, NEEDS_REAL_TIME};
 use wrack_sim::chance::Digest;
 use wrack_sim::{Cx, Node, NodeId, Wire};
 
+use crate::answer::has_surplus;
 use crate::hub::{Hub, Reaction};
-use crate::line::{Content, Envelope, Line, Route, quoted};
+use crate::line::{Body, Envelope, Line, Route, message, quoted};
 use crate::process::{Process, Rest};
 
 /// With virtual time, a program that works longer than this on one message has no place to stop.
@@ -34,6 +35,8 @@ const RUNS: &str = "the program runs until it is stopped";
 const LATE: &str = "replies after the client has sent its next request";
 const REPEATED: &str = "replies to a request a second time";
 const UNKNOWN_KEY: &str = "writes a key beside `src`, `dest` and `body`, which Maelstrom refuses";
+const UNKNOWN_FIELD: &str = "writes a field that this reply does not have, which Maelstrom refuses";
+const STRAY: &str = "sends a client a message that is no reply";
 
 /// A program under test.
 pub struct Program {
@@ -61,9 +64,27 @@ impl Program {
     }
 
     fn tell(&mut self, line: &str, cx: &Cx<'_, Self>) {
-        if let Some(process) = &mut self.process {
-            self.hub.journal.add(cx.now(), line);
-            process.tell(line);
+        let Some(process) = &mut self.process else { return };
+        let id = self.hub.delivered.replace(self.hub.delivered.get() + 1);
+        let is_numbered = self.hub.dialect.like_maelstrom;
+        let numbered = is_numbered.then(|| format!(r#"{{"id":{id},{}"#, &line[1..]));
+        let line = numbered.as_deref().unwrap_or(line);
+        self.hub.journal.add(cx.now(), line);
+        process.tell(line);
+    }
+
+    fn tell_when_ready(&mut self, line: Arc<str>, cx: &Cx<'_, Self>) {
+        if self.hub.is_ready(self.id) { self.tell(&line, cx) } else { self.early.push(line) }
+    }
+
+    /// Handles the answer of a service, which a program may use before it is ready. If the program has passed on the
+    /// request of another member with its `src`, the answer goes there.
+    fn hear_service(&mut self, line: &str, cx: &mut Cx<'_, Self>) {
+        self.hub.peer_messages.update(|count| count + 1);
+        let envelope: Envelope<'_> = serde_json::from_str(line).expect("a service writes JSON");
+        match envelope.dest.as_ref() == Some(self.hub.name(self.id)) {
+            true => self.tell(line, cx),
+            false => self.take(line, cx),
         }
     }
 
@@ -177,7 +198,7 @@ impl Program {
         if line.trim().is_empty() {
             return;
         }
-        let envelope = match serde_json::from_str::<Envelope>(line) {
+        let envelope = match serde_json::from_str::<Envelope<'_>>(line) {
             Ok(envelope) => envelope,
             Err(error) => {
                 let line = quoted(line);
@@ -188,26 +209,29 @@ impl Program {
         if envelope.has_unknown_key() {
             self.remark(UNKNOWN_KEY, line, cx);
         }
-        let sender = envelope.src.as_deref().and_then(|src| self.hub.find(src));
-        let Some((dest, true)) = envelope.dest.zip(Some(sender.is_some())) else {
+        let src = envelope.src.as_deref().filter(|src| self.hub.find(src).is_some());
+        let Some((src, dest)) = src.zip(envelope.dest.as_deref()) else {
             let why = "`src` is the name of the program, and `dest` that of the receiver";
             return self.object(PLACES, format!("{}: {why}", quoted(line)), cx);
         };
-        if envelope.body.is_none_or(|body| body.kind.is_none()) {
-            return self.object(MESSAGES, format!("{}: its body has a `type`", quoted(line)), cx);
-        }
-        match self.hub.find(&dest) {
-            Some(to) if !self.hub.is_client(to) => {
-                self.hub.peer_messages.update(|count| count + 1);
-                let is_service = self.hub.is_service(to);
-                if is_service {
-                    self.hub.journal.add(cx.now(), line);
+        match self.hub.find(dest) {
+            Some(to) if self.hub.is_service(to) => {
+                if !envelope.fields().get("type").is_some_and(|kind| kind.get().starts_with('"')) {
+                    let why = format!("{}: a request to a service has a `type`", quoted(line));
+                    return self.object(MESSAGES, why, cx);
                 }
-                if !is_service && !self.hub.is_connected.replace(true) {
+                self.hub.journal.add(cx.now(), line);
+                self.send(to, Line { text: line.into(), route: Route::Request }, cx);
+            }
+            Some(to) if !self.hub.is_client(to) => {
+                let is_alike = self.hub.dialect.like_maelstrom;
+                if (to != self.id || !is_alike) && !self.hub.is_connected.replace(true) {
                     cx.sometimes(CONNECTED);
                 }
-                let route = if is_service { Route::Request } else { Route::Peers };
-                cx.send(to, Wire::Peer(Line { text: line.into(), route }));
+                // Maelstrom passes on only these three parts, and gives the message a new `id`.
+                let body = envelope.body.map_or("{}", |body| body.get());
+                let text = if is_alike { message(src, dest, body) } else { line.into() };
+                self.send(to, Line { text, route: Route::Peers }, cx);
             }
             // Programs for Maelstrom's `--node-count` can rely on this name.
             None if dest == "n0" => {
@@ -215,24 +239,34 @@ impl Program {
                 self.hub
                     .give_up(format!("{name} writes to n0, but the first node is n1: {NEEDS_N0}"));
             }
-            None if !self.hub.is_wrack(&dest) => {
+            None if !self.hub.is_wrack(dest) => {
                 self.object(PLACES, format!("{}: there is no {dest}", quoted(line)), cx);
             }
             client => self.reply(client, line, cx),
         }
     }
 
+    fn send(&self, to: NodeId, line: Line, cx: &mut Cx<'_, Self>) {
+        self.hub.peer_messages.update(|count| count + 1);
+        cx.send(to, Wire::Peer(line));
+    }
+
     /// Handles a message to a client or to Wrack itself.
     fn reply(&mut self, client: Option<NodeId>, line: &str, cx: &mut Cx<'_, Self>) {
         self.hub.journal.add(cx.now(), line);
-        let body = &match serde_json::from_str(line) {
-            Ok(Content { body }) => body,
+        let body = &match Body::of(line) {
+            Ok(body) => body,
             Err(error) => return self.object(MESSAGES, format!("{}: {error}", quoted(line)), cx),
         };
         let reaction = match client {
-            Some(client) => self.hub.take((self.id, client), body),
+            Some(client) => self.hub.take((self.id, client), body, cx.now()),
             None => self.hub.take_first(self.id, body),
         };
+        if matches!(reaction, Ok(Reaction::Respond(..) | Reaction::Ask(_) | Reaction::Ready))
+            && has_surplus(body)
+        {
+            self.remark(UNKNOWN_FIELD, line, cx);
+        }
         match reaction {
             Ok(Reaction::Respond(to, response)) => cx.send(to, Wire::Response(response)),
             Ok(Reaction::RespondAgain(to, response)) => {
@@ -241,6 +275,8 @@ impl Program {
             }
             Ok(Reaction::Ask(line)) => self.tell(&line, cx),
             Ok(Reaction::Late) => self.remark(LATE, line, cx),
+            Ok(Reaction::Stray) => self.remark(STRAY, line, cx),
+            Ok(Reaction::Wait) => {}
             Ok(Reaction::Ready) => {
                 let early = std::mem::take(&mut self.early);
                 early.iter().for_each(|line| self.tell(line, cx));
@@ -252,7 +288,7 @@ impl Program {
 
 impl Node for Program {
     type Message = Wire<Line>;
-    /// There is one: the program has written something. Only real time has it.
+    /// There is one: the program may have written something, or its `topology` is due.
     type Timer = u64;
 
     fn start(&mut self, cx: &mut Cx<'_, Self>) {
@@ -262,21 +298,16 @@ impl Node for Program {
     }
 
     fn on_message(&mut self, _: NodeId, message: Wire<Line>, cx: &mut Cx<'_, Self>) {
-        // A program may use services before it is ready.
-        let is_answer = matches!(&message, Wire::Peer(line) if line.route == Route::Response);
-        if is_answer {
-            self.hub.peer_messages.update(|count| count + 1);
+        match message {
+            Wire::Request(request) => {
+                let Some(line) = self.hub.ask(self.id, &request) else { return };
+                self.tell_when_ready(line, cx);
+            }
+            Wire::Peer(Line { text, route: Route::Response }) => self.hear_service(&text, cx),
+            Wire::Peer(line) if self.hub.starts_together() => self.tell(&line.text, cx),
+            Wire::Peer(line) => self.tell_when_ready(line.text, cx),
+            Wire::Response(_) => return,
         }
-        let line = match message {
-            Wire::Request(request) => self.hub.ask(self.id, &request),
-            Wire::Peer(line) => Some(line.text),
-            Wire::Response(_) => None,
-        };
-        let Some(line) = line else { return };
-        if !is_answer && !self.hub.is_ready(self.id) {
-            return self.early.push(line);
-        }
-        self.tell(&line, cx);
         // In real time, all lines of a moment are passed on together.
         if !self.hub.is_real {
             self.go_on(cx);
@@ -284,6 +315,10 @@ impl Node for Program {
     }
 
     fn on_timer(&mut self, _: u64, cx: &mut Cx<'_, Self>) {
+        if self.hub.is_topology_due(self.id) {
+            let topology = self.hub.topology(self.id);
+            self.tell(&topology, cx);
+        }
         self.go_on(cx);
     }
 }

@@ -5,63 +5,91 @@ use wrack_history::{SmolStr, Value};
 use wrack_scenario::system::Requests;
 use wrack_sim::Request;
 
+/// The requests that clients send, and how they spell them.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Dialect {
+    pub requests: Requests,
+    pub like_maelstrom: bool,
+}
+
+/// Logs, each with an offset. That of the operation is the first one of a poll.
+pub(crate) type Offsets = Vec<(SmolStr, i64)>;
+
 /// What a client asks next for one operation. Only a poll of a log takes several requests.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
     /// The operation itself.
     Main,
-    /// Where the consumer of a log left off.
-    Committed,
-    /// Entries from this offset on.
-    Poll(i64),
-    /// That the consumer has processed the entries up to this offset.
-    Commit(i64),
+    /// Where the consumers of these logs left off.
+    Committed(Offsets),
+    /// Entries from these offsets on.
+    Poll(Offsets),
+    /// That the consumer has processed the entries up to these offsets.
+    Commit(Offsets),
 }
 
-/// The body of a request, without its number.
-pub(crate) fn body(requests: Requests, request: &Request, step: Step) -> Json {
-    let (function, argument) = (request.function.as_str(), &request.argument);
-    match (requests, function, step) {
-        (_, _, Step::Committed) => {
-            json!({ "type": "list_committed_offsets", "keys": [request.key.as_str()] })
+impl Dialect {
+    /// The name of a log in messages: Maelstrom's consist of digits.
+    pub fn log(self, key: &str) -> &str {
+        if self.like_maelstrom && number(key).is_some() { &key[1..] } else { key }
+    }
+
+    /// The `type` of a request.
+    pub fn kind(self, request: &Request, step: &Step) -> &'static str {
+        match (self.requests, request.function.as_str(), step) {
+            (_, _, Step::Committed(_)) => "list_committed_offsets",
+            (_, _, Step::Poll(_)) => "poll",
+            (_, _, Step::Commit(_)) => "commit_offsets",
+            (Requests::Echo, ..) => "echo",
+            (Requests::UniqueIds, ..) => "generate",
+            (Requests::Kafka, ..) => "send",
+            (Requests::Broadcast, "add", _) => "broadcast",
+            (_, "add" | "increment", _) => "add",
+            (_, "write", _) => "write",
+            (_, "cas", _) => "cas",
+            (_, "txn", _) => "txn",
+            _ => "read",
         }
-        (_, _, Step::Poll(offset)) => {
-            json!({ "type": "poll", "offsets": { request.key.as_str(): offset } })
-        }
-        (_, _, Step::Commit(offset)) => {
-            json!({ "type": "commit_offsets", "offsets": { request.key.as_str(): offset } })
-        }
-        (Requests::Echo, ..) => json!({ "type": "echo", "echo": argument }),
-        (Requests::UniqueIds, ..) => json!({ "type": "generate" }),
-        (Requests::Broadcast, "add", _) => json!({ "type": "broadcast", "message": argument }),
-        (Requests::GSet, "add", _) => json!({ "type": "add", "element": argument }),
-        (Requests::GCounter | Requests::PnCounter, "increment", _) => {
-            json!({ "type": "add", "delta": argument })
-        }
-        (Requests::Kafka, ..) => {
-            json!({ "type": "send", "key": request.key.as_str(), "msg": argument })
-        }
-        (Requests::LinKv, "write", _) => {
-            json!({ "type": "write", "key": key(&request.key), "value": argument })
-        }
-        (Requests::LinKv, "cas", _) => {
-            let (from, to) = argument.as_pair().expect("a cas has two values");
-            // Nothing writes 0, so a client that has seen no value compares with a value that no key has.
-            let from = if from.is_nil() { &Value::Integer(0) } else { from };
-            json!({ "type": "cas", "key": key(&request.key), "from": from, "to": to })
-        }
-        (Requests::LinKv, ..) => json!({ "type": "read", "key": key(&request.key) }),
-        (Requests::TxnListAppend | Requests::TxnRwRegister, ..) => {
-            json!({ "type": "txn", "txn": argument })
-        }
-        _ => json!({ "type": "read" }),
+    }
+
+    /// The body of a request, without its number.
+    pub fn body(self, request: &Request, step: &Step) -> Json {
+        let (kind, argument) = (self.kind(request, step), &request.argument);
+        // Maelstrom's keys of registers are numbers.
+        let key = || number(&request.key).map_or_else(|| json!(request.key.as_str()), Json::from);
+        let mut body = match (kind, step) {
+            (_, Step::Committed(logs)) => {
+                json!({ "keys": logs.iter().map(|(key, _)| self.log(key)).collect::<Json>() })
+            }
+            (_, Step::Poll(logs) | Step::Commit(logs)) => {
+                let offsets = logs.iter().map(|(key, offset)| (self.log(key), *offset));
+                json!({ "offsets": offsets.collect::<Json>() })
+            }
+            ("echo" | "txn", _) => json!({ kind: argument }),
+            ("broadcast", _) => json!({ "message": argument }),
+            ("add", _) if self.requests == Requests::GSet => json!({ "element": argument }),
+            ("add", _) => json!({ "delta": argument }),
+            ("send", _) => json!({ "key": self.log(&request.key), "msg": argument }),
+            ("write", _) => json!({ "key": key(), "value": argument }),
+            ("cas", _) => {
+                let (from, to) = argument.as_pair().expect("a cas has two values");
+                // A client that has seen no value compares with one that nothing writes.
+                let unwritten =
+                    Value::Integer(if self.like_maelstrom { i32::MAX.into() } else { 0 });
+                let from = if from.is_nil() { &unwritten } else { from };
+                json!({ "key": key(), "from": from, "to": to })
+            }
+            _ if self.requests == Requests::LinKv => json!({ "key": key() }),
+            _ => json!({}),
+        };
+        body["type"] = kind.into();
+        body
     }
 }
 
-/// Maelstrom's keys are numbers: 7 for `k7`.
-fn key(key: &SmolStr) -> Json {
-    let number = key.strip_prefix('k').and_then(|number| number.parse::<u64>().ok());
-    number.map_or_else(|| json!(key.as_str()), |number| json!(number))
+/// 7 for the key `k7`.
+pub(crate) fn number(key: &str) -> Option<u64> {
+    key.strip_prefix('k')?.parse().ok()
 }
 
 #[cfg(test)]
@@ -71,7 +99,7 @@ pub(crate) mod tests {
     use wrack_scenario::system::Requests;
     use wrack_sim::{NodeId, Request, Tag};
 
-    use super::{Step, body};
+    use super::{Dialect, Step};
 
     pub(crate) fn request(function: &str, argument: impl Into<Value>) -> Request {
         Request {
@@ -88,7 +116,8 @@ pub(crate) mod tests {
     #[test]
     fn operations_become_requests_of_the_protocol() {
         let check = |requests, function: &str, argument: Value, expected: Json| {
-            let made = body(requests, &request(function, argument), Step::Main);
+            let made = Dialect { requests, like_maelstrom: false }
+                .body(&request(function, argument), &Step::Main);
             assert_eq!(made, expected);
         };
         check(Requests::Broadcast, "add", 3.into(), json!({"type":"broadcast","message":3}));

@@ -11,14 +11,15 @@ mod last_writer;
 mod sequential;
 mod store;
 
-use serde_json::{Value as Json, json};
 use wrack_history::duration::MILLISECOND;
 use wrack_sim::{Cx, Node, NodeId, Wire};
 
-use crate::line::{Line, Route};
+use crate::json::{Fields, object, string};
+use crate::line::{Envelope, Line, Route};
+use crate::request::Dialect;
 use last_writer::LastWriter;
 use sequential::Sequential;
-use store::{Request, Store};
+use store::{Reply, Request, Store, field};
 
 /// How often the replicas of `lww-kv` exchange their values, as long as these differ.
 const EXCHANGE_EVERY_NS: u64 = 50 * MILLISECOND;
@@ -40,29 +41,27 @@ enum State {
 
 impl Service {
     /// The service of this name.
-    pub(crate) fn new(name: &'static str) -> Self {
+    pub(crate) fn new(name: &'static str, dialect: Dialect) -> Self {
         let state = match name {
             "lin-kv" => State::Linearizable(Store::default()),
-            "seq-kv" => State::Sequential(Sequential::default()),
+            "seq-kv" => State::Sequential(Sequential::new(dialect.like_maelstrom)),
             "lww-kv" => State::LastWriter(LastWriter::default()),
             _ => State::Timestamps(0),
         };
         Self { name, state, is_armed: false }
     }
 
-    fn answer(&mut self, from: NodeId, body: &Json, cx: &mut Cx<'_, Self>) -> Json {
+    fn answer(&mut self, from: &str, body: &Fields<'_>, cx: &mut Cx<'_, Self>) -> Reply {
         if let State::Timestamps(next) = &mut self.state {
-            return match body["type"].as_str() {
-                Some("ts") => {
-                    *next += 1;
-                    json!({ "type": "ts_ok", "ts": *next - 1 })
-                }
-                _ => store::error(10, "this service knows only the request `ts`"),
-            };
+            if field(body, "type") != r#""ts""# {
+                return Reply::Error(10, "this service knows only the request `ts`".into());
+            }
+            *next += 1;
+            return Reply::Timestamp(*next - 1);
         }
-        let request = match Request::of(body) {
-            Ok(request) => request,
-            Err(error) => return error,
+        let Some(request) = Request::of(body) else {
+            let text = "this service knows the requests `read`, `write` and `cas`";
+            return Reply::Error(10, text.into());
         };
         match &mut self.state {
             State::Linearizable(store) => store.execute(&request),
@@ -71,9 +70,7 @@ impl Service {
             State::Timestamps(_) => unreachable!("it is handled above"),
         }
     }
-}
 
-impl Service {
     fn plan_exchange(&mut self, cx: &mut Cx<'_, Self>) {
         if let State::LastWriter(replicas) = &self.state
             && !self.is_armed
@@ -91,11 +88,13 @@ impl Node for Service {
 
     fn on_message(&mut self, from: NodeId, message: Wire<Line>, cx: &mut Cx<'_, Self>) {
         let Wire::Peer(line) = message else { return };
-        let Ok(message) = serde_json::from_str::<Json>(&line.text) else { return };
-        let mut reply = self.answer(from, &message["body"], cx);
-        reply["in_reply_to"] = message["body"]["msg_id"].clone();
-        let reply = json!({ "src": self.name, "dest": message["src"], "body": reply });
-        let line = Line { text: reply.to_string().into(), route: Route::Response };
+        let envelope: Envelope<'_> =
+            serde_json::from_str(&line.text).expect("its sender has read it");
+        let (src, request) = (envelope.src.as_deref().unwrap_or_default(), envelope.fields());
+        let mut reply = self.answer(src, &request, cx).fields();
+        reply.insert("in_reply_to", field(&request, "msg_id"));
+        let reply = [("body", object(reply)), ("dest", string(src)), ("src", string(self.name))];
+        let line = Line { text: object(reply).into(), route: Route::Response };
         cx.send(from, Wire::Peer(line));
         self.plan_exchange(cx);
     }

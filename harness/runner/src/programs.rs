@@ -1,6 +1,6 @@
 //! Executes a scenario on programs that speak Maelstrom's protocol, as nodes of the simulator.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::LazyLock;
 
@@ -9,7 +9,7 @@ use wrack_history::catalogue::EngineInfo;
 use wrack_history::duration::{MILLISECOND, format};
 use wrack_history::run::Phases;
 use wrack_history::{History, SmolStr};
-use wrack_maelstrom::{Member, Programs, SERVICES, Setup};
+use wrack_maelstrom::{Member, Programs, SERVICES, Setup, adapted};
 use wrack_scenario::system::Time;
 use wrack_scenario::{Subject, System};
 use wrack_sim::chance::Digest;
@@ -52,7 +52,9 @@ pub(crate) fn on_programs(order: &Order<'_>) -> Execution {
     // A result counts the services as clients, and derives the numbers of operations from this count.
     let others = (names.len() - servers) as u32;
     let clients = clients.into_iter().map(|plan| ClientPlan { clients: others, ..plan });
-    let clients = clients.map(|plan| at_its_node(plan, order)).collect();
+    let described = system.programs.as_ref().expect("its members are programs");
+    let clients = clients.map(|plan| adapted(at_its_node(plan, order), order.scenario, described));
+    let clients = clients.collect();
     let own = || folder.join(&order.scenario.name).join(order.variant.variant.as_str());
     let folder = Some(folder).filter(|folder| !folder.as_os_str().is_empty());
     let folder =
@@ -65,8 +67,8 @@ pub(crate) fn on_programs(order: &Order<'_>) -> Execution {
     programs.engine().expect_operations(operations);
     programs.engine().allow_events(order.scenario.budget.events);
     programs.engine().count_all_effects();
-    let late_ns = Rc::new(Cell::new(0));
-    let running = Running { programs, late_ns: Rc::clone(&late_ns) };
+    let (late_ns, doubts) = (Rc::new(Cell::new(0)), Rc::new(RefCell::new(Vec::new())));
+    let running = Running { programs, late_ns: Rc::clone(&late_ns), doubts: Rc::clone(&doubts) };
     let simulated = simulate(order, Box::new(running), (controller, observer), servers);
     let Simulated { delivered, ended_early, excess } = simulated;
     if let Some(LimitError::Outside(why)) = delivered.limit {
@@ -86,7 +88,7 @@ pub(crate) fn on_programs(order: &Order<'_>) -> Execution {
         invariants: delivered.observer.invariants,
         samples: delivered.observer.samples.map(|(_, samples)| samples).unwrap_or_default(),
         limit: delivered.limit,
-        doubts: excess.into_iter().collect(),
+        doubts: excess.into_iter().chain(doubts.take()).collect(),
         ended_early,
         stalled: late_ns.map(|late| format!("{STALLED} {}", format(late))),
     }
@@ -125,6 +127,7 @@ fn nothing(names: Vec<SmolStr>, servers: usize, why: String) -> Execution {
 struct Running {
     programs: Programs,
     late_ns: Rc<Cell<u64>>,
+    doubts: Rc<RefCell<Vec<String>>>,
 }
 
 impl AnyEngine for Running {
@@ -174,6 +177,7 @@ impl AnyEngine for Running {
     }
 
     fn finish(self: Box<Self>) -> Recording {
+        self.doubts.replace(self.programs.doubts());
         let (recording, written) = self.programs.finish();
         // The trace has only the numbers of messages, and their contents must be equal, too.
         Recording { trace_hash: Digest::mix([recording.trace_hash, written, 0]), ..recording }

@@ -2,25 +2,24 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value as Json;
 use wrack_history::duration::MILLISECOND;
 use wrack_sim::Stream;
 
-use super::store::{Request, decide};
+use super::store::{Reply, Request, decide};
 
 const REPLICAS: usize = 3;
 /// The clocks of the replicas differ by at most this time.
 const CLOCKS_DIFFER_NS: u64 = 20 * MILLISECOND;
 
 /// A value with its timestamp. Of two equal timestamps, that of the replica with the higher number is later.
-type Stamped = ((u64, usize), Json);
+type Stamped = ((u64, usize), String);
 
 #[derive(Default)]
 pub(super) struct LastWriter([BTreeMap<String, Stamped>; REPLICAS]);
 
 impl LastWriter {
     /// Executes a request on some replica.
-    pub fn execute(&mut self, request: &Request<'_>, now_ns: u64, stream: &mut Stream) -> Json {
+    pub fn execute(&mut self, request: &Request, now_ns: u64, stream: &mut Stream) -> Reply {
         let place = stream.below(REPLICAS as u64) as usize;
         let replica = &mut self.0[place];
         let (reply, written) = decide(request, replica.get(&request.key).map(|(_, value)| value));
@@ -58,7 +57,7 @@ mod tests {
     use wrack_sim::Stream;
     use wrack_sim::chance::Purpose;
 
-    use super::super::store::Request;
+    use super::super::store::tests::{number, request};
     use super::LastWriter;
 
     #[test]
@@ -69,14 +68,13 @@ mod tests {
             let mut replicas = LastWriter::default();
             for value in 1..=2 {
                 let write = json!({"type":"write","key":1,"value":value});
-                replicas.execute(&Request::of(&write).unwrap(), value * MILLISECOND, &mut stream);
+                replicas.execute(&request(&write), value * MILLISECOND, &mut stream);
             }
             let mut reads = || {
                 let read = json!({"type":"read","key":1});
-                let read = Request::of(&read).unwrap();
-                let mut found: Vec<_> = (0..20)
-                    .map(|_| replicas.execute(&read, 9, &mut stream)["value"].as_u64())
-                    .collect();
+                let read = request(&read);
+                let mut found: Vec<_> =
+                    (0..20).map(|_| number(&replicas.execute(&read, 9, &mut stream))).collect();
                 (0..40).for_each(|_| replicas.exchange(&mut stream));
                 found.sort_unstable();
                 found.dedup();

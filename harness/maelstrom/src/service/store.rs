@@ -1,78 +1,99 @@
-//! A key-value store, and the requests that it serves.
+//! A key-value store, and the requests that it serves. Keys and values are any JSON, as texts in normal form.
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value as Json, json};
+use crate::json::{Fields, normal, string};
 
-/// Keys as JSON texts, because a key can be any value.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Store(BTreeMap<String, Json>);
+pub(super) struct Store(BTreeMap<String, String>);
 
 /// A request to a key-value store.
-pub(super) struct Request<'a> {
+pub(super) struct Request {
     pub key: String,
-    pub action: Action<'a>,
+    action: Action,
 }
 
-pub(super) enum Action<'a> {
+enum Action {
     Read,
-    Write(&'a Json),
-    Cas { from: &'a Json, to: &'a Json, creates: bool },
+    Write(String),
+    Cas { from: String, to: String, creates: bool },
 }
 
-/// The body of an error.
-pub(super) fn error(code: u32, text: &str) -> Json {
-    json!({ "type": "error", "code": code, "text": text })
+/// The reply of a service.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Reply {
+    Read(String),
+    Written,
+    Swapped,
+    Timestamp(u64),
+    Error(u32, String),
 }
 
-impl<'a> Request<'a> {
-    /// Errors: the body of the error that answers the request.
-    pub fn of(body: &'a Json) -> Result<Self, Json> {
-        let field = |name: &str| {
-            body.get(name).ok_or_else(|| error(12, &format!("the field `{name}` is missing")))
-        };
-        let action = match body["type"].as_str() {
-            Some("read") => Action::Read,
-            Some("write") => Action::Write(field("value")?),
-            Some("cas") => Action::Cas {
-                from: field("from")?,
-                to: field("to")?,
-                creates: body["create_if_not_exists"] == true,
-            },
-            _ => {
-                return Err(error(10, "this service knows the requests `read`, `write` and `cas`"));
+impl Reply {
+    /// The fields of its body, as JSON.
+    pub fn fields(self) -> BTreeMap<&'static str, String> {
+        let (kind, others) = match self {
+            Self::Read(value) => ("read_ok", vec![("value", value)]),
+            Self::Written => ("write_ok", Vec::new()),
+            Self::Swapped => ("cas_ok", Vec::new()),
+            Self::Timestamp(number) => ("ts_ok", vec![("ts", number.to_string())]),
+            Self::Error(code, text) => {
+                ("error", vec![("code", code.to_string()), ("text", string(&text))])
             }
         };
-        Ok(Self { key: field("key")?.to_string(), action })
+        others.into_iter().chain([("type", string(kind))]).collect()
+    }
+}
+
+/// A field of a request. As for Maelstrom, one that is absent is null.
+pub(super) fn field(body: &Fields<'_>, name: &str) -> String {
+    body.get(name).map_or_else(|| "null".to_owned(), |value| normal(value))
+}
+
+impl Request {
+    /// `None` for a type that a store does not serve.
+    pub fn of(body: &Fields<'_>) -> Option<Self> {
+        let field = |name| field(body, name);
+        let action = match field("type").as_str() {
+            r#""read""# => Action::Read,
+            r#""write""# => Action::Write(field("value")),
+            r#""cas""# => Action::Cas {
+                from: field("from"),
+                to: field("to"),
+                creates: !matches!(field("create_if_not_exists").as_str(), "null" | "false"),
+            },
+            _ => return None,
+        };
+        Some(Self { key: field("key"), action })
     }
 }
 
 /// The result of a request, and the value that it writes, if it writes one.
-pub(super) fn decide(request: &Request<'_>, found: Option<&Json>) -> (Json, Option<Json>) {
-    const ABSENT: &str = "key does not exist";
+pub(super) fn decide(request: &Request, found: Option<&String>) -> (Reply, Option<String>) {
     match (&request.action, found) {
-        (Action::Read, Some(value)) => (json!({ "type": "read_ok", "value": value }), None),
-        (Action::Read, None) => (error(20, ABSENT), None),
-        (Action::Write(value), _) => (json!({ "type": "write_ok" }), Some((*value).clone())),
-        (Action::Cas { creates: false, .. }, None) => (error(20, ABSENT), None),
-        (Action::Cas { from, .. }, Some(value)) if value != *from => {
-            (error(22, &format!("current value {value} is not {from}")), None)
+        (Action::Read, Some(value)) => (Reply::Read(value.clone()), None),
+        (Action::Read | Action::Cas { creates: false, .. }, None) => {
+            (Reply::Error(20, "key does not exist".into()), None)
         }
-        (Action::Cas { to, .. }, _) => (json!({ "type": "cas_ok" }), Some((*to).clone())),
+        (Action::Write(value), _) => (Reply::Written, Some(value.clone())),
+        (Action::Cas { from, .. }, Some(value)) if value != from => {
+            (Reply::Error(22, format!("current value {value} is not {from}")), None)
+        }
+        (Action::Cas { to, .. }, _) => (Reply::Swapped, Some(to.clone())),
     }
 }
 
 impl Store {
-    pub fn get(&self, key: &str) -> Option<&Json> {
+    pub fn get(&self, key: &str) -> Option<&String> {
         self.0.get(key)
     }
 
-    pub fn put(&mut self, key: &str, value: Json) {
+    pub fn put(&mut self, key: &str, value: String) {
         self.0.insert(key.to_owned(), value);
     }
 
     /// Executes a request on the current state.
-    pub fn execute(&mut self, request: &Request<'_>) -> Json {
+    pub fn execute(&mut self, request: &Request) -> Reply {
         let (reply, written) = decide(request, self.get(&request.key));
         if let Some(value) = written {
             self.put(&request.key, value);
@@ -83,30 +104,48 @@ impl Store {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use serde_json::{Value as Json, json};
+    use super::{Reply, Request, Store};
 
-    use super::{Request, Store};
+    pub fn request(body: &(impl ToString + ?Sized)) -> Request {
+        Request::of(&serde_json::from_str(&body.to_string()).unwrap()).unwrap()
+    }
 
-    /// The type of the reply, its value, or the code of an error.
-    pub fn told(reply: &Json) -> Json {
-        let parts = [&reply["value"], &reply["code"], &reply["type"]];
-        parts.into_iter().find(|part| !part.is_null()).unwrap().clone()
+    /// The number that was read.
+    pub fn number(reply: &Reply) -> Option<u64> {
+        if let Reply::Read(value) = reply { value.parse().ok() } else { None }
+    }
+
+    /// Checks the value of each reply, the code of an error, or else the type.
+    fn check(exchanges: &[(&str, &str)]) {
+        let mut store = Store::default();
+        for (body, expected) in exchanges {
+            let reply = store.execute(&request(*body)).fields();
+            let told = ["value", "code", "type"].iter().find_map(|name| reply.get(name));
+            assert_eq!(told.unwrap().trim_matches('"'), *expected, "{body}");
+        }
     }
 
     #[test]
     fn requests_are_executed_one_after_the_other() {
-        let mut store = Store::default();
-        let mut check = |body: Json, expected: Json| {
-            let reply = store.execute(&Request::of(&body).unwrap());
-            assert_eq!(told(&reply), expected, "{body}");
-        };
-        check(json!({"type":"read","key":"a"}), json!(20));
-        check(json!({"type":"cas","key":"a","from":0,"to":1}), json!(20));
-        let create = json!({"type":"cas","key":"a","from":0,"to":1,"create_if_not_exists":true});
-        check(create, json!("cas_ok"));
-        check(json!({"type":"cas","key":"a","from":2,"to":3}), json!(22));
-        check(json!({"type":"write","key":"a","value":[7]}), json!("write_ok"));
-        check(json!({"type":"read","key":"a"}), json!([7]));
-        assert_eq!(told(&Request::of(&json!({"type":"read"})).err().unwrap()), json!(12));
+        check(&[
+            (r#"{"type":"read","key":"a"}"#, "20"),
+            (r#"{"type":"cas","key":"a","from":0,"to":1}"#, "20"),
+            (r#"{"type":"cas","key":"a","from":0,"to":1,"create_if_not_exists":true}"#, "cas_ok"),
+            (r#"{"type":"cas","key":"a","from":2,"to":3}"#, "22"),
+            (r#"{"type":"write","key":"a","value":[7]}"#, "write_ok"),
+            (r#"{"type":"read","key":"a"}"#, "[7]"),
+        ]);
+    }
+
+    #[test]
+    fn absent_fields_are_null_and_integers_keep_their_digits() {
+        check(&[
+            (r#"{"type":"cas","to":36893488147419103233,"create_if_not_exists":1}"#, "cas_ok"),
+            (r#"{"type":"cas","from":36893488147419103234,"to":0}"#, "22"),
+            (r#"{"type":"read","key":null}"#, "36893488147419103233"),
+            (r#"{"type":"write","key":36893488147419103233}"#, "write_ok"),
+            (r#"{"type":"read","key":36893488147419103233}"#, "null"),
+            (r#"{"type":"read","key":36893488147419103234}"#, "20"),
+        ]);
     }
 }

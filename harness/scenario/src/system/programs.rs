@@ -20,6 +20,12 @@ pub struct Programs {
     pub topology: &'static str,
     /// The number in the name of the first node: 0 or 1.
     pub numbered_from: usize,
+    /// Whether clients and services behave as those of Maelstrom, where Wrack's own differ.
+    pub like_maelstrom: bool,
+    /// Whether messages between two programs, or a program and a service, arrive in the order in which they were sent.
+    pub in_order: bool,
+    /// The number of keys that clients use at a time; all of them if absent.
+    pub keys_at_once: Option<u32>,
 }
 
 /// How time passes for programs.

@@ -1,6 +1,5 @@
 //! The flags of `wrack maelstrom`. Those of Maelstrom have its names and its meaning.
 
-use std::ops::Range;
 use std::path::PathBuf;
 
 use clap::builder::PossibleValuesParser;
@@ -30,51 +29,60 @@ pub struct MaelstromTest {
     /// What clients ask for
     #[arg(short, long, value_name = "NAME", default_value = "lin-kv", value_parser = PossibleValuesParser::new(Requests::NAMES))]
     pub workload: String,
-    /// Number of nodes
-    #[arg(long, value_name = "NUM", default_value_t = 5, value_parser = clap::value_parser!(u8).range(1..=25))]
-    pub node_count: u8,
+    /// Number of nodes, called n0, n1 and so on; by default there are n1 to n5
+    #[arg(long, value_name = "NUM", value_parser = clap::value_parser!(u8).range(1..=25))]
+    pub node_count: Option<u8>,
     /// Names of the nodes, instead of their number: n0,n1,n2 or n1,n2,n3
-    #[arg(long, value_name = "NAMES", value_parser = nodes, conflicts_with = "node_count")]
-    pub nodes: Option<Range<u8>>,
+    #[arg(long, value_name = "NAMES")]
+    pub nodes: Option<String>,
+    /// Name of one node; can be repeated
+    #[arg(short, long, value_name = "NAME")]
+    pub node: Vec<String>,
+    /// File with the name of a node on each line
+    #[arg(long, value_name = "FILE")]
+    pub nodes_file: Option<PathBuf>,
     /// Number of clients: 10, or 2n for two per node
     #[arg(long, value_name = "NUM", default_value = "1n", value_parser = concurrency)]
     pub concurrency: Concurrency,
-    /// Number of operations per second, over all clients
-    #[arg(long, value_name = "RATE", default_value_t = 5.0, value_parser = positive)]
+    /// Number of operations per second, over all clients; with 0, the nodes run without clients
+    #[arg(long, value_name = "RATE", default_value_t = 5.0, value_parser = rate)]
     pub rate: f64,
     /// For how many seconds clients send operations
     #[arg(long, value_name = "SECONDS", default_value_t = 60, value_parser = clap::value_parser!(u32).range(1..=86_400))]
     pub time_limit: u32,
-    /// Mean latency between nodes, in milliseconds; by default 1 to 5
+    /// Mean latency between nodes, and to services, in milliseconds; by default 1 to 5
     #[arg(long, value_name = "MILLIS", value_parser = clap::value_parser!(u32).range(..=60_000))]
     pub latency: Option<u32>,
-    /// Distribution of the latency
-    #[arg(long, value_enum, default_value_t, requires = "latency")]
-    pub latency_dist: LatencyDist,
+    /// Distribution of --latency; constant by default. With the others, messages overtake each other
+    #[arg(long, value_enum)]
+    pub latency_dist: Option<LatencyDist>,
     /// Faults to inject, separated by commas
     #[arg(long, value_enum, value_name = "FAULTS", value_delimiter = ',')]
     pub nemesis: Vec<Nemesis>,
-    /// Seconds from the start or the end of a fault to the next change
-    #[arg(long, value_name = "SECONDS", default_value_t = 10.0, value_parser = positive)]
-    pub nemesis_interval: f64,
-    /// Neighbours that nodes are told, for broadcast
-    #[arg(long, value_name = "SPEC", default_value = TOPOLOGIES[0], value_parser = PossibleValuesParser::new(TOPOLOGIES))]
-    pub topology: String,
+    /// Seconds from the start or the end of a fault to the next change; 10 by default
+    #[arg(long, value_name = "SECONDS", value_parser = positive)]
+    pub nemesis_interval: Option<f64>,
+    /// Neighbours that nodes are told, for broadcast; grid by default, and tree is tree2
+    #[arg(long, value_name = "SPEC", value_parser = PossibleValuesParser::new(TOPOLOGIES.iter().copied().chain(["tree"])))]
+    pub topology: Option<String>,
     /// Share of operations that must succeed: a number from 0 to 1, or total
     #[arg(long, value_name = "EXPECTED", value_parser = availability)]
     pub availability: Option<f64>,
-    /// Isolation levels that transactions must satisfy, separated by commas
-    #[arg(long, value_name = "MODELS", value_delimiter = ',', default_value = "strict-serializable", value_parser = super::levels())]
+    /// Isolation levels that transactions must satisfy, separated by commas; strict-serializable by default
+    #[arg(long, value_name = "MODELS", value_delimiter = ',', value_parser = super::levels())]
     pub consistency_models: Vec<String>,
-    /// Number of keys that are in use
+    /// Number of keys that are in use at a time; by default 3, and for lin-kv one for two clients per node
     #[arg(long, value_name = "INT", value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub key_count: Option<u32>,
-    /// Largest number of operations in a transaction
-    #[arg(long, value_name = "INT", default_value_t = 4, value_parser = clap::value_parser!(u8).range(1..=20))]
-    pub max_txn_length: u8,
-    /// Number of writes to a key, on average: the number of keys grows with the number of writes
-    #[arg(long, value_name = "INT", default_value_t = 16, value_parser = clap::value_parser!(u32).range(1..))]
-    pub max_writes_per_key: u32,
+    /// Largest number of operations in a transaction; 4 by default
+    #[arg(long, value_name = "INT", value_parser = clap::value_parser!(u8).range(1..=20))]
+    pub max_txn_length: Option<u8>,
+    /// Number of writes to a key, on average, until a new key replaces it; 16 by default
+    #[arg(long, value_name = "INT", value_parser = clap::value_parser!(u32).range(1..))]
+    pub max_writes_per_key: Option<u32>,
+    /// Print the messages of the run
+    #[arg(long, visible_alias = "log-net-send")]
+    pub log_net_recv: bool,
     /// Print what the nodes write to standard error
     #[arg(long)]
     pub log_stderr: bool,
@@ -93,16 +101,33 @@ pub struct MaelstromTest {
     /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
-    /// Arguments of the program, after `--`
+    #[command(flatten)]
+    pub of_jepsen: OfJepsen,
+    /// Arguments of the program
+    #[arg(value_name = "ARG")]
+    pub words: Vec<String>,
+    /// Arguments of the program, which can begin with a dash
     #[arg(last = true, value_name = "ARG")]
     pub arguments: Vec<String>,
 }
 
-impl MaelstromTest {
-    /// The numbers in the names of the nodes.
-    pub fn numbers(&self) -> Range<u8> {
-        self.nodes.clone().unwrap_or(1..self.node_count + 1)
-    }
+/// Flags that Maelstrom inherits from Jepsen, and that have no effect here.
+#[derive(Clone, Debug, Args)]
+pub struct OfJepsen {
+    #[arg(long, hide = true)]
+    pub username: Option<String>,
+    #[arg(long, hide = true)]
+    pub password: Option<String>,
+    #[arg(long, hide = true)]
+    pub ssh_private_key: Option<String>,
+    #[arg(long, hide = true)]
+    pub strict_host_key_checking: bool,
+    #[arg(long, hide = true)]
+    pub no_ssh: bool,
+    #[arg(long, hide = true)]
+    pub leave_db_running: bool,
+    #[arg(long, hide = true)]
+    pub logging_json: bool,
 }
 
 /// A number of clients.
@@ -147,14 +172,6 @@ pub enum TimeKind {
     Real,
 }
 
-fn nodes(text: &str) -> Result<Range<u8>, String> {
-    let names = text.split(',').map(str::trim);
-    let count = names.clone().take(25).count() as u8;
-    let fits = |numbers: &Range<u8>| names.clone().eq(numbers.clone().map(|one| format!("n{one}")));
-    let found = [0..count, 1..count + 1].into_iter().find(fits);
-    found.ok_or_else(|| "write up to 25 names that count from n0 or n1, such as n1,n2,n3".into())
-}
-
 fn concurrency(text: &str) -> Result<Concurrency, String> {
     let (number, is_per_node) = match text.strip_suffix('n') {
         Some("") => ("1", true),
@@ -171,6 +188,13 @@ fn positive(text: &str) -> Result<f64, String> {
     match text.parse::<f64>() {
         Ok(number) if number.is_finite() && (0.001..=1e6).contains(&number) => Ok(number),
         _ => Err("write a number from 0.001 to 1000000".into()),
+    }
+}
+
+fn rate(text: &str) -> Result<f64, String> {
+    match text.parse() {
+        Ok(0.0) => Ok(0.0),
+        _ => positive(text).map_err(|advice| advice + ", or 0"),
     }
 }
 

@@ -170,6 +170,8 @@ for line in sys.stdin:
         if defect == "adds-a-key":
             print(json.dumps({"colour": "red", "src": me, "dest": source, "body": reply}), flush=True)
             continue
+        if defect == "adds-a-field":
+            reply["colour"] = "red"
         if defect == "has-a-list-as-body":
             send(source, ["echo_ok"])
         if defect == "writes-half-a-character":

@@ -75,7 +75,7 @@ fn a_reply_to_a_transaction_has_all_of_its_operations() {
 /// Each finding quotes the line that shows it.
 #[test]
 fn violations_of_the_protocol_are_found() {
-    let line = "\"each line of standard output is a message\" was false on n1 at ";
+    let line = "\"each line of standard output is a message\" was false on n0 at ";
     check("-w echo --node-count 1 -- prints", 1, line);
     check("-w echo --node-count 1 -- prints", 1, ": got echo: expected value at line 1 column 1");
     check("-w echo --node-count 1 -- has-no-name", 1, "{\"src\": null, ");
@@ -98,9 +98,10 @@ fn harmless_mistakes_are_shown_once_with_their_line() {
     };
     assert_eq!(remarks(""), None);
     for (defect, expected) in [
-        ("answers-twice", "n1 replies to a request a second time: {"),
-        ("answers-late", "n1 replies after the client has sent its next request: {"),
+        ("answers-twice", "n0 replies to a request a second time: {"),
+        ("answers-late", "n0 replies after the client has sent its next request: {"),
         ("adds-a-key", "which Maelstrom refuses: {\"colour\": \"red\""),
+        ("adds-a-field", "n0 writes a field that this reply does not have"),
     ] {
         let text = remarks(defect).unwrap();
         assert!(text.contains(expected) && text.lines().count() == 1, "{text}");
@@ -199,7 +200,7 @@ fn all_messages_are_listed_as_they_arrived() {
         text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert!(messages.is_sorted_by_key(|message| message["ns"].as_u64()));
     let is_between = |message: &&serde_json::Value| {
-        message["message"]["src"] == "n1" && message["message"]["dest"] == "n2"
+        message["message"]["src"] == "n0" && message["message"]["dest"] == "n1"
     };
     assert!(messages.iter().any(|message| is_between(&message)), "{text}");
     let answers = messages.iter().filter(|one| one["message"]["body"]["type"] == "broadcast_ok");
@@ -237,19 +238,19 @@ fn a_node_that_depends_on_more_than_its_messages_is_named() {
     assert!(random.err.contains(" is the first that differs"), "{}", random.err);
     let timer = test(folder.path(), "-w echo --node-count 1 --time virtual -- has-a-timer");
     assert_eq!(timer.code, 2, "{}{}", timer.out, timer.err);
-    assert!(timer.err.contains("n1 has a timer: thread "), "{}", timer.err);
+    assert!(timer.err.contains("n0 has a timer: thread "), "{}", timer.err);
 }
 
 /// Virtual time would end the run before they fire, and blame a node that repeats lost messages.
 #[test]
 fn timers_that_no_known_thread_waits_for_are_found() {
     let flags = "-w echo --node-count 1 --time virtual --";
-    check(&format!("{flags} has-a-timerfd"), 2, "n1 has a timer: a timerfd is armed");
-    check(&format!("{flags} has-an-alarm"), 2, "n1 has a timer: it handles SIGALRM");
-    check(&format!("{flags} replaces-a-thread"), 2, "n1 has a timer: thread ");
+    check(&format!("{flags} has-a-timerfd"), 2, "n0 has a timer: a timerfd is armed");
+    check(&format!("{flags} has-an-alarm"), 2, "n0 has a timer: it handles SIGALRM");
+    check(&format!("{flags} replaces-a-thread"), 2, "n0 has a timer: thread ");
     // Kernels can be built without this file.
     if Path::new("/proc/self/timers").exists() {
-        check(&format!("{flags} has-a-posix-timer"), 2, "n1 has a timer: it has called");
+        check(&format!("{flags} has-a-posix-timer"), 2, "n0 has a timer: it has called");
     }
 }
 
@@ -294,7 +295,7 @@ fn a_run_whose_seed_has_branches_is_replayed_with_them() {
     let ran = ran(wrack().current_dir(folder.path()).args(words).output().unwrap());
     assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
     let result = folder.path().join("again/maelstrom/echo/reference/0@1.5s-903");
-    assert!(result.join("members/n1.log").exists());
+    assert!(result.join("members/n0.log").exists());
     let text = fs::read_to_string(result.join("result.json")).unwrap();
     assert!(text.contains("echo.toml --seed 0@1.5s:903\""), "{text}");
 }
@@ -357,6 +358,7 @@ fn in_real_time_clients_ask_for_as_long_as_nodes_may_recover() {
 #[test]
 fn nodes_that_rely_on_n0_get_it() {
     check("-w echo --node-count 2 -- knows-n0", 0, VALID);
+    check("-w echo -- knows-n0", 0, VALID);
     check("-w echo --nodes n0,n1 -- knows-n0", 0, VALID);
     check("-w echo --nodes n1 -- knows-n0", 2, "n1 writes to n0, but the first node is n1");
     check("-w echo --nodes n1 --time real -- knows-n0", 2, "n1 writes to n0");
@@ -384,7 +386,6 @@ fn unknown_flags_are_errors() {
         "error: unexpected argument '\u{2013}-nemesis'",
     );
     check("-w echo --nemesis partitoin", 64, "error: invalid value 'partitoin'");
-    check("-w echo --nemesis partition", 64, "--nemesis-interval 10 leaves no time for a fault");
 }
 
 /// The fenced blocks of the page, each with its language.

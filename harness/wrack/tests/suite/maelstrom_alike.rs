@@ -1,1 +1,191 @@
-//! To be written.
+//! Nodes meet what they meet under Maelstrom, and scenario files without `like_maelstrom` keep their meaning.
+
+#![cfg(target_os = "linux")]
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::program::{Ran, ran, root, wrack};
+
+/// A run of `tests/maelstrom/alike.py`.
+struct Run {
+    folder: TempDir,
+    workload: &'static str,
+    ran: Ran,
+}
+
+fn run(workload: &'static str, flags: &str, habits: &str) -> Run {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("names"), "n0\n").unwrap();
+    let mut command = wrack();
+    command.current_dir(folder.path()).args(["maelstrom", "test", "--bin", "python3"]);
+    command.args(["-w", workload, "--rate", "20", "--time-limit", "1"]);
+    command.args(flags.split_whitespace()).args(["--", "-S"]);
+    command.arg(root().join("harness/wrack/tests/maelstrom/alike.py")).arg(workload);
+    let ran = ran(command.args(habits.split_whitespace()).output().unwrap());
+    Run { folder, workload, ran }
+}
+
+impl Run {
+    /// Checks the exit code, and that the output contains this text.
+    #[track_caller]
+    fn ends(self, code: i32, expected: &str) -> Self {
+        let output = format!("{}{}", self.ran.out, self.ran.err);
+        assert!(self.ran.code == code && output.contains(expected), "{}: {output}", self.ran.code);
+        self
+    }
+
+    #[track_caller]
+    fn passes(self) -> Self {
+        self.ends(0, "valid: 1 seed")
+    }
+
+    /// Runs the scenario that the command has written, after a change.
+    fn again(self, change: impl Fn(String) -> String) -> Self {
+        let path = self.folder.path().join(format!("wrack-out/maelstrom/{}.toml", self.workload));
+        fs::write(&path, change(fs::read_to_string(&path).unwrap())).unwrap();
+        let output = wrack().current_dir(self.folder.path()).arg("run").arg(path).output();
+        Self { ran: ran(output.unwrap()), ..self }
+    }
+
+    /// The bodies of all messages of this type.
+    fn bodies(&self, kind: &str) -> Vec<Value> {
+        let file = format!("wrack-out/maelstrom/{}/reference/0/members", self.workload);
+        let text = fs::read_to_string(self.folder.path().join(file).join("messages.jsonl"));
+        let body = |line| serde_json::from_str::<Value>(line).unwrap()["message"]["body"].take();
+        text.as_ref().unwrap().lines().map(body).filter(|body| body["type"] == kind).collect()
+    }
+}
+
+fn as_before(scenario: String) -> String {
+    scenario.replace("like_maelstrom = true\n", "")
+}
+
+#[test]
+fn nodes_have_the_names_that_maelstrom_gives_them() {
+    let names = |run: &Run| run.bodies("init")[0]["node_ids"].clone();
+    let of_flags = |flags| names(&run("unique-ids", flags, "").passes());
+    assert_eq!(of_flags(""), json!(["n1", "n2", "n3", "n4", "n5"]));
+    assert_eq!(of_flags("-n n2 --nodes n1 --nodes-file names"), json!(["n0", "n1", "n2"]));
+    let counted = run("unique-ids", "--node-count 2 --nodes a,b", "").ends(0, "unused: --nodes, ");
+    assert_eq!(names(&counted), json!(["n0", "n1"]));
+    let file = counted.again(|scenario| scenario.replace("numbered_from = 0\n", ""));
+    assert_eq!(names(&file), json!(["n1", "n2"]));
+}
+
+#[test]
+fn nodes_send_each_other_any_body_from_the_start() {
+    let habits = "needs-id pings-at-init pings-at-topology chats";
+    let run = run("broadcast", "--node-count 2", habits).passes();
+    run.ends(0, "sends a client a message that is no reply: {");
+}
+
+#[test]
+fn a_node_that_takes_0_for_nothing_is_found() {
+    run("broadcast", "--node-count 1", "drops-zero").ends(1, "LOST").again(as_before).passes();
+}
+
+#[test]
+fn messages_overtake_each_other_if_their_latencies_differ() {
+    let flags = "--node-count 2 --latency 300";
+    run("broadcast", flags, "trusts-the-order").passes();
+    let uniform = format!("{flags} --latency-dist uniform");
+    run("broadcast", &uniform, "trusts-the-order").ends(1, "CONV, LOST");
+}
+
+#[test]
+fn a_log_may_refuse_commits_and_return_nothing_for_a_while() {
+    let flags = "--node-count 1 --concurrency 2";
+    run("kafka", flags, "hesitates").passes();
+    let copies =
+        "[[fault]]\nkind = \"duplicate\"\nmessages = \"requests\"\nshare = \"100%\"\nat = \"0s\"\n";
+    let polls_twice = |scenario: String| {
+        let at_least_once = "[[guarantee]]\ncode = \"LOG\"\ndelivery = \"at-least-once\"\n";
+        format!("{scenario}\n{copies}{at_least_once}")
+    };
+    run("kafka", flags, "").passes().again(polls_twice).passes();
+    run("kafka", flags, "never-commits").ends(2, "no `commit_offsets` request succeeded");
+}
+
+#[test]
+fn a_poll_asks_for_several_logs() {
+    let run = run("kafka", "--node-count 1", "mixes-logs").ends(1, "INVALID");
+    run.again(as_before).ends(1, "invalid literal for int() with base 10: 'k");
+}
+
+#[test]
+fn services_are_as_far_away_as_nodes() {
+    let flags = "--node-count 2 --rate 5 --latency 100";
+    // Some of these clients lose each race for more than five seconds.
+    run("g-counter", "--node-count 1 --concurrency 12 --rate 100 --latency 200", "").passes();
+    run("g-counter", flags, "overwrites").ends(1, "SUM").again(as_before).passes();
+}
+
+#[test]
+fn only_a_write_brings_a_reader_of_seq_kv_up_to_date() {
+    let flags = "--node-count 3 --rate 10 --test-count";
+    run("g-counter", &format!("{flags} 2"), "seq-kv writes-first").passes();
+    run("g-counter", &format!("{flags} 10"), "seq-kv").ends(1, "SUM");
+}
+
+#[test]
+fn a_service_answers_the_sender_that_a_request_names() {
+    let run = run("lin-kv", "--node-count 2 --concurrency 2n", "").passes();
+    assert!(run.bodies("write").iter().any(|write| write["value"] == 0));
+}
+
+#[test]
+fn transactions_keep_to_the_flags_for_their_length_and_their_keys() {
+    let flags = "--node-count 1 --rate 50 --max-txn-length 3 --key-count 2 --max-writes-per-key 10";
+    let run = run("txn-rw-register", flags, "").passes();
+    let (mut writes, mut blind) = (BTreeMap::<u64, usize>::new(), 0);
+    for body in run.bodies("txn") {
+        let parts = body["txn"].as_array().unwrap();
+        let key = |part: &Value| part[1].as_u64().unwrap();
+        let written: BTreeSet<u64> = parts.iter().filter(|part| part[0] == "w").map(key).collect();
+        assert!(parts.len() <= 3 && written.len() <= 2, "{body}");
+        blind += usize::from(parts[0][0] == "w");
+        for part in parts.iter().filter(|part| part[0] == "w") {
+            *writes.entry(key(part)).or_default() += 1;
+        }
+    }
+    let mean = writes.values().sum::<usize>() / writes.len();
+    assert!(blind > 10 && (7..=11).contains(&mean), "{blind} blind writes, {writes:?}");
+}
+
+#[test]
+fn each_flag_has_an_effect_or_is_named() {
+    let unused = [
+        "--latency-dist uniform",
+        "--nemesis-interval 1",
+        "--topology line",
+        "--consistency-models serializable",
+        "--max-txn-length 2",
+        "--key-count 2",
+        "--max-writes-per-key 2",
+        "--username someone",
+        "--leave-db-running",
+    ];
+    let ids = run("unique-ids", &format!("--node-count 1 {}", unused.join(" ")), "").passes();
+    let named =
+        ids.ran.err.lines().filter_map(|line| line.strip_prefix("unused: ")?.split(',').next());
+    assert!(named.eq(unused.map(|flag| flag.split(' ').next().unwrap())), "{}", ids.ran.err);
+    let flags = "--node-count 3 --rate 0 --topology tree --log-net-send";
+    run("broadcast", flags, "").ends(2, r#""topology":{"n0":["n1","n2"],"n1":["n0"],"n2":["n0"]}"#);
+    let short = run("broadcast", "--node-count 2 --nemesis partition", "").ends(1, "LOST");
+    short.ends(1, "faults last for its second half");
+}
+
+#[test]
+fn arguments_of_the_program_need_no_dashes() {
+    let folder = tempfile::tempdir().unwrap();
+    let node = root().join("harness/wrack/tests/maelstrom/alike.py");
+    let mut command = wrack();
+    command.current_dir(folder.path()).args(["maelstrom", "test", "--bin", "python3"]).arg(node);
+    command.args(["-w", "unique-ids", "unique-ids", "--node-count", "1", "--time-limit", "1"]);
+    let ran = ran(command.output().unwrap());
+    assert!(ran.code == 0 && ran.err.starts_with("arguments of the program: "), "{}", ran.err);
+}

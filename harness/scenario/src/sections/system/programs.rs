@@ -16,6 +16,7 @@ use crate::value;
 /// Placeholders for properties of a program.
 const OF_PROGRAMS: [&str; 3] = ["host", "data", "here"];
 const PROTOCOLS: &[&str] = &["maelstrom"];
+const KEYS_AT_ONCE_MAX: i64 = 10_000;
 
 /// Whether the section describes such programs.
 pub(super) fn are_described(fields: &mut Fields) -> bool {
@@ -41,6 +42,10 @@ pub(super) fn read(fields: &mut Fields) -> Option<(Kind, Programs, Access)> {
     let count = fields.read("nodes", |item| value::whole(item, 1, NODES_MAX)).unwrap_or(NODES);
     let numbered_from =
         fields.read("numbered_from", |item| value::whole(item, 0, 1)).unwrap_or(1) as usize;
+    let like_maelstrom = fields.read("like_maelstrom", value::flag).unwrap_or(false);
+    let in_order = fields.read("in_order", value::flag).unwrap_or(true);
+    let keys_at_once = fields.read("keys_at_once", |item| value::whole(item, 1, KEYS_AT_ONCE_MAX));
+    let keys_at_once = keys_at_once.map(|count| count as u32);
     let command = fields.read_required("command", |item| filled(item, &OF_PROGRAMS));
     let environment = texts(fields, "environment", &OF_PROGRAMS);
     let members = 0..count as usize;
@@ -48,7 +53,15 @@ pub(super) fn read(fields: &mut Fields) -> Option<(Kind, Programs, Access)> {
     let by = Carrier::Messages;
     Some((
         kind,
-        Programs { requests, time, topology, numbered_from },
+        Programs {
+            requests,
+            time,
+            topology,
+            numbered_from,
+            like_maelstrom,
+            in_order,
+            keys_at_once,
+        },
         Access { to: members, timeout_ns: None, by },
     ))
 }
