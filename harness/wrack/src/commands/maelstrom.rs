@@ -82,7 +82,19 @@ fn test(
     if options.time != Some(TimeKind::Real) && options.rate > 0.0 {
         verify_repeatable(designs, options, &path)?;
     }
-    Ok(exit)
+    if exit == Exit::AsExpected { judge_availability(options) } else { Ok(exit) }
+}
+
+/// An objective is not judged with few operations, but `--availability` concerns this run, however short it is.
+fn judge_availability(options: &MaelstromTest) -> Result<Exit, Failure> {
+    let Some(share) = options.availability else { return Ok(Exit::AsExpected) };
+    let counts = results::read(&result(options))?.counts;
+    let (ok, all) = (counts.ok, counts.total());
+    if ok as f64 / all as f64 >= share {
+        return Ok(Exit::AsExpected);
+    }
+    anstream::eprintln!("--availability {share} is missed: {ok} of {all} operations ended ok");
+    Ok(Exit::NotAsExpected)
 }
 
 fn run_options(options: &MaelstromTest, path: &Path) -> cli::Run {

@@ -58,7 +58,9 @@ def log(body: Body) -> Body:
         return {"type": "error", "code": code} if code else {}
     if "hesitates" in habits and count("poll") % 4:
         return {"msgs": None}
-    found = {key: store.get(int(key), [])[at : at + 2] for key, at in body["offsets"].items()}
+    found = {
+        key: store.get(int(key), [])[at : at + 2] for key, at in body["offsets"].items()
+    }
     if "mixes-logs" in habits:
         found = dict.fromkeys(found, next(iter(found.values())))
     return {"msgs": found}
@@ -110,7 +112,11 @@ def resume(task: Task, request: Body, answer: Any) -> None:
         dest, question = task.send(answer)
     except StopIteration as end:
         asked = request["body"]
-        reply = {"type": asked["type"] + "_ok", "in_reply_to": asked["msg_id"], **end.value}
+        reply = {
+            "type": asked["type"] + "_ok",
+            "in_reply_to": asked["msg_id"],
+            **end.value,
+        }
         send(request["src"], reply)
         if "chats" in habits and asked["type"] == "broadcast":
             send(request["src"], {"type": "thanks"})

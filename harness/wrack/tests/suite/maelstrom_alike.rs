@@ -116,6 +116,15 @@ fn a_poll_asks_for_several_logs() {
     run.again(as_before).ends(1, "invalid literal for int() with base 10: 'k");
 }
 
+/// `wrack shrink` writes polls in this form.
+#[test]
+fn a_poll_is_an_explicit_operation_without_a_value() {
+    let poll = r#"operation = [{ at = "1s", client = "client-1", function = "poll", key = "k4" }]"#;
+    let run = run("kafka", "--node-count 1 --rate 0", "");
+    let run = run.again(|scenario| scenario.replace("operation = []", poll));
+    assert_eq!(run.bodies("poll")[0]["offsets"], json!({"4": 0}));
+}
+
 #[test]
 fn services_are_as_far_away_as_nodes() {
     let flags = "--node-count 2 --rate 5 --latency 100";
@@ -177,6 +186,12 @@ fn each_flag_has_an_effect_or_is_named() {
     run("broadcast", flags, "").ends(2, r#""topology":{"n0":["n1","n2"],"n1":["n0"],"n2":["n0"]}"#);
     let short = run("broadcast", "--node-count 2 --nemesis partition", "").ends(1, "LOST");
     short.ends(1, "faults last for its second half");
+}
+
+/// A cas of an absent key fails.
+#[test]
+fn availability_is_judged_in_a_short_run() {
+    run("lin-kv", "--node-count 1 --rate 10 --availability total", "").ends(1, "1 is missed: ");
 }
 
 #[test]
