@@ -292,6 +292,9 @@ fn programs_of(system: &System, programs: &Programs) -> String {
         .key("command", here(&kind.command))
         .key("nodes", system.nodes.len())
         .optional("numbered_from", (programs.numbered_from == 0).then(|| "0".into()))
+        .optional("like_maelstrom", programs.like_maelstrom.then(|| "true".into()))
+        .optional("in_order", (!programs.in_order).then(|| "false".into()))
+        .optional("keys_at_once", programs.keys_at_once.map(|count| count.to_string()))
         .key("time", quoted(programs.time.name()));
     if programs.topology != TOPOLOGIES[0] {
         lines = lines.key("topology", quoted(programs.topology));
@@ -526,6 +529,7 @@ mod tests {
     #[test]
     fn programs_are_written_with_their_command() {
         let system = "[system]\nprotocol = \"maelstrom\"\ncommand = \"python3 {here}/a.py 'b c'\"\nnodes = 4\nnumbered_from = 0\n\
+                      like_maelstrom = true\nin_order = false\nkeys_at_once = 2\n\
                       time = \"real\"\ntopology = \"line\"\nenvironment = { A = \"1\" }\npromises = [\"LIN\"]";
         let whole = format!(
             "title = \"t\"\nstory = \"s\"\nhypothesis = \"h\"\n{system}\n[workload]\nname = \"register\""

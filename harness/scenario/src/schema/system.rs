@@ -52,6 +52,13 @@ pub(super) struct System {
     /// 0 if the first of such programs is called `n0`; 1 if absent.
     #[schemars(range(min = 0, max = 1))]
     numbered_from: Option<u8>,
+    /// Whether the clients and services of such programs behave as those of Maelstrom; false if absent.
+    like_maelstrom: Option<bool>,
+    /// False if messages of such programs overtake each other when their latencies differ; true if absent.
+    in_order: Option<bool>,
+    /// The number of keys that the clients of such programs use at a time; all keys if absent.
+    #[schemars(range(min = 1, max = 10_000))]
+    keys_at_once: Option<u32>,
 }
 
 /// A protocol on standard input and output.

@@ -163,6 +163,8 @@ fn known_function(name: &str, span: Span, scope: &Scope) -> Result<(), Mistake> 
 enum Takes {
     Nothing,
     Number,
+    NumberOrNothing,
+    NumberOrText,
     Accounts,
     Transfer,
     Transaction,
@@ -174,6 +176,8 @@ impl Takes {
         match function {
             "read" if of_accounts => Self::Accounts,
             "read" => Self::Nothing,
+            "poll" | "generate" => Self::NumberOrNothing,
+            "echo" => Self::NumberOrText,
             "transfer" => Self::Transfer,
             "txn" => Self::Transaction,
             _ => Self::Number,
@@ -193,7 +197,8 @@ impl Takes {
         };
         match (self, value) {
             (Self::Nothing, _) => value.is_nil(),
-            (Self::Number, _) => value.as_integer().is_some(),
+            (Self::NumberOrText, Value::Text(_)) => true,
+            (Self::Number | Self::NumberOrNothing | Self::NumberOrText, Value::Integer(_)) => true,
             (Self::Accounts, Value::List(accounts)) => numbers(accounts),
             (Self::Transfer, Value::List(parts)) => parts.len() == 3 && numbers(parts),
             (Self::Transaction, Value::List(micros)) => micros.iter().all(micro),
@@ -204,7 +209,8 @@ impl Takes {
     fn example(self) -> &'static str {
         match self {
             Self::Nothing => "nothing",
-            Self::Number => "a whole number",
+            Self::Number | Self::NumberOrNothing => "a whole number",
+            Self::NumberOrText => "a whole number or a text",
             Self::Accounts => "a list of accounts, such as [0, 1]",
             Self::Transfer => "source account, target account and amount, such as [0, 1, 20]",
             Self::Transaction => "a list of reads and writes, such as [[\"r\", 0], [\"w\", 0, 7]]",
@@ -224,7 +230,9 @@ fn judge_value(fields: &Fields, takes: Takes, function: &str, given: &parameters
             let title = format!("invalid `value` for a `{function}`");
             fields.report(Mistake::new(span, title, format!("expected {}", takes.example())));
         }
-        None if takes != Takes::Nothing => fields.report_missing("value"),
+        None if !matches!(takes, Takes::Nothing | Takes::NumberOrNothing) => {
+            fields.report_missing("value")
+        }
         _ => (),
     }
     match expected {
