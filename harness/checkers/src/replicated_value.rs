@@ -218,10 +218,11 @@ fn elements(object: &Object, changes: &[Change<'_>]) -> Value {
 /// The arguments of all adds that are in the past of no remove, sorted.
 fn added<'a>(object: &Object, changes: &[Change<'a>]) -> Vec<&'a Value> {
     let of = |function: &'static str| changes.iter().filter(move |one| one.function == function);
+    let mut removes = FxHashMap::<&Value, Vec<usize>>::default();
+    of("remove").for_each(|remove| removes.entry(remove.argument).or_default().push(remove.number));
     let is_there = |add: &&Change<'a>| {
-        !of("remove").any(|remove| {
-            remove.argument == add.argument && object.has_seen(remove.number, add.number)
-        })
+        let mut removes = removes.get(add.argument).into_iter().flatten().rev();
+        !removes.any(|remove| object.has_seen(*remove, add.number))
     };
     let mut elements: Vec<&Value> = of("add").filter(is_there).map(|add| add.argument).collect();
     elements.sort_unstable();
@@ -246,8 +247,10 @@ fn holds(read: &Value, expected: &Value, object: &Object, changes: &[Change<'_>]
 
 fn siblings(object: &Object, changes: &[Change<'_>]) -> Value {
     let writes = || changes.iter().filter(|change| change.function == "write");
-    let is_there =
-        |write: &&Change<'_>| !writes().any(|later| object.has_seen(later.number, write.number));
+    // The last writes have seen most others, so the search begins with them.
+    let is_there = |write: &&Change<'_>| {
+        !writes().rev().any(|later| object.has_seen(later.number, write.number))
+    };
     let mut siblings: Vec<&Value> = writes().filter(is_there).map(|one| one.argument).collect();
     siblings.sort_unstable();
     Value::list(siblings.into_iter().cloned())

@@ -52,10 +52,15 @@ pub struct Rga {
     list: List,
 }
 
-/// A cache of the order of all letters, including deleted ones. While it is incomplete, as after
-/// deserialisation, [`Rga::order`] computes the order from the tree instead.
+/// A cache of the order of all letters, so that reading a text only copies it. While it is
+/// incomplete, as after deserialisation, [`Rga::list`] computes the order from the tree instead.
 #[derive(Clone, Debug, Default)]
-struct List(Vec<Id>);
+struct List {
+    /// All letters, each with whether it is visible.
+    all: Vec<(Id, bool)>,
+    /// The visible letters.
+    text: Vec<Value>,
+}
 
 impl PartialEq for List {
     fn eq(&self, _: &Self) -> bool {
@@ -68,15 +73,38 @@ impl Eq for List {}
 impl List {
     /// Inserts a letter as Roh et al. do: after its predecessor and all greater letters that follow
     /// it. A letter whose predecessor is missing, as in a delta, is left out.
-    fn insert(&mut self, id: Id, after: Option<Id>) {
-        let after = after.map(|after| self.0.iter().rposition(|other| *other == after));
-        let first = match after {
+    fn insert(&mut self, id: Id, letter: &Letter, is_visible: bool) {
+        let first = match letter.after.map(|after| self.place(after)) {
             None => 0,
             Some(Some(place)) => place + 1,
             Some(None) => return,
         };
-        let greater = self.0[first..].iter().take_while(|other| **other > id).count();
-        self.0.insert(first + greater, id);
+        let place = first + self.all[first..].iter().take_while(|(other, _)| *other > id).count();
+        self.all.insert(place, (id, is_visible));
+        if is_visible {
+            self.text.insert(self.visible_before(place), letter.value.clone());
+        }
+    }
+
+    /// Hides a letter that was visible, if it is in the list.
+    fn delete(&mut self, id: Id) {
+        if let Some(place) = self.place(id) {
+            self.all[place].1 = false;
+            self.text.remove(self.visible_before(place));
+        }
+    }
+
+    fn place(&self, id: Id) -> Option<usize> {
+        self.all.iter().position(|(other, _)| *other == id)
+    }
+
+    fn visible_before(&self, place: usize) -> usize {
+        self.all[..place].iter().filter(|(_, is_visible)| *is_visible).count()
+    }
+
+    /// The identifier of the visible letter at this index.
+    fn visible(&self, at: usize) -> Option<Id> {
+        self.all.iter().filter(|(_, is_visible)| *is_visible).nth(at).map(|(id, _)| *id)
     }
 }
 
@@ -114,12 +142,23 @@ pub enum Edit {
 }
 
 impl Rga {
-    /// The identifiers of all letters in order, including deleted ones.
-    fn order(&self) -> Cow<'_, [Id]> {
-        match self.list.0.len() == self.letters.len() {
-            true => Cow::Borrowed(&self.list.0),
-            false => Cow::Owned(self.walk()),
+    /// The visible letters, in order.
+    pub(super) fn text(&self) -> Cow<'_, [Value]> {
+        match self.list() {
+            Cow::Borrowed(list) => Cow::Borrowed(&list.text),
+            Cow::Owned(list) => Cow::Owned(list.text),
         }
+    }
+
+    fn list(&self) -> Cow<'_, List> {
+        if self.list.all.len() == self.letters.len() {
+            return Cow::Borrowed(&self.list);
+        }
+        let all: Vec<_> =
+            self.walk().into_iter().map(|id| (id, !self.deleted.contains(&id))).collect();
+        let visible = all.iter().filter(|(_, is_visible)| *is_visible);
+        let text = visible.map(|(id, _)| self.letters[id].value.clone()).collect();
+        Cow::Owned(List { all, text })
     }
 
     /// Computes the order from the tree of letters.
@@ -138,15 +177,28 @@ impl Rga {
         order
     }
 
-    fn visible(&self) -> Vec<Id> {
-        self.order().iter().copied().filter(|id| !self.deleted.contains(id)).collect()
-    }
-
     /// Inserts a letter, unless it is present already.
     fn insert(&mut self, id: Id, letter: Letter) {
         if let Entry::Vacant(place) = self.letters.entry(id) {
-            self.list.insert(id, letter.after);
+            self.list.insert(id, &letter, !self.deleted.contains(&id));
             place.insert(letter);
+        }
+    }
+
+    /// The letters that only the other text has, in order of their identifiers.
+    fn lacking(&self, other: &Self) -> Vec<(Id, Letter)> {
+        let Some((first, _)) = other.letters.first_key_value() else { return Vec::new() };
+        let mut mine = self.letters.range(first..).map(|(id, _)| id).peekable();
+        let is_lacking = |(id, _): &(&Id, &Letter)| {
+            while mine.next_if(|mine| mine < id).is_some() {}
+            mine.next_if_eq(id).is_none()
+        };
+        other.letters.iter().filter(is_lacking).map(|(id, letter)| (*id, letter.clone())).collect()
+    }
+
+    fn delete(&mut self, id: Id) {
+        if self.deleted.insert(id) {
+            self.list.delete(id);
         }
     }
 
@@ -161,14 +213,17 @@ impl Replicated for Rga {
     type Operation = Edit;
 
     fn prepare(&self, command: &Command, stamp: &Stamp) -> Edit {
-        let visible = self.visible();
+        let list = self.list();
         match command {
             Command::Insert { at, letter } => {
-                let after = (*at).min(visible.len()).checked_sub(1).map(|before| visible[before]);
+                let after = (*at)
+                    .min(list.text.len())
+                    .checked_sub(1)
+                    .and_then(|before| list.visible(before));
                 let id = self.next_id(stamp.dot.replica);
                 Edit::Insert { id, after, letter: letter.clone() }
             }
-            Command::Delete { at } => Edit::Delete(visible.get(*at).copied()),
+            Command::Delete { at } => Edit::Delete(list.visible(*at)),
         }
     }
 
@@ -177,7 +232,7 @@ impl Replicated for Rga {
             Edit::Insert { id, after, letter } => {
                 self.insert(*id, Letter { after: *after, value: letter.clone() });
             }
-            Edit::Delete(id) => self.deleted.extend(id),
+            Edit::Delete(id) => id.iter().for_each(|id| self.delete(*id)),
         }
     }
 
@@ -189,17 +244,16 @@ impl Replicated for Rga {
 
     fn merge(&mut self, other: &Self) {
         // Predecessors have smaller identifiers, so they are inserted first.
-        for (id, letter) in &other.letters {
-            if !self.letters.contains_key(id) {
-                self.insert(*id, letter.clone());
-            }
+        for (id, letter) in self.lacking(other) {
+            self.insert(id, letter);
         }
-        self.deleted.extend(&other.deleted);
+        let deleted: Vec<Id> = other.deleted.difference(&self.deleted).copied().collect();
+        deleted.into_iter().for_each(|id| self.delete(id));
     }
 
     /// The visible letters as a list.
     fn read(&self) -> Value {
-        Value::list(self.visible().iter().map(|id| self.letters[id].value.clone()))
+        Value::List(self.text().as_ref().into())
     }
 }
 

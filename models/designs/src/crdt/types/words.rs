@@ -26,8 +26,7 @@ impl Replicated for Words {
 
     /// One edit for an added word, or one for each occurrence of a removed word.
     fn prepare(&self, command: &or_set::Command, stamp: &Stamp) -> Vec<Edit> {
-        let text = self.0.read();
-        let words = text.as_list().unwrap_or_default();
+        let words = self.0.text();
         match command {
             or_set::Command::Add(word) => {
                 let at = place_of(word, words.len());
