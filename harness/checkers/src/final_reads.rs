@@ -8,8 +8,10 @@ use wrack_sequential::may_change;
 
 use crate::Evidence;
 
-/// The ok reads of each key that were invoked after the quiet phase. For a history without phases,
-/// which was recorded elsewhere: the last ok read of each key.
+/// The ok reads of each key by the final readers of a run.
+///
+/// Evidence that names no such readers has the reads after the quiet phase instead or, if it was
+/// recorded elsewhere and has no phases, the last ok read of each key.
 pub(crate) fn final_reads<'a>(
     evidence: &Evidence<'a>,
 ) -> BTreeMap<&'a SmolStr, Vec<&'a Operation>> {
@@ -19,9 +21,15 @@ pub(crate) fn final_reads<'a>(
         if operation.function != "read" || !operation.is_ok() {
             continue;
         }
-        if quiet_end_ns == 0 {
-            reads.insert(&operation.key, vec![operation]);
-        } else if operation.invoke.ns >= quiet_end_ns {
+        let is_final = match &evidence.derived.final_sessions {
+            Some(sessions) => sessions.contains(&operation.session),
+            None if quiet_end_ns == 0 => {
+                reads.entry(&operation.key).or_default().clear();
+                true
+            }
+            None => operation.invoke.ns >= quiet_end_ns,
+        };
+        if is_final {
             reads.entry(&operation.key).or_default().push(operation);
         }
     }

@@ -63,6 +63,7 @@ mod writes_follow_reads;
 mod story;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
 use rustc_hash::FxHashMap;
@@ -77,6 +78,7 @@ pub use isolation::names::level_named;
 pub use isolation::{Levels, is_transactional, level_names, levels, levels_beside};
 pub use linearizability::{KeyVerdict, Witness, is_linearizable, verdicts, witnesses};
 pub use timing::Timing;
+pub use lost::LOST_WRITES;
 
 /// Tests use the random histories and the reference of `examples/exhaustive`.
 #[cfg(test)]
@@ -134,6 +136,16 @@ pub struct Evidence<'a> {
 pub struct Derived<'a> {
     by_key: Arc<OnceLock<ByKey<'a>>>,
     effects: Arc<OnceLock<Vec<effects::Effect>>>,
+    /// The sessions whose reads are final; `None` if the checkers must infer them.
+    final_sessions: Option<Range<u32>>,
+}
+
+impl Derived<'_> {
+    /// For a run in which these sessions made the final reads, and no others.
+    #[doc(hidden)]
+    pub fn with_final_sessions(sessions: Range<u32>) -> Self {
+        Self { final_sessions: Some(sessions), ..Self::default() }
+    }
 }
 
 pub(crate) type ByKey<'a> = BTreeMap<&'a SmolStr, Vec<&'a Operation>>;

@@ -34,7 +34,9 @@ mod appended;
 mod causally;
 mod recovery;
 
-use rustc_hash::FxHashMap;
+use std::collections::BTreeMap;
+
+use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, Value};
 use wrack_sequential::is_acknowledged_change;
@@ -74,20 +76,61 @@ pub const GUARANTEE: Guarantee = Guarantee {
     judge: Judge::Evidence(judge),
 };
 
+/// The number in `examined` of the operations that ended ok and are lost; absent if there are none.
+/// The anomalies name only some of them.
+pub const LOST_WRITES: &str = "lost writes";
+
+/// The lost writes of a history, each once, however many reads and recoveries miss it.
+#[derive(Default)]
+struct Losses<'a>(BTreeMap<&'a SmolStr, KeyLosses>);
+
+#[derive(Default)]
+struct KeyLosses {
+    /// Writes that ended ok.
+    ok: FxHashSet<u64>,
+    /// Writes whose acknowledgement did not reach the client.
+    unanswered: FxHashSet<u64>,
+    /// The sum of a counter does not show which adds it lacks, only how many at least.
+    unnamed: usize,
+}
+
+impl<'a> Losses<'a> {
+    fn add(&mut self, writes: &[&'a Operation]) {
+        for write in writes {
+            let KeyLosses { ok, unanswered, .. } = self.0.entry(&write.key).or_default();
+            if write.is_ok() { ok } else { unanswered }.insert(write.id);
+        }
+    }
+
+    fn add_unnamed(&mut self, key: &'a SmolStr, count: usize) {
+        let losses = self.0.entry(key).or_default();
+        losses.unnamed = losses.unnamed.max(count);
+    }
+
+    fn tell(&self, judgement: &mut Judgement) {
+        let ok: usize = self.0.values().map(|key| key.ok.len().max(key.unnamed)).sum();
+        let unanswered: usize = self.0.values().map(|key| key.unanswered.len()).sum();
+        if ok > 0 {
+            judgement.examine(LOST_WRITES, ok as u64);
+        }
+        judgement.observed = Some(format!("{} lost", ok + unanswered));
+    }
+}
+
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     let mut judgement = Judgement::new(GUARANTEE.info.code);
     if evidence.model == "list-append" {
         appended::judge(evidence, &mut judgement);
         return judgement;
     }
-    let mut lost = 0;
+    let mut losses = Losses::default();
     if settings.choice("order").as_deref() == Some("causal") && !evidence.is_set() {
         judgement.bound = Some("causal".to_owned());
-        lost += causally::judge(evidence, &mut judgement);
+        causally::judge(evidence, &mut judgement, &mut losses);
     } else {
-        lost += judge_final_reads(evidence, &mut judgement);
+        judge_final_reads(evidence, &mut judgement, &mut losses);
     }
-    lost += recovery::judge(evidence, &mut judgement);
+    recovery::judge(evidence, &mut judgement, &mut losses);
     let looked_at = ["final reads", "recoveries"];
     if looked_at.iter().all(|what| judgement.examined.get(*what).is_none_or(|count| *count == 0)) {
         judgement.doubt("there is neither a final read nor a recovery");
@@ -100,41 +143,44 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             ));
         }
     }
-    judgement.observed = Some(format!("{lost} lost"));
+    losses.tell(&mut judgement);
     judgement
 }
 
-/// Judges every key by its final reads. Returns the number of lost writes.
-fn judge_final_reads(evidence: &Evidence<'_>, judgement: &mut Judgement) -> u64 {
+/// Judges every key by its final reads.
+fn judge_final_reads<'a>(
+    evidence: &Evidence<'a>,
+    judgement: &mut Judgement,
+    losses: &mut Losses<'a>,
+) {
     let by_key = evidence.by_key();
     let has_elements = evidence.is_set() || matches!(evidence.model, "log" | "list");
-    let mut lost = 0;
     for (key, reads) in final_reads(evidence) {
         let operations = &by_key[key];
         let acknowledged = operations.iter().filter(|operation| is_acknowledged_change(operation));
         judgement.examine("final reads", reads.len() as u64);
         judgement.examine("acknowledged writes", acknowledged.count() as u64);
-        let found = reads.iter().find_map(|read| {
+        let anomalies = reads.iter().filter_map(|read| {
             if evidence.model == "counter" {
-                let anomaly = Sum::of(operations, read, evidence.initial).too_small()?;
+                let sum = Sum::of(operations, read, evidence.initial);
+                let anomaly = sum.too_small()?;
+                losses.add_unnamed(key, sum.missing_adds(operations));
                 let key = Some(key.clone()).filter(|key| !key.is_empty());
-                return Some((1, Anomaly { key, ..anomaly }));
+                return Some(Anomaly { key, ..anomaly });
             }
             let found = match has_elements {
                 true => lost_elements(operations, read)?,
                 false => lost_writes(operations, read, evidence.initial)?,
             };
-            Some((found.writes.len() as u64, found.anomaly(key)))
+            losses.add(&found.writes);
+            Some(found.anomaly(key))
         });
-        let Some((writes, anomaly)) = found else {
-            continue;
-        };
-        lost += writes;
-        if judgement.anomalies.len() < ANOMALIES_MAX {
+        // Every read counts for the losses, and the first one is described.
+        let first = anomalies.reduce(|first, _| first);
+        if let Some(anomaly) = first.filter(|_| judgement.anomalies.len() < ANOMALIES_MAX) {
             judgement.contradict(anomaly);
         }
     }
-    lost
 }
 
 /// The acknowledged writes that were too late for every final read, and that none returned.

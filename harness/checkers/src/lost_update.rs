@@ -178,6 +178,8 @@ impl<'a> Sum<'a> {
             };
             let attempts = add.details.as_ref().and_then(|details| details.attempts);
             sum.retried |= attempts.is_some_and(|attempts| attempts > 1);
+            // A negative add that took effect once for each attempt is a case for DUP, not a loss.
+            sum.least += delta.min(0) * i128::from(attempts.unwrap_or(1).saturating_sub(1));
             if add.precedes(read) {
                 (sum.least, sum.most, sum.ok) = (sum.least + delta, sum.most + delta, sum.ok + 1);
             } else if !read.precedes(add) {
@@ -192,6 +194,20 @@ impl<'a> Sum<'a> {
     /// An acknowledged add is missing.
     pub fn too_small(&self) -> Option<Anomaly> {
         (self.value? < self.least).then(|| self.anomaly(&format!("at least {}", self.least)))
+    }
+
+    /// The fewest acknowledged adds whose loss explains a sum that is too small.
+    pub fn missing_adds(&self, operations: &[&Operation]) -> usize {
+        let certain = operations.iter().filter(|add| add.is_ok() && add.precedes(self.read));
+        let mut deltas: Vec<i64> = certain.filter_map(|add| delta(add)).collect();
+        deltas.sort_unstable();
+        let mut lacking = self.value.map_or(0, |value| self.least - value);
+        let is_needed = |delta: &&i64| {
+            let is_needed = lacking > 0 && **delta > 0;
+            lacking -= i128::from(**delta);
+            is_needed
+        };
+        deltas.iter().rev().take_while(is_needed).count()
     }
 
     fn too_large(&self) -> Option<Anomaly> {

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::{Anomaly, Judgement, Operation, SmolStr, Value};
 
-use super::{ANOMALIES_MAX, count_of};
+use super::{ANOMALIES_MAX, LOST_WRITES, count_of};
 use crate::Evidence;
 use crate::words::{done_at, short};
 
@@ -61,6 +61,7 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) {
     }
     find_newest(&mut lists, appends().map(|(by, _, key, element)| (key, Append { element, by })));
     let (mut lost, mut unread) = (0, 0);
+    let mut transactions = FxHashSet::default();
     for (key, list) in &lists {
         judgement.examine("acknowledged appends", list.acknowledged);
         for append in &list.missing {
@@ -69,10 +70,14 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) {
                 continue;
             };
             lost += 1;
+            transactions.insert(append.by.id);
             if judgement.anomalies.len() < ANOMALIES_MAX {
                 judgement.contradict(list.anomaly(key, append, later));
             }
         }
+    }
+    if lost > 0 {
+        judgement.examine(LOST_WRITES, transactions.len() as u64);
     }
     judgement.observed = Some(format!("{lost} lost"));
     if unread > 0 {

@@ -7,17 +7,20 @@
 
 use wrack_history::{Judgement, Operation};
 
-use super::{ANOMALIES_MAX, Lost, lost_writes, replaced};
+use super::{ANOMALIES_MAX, Losses, Lost, lost_writes, replaced};
 use crate::Evidence;
 use crate::deliveries::{Deliveries, Object};
 use crate::final_reads::final_reads;
 
-/// Judges every key by its final reads. Returns the number of lost writes.
-pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) -> u64 {
+/// Judges every key by its final reads.
+pub(super) fn judge<'a>(
+    evidence: &Evidence<'a>,
+    judgement: &mut Judgement,
+    losses: &mut Losses<'a>,
+) {
     let deliveries = Deliveries::of(evidence.facts);
     let by_key = evidence.by_key();
     let nothing = Object::default();
-    let mut lost = 0;
     judgement.examine("silent drops", 0);
     for (key, reads) in final_reads(evidence) {
         judgement.examine("final reads", reads.len() as u64);
@@ -27,11 +30,11 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) -> u64 {
             let in_real_time = lost_writes(&by_key[key], read, evidence.initial);
             dropped = dropped.max(in_real_time.map_or(0, |found| found.writes.len()));
             let found = lost_causally(&by_key[key], read, evidence, object);
+            found.iter().for_each(|found| losses.add(&found.writes));
             worst = worst.or(found);
         }
         let causally = worst.as_ref().map_or(0, |found| found.writes.len());
         judgement.examine("silent drops", dropped.saturating_sub(causally) as u64);
-        lost += causally as u64;
         if let Some(found) = worst.filter(|_| judgement.anomalies.len() < ANOMALIES_MAX) {
             judgement.contradict(found.anomaly(key));
         }
@@ -39,7 +42,6 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) -> u64 {
     if deliveries.0.is_empty() {
         judgement.doubt("no replica recorded the writes that it had applied");
     }
-    lost
 }
 
 /// The writes that this read proves to be lost in causal order.

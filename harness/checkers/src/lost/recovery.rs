@@ -13,25 +13,28 @@ use wrack_history::{
 };
 use wrack_sequential::may_change;
 
-use super::ANOMALIES_MAX;
+use super::{ANOMALIES_MAX, Losses};
 use crate::Evidence;
 use crate::words::{count, list, node, noun, of};
 
-/// Judges every recovery. Returns the number of lost acknowledged writes.
-pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) -> u64 {
+/// Judges every recovery.
+pub(super) fn judge<'a>(
+    evidence: &Evidence<'a>,
+    judgement: &mut Judgement,
+    losses: &mut Losses<'a>,
+) {
     let recovered = |record: &FactRecord| matches!(record.fact, Fact::Recovered { .. });
     if !evidence.facts.iter().any(recovered) {
-        return 0;
+        return;
     }
     let mut recovery = Recovery::new(evidence);
-    let mut lost = 0;
     for record in evidence.facts {
         match &record.fact {
             Fact::Acknowledged { operation } => recovery.acknowledge(record.node, *operation),
             Fact::Recovered { operations } => {
                 judgement.examine("recoveries", 1);
                 let missing = recovery.missing(record.node, operations);
-                lost += missing.len() as u64;
+                losses.add(&missing);
                 if !missing.is_empty() && judgement.anomalies.len() < ANOMALIES_MAX {
                     judgement.contradict(anomaly(evidence, record, &missing));
                 }
@@ -39,7 +42,6 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) -> u64 {
             _ => (),
         }
     }
-    lost
 }
 
 struct Recovery<'a> {
