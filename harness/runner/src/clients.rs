@@ -1,6 +1,7 @@
 //! The clients of a run: those of the workload, and the final readers of every key.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use wrack_history::SmolStr;
 use wrack_history::catalogue::DesignInfo;
@@ -9,14 +10,37 @@ use wrack_scenario::Scenario;
 use wrack_sim::client::{ClientPlan, Operations, SURGE, SurgePlan};
 use wrack_sim::{Cluster, NodeId};
 
-use crate::execute::{Order, final_reads_after_ns};
+use crate::ending::final_reads_after_ns;
+use crate::execute::{Execution, Order};
+
+/// The names of final readers begin with this.
+const READER: &str = "final-reader";
 
 /// The nodes of each final reader: one reader for all, or one per node if all replicas must agree.
-pub(crate) fn final_readers(design: &DesignInfo, entries: &[NodeId]) -> Vec<Vec<NodeId>> {
+/// None if the scenario or its workload has no final reads.
+pub(crate) fn final_readers(
+    order: &Order<'_>,
+    design: &DesignInfo,
+    entries: &[NodeId],
+) -> Vec<Vec<NodeId>> {
+    let (scenario, workload) = (order.scenario, order.workload());
+    let (last_read, _) = (workload.last_read)(&scenario.workload.settings);
+    if !scenario.final_reads || !workload.info.functions.contains(&last_read) {
+        return Vec::new();
+    }
     if design.guarantees.contains(&"CONV") {
         return entries.iter().map(|entry| vec![*entry]).collect();
     }
     vec![entries.to_vec()]
+}
+
+/// The sessions of the final readers. A session is the index of its client, and the names that
+/// [`names_of`] gave the clients are also in a stored result.
+pub(crate) fn final_sessions(execution: &Execution) -> Range<u32> {
+    let clients = &execution.names[execution.names.len() - execution.clients as usize..];
+    let first = clients.iter().take_while(|name| !name.starts_with(READER)).count();
+    let readers = clients[first..].iter().take_while(|name| name.starts_with(READER)).count();
+    first as u32..(first + readers) as u32
 }
 
 /// The plans of the workload's clients, and of the final readers.
@@ -38,7 +62,7 @@ pub(crate) fn client_plans(
         }
     };
     let surges = scenario.operations.is_none() && surplus_ns(scenario) > 0;
-    let hot_key = keys(scenario).into_iter().next().filter(|_| surges);
+    let hot_key = surges.then(|| keys(scenario).into_iter().next()).flatten();
     let first_reader = plans.len() as u32;
     let clients = first_reader + readers.len() as u32;
     let plan = |client, operations: Operations, pace, policy: &RetryPolicy| ClientPlan {
@@ -67,11 +91,8 @@ pub(crate) fn client_plans(
         .map(|(client, operations)| plan(client, operations, pace, policy_of(client)))
         .collect();
     let last_read = (order.workload().last_read)(&scenario.workload.settings);
-    let mut reads = wrack_workloads::final_reads(&last_read, &keys(scenario));
-    for read in &mut reads {
-        read.due_ns = duration_ns + final_reads_after_ns(scenario);
-    }
-    let reads: Operations = reads.into_iter().collect();
+    let due_ns = duration_ns + final_reads_after_ns(scenario);
+    let reads = wrack_workloads::final_reads(last_read, keys(scenario), due_ns);
     let policy = patient(&scenario.client);
     all.extend((first_reader..).zip(readers).map(|(client, entries)| ClientPlan {
         entries: entries.clone(),
@@ -122,8 +143,8 @@ fn patient(policy: &RetryPolicy) -> RetryPolicy {
 pub(crate) fn names_of(cluster: &Cluster, clients: usize, readers: usize) -> Vec<SmolStr> {
     let client = |number| SmolStr::from(format!("client-{number}"));
     let reader = |number| match readers {
-        1 => SmolStr::new_static("final-reader"),
-        _ => format!("final-reader-{number}").into(),
+        1 => SmolStr::new_static(READER),
+        _ => format!("{READER}-{number}").into(),
     };
     let clients = (1..=clients).map(client).chain((1..=readers).map(reader));
     cluster.names.iter().cloned().chain(clients).collect()

@@ -10,14 +10,49 @@ use std::rc::Rc;
 use wrack_history::FactRecord;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_nemesis::Nemesis;
+use wrack_scenario::Scenario;
+use wrack_scenario::system::Time;
 use wrack_sim::network::FaultHandle;
 use wrack_sim::{Controller, NodeId, Watched, World};
+
+use crate::execute::phases;
+use crate::timing;
 
 const CHECK_EVERY_NS: u64 = 100 * MILLISECOND;
 /// The run does not wait longer than this for pending work after the clients stop.
 const SETTLES_WITHIN_NS: u64 = 30 * SECOND;
+/// The same if latencies may exceed the timeouts inside of a design. Work without progress then
+/// proves no bug, so the run gives up before the engine considers it stuck.
+const SLOW_SETTLES_WITHIN_NS: u64 = 9 * SECOND;
 
-/// The time at which the final reads started, if they have.
+/// The least time between the quiet phase and the final reads.
+const FINAL_READS_AFTER_NS: u64 = SECOND;
+/// The same for programs that run in real time, and may exchange their state every few seconds.
+const RECOVERY_NS: u64 = 10 * SECOND;
+/// The least time limit of the final reads.
+const FINAL_READS_WITHIN_NS: u64 = 30 * SECOND;
+
+/// The time between the quiet phase and the final reads.
+///
+/// The engine cannot tell that a poll or gossip carries an operation, so such work is not known to
+/// be pending. It gets this time, which grows with the latencies of links and disks.
+pub(crate) fn final_reads_after_ns(scenario: &Scenario) -> u64 {
+    let Some(subject) = &scenario.subject else {
+        return FINAL_READS_AFTER_NS.max(timing::repair_ns(&scenario.environment));
+    };
+    match subject.system.programs.as_ref().map(|programs| programs.time) {
+        Some(Time::Real) => RECOVERY_NS,
+        _ => FINAL_READS_AFTER_NS,
+    }
+}
+
+/// The time limit of the final reads. A reader reads one key after the other.
+pub(crate) fn final_reads_within_ns(scenario: &Scenario) -> u64 {
+    let read_ns = timing::operation_ns(&scenario.environment);
+    FINAL_READS_WITHIN_NS.max(u64::from(scenario.workload.keys) * read_ns)
+}
+
+/// The time at which the final reads time out, once they have started.
 pub(crate) type Settled = Rc<Cell<Option<u64>>>;
 
 /// The nemesis, and the end of the run after it.
@@ -31,26 +66,31 @@ pub(crate) struct Ending {
     /// The time of the last check.
     deadline_ns: u64,
     readers: Range<u16>,
+    /// The time limit of their reads.
+    reads_within_ns: u64,
     /// The pause that delays the final readers.
     held: Option<FaultHandle>,
 }
 
 impl Ending {
-    /// `from_ns` is the earliest start of the final reads by `readers`.
-    pub fn new(nemesis: Nemesis, from_ns: u64, readers: Range<u16>) -> Self {
+    /// The end of a run of the scenario, in which `readers` make the final reads.
+    pub fn new(nemesis: Nemesis, scenario: &Scenario, readers: Range<u16>) -> Self {
+        let from_ns = phases(scenario).quiet_end_ns + final_reads_after_ns(scenario);
+        let is_slow = timing::is_slow(&scenario.environment);
         Self {
             nemesis,
             unsettled: Vec::new(),
             settled: Settled::default(),
             // Shortly before the final reads are due.
             check_ns: from_ns - 1,
-            deadline_ns: from_ns + SETTLES_WITHIN_NS,
+            deadline_ns: from_ns + if is_slow { SLOW_SETTLES_WITHIN_NS } else { SETTLES_WITHIN_NS },
             readers,
+            reads_within_ns: final_reads_within_ns(scenario),
             held: None,
         }
     }
 
-    /// A shared cell that contains the start of the final reads once they have started.
+    /// A shared cell that contains the time at which the final reads time out, once they have started.
     pub fn settled(&self) -> Settled {
         Rc::clone(&self.settled)
     }
@@ -65,7 +105,7 @@ impl Ending {
         let now_ns = world.now_ns();
         if under_way.is_empty() || now_ns >= self.deadline_ns {
             self.unsettled = under_way;
-            self.settled.set(Some(now_ns));
+            self.settled.set(Some(now_ns + self.reads_within_ns));
             self.check_ns = u64::MAX;
             if let Some(held) = self.held.take() {
                 self.readers.clone().for_each(|reader| world.release(held, NodeId(reader)));

@@ -7,7 +7,6 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::run::Phases;
 use wrack_history::{Fact, FactRecord, SmolStr};
 use wrack_nemesis::Nemesis;
-use wrack_scenario::system::Time;
 use wrack_scenario::{Expectation, Scenario};
 use wrack_sim::client::{Client, ClientPlan};
 use wrack_sim::{
@@ -135,14 +134,8 @@ pub struct Execution {
     pub stalled: Option<String>,
 }
 
-/// The time between the quiet phase and the final reads, for late responses.
-pub(crate) const FINAL_READS_AFTER_NS: u64 = 1_000_000_000;
-/// The same for programs that run in real time, and may exchange their state every few seconds.
-const RECOVERY_NS: u64 = 10_000_000_000;
 /// The maximum number of operations for which memory is reserved in advance.
 const OPERATIONS_EXPECTED_MAX: usize = 1_000_000;
-/// The time limit of the final reads.
-pub(crate) const FINAL_READS_WITHIN_NS: u64 = 30_000_000_000;
 
 /// Invariants as an observer.
 #[derive(Default)]
@@ -252,12 +245,8 @@ impl Plan {
         cluster: &Cluster,
         entries: &[NodeId],
     ) -> Self {
-        let (scenario, workload) = (order.scenario, order.workload());
-        let (last_read, _) = (workload.last_read)(&scenario.workload.settings);
-        let readers = match scenario.final_reads && workload.info.functions.contains(&last_read) {
-            true => final_readers(design, entries),
-            false => Vec::new(),
-        };
+        let scenario = order.scenario;
+        let readers = final_readers(order, design, entries);
         let clients = client_plans(order, entries, &readers);
         let servers = cluster.names.len();
         let Phases { heal_ns, quiet_end_ns, .. } = phases(scenario);
@@ -285,23 +274,10 @@ impl Plan {
         Self {
             config,
             clients,
-            controller: Ending::new(
-                nemesis,
-                quiet_end_ns + final_reads_after_ns(scenario),
-                readers,
-            ),
+            controller: Ending::new(nemesis, scenario, readers),
             observer,
             operations: (operations + scenario.workload.keys as usize).min(OPERATIONS_EXPECTED_MAX),
         }
-    }
-}
-
-/// The time between the quiet phase and the final reads.
-pub(crate) fn final_reads_after_ns(scenario: &Scenario) -> u64 {
-    let programs = scenario.subject.as_ref().and_then(|subject| subject.system.programs.as_ref());
-    match programs.map(|programs| programs.time) {
-        Some(Time::Real) => RECOVERY_NS,
-        _ => FINAL_READS_AFTER_NS,
     }
 }
 

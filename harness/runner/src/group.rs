@@ -5,12 +5,15 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use wrack_history::gameday::Standing;
 use wrack_history::run::Pooled;
-use wrack_history::{Run, SmolStr, Verdict};
+use wrack_history::setting::percent;
+use wrack_history::{Run, Seed, SmolStr, Verdict};
 use wrack_scenario::Expectation;
 
 /// The part of a run that a group needs.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Outcome {
+    /// Its seed.
+    pub seed: Seed,
     /// Its verdict.
     pub verdict: Verdict,
     /// Whether the expected anomaly was found.
@@ -21,11 +24,21 @@ pub struct Outcome {
     pub foreign: Vec<SmolStr>,
     /// Measurements that are judged over all seeds together.
     pub pooled: Option<Pooled>,
+    /// The first reason for an unknown verdict.
+    pub doubt: Option<String>,
+    /// The first objective that it missed, with its value.
+    pub missed: Option<String>,
 }
 
 impl From<&Run> for Outcome {
     fn from(run: &Run) -> Self {
+        let missed = run.slos.iter().find(|slo| slo.met == Some(false));
         Self {
+            seed: run.whole_seed(),
+            doubt: run.doubts.first().cloned(),
+            missed: missed.map(|slo| {
+                format!("{} is {}, and must be {}", slo.name, slo.observed, slo.objective)
+            }),
             verdict: run.verdict,
             found: run.found(),
             as_expected: run.as_expected,
@@ -56,6 +69,30 @@ pub struct Group {
     pub pooled: Option<Pooled>,
     required_per_million: u64,
     worst: Standing,
+    unknown: Seeds,
+    missed: Seeds,
+}
+
+/// Seeds that fall short in the same way.
+#[derive(Clone, Debug, Default)]
+struct Seeds {
+    count: u64,
+    /// The lowest one, and its reason.
+    first: Option<(Seed, String)>,
+}
+
+impl Seeds {
+    fn add(&mut self, seed: Seed, why: String) {
+        self.count += 1;
+        if self.first.as_ref().is_none_or(|(first, _)| seed < *first) {
+            self.first = Some((seed, why));
+        }
+    }
+
+    fn line(&self, what: &str) -> Option<String> {
+        let (seed, why) = self.first.as_ref()?;
+        Some(format!("{} {what}, the first with seed {seed}: {why}", self.count))
+    }
 }
 
 impl Group {
@@ -78,6 +115,8 @@ impl Group {
             pooled: None,
             required_per_million,
             worst: Standing::AsExpected,
+            unknown: Seeds::default(),
+            missed: Seeds::default(),
         }
     }
 
@@ -96,6 +135,16 @@ impl Group {
             _ if run.as_expected => Standing::AsExpected,
             _ => Standing::NotAsExpected,
         };
+        match (standing, run.missed) {
+            (Standing::Unknown, _) => {
+                self.unknown
+                    .add(run.seed, run.doubt.unwrap_or_else(|| "a limit was reached".into()));
+            }
+            (Standing::NotAsExpected, Some(missed)) if must_be_valid => {
+                self.missed.add(run.seed, missed)
+            }
+            _ => {}
+        }
         for code in run.foreign {
             *self.foreign.entry(code).or_default() += 1;
         }
@@ -136,6 +185,33 @@ impl Group {
         self.found * 1_000_000 >= self.seeds * self.required_per_million
     }
 
+    /// What falls short of the expected result, besides unexpected anomalies, one line each.
+    pub fn reasons(&self) -> Vec<String> {
+        let Self { expected, found, seeds, .. } = self;
+        let required = percent(self.required_per_million as u32);
+        let share = match self.share_standing() {
+            Standing::NotAsExpected => Some(format!(
+                "{expected} was found in {found} of {seeds} seeds, but the scenario requires it in {required} (`share`)"
+            )),
+            Standing::Unknown => Some(format!(
+                "{expected} was not found, but the scenario expects it in only {required} of the seeds: run at least {}",
+                1_000_000u64.div_ceil(self.required_per_million)
+            )),
+            Standing::AsExpected | Standing::Open => None,
+        };
+        let pooled = self.pooled.filter(|pooled| pooled.met() == Some(false));
+        let pooled =
+            pooled.map(|pooled| format!("all seeds together missed an objective: {pooled}"));
+        let lines =
+            [self.unknown.line("unknown"), self.missed.line("missed an objective"), share, pooled];
+        lines.into_iter().flatten().collect()
+    }
+
+    /// The number of seeds that had to be valid, and whose verdict is unknown.
+    pub fn unknown(&self) -> u64 {
+        self.unknown.count
+    }
+
     /// The share of seeds with the expected result.
     pub fn share(&self) -> f64 {
         self.found as f64 / self.seeds.max(1) as f64
@@ -165,6 +241,9 @@ pub struct GroupSummary {
     /// Measurements that are judged over all seeds together.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pooled: Option<Pooled>,
+    /// What else falls short of the expected result, one line each.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub reasons: Vec<String>,
 }
 
 impl From<&Group> for GroupSummary {
@@ -179,6 +258,7 @@ impl From<&Group> for GroupSummary {
             as_expected: group.standing == Standing::AsExpected,
             foreign: group.foreign.clone(),
             pooled: group.pooled,
+            reasons: group.reasons(),
         }
     }
 }
@@ -193,9 +273,9 @@ mod tests {
     #[test]
     fn an_expected_anomaly_counts_as_found_beside_an_unexpected_one() {
         let mut group = Group::of("s", "broken", "DUP", 1_000_000);
-        let (verdict, found, pooled) = (Verdict::Invalid, true, None);
+        let (verdict, found) = (Verdict::Invalid, true);
         let foreign = vec!["LIN".into()];
-        group.add(Outcome { verdict, found, as_expected: false, foreign, pooled });
+        group.add(Outcome { verdict, found, foreign, ..Outcome::default() });
         assert_eq!((group.found, group.share_standing()), (1, Standing::AsExpected));
         assert_eq!(group.standing, Standing::NotAsExpected);
     }
@@ -203,13 +283,7 @@ mod tests {
     #[test]
     fn the_share_of_valid_seeds_limits_the_inconclusive_ones() {
         let mut group = Group::of("s", "reference", "valid", 900_000);
-        let outcome = |verdict| Outcome {
-            verdict,
-            found: false,
-            as_expected: true,
-            foreign: Vec::new(),
-            pooled: None,
-        };
+        let outcome = |verdict| Outcome { verdict, as_expected: true, ..Outcome::default() };
         assert_eq!(group.add(outcome(Verdict::Unknown)), Standing::Unknown);
         assert_eq!(group.standing, Standing::Unknown);
         for _ in 0..9 {
@@ -221,17 +295,51 @@ mod tests {
     }
 
     #[test]
+    fn a_group_that_is_not_as_expected_says_why() {
+        let run = |verdict, found, as_expected| Outcome {
+            verdict,
+            found,
+            as_expected,
+            ..Outcome::default()
+        };
+        let missed =
+            Outcome { missed: Some("latency".into()), ..run(Verdict::Valid, false, false) };
+        let foreign =
+            Outcome { foreign: vec!["DUP".into()], ..run(Verdict::Invalid, false, false) };
+        let pooled = Some(Pooled { duplicates: 9, effects: 30_000, at_most_per_million: 1 });
+        let pooled = Outcome { pooled, ..run(Verdict::Valid, false, true) };
+        let valid = [
+            run(Verdict::Valid, false, true),
+            run(Verdict::Unknown, false, false),
+            missed,
+            pooled,
+            foreign.clone(),
+        ];
+        let broken = [
+            run(Verdict::Invalid, true, true),
+            run(Verdict::Valid, false, true),
+            run(Verdict::Unknown, false, true),
+            foreign,
+        ];
+        for (expected, runs) in [("valid", &valid[..]), ("LIN", &broken[..])] {
+            let pairs = runs.iter().flat_map(|one| runs.iter().map(move |other| [one, other]));
+            for (pair, required) in
+                pairs.flat_map(|pair| [0, 100_000, 500_000, 1_000_000].map(|share| (pair, share)))
+            {
+                let mut group = Group::of("s", "v", expected, required);
+                pair.into_iter().for_each(|one| _ = group.add(one.clone()));
+                let says_why = !group.reasons().is_empty() || !group.foreign.is_empty();
+                assert!(says_why || group.standing == Standing::AsExpected, "{group:?}");
+            }
+        }
+    }
+
+    #[test]
     fn duplicates_of_all_seeds_are_judged_together() {
         let mut group = Group::of("s", "reference", "valid", 0);
         let mut add = |duplicates| {
             let pooled = Pooled { duplicates, effects: 15_000, at_most_per_million: 100 };
-            group.add(Outcome {
-                verdict: Verdict::Valid,
-                found: false,
-                as_expected: true,
-                foreign: Vec::new(),
-                pooled: Some(pooled),
-            });
+            group.add(Outcome { as_expected: true, pooled: Some(pooled), ..Outcome::default() });
             (group.standing, group.pooled.and_then(|pooled| pooled.met()))
         };
         assert_eq!(add(3), (Standing::AsExpected, None), "15,000 effects are too few");

@@ -12,17 +12,19 @@ use wrack_scenario::{Expectation, Scenario, nearest};
 
 use crate::case::Case;
 use crate::catalogue::{DesignEntry, Own};
+use crate::clients::final_sessions;
 use crate::execute::{Execution, Order, TraceLevel};
 use crate::states::Moment;
-use crate::{determinism, early, metrics, swarm, vacuity};
+use crate::{determinism, early, memory, metrics, swarm, timing, vacuity};
 
 /// The default limit of checkers, in configurations per key.
 pub const STATES_MAX: u64 = 1_000_000;
 
 /// Guarantees that are judged by the state after all pending work is complete.
-const OF_THE_END: [&str; 4] = ["CONS", "CONV", "LOST", "MISS"];
+const OF_THE_END: [&str; 5] = ["CONS", "CONV", "CRDT", "LOST", "MISS"];
 /// Why they are unknown if it was not complete.
 pub(crate) const PENDING: &str = "work was still pending when the final reads started";
+const OVERLAPPED: &str = "a client's change completed after the final reads had started";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
@@ -71,8 +73,11 @@ fn run_here(case: Case<'_>, seed: u64, trace: TraceLevel, purpose: Purpose) -> (
         let message = "only the simulator can branch: the first seed determined the whole run";
         execution.doubts.push(message.into());
     }
-    if execution.ended_early && scenario.subject.is_some() {
-        // The system did not start: there is nothing to judge.
+    // A system that did not start leaves nothing to judge, and a run that is too large no memory.
+    if execution.ended_early && scenario.subject.is_some()
+        || memory::was_too_large(&execution.doubts)
+    {
+        execution.ended_early = true;
         return (describe(&order, execution, Vec::new()), Vec::new());
     }
     if execution.ended_early {
@@ -137,6 +142,8 @@ pub(crate) fn judge(
 ) -> Vec<Judgement> {
     let settings = &order.scenario.workload.settings;
     let initial = (workload(order.scenario, order.own).initial)(settings);
+    let readers = final_sessions(execution);
+    let is_still = vacuity::is_still(&execution.recording.history, &readers);
     let evidence = Evidence {
         history: &execution.recording.history,
         facts: &execution.recording.facts,
@@ -147,7 +154,7 @@ pub(crate) fn judge(
         initial: &initial,
         states_max: STATES_MAX,
         real_time: true,
-        derived: Derived::default(),
+        derived: Derived::with_final_sessions(readers),
     };
     let invariants = &mut execution.invariants;
     let (is_settled, stalled) = (execution.is_settled, &execution.stalled);
@@ -157,18 +164,21 @@ pub(crate) fn judge(
             let guarantee = order.own.guarantee(code)?;
             match guarantee.judge {
                 Judge::Evidence(judge) => {
-                    let mut judgement = judge(&evidence, settings);
-                    if !is_settled && OF_THE_END.contains(&code.as_str()) {
-                        judgement.anomalies.clear();
-                        judgement.verdict = Verdict::Unknown;
-                        judgement.reason = Some(PENDING.to_owned());
+                    let obstacle = match code.as_str() {
+                        "LIVE" => stalled.as_deref(),
+                        code if !OF_THE_END.contains(&code) => None,
+                        _ if !is_settled => Some(PENDING),
+                        // Only LOST allows for changes that overlap a final read.
+                        code if !is_still && code != "LOST" => Some(OVERLAPPED),
+                        _ => None,
+                    };
+                    if let Some(reason) = obstacle {
+                        return Some(undecided(code, reason));
                     }
-                    if let Some(stalled) = stalled.as_ref().filter(|_| code == "LIVE") {
-                        judgement.anomalies.clear();
-                        judgement.verdict = Verdict::Unknown;
-                        judgement.reason = Some(stalled.clone());
-                    }
-                    Some(judgement)
+                    let judgement = judge(&evidence, settings);
+                    let excuse = (judgement.verdict == Verdict::Invalid)
+                        .then(|| timing::excuse(order.scenario, code, settings));
+                    Some(excuse.flatten().map_or(judgement, |reason| undecided(code, &reason)))
                 }
                 Judge::Facts(_) => invariants.iter_mut().find(|(watched, _)| watched == code).map(
                     |(_, invariant)| {
@@ -179,6 +189,13 @@ pub(crate) fn judge(
             }
         })
         .collect()
+}
+
+/// The judgement of a guarantee about which the run proves nothing.
+fn undecided(code: &str, reason: &str) -> Judgement {
+    let mut judgement = Judgement::new(code);
+    judgement.doubt(reason);
+    judgement
 }
 
 /// Creates the result of an execution.
@@ -268,7 +285,7 @@ fn still_pending(unsettled: &[String]) -> Option<String> {
         1..=3 => String::new(),
         count => format!(" and {} others", count - 3),
     };
-    Some(format!("work was still pending 30 s after the clients stopped: {first}{others}"))
+    Some(format!("work was still pending long after the clients stopped: {first}{others}"))
 }
 
 fn replay_command(Order { scenario, variant, seed, engine, .. }: &Order<'_>) -> String {

@@ -41,6 +41,7 @@ pub mod swarm;
 pub mod sweep;
 #[cfg(feature = "systems")]
 pub mod system;
+mod timing;
 pub mod undirected;
 pub mod vacuity;
 
@@ -52,5 +53,6 @@ pub use check::{
 pub use execute::{Execution, TraceLevel};
 pub use group::{Group, GroupSummary, Outcome};
 pub use judge::STATES_MAX;
+pub use memory::lack_of_memory;
 pub use wrack_checkers::{ANOMALIES, is_transactional, level_names};
 pub use wrack_engines::engines;

@@ -1,56 +1,138 @@
-//! The memory limit of a run.
+//! The memory limits of a run: the budget of its scenario, and what the process can get.
+//!
+//! These are the only properties of the machine that a run reads. They can stop it, and do not
+//! change what happens until then.
+
+use std::sync::LazyLock;
 
 use memory_stats::memory_stats;
+use wrack_history::duration::{MILLISECOND, seconds};
+use wrack_scenario::Scenario;
 
+use crate::execute::phases;
 use crate::parallel;
 
-/// The number of messages between two measurements, which cost some hundred events each.
-const MESSAGES_EACH: u64 = 1_000_000;
+/// The beginning of the doubt about a run that was stopped because of its memory.
+const TOO_LARGE: &str = "the run needs more memory than";
+const REMEDY: &str = "shorten the phases, or lower `rate` or `keys`";
 
-/// The memory of the process when a run began, and the additional memory that the run may use.
+/// The number of messages before the first measurement. Most runs end sooner.
+const MESSAGES_FIRST: u64 = 10_000;
+/// The number of messages between two measurements, which cost about a hundred events each.
+const MESSAGES_EACH: u64 = 2_000;
+/// The number of operations between two chances to measure. One read can return a large set.
+const OPERATIONS_EACH: u64 = 500;
+/// The least memory that an operation takes in a history.
+const OPERATION_BYTES: u64 = 160;
+
+/// The memory that runs may take in this process.
 ///
-/// Parallel runs share the process, and their memory cannot be told apart. A run is therefore
-/// stopped only if all of them together exceed the sum of their limits.
+/// A list that grows needs three times its size in addresses for a moment, and checkers need about
+/// as much memory again as the run.
+static ROOM: LazyLock<u64> = LazyLock::new(|| {
+    let limit = |name| number_in("/proc/self/limits", name).map(|bytes| bytes / 4);
+    let container = number_in("/sys/fs/cgroup/memory.max", "").map(|bytes| bytes / 2);
+    let machine = number_in("/proc/meminfo", "MemTotal:").map(|kib| (kib << 10) / 2);
+    let limits = [limit("Max address space"), limit("Max data size"), container, machine];
+    limits.into_iter().flatten().min().unwrap_or(u64::MAX)
+});
+
+/// The number after a label in a file of Linux; `None` if there is none, as for "unlimited".
+fn number_in(path: &str, label: &str) -> Option<u64> {
+    let text = std::fs::read_to_string(path).ok()?;
+    let rest = text.lines().find_map(|line| line.strip_prefix(label))?;
+    rest.split_whitespace().next()?.parse().ok()
+}
+
+/// The resident memory of the process. On Linux, `memory_stats` would visit every page.
+fn taken() -> u64 {
+    let resident = number_in("/proc/self/status", "VmRSS:").map(|kib| kib << 10);
+    resident.or_else(|| Some(memory_stats()?.physical_mem as u64)).unwrap_or(0)
+}
+
+/// Why a run of the scenario cannot fit into this process, if that is certain before it starts.
+pub fn lack_of_memory(scenario: &Scenario) -> Option<String> {
+    let operations = scenario.operations_expected();
+    (operations.saturating_mul(OPERATION_BYTES) > *ROOM)
+        .then(|| format!("with about {operations} operations, {}: {REMEDY}", beyond_the_process()))
+}
+
+fn beyond_the_process() -> String {
+    format!("{TOO_LARGE} the {} MiB that this process can spare", *ROOM >> 20)
+}
+
+/// Whether these doubts are those of a run that was stopped because of its memory.
+pub(crate) fn was_too_large(doubts: &[String]) -> bool {
+    doubts.iter().any(|doubt| doubt.starts_with(TOO_LARGE))
+}
+
+/// Watches the memory of a run.
+///
+/// Parallel runs share the process, and their memory cannot be told apart. A run therefore exceeds
+/// its budget only if all of them together exceed the sum of their budgets.
 pub(crate) struct Memory {
-    before: usize,
+    /// The virtual time after which the run must ask again.
+    pub step_ns: u64,
+    /// The time during which clients run operations.
+    length_ns: u64,
     gib: u64,
+    /// The least memory that the process had during the run.
+    before: u64,
     /// The number of messages at the next measurement.
     look_at: u64,
 }
 
-fn taken() -> usize {
-    memory_stats().map_or(0, |stats| stats.physical_mem)
-}
-
 impl Memory {
-    pub fn new(gib: u64) -> Self {
-        Self { before: usize::MAX, gib, look_at: MESSAGES_EACH }
+    pub fn new(scenario: &Scenario) -> Self {
+        let length_ns = phases(scenario).quiet_end_ns;
+        let steps = scenario.operations_expected() / OPERATIONS_EACH;
+        Self {
+            step_ns: (length_ns / steps.max(1)).max(MILLISECOND),
+            length_ns,
+            gib: scenario.budget.memory_gib,
+            before: u64::MAX,
+            look_at: MESSAGES_FIRST,
+        }
     }
 
     /// Measures the memory from time to time. Returns the doubt if it is too much.
-    pub fn excess(&mut self, messages: u64) -> Option<String> {
+    pub fn excess(&mut self, messages: u64, now_ns: u64) -> Option<String> {
         if messages < self.look_at {
             return None;
         }
         self.look_at = messages + MESSAGES_EACH;
         let taken = taken();
         self.before = self.before.min(taken);
-        let gib = ((taken - self.before) >> 30) as u64;
-        let is_too_much = gib >= self.gib.saturating_mul(parallel::threads() as u64);
-        is_too_much.then(|| format!("the run used more than {} GiB of memory", self.gib))
+        let grown = taken - self.before;
+        let budget = (self.gib << 30).saturating_mul(parallel::threads() as u64);
+        let limit = if self.exceeds(grown, ROOM.saturating_sub(self.before), now_ns) {
+            beyond_the_process()
+        } else if self.exceeds(grown, budget, now_ns) {
+            format!("{TOO_LARGE} its budget of {} GiB (`memory_gib`)", self.gib)
+        } else {
+            return None;
+        };
+        Some(format!("{limit}, and was stopped at {}: {REMEDY}", seconds(now_ns)))
+    }
+
+    /// Whether the run has grown by more than is allowed, or clearly will: it has taken a quarter,
+    /// and at this speed would take twice as much by its end.
+    fn exceeds(&self, grown: u64, allowed: u64, now_ns: u64) -> bool {
+        let at_end = u128::from(grown) * u128::from(self.length_ns) / u128::from(now_ns.max(1));
+        grown > allowed || grown > allowed / 4 && at_end > 2 * u128::from(allowed)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{MESSAGES_EACH, Memory};
+    use super::Memory;
 
     #[test]
-    fn a_run_is_stopped_at_its_memory_limit() {
-        let mut memory = Memory::new(0);
-        assert_eq!(memory.excess(MESSAGES_EACH - 1), None);
-        let expected = "the run used more than 0 GiB of memory";
-        assert_eq!(memory.excess(MESSAGES_EACH).as_deref(), Some(expected));
-        assert_eq!(Memory::new(1 << 20).excess(MESSAGES_EACH), None);
+    fn a_run_is_stopped_when_it_is_too_large_or_clearly_will_be() {
+        let memory = Memory { step_ns: 1, length_ns: 100, gib: 1, before: 0, look_at: 0 };
+        assert!(memory.exceeds(1_001, 1_000, 100));
+        assert!(memory.exceeds(300, 1_000, 10));
+        assert!(!memory.exceeds(300, 1_000, 20), "it may grow more slowly later");
+        assert!(!memory.exceeds(200, 1_000, 1), "the start of a run says little");
     }
 }

@@ -1,9 +1,9 @@
 //! Service level metrics of a run, measured in virtual time, and the objectives of its scenario.
 
 use std::cell::OnceCell;
-use std::collections::BTreeSet;
 
 use hdrhistogram::Histogram;
+use wrack_checkers::LOST_WRITES;
 use wrack_history::duration::{MICROSECOND, MILLISECOND, format as duration};
 use wrack_history::gate::{Measured, Unit};
 use wrack_history::picture::Metric;
@@ -30,6 +30,8 @@ mod copies;
 mod leaders;
 mod queue;
 mod recovery;
+#[cfg(all(test, feature = "designs"))]
+mod twins;
 
 /// The minimum number of events for judging a share or a quantile.
 const EVENTS_MIN: u64 = 100;
@@ -82,7 +84,8 @@ impl<'a> Counted<'a> {
     }
 
     fn caches(&self) -> &Caches {
-        self.caches.get_or_init(|| Caches::measure(&self.run.history, self.facts))
+        self.caches
+            .get_or_init(|| Caches::measure(&self.run.history, self.facts, self.run.phases.end_ns))
     }
 
     fn copies(&self) -> &Copies {
@@ -306,16 +309,21 @@ impl std::fmt::Display for Observed {
 }
 
 fn write_success(run: &Run) -> Observed {
-    let lost: BTreeSet<u64> = run
-        .anomalies()
-        .filter(|anomaly| anomaly.code == "LOST")
-        .flat_map(|anomaly| anomaly.operations.iter().copied())
-        .collect();
-    let refused = Value::Bool(false);
-    let writes = run.history.operations.iter().filter(|op| !only_observes(&op.function));
-    let issued: Vec<_> = writes.filter(|op| !(op.is_ok() && op.result == refused)).collect();
-    let part = issued.iter().filter(|op| op.is_ok() && !lost.contains(&op.id)).count() as u64;
-    Observed::Share { part, whole: issued.len() as u64 }
+    let lost = run.judgements.iter().filter_map(|judgement| judgement.examined.get(LOST_WRITES));
+    let is_refused = |write: &Operation| write.is_ok() && write.result == Value::Bool(false);
+    let writes = run.history.operations.iter().filter(|one| is_write(one) && !is_refused(one));
+    let ok = writes.clone().filter(|write| write.is_ok()).count() as u64;
+    Observed::Share { part: ok.saturating_sub(lost.sum()), whole: writes.count() as u64 }
+}
+
+/// Whether the operation asks for a change. A transaction that only reads does not.
+fn is_write(operation: &Operation) -> bool {
+    let reads =
+        |access: &Value| matches!(access.as_list(), Some([Value::Text(kind), ..]) if kind == "r");
+    match operation.function.as_str() {
+        "txn" => !operation.argument.as_list().is_some_and(|all| all.iter().all(reads)),
+        function => !only_observes(function),
+    }
 }
 
 fn staleness(objective: &Objective, run: &Run) -> Observed {
@@ -436,7 +444,7 @@ fn attempts(run: &Run) -> Observed {
 }
 
 fn writes(run: &Run) -> Observed {
-    let changes = |one: &&Operation| one.is_ok() && !only_observes(&one.function);
+    let changes = |one: &&Operation| one.is_ok() && is_write(one);
     let ok = run.history.operations.iter().filter(changes);
     per_hundred((run.writes, "records"), (ok.count(), "writes"))
 }

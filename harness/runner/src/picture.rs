@@ -15,7 +15,7 @@ use wrack_scenario::{Alerting, Bound, Objective, Scenario};
 
 use crate::case::Case;
 use crate::execute::{Frame, Order, TraceLevel};
-use crate::{judge, metrics, swarm};
+use crate::{judge, memory, metrics, swarm};
 
 /// The number of samples over the length of a run.
 const SAMPLES: u64 = 240;
@@ -30,10 +30,11 @@ const GAP_NS: u64 = 200_000_000;
 const BEFORE_NS: u64 = 60_000_000;
 
 /// The charts and stories of a run, from a second run. Empty if the second run differs, because the
-/// scenario or the program has changed.
+/// scenario or the program has changed, or if there is no memory for it.
 pub(crate) fn of(run: &Run, case: Case<'_>) -> Picture {
     let Case { scenario, design: entry, variant } = case;
-    if run.engine != SIM.name || entry.engine.name != SIM.name {
+    if run.engine != SIM.name || entry.engine.name != SIM.name || memory::was_too_large(&run.doubts)
+    {
         return Picture::default();
     }
     let drawn = swarm::draw(scenario, entry, run.seed);

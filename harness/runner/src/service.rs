@@ -9,9 +9,8 @@ use wrack_sim::Observer;
 use wrack_tokio_service::{Delivered, HOSTS_MAX, Service, simulate};
 
 use crate::clients::{client_plans, final_readers, names_of};
-use crate::execute::{
-    Execution, FINAL_READS_AFTER_NS, FINAL_READS_WITHIN_NS, Order, Samples, Watch, cluster_of,
-};
+use crate::ending::{final_reads_after_ns, final_reads_within_ns};
+use crate::execute::{Execution, Order, Samples, Watch, cluster_of};
 
 /// The faults that can be injected into a service; all others are rejected.
 const INJECTED: [&str; 3] = ["clock-step", "crash", "partition"];
@@ -38,13 +37,12 @@ pub fn on_turmoil<S: Service>(order: &Order<'_>) -> Execution {
     let scenario = order.scenario;
     let cluster = cluster_of(order);
     let entries = S::entries(&cluster);
-    let has_final_reads = scenario.final_reads && order.workload().info.functions.contains(&"read");
-    let readers = if has_final_reads { final_readers(S::INFO, &entries) } else { Vec::new() };
+    let readers = final_readers(order, S::INFO, &entries);
     let clients = client_plans(order, &entries, &readers);
     let count = clients.len() as u32;
     let names = names_of(&cluster, clients.len() - readers.len(), readers.len());
     let (heal_ns, quiet_ns) = (scenario.phases.faults_ns, scenario.phases.quiet_ns);
-    let ends_from_ns = heal_ns + quiet_ns + FINAL_READS_AFTER_NS;
+    let ends_from_ns = heal_ns + quiet_ns + final_reads_after_ns(scenario);
     let run = wrack_tokio_service::Order {
         seed: order.seed,
         names: names.clone(),
@@ -52,7 +50,7 @@ pub fn on_turmoil<S: Service>(order: &Order<'_>) -> Execution {
         environment: scenario.environment.clone(),
         clients,
         trace: order.trace,
-        ends_ns: (ends_from_ns, ends_from_ns + FINAL_READS_WITHIN_NS),
+        ends_ns: (ends_from_ns, ends_from_ns + final_reads_within_ns(scenario)),
     };
     let stays_down = &scenario.stays_down;
     let mut nemesis = Nemesis::new(&scenario.faults, order.seed, heal_ns, stays_down);

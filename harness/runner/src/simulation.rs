@@ -4,14 +4,15 @@
 
 use wrack_engines::Delivered;
 use wrack_history::History;
+use wrack_history::duration::{SECOND, seconds};
 use wrack_sim::{Design, Engine, LimitError, Member, NodeId, Recording};
 
 use crate::early::{CHECK_EVERY_NS, Early};
-use crate::ending::{Ending, Settled};
-use crate::execute::{FINAL_READS_WITHIN_NS, Order, Watch, final_reads_after_ns, phases};
+use crate::ending::{Ending, Settled, final_reads_after_ns};
+use crate::execute::{Order, Watch, phases};
 use crate::memory::Memory;
 
-/// The maximum virtual time between two measurements of memory.
+/// The virtual time between two looks at the run, if nothing asks for more.
 const STEP_NS: u64 = 10_000_000_000;
 /// The interval at which the end of the second and third phase is checked.
 const LAST_STEP_NS: u64 = 50_000_000;
@@ -20,7 +21,7 @@ pub(crate) struct Simulated {
     pub delivered: Delivered<Ending, Watch>,
     /// Whether it stopped early, because of an anomaly.
     pub ended_early: bool,
-    /// The doubt if it used too much memory.
+    /// The doubt if it needs too much memory or too many events.
     pub excess: Option<String>,
 }
 
@@ -46,7 +47,8 @@ pub(crate) fn simulate(
         controller,
         observer,
         early: order.early_checker(),
-        memory: Memory::new(order.scenario.budget.memory_gib),
+        memory: Memory::new(order.scenario),
+        events: Events { most: order.scenario.budget.events, length_ns: asked_until_ns },
         limit: None,
         excess: None,
         ended_early: false,
@@ -73,9 +75,34 @@ pub(crate) fn simulate(
 
 /// Whether the final reads have started, and are complete or have timed out.
 pub(crate) fn is_over(engine: &dyn AnyEngine, servers: usize, settled: &Settled) -> bool {
-    settled.get().is_some_and(|began_ns| {
-        engine.now_ns() >= began_ns + FINAL_READS_WITHIN_NS || engine.has_finished(servers)
-    })
+    settled
+        .get()
+        .is_some_and(|until_ns| engine.now_ns() >= until_ns || engine.has_finished(servers))
+}
+
+/// The budget of events of a run, and the time for which it must last.
+struct Events {
+    most: u64,
+    length_ns: u64,
+}
+
+impl Events {
+    /// Before this time, many messages may be a storm, which the engine reports as an anomaly.
+    const STEADY_NS: u64 = 3_600 * SECOND;
+
+    /// The doubt if the messages alone would be twice the budget at the speed so far.
+    fn excess(&self, messages: u64, now_ns: u64) -> Option<String> {
+        let at_end = u128::from(messages) * u128::from(self.length_ns) / u128::from(now_ns.max(1));
+        let is_clear = now_ns >= Self::STEADY_NS && messages >= self.most / 100;
+        (is_clear && at_end > 2 * u128::from(self.most)).then(|| {
+            format!(
+                "the run would have about {at_end} messages, and its budget is {} `events`, so it \
+                 was stopped at {}: shorten the phases",
+                self.most,
+                seconds(now_ns)
+            )
+        })
+    }
 }
 
 /// A run in progress, and the conditions that can end it early.
@@ -85,6 +112,7 @@ struct Simulation {
     observer: Watch,
     early: Option<Early>,
     memory: Memory,
+    events: Events,
     limit: Option<LimitError>,
     excess: Option<String>,
     ended_early: bool,
@@ -96,8 +124,15 @@ impl Simulation {
     }
 
     fn run(&mut self, until_ns: u64) {
-        self.limit = self.engine.run(until_ns, &mut self.controller, &mut self.observer).err();
-        self.excess = self.memory.excess(self.engine.messages_sent());
+        while self.continues() && self.engine.now_ns() < until_ns {
+            let step_ns = until_ns.min(self.engine.now_ns() + self.memory.step_ns);
+            self.limit = self.engine.run(step_ns, &mut self.controller, &mut self.observer).err();
+            let messages = self.engine.messages_sent();
+            self.excess = self
+                .memory
+                .excess(messages, step_ns)
+                .or_else(|| self.events.excess(messages, step_ns));
+        }
         self.ended_early =
             self.early.as_mut().is_some_and(|early| early.finds(self.engine.history()));
     }

@@ -1,5 +1,7 @@
 //! Swarms: the scenario that a seed draws, and what the runs of many seeds reached.
 
+mod vary;
+
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -14,6 +16,8 @@ use wrack_scenario::{Load, SEARCH, Scenario};
 use crate::catalogue::DesignEntry;
 use crate::judge::applies;
 
+pub use vary::limits_exceeded;
+
 /// The number of occurrences of a fault that are reserved for each branch of a run.
 const OCCURRENCES: u32 = 1_000;
 
@@ -24,7 +28,8 @@ pub fn draw<'a>(scenario: &'a Scenario, entry: &DesignEntry, seed: u64) -> Cow<'
     let Some(swarm) = &scenario.swarm else {
         return Cow::Borrowed(scenario);
     };
-    let mut drawn = Scenario { swarm: None, loads: Vec::new(), ..scenario.clone() };
+    let mut drawn =
+        Scenario { swarm: None, loads: Vec::new(), vary_per_million: 0, ..scenario.clone() };
     let one_of = |name: &str, kind: &str| stream(seed, &format!("{kind} {name}"), 0);
     for (name, settings) in &swarm.parameters {
         if let Some(setting) = one_of(name, "parameter").pick(settings) {
@@ -57,6 +62,10 @@ pub fn draw<'a>(scenario: &'a Scenario, entry: &DesignEntry, seed: u64) -> Cow<'
         if let (Some(weight), Some((_, place))) = (weight, place) {
             *place = weight;
         }
+    }
+    if one_of("", "vary").chance(scenario.vary_per_million) {
+        drawn.vary_per_million = 1_000_000;
+        vary::vary(&mut drawn, entry, seed);
     }
     let mut begins = vec![Branch { at_ns: 0, seed }];
     begins.extend(&scenario.branches);

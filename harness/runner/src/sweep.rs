@@ -47,6 +47,9 @@ pub struct Record {
     /// Why the verdict is unknown.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub doubts: Vec<String>,
+    /// The first objective that it missed, with its value.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missed: Option<String>,
     /// Measurements that are judged over all seeds together.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pooled: Option<Pooled>,
@@ -81,6 +84,7 @@ impl Record {
             signatures: run.anomalies().map(|anomaly| signature(anomaly, run)).collect(),
             foreign: run.foreign.clone(),
             doubts: run.doubts.clone(),
+            missed: Outcome::from(run).missed,
             pooled: run.pooled(),
             sometimes: run.sometimes.keys().cloned().collect(),
             cells: if swarm { swarm::cells(run) } else { BTreeSet::new() },
@@ -92,6 +96,9 @@ impl Record {
 
     fn outcome(&self) -> Outcome {
         Outcome {
+            seed: self.seed.clone(),
+            doubt: self.doubts.first().cloned(),
+            missed: self.missed.clone(),
             verdict: self.verdict,
             found: self.found,
             as_expected: self.as_expected,
@@ -126,9 +133,6 @@ pub struct GroupReport {
     pub failures: Vec<Seed>,
     /// Seeds whose run is inconclusive, in order.
     pub unknown: Vec<Seed>,
-    /// Why the first of them is inconclusive.
-    #[serde(skip)]
-    pub doubt: Option<String>,
     /// The upper limit for the share of failing seeds, at 95 % confidence. Only if no run failed
     /// and the seeds were not chosen by a guide.
     pub at_most: Option<f64>,
@@ -182,8 +186,6 @@ pub struct Tally {
     expected: BTreeSet<SmolStr>,
     failures: Vec<Seed>,
     unknown: Vec<Seed>,
-    /// The first of them by number, and why it is inconclusive.
-    doubt: Option<(Seed, String)>,
     simulated_ns: u64,
     /// The number of seeds that reached each situation, including situations that no seed reached.
     sometimes: BTreeMap<SmolStr, u64>,
@@ -207,7 +209,6 @@ impl Tally {
             expected,
             failures: Vec::new(),
             unknown: Vec::new(),
-            doubt: None,
             simulated_ns: 0,
             sometimes: never(&coverage.situations),
             cells: never(&coverage.cells),
@@ -227,13 +228,7 @@ impl Tally {
     pub fn add(&mut self, record: &Record) {
         match self.group.add(record.outcome()) {
             Standing::AsExpected | Standing::Open => (),
-            Standing::Unknown => {
-                if self.doubt.as_ref().is_none_or(|(first, _)| record.seed < *first) {
-                    let doubt = record.doubts.first();
-                    self.doubt = doubt.map(|doubt| (record.seed.clone(), doubt.clone()));
-                }
-                self.unknown.push(record.seed.clone());
-            }
+            Standing::Unknown => self.unknown.push(record.seed.clone()),
             Standing::NotAsExpected => self.failures.push(record.seed.clone()),
         }
         self.simulated_ns += record.simulated_ns;
@@ -320,7 +315,6 @@ pub fn report(tallies: &[Tally]) -> Report {
             standing,
             failures: sorted(&tally.failures),
             unknown: sorted(&tally.unknown),
-            doubt: tally.doubt.as_ref().map(|(_, doubt)| doubt.clone()),
             at_most: (is_valid && !tally.guided).then(|| at_most(group.found)),
             simulated_ns: tally.simulated_ns,
             sometimes: tally.sometimes.clone(),
@@ -372,6 +366,7 @@ mod tests {
             signatures: invalid.then_some(signature).into_iter().collect(),
             foreign: if invalid { vec!["LIN".into()] } else { Vec::new() },
             doubts: Vec::new(),
+            missed: None,
             pooled: None,
             sometimes: seed.is_multiple_of(2).then_some("even".into()).into_iter().collect(),
             cells: BTreeSet::new(),

@@ -1,13 +1,14 @@
 //! Guards against vacuous verdicts: too little happened, or a fault had no effect.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use wrack_checkers::guards;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{History, ScheduledFault, SmolStr};
 use wrack_scenario::system::CONNECTED;
 use wrack_scenario::{Scenario, Subject};
-use wrack_sequential::{observes, only_observes};
+use wrack_sequential::{is_acknowledged_change, observes, only_observes};
 
 /// The situations that a run reached, and how often.
 type Situations = BTreeMap<SmolStr, u64>;
@@ -93,6 +94,16 @@ fn too_weak(scenario: &Scenario, entry: &ScheduledFault, fault: &ResolvedFault) 
     (lasted && fault.operations_open < least).then(|| {
         let open = fault.operations_open;
         format!("only {open} operations were open during fault {name}: at least {least} are needed")
+    })
+}
+
+/// Whether every acknowledged change had completed when the first of these final readers began.
+pub(crate) fn is_still(history: &History, readers: &Range<u32>) -> bool {
+    let operations = &history.operations;
+    let first = operations.iter().find(|operation| readers.contains(&operation.session));
+    first.is_none_or(|first| {
+        let mut late = operations.iter().filter(|operation| operation.complete > first.invoke);
+        !late.any(|one| !readers.contains(&one.session) && is_acknowledged_change(one))
     })
 }
 

@@ -2,5 +2,6 @@
 
 pub(crate) mod contradiction;
 pub(crate) mod limit;
+pub(crate) mod size;
 pub(crate) mod tolerance;
 mod window;

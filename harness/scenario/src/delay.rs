@@ -12,6 +12,15 @@ use crate::value;
 
 const FORMS: &[&str] = &["exponential", "lognormal"];
 
+/// The mean of a delay, or its median if it is log-normal, in nanoseconds.
+pub fn typical_ns(delay: &Delay) -> u64 {
+    match *delay {
+        Delay::Uniform { min_ns, max_ns } => min_ns.midpoint(max_ns),
+        Delay::Exponential { min_ns, mean_ns } => min_ns.saturating_add(mean_ns),
+        Delay::LogNormal { median_ns, .. } => median_ns,
+    }
+}
+
 pub(crate) fn delay<'a>(item: &'a Item<'a>, path: &str, findings: &'a Findings) -> Option<Delay> {
     let read = match item.get_ref() {
         DeValue::String(text) => range(text, item),

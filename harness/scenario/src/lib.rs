@@ -44,6 +44,7 @@ mod tests;
 mod value;
 mod writer;
 
+pub use delay::typical_ns;
 pub use diagnostic::{Diagnostic, Diagnostics, Related, Span};
 pub use openslo::{import as bring_in_openslo, read as read_openslo, unused as unused_in_openslo};
 pub use playlist::{
@@ -56,7 +57,7 @@ pub use scenario::{
     Promise, Scenario, Slices,
 };
 pub use schema::{schema, system_schema};
-pub use search::{SEARCH, search};
+pub use search::{SEARCH, search, settings_to_draw};
 pub use secret::Secrets;
 pub use suggestion::nearest;
 pub use system::{Subject, System, read_system};

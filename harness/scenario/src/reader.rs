@@ -70,7 +70,8 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str) -> Option<Scenario> 
     let drafts = fault::read(&mut root, &scope);
     judge_faults(&drafts, &root, &scope);
     let faults: Vec<ScheduledFault> = drafts.iter().map(|draft| draft.scheduled.clone()).collect();
-    let (swarm, loads) = swarm::read(&mut root, &faults, &scope);
+    let swarm::SwarmSection { swarm, loads, vary_per_million } =
+        swarm::read(&mut root, &faults, &scope);
     let own = DeclaredLoad { client: &client, parameters: None };
     let others = loads.iter();
     let others = others
@@ -87,12 +88,14 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str) -> Option<Scenario> 
     openslo::report_not_imported(&mut root);
     let minimum = environment::read_minimum(&mut root, &scope);
     let budget = environment::read_budget(&mut root, &scope);
+    let (findings, size_span) =
+        (root.findings, phases.longer.unwrap_or_else(|| root.place_of("workload")));
     root.finish();
     let mut load = load?;
     if let Some(programs) = system.as_ref().and_then(|subject| subject.system.programs.as_ref()) {
         programs.adapt(&mut load.workload, &mut guarantees);
     }
-    Some(Scenario {
+    let scenario = Scenario {
         name: String::new(),
         path: String::new(),
         hash: String::new(),
@@ -119,6 +122,7 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str) -> Option<Scenario> 
         faults,
         swarm,
         loads: loads.into_iter().map(Load::from).collect(),
+        vary_per_million,
         phases: phases.lengths,
         stays_down: phases.stays_down,
         beyond_model: scope.beyond_model,
@@ -127,7 +131,9 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str) -> Option<Scenario> 
         alert,
         minimum,
         budget,
-    })
+    };
+    checks::size::judge(&scenario, size_span).into_iter().for_each(|one| findings.report(one));
+    Some(scenario)
 }
 
 fn judge_faults(drafts: &[Draft], root: &Fields, scope: &Scope) {

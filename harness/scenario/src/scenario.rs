@@ -4,9 +4,11 @@ use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
 
+use wrack_history::duration::SECOND;
 use wrack_history::load::{Environment, ExplicitOperation, RetryPolicy, Workload};
 use wrack_history::{Branch, ScheduledFault, Seed, Settings, SmolStr, Swarm};
 
+use crate::delay::typical_ns;
 use crate::system::Subject;
 
 /// The content of a scenario file, with every default filled in.
@@ -62,6 +64,9 @@ pub struct Scenario {
     pub swarm: Option<Swarm>,
     /// Other loads, which the swarm draws with the same probability as `workload` and `client`.
     pub loads: Vec<Load>,
+    /// The share of seeds for which the swarm also draws settings of clients, workload, network and
+    /// disk, in millionths. In the scenario that a seed has drawn, it is all or none.
+    pub vary_per_million: u32,
     /// How long the phases last.
     pub phases: PhaseLengths,
     /// Names of nodes whose crash is not healed.
@@ -108,6 +113,28 @@ impl Scenario {
             true => Cow::Borrowed(self),
             false => Cow::Owned(Self { branches: seed.branches.clone(), ..self.clone() }),
         }
+    }
+
+    /// About how many operations a run has, with the final reads, and with its largest load.
+    pub fn operations_expected(&self) -> u64 {
+        let workloads = self.loads.iter().map(|load| &load.workload).chain([&self.workload]);
+        let all = workloads.map(|one| self.operations_of(one).saturating_add(one.keys.into()));
+        all.max().unwrap_or(0)
+    }
+
+    /// About how many operations the clients of this workload invoke. A high rate can mean "as fast
+    /// as possible": a client still waits for each response.
+    pub(crate) fn operations_of(&self, workload: &Workload) -> u64 {
+        if let Some(operations) = &self.operations {
+            return operations.len() as u64;
+        }
+        let length_ns = u128::from(self.phases.faults_ns) + u128::from(self.phases.quiet_ns);
+        let planned = length_ns.saturating_mul(workload.rate_per_kilosecond.into());
+        let round_trip_ns = 2 * u128::from(typical_ns(&self.environment.client_latency));
+        let wait_ns = round_trip_ns.min(self.client.timeout_ns.into()).max(1);
+        let possible = u128::from(workload.clients) * length_ns / wait_ns;
+        let most = workload.operations_max.unwrap_or(u64::MAX);
+        (planned / u128::from(1_000 * SECOND)).min(possible).min(most.into()) as u64
     }
 
     /// The line of the variant's section, counted from 1; 1 if the file has no such section.

@@ -87,7 +87,7 @@ pub fn search(design: &DesignInfo, catalogue: &Catalogue) -> Result<String, Stri
     let parameters =
         design.parameters.iter().filter(|info| !fixed.iter().any(|one| one == info.name));
     swarm.parameters = parameters
-        .filter_map(|info| Some((SmolStr::new_static(info.name), settings(info)?)))
+        .filter_map(|info| Some((SmolStr::new_static(info.name), settings_to_draw(info)?)))
         .collect();
     swarm.mix = mix(loads.iter().flat_map(|(scenario, _)| &scenario.workload.mix));
     scenario.loads = drawn;
@@ -124,7 +124,8 @@ fn base(design: &DesignInfo, workload: &str, catalogue: &Catalogue) -> String {
          story = \"Each seed draws a workload with its clients, parameters of the design, and faults.\"\n\
          hypothesis = \"The design keeps its guarantees under all faults that it tolerates.\"\n\
          [design]\nname = \"{name}\"\n{}[workload]\nname = \"{workload}\"\nrate = \"60/s\"\n\
-         [phases]\nfaults = \"{faults}s\"\nquiet = \"{quiet}s\"\nbeyond_model = true\n[swarm]\nabsent = \"30%\"\ntimes = 8\n{}",
+         [phases]\nfaults = \"{faults}s\"\nquiet = \"{quiet}s\"\nbeyond_model = true\n[swarm]\nabsent = \"30%\"\ntimes = 8\n\
+         vary = \"20%\"\n{}",
         variants.collect::<String>(),
         early.collect::<String>()
     )
@@ -174,7 +175,7 @@ fn parameters_for(design: &DesignInfo, workload: &str) -> Option<Settings> {
     let named: Vec<&ParameterInfo> = design.parameters.iter().filter(is_named).collect();
     let usual = defaults(design.parameters);
     let others = named.iter().flat_map(|info| {
-        let choices = settings(info).unwrap_or_default().into_iter();
+        let choices = settings_to_draw(info).unwrap_or_default().into_iter();
         choices.map(|setting| usual.clone().with(info.name, setting))
     });
     let fits = |settings: &Settings| {
@@ -188,9 +189,9 @@ fn parameters_for(design: &DesignInfo, workload: &str) -> Option<Settings> {
     Some(settings)
 }
 
-/// The settings to draw for a parameter of a design: all choices or numbers if they are few, or else
-/// the bounds and the middle of its range. `None` if the design does not declare a range.
-fn settings(info: &ParameterInfo) -> Option<Vec<Setting>> {
+/// The settings to draw for a parameter of a design or a workload: all choices or numbers if they are
+/// few, or else the bounds and the middle of its range. `None` if it declares no range.
+pub fn settings_to_draw(info: &ParameterInfo) -> Option<Vec<Setting>> {
     let steps = |(min, max): (i64, i64)| {
         if (0..FEW).contains(&(max - min)) {
             return (min..=max).collect();
@@ -210,6 +211,9 @@ fn settings(info: &ParameterInfo) -> Option<Vec<Setting>> {
         ParameterKind::Integer { .. } => drawn?.into_iter().map(Setting::Integer).collect(),
         ParameterKind::Duration => {
             drawn?.into_iter().map(|ns| Setting::Duration(ns.unsigned_abs())).collect()
+        }
+        ParameterKind::PerMillion => {
+            drawn?.into_iter().map(|share| Setting::PerMillion(share as u32)).collect()
         }
         _ => return None,
     })

@@ -63,7 +63,7 @@ impl Writer<'_> {
         sections.extend([self.workload(), client("client", &scenario.client, scenario.patience)]);
         let faults = scenario.faults.iter().enumerate();
         sections.extend(faults.map(|(place, fault)| self.fault(place, fault)));
-        sections.extend(scenario.swarm.as_ref().map(swarm));
+        sections.extend(scenario.swarm.as_ref().map(|one| swarm(one, scenario.vary_per_million)));
         sections.extend(scenario.loads.iter().map(|load| self.load(load)));
         sections.push(self.phases());
         sections.extend(scenario.guarantees.iter().map(|promise| {
@@ -308,11 +308,12 @@ fn programs_of(system: &System, programs: &Programs) -> String {
     lines.optional("promises", promises.map(|codes| list(codes.iter().map(|code| quoted(code))))).0
 }
 
-fn swarm(swarm: &Swarm) -> String {
+fn swarm(swarm: &Swarm, vary_per_million: u32) -> String {
     let names = |names: &[SmolStr]| list(names.iter().map(|name| quoted(name)));
     let drawn = Settings::default()
         .with("absent", Setting::PerMillion(swarm.absent_per_million))
-        .with("times", Setting::Integer(swarm.times_max.into()));
+        .with("times", Setting::Integer(swarm.times_max.into()))
+        .with("vary", Setting::PerMillion(vary_per_million));
     let mut lines = Lines::of("[swarm]").key("faults", names(&swarm.faults));
     if !swarm.reach.is_empty() {
         lines = lines.key("reach", names(&swarm.reach));

@@ -23,7 +23,8 @@ pub const ENTRY: Entry = Entry {
             (1, 1_000),
             10,
             "number of different elements",
-        )],
+        )
+        .drawn_from(1, 100)],
     },
     argument,
     initial: start_at_nil,

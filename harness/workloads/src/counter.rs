@@ -26,8 +26,10 @@ pub const ENTRY: Entry = Entry {
                 (1, DELTA_MAX),
                 1,
                 "largest amount of one increment",
-            ),
-            ParameterInfo::share("decrements", 0, "share of increments by a negative number"),
+            )
+            .drawn_from(1, 2),
+            ParameterInfo::share("decrements", 0, "share of increments by a negative number")
+                .drawn_from(0, 500_000),
         ],
     },
     argument,

@@ -25,13 +25,15 @@ pub const ENTRY: Entry = Entry {
                 (0, PIECES_MAX),
                 10,
                 "pieces of each item; the design must use the same value",
-            ),
+            )
+            .drawn_from(1, 20),
             ParameterInfo::integer(
                 "quantity_max",
                 (1, PIECES_MAX),
                 3,
                 "largest number of pieces in one order",
-            ),
+            )
+            .drawn_from(1, 10),
         ],
     },
     argument,

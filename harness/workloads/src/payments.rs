@@ -24,7 +24,8 @@ pub const ENTRY: Entry = Entry {
             (1, AMOUNT_MAX),
             20,
             "largest amount of one charge",
-        )],
+        )
+        .drawn_from(1, 100)],
     },
     argument,
     initial: start_at_nil,

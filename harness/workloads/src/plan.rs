@@ -63,21 +63,24 @@ pub fn expected_operations(workload: &Workload, duration_ns: u64) -> usize {
     planned.min(u128::from(workload.operations_max.unwrap_or(u64::MAX))) as usize
 }
 
-/// A final read of each key with this function and argument. A client with a closed pace runs them
-/// after all others have finished.
+/// A final read of each key with this function and argument, one after the other from `due_ns` on.
 pub fn final_reads(
-    (function, argument): &(&'static str, Value),
-    keys: &[SmolStr],
-) -> Vec<PlannedOperation> {
-    let read = |(number, key): (u32, &SmolStr)| PlannedOperation {
-        number,
-        due_ns: 0,
-        key: key.clone(),
-        function: SmolStr::new_static(function),
-        argument: Argument::Value(argument.clone()),
-        to: None,
-    };
-    (0..).zip(keys).map(read).collect()
+    (function, argument): (&'static str, Value),
+    keys: Vec<SmolStr>,
+    due_ns: u64,
+) -> Operations {
+    let keys = Arc::new(keys);
+    Operations::new(move || {
+        let (keys, argument) = (Arc::clone(&keys), argument.clone());
+        (0..keys.len()).map(move |number| PlannedOperation {
+            number: number as u32,
+            due_ns,
+            key: keys[number].clone(),
+            function: SmolStr::new_static(function),
+            argument: Argument::Value(argument.clone()),
+            to: None,
+        })
+    })
 }
 
 /// All keys of a workload.
@@ -378,9 +381,9 @@ pub(crate) mod tests {
 
     #[test]
     fn every_key_is_read_at_the_end() {
-        let reads = final_reads(&("read", Value::Nil), &keys(&workload(Pace::Open)));
-        let keys: Vec<_> = reads.iter().map(|read| read.key.as_str()).collect();
+        let reads = final_reads(("read", Value::Nil), keys(&workload(Pace::Open)), 7);
+        let keys: Vec<_> = reads.iter().map(|read| read.key).collect();
         assert_eq!(keys, ["k0", "k1", "k2"]);
-        assert!(reads.iter().all(|read| read.due_ns == 0));
+        assert!(reads.iter().all(|read| read.due_ns == 7));
     }
 }

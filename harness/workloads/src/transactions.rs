@@ -16,14 +16,17 @@ const PARAMETERS: &[ParameterInfo] = &[
         (1, OBJECTS_MAX),
         8,
         "number of objects, numbered from 0; fewer objects cause more conflicts",
-    ),
+    )
+    .drawn_from(2, 32),
     ParameterInfo::integer(
         "length",
         (1, LENGTH_MAX),
         4,
         "largest number of micro-operations in a transaction",
-    ),
-    ParameterInfo::share("writes", 500_000, "share of writes among the micro-operations"),
+    )
+    .drawn_from(1, 8),
+    ParameterInfo::share("writes", 500_000, "share of writes among the micro-operations")
+        .drawn_from(100_000, 900_000),
 ];
 
 /// The workload `transactions-registers`.

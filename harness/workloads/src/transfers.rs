@@ -28,19 +28,22 @@ pub const ENTRY: Entry = Entry {
                 (2, ACCOUNTS_MAX),
                 10,
                 "number of accounts in a bank",
-            ),
+            )
+            .drawn_from(2, 20),
             ParameterInfo::integer(
                 "balance",
                 (0, AMOUNT_MAX),
                 100,
                 "initial balance of each account; the design must use the same value",
-            ),
+            )
+            .drawn_from(10, 1_000),
             ParameterInfo::integer(
                 "amount_max",
                 (1, AMOUNT_MAX),
                 20,
                 "largest amount of one transfer",
-            ),
+            )
+            .drawn_from(1, 100),
         ],
     },
     argument,

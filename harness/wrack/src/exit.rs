@@ -1,4 +1,4 @@
-//! Exit codes, and how errors and panics are mapped to them.
+//! Exit codes, their reasons, and how errors and panics are mapped to them.
 
 use std::panic::{self, AssertUnwindSafe};
 use std::process::ExitCode;
@@ -6,7 +6,10 @@ use std::sync::{Mutex, PoisonError};
 use std::thread;
 
 use wrack_history::gameday::Standing;
+use wrack_runner::GroupSummary;
 use wrack_sim::wait_for_stuck;
+
+use crate::results::not_listed;
 
 /// How a process ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,6 +42,12 @@ impl From<Standing> for Exit {
             Standing::NotAsExpected => Self::NotAsExpected,
         }
     }
+}
+
+/// What falls short in a group, as indented lines: the reason for its exit code.
+pub fn shortfalls(group: &GroupSummary) -> String {
+    let reasons = group.reasons.iter().map(|line| format!("  {line}\n"));
+    not_listed(group) + &reasons.collect::<String>()
 }
 
 /// The table that `wrack explain exit-codes` prints.

@@ -17,9 +17,9 @@ use wrack_runner::swarm::Coverage;
 use wrack_runner::sweep::{self, GroupReport, Record, Report, Tally};
 use wrack_runner::{Group, GroupSummary};
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{Exit, Failure, shortfalls};
 use crate::output::{print, read_text, write_file};
-use crate::results::{not_listed, write_json};
+use crate::results::write_json;
 
 /// The file name of the plan.
 pub const PLAN: &str = "sweep.json";
@@ -466,12 +466,7 @@ fn human(report: &Report, advice: &dyn Fn(&GroupReport) -> Option<String>) -> St
                 group.failures.len()
             );
         }
-        text += &not_listed(&group.summary);
-        if let Some(first) = group.unknown.first() {
-            let why = group.doubt.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
-            text +=
-                &format!("  {} unknown, the first with seed {first}{why}\n", group.unknown.len());
-        }
+        text += &shortfalls(&group.summary);
         if let Some(pooled) = &group.summary.pooled {
             text += &format!("  {pooled}\n");
         }

@@ -16,8 +16,9 @@ use wrack_history::setting::percent;
 use wrack_history::{Outcome, Run};
 use wrack_scenario::{Alerting, Scenario};
 
-/// The interval at which the windows are evaluated.
+/// The interval at which the windows are evaluated, unless a run would have more than [`STEPS_MAX`].
 const STEP_NS: u64 = 10_000_000;
+const STEPS_MAX: u64 = 1_000_000;
 const MINUTE: u64 = 60 * SECOND;
 const HOUR: u64 = 60 * MINUTE;
 const DAY: u64 = 24 * HOUR;
@@ -83,7 +84,7 @@ pub fn budget(alerting: &Alerting, declared: bool, run: &Run, step_ns: u64) -> O
     if traffic.total() < alerting.events_min {
         return None;
     }
-    let step_ns = step_ns.div_ceil(STEP_NS).max(1) * STEP_NS;
+    let step_ns = step_ns.div_ceil(traffic.step_ns).max(1) * traffic.step_ns;
     let samples = || (1..=traffic.length_ns / step_ns).map(|sample| sample * step_ns);
     let burns = PAIRS.iter().map(|pair| {
         let Alert { fired_ns, detected_after_ns, recovered_after_ns, .. } =
@@ -113,6 +114,7 @@ struct Traffic<'a> {
     alerting: &'a Alerting,
     /// The time during which clients run operations.
     length_ns: u64,
+    step_ns: u64,
     /// The number of operations before each step, and before the end.
     events: Vec<u64>,
     /// The number of those that did not end ok.
@@ -122,8 +124,9 @@ struct Traffic<'a> {
 
 impl<'a> Traffic<'a> {
     fn of(run: &Run, alerting: &'a Alerting) -> Self {
-        let steps = run.phases.quiet_end_ns.div_ceil(STEP_NS).max(1) as usize;
-        let length_ns = steps as u64 * STEP_NS;
+        let step_ns = STEP_NS.max(run.phases.quiet_end_ns / STEPS_MAX);
+        let steps = run.phases.quiet_end_ns.div_ceil(step_ns).max(1) as usize;
+        let length_ns = steps as u64 * step_ns;
         let (mut events, mut errors) = (vec![0; steps + 1], vec![0; steps + 1]);
         let mut first_error_ns: Option<u64> = None;
         for operation in &run.history.operations {
@@ -131,7 +134,7 @@ impl<'a> Traffic<'a> {
             if ns >= run.phases.quiet_end_ns {
                 continue;
             }
-            let step = (ns / STEP_NS) as usize + 1;
+            let step = (ns / step_ns) as usize + 1;
             events[step] += 1;
             if operation.outcome != Outcome::Ok {
                 errors[step] += 1;
@@ -142,7 +145,7 @@ impl<'a> Traffic<'a> {
             events[step] += events[step - 1];
             errors[step] += errors[step - 1];
         }
-        Self { alerting, length_ns, events, errors, first_error_ns }
+        Self { alerting, length_ns, step_ns, events, errors, first_error_ns }
     }
 
     fn total(&self) -> u64 {
@@ -186,10 +189,13 @@ impl<'a> Traffic<'a> {
     fn alert(&self, pair: &Pair, run: &Run) -> Alert {
         let burns = |ns, window_ns| self.burns(ns, window_ns, pair.burn_rate_tenths);
         let fires = |ns| burns(ns, pair.long_ns) && burns(ns, pair.short_ns);
-        let fired = (1..=self.length_ns / STEP_NS).map(|step| step * STEP_NS).find(|ns| fires(*ns));
+        let fired = (1..=self.length_ns / self.step_ns)
+            .map(|step| step * self.step_ns)
+            .find(|ns| fires(*ns));
         let began = run.faults.iter().filter_map(|fault| fault.injected_ns).min();
         let over = |fired: u64| {
-            let during = (fired / STEP_NS..self.length_ns / STEP_NS).map(|step| step * STEP_NS);
+            let during = (fired / self.step_ns..self.length_ns / self.step_ns)
+                .map(|step| step * self.step_ns);
             let after = (0..=pair.short_ns / SECOND).map(|second| self.length_ns + second * SECOND);
             during.chain(after).find(|ns| !fires(*ns)).map(|ns| ns - fired)
         };
@@ -209,7 +215,7 @@ impl<'a> Traffic<'a> {
 
     /// The remaining part of the run's own budget at a time, in millionths.
     fn remaining_per_million(&self, ns: u64) -> i64 {
-        let failed = u128::from(self.errors[(ns / STEP_NS) as usize]);
+        let failed = u128::from(self.errors[(ns / self.step_ns) as usize]);
         let all = u128::from(self.total()) * u128::from(self.allowed_per_million());
         let spent = failed * 1_000_000_000_000 / all.max(1);
         1_000_000 - i64::try_from(spent).unwrap_or(i64::MAX / 2)
@@ -233,9 +239,9 @@ impl<'a> Traffic<'a> {
     /// Both are whole numbers: events times the length of the run, and errors also times a million.
     fn inside(&self, end_ns: u64, window_ns: u64) -> (u128, u128) {
         let length = u128::from(self.length_ns);
-        let step = |ns: u64| (ns.min(self.length_ns) / STEP_NS) as usize;
+        let step = |ns: u64| (ns.min(self.length_ns) / self.step_ns) as usize;
         let (first, last) = (step(end_ns.saturating_sub(window_ns)), step(end_ns));
-        let inside_ns = (last - first) as u64 * STEP_NS;
+        let inside_ns = (last - first) as u64 * self.step_ns;
         let outside = u128::from(window_ns.saturating_sub(inside_ns)) * u128::from(self.total());
         let baseline = u128::from(self.alerting.baseline_errors_per_million);
         let events = u128::from(self.events[last] - self.events[first]) * length + outside;

@@ -1,5 +1,7 @@
 //! The metric `availability`: the good share of all operations, or of the time in slices.
 
+use std::collections::BTreeMap;
+
 use wrack_history::Run;
 use wrack_history::duration::MILLISECOND;
 use wrack_scenario::Slices;
@@ -14,15 +16,14 @@ pub(super) fn of_operations(run: &Run) -> Observed {
 /// The good share of the time in slices.
 pub(super) fn of_time(run: &Run, Slices { length_ns, good_per_million }: Slices) -> Observed {
     let end_ns = run.phases.quiet_end_ns;
-    let mut slices = vec![(0, 0); end_ns.div_ceil(length_ns) as usize];
-    for operation in &run.history.operations {
-        if let Some((ok, all)) = slices.get_mut((operation.invoke.ns / length_ns) as usize) {
-            *ok += u64::from(operation.is_ok());
-            *all += 1;
-        }
+    let mut slices = BTreeMap::<u64, (u64, u64)>::new();
+    for operation in run.history.operations.iter().filter(|one| one.invoke.ns < end_ns) {
+        let (ok, all) = slices.entry(operation.invoke.ns / length_ns).or_default();
+        *ok += u64::from(operation.is_ok());
+        *all += 1;
     }
     let (mut good_ms, mut whole_ms) = (0, 0);
-    for (place, (ok, all)) in (0..).zip(slices).filter(|(_, (_, all))| *all > 0) {
+    for (place, (ok, all)) in slices {
         let from_ns = place * length_ns;
         let slice_ms = (length_ns.min(end_ns - from_ns)).div_ceil(MILLISECOND);
         whole_ms += slice_ms;

@@ -22,11 +22,15 @@ pub struct Caches {
 }
 
 impl Caches {
-    /// Measures in one pass over the facts, which are in order of time.
-    pub fn measure(history: &History, facts: &[FactRecord]) -> Self {
+    /// Measures in one pass over the facts, which are in order of time. An effect that a replica
+    /// never gets counts until `end_ns`.
+    pub fn measure(history: &History, facts: &[FactRecord], end_ns: u64) -> Self {
         let mut sweep = Sweep::new(history);
         for record in facts {
             sweep.evaluate(record);
+        }
+        for node in Vec::from_iter(sweep.reached.keys().copied()) {
+            sweep.replicated(node, u64::MAX, end_ns);
         }
         sweep.caches.lags_ns.sort_unstable();
         sweep.caches.missing.sort_unstable();
@@ -134,7 +138,7 @@ mod tests {
             node: *node,
             fact: fact.clone(),
         };
-        Caches::measure(&history, &facts.iter().map(record).collect::<Vec<_>>())
+        Caches::measure(&history, &facts.iter().map(record).collect::<Vec<_>>(), 200)
     }
 
     #[test]
@@ -162,7 +166,7 @@ mod tests {
             (96, 0, effect(4)),
         ];
         let caches = measure(&facts);
-        assert_eq!(caches.lags_ns, [15, 30, 35, 45]);
+        assert_eq!(caches.lags_ns, [15, 30, 35, 45, 104, 104, 105, 105]);
         // Both have the first two when the third and the fourth come.
         assert_eq!(caches.missing, [0, 0, 1, 1]);
     }

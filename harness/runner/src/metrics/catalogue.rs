@@ -7,7 +7,8 @@ pub const ALL: &[&MetricInfo] = &[
     &MetricInfo {
         name: "write-success",
         doc: "Authoritative write success: the share of writes that were acknowledged and not lost. Writes that a \
-              rule refused, such as a failed cas, are not counted.",
+              rule refused, such as a failed cas, are not counted. Losses are those that the guarantee LOST finds; for a \
+              counter, the fewest adds that explain its sum.",
         higher_is_better: true,
         kind: ParameterKind::PerMillion,
     },
@@ -32,7 +33,8 @@ pub const ALL: &[&MetricInfo] = &[
         name: "event-lag",
         doc: "Event lag, at a quantile. With queues: the time from queuing an event (the commit that it reports) \
               until it takes effect at its consumer. With copies of a base: the time from a change of the base \
-              until a copy has applied it. An event that never takes effect counts until the end of the run.",
+              until a copy has applied it. An event without a later effect counts until it leaves its queue, or \
+              else until the end of the run.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },
@@ -62,7 +64,7 @@ pub const ALL: &[&MetricInfo] = &[
         name: "replica-lag",
         doc: "Replica lag in true time, at a quantile. With copies of a base: the age of the oldest change that a \
               copy has not applied, sampled at every change. With read replicas: the time from when a write took \
-              effect until a replica has it.",
+              effect until a replica has it, or else until the end of the run.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },

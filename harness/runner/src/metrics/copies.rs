@@ -8,7 +8,10 @@ use wrack_history::{Fact, FactRecord, NodeIndex};
 
 use super::{Observed, positions, times};
 
+/// The time between two samples of the backlog, unless a run would have more than [`SAMPLES_MAX`].
 const SAMPLE_NS: u64 = 100 * MILLISECOND;
+/// The slope compares all pairs of samples in a quarter of the run.
+const SAMPLES_MAX: u64 = 6_000;
 
 /// The changes of a base and the progress of its copies, from the facts of a run.
 #[derive(Default)]
@@ -116,8 +119,11 @@ impl Copies {
         if self.copies.is_empty() {
             return NO_COPY;
         }
-        let samples: Vec<i64> = (1..=self.phases.quiet_end_ns / SAMPLE_NS)
-            .map(|sample| self.pending(sample * SAMPLE_NS) as i64)
+        let end_ns = self.phases.quiet_end_ns;
+        let step_ns = SAMPLE_NS.max(end_ns / SAMPLES_MAX);
+        let samples: Vec<i64> = (0..end_ns / step_ns)
+            .rev()
+            .map(|before| self.pending(end_ns - before * step_ns) as i64)
             .collect();
         let quarter = &samples[samples.len() - samples.len() / 4..];
         Observed::Backlog {

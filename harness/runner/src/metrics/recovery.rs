@@ -1,20 +1,19 @@
 //! The time until the service works again after each fault.
 
 use wrack_history::Run;
-use wrack_sequential::may_change;
+use wrack_sequential::is_acknowledged_change;
 
-use super::Observed;
+use super::{Observed, at_quantile, is_write};
 
 /// The quantile of [`times`] over all faults of a run.
 pub(super) fn recovery(run: &Run, quantile_per_million: u32) -> Observed {
     let mut times = of_run(run);
     times.sort_unstable();
-    let Some(last) = times.len().checked_sub(1) else {
+    let Some(ns) = at_quantile(&times, quantile_per_million) else {
         return Observed::Nothing("no fault was injected");
     };
-    let place = (last as u64 * u64::from(quantile_per_million)).div_ceil(1_000_000) as usize;
-    let noun = if last == 0 { "fault" } else { "faults" };
-    Observed::Span { ns: times[place], beside: format!("{} {noun}", times.len()) }
+    let noun = if times.len() == 1 { "fault" } else { "faults" };
+    Observed::Span { ns, beside: format!("{} {noun}", times.len()) }
 }
 
 /// The longest of these times; `None` if no fault was injected.
@@ -23,7 +22,8 @@ pub fn recovery_ns(run: &Run) -> Option<u64> {
 }
 
 fn of_run(run: &Run) -> Vec<u64> {
-    let changes = run.history.operations.iter().filter(|one| one.is_ok() && may_change(one));
+    let changes =
+        run.history.operations.iter().filter(|one| is_write(one) && is_acknowledged_change(one));
     let changes = changes.map(|one| (one.invoke.ns, one.complete.ns)).collect();
     let injected = run.faults.iter().filter_map(|fault| fault.injected_ns);
     times(changes, injected, run.phases.end_ns)

@@ -4,6 +4,7 @@ use wrack_history::SmolStr;
 use wrack_history::catalogue::ParameterInfo;
 use wrack_history::duration::SECOND;
 
+use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
 use crate::mistake::Mistake;
 use crate::parameters;
@@ -33,6 +34,8 @@ pub(crate) const KEYS: &[ParameterInfo] = &[
 pub(crate) struct Phases {
     pub lengths: PhaseLengths,
     pub stays_down: Vec<SmolStr>,
+    /// The place of the longer phase, if the file sets it.
+    pub longer: Option<Span>,
 }
 
 /// Reads the section, and stores the phase lengths and `beyond_model` in `scope`.
@@ -51,7 +54,8 @@ pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Phases {
         None => Vec::new(),
     };
     fields.finish();
-    Phases { lengths, stays_down }
+    let longer = if lengths.faults_ns >= lengths.quiet_ns { "faults" } else { "quiet" };
+    Phases { lengths, stays_down, longer: given.span(longer) }
 }
 
 fn stays_down(item: &Item, fields: &Fields, scope: &Scope) -> Vec<SmolStr> {

@@ -28,6 +28,11 @@ pub(crate) const KEYS: &[ParameterInfo] = &[
         3,
         "The maximum number of occurrences of a kind of fault in one run.",
     ),
+    ParameterInfo::share(
+        "vary",
+        0,
+        "The share of runs that also draw settings of `[client]`, `[workload]`, `[network]` and `[disk]`.",
+    ),
 ];
 
 /// A load that the swarm can draw.
@@ -45,14 +50,18 @@ impl From<LoadDraft> for Load {
     }
 }
 
+/// The content of the section.
+#[derive(Default)]
+pub(crate) struct SwarmSection {
+    pub swarm: Option<Swarm>,
+    pub loads: Vec<LoadDraft>,
+    pub vary_per_million: u32,
+}
+
 /// Reads the section, if the file has it, and its loads. `fixed` are the faults of the file.
-pub(crate) fn read(
-    root: &mut Fields,
-    fixed: &[ScheduledFault],
-    scope: &Scope,
-) -> (Option<Swarm>, Vec<LoadDraft>) {
+pub(crate) fn read(root: &mut Fields, fixed: &[ScheduledFault], scope: &Scope) -> SwarmSection {
     if root.get("swarm").is_none() {
-        return (None, Vec::new());
+        return SwarmSection::default();
     }
     let mut fields = root.section("swarm");
     let given = parameters::read(&mut fields, KEYS, scope);
@@ -71,7 +80,7 @@ pub(crate) fn read(
         mix,
         reach,
     });
-    (swarm, loads)
+    SwarmSection { swarm, loads, vary_per_million: given.share("vary") }
 }
 
 /// Reads a load: a workload with its clients, and the parameters of the design that it needs.

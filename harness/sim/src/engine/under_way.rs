@@ -65,15 +65,18 @@ impl UnderWay {
 }
 
 impl AnyDriver<'_> {
-    /// Descriptions of pending work; empty if there is none, or if it is stuck.
+    /// Descriptions of pending work; empty if there is none, or if it is stuck. A client that waits
+    /// is never stuck: its timer will expire.
     pub fn under_way(&mut self) -> Vec<String> {
         let mut what = self.messages_under_way();
         what.extend(self.timers_and_syncs_under_way());
-        let State { under_way, now, .. } = &mut self.state;
+        let State { under_way, now, members, servers, .. } = &mut self.state;
         if !under_way.queued.is_empty() {
             what.push(format!("{} operations in a queue", under_way.queued.len()));
         }
-        under_way.unless_stuck(what, *now)
+        let mut clients = members[*servers..].iter();
+        let waits = clients.any(|client| client.timers.under_way(u64::MAX).next().is_some());
+        if waits { what } else { under_way.unless_stuck(what, *now) }
     }
 
     /// Messages except responses to clients, which need not count: waiting clients have timers.

@@ -9,14 +9,14 @@ use wrack_history::gameday::{
 };
 use wrack_history::{Run, shell};
 use wrack_runner::gameday::{signals, stopped};
-use wrack_runner::{Case, Group, engines};
+use wrack_runner::{Case, Group, GroupSummary, engines};
 use wrack_scenario::{Plan, Playlist, Scenario, Step, read_playlist};
 
 use super::system::{EXTERNAL, Placement};
 use super::{files, run, watch::watch, with_engine};
 use crate::Catalogue;
 use crate::cli::{self, Format, Gameday, GamedayPage};
-use crate::exit::{Exit, Failure};
+use crate::exit::{Exit, Failure, shortfalls};
 use crate::output::{print, read_text, write_file};
 use crate::results;
 use crate::source::{self, Source};
@@ -469,7 +469,13 @@ fn not_run(step: &Step) -> StepDone {
     }
 }
 
+/// The result of a group, and the first reason if it is not as expected.
 fn group_line(group: &Group) -> String {
     let Group { scenario, variant, expected, found, seeds, .. } = group;
-    format!("{scenario} {variant} → {expected} in {found} of {seeds} seeds")
+    let line = format!("{scenario} {variant} → {expected} in {found} of {seeds} seeds");
+    let shortfalls = shortfalls(&GroupSummary::from(group));
+    match shortfalls.lines().next().filter(|_| group.standing != Standing::AsExpected) {
+        Some(why) => format!("{line}; {}", why.trim_start()),
+        None => line,
+    }
 }

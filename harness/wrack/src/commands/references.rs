@@ -1,7 +1,8 @@
 //! `wrack references`: tests reference designs with other clients, loads and networks than in their scenarios.
 //!
 //! Each scenario with a `[swarm]` draws its faults as usual, and one setting is changed: the clients, the load, or the
-//! latency of links and disks. Settings that a design declares not to survive are skipped.
+//! latency of links and disks. In the last one, each seed draws from all settings that scenarios have. Settings
+//! that a design declares not to survive are skipped.
 //!
 //! A setting fails if a run shows an anomaly, or if most of its runs are inconclusive. Single runs may be: random
 //! faults can leave too few operations, or too many of unknown outcome.
@@ -11,10 +12,10 @@ use std::path::{Path, PathBuf};
 
 use serde_json::json;
 use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_history::limit::{Circumstances, late_copies, of_clients, of_workload};
-use wrack_history::load::RetryKey;
+use wrack_history::load::{Pace, RetryKey};
 use wrack_history::setting::Delay;
-use wrack_history::{Catalogue as Names, Verdict, shell};
+use wrack_history::{Catalogue as Names, shell};
+use wrack_runner::swarm::limits_exceeded;
 use wrack_runner::{Case, parallel};
 use wrack_scenario::{Remarks, Scenario};
 
@@ -45,13 +46,18 @@ const SETTINGS: &[Setting] = &[
     }),
     ("rate x 10", |scenario| scenario.workload.rate_per_kilosecond *= 10),
     ("one key", |scenario| scenario.workload.keys = 1),
+    ("closed pace", |scenario| scenario.workload.pace = Pace::Closed),
     ("long-tailed latency", |scenario| {
         let tail = |median_ns| Delay::LogNormal { median_ns, sigma_milli: 1_200 };
         scenario.environment.peer_latency = tail(5 * MILLISECOND);
         scenario.environment.client_latency = tail(5 * MILLISECOND);
         scenario.environment.sync_latency = tail(3 * MILLISECOND);
     }),
+    ("all drawn", |scenario| scenario.vary_per_million = 1_000_000),
 ];
+
+/// Drawn settings can leave nothing to judge, so with fewer seeds, most may be inconclusive by chance.
+const DRAWN_SEEDS_MIN: u64 = 20;
 
 /// The result of a scenario in one setting.
 #[derive(Default)]
@@ -59,6 +65,8 @@ struct Cell {
     findings: Vec<Finding>,
     /// Number of seeds without an anomaly whose result is unknown.
     inconclusive: u64,
+    /// The first of them, and its reason.
+    doubt: Option<String>,
 }
 
 struct Finding {
@@ -93,8 +101,8 @@ pub fn references(designs: &Catalogue, options: &cli::References) -> Result<Exit
             let mut changed = scenario.clone();
             change(&mut changed);
             let changed = Case { scenario: &changed, ..case };
-            let is_supported = !is_excluded(changed);
-            let Cell { findings, inconclusive } = match is_supported {
+            let is_supported = limits_exceeded(changed.scenario, case.design.info) == 0;
+            let Cell { findings, inconclusive, doubt } = match is_supported {
                 true => run_all(changed, options),
                 false => Cell::default(),
             };
@@ -105,7 +113,9 @@ pub fn references(designs: &Catalogue, options: &cli::References) -> Result<Exit
                 }
                 None => None,
             };
-            if !findings.is_empty() || 2 * inconclusive > tried {
+            let may_be_chance = changed.scenario.vary_per_million > 0 && tried < DRAWN_SEEDS_MIN;
+            let is_vacuous = 2 * inconclusive > tried && !may_be_chance;
+            if !findings.is_empty() || is_vacuous {
                 exit = Exit::NotAsExpected;
             }
             row.push(if is_supported { findings.len().to_string() } else { "-".into() });
@@ -113,9 +123,14 @@ pub fn references(designs: &Catalogue, options: &cli::References) -> Result<Exit
                 let codes = codes(&findings);
                 details += &format!("\n{}, {setting}: {codes}\n  {command}\n", scenario.name);
             }
-            if inconclusive > 0 {
-                let name = &scenario.name;
-                details += &format!("\n{name}, {setting}: inconclusive in {inconclusive} seeds\n");
+            if let Some(doubt) = &doubt {
+                let (name, most) = (
+                    &scenario.name,
+                    if is_vacuous { ", more than the half that may be" } else { "" },
+                );
+                details += &format!(
+                    "\n{name}, {setting}: inconclusive in {inconclusive} seeds{most}\n  {doubt}\n"
+                );
             }
             let anomalies =
                 findings.iter().map(|one| json!({ "seed": one.seed, "codes": one.codes }));
@@ -125,6 +140,8 @@ pub fn references(designs: &Catalogue, options: &cli::References) -> Result<Exit
                 "made_for_it": is_supported,
                 "anomalies": anomalies.collect::<Vec<_>>(),
                 "inconclusive": inconclusive,
+                "doubt": doubt,
+                "as_expected": findings.is_empty() && !is_vacuous,
                 "command": command,
             }));
         }
@@ -162,31 +179,19 @@ fn codes(findings: &[Finding]) -> String {
     seeds.collect::<Vec<_>>().join(", ")
 }
 
-/// Whether the design declares that it does not survive these clients, settings and faults.
-fn is_excluded(Case { scenario, design, .. }: Case<'_>) -> bool {
-    let copies = late_copies(&scenario.client);
-    let circumstances = Circumstances {
-        design: &scenario.parameters,
-        client: of_clients(&scenario.client),
-        workload: of_workload(&scenario.workload.name),
-        faults: scenario.faults.iter().map(|scheduled| &scheduled.fault).chain(&copies).collect(),
-    };
-    let mut limits = design.info.tolerates.iter().filter_map(|tolerance| tolerance.limit());
-    limits.any(|limit| circumstances.are_beyond(&limit))
-}
-
 fn run_all(case: Case<'_>, options: &cli::References) -> Cell {
     let mut cell = Cell::default();
     let run = |seed| {
         let run = case.run(seed);
         let codes = run.anomalies().map(|anomaly| anomaly.code.to_string()).collect();
-        (Finding { seed, codes }, run.verdict)
+        (Finding { seed, codes }, run.doubts.into_iter().next())
     };
-    parallel::each(options.seeds.clone(), run, |(finding, verdict)| {
+    parallel::each(options.seeds.clone(), run, |(finding, doubt)| {
         if !finding.codes.is_empty() {
             cell.findings.push(finding);
-        } else if verdict == Verdict::Unknown {
+        } else if let Some(doubt) = doubt {
             cell.inconclusive += 1;
+            cell.doubt.get_or_insert(format!("seed {}: {doubt}", finding.seed));
         }
     });
     cell

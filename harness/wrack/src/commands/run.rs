@@ -8,14 +8,14 @@ use wrack_history::Run;
 use wrack_history::gameday::Standing;
 use wrack_reports::Links;
 use wrack_runner::catalogue::DesignEntry;
-use wrack_runner::{Case, Group, GroupSummary, parallel};
+use wrack_runner::{Case, Group, GroupSummary, lack_of_memory, parallel};
 use wrack_scenario::Scenario;
 
 use super::system::{Placement, started};
 use super::{files, with_engine};
 use crate::Catalogue;
 use crate::cli::{self, Format, Keep};
-use crate::exit::{Exit, Failure};
+use crate::exit::{Exit, Failure, shortfalls};
 use crate::output::{print, verify_writable};
 use crate::results::{self, RunSummary, Summary};
 
@@ -55,6 +55,10 @@ pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
         }
         if options.format == Format::Human && single {
             print(store.text.unwrap_or_default())?;
+            // The text of a run does not know in which share of the seeds its anomaly is required.
+            if group.share_standing() != Standing::AsExpected {
+                print(format!("\n{}", group_line(&group, case)))?;
+            }
         }
     }
     results::write_json(&to, &summary)?;
@@ -68,7 +72,8 @@ pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
 /// Every scenario with its variant of this name, or with all its variants for `all`.
 ///
 /// Scenarios without the variant are skipped with a message, because a regression may contain only the broken variant.
-/// Errors: no scenario has the variant, or one contains a running system and the command does not support that.
+/// Errors: no scenario has the variant, one contains a running system and the command does not support that, or one
+/// needs more memory than the process can get.
 pub(super) fn cases<'a>(
     designs: &'a Catalogue,
     scenarios: &'a [Scenario],
@@ -84,6 +89,9 @@ pub(super) fn cases<'a>(
         if scenario.subject.is_some() && designs.get(&scenario.design).filter(is_placed).is_none() {
             let message = "only run, gate and gameday run support the running system in this file";
             return Err(Failure::usage(format!("{}: {message}", scenario.path)));
+        }
+        if let Some(why) = lack_of_memory(scenario) {
+            return Err(Failure::input(format!("{}: {why}", scenario.path)));
         }
         let design = designs.of(scenario);
         cases.extend(selected.map(|variant| Case { scenario, design, variant }));
@@ -216,6 +224,15 @@ impl<'a> ResultStore<'a> {
     }
 }
 
+/// Prints why a group is not as expected, for commands whose tables do not show it.
+pub(super) fn explain(group: &Group) {
+    let Group { standing, scenario, variant, .. } = group;
+    if *standing != Standing::AsExpected {
+        let why = shortfalls(&GroupSummary::from(group));
+        anstream::eprint!("{standing}: {scenario} {variant}\n{why}");
+    }
+}
+
 pub(super) fn worse(worst: Exit, standing: Standing) -> Exit {
     match (worst, standing) {
         (_, Standing::NotAsExpected) | (Exit::NotAsExpected, _) => Exit::NotAsExpected,
@@ -228,13 +245,20 @@ fn group_line(group: &Group, case: Case<'_>) -> String {
     let Group { standing, scenario, variant, expected, found, seeds, pooled, .. } = group;
     if case.scenario.subject.is_some() {
         let (system, found) = (case.design.info.name, found_in_runs(group));
-        return format!("{standing}: {scenario} on {system}: {found}\n");
+        return format!("{standing}: {scenario} on {system}: {found}\n") + &reasons(group);
     }
     let pooled = pooled.map_or_else(String::new, |pooled| format!("; {pooled}"));
-    let line = format!(
-        "{standing}: {scenario} {variant} → {expected} in {found} of {seeds} seeds{pooled}\n"
-    );
-    line + &results::not_listed(&GroupSummary::from(group))
+    let result = match group.unknown() {
+        0 => format!("{expected} in {found} of {seeds} seeds"),
+        unknown if unknown == *seeds => format!("no verdict in {unknown} of {seeds} seeds"),
+        unknown => format!("{expected} in {found} of {seeds} seeds, no verdict in {unknown}"),
+    };
+    let line = format!("{standing}: {scenario} {variant} → {result}{pooled}\n");
+    line + &shortfalls(&GroupSummary::from(group))
+}
+
+fn reasons(group: &Group) -> String {
+    group.reasons().iter().map(|line| format!("  {line}\n")).collect()
 }
 
 /// How often a running system showed each anomaly: `LIN found in 3 of 20 runs`.
@@ -280,7 +304,7 @@ mod tests {
                     found,
                     as_expected: !is_broken,
                     foreign,
-                    pooled: None,
+                    ..Outcome::default()
                 });
             }
             found_in_runs(&group)

@@ -9,7 +9,7 @@ use serde_json::json;
 use wrack_history::When;
 use wrack_history::gameday::Standing;
 use wrack_reports::Score;
-use wrack_runner::{Case, Outcome, parallel};
+use wrack_runner::{Case, Group, Outcome, parallel};
 use wrack_scenario::{Expectation, Scenario};
 
 use super::{files, run, with_engine};
@@ -35,7 +35,7 @@ pub fn scoreboard(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit
         [] => files::all_scenarios(&catalogue)?,
         some => files::scenarios(some, &catalogue)?,
     };
-    let (mut scores, mut worst) = (Vec::new(), Exit::AsExpected);
+    let (mut scores, mut groups) = (Vec::new(), Vec::new());
     for scenario in scenarios.iter().filter(|scenario| wanted(&scenario.design)) {
         let design = designs.of(scenario);
         // A scenario with `beyond_model` may expect an anomaly of a correct variant, too.
@@ -45,11 +45,11 @@ pub fn scoreboard(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit
         let seeds = scenario.seeds(options.seeds.clone());
         for variant in scenario.variants.iter().filter(expected) {
             let case = Case { scenario, design, variant };
-            let (mut score, standing) = score(case, seeds.clone());
+            let (mut score, group) = score(case, seeds.clone());
             if options.undirected {
                 score.undirected = Some(found_undirected(case, seeds.clone()));
             }
-            worst = run::worse(worst, standing);
+            groups.push(group);
             scores.push(score);
         }
     }
@@ -57,7 +57,6 @@ pub fn scoreboard(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit
         for variant in info.variants.iter().filter(|variant| variant.broken) {
             let is_it = |score: &Score| score.design == info.name && score.variant == variant.name;
             if !scores.iter().any(is_it) {
-                worst = run::worse(worst, Standing::Unknown);
                 scores.push(untested(info.name, variant.name));
             }
         }
@@ -70,8 +69,18 @@ pub fn scoreboard(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit
         TableFormat::Human => wrack_reports::scoreboard_human(&scores),
         TableFormat::Markdown => wrack_reports::scoreboard_markdown(&scores),
         TableFormat::Json => format!("{:#}\n", json!({ "variants": scores })),
-    })
-    .map(|()| worst)
+    })?;
+    groups.iter().for_each(run::explain);
+    let untested = scores.iter().filter(|score| score.scenario.is_empty());
+    let untested: Vec<_> =
+        untested.map(|one| format!("{} of {}", one.variant, one.design)).collect();
+    let mut worst = Exit::AsExpected;
+    if !untested.is_empty() {
+        worst = Exit::Unknown;
+        let (standing, names) = (Standing::Unknown, untested.join(", "));
+        anstream::eprintln!("{standing}: no scenario that ran expects an anomaly of {names}");
+    }
+    Ok(groups.iter().map(|group| group.standing).fold(worst, run::worse))
 }
 
 fn print_unaided(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit, Failure> {
@@ -88,7 +97,7 @@ fn print_unaided(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit,
     .map(|()| Exit::AsExpected)
 }
 
-fn score(case: Case<'_>, seeds: Range<u64>) -> (Score, Standing) {
+fn score(case: Case<'_>, seeds: Range<u64>) -> (Score, Group) {
     let Case { scenario, variant, .. } = case;
     let mut group = case.group();
     let (mut first, mut simulated_ns, mut foreign) = (None, 0, BTreeSet::new());
@@ -109,7 +118,7 @@ fn score(case: Case<'_>, seeds: Range<u64>) -> (Score, Standing) {
     });
     let score = Score {
         directed: is_directed(scenario),
-        anomaly: group.expected,
+        anomaly: group.expected.clone(),
         found: group.found,
         seeds: group.seeds,
         first_seed: first.map(|(seed, _)| seed),
@@ -118,7 +127,7 @@ fn score(case: Case<'_>, seeds: Range<u64>) -> (Score, Standing) {
         scenario: scenario.name.clone(),
         ..untested(&scenario.design, &variant.variant)
     };
-    (score, group.standing)
+    (score, group)
 }
 
 /// The number of seeds that show the anomaly if the same faults occur at random times instead of at chosen events.

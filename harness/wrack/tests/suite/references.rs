@@ -61,7 +61,7 @@ fn references_hold_with_other_clients_and_networks() {
         let output: Value = serde_json::from_str(&ran.out).unwrap();
         let cells = output["cells"].as_array().unwrap();
         let is_left_out = |cell: &&Value| cell["made_for_it"] == false;
-        assert_eq!((cells.len(), cells.iter().filter(is_left_out).count()), (8, left_out));
+        assert_eq!((cells.len(), cells.iter().filter(is_left_out).count()), (10, left_out));
     }
     let without = run(&["references", "raft/leader-isolated"]);
     assert!(without.err.contains("none of these scenarios has a [swarm]"), "{}", without.err);

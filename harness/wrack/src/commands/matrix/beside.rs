@@ -65,6 +65,7 @@ fn side(case: Case<'_>, seeds: Range<u64>, worst: &mut Exit) -> Result<Side, Fai
         side.recovery_ns = side.recovery_ns.max(metrics::recovery_ns(&run));
         Ok(())
     })?;
+    run::explain(&group);
     *worst = run::worse(*worst, group.standing);
     latencies_ns.sort_unstable();
     side.ok_in_faults = latencies_ns.len() as u64;

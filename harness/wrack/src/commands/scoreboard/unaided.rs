@@ -1,18 +1,18 @@
 //! `wrack scoreboard --unaided`: how fast the general search finds each broken variant.
 //!
-//! A search runs seeds of the general search of a design, until a run shows any anomaly or the time is over. Several
-//! searches from different seeds show how much a result depends on chance.
+//! A search runs seeds of the general search of a design, until the time is over or a run shows an anomaly that the
+//! reference does not show with the same seed. Several searches from different seeds show how much a result depends on chance.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use cpu_time::ThreadTime;
-use wrack_history::{Catalogue as Names, Seed, SmolStr};
+use wrack_history::{Catalogue as Names, Run, Seed, SmolStr};
 use wrack_reports::Unaided;
 use wrack_runner::guide::Guide;
 use wrack_runner::{Case, parallel};
-use wrack_scenario::{SEARCH, Scenario, design_of};
+use wrack_scenario::{Expectation, SEARCH, Scenario, design_of};
 
 use crate::Catalogue;
 use crate::commands::files;
@@ -25,7 +25,7 @@ const APART: u64 = 100_000;
 struct Search {
     runs: u64,
     cpu: Duration,
-    /// The seed of the run with the anomaly, and the codes that it shows.
+    /// The seed of the run with the anomaly, and the codes that only the variant shows.
     found: Option<(Seed, BTreeSet<SmolStr>)>,
 }
 
@@ -55,7 +55,7 @@ pub fn unaided(
     let all: Vec<(Case<'_>, u64)> = searched
         .flat_map(|(case, _)| (0..searches).map(|number| (*case, number * APART)))
         .collect();
-    let found = parallel::map(&all, |(case, first)| search(*case, *first, limit));
+    let found = parallel::map(&all, |(case, first)| search(*case, reference(*case), *first, limit));
     let mut found = found.chunks(searches as usize);
     let row = |(case, not_promised): &(Case<'_>, Vec<String>)| match not_promised.is_empty() {
         true => row(*case, found.next().unwrap_or_default()),
@@ -87,21 +87,35 @@ fn not_promised(case: Case<'_>, directed: &[Scenario]) -> Vec<String> {
     }
 }
 
-fn search(case: Case<'_>, first: u64, limit: Duration) -> Search {
+/// The variant of the general search that the case is compared with: the first correct one.
+fn reference(case: Case<'_>) -> Option<&Expectation> {
+    let correct = case.design.info.variants.iter().find(|variant| !variant.broken)?;
+    case.scenario.variants.iter().find(|one| one.variant == correct.name)
+}
+
+fn search(case: Case<'_>, reference: Option<&Expectation>, first: u64, limit: Duration) -> Search {
     let began = ThreadTime::now();
     let mut guide = Guide::new(first..first + APART, APART, case.scenario.phases.faults_ns);
     let mut runs = 0;
     while let Some(seed) = guide.next(1).pop().filter(|_| began.elapsed() < limit) {
         let scenario = case.scenario.branched(&seed);
-        let (run, states) = Case { scenario: &scenario, ..case }.explore(seed.first);
+        let case = Case { scenario: &scenario, ..case };
+        let (run, states) = case.explore(seed.first);
         runs += 1;
-        let codes: BTreeSet<SmolStr> = run.anomalies().map(|one| one.code.clone()).collect();
+        let mut codes = codes_of(&run);
+        if let Some(variant) = reference.filter(|_| !codes.is_empty()) {
+            codes = &codes - &codes_of(&Case { variant, ..case }.run(seed.first));
+        }
         if !codes.is_empty() {
             return Search { runs, cpu: began.elapsed(), found: Some((seed, codes)) };
         }
         guide.learn(&seed, &states);
     }
     Search { runs, cpu: began.elapsed(), found: None }
+}
+
+fn codes_of(run: &Run) -> BTreeSet<SmolStr> {
+    run.anomalies().map(|anomaly| anomaly.code.clone()).collect()
 }
 
 fn row(case: Case<'_>, searches: &[Search]) -> Unaided {
@@ -121,5 +135,25 @@ fn row(case: Case<'_>, searches: &[Search]) -> Unaided {
         anomalies: codes.into_iter().map(ToString::to_string).collect(),
         not_promised: Vec::new(),
         seed: found.map(|(seed, _)| seed.clone()).min(),
+    }
+}
+
+#[cfg(all(test, feature = "designs"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_anomaly_that_the_reference_shows_too_is_not_credited() {
+        let designs = Catalogue::builtin();
+        let path = PathBuf::from("search/failover");
+        let scenario = &files::scenarios(&[path], &designs.names()).unwrap()[0];
+        let variant = scenario.variants.iter().find(|one| one.variant == "replica_as_authority");
+        let case = Case { scenario, design: designs.of(scenario), variant: variant.unwrap() };
+        assert_eq!(reference(case).unwrap().variant, "reference");
+        let found = search(case, reference(case), 0, Duration::from_secs(10));
+        assert!(found.found.unwrap().1.contains("LIN"));
+        // A reference with the same bug.
+        let alike = search(case, variant, 0, found.cpu);
+        assert!(alike.runs > 0 && alike.found.is_none());
     }
 }

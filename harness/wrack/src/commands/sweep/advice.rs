@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use wrack_history::catalogue::{Catalogue, DesignInfo, ParameterKind};
+use wrack_history::setting::percent;
 use wrack_runner::swarm::kind_of;
 use wrack_runner::sweep::GroupReport;
 use wrack_scenario::Scenario;
@@ -29,6 +30,13 @@ pub fn advice(scenario: &Scenario, group: &GroupReport, catalogue: &Catalogue) -
         list("the faults", swarm.faults.iter().map(|kind| kind.as_str())),
         list("the parameters", parameters)
     );
+    if scenario.vary_per_million > 0 {
+        let share = percent(scenario.vary_per_million);
+        let _ = writeln!(
+            text,
+            "  also other settings of clients, workload, network and disk, in {share} of the seeds"
+        );
+    }
     let situations = group.sometimes.iter().filter(|(_, seeds)| **seeds == 0);
     let missed: Vec<String> = situations.map(|(name, _)| format!("\"{name}\"")).collect();
     let had_effect =

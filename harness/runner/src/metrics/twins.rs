@@ -1,0 +1,412 @@
+//! Compares every metric with a plain second computation from history and facts.
+//!
+//! The twins follow the definitions in the catalogue, and share no code with metrics or checkers.
+
+mod runs;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use wrack_history::duration::MILLISECOND;
+use wrack_history::{Fact, FactRecord, NodeIndex, Operation, Outcome, Run, SmolStr, Value};
+
+const DEADLINE_NS: u64 = 60 * MILLISECOND;
+
+/// A run with all of its facts, and the quantile to compute, in millionths.
+struct Twin<'a> {
+    run: &'a Run,
+    facts: &'a [FactRecord],
+    quantile: u32,
+}
+
+/// The facts that match a pattern, each as a value.
+macro_rules! facts {
+    ($twin:expr, $record:ident @ $pattern:pat => $value:expr) => {
+        Vec::from_iter($twin.facts.iter().filter_map(|$record| match &$record.fact {
+            $pattern => Some($value),
+            _ => None,
+        }))
+    };
+}
+
+fn share(part: usize, whole: usize) -> Option<u64> {
+    (whole > 0).then(|| (part * 1_000_000 / whole) as u64)
+}
+
+fn per_hundred(part: u64, whole: usize) -> Option<u64> {
+    (whole > 0).then(|| (100 * part).div_ceil(whole as u64))
+}
+
+fn changes(operation: &Operation) -> bool {
+    match operation.function.as_str() {
+        "txn" => operation
+            .argument
+            .as_list()
+            .unwrap()
+            .iter()
+            .any(|one| one.as_list().unwrap()[0] != "r".into()),
+        function => !["read", "poll"].contains(&function),
+    }
+}
+
+fn is_refused(operation: &Operation) -> bool {
+    operation.result == Value::Bool(false)
+}
+
+fn is_before(one: &Operation, other: &Operation) -> bool {
+    one.is_ok() && one.complete.index < other.invoke.index
+}
+
+impl Twin<'_> {
+    /// The number that the metric must have; `None` if the run has no data for it.
+    fn number(&self, metric: &str) -> Option<u64> {
+        let all = &self.run.history.operations;
+        let ok = || all.iter().filter(|one| one.is_ok());
+        let reads = facts!(self, _one @ Fact::CacheRead { hit, .. } => *hit);
+        let hits = reads.iter().filter(|hit| **hit).count();
+        match metric {
+            "availability" => share(ok().count(), all.len()),
+            "backlog" => self.backlog(),
+            "backlog-age" => {
+                self.at(self.queued().iter().map(|(_, ns, taken)| self.or_end(*taken) - ns))
+            }
+            "cache-hits" => share(hits, reads.len()),
+            "conflicts" => self.conflicts(),
+            "convergence" => self.convergence(),
+            "db-reads" => per_hundred((reads.len() - hits) as u64, reads.len()),
+            "dual-belief" => self.time_with_leaders(|count| count > 1),
+            "duplicate-effects" => self.duplicates(),
+            "event-lag" => self.event_lag(),
+            "event-lag-as-seen" => self
+                .at(facts!(self, _one @ Fact::Processed { lag_ns, .. } => (*lag_ns).max(0) as u64)),
+            "latency" => self.at(ok().map(|one| one.complete.ns - one.invoke.ns)),
+            "leader-churn" => (self.terms().len() as u64).checked_sub(1),
+            "leaderless" => self.time_with_leaders(|count| count == 0),
+            "reconciler-backlog" => self.reconciler_backlog(),
+            "reconciliation" => self.reconciliation(),
+            "recovery" => self.recovery(),
+            "replica-lag" => self.replica_lag(),
+            "replica-lag-positions" => self.replica_lag_positions(),
+            "retry-amplification" => {
+                let attempts = |one: &Operation| {
+                    one.details.as_ref().and_then(|one| one.attempts).unwrap_or(1)
+                };
+                per_hundred(all.iter().map(attempts).sum::<u32>().into(), all.len())
+            }
+            "siblings" => self.siblings(),
+            "silent-drops" => {
+                self.is_causal().then(|| (self.lost(false).len() - self.lost(true).len()) as u64)
+            }
+            "stale-hits" => share(self.stale_hits(), hits),
+            "staleness" => self.staleness(),
+            "write-amplification" => {
+                per_hundred(self.run.writes, ok().filter(|one| changes(one)).count())
+            }
+            "write-success" => self.write_success(),
+            other => panic!("the metric {other} has no twin"),
+        }
+    }
+
+    /// The smallest value that at least the quantile of all values do not exceed.
+    fn at(&self, values: impl IntoIterator<Item = u64>) -> Option<u64> {
+        let mut values = Vec::from_iter(values);
+        values.sort_unstable();
+        let is_enough = |count: usize| count * 1_000_000 >= values.len() * self.quantile as usize;
+        (1..=values.len()).find(|count| is_enough(*count)).map(|count| values[count - 1])
+    }
+
+    fn or_end(&self, ns: Option<u64>) -> u64 {
+        ns.unwrap_or(self.run.phases.end_ns)
+    }
+
+    fn promises(&self, code: &str) -> bool {
+        self.run.judgements.iter().any(|judgement| judgement.code == code)
+    }
+
+    fn is_causal(&self) -> bool {
+        self.run.scenario_source.contains("causal")
+    }
+
+    fn of_key<'a>(&'a self, key: &'a SmolStr) -> impl Iterator<Item = &'a Operation> {
+        self.run.history.operations.iter().filter(move |one| one.key == *key)
+    }
+
+    fn final_reads(&self) -> impl Iterator<Item = &Operation> {
+        let clients = &self.run.nodes[self.run.nodes.len() - self.run.clients as usize..];
+        let is_final = |one: &&Operation| clients[one.session as usize].starts_with("final");
+        self.run.history.operations.iter().filter(is_final).filter(|one| one.is_ok())
+    }
+
+    /// The acknowledged writes of registers and sets that a final read lacks.
+    fn lost(&self, causally: bool) -> BTreeSet<u64> {
+        let mut lost = BTreeSet::new();
+        for read in self.final_reads() {
+            let kept = self
+                .of_key(&read.key)
+                .find(|one| one.function == "write" && one.argument == read.result);
+            let is_lost = |write: &&Operation| match (write.function.as_str(), kept) {
+                ("add", _) => !read.result.as_list().unwrap_or_default().contains(&write.argument),
+                ("write", Some(kept)) if causally => self.knew(write, kept),
+                ("write", Some(kept)) => is_before(kept, write),
+                ("write", None) => read.result.is_nil(),
+                _ => false,
+            };
+            lost.extend(
+                self.of_key(&read.key).filter(|one| one.is_ok()).filter(is_lost).map(|one| one.id),
+            );
+        }
+        lost
+    }
+
+    /// Whether each replica that accepted the write had the other one before.
+    fn knew(&self, write: &Operation, other: &Operation) -> bool {
+        let all = facts!(self, one @ Fact::Delivered { updates, .. } => updates.iter().map(|update| (one.node, *update)));
+        let all = Vec::from_iter(all.into_iter().flatten());
+        let mut accepted = all.iter().filter(|(_, one)| one.operation == write.id);
+        let first = |node, id| all.iter().position(|(at, one)| *at == node && one.operation == id);
+        accepted.all(|(_, one)| {
+            first(one.origin, other.id).is_some_and(|had| Some(had) < first(one.origin, write.id))
+        })
+    }
+
+    fn write_success(&self) -> Option<u64> {
+        let all = self.run.history.operations.iter();
+        let writes = Vec::from_iter(all.filter(|one| changes(one) && !is_refused(one)));
+        let ok = writes.iter().filter(|one| one.is_ok()).count();
+        // Each increment adds 1.
+        let lacking = self.final_reads().map(|read| {
+            let added =
+                self.of_key(&read.key).filter(|one| one.function == "increment" && one.is_ok());
+            added.count().saturating_sub(read.result.as_integer().unwrap_or(0) as usize)
+        });
+        let lost = self.lost(self.is_causal()).len() + lacking.sum::<usize>();
+        share(ok - if self.promises("LOST") { lost } else { 0 }, writes.len())
+    }
+
+    fn siblings(&self) -> Option<u64> {
+        let is_register = self.run.history.operations.iter().any(|one| one.function == "write");
+        let values =
+            self.final_reads().filter_map(|read| Some(read.result.as_list()?.len() as u64));
+        values.max().filter(|_| is_register && self.promises("CRDT"))
+    }
+
+    fn convergence(&self) -> Option<u64> {
+        let all =
+            facts!(self, one @ Fact::Delivered { updates, .. } => (one.node, one.ns, updates));
+        let names = BTreeSet::from_iter(all.iter().flat_map(|(.., updates)| updates.iter()));
+        let spread = names.into_iter().map(|name| {
+            let first =
+                |node| all.iter().find(|(at, _, updates)| *at == node && updates.contains(name));
+            let times = Vec::from_iter(
+                (0..self.run.nodes.len() as NodeIndex).filter_map(first).map(|one| one.1),
+            );
+            times.iter().max().unwrap() - times.iter().min().unwrap()
+        });
+        self.at(spread).filter(|_| self.promises("SEC"))
+    }
+
+    fn staleness(&self) -> Option<u64> {
+        let effects = facts!(self, _one @ Fact::Effect { key, value, position, .. } => ((key, value), *position));
+        let effects = BTreeMap::from_iter(effects);
+        let version = |key, value| effects.get(&(key, value)).copied().unwrap_or(0);
+        let writes =
+            self.run.history.operations.iter().filter(|one| one.is_ok() && one.function == "write");
+        let times = writes.filter_map(|write| {
+            let reads = Vec::from_iter(
+                self.of_key(&write.key).filter(|one| one.is_ok() && one.function == "read"),
+            );
+            let last = reads.last().filter(|last| is_before(write, last))?;
+            let older = reads.iter().rfind(|read| {
+                version(&read.key, &read.result) < version(&write.key, &write.argument)
+            });
+            let until_ns = older.map_or(0, |read| {
+                if read.id == last.id { self.run.phases.end_ns } else { read.invoke.ns }
+            });
+            Some(until_ns.saturating_sub(write.complete.ns))
+        });
+        self.at(times).filter(|_| self.promises("STALE"))
+    }
+
+    fn stale_hits(&self) -> usize {
+        let is_stale = |(place, record): &(usize, &FactRecord)| {
+            let Fact::CacheRead { operation, hit: true } = record.fact else { return false };
+            let read = self.run.history.operations.iter().find(|one| one.id == operation).unwrap();
+            let before = Twin { facts: &self.facts[..*place], ..*self };
+            let effects = facts!(before, _one @ Fact::Effect { key, value, position, .. } => (key, position, value));
+            let newest = effects.into_iter().filter(|(key, ..)| **key == read.key).max();
+            read.outcome == Outcome::Ok && newest.is_some_and(|(.., value)| *value != read.result)
+        };
+        self.facts.iter().enumerate().filter(is_stale).count()
+    }
+
+    fn conflicts(&self) -> Option<u64> {
+        let all = facts!(self, _one @ Fact::Compared { base, found, accepted, .. } => (base != found, *accepted));
+        let conflicting = Vec::from_iter(all.into_iter().filter(|(is_old, _)| *is_old));
+        share(conflicting.iter().filter(|(_, accepted)| !accepted).count(), conflicting.len())
+    }
+
+    fn duplicates(&self) -> Option<u64> {
+        let effects = BTreeSet::from_iter(
+            facts!(self, _one @ Fact::Effect { operation, position, .. } => (operation, position)),
+        );
+        let operations = BTreeSet::from_iter(effects.iter().map(|(operation, _)| operation));
+        share(effects.len() - operations.len(), effects.len())
+    }
+
+    fn recovery(&self) -> Option<u64> {
+        self.at(self.run.faults.iter().filter_map(|fault| fault.injected_ns).map(|from_ns| {
+            let later = self.run.history.operations.iter().filter(|one| one.invoke.ns >= from_ns);
+            let writes = later.filter(|one| one.is_ok() && changes(one) && !is_refused(one));
+            self.or_end(writes.map(|one| one.complete.ns).min()) - from_ns
+        }))
+    }
+
+    /// From when until when a node considered itself leader, for each of its terms.
+    fn terms(&self) -> Vec<(u64, u64)> {
+        let end_ns = self.run.phases.quiet_end_ns;
+        let mut terms = Vec::new();
+        for node in 0..self.run.nodes.len() as NodeIndex {
+            let own = self.facts.iter().filter(|one| one.node == node && one.ns <= end_ns);
+            let mut beliefs = Vec::from_iter(own.filter_map(|one| match &one.fact {
+                Fact::Role { role, epoch } => {
+                    Some((one.ns, ["leader", "owner"].contains(&role.as_str()).then_some(*epoch)))
+                }
+                Fact::Crashed | Fact::Booted { .. } => Some((one.ns, None)),
+                _ => None,
+            }));
+            beliefs.dedup_by_key(|(_, epoch)| *epoch);
+            beliefs.push((end_ns, None));
+            terms.extend(
+                beliefs
+                    .windows(2)
+                    .filter(|pair| pair[0].1.is_some())
+                    .map(|pair| (pair[0].0, pair[1].0)),
+            );
+        }
+        terms
+    }
+
+    fn time_with_leaders(&self, counts: fn(usize) -> bool) -> Option<u64> {
+        let terms = self.terms();
+        let times =
+            terms.iter().flat_map(|(from, to)| [*from, *to]).chain([self.run.phases.quiet_end_ns]);
+        let times = Vec::from_iter(BTreeSet::from_iter(times));
+        let leaders =
+            |ns: u64| terms.iter().filter(|(from, to)| (*from..*to).contains(&ns)).count();
+        let spans = times.windows(2).filter(|span| counts(leaders(span[0])));
+        (!terms.is_empty()).then(|| spans.map(|span| span[1] - span[0]).sum())
+    }
+
+    /// Each event of a queue: its operation, when it was queued, and when it was taken.
+    fn queued(&self) -> Vec<(u64, u64, Option<u64>)> {
+        let queued =
+            facts!(self, one @ Fact::Queued { queue, operation } => ((queue, *operation), one.ns));
+        let taken =
+            facts!(self, one @ Fact::Taken { queue, operation } => ((queue, *operation), one.ns));
+        let taken = BTreeMap::from_iter(taken.into_iter().rev());
+        let first = BTreeMap::from_iter(queued.into_iter().rev());
+        first.into_iter().map(|(event, ns)| (event.1, ns, taken.get(&event).copied())).collect()
+    }
+
+    fn backlog(&self) -> Option<u64> {
+        let events = self.queued();
+        (!events.is_empty())
+            .then(|| events.iter().filter(|(.., taken)| taken.is_none()).count() as u64)
+    }
+
+    /// When each position of the base first took effect.
+    fn base(&self) -> BTreeMap<u64, u64> {
+        facts!(self, one @ Fact::Effect { position, .. } => (*position, one.ns))
+            .into_iter()
+            .rev()
+            .collect()
+    }
+
+    /// For each copy, and each change of the base in order: when it was made, and when it was applied.
+    fn copies(&self) -> Vec<Vec<(u64, Option<u64>)>> {
+        self.arrivals(
+            &facts!(self, one @ Fact::Derived { offset, .. } => (one.node, *offset, one.ns)),
+        )
+    }
+
+    /// The same for read replicas.
+    fn replicas(&self) -> Vec<Vec<(u64, Option<u64>)>> {
+        self.arrivals(
+            &facts!(self, one @ Fact::Replicated { position } => (one.node, *position, one.ns)),
+        )
+    }
+
+    fn arrivals(&self, reports: &[(NodeIndex, u64, u64)]) -> Vec<Vec<(u64, Option<u64>)>> {
+        let (base, nodes) =
+            (self.base(), BTreeSet::from_iter(reports.iter().map(|(node, ..)| *node)));
+        let applied = |node, position| {
+            reports.iter().find(|one| one.0 == node && one.1 >= position).map(|one| one.2)
+        };
+        let of_node =
+            |node| base.iter().map(|(position, ns)| (*ns, applied(node, *position))).collect();
+        nodes.into_iter().map(of_node).collect()
+    }
+
+    fn event_lag(&self) -> Option<u64> {
+        let copies = self.copies().concat();
+        if !copies.is_empty() {
+            return self
+                .at(copies.iter().map(|(ns, applied)| self.or_end(*applied).saturating_sub(*ns)));
+        }
+        let effects = facts!(self, one @ Fact::Effect { operation, .. } => (*operation, one.ns));
+        self.at(self.queued().into_iter().map(|(operation, ns, taken)| {
+            let effect = effects.iter().find(|(of, _)| *of == operation).map(|(_, at)| *at);
+            self.or_end(effect.filter(|at| *at >= ns).or(taken)) - ns
+        }))
+    }
+
+    fn reconciliation(&self) -> Option<u64> {
+        let mut events = self.copies().concat();
+        if events.is_empty() {
+            events.extend(self.queued().into_iter().map(|(_, ns, taken)| (ns, taken)));
+        }
+        events.retain(|(ns, _)| ns + DEADLINE_NS <= self.run.phases.end_ns);
+        share(
+            events
+                .iter()
+                .filter(|(ns, done)| done.is_some_and(|at| at <= ns + DEADLINE_NS))
+                .count(),
+            events.len(),
+        )
+    }
+
+    fn reconciler_backlog(&self) -> Option<u64> {
+        let (end_ns, changes) = (self.run.phases.quiet_end_ns, self.copies().concat());
+        let pending =
+            changes.iter().filter(|(ns, at)| *ns <= end_ns && at.is_none_or(|at| at > end_ns));
+        (!changes.is_empty()).then(|| pending.count() as u64)
+    }
+
+    /// At each change and for each of these copies: its time, and the times of the earlier changes that it lacks.
+    fn lacking(copies: &[Vec<(u64, Option<u64>)>]) -> Vec<(u64, Vec<u64>)> {
+        let at_change = |changes: &[(u64, Option<u64>)], place: usize| {
+            let now_ns = changes[place].0;
+            let lacking = changes[..place].iter().filter(|(_, at)| at.is_none_or(|at| at > now_ns));
+            (now_ns, lacking.map(|(ns, _)| *ns).collect())
+        };
+        copies
+            .iter()
+            .flat_map(|changes| (0..changes.len()).map(move |place| at_change(changes, place)))
+            .collect()
+    }
+
+    fn replica_lag(&self) -> Option<u64> {
+        let ages = Self::lacking(&self.copies())
+            .into_iter()
+            .map(|(ns, lacking)| lacking.first().map_or(0, |oldest| ns - oldest));
+        let lags =
+            self.replicas().concat().into_iter().map(|(ns, at)| self.or_end(at).saturating_sub(ns));
+        self.at(ages).or(self.at(lags))
+    }
+
+    fn replica_lag_positions(&self) -> Option<u64> {
+        let of = |copies: Vec<_>| {
+            self.at(Self::lacking(&copies).into_iter().map(|(_, lacking)| lacking.len() as u64))
+        };
+        of(self.copies()).or(of(self.replicas()))
+    }
+}

@@ -1,0 +1,140 @@
+//! The runs on which metrics and twins are compared.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use wrack_history::catalogue::ParameterKind;
+use wrack_history::{FactRecord, Run};
+use wrack_scenario::{Bound, Objective};
+
+use super::{DEADLINE_NS, Twin};
+use crate::Catalogue;
+use crate::execute::Order;
+use crate::judge::{describe, judge, promises};
+use crate::metrics::{ALL, Counted, observe};
+
+const CUT: &str = "kind = 'partition'\ntarget = { count = 1 }\nat = '700ms'\nfor = '1s'";
+const REGISTER: &str = "name = 'register'\nmix = { read = 1, write = 1 }";
+
+/// Design, variant, workload and fault of the runs.
+const RUNS: &[[&str; 4]] = &[
+    [
+        "name = 'raft'\nnodes = 3",
+        "reference",
+        "name = 'register'",
+        "kind = 'partition'\ntarget = { role = 'leader' }\nat = '700ms'\nfor = '1s'",
+    ],
+    [
+        "name = 'raft'\nnodes = 3",
+        "reference",
+        REGISTER,
+        "kind = 'crash'\ntarget = { role = 'leader' }\nat = '700ms'\nfor = '100ms'\nevery = '600ms'\ntimes = 2",
+    ],
+    ["name = 'cache'", "no_invalidation", REGISTER, CUT],
+    [
+        "name = 'projection'",
+        "reference",
+        REGISTER,
+        "kind = 'partition'\ntarget = 'projection-1'\nat = '700ms'\nfor = '1500ms'",
+    ],
+    [
+        "name = 'projection'",
+        "no_resync",
+        REGISTER,
+        "kind = 'partition'\ntarget = 'projection-1'\nat = '700ms'\nfor = '1s'",
+    ],
+    [
+        "name = 'replicas'",
+        "reference",
+        REGISTER,
+        "kind = 'replica-lag'\ntarget = { some = 'all' }\nat = '700ms'\nfor = '1s'",
+    ],
+    [
+        "name = 'outbox'",
+        "dead_relay",
+        "name = 'append-set'",
+        "kind = 'failpoint'\npoint = 'outbox.claimed'\nat = '700ms'\nfor = '1s'",
+    ],
+    ["name = 'outbox'\nactive = 3", "unclaimed_relays", "name = 'append-set'", CUT],
+    ["name = 'optimistic-lock'", "reference", "name = 'counter'\nkeys = 1", CUT],
+    ["name = 'optimistic-lock'", "blind_rmw", "name = 'counter'\nkeys = 1", CUT],
+    [
+        "name = 'write-through'",
+        "cache_only_write",
+        "name = 'append-set'\nkeys = 2",
+        "kind = 'eviction'\nat = '1800ms'",
+    ],
+    ["name = 'crdt'\nobjects = 'register'", "reference", REGISTER, CUT],
+    [
+        "name = 'last-writer-wins'\n[[guarantee]]\ncode = 'LOST'\norder = 'causal'",
+        "wall_clock_lww",
+        REGISTER,
+        "kind = 'clock-step'\ntarget = { count = 1 }\noffset = '20s'\nat = '700ms'\nfor = '1s'",
+    ],
+    [
+        "name = 'last-writer-wins'\n[[guarantee]]\ncode = 'LOST'\norder = 'causal'",
+        "reference",
+        "name = 'register'\nmix = { write = 1 }\nkeys = 20\noperations = 100",
+        "kind = 'clock-step'\ntarget = { count = 1 }\noffset = '20s'\nat = '100ms'\nfor = '2s'\n[network]\npeer_latency = '600ms'",
+    ],
+    ["name = 'snapshot-store'", "reference", "name = 'transactions-lists'", CUT],
+];
+
+/// A run of two and a half seconds, and all of its facts.
+fn run(
+    [design, variant, workload, fault]: &[&str; 4],
+    catalogue: &Catalogue,
+) -> (Run, Vec<FactRecord>) {
+    let text = format!(
+        "title = 't'\nstory = 's'\nhypothesis = 'h'\n[design]\n{design}\n[variants.{variant}]\nexpect = 'valid'\n\
+         [workload]\n{workload}\nrate = '80/s'\n[[fault]]\n{fault}\n\
+         [phases]\nfaults = '2300ms'\nquiet = '200ms'\nbeyond_model = true\n"
+    );
+    let scenario = wrack_scenario::read("twin", &text, &catalogue.names());
+    let scenario = scenario.unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let entry = catalogue.of(&scenario);
+    let promises = promises(&scenario, entry);
+    let order = Order::of(&scenario, entry, scenario.variants.last().unwrap(), 1, &[]);
+    let mut execution = (entry.execute)(&order);
+    let facts = execution.recording.facts.clone();
+    let judgements = judge(&order, &promises, &mut execution);
+    (describe(&order, execution, judgements), facts)
+}
+
+#[test]
+fn every_metric_agrees_with_its_twin() {
+    let catalogue = Catalogue::builtin();
+    let (mut differences, mut numbers) = (Vec::new(), BTreeMap::<&str, BTreeSet<u64>>::new());
+    for (run, facts) in RUNS.iter().map(|parts| run(parts, &catalogue)) {
+        let counted = Counted::new(&run, &facts);
+        for (info, quantile) in ALL.iter().flat_map(|info| [(info, 500_000), (info, 950_000)]) {
+            let objective = Objective {
+                metric: info.name.into(),
+                function: None,
+                deadline_ns: Some(DEADLINE_NS),
+                quantile_per_million: quantile,
+                bound: Bound::AtMostCount(0),
+                slices: None,
+            };
+            let measured = observe(&objective, &run, &counted).measured(false);
+            let measured = measured.filter(|one| one.events > 0).map(|one| one.number);
+            let twin = Twin { run: &run, facts: &facts, quantile }.number(info.name);
+            // Histograms round a time up, by at most a hundredth.
+            let slack = if matches!(info.kind, ParameterKind::Duration) {
+                twin.unwrap_or(0) / 100 + 1
+            } else {
+                0
+            };
+            if measured < twin || measured > twin.map(|twin| twin + slack) {
+                let (design, variant) = (&run.design, &run.variant);
+                differences.push(format!(
+                    "{} of {design} {variant} at {quantile}: {measured:?}, twin {twin:?}",
+                    info.name
+                ));
+            }
+            numbers.entry(info.name).or_default().extend(twin);
+        }
+    }
+    let trivial = numbers.iter().filter(|(_, numbers)| numbers.iter().all(|one| *one == 0));
+    differences.extend(trivial.map(|(name, _)| format!("no run tests {name}")));
+    assert!(differences.is_empty(), "{}", differences.join("\n"));
+}
