@@ -77,8 +77,8 @@ pub use isolation::anomalies::ANOMALIES;
 pub use isolation::names::level_named;
 pub use isolation::{Levels, is_transactional, level_names, levels, levels_beside};
 pub use linearizability::{KeyVerdict, Witness, is_linearizable, verdicts, witnesses};
-pub use timing::Timing;
 pub use lost::LOST_WRITES;
+pub use timing::Timing;
 
 /// Tests use the random histories and the reference of `examples/exhaustive`.
 #[cfg(test)]
