@@ -38,7 +38,9 @@ cargo_test() {
 }
 
 gate() {
-    sed -E "s/^(seeds = (\"0\.\.)?)20/\1$seeds/" ci/gate.toml >"$scratch/gate.toml"
+    # The minimum of operations is that of all seeds together.
+    sed -E "s/^(seeds = (\"0\.\.)?)20/\1$seeds/; s/^(ok_operations = )1000/\1$((50 * seeds))/" \
+        ci/gate.toml >"$scratch/gate.toml"
     "$wrack" gate scenarios --policy "$scratch/gate.toml" --out "$artifacts/gate"
 }
 

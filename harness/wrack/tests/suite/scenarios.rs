@@ -10,31 +10,20 @@ fn json(words: &[&str]) -> serde_json::Value {
     serde_json::from_str(&ran.out).unwrap_or_else(|_| panic!("exit {}: {}", ran.code, ran.err))
 }
 
-/// Runs all scenarios with three seeds. `ci/test.sh --all` runs the gate with 20.
-#[test]
-fn every_variant_of_every_scenario_is_as_expected() {
-    let folder = tempfile::tempdir().unwrap();
-    let out = folder.path().to_str().unwrap();
-    let words = ["run", "scenarios", "--seeds", "0..3", "--variant", "all", "--keep", "none"];
-    let json = json(&[&words[..], &["--format", "json", "--out", out]].concat());
-    let runs = json["runs"].as_array().unwrap();
-    assert!(runs.len() >= 30);
-    for one in runs {
-        assert_eq!(one["as_expected"], true, "{one:#}");
-    }
-}
-
 /// `scenarios/HASHES` contains the trace hash of every variant with seed 0. The hashes change if a change to the
 /// engine, a design or a scenario changes the events of a run. If that is intended, accept the new hashes with
 /// `WRACK_BLESS=1 cargo test -p wrack scenarios`. This also increments the revision that results contain.
+///
+/// `ci/test.sh` runs more seeds through the gate.
 #[test]
-fn trace_hashes_are_the_golden_ones() {
+fn every_variant_is_as_expected_and_has_its_golden_trace_hash() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().to_str().unwrap();
     let words = ["run", "scenarios", "--variant", "all", "--keep", "none", "--format", "json"];
     let json = json(&[&words[..], &["--out", out]].concat());
     let mut hashes = String::new();
     for one in json["runs"].as_array().unwrap() {
+        assert_eq!(one["as_expected"], true, "{one:#}");
         let text = |field: &str| one[field].as_str().unwrap().to_owned();
         writeln!(hashes, "{} {} {}", text("trace_hash"), text("scenario"), text("variant"))
             .unwrap();
