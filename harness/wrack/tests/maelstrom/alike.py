@@ -1,4 +1,4 @@
-"""A node that relies on how Maelstrom behaves. Its arguments name its workload, and its habits or defects."""
+"""A node that relies on how Maelstrom behaves. Arguments name its workload, habits and defects."""
 
 import json
 import sys
@@ -58,9 +58,7 @@ def log(body: Body) -> Body:
         return {"type": "error", "code": code} if code else {}
     if "hesitates" in habits and count("poll") % 4:
         return {"msgs": None}
-    found = {
-        key: store.get(int(key), [])[at : at + 2] for key, at in body["offsets"].items()
-    }
+    found = {key: store.get(int(key), [])[at : at + 2] for key, at in body["offsets"].items()}
     if "mixes-logs" in habits:
         found = dict.fromkeys(found, next(iter(found.values())))
     return {"msgs": found}
