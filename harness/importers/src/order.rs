@@ -89,7 +89,11 @@ fn in_turn(at: usize) -> [u32; 2] {
 /// file shows it if it lists the newest operation first. If it has no order at all, each of them
 /// lies inside the previous one, so that they are concurrent.
 fn turns(operations: &[Operation]) -> Vec<[u32; 2]> {
-    let span = |operation: &Operation| (operation.invoke.ns, operation.complete.ns);
+    // A client can give up an operation at once, and begin the next one at the same time.
+    let span = |one: &Operation| match one.complete {
+        Moment::NEVER => (one.invoke.ns, one.invoke.ns),
+        complete => (one.invoke.ns, complete.ns),
+    };
     let (mut last, mut ascends, mut descends) = (FxHashMap::default(), false, false);
     for operation in operations {
         let next = span(operation);

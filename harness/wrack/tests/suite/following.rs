@@ -104,13 +104,13 @@ fn table(acts: &[Act]) -> String {
     text
 }
 
-/// The lines that the page on recording teaches.
+/// The lines that the page on recording teaches, with a unit, because such small times could have any.
 fn recorded(acts: &[Act]) -> String {
     let line = |act: &Act, kind: &str, value: Json, time: u64| {
         let (Act { client, key, f, .. }, time) = (act, time * MILLISECOND);
         let fields =
             format!("\"process\":{client},\"f\":\"{f}\",\"key\":\"k{key}\",\"value\":{value}");
-        format!("{{\"type\":\"{kind}\",{fields},\"time\":{time}}}\n")
+        format!("{{\"type\":\"{kind}\",{fields},\"time_ns\":{time}}}\n")
     };
     let lines = |act| {
         line(act, "invoke", Act::argument(act), act.begin)
@@ -199,6 +199,20 @@ fn each_format_gets_the_verdict_of_trying_every_order() {
             }
         }
     }
+}
+
+#[test]
+fn a_client_can_give_up_and_go_on_at_the_same_time() {
+    let (gives_up, reads, later) = ("0,write,1,5,\n", "0,read,1,5,5\n", "0,read,1,5,9\n");
+    let (before, other) = ("0,write,2,1,2\n", "1,read,2,3,4\n");
+    let orders: [&[&str]; 4] = [
+        &[before, other, gives_up, reads],
+        &[before, other, gives_up, reads, later],
+        &[later, reads, gives_up, other, before],
+        &[reads, before, later, gives_up, other],
+    ];
+    let texts = orders.map(|rows| format!("process,f,value,start_ms,end_ms\n{}", rows.concat()));
+    assert_eq!(verdicts(&texts, &[]), [Verdict::Valid; 4]);
 }
 
 #[test]
