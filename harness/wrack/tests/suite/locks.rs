@@ -80,13 +80,15 @@ fn an_attempt_that_returns_false_has_no_effect() {
 }
 
 #[test]
-fn fencing_tokens_are_judged_or_named_as_not_judged() {
+fn fencing_tokens_are_judged_or_refused() {
     let rows = |second: i64| format!("1 lock a 0 8, 1 unlock a 10 -, 2 lock a 20 {second}");
     says(&lock(&rows(9), ""), 0, "the model is lock");
     for second in [8, 2, 0, -1] {
         says(&lock(&rows(second), ""), 1, &format!("received the fencing token {second}"));
     }
-    says(&lock(&rows(2), "mutex"), 0, "--model lock judges them as fencing tokens");
+    let refused = lock(&rows(2), "mutex");
+    assert_eq!(refused.code, 65, "{}", refused.out);
+    assert!(refused.err.contains("--field ignore=acquire.result"), "{}", refused.err);
 }
 
 /// 2,000 operations of 8 clients on a correct server, of which every 37th times out. `answer`
