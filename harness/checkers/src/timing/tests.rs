@@ -156,6 +156,11 @@ impl Case {
         })
     }
 
+    /// Without a read, guarantees about reads are unknown.
+    fn has_reads(&self) -> bool {
+        (0..self.acts.len()).any(|at| !self.acts[at].writes && self.is_possible(at))
+    }
+
     /// The same acts of each client, at times at which no two of them touch.
     fn apart(&self) -> Self {
         let timed = |(act, at): (&Act, i64)| Act { begin: 2 * at, end: 2 * at + 1, ..*act };
@@ -206,7 +211,11 @@ fn bounded_staleness_is_that_of_trying_every_order() {
     let settings = Settings::default().with("bound", Setting::Duration(MILLISECOND));
     agree(6_000, true, |case| {
         let precedes = |one, other| case.is_certain_within(1, one, other);
-        (case.judged("register", &["DELTA"], &settings), case.has_order(&precedes, 0, [0; 2]))
+        let verdict = match case.judged("register", &["DELTA"], &settings) {
+            Verdict::Unknown if !case.has_reads() => Verdict::Valid,
+            verdict => verdict,
+        };
+        (verdict, case.has_order(&precedes, 0, [0; 2]))
     });
 }
 
@@ -228,10 +237,8 @@ fn session_guarantees_are_those_of_all_pairs() {
         let order = Setting::Choice(if acknowledged { "acknowledged" } else { "any" }.into());
         let settings = Settings::default().with("order", order);
         agree(4_000, true, |case| {
-            let has_reads =
-                (0..case.acts.len()).any(|at| !case.acts[at].writes && case.is_possible(at));
             let verdict = match case.judged("register", codes, &settings) {
-                Verdict::Unknown if !has_reads => Verdict::Valid,
+                Verdict::Unknown if !case.has_reads() => Verdict::Valid,
                 verdict => verdict,
             };
             (verdict, case.keeps(codes, acknowledged))
