@@ -107,7 +107,8 @@ fn turns(operations: &[Operation]) -> Vec<[u32; 2]> {
     }
     let key = |at: &usize| (span(&operations[*at]), operations[*at].process);
     let mut order: Vec<usize> = (0..operations.len()).rev().collect();
-    order.sort_by_key(key);
+    // Without any order in the file, an operation that never ends may have been the first.
+    order.sort_by_key(|at| (key(at), ascends && operations[*at].complete != Moment::NEVER));
     let (mut turns, mut first) = (vec![[0; 2]; operations.len()], 0);
     for equal in order.chunk_by(|one, next| key(one) == key(next)) {
         let last = 2 * (first + equal.len()) - 1;

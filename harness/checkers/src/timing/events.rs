@@ -137,4 +137,14 @@ fn untie(tick: &mut [Event], operations: &[Operation]) {
             instants.sort_by_key(|event| event.completes);
         }
     }
+    // The client may have given up an operation without an end at once, and begun others after it.
+    for at in 0..tick.len() {
+        let open = of(&tick[at]);
+        let follows = |event: &Event| is_instant(event) && of(event).invoke > open.invoke;
+        if open.complete == Moment::NEVER
+            && let Some(next) = tick[..at].iter().position(follows)
+        {
+            tick[next..=at].rotate_right(1);
+        }
+    }
 }

@@ -4,6 +4,9 @@ use wrack_history::check::Assumption;
 use wrack_history::{Operation, Value};
 use wrack_sequential::{Model, Specification};
 
+/// Number of results of each function that are tried on the model.
+const SAMPLE: usize = 100;
+
 /// Lists the functions whose results the model ignores.
 pub(super) fn ignored(
     operations: &[Operation],
@@ -16,7 +19,12 @@ pub(super) fn ignored(
             None => answered.push((operation, 1)),
         }
     }
-    answered.retain(|(operation, _)| !is_read(operation, specification));
+    // A single result can mean the same as none, as the 0 of a counter does.
+    answered.retain(|(first, _)| {
+        let same =
+            operations.iter().filter(|one| one.function == first.function && has_result(one));
+        !same.take(SAMPLE).any(|operation| is_read(operation, specification))
+    });
     let functions: Vec<String> = answered
         .iter()
         .map(|(operation, count)| format!("{} ({count})", operation.function))

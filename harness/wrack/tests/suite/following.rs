@@ -204,11 +204,12 @@ fn each_format_gets_the_verdict_of_trying_every_order() {
 #[test]
 fn a_client_can_give_up_and_go_on_at_the_same_time() {
     let (gives_up, reads, later) = ("0,write,1,5,\n", "0,read,1,5,5\n", "0,read,1,5,9\n");
-    let (before, other) = ("0,write,2,1,2\n", "1,read,2,3,4\n");
+    // Another client goes on at that time, too.
+    let (before, other) = ("0,write,2,1,2\n", "1,read,2,5,5\n1,read,1,5,5\n");
     let orders: [&[&str]; 4] = [
         &[before, other, gives_up, reads],
         &[before, other, gives_up, reads, later],
-        &[later, reads, gives_up, other, before],
+        &[later, reads, gives_up, "1,read,1,5,5\n1,read,2,5,5\n", before],
         &[reads, before, later, gives_up, other],
     ];
     let texts = orders.map(|rows| format!("process,f,value,start_ms,end_ms\n{}", rows.concat()));
