@@ -2,8 +2,7 @@
 //!
 //! Editors, spreadsheets and systems save text in UTF-8 with or without a byte-order mark or in
 //! UTF-16, with the line ends of Unix, Windows or old Macs. [`Plain`] converts each of them to
-//! UTF-8 with `
-//! `, and [`decode`] does so for a whole file at once. Binary data, such as a history in a binary
+//! UTF-8 with `\n`, and [`decode`] does so for a whole file at once. Binary data, such as a history in a binary
 //! format, is not changed. This module opens no files.
 
 use std::io::{self, Cursor, ErrorKind, Read};
@@ -52,8 +51,7 @@ fn invalid(reason: &str) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, reason)
 }
 
-/// Reads a text as UTF-8 without a byte-order mark, whose lines end with `
-/// `.
+/// Reads a text as UTF-8 without a byte-order mark, whose lines end with `\n`.
 ///
 /// Bounds: holds a few kilobytes. Bytes that are not UTF-8 are passed on for the caller to report.
 /// Errors: `InvalidData` for invalid UTF-16 and for UTF-32.
@@ -73,8 +71,7 @@ pub struct Plain<R> {
     raw: Vec<u8>,
     /// Text that was decoded and not returned yet.
     decoded: Cursor<Vec<u8>>,
-    /// Whether the last byte was `\r`. A following `
-    /// ` belongs to the same line end.
+    /// Whether the last byte was `\r`. A following `\n` belongs to the same line end.
     after_return: bool,
 }
 
@@ -122,8 +119,7 @@ impl<R: Read> Plain<R> {
         Ok(())
     }
 
-    /// Replaces all line ends by `
-    /// `, and returns the new length.
+    /// Replaces all line ends by `\n`, and returns the new length.
     fn end_lines(&mut self, bytes: &mut [u8]) -> usize {
         if !self.after_return && !bytes.contains(&b'\r') {
             return bytes.len();
