@@ -10,7 +10,6 @@
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
-use wide::u32x4;
 
 use wrack_history::setting::Delay;
 
@@ -126,45 +125,35 @@ const BLOCK_WORDS: usize = 8;
 
 /// The first block of ChaCha8 under this key.
 ///
-/// Source: Bernstein, "ChaCha, a variant of Salsa20", 2008; a row is a vector of four numbers.
+/// Source: Bernstein, "ChaCha, a variant of Salsa20", 2008.
 fn first_block(key: [u64; 4]) -> [u64; BLOCK_WORDS] {
-    let halves = |a: u64, b: u64| [a as u32, (a >> 32) as u32, b as u32, (b >> 32) as u32];
-    let start = [
-        [0x6170_7865, 0x3320_646e, 0x7962_2d32, 0x6b20_6574],
-        halves(key[0], key[1]),
-        halves(key[2], key[3]),
-        [0; 4],
-    ];
-    let start = start.map(u32x4::new);
-    let [mut a, mut b, mut c, mut d] = start;
-    for _ in 0..4 {
-        // The columns, then, after rotating the rows, the diagonals.
-        for [left, right] in [[1, 3], [3, 1]] {
-            mix::<16>(&mut a, b, &mut d);
-            mix::<12>(&mut c, d, &mut b);
-            mix::<8>(&mut a, b, &mut d);
-            mix::<7>(&mut c, d, &mut b);
-            (b, c, d) = (turned(b, left), turned(c, 2), turned(d, right));
-        }
+    let mut start = [0; 16];
+    start[..4].copy_from_slice(&[0x6170_7865, 0x3320_646e, 0x7962_2d32, 0x6b20_6574]);
+    for (halves, word) in start[4..].chunks_exact_mut(2).zip(key) {
+        halves.copy_from_slice(&[word as u32, (word >> 32) as u32]);
     }
-    let rows = [a + start[0], b + start[1], c + start[2], d + start[3]].map(u32x4::to_array);
-    let words = rows.as_flattened();
-    std::array::from_fn(|word| u64::from(words[2 * word]) | u64::from(words[2 * word + 1]) << 32)
+    let mut state = start;
+    for _ in 0..4 {
+        // The columns, then the diagonals.
+        quarter_round(&mut state, [0, 4, 8, 12]);
+        quarter_round(&mut state, [1, 5, 9, 13]);
+        quarter_round(&mut state, [2, 6, 10, 14]);
+        quarter_round(&mut state, [3, 7, 11, 15]);
+        quarter_round(&mut state, [0, 5, 10, 15]);
+        quarter_round(&mut state, [1, 6, 11, 12]);
+        quarter_round(&mut state, [2, 7, 8, 13]);
+        quarter_round(&mut state, [3, 4, 9, 14]);
+    }
+    let half = |at: usize| u64::from(state[at].wrapping_add(start[at]));
+    std::array::from_fn(|word| half(2 * word) | half(2 * word + 1) << 32)
 }
 
-/// A quarter of a ChaCha quarter round: add, exclusive or, rotate by `LEFT` bits.
 #[inline(always)]
-fn mix<const LEFT: u32>(sum: &mut u32x4, by: u32x4, row: &mut u32x4) {
-    *sum += by;
-    let mixed = *row ^ *sum;
-    *row = mixed << LEFT | mixed >> (u32::BITS - LEFT);
-}
-
-/// Rotates the columns of a row to the left by `by` places.
-#[inline(always)]
-fn turned(row: u32x4, by: usize) -> u32x4 {
-    let row = row.to_array();
-    u32x4::new(std::array::from_fn(|column| row[(column + by) % 4]))
+fn quarter_round(state: &mut [u32; 16], [a, b, c, d]: [usize; 4]) {
+    for (sum, by, row, left) in [(a, b, d, 16), (c, d, b, 12), (a, b, d, 8), (c, d, b, 7)] {
+        state[sum] = state[sum].wrapping_add(state[by]);
+        state[row] = (state[row] ^ state[sum]).rotate_left(left);
+    }
 }
 
 /// Scales a random word to a number below `bound`.
