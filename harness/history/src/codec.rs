@@ -16,6 +16,7 @@
 mod as_written;
 
 use std::io::{self, BufRead, Write};
+use std::mem::take;
 
 use rustc_hash::FxHashMap;
 use serde::de::IgnoredAny;
@@ -348,6 +349,9 @@ pub struct Reader<R: BufRead> {
     truth: Option<Truth>,
     goes_on: bool,
     names_sessions: bool,
+    /// The time of the last event.
+    ns: Option<u64>,
+    is_in_order: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -372,6 +376,8 @@ impl<R: BufRead> Reader<R> {
             truth: None,
             goes_on: false,
             names_sessions: false,
+            ns: None,
+            is_in_order: true,
         };
         if !reader.next_line()? {
             reader.line = 1;
@@ -403,6 +409,12 @@ impl<R: BufRead> Reader<R> {
         self.names_sessions
     }
 
+    /// Whether the time has never decreased from one event to the next.
+    #[doc(hidden)]
+    pub fn is_in_order(&self) -> bool {
+        self.is_in_order
+    }
+
     /// The `truth` in the first line.
     pub fn truth(&self) -> Option<&Truth> {
         self.truth.as_ref()
@@ -419,6 +431,7 @@ impl<R: BufRead> Reader<R> {
     }
 
     /// The next event, or `None` at the end.
+    #[inline]
     pub fn next_event(&mut self) -> Result<Option<Event>, CodecError> {
         if !self.next_line()? {
             return Ok(None);
@@ -426,7 +439,11 @@ impl<R: BufRead> Reader<R> {
         if self.finished {
             return Err(self.malformed(1, "there is another event after the end event"));
         }
-        let line = as_written::line(&self.buffer).map_or_else(|| self.any_form(), Ok)?;
+        // A line is large, so it is filled in place.
+        let line = &mut Line::new(Kind::End);
+        if as_written::read(&self.buffer, line).is_none() {
+            *line = self.any_form()?;
+        }
         let event = match line.event {
             Kind::Invoke => self.invoke(line).map(Event::Invoke),
             Kind::Ok => self.complete(line, Outcome::Ok).map(Event::Complete),
@@ -434,9 +451,11 @@ impl<R: BufRead> Reader<R> {
             Kind::Info => self.complete(line, Outcome::Info).map(Event::Complete),
             Kind::Inject => self.nemesis(line, true).map(Event::Nemesis),
             Kind::Heal => self.nemesis(line, false).map(Event::Nemesis),
-            Kind::End => return self.end(&line).map(|()| None),
+            Kind::End => return self.end(line).map(|()| None),
         }?;
         self.index += 1;
+        self.is_in_order &= self.ns <= line.ns;
+        self.ns = line.ns;
         Ok(Some(event))
     }
 
@@ -451,7 +470,8 @@ impl<R: BufRead> Reader<R> {
         }
     }
 
-    fn invoke(&mut self, line: Line) -> Result<Operation, CodecError> {
+    #[inline]
+    fn invoke(&mut self, line: &mut Line) -> Result<Operation, CodecError> {
         let id = self.required(line.id, "id")?;
         let process = self.required(line.process, "process")?;
         match self.processes.insert(process, ProcessState::Open) {
@@ -477,18 +497,19 @@ impl<R: BufRead> Reader<R> {
             id,
             process,
             session: line.session.unwrap_or(0),
-            key: line.key.unwrap_or_default(),
-            function: self.required(line.function, "function")?,
-            argument: line.argument,
+            key: line.key.take().unwrap_or_default(),
+            function: self.required(line.function.take(), "function")?,
+            argument: take(&mut line.argument),
             result: Value::Nil,
             outcome: Outcome::Info,
             invoke: self.moment(line.ns)?,
             complete: Moment::NEVER,
-            details: line.details,
+            details: line.details.take(),
         })
     }
 
-    fn complete(&mut self, line: Line, outcome: Outcome) -> Result<Completion, CodecError> {
+    #[inline]
+    fn complete(&mut self, line: &mut Line, outcome: Outcome) -> Result<Completion, CodecError> {
         let id = self.required(line.id, "id")?;
         let Some(process) = self.open.remove(&id) else {
             let message = format!("operation {id} is completed, but it is not open");
@@ -498,17 +519,23 @@ impl<R: BufRead> Reader<R> {
         let state = if retired { ProcessState::Retired } else { ProcessState::Idle };
         self.processes.insert(process, state);
         let at = self.moment(line.ns)?;
-        Ok(Completion { id, at, outcome, result: line.result, details: line.details })
+        Ok(Completion {
+            id,
+            at,
+            outcome,
+            result: take(&mut line.result),
+            details: line.details.take(),
+        })
     }
 
-    fn nemesis(&mut self, line: Line, injected: bool) -> Result<NemesisEvent, CodecError> {
+    fn nemesis(&mut self, line: &mut Line, injected: bool) -> Result<NemesisEvent, CodecError> {
         Ok(NemesisEvent {
             at: self.moment(line.ns)?,
             fault: self.required(line.fault, "fault")?,
             occurrence: self.required(line.occurrence, "occurrence")?,
-            name: self.required(line.name, "name")?,
+            name: self.required(line.name.take(), "name")?,
             injected,
-            detail: line.detail.unwrap_or_default(),
+            detail: line.detail.take().unwrap_or_default(),
         })
     }
 
@@ -545,6 +572,18 @@ impl<R: BufRead> Reader<R> {
 
     fn any_line(&mut self) -> Result<bool, CodecError> {
         self.buffer.clear();
+        match self.from.fill_buf() {
+            Ok([]) => return Ok(false),
+            // Nearly all lines, several times as fast as `read_until`.
+            Ok(chunk) if let Some(end @ ..=LINE_BYTES_MAX) = memchr::memchr(b'\n', chunk) => {
+                self.buffer.extend_from_slice(&chunk[..end]);
+                self.from.consume(end + 1);
+                self.line += 1;
+                return Ok(true);
+            }
+            Err(error) if error.kind() != io::ErrorKind::Interrupted => return Err(error.into()),
+            _ => {}
+        }
         let limit = LINE_BYTES_MAX as u64 + 1;
         let count = io::Read::take(&mut self.from, limit).read_until(b'\n', &mut self.buffer)?;
         if count == 0 {

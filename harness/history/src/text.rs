@@ -121,7 +121,7 @@ impl<R: Read> Plain<R> {
 
     /// Replaces all line ends by `\n`, and returns the new length.
     fn end_lines(&mut self, bytes: &mut [u8]) -> usize {
-        if !self.after_return && !bytes.contains(&b'\r') {
+        if !self.after_return && memchr::memchr(b'\r', bytes).is_none() {
             return bytes.len();
         }
         let mut kept = 0;

@@ -98,6 +98,11 @@ impl Columns {
         Ok(())
     }
 
+    /// Notes a part of the file on which no verdict depends.
+    pub fn omit(&mut self, name: &str, place: Place) -> Result<(), Stop> {
+        self.find(name, place, || None).map(drop)
+    }
+
     /// Adds the columns of another file of the same history.
     pub fn join(&mut self, other: Self) {
         self.records += other.records;
@@ -158,7 +163,7 @@ impl Columns {
 
     /// Names the fields without a meaning, and the option that gives them one.
     pub fn advice(&self) -> Option<String> {
-        let unknown = self.unused().filter(|column| column.meaning.is_none());
+        let unknown = self.unused().filter(|one| one.meaning.is_none() && one.left.is_some());
         let names = unknown.map(|column| column.name.as_str());
         let names: Vec<&str> = names.filter(|name| !self.layout.ignores(name)).collect();
         (!names.is_empty()).then(|| {

@@ -13,7 +13,10 @@
 //! transaction with `!` after it did not commit.
 //! Source: <https://github.com/rnbguy/dbcop>, `docs/history-format.md`.
 
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use wrack_history::value::Value;
 
 use super::forms::{Form, utf8};
@@ -45,7 +48,11 @@ pub fn is_notation(head: &[u8]) -> bool {
 #[serde(untagged)]
 enum Whole {
     Sessions(Vec<Vec<Committed>>),
-    Described { data: Vec<Vec<Committed>> },
+    Described {
+        data: Vec<Vec<Committed>>,
+        #[serde(flatten)]
+        description: BTreeMap<String, IgnoredAny>,
+    },
 }
 
 #[derive(Deserialize)]
@@ -53,23 +60,22 @@ struct Committed {
     events: Vec<Event>,
     #[serde(default = "committed")]
     committed: bool,
+    #[serde(flatten)]
+    others: Others,
 }
+
+/// The keys of an object that DBCop does not write.
+type Others = BTreeMap<String, serde_json::Value>;
 
 fn committed() -> bool {
     true
 }
 
 #[derive(Deserialize)]
-#[serde(untagged)]
 enum Event {
-    Read {
-        #[serde(rename = "Read")]
-        read: Version,
-    },
-    Write {
-        #[serde(rename = "Write")]
-        write: Version,
-    },
+    Read(Version),
+    Write(Version),
+    #[serde(untagged)]
     Short(String, Foreign, Foreign),
 }
 
@@ -77,6 +83,8 @@ enum Event {
 struct Version {
     variable: Foreign,
     version: Foreign,
+    #[serde(flatten)]
+    others: Others,
 }
 
 /// Parses the whole JSON at once, because it is a single value.
@@ -93,21 +101,33 @@ pub fn read_json(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(),
             reason => Stop::at(place, reason),
         }
     })?;
-    let (Whole::Sessions(data) | Whole::Described { data }) = whole;
+    let columns = &mut recorder.columns;
+    let data = match whole {
+        Whole::Sessions(data) => data,
+        Whole::Described { data, description } => {
+            description.keys().try_for_each(|name| columns.omit(name, place))?;
+            data
+        }
+    };
+    let mut skip = |others: Others| {
+        others.iter().try_for_each(|(name, value)| columns.skip(name, &value.to_string(), place))
+    };
     let mut transactions = Vec::new();
     for (session, all) in (0..).zip(data) {
-        for Committed { events, committed } in all {
-            let micros = events.into_iter().map(|event| match event {
-                Event::Read { read } => Ok(micro("r", read.variable.0, read.version.0)),
-                Event::Write { write } => Ok(micro("w", write.variable.0, write.version.0)),
-                Event::Short(name, variable, version) => match name.as_str() {
-                    "r" => Ok(micro("r", variable.0, version.0)),
-                    "w" => Ok(micro("w", variable.0, version.0)),
-                    _ => Err(Stop::at(
-                        place,
-                        format!("an event must be \"r\" or \"w\", not \"{name}\""),
-                    )),
-                },
+        for Committed { events, committed, others } in all {
+            skip(others)?;
+            let micros = events.into_iter().map(|event| {
+                let (name, Version { variable, version, others }) = match event {
+                    Event::Read(read) => ("r", read),
+                    Event::Write(write) => ("w", write),
+                    Event::Short(name, variable, version) => {
+                        let reason = || format!("an event must be \"r\" or \"w\", not \"{name}\"");
+                        let name = ["r", "w"].into_iter().find(|known| name == *known);
+                        let name = name.ok_or_else(|| Stop::at(place, reason()))?;
+                        (name, Version { variable, version, others: Others::new() })
+                    }
+                };
+                skip(others).map(|()| micro(name, variable.0, version.0))
             });
             let micros = micros.collect::<Result<Vec<_>, _>>()?;
             if !micros.is_empty() {
@@ -169,7 +189,22 @@ fn event(text: &str) -> Option<Value> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::{check, refused};
+    use super::super::tests::{check, refused, unused};
+
+    #[test]
+    fn other_keys_are_named_and_refused_if_the_verdict_could_depend_on_them() {
+        let text = |other: &str| {
+            let write = r#""events":[{"Write":{"variable":0,"version":1}}]"#;
+            format!(r#"{{"info":"x","data":[[{{{write},{other}}}]]}}"#)
+        };
+        unused("rw-register", &text(r#""node":"n1""#), "not used: info, node");
+        refused(
+            "rw-register",
+            &text(r#""aborted":true"#),
+            "f:1:1: the field \"aborted\" is not used, but the verdict could depend on its content, such as \
+             true: say what it means, as in --field outcome=aborted, or use --field ignore=aborted",
+        );
+    }
 
     #[test]
     fn sessions_of_transactions_are_read_from_json_and_from_the_notation() {

@@ -56,7 +56,7 @@ impl<'f> Reader<'f> {
         mut each: impl FnMut(&mut Self, usize, Token<'f>) -> Result<(), Stop>,
     ) -> Result<(), Stop> {
         let start = self.at;
-        if self.token()? != Some(Token::Open(Bracket::Map)) {
+        if self.is_done() || self.required_token()? != Token::Open(Bracket::Map) {
             return Err(self.wrong(start, "expected a map in curly brackets"));
         }
         loop {
@@ -204,13 +204,10 @@ impl<'f> Reader<'f> {
     /// Skips the next value and returns its text.
     pub fn skipped(&mut self) -> Result<&'f str, Stop> {
         let start = self.next_word();
-        self.skip()?;
+        if self.plain_token().is_none() {
+            self.skip()?;
+        }
         Ok(&self.form.text[start..self.at])
-    }
-
-    /// A part of the text that starts at byte `at`.
-    pub fn part(&self, at: usize, text: &'f str) -> Form<'f> {
-        Form { place: self.form.place.after(&self.bytes[..at]), text }
     }
 
     /// An error at byte `at`.

@@ -26,7 +26,7 @@ use wrack_history::value::Value;
 use super::clock::Written;
 use super::event::{Event, Kind, Subject};
 use super::forms::{Form, Forms, Notation, first_object};
-use super::jepsen_json::from_json;
+use super::jepsen_json::from_wider_json;
 use super::recorder::Recorder;
 use super::source::Source;
 use super::{Assumption, Format, Read, Stop, contains};
@@ -50,9 +50,6 @@ fn recognises(head: &[u8]) -> bool {
         && requests.iter().any(|name| contains(head, name));
     is_operation || watch::begins(head)
 }
-
-const NOT_JUDGED: &str = "not judged: compact and defragment requests, errors of watches, Version of \
-                          keys, IsCreate and PrevValue of events";
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
@@ -213,20 +210,23 @@ struct Pair<'a> {
 }
 
 fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
-    assume(recorder, ("etcd", "partly"), NOT_JUDGED);
     let mut forms = Forms::new(source, Notation::Json);
     while let Some(form) = forms.next_form()? {
         if watch::begins(form.text.as_bytes()) {
             watch::read(form, recorder)?;
             continue;
         }
-        let line = from_json::<Line<'_>>(form)?;
+        let line = from_wider_json::<Line<'_>>(form, &mut recorder.columns)?;
         if matches!(&*line.input.kind, "defragment" | "compact") {
+            recorder.columns.omit(&format!("{} requests", line.input.kind), form.place)?;
             continue;
         }
         let (function, value, changes) = asked(form, &line.input)?;
-        if line.input.kind == "leaseGrant" {
-            assume(recorder, ("leases", "lasting"), "a lease ends only when a client revokes it");
+        if line.input.kind == "leaseGrant"
+            && recorder.assumed.iter().all(|one| one.name != "leases")
+        {
+            let words = "a lease ends only when a client revokes it".into();
+            recorder.assumed.push(Assumption { name: "leases", value: "lasting".into(), words });
         }
         if line.complete < line.call {
             return Err(form.wrong(0, "this operation returns before it is called"));
@@ -247,12 +247,6 @@ fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
         recorder.operation(form.place, invoke, Some(complete))?;
     }
     Ok(())
-}
-
-fn assume(recorder: &mut Recorder, (name, value): (&'static str, &str), words: &str) {
-    if recorder.assumed.iter().all(|said| said.name != name) {
-        recorder.assumed.push(Assumption { name, value: value.into(), words: words.into() });
-    }
 }
 
 /// The function and its argument, and whether the operation can change data.

@@ -26,8 +26,9 @@ impl Kind {
             ("fail", Self::Fail),
             ("info", Self::Info),
         ];
-        let name = name.trim();
-        all.iter().find(|(known, _)| name.eq_ignore_ascii_case(known)).map(|(_, kind)| *kind)
+        let exact = all.iter().find(|(known, _)| name == *known);
+        let similar = || all.iter().find(|(known, _)| name.trim().eq_ignore_ascii_case(known));
+        exact.or_else(similar).map(|(_, kind)| *kind)
     }
 }
 

@@ -212,7 +212,12 @@ impl<'s, 'a> Forms<'s, 'a> {
                     }
                     (State::Plain, b';') if edn => State::Comment,
                     (State::Plain, b'\\') if edn => State::Character,
-                    (State::Plain, _) | (State::Character, _) => State::Plain,
+                    (State::Plain, _) | (State::Character, _) => {
+                        let rest = &chunk[count..];
+                        count +=
+                            rest.iter().position(|byte| MARKS.has(*byte)).unwrap_or(rest.len());
+                        State::Plain
+                    }
                     (State::Text, b'\\') => State::Escape,
                     (State::Text, b'"') => {
                         done = depth == 0;
@@ -275,9 +280,31 @@ pub fn utf8(bytes: &[u8], place: Place) -> Result<&str, Stop> {
 }
 
 /// Whether a byte ends a word in EDN.
+#[inline]
 pub fn is_boundary(byte: u8) -> bool {
-    byte.is_ascii_whitespace()
-        || matches!(byte, b',' | b'"' | b';' | b'(' | b')' | b'[' | b']' | b'{' | b'}')
+    static BOUNDARIES: Bytes = Bytes::of(b" \t\n\x0c\r,\";()[]{}");
+    BOUNDARIES.has(byte)
+}
+
+/// The bytes that can end [`State::Plain`] or change the depth.
+static MARKS: Bytes = Bytes::of(b"\"\\;()[]{}");
+
+/// A set of bytes.
+struct Bytes([bool; 256]);
+
+impl Bytes {
+    const fn of(mut bytes: &[u8]) -> Self {
+        let mut set = [false; 256];
+        while let [byte, rest @ ..] = bytes {
+            (set[*byte as usize], bytes) = (true, rest);
+        }
+        Self(set)
+    }
+
+    #[inline]
+    fn has(&self, byte: u8) -> bool {
+        self.0[usize::from(byte)]
+    }
 }
 
 fn not_an_operation(place: Place) -> Stop {

@@ -79,6 +79,9 @@ pub fn interpret(
     if account.is_own && reading.initial.is_none() {
         values.zero_is_written()?;
     }
+    if account.is_own {
+        values.keys_have_one_form()?;
+    }
     if columns.records > 0 {
         values.have_one_form()?;
     }

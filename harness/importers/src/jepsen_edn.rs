@@ -180,6 +180,9 @@ pub fn read_subject(reader: &mut Reader<'_>) -> Result<Subject, Stop> {
 pub fn read_function(reader: &mut Reader<'_>) -> Result<(SmolStr, Option<Stop>), Stop> {
     let at = reader.next_word();
     let text = reader.skipped()?;
+    if let Some(name) = text.strip_prefix(':').filter(|name| !name.starts_with(':')) {
+        return Ok((name.into(), None));
+    }
     let plain = text.trim_matches('"');
     if plain == "nil" {
         return Ok((SmolStr::default(), None));

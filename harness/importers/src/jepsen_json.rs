@@ -14,6 +14,7 @@ use std::fmt;
 
 use serde::Deserialize;
 use serde::de::{Deserializer, MapAccess, SeqAccess, Visitor};
+use serde_ignored::Path;
 use serde_json::value::RawValue;
 use smol_str::SmolStr;
 use wrack_history::value::Value;
@@ -153,6 +154,35 @@ fn event(form: Form<'_>, columns: &mut Columns) -> Result<Option<Event>, Stop> {
 /// Parses one object. Errors contain the position of the mistake.
 pub fn from_json<'f, T: Deserialize<'f>>(form: Form<'f>) -> Result<T, Stop> {
     serde_json::from_str(form.text).map_err(|error| malformed(form, &error))
+}
+
+/// Like [`from_json`], and notes the keys that `T` does not have.
+pub fn from_wider_json<'f, T: Deserialize<'f>>(
+    form: Form<'f>,
+    columns: &mut Columns,
+) -> Result<T, Stop> {
+    fn write(path: &Path<'_>, name: &mut String) {
+        match path {
+            Path::Root => name.clear(),
+            Path::Map { parent, key } => {
+                write(parent, name);
+                name.extend([if name.is_empty() { "" } else { "." }, key]);
+            }
+            Path::Seq { parent, .. }
+            | Path::Some { parent }
+            | Path::NewtypeStruct { parent }
+            | Path::NewtypeVariant { parent } => write(parent, name),
+        }
+    }
+    let (mut name, mut noted) = (String::new(), Ok(()));
+    let mut text = serde_json::Deserializer::from_str(form.text);
+    let read = serde_ignored::deserialize(&mut text, |path| {
+        write(&path, &mut name);
+        if noted.is_ok() {
+            noted = columns.omit(&name, form.place);
+        }
+    });
+    noted.and(read.map_err(|error| malformed(form, &error)))
 }
 
 fn malformed(form: Form<'_>, error: &serde_json::Error) -> Stop {

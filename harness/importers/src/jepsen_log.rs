@@ -8,7 +8,7 @@
 //! ```
 //! A line is an event if a process follows `jepsen.util`, or if it starts with a process and a
 //! type. A function and a value in EDN must follow, and an error can follow. If the value of a
-//! `:fail` or `:info` is a keyword, it is the error. Other lines are ignored. The time at the start
+//! `:fail` or `:info` is a keyword, it is the error. Other lines are not used. The time at the start
 //! of a line, if present, is the time of the event. In these logs, a failed cas observed another
 //! value.
 //! Source: <https://github.com/jepsen-io/jepsen>, `jepsen.util/log-op` and `op->str`.
@@ -24,7 +24,7 @@ use super::edn::Reader;
 use super::event::{Event, Kind, Subject};
 use super::forms::{Form, utf8};
 use super::recorder::Recorder;
-use super::source::{Place, Source};
+use super::source::{Place, Source, small};
 use super::{FailedCas, Format, Read, Stop, contains, jepsen_edn};
 
 const LOGGER: &str = "jepsen.util";
@@ -41,8 +41,9 @@ pub const FORMAT: Format = Format {
 
 /// A log can start with many lines that are not events.
 fn recognises(head: &[u8]) -> bool {
+    let has_name = contains(head, "jepsen.");
     head.split(|byte| *byte == b'\n').any(|line| {
-        let of_jepsen = contains(line, "jepsen.") && contains(line, "INFO");
+        let of_jepsen = has_name && contains(line, "jepsen.") && contains(line, "INFO");
         let event = || std::str::from_utf8(line).is_ok_and(|line| event_of(line).is_some());
         of_jepsen || event()
     })
@@ -59,11 +60,13 @@ fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
         let line = match std::str::from_utf8(&text) {
             Ok(line) => line,
             Err(_) if contains(&text, LOGGER) => utf8(&text, place)?,
-            Err(_) => continue,
+            Err(_) => "\u{fffd}",
         };
         if let Some(event) = event(Form { place, text: line })? {
             events += 1;
             recorder.event(place, event)?;
+        } else if !line.trim_ascii().is_empty() {
+            recorder.columns.omit("lines without an event", place)?;
         }
     }
     match events == 0 && !is_blank {
@@ -125,7 +128,7 @@ fn event(line: Form<'_>) -> Result<Option<Event>, Stop> {
     let Some(text) = event_of(line.text) else {
         return is_no_event(line).map(|()| None);
     };
-    let place = line.place.after(&line.text.as_bytes()[..line.text.len() - text.len()]);
+    let place = Place { column: small(line.text.len() - text.len() + 1), ..line.place };
     let mut reader = Reader::new(Form { place, text });
     let subject = jepsen_edn::read_subject(&mut reader)?;
     let kind = jepsen_edn::read_kind(&mut reader)?;
@@ -137,20 +140,19 @@ fn event(line: Form<'_>) -> Result<Option<Event>, Stop> {
     }
     mistake.map_or(Ok(()), Err)?;
     let at = reader.next_word();
-    let value = reader.skipped()?;
+    event.value = reader.value()?;
     if !reader.is_done() {
         event.error = Some(reader.skipped()?.into());
-    } else if matches!(event.kind, Kind::Fail | Kind::Info) && value.starts_with(':') {
-        event.error = Some(value.into());
-        return Ok(Some(event));
+    } else if matches!(event.kind, Kind::Fail | Kind::Info) && text[at..].starts_with(':') {
+        let keyword = Reader::new(Form { place, text: &text[at..] }).skipped()?;
+        (event.value, event.error) = (Value::Nil, Some(keyword.into()));
     }
-    event.value = Reader::new(reader.part(at, value)).value()?;
     Ok(Some(event))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::{check, refused};
+    use super::super::tests::{check, refused, unused};
     use super::super::{Reading, read};
 
     #[test]
@@ -175,6 +177,12 @@ mod tests {
                 "4 read(nil) ok nil [7, 8]",
             ],
         );
+    }
+
+    #[test]
+    fn other_lines_are_named_as_unused() {
+        let text = "0\t:invoke\t:write\t1\n\nWARN retrying\n0\t:ok\t:write\t1\n";
+        unused("register", text, "not used: lines without an event");
     }
 
     #[test]

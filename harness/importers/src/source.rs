@@ -10,7 +10,7 @@ use super::zstd::Frames;
 
 /// Number of bytes that suffice to recognize a format, and the minimum size of the buffer.
 const HEAD_BYTES: usize = 1 << 13;
-const BUFFER_BYTES: usize = 1 << 16;
+pub const BUFFER_BYTES: usize = 1 << 15;
 /// Largest size of a text. A small compressed file can expand to much more.
 const TEXT_BYTES_MAX: u64 = 4 << 30;
 /// How far the rest of a compressed file is searched for damage after a mistake.
@@ -76,6 +76,7 @@ impl Place {
     /// The position after this text.
     pub fn after(self, text: &[u8]) -> Self {
         match memchr::memrchr(b'\n', text) {
+            Some(0) => Self { line: self.line + 1, column: small(text.len()), ..self },
             None => Self { column: self.column.saturating_add(small(text.len())), ..self },
             Some(last) => Self {
                 file: self.file,
@@ -152,6 +153,14 @@ impl<'a> Source<'a> {
     pub fn line(&mut self, line: &mut Vec<u8>) -> Result<Option<Place>, Stop> {
         let place = self.place;
         line.clear();
+        let chunk = self.chunk()?;
+        // Nearly all lines, without a second search for the line end.
+        if let Some(end) = memchr::memchr(b'\n', chunk) {
+            line.extend_from_slice(&chunk[..=end]);
+            self.at += end + 1;
+            self.place = Place { line: place.line + 1, column: 1, ..place };
+            return Ok(Some(place));
+        }
         let mut limited = Read::take(&mut *self, FORM_BYTES_MAX as u64);
         if limited.read_until(b'\n', line).map_err(Stop::Io)? == 0 {
             return Ok(None);

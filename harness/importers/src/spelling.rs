@@ -1,7 +1,8 @@
-//! Refuses reads that differ from all writes only in how the recorder spelled their result.
+//! Refuses reads that differ from all writes only in how the recorder spelled their key or result.
 //!
 //! Such a read would be reported as an anomaly of the system, although the fault is in the file.
 
+use rustc_hash::FxHashSet;
 use wrack_history::operation::Operation;
 use wrack_history::value::{Value, short};
 
@@ -49,6 +50,21 @@ impl Values<'_> {
                     ))
             }
             _ => Ok(()),
+        }
+    }
+
+    /// Errors: a key is both a number and a text, as `7` and `"7"`. Recorders in languages without
+    /// types write one key in both ways, but they can also be two keys.
+    pub fn keys_have_one_form(&self) -> Result<(), Stop> {
+        let keys = || self.operations.iter().map(|one| one.key.as_str());
+        let texts: FxHashSet<&str> =
+            keys().filter_map(|key| key.strip_prefix('"')?.strip_suffix('"')).collect();
+        match keys().enumerate().find(|(_, key)| !texts.is_empty() && texts.contains(key)) {
+            Some((at, key)) => {
+                let reason = format!("this operation has the key {key}, and another has \"{key}\"");
+                Err(Stop::at(self.places[at], reason).suggest("record all keys in the same form"))
+            }
+            None => Ok(()),
         }
     }
 

@@ -37,6 +37,13 @@ pub fn refused(model: &str, text: &str, expected: &str) {
     assert_eq!(read("f", text.as_bytes(), &reading).unwrap_err().to_string(), expected, "{text}");
 }
 
+/// Checks what a text contains and its model does not use.
+pub fn unused(model: &str, text: &str, expected: &str) {
+    let imported = read("f", text.as_bytes(), &Reading { model, ..Reading::default() }).unwrap();
+    let said = imported.assumed.iter().find(|said| said.name == wrack_history::check::UNUSED);
+    assert_eq!(said.map(|said| said.words.as_str()), Some(expected), "{text}");
+}
+
 fn assumed(imported: &Imported, name: &str) -> Option<Value> {
     imported.assumed.iter().find(|assumption| assumption.name == name).map(|a| a.value.clone())
 }
@@ -278,4 +285,28 @@ fn damaged_and_repeated_compression_is_named_as_the_cause() {
     damaged[place] = b'}';
     refused(&damaged, "the gzip data after this position is damaged");
     refused(&gzip(&stored, flate2::Compression::fast()), "the file is compressed twice");
+}
+
+#[test]
+fn a_recorder_that_writes_a_key_as_number_and_as_text_is_refused() {
+    refused(
+        "register",
+        r#"{"client":0,"op":"write","key":"7","value":1,"start":0,"end":1}
+           {"client":0,"op":"read","key":7,"value":null,"start":2,"end":3}"#,
+        "f:2:12: this operation has the key 7, and another has \"7\": record all keys in the same form",
+    );
+}
+
+#[test]
+fn keys_and_requests_that_the_model_of_etcd_does_not_know_are_named() {
+    let line = |input: &str, output: &str| {
+        format!(r#"{{"ClientId":1,"Input":{input},"Call":1,"Output":{output},"Return":2}}"#)
+    };
+    let found = r#"{"Range":{"KVs":[{"Key":"a","Value":{},"ModRevision":2,"Version":1}]}}"#;
+    let range = line(r#"{"Type":"range","Range":{"Start":"a","Serializable":true}}"#, found);
+    unused(
+        "etcd",
+        &(range + &line(r#"{"Type":"compact"}"#, "{}")),
+        "not used: Input.Range.Serializable, Output.Range.KVs.Version, compact requests",
+    );
 }

@@ -1,14 +1,13 @@
 //! Wrack's own JSON Lines: see [`codec`]. The format defines the meaning of all values.
 
-use std::io::BufRead;
+use std::io::{BufRead, BufReader};
 
 use wrack_history::codec::{self, CodecError, Reader, Recorded};
-use wrack_history::history::History;
-use wrack_history::operation::{Moment, Operation};
+use wrack_history::operation::Operation;
 use wrack_history::value::Value;
 
 use super::forms::{Forms, Notation, first_object};
-use super::source::{Place, Source};
+use super::source::{BUFFER_BYTES, Place, Source};
 use super::{Assumption, Format, Plain, Read, Stop, contains, order};
 
 pub const FORMAT: Format = Format {
@@ -29,9 +28,10 @@ fn recognises(head: &[u8]) -> bool {
 const HEADER_BYTES: usize = 200;
 
 fn read(source: &mut Source<'_>) -> Result<Plain, Stop> {
-    let Events { recorded, names_sessions } = match is_indented(source.head()?) {
+    let Events { recorded, names_sessions, is_in_order } = match is_indented(source.head()?) {
         true => indented(source)?,
-        false => events(&mut *source)?,
+        // The reader counts the lines, so the source need not do that for each one.
+        false => events(BufReader::with_capacity(BUFFER_BYTES, &mut *source))?,
     };
     if !recorded.finished {
         let place = Place { column: 1, ..source.place() };
@@ -51,7 +51,6 @@ fn read(source: &mut Source<'_>) -> Result<Plain, Stop> {
             assume("sessions", "processes", "no line has a session: each process is a session");
         }
     }
-    let is_in_order = has_order_of_time(&history);
     if !is_in_order {
         order::by_time(&mut history, 0);
         let words = "the lines are out of order, and are sorted by their time; equal times of \
@@ -76,15 +75,18 @@ struct Events {
     recorded: Recorded,
     /// Whether a line has the field `session`.
     names_sessions: bool,
+    /// Whether the times never decrease from one line to the next.
+    is_in_order: bool,
 }
 
 /// Errors: those of the codec, and an operation that ends before it begins.
 fn events(from: impl BufRead) -> Result<Events, CodecError> {
     let mut reader = Reader::new(from)?.going_on();
     let recorded = codec::read_rest(&mut reader)?;
-    let mut operations = recorded.history.operations.iter();
-    if let Some(Operation { id, invoke, complete, .. }) =
-        operations.find(|one| one.complete.ns < one.invoke.ns)
+    let (mut operations, is_in_order) = (recorded.history.operations.iter(), reader.is_in_order());
+    if !is_in_order
+        && let Some(Operation { id, invoke, complete, .. }) =
+            operations.find(|one| one.complete.ns < one.invoke.ns)
     {
         let message = format!(
             "operation {id} ends at {} ns, before it begins at {} ns: take both times from one \
@@ -93,7 +95,7 @@ fn events(from: impl BufRead) -> Result<Events, CodecError> {
         );
         return Err(CodecError::Malformed { line: complete.index + 2, column: 1, message });
     }
-    Ok(Events { recorded, names_sessions: reader.names_sessions() })
+    Ok(Events { recorded, names_sessions: reader.names_sessions(), is_in_order })
 }
 
 /// Whether the operations follow each other, in a new process after an unknown outcome. Wrack omits
@@ -103,17 +105,6 @@ fn is_one_client(operations: &[Operation]) -> bool {
         let is_replaced = one.is_info() && one.process < next.process;
         (one.process == next.process || is_replaced) && one.complete.ns <= next.invoke.ns
     })
-}
-
-/// Whether the times never decrease from one line to the next.
-fn has_order_of_time(history: &History) -> bool {
-    let ends = history.operations.iter().flat_map(|one| [one.invoke, one.complete]);
-    let ends = ends.chain(history.nemesis.iter().map(|event| event.at));
-    let mut times = vec![u64::MAX; 2 * history.operations.len() + history.nemesis.len()];
-    for Moment { index, ns } in ends.filter(|moment| *moment != Moment::NEVER) {
-        times[index as usize] = ns;
-    }
-    times.is_sorted()
 }
 
 /// Whether the first event extends over several lines, or all events are in an array.

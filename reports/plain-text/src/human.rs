@@ -217,5 +217,5 @@ fn left_out(total: usize, shown_max: usize) -> Option<String> {
 fn plain(line: &str) -> String {
     let steers =
         |c: char| c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    line.chars().map(|c| if steers(c) { ' ' } else { c }).collect()
+    line.replace(steers, " ")
 }

@@ -12,19 +12,20 @@ use crate::value::Value;
 const DEPTH_MAX: usize = 8;
 /// A number with this many digits fits into an `i64`.
 const DIGITS_MAX: usize = 18;
+/// `SmolStr::new_inline` takes texts up to this length, and needs no call.
+const INLINE_MAX: usize = 23;
 
-/// The line, if it is an invocation or an `ok` in the form of the writer.
-pub(super) fn line(bytes: &[u8]) -> Option<Line> {
+/// Fills an empty line; `None` unless the bytes are an invocation or an `ok` in the form of the writer.
+pub(super) fn read(bytes: &[u8], line: &mut Line) -> Option<()> {
     let mut rest = Rest(bytes);
-    let kind = match () {
+    line.event = match () {
         () if rest.skip(br#"{"event":"invoke","ns":"#) => Kind::Invoke,
         () if rest.skip(br#"{"event":"ok","ns":"#) => Kind::Ok,
         () => return None,
     };
-    let mut line = Line::new(kind);
     line.ns = Some(rest.number()?);
     line.id = Some(rest.behind(br#","id":"#)?.number()?);
-    if kind == Kind::Invoke {
+    if line.event == Kind::Invoke {
         line.process = Some(rest.behind(br#","process":"#)?.number()?.try_into().ok()?);
         if rest.skip(br#","session":"#) {
             line.session = Some(rest.number()?.try_into().ok()?);
@@ -39,7 +40,7 @@ pub(super) fn line(bytes: &[u8]) -> Option<Line> {
     } else if rest.skip(br#","result":"#) {
         line.result = rest.value(0)?;
     }
-    (rest.0 == b"}").then_some(line)
+    (rest.0 == b"}").then_some(())
 }
 
 /// What has not been read of a line.
@@ -75,7 +76,8 @@ impl Rest<'_> {
         let inside = self.behind(b"\"")?.0;
         let end = inside.iter().position(|byte| matches!(byte, b'"' | b'\\' | ..b' '))?;
         self.0 = inside[end..].strip_prefix(b"\"")?;
-        str::from_utf8(&inside[..end]).ok().map(SmolStr::new)
+        let text = str::from_utf8(&inside[..end]).ok()?;
+        Some(if end <= INLINE_MAX { SmolStr::new_inline(text) } else { SmolStr::new(text) })
     }
 
     fn value(&mut self, depth: usize) -> Option<Value> {
@@ -104,7 +106,7 @@ impl Rest<'_> {
 mod tests {
     use proptest::prelude::*;
 
-    use super::{Line, line};
+    use super::{Kind, Line};
 
     const LINES: [&str; 4] = [
         r#"{"event":"invoke","ns":10,"id":0,"process":4294967295,"function":"read"}"#,
@@ -115,7 +117,8 @@ mod tests {
 
     /// Whether the line is read here. If so, serde must read the same.
     fn is_read(bytes: &[u8]) -> bool {
-        let Some(read) = line(bytes) else { return false };
+        let mut read = Line::new(Kind::End);
+        let Some(()) = super::read(bytes, &mut read) else { return false };
         let twin = serde_json::from_slice::<Line>(bytes).expect("serde reads it, too");
         assert_eq!(serde_json::to_string(&read).unwrap(), serde_json::to_string(&twin).unwrap());
         true

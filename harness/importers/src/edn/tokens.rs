@@ -6,6 +6,8 @@ use super::Reader;
 use crate::Stop;
 use crate::forms::is_boundary;
 
+const NO_BREAK_SPACE: [u8; 2] = [0xc2, 0xa0];
+
 /// A word, a bracket or a prefix such as `#_`.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Token<'f> {
@@ -39,11 +41,12 @@ impl Bracket {
 
 impl<'f> Reader<'f> {
     /// Skips white space and comments, and returns the position of the next token.
+    #[inline]
     pub fn next_word(&mut self) -> usize {
         while let Some(byte) = self.bytes.get(self.at) {
             match byte {
                 b' ' | b',' | b'\n' | b'\t' | b'\r' | b'\x0c' => self.at += 1,
-                _ if self.is_at_no_break_space() => self.at += 2,
+                0xc2 if self.is_at_no_break_space() => self.at += 2,
                 b';' => {
                     let rest = &self.bytes[self.at..];
                     self.at += rest.iter().position(|byte| *byte == b'\n').unwrap_or(rest.len());
@@ -55,14 +58,30 @@ impl<'f> Reader<'f> {
     }
 
     /// The next token. The end of the text is an error.
+    #[inline]
     pub fn required_token(&mut self) -> Result<Token<'f>, Stop> {
+        if let Some(token) = self.plain_token() {
+            return Ok(token);
+        }
         match self.token()? {
             Some(token) => Ok(token),
             None => Err(self.wrong(self.at, "the text ends within a value")),
         }
     }
 
-    pub fn token(&mut self) -> Result<Option<Token<'f>>, Stop> {
+    /// The next token if it is a keyword or a number without a sign. Most tokens are, and no error can occur.
+    #[inline]
+    pub(super) fn plain_token(&mut self) -> Option<Token<'f>> {
+        let at = self.next_word();
+        match self.bytes.get(at)? {
+            b':' => Some(Token::Keyword(&self.word(at)[1..])),
+            b'0'..=b'9' => Some(Token::Number(self.word(at))),
+            _ => None,
+        }
+    }
+
+    /// The next token that is not [plain](Self::plain_token).
+    fn token(&mut self) -> Result<Option<Token<'f>>, Stop> {
         let at = self.next_word();
         let Some(first) = self.bytes.get(at) else {
             return Ok(None);
@@ -77,7 +96,6 @@ impl<'f> Reader<'f> {
             b'"' => self.text(at).map(|text| Some(Token::Text(text))),
             b'\\' => self.character(at).map(|character| Some(Token::Character(character))),
             b'#' => self.marked().map(Some),
-            b':' => single(Token::Keyword(&self.word(at)[1..])),
             // Metadata precedes its value. A map or string is discarded with its content; a word is
             // ignored like a tag.
             b'^' if matches!(self.bytes.get(at + 1), Some(b'{' | b'"')) => single(Token::Discard),
@@ -85,7 +103,6 @@ impl<'f> Reader<'f> {
                 self.word(at);
                 single(Token::Tag)
             }
-            b'0'..=b'9' => single(Token::Number(self.word(at))),
             b'-' | b'+' if self.bytes.get(at + 1).is_some_and(u8::is_ascii_digit) => {
                 single(Token::Number(self.word(at)))
             }
@@ -95,14 +112,19 @@ impl<'f> Reader<'f> {
 
     /// Whether the next character is a no-break space, as in text that was copied from web pages.
     fn is_at_no_break_space(&self) -> bool {
-        self.bytes.get(self.at) == Some(&0xc2) && self.bytes.get(self.at + 1) == Some(&0xa0)
+        self.bytes[self.at..].starts_with(&NO_BREAK_SPACE)
     }
 
     /// The word that starts at `start` and contains the current position.
+    #[inline]
     fn word(&mut self, start: usize) -> &'f str {
-        while self.bytes.get(self.at).is_some_and(|byte| !is_boundary(*byte))
-            && !self.is_at_no_break_space()
-        {
+        loop {
+            let rest = &self.bytes[self.at..];
+            let end = rest.iter().position(|byte| is_boundary(*byte) || *byte == NO_BREAK_SPACE[0]);
+            self.at += end.unwrap_or(rest.len());
+            if self.bytes.get(self.at) != Some(&NO_BREAK_SPACE[0]) || self.is_at_no_break_space() {
+                break;
+            }
             self.at += 1;
         }
         &self.form.text[start..self.at]

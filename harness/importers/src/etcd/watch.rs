@@ -18,7 +18,7 @@ use crate::Stop;
 use crate::clock::Written;
 use crate::event::{Event, Kind, Subject};
 use crate::forms::{Form, first_object};
-use crate::jepsen_json::from_json;
+use crate::jepsen_json::from_wider_json;
 use crate::recorder::Recorder;
 
 /// The process of watches. Their files name no client, and those of operations count from 0.
@@ -87,7 +87,7 @@ pub fn begins(text: &[u8]) -> bool {
 }
 
 pub fn read(form: Form<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
-    let Watch { request, responses } = from_json(form)?;
+    let Watch { request, responses } = from_wider_json(form, &mut recorder.columns)?;
     let (mut received, mut last_ns) = (Vec::new(), 0);
     for response in responses.unwrap_or_default() {
         let events = response.events.unwrap_or_default();
