@@ -113,8 +113,9 @@ fn check_as_read(
     if question.model == "kv" {
         history.operations.iter_mut().for_each(without_empty_texts);
     }
-    let functions: BTreeSet<&str> =
-        history.operations.iter().map(|operation| operation.function.as_str()).collect();
+    // `collect` would sort the names of all operations.
+    let mut functions = BTreeSet::new();
+    functions.extend(history.operations.iter().map(|operation| operation.function.as_str()));
     let functions = functions.into_iter().collect();
     let model_measures = properties::measures(question.model, &initial);
     let properties = Properties { model: question.model, functions, no_times, model_measures };
@@ -139,6 +140,9 @@ fn check_as_read(
         assumed.extend(answers::ignored(&history.operations, specification));
     }
     assumed.extend(guarantees.iter().filter_map(taken_for_granted));
+    if assumed.iter().all(|said| said.value != "acknowledged".into()) {
+        assumed.extend(writes_in_any_order(&judgements));
+    }
     let is_asked = !question.guarantees.is_empty();
     assumed.extend(properties::doubt_vacuous(&mut judgements, &history, is_asked));
     let is_linearizable =
@@ -260,6 +264,18 @@ fn taken_for_granted((guarantee, settings): &Asked) -> Option<Assumption> {
         }
         _ => None,
     }
+}
+
+/// RYW without MW permits a session to read its own earlier write, which few users expect.
+fn writes_in_any_order(judgements: &[Judgement]) -> Option<Assumption> {
+    let of = |code| judgements.iter().find(|judgement| judgement.code == code);
+    let words = "a session's later write can have the older version, so that RYW alone permits write 1, \
+                 write 2, read 1: add --guarantee MW to exclude that";
+    (of("RYW")?.verdict == Verdict::Valid && of("MW").is_none()).then(|| Assumption {
+        name: "own-writes",
+        value: "any order".into(),
+        words: words.into(),
+    })
 }
 
 /// Replaces empty texts with nil: a key with an empty text counts as missing for all guarantees.
