@@ -22,6 +22,9 @@ use crate::results;
 use scenario::{Load, scenario};
 
 pub fn maelstrom(designs: &Catalogue, command: &Maelstrom) -> Result<Exit, Failure> {
+    if cfg!(not(feature = "systems")) {
+        return Err(Failure::usage(wrack_history::built_without!("systems")));
+    }
     let Maelstrom::Test(options) = command;
     let mut options = MaelstromTest::clone(options);
     flags::refuse_dashes(&options)?;
