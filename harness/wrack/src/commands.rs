@@ -63,7 +63,6 @@ pub fn dispatch(designs: &Catalogue) -> Result<Exit, Failure> {
     }
     match cli.command {
         Command::Run(run) => run::run(designs, &run),
-        Command::Check(options) if options.follow => follow::follow(designs, &options),
         Command::Check(options) => check::check(designs, &options),
         Command::List { what, format } => list::list(designs, what, format),
         Command::Matrix(options) => matrix::matrix(designs, &options),

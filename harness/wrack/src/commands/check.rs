@@ -6,24 +6,29 @@ mod outcome;
 mod watch;
 
 use std::path::Path;
+use std::sync::Mutex;
 
 use clap::ValueEnum;
 use wrack_history::check::Check;
 use wrack_history::{Setting, Value, duration, shell};
 use wrack_importers::{Reading, Recorded};
-use wrack_runner::{ANOMALIES, Asked, CheckOptions, Question};
+use wrack_runner::{ANOMALIES, Asked, CheckOptions, Question, parallel};
 
 use crate::Catalogue;
 use crate::cli::{self, VersionOrder};
+use crate::commands::follow::follow;
 use crate::commands::parts::{self, Source};
 use crate::exit::{Exit, Failure};
 use outcome::Outcome;
 use watch::Watch;
 
-/// Reads and checks each history in turn, and prints the outcome.
+/// Reads and checks each history, and prints the outcomes in the order of the histories.
 pub fn check(designs: &Catalogue, options: &cli::Check) -> Result<Exit, Failure> {
     if let Some(exit) = memory::supervise(options) {
         return exit;
+    }
+    if options.follow {
+        return follow(designs, options);
     }
     let sources = parts::sources(&options.histories, options.parts)?;
     let watch = Watch::start(options, sources.len());
@@ -57,7 +62,7 @@ fn check_each(
     (sources, watch): (&[Source], &Watch),
     mut tell: impl FnMut(Result<Check, Failure>, &cli::Check) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    let mut guess = Guess::of(sources, options, watch)?;
+    let guess = Guess::of(sources, options, watch)?;
     let named = guess.as_ref().map_or(options.model.as_str(), |guess| guess.model);
     let options = &cli::Check { model: named.to_owned(), ..options.clone() };
     if options.report.is_some() && sources.len() > 1 {
@@ -90,24 +95,28 @@ fn check_each(
     let (guarantees, own) = (guarantees.as_slice(), designs.own());
     let question = Question { model, guarantees, consistency, states_max, certify, own };
     let again = again(options);
-    for source in sources {
+    let (known, first) = guess.map(|guess| (guess.known, guess.first)).unzip();
+    let first = Mutex::new(first.flatten());
+    let check_at = |at: u64| {
+        let source = &sources[at as usize];
         watch.begin(&source.name);
-        match read(source, initial.clone(), options, guess.as_mut()) {
-            Ok(imported) => {
-                watch.has_read(&imported);
-                let report = |progress: wrack_runner::Progress<'_>| watch.update(&progress);
-                let clock_error_ns = options.clock_error;
-                let beside =
-                    CheckOptions { ignored: &ignored, clock_error_ns, watch: Some(&report) };
-                let mut check =
-                    wrack_runner::check_beside(&source.name, imported.into(), &question, &beside);
-                check.run.replay.clone_from(&again);
-                tell(Ok(check), options)?;
-            }
-            Err(failure) => tell(Err(failure), options)?,
-        }
+        let recorded = (at == 0).then(|| first.lock().ok()?.take()).flatten();
+        let imported = read(source, recorded, initial.clone(), options, known)?;
+        watch.has_read(&imported);
+        let report = |progress: wrack_runner::Progress<'_>| watch.update(&progress);
+        let clock_error_ns = options.clock_error;
+        let beside = CheckOptions { ignored: &ignored, clock_error_ns, watch: Some(&report) };
+        let mut check =
+            wrack_runner::check_beside(&source.name, imported.into(), &question, &beside);
+        check.run.replay.clone_from(&again);
+        Ok(check)
+    };
+    let mut all = 0..sources.len() as u64;
+    // A time limit reports the one history that it interrupts, and large ones need the memory.
+    if sources.len() > 1 && options.time_limit.is_none() && sources.iter().all(Source::is_small) {
+        return parallel::try_each(all, check_at, |checked| tell(checked, options));
     }
-    Ok(())
+    all.try_for_each(|at| tell(check_at(at), options))
 }
 
 /// The name of the model, and the initial value of its objects if the model has settings:
@@ -264,21 +273,19 @@ impl Guess {
     }
 }
 
+/// Reads a history, unless it is `recorded` already. `known` says how the model was derived.
 fn read(
     source: &Source,
+    recorded: Option<Recorded>,
     initial: Option<Value>,
     options: &cli::Check,
-    guess: Option<&mut Guess>,
+    known: Option<&str>,
 ) -> Result<wrack_importers::Imported, Failure> {
     let from = options.from.as_deref().map(format).transpose()?;
     let failed_cas = options.failed_cas.map(Into::into);
     let model = model(options)?.0;
     let reading = Reading { model, initial, failed_cas, from };
-    let (known, first) = match guess {
-        Some(guess) => (Some(guess.known), guess.first.take()),
-        None => (None, None),
-    };
-    let recorded = first.map_or_else(|| source.read(&reading, &options.layout), Ok)?;
+    let recorded = recorded.map_or_else(|| source.read(&reading, &options.layout), Ok)?;
     let mut imported = recorded.imported(&reading).map_err(parts::failure)?;
     imported.assumed.extend(source.unused(known == Some(BY_RESULTS)));
     if let Some(known) = known {

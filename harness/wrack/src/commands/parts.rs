@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
+use std::sync::Arc;
 
 use wrack_importers::{Assumption, ImportError, Layout, Reading, Recorded};
 
@@ -19,7 +19,8 @@ const OF_JEPSEN: [&str; 5] =
     ["history.edn", "history.edn.gz", "history.json", "history.txt", "jepsen.log"];
 /// The results of Jepsen's checkers, in the same folder as the history.
 const RESULTS: &str = "results.edn";
-const BUFFER_BYTES: usize = 1 << 16;
+/// The largest file that is checked at the same time as others.
+const SMALL_BYTES_MAX: u64 = 1 << 17;
 
 /// One history: a single file, or several files that are parts of it.
 pub struct Source {
@@ -30,7 +31,7 @@ pub struct Source {
     others: Vec<PathBuf>,
     has_parts: bool,
     /// The content of the single file, if it has been read already.
-    text: Option<Rc<[u8]>>,
+    text: Option<Arc<[u8]>>,
 }
 
 /// The histories at these paths. Each file is one history, and so is each folder of a Jepsen run.
@@ -131,7 +132,7 @@ fn open(path: &Path) -> Result<(String, Box<dyn BufRead>), Failure> {
         return Ok((name, Box::new(std::io::stdin().lock())));
     }
     let file = File::open(path).map_err(|error| Failure::file(path.display(), error))?;
-    Ok((name, Box::new(BufReader::with_capacity(BUFFER_BYTES, file))))
+    Ok((name, Box::new(BufReader::new(file))))
 }
 
 /// Converts an import error into a failure of the command.
@@ -150,7 +151,7 @@ fn layout(options: &cli::Layout) -> Result<Layout, String> {
 
 impl Source {
     /// The history in a file whose content has been read already.
-    pub fn of_text(path: &Path, text: Rc<[u8]>) -> Self {
+    pub fn of_text(path: &Path, text: Arc<[u8]>) -> Self {
         let (name, files) = (path.display().to_string(), vec![path.to_owned()]);
         Self { name, files, others: Vec::new(), has_parts: false, text: Some(text) }
     }
@@ -170,6 +171,12 @@ impl Source {
             }
         };
         recorded.map_err(failure)
+    }
+
+    /// Whether the history is a single small file.
+    pub fn is_small(&self) -> bool {
+        let is_small = |file: std::fs::Metadata| file.is_file() && file.len() <= SMALL_BYTES_MAX;
+        matches!(&self.files[..], [path] if path.metadata().is_ok_and(is_small))
     }
 
     /// Names the files of the folder that are not read.
