@@ -3,6 +3,8 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::disallowed_methods, reason = "time is real here")]
 
+mod needs;
+
 use std::io::ErrorKind;
 use std::os::unix::fs::{MetadataExt, chown};
 use std::os::unix::process::CommandExt;
@@ -12,6 +14,7 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use crate::program::{Ran, ran, root, wrack};
+use needs::{Need, lacks, run_with_bit_rot};
 
 /// The user `nobody`, as an example of an ordinary one.
 const ORDINARY: u32 = 65_534;
@@ -56,54 +59,6 @@ fn patiently<T>(mut start: impl FnMut() -> std::io::Result<T>) -> T {
             started => return started.unwrap(),
         }
     }
-}
-
-/// What a test needs of the machine.
-enum Need {
-    Namespaces,
-    Etcd,
-    PostgreSql,
-    Redis,
-    Sentinel,
-}
-
-impl Need {
-    /// Why this machine does not meet the need, if it does not.
-    fn missing(&self) -> Option<String> {
-        let is_there = |path: &str| Path::new(path).exists();
-        let (is_there, package) = match self {
-            Self::Namespaces => return refusal_of_namespaces(),
-            Self::Etcd => (is_there("/usr/bin/etcd"), "etcd-server"),
-            Self::Redis => (is_there("/usr/bin/redis-server"), "redis-server"),
-            Self::Sentinel => (is_there("/usr/bin/redis-sentinel"), "redis-sentinel"),
-            Self::PostgreSql => {
-                let mut versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten();
-                (versions.any(|one| one.unwrap().path().join("bin/initdb").exists()), "postgresql")
-            }
-        };
-        (!is_there).then(|| format!("install the package {package}"))
-    }
-}
-
-/// Wrack's error if this machine forbids namespaces to this user or to an ordinary one.
-fn refusal_of_namespaces() -> Option<String> {
-    let errors = [false, true].map(|is_ordinary| run_with_bit_rot(is_ordinary).err);
-    errors.into_iter().find(|error| error.contains("this system refuses namespaces"))
-}
-
-/// A run that enters its namespaces, and then ends at once.
-fn run_with_bit_rot(is_ordinary: bool) -> Ran {
-    let folder = tempfile::tempdir().unwrap();
-    run(program(folder.path(), is_ordinary), &["run", "raft/record-rots", "--system", "etcd"])
-}
-
-/// Whether this machine lacks something that the test needs. If so, reports that the test is skipped.
-fn lacks(needs: &[Need]) -> bool {
-    let missing: Vec<String> = needs.iter().filter_map(Need::missing).collect();
-    if !missing.is_empty() {
-        wrack_skip::skip(&missing.join("; "));
-    }
-    !missing.is_empty()
 }
 
 /// The text of the page.

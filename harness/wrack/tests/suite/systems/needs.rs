@@ -1,0 +1,55 @@
+//! What tests of running systems need of the machine. `ci/install.sh` installs the packages.
+
+use std::fs;
+use std::path::Path;
+
+use super::{program, run};
+use crate::program::Ran;
+
+/// What a test needs of the machine.
+pub enum Need {
+    Namespaces,
+    Etcd,
+    PostgreSql,
+    Redis,
+    Sentinel,
+}
+
+impl Need {
+    /// Why this machine does not meet the need, if it does not.
+    fn missing(&self) -> Option<String> {
+        let is_there = |path: &str| Path::new(path).exists();
+        let (is_there, package) = match self {
+            Self::Namespaces => return refusal_of_namespaces(),
+            Self::Etcd => (is_there("/usr/bin/etcd"), "etcd-server"),
+            Self::Redis => (is_there("/usr/bin/redis-server"), "redis-server"),
+            Self::Sentinel => (is_there("/usr/bin/redis-sentinel"), "redis-sentinel"),
+            Self::PostgreSql => {
+                let mut versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten();
+                (versions.any(|one| one.unwrap().path().join("bin/initdb").exists()), "postgresql")
+            }
+        };
+        (!is_there).then(|| format!("install the package {package}"))
+    }
+}
+
+/// Wrack's error if this machine forbids namespaces to this user or to an ordinary one.
+fn refusal_of_namespaces() -> Option<String> {
+    let errors = [false, true].map(|is_ordinary| run_with_bit_rot(is_ordinary).err);
+    errors.into_iter().find(|error| error.contains("this system refuses namespaces"))
+}
+
+/// A run that enters its namespaces, and then ends at once.
+pub fn run_with_bit_rot(is_ordinary: bool) -> Ran {
+    let folder = tempfile::tempdir().unwrap();
+    run(program(folder.path(), is_ordinary), &["run", "raft/record-rots", "--system", "etcd"])
+}
+
+/// Whether this machine lacks something that the test needs. If so, reports that the test is skipped.
+pub fn lacks(needs: &[Need]) -> bool {
+    let missing: Vec<String> = needs.iter().filter_map(Need::missing).collect();
+    if !missing.is_empty() {
+        wrack_skip::skip(&missing.join("; "));
+    }
+    !missing.is_empty()
+}
