@@ -31,7 +31,7 @@ pub fn twin(model: &str) -> Option<Twin> {
     let number = |initial: &Value| vec![initial.as_integer().unwrap_or(0).into()];
     let many = |initial: &Value| list(initial).to_vec();
     Some(match model {
-        "bank" => Twin::Object(many, |state, one, _| legal(bank(state, one))),
+        "bank" => Twin::Object(accounts, |state, one, _| legal(bank(state, one))),
         "cart" => Twin::Object(number, |state, one, _| legal(cart(state, one))),
         "cas-register" | "register" => {
             Twin::Object(one, |state, one, _| legal(register(state, one)))
@@ -147,6 +147,15 @@ fn with_entry(pairs: &[Value], name: &Value, value: Value) -> State {
     sorted(&others.chain([Value::pair(name.clone(), value)]).collect::<State>())
 }
 
+/// Pairs of account and balance. The account of a bare balance is its position.
+fn accounts(balances: &Value) -> State {
+    let pair = |(position, one): (i64, &Value)| match one.as_pair() {
+        Some(_) => one.clone(),
+        None => Value::pair(position.into(), one.clone()),
+    };
+    (0..).zip(list(balances)).map(pair).collect()
+}
+
 fn bank(state: &[Value], one: &Operation) -> Option<State> {
     let balance = |state: &[Value], account: &Value| integer(&entry(state, account));
     let add = |state: &[Value], account: &Value, amount: i64| {
@@ -165,11 +174,8 @@ fn bank(state: &[Value], one: &Operation) -> Option<State> {
             }
         }
         _ => {
-            let is_right = |(position, found): (i64, &Value)| match found.as_pair() {
-                Some((account, found)) => balance(state, account) == integer(found),
-                None => balance(state, &position.into()) == integer(found),
-            };
-            (0..).zip(list(&one.result)).all(is_right).then(|| state.to_vec())
+            let is_right = |pair: &Value| balance(state, &list(pair)[0]) == integer(&list(pair)[1]);
+            accounts(&one.result).iter().all(is_right).then(|| state.to_vec())
         }
     }
 }

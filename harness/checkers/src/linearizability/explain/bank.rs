@@ -3,12 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::{Operation, Value};
+use wrack_sequential::bank::as_pairs;
 
 use super::{Explainer, Explanation, explanation};
 use crate::words::count;
 
 /// The number of accounts whose wrong balance the text mentions.
 const BALANCES_MAX: usize = 3;
+
+/// The accounts of a read or of the initial value, with their balances.
+fn balances(value: &Value) -> Vec<(Value, i64)> {
+    let pairs = as_pairs(value);
+    let pairs = pairs.as_list().unwrap_or_default().iter().filter_map(Value::as_pair);
+    pairs.filter_map(|(account, balance)| Some((account.clone(), balance.as_integer()?))).collect()
+}
 
 impl<'a> Explainer<'a> {
     pub(super) fn bank(&self) -> Option<Explanation<'a>> {
@@ -41,9 +49,9 @@ impl<'a> Explainer<'a> {
     }
 
     /// Balances that do not result from the certain transfers, alone or with any of the others.
-    fn impossible(&self, found: &[(&'a Value, i64)]) -> impl Iterator<Item = String> {
-        let mut left: BTreeMap<&Value, (i128, i128)> = BTreeMap::new();
-        for (account, balance) in self.initial_balances() {
+    fn impossible(&self, found: &[(Value, i64)]) -> impl Iterator<Item = String> {
+        let mut left: BTreeMap<Value, (i128, i128)> = BTreeMap::new();
+        for (account, balance) in balances(self.initial) {
             left.insert(account, (balance.into(), balance.into()));
         }
         let moves = |one: &&Operation| one.function == "transfer" && one.result != false.into();
@@ -52,9 +60,9 @@ impl<'a> Explainer<'a> {
                 && let Some(amount) = amount.as_integer().map(i128::from)
             {
                 let certain = if transfer.is_ok() { amount } else { 0 };
-                let (least, most) = left.entry(from).or_default();
+                let (least, most) = left.entry(from.clone()).or_default();
                 (*least, *most) = (*least - amount, *most - certain);
-                let (least, most) = left.entry(to).or_default();
+                let (least, most) = left.entry(to.clone()).or_default();
                 (*least, *most) = (*least + certain, *most + amount);
             }
         }
@@ -73,14 +81,9 @@ impl<'a> Explainer<'a> {
     }
 
     /// Reads, with the balances that they found.
-    fn statements(&self) -> impl Iterator<Item = (&'a Operation, Vec<(&'a Value, i64)>)> {
-        let reads = self.small.iter();
-        reads.filter(|read| read.is_ok() && read.function == "read").map(|read| {
-            let pairs = read.result.as_list().unwrap_or_default().iter();
-            let balance =
-                |(account, balance): (&'a Value, &Value)| Some((account, balance.as_integer()?));
-            (read, pairs.filter_map(|pair| balance(pair.as_pair()?)).collect())
-        })
+    fn statements(&self) -> impl Iterator<Item = (&'a Operation, Vec<(Value, i64)>)> {
+        let reads = self.small.iter().filter(|read| read.is_ok() && read.function == "read");
+        reads.map(|read| (read, balances(&read.result)))
     }
 
     fn overdrawn(&self) -> Option<Explanation<'a>> {
@@ -95,15 +98,16 @@ impl<'a> Explainer<'a> {
     }
 
     fn wrong_total(&self) -> Option<Explanation<'a>> {
-        let total: i128 = self.initial_balances().map(|(_, balance)| i128::from(balance)).sum();
+        let initial = balances(self.initial);
+        let total: i128 = initial.iter().map(|(_, balance)| i128::from(*balance)).sum();
         let transfers = self.whole.iter().filter(|one| one.function == "transfer");
         let mut accounts: BTreeSet<&Value> = transfers
             .flat_map(|one| one.argument.as_list().unwrap_or_default().iter().take(2))
             .collect();
-        accounts.extend(self.initial_balances().map(|(account, _)| account));
+        accounts.extend(initial.iter().map(|(account, _)| account));
         self.statements().find_map(|(read, found)| {
             let sum: i128 = found.iter().map(|(_, balance)| i128::from(*balance)).sum();
-            let seen: BTreeSet<&Value> = found.iter().map(|(account, _)| *account).collect();
+            let seen: BTreeSet<&Value> = found.iter().map(|(account, _)| account).collect();
             if sum == total || !accounts.is_subset(&seen) || seen.len() < found.len() {
                 return None;
             }
@@ -113,14 +117,6 @@ impl<'a> Explainer<'a> {
                 self.the_read(read),
             );
             explanation(text, [read])
-        })
-    }
-
-    fn initial_balances(&self) -> impl Iterator<Item = (&'a Value, i64)> {
-        let pairs = self.initial.as_list().unwrap_or_default().iter();
-        pairs.filter_map(|pair| {
-            let (account, balance) = pair.as_pair()?;
-            Some((account, balance.as_integer()?))
         })
     }
 

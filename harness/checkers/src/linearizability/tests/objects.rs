@@ -220,6 +220,14 @@ fn transfers_keep_the_total_of_all_accounts() {
 }
 
 #[test]
+fn bare_balances_are_explained_by_their_positions() {
+    let case = Case::new("bank", "p1 read k - 1..2 [100,1]");
+    let judgement = case.initial(Value::list([100.into(), 0.into()])).judge(&GUARANTEE);
+    let why = &judgement.anomalies[0].explanation;
+    assert!(why.contains("found 101 in all accounts together, but they held 100"), "{why}");
+}
+
+#[test]
 fn a_lost_transfer_is_explained_from_the_last_read_before_it() {
     let accounts = |balances: [i64; 2]| {
         let [a, b] = balances.map(Value::from);
