@@ -8,6 +8,7 @@
 //! faults can leave too few operations, or too many of unknown outcome.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use serde_json::json;
@@ -56,17 +57,25 @@ const SETTINGS: &[Setting] = &[
     ("all drawn", |scenario| scenario.vary_per_million = 1_000_000),
 ];
 
-/// Drawn settings can leave nothing to judge, so with fewer seeds, most may be inconclusive by chance.
-const DRAWN_SEEDS_MIN: u64 = 20;
+/// Of fewer seeds, most may be inconclusive by chance. Such a cell runs this many.
+const SEEDS_MIN: u64 = 20;
 
 /// The result of a scenario in one setting.
 #[derive(Default)]
 struct Cell {
+    /// Number of seeds that ran.
+    tried: u64,
     findings: Vec<Finding>,
     /// Number of seeds without an anomaly whose result is unknown.
     inconclusive: u64,
     /// The first of them, and its reason.
     doubt: Option<String>,
+}
+
+impl Cell {
+    fn is_vacuous(&self) -> bool {
+        2 * self.inconclusive > self.tried
+    }
 }
 
 struct Finding {
@@ -93,7 +102,6 @@ pub fn references(designs: &Catalogue, options: &cli::References) -> Result<Exit
     }
     let (mut cells, mut details) = (Vec::new(), String::new());
     let mut exit = Exit::AsExpected;
-    let tried = options.seeds.end - options.seeds.start;
     for case in run::cases(designs, &scenarios, "reference")? {
         let scenario = case.scenario;
         let mut row = Vec::new();
@@ -102,10 +110,9 @@ pub fn references(designs: &Catalogue, options: &cli::References) -> Result<Exit
             change(&mut changed);
             let changed = Case { scenario: &changed, ..case };
             let is_supported = limits_exceeded(changed.scenario, case.design.info) == 0;
-            let Cell { findings, inconclusive, doubt } = match is_supported {
-                true => run_all(changed, options),
-                false => Cell::default(),
-            };
+            let cell = if is_supported { cell(changed, &options.seeds) } else { Cell::default() };
+            let is_vacuous = cell.is_vacuous();
+            let Cell { tried, findings, inconclusive, doubt } = cell;
             let command = match findings.first() {
                 Some(first) => {
                     let path = write(changed.scenario, setting, &catalogue, &options.out)?;
@@ -113,8 +120,6 @@ pub fn references(designs: &Catalogue, options: &cli::References) -> Result<Exit
                 }
                 None => None,
             };
-            let may_be_chance = changed.scenario.vary_per_million > 0 && tried < DRAWN_SEEDS_MIN;
-            let is_vacuous = 2 * inconclusive > tried && !may_be_chance;
             if !findings.is_empty() || is_vacuous {
                 exit = Exit::NotAsExpected;
             }
@@ -124,12 +129,10 @@ pub fn references(designs: &Catalogue, options: &cli::References) -> Result<Exit
                 details += &format!("\n{}, {setting}: {codes}\n  {command}\n", scenario.name);
             }
             if let Some(doubt) = &doubt {
-                let (name, most) = (
-                    &scenario.name,
-                    if is_vacuous { ", more than the half that may be" } else { "" },
-                );
+                let (name, most) =
+                    (&scenario.name, if is_vacuous { ", more than half" } else { "" });
                 details += &format!(
-                    "\n{name}, {setting}: inconclusive in {inconclusive} seeds{most}\n  {doubt}\n"
+                    "\n{name}, {setting}: inconclusive in {inconclusive} of {tried} seeds{most}\n  {doubt}\n"
                 );
             }
             let anomalies =
@@ -179,14 +182,22 @@ fn codes(findings: &[Finding]) -> String {
     seeds.collect::<Vec<_>>().join(", ")
 }
 
-fn run_all(case: Case<'_>, options: &cli::References) -> Cell {
-    let mut cell = Cell::default();
+fn cell(case: Case<'_>, seeds: &Range<u64>) -> Cell {
+    let cell = run_all(case, seeds.clone());
+    match cell.is_vacuous() && cell.tried < SEEDS_MIN {
+        true => run_all(case, seeds.start..seeds.start.saturating_add(SEEDS_MIN)),
+        false => cell,
+    }
+}
+
+fn run_all(case: Case<'_>, seeds: Range<u64>) -> Cell {
+    let mut cell = Cell { tried: seeds.end - seeds.start, ..Cell::default() };
     let run = |seed| {
         let run = case.run(seed);
         let codes = run.anomalies().map(|anomaly| anomaly.code.to_string()).collect();
         (Finding { seed, codes }, run.doubts.into_iter().next())
     };
-    parallel::each(options.seeds.clone(), run, |(finding, doubt)| {
+    parallel::each(seeds, run, |(finding, doubt)| {
         if !finding.codes.is_empty() {
             cell.findings.push(finding);
         } else if let Some(doubt) = doubt {

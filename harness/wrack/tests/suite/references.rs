@@ -51,6 +51,16 @@ fn client_settings_that_a_design_does_not_survive_are_located_errors() {
 }
 
 #[test]
+fn one_inconclusive_seed_does_not_fail_a_reference() {
+    let folder = tempfile::tempdir().unwrap();
+    let out = folder.path().to_str().unwrap();
+    let seeds = "835893389..835893390";
+    let ran = run(&["references", "two-phase-commit", "--seeds", seeds, "--out", out]);
+    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
+    assert!(ran.out.contains(" of 20 seeds\n  seed 835893389: "), "{}", ran.out);
+}
+
+#[test]
 fn references_hold_with_other_clients_and_networks() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().to_str().unwrap();
