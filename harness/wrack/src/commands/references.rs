@@ -57,7 +57,7 @@ const SETTINGS: &[Setting] = &[
     ("all drawn", |scenario| scenario.vary_per_million = 1_000_000),
 ];
 
-/// Of fewer seeds, most may be inconclusive by chance. Such a cell runs this many.
+/// Of fewer seeds, most may be inconclusive by chance. Such a cell runs further seeds, up to this number.
 const SEEDS_MIN: u64 = 20;
 
 /// The result of a scenario in one setting.
@@ -183,15 +183,17 @@ fn codes(findings: &[Finding]) -> String {
 }
 
 fn cell(case: Case<'_>, seeds: &Range<u64>) -> Cell {
-    let cell = run_all(case, seeds.clone());
-    match cell.is_vacuous() && cell.tried < SEEDS_MIN {
-        true => run_all(case, seeds.start..seeds.start.saturating_add(SEEDS_MIN)),
-        false => cell,
+    let mut cell = Cell::default();
+    add_runs(&mut cell, case, seeds.clone());
+    while cell.is_vacuous() && cell.tried < SEEDS_MIN {
+        let next = seeds.start.wrapping_add(cell.tried) % u64::MAX;
+        add_runs(&mut cell, case, next..next + 1);
     }
+    cell
 }
 
-fn run_all(case: Case<'_>, seeds: Range<u64>) -> Cell {
-    let mut cell = Cell { tried: seeds.end - seeds.start, ..Cell::default() };
+fn add_runs(cell: &mut Cell, case: Case<'_>, seeds: Range<u64>) {
+    cell.tried += seeds.end - seeds.start;
     let run = |seed| {
         let run = case.run(seed);
         let codes = run.anomalies().map(|anomaly| anomaly.code.to_string()).collect();
@@ -205,7 +207,6 @@ fn run_all(case: Case<'_>, seeds: Range<u64>) -> Cell {
             cell.doubt.get_or_insert(format!("seed {}: {doubt}", finding.seed));
         }
     });
-    cell
 }
 
 /// Writes the scenario with the changed setting, and returns its path.

@@ -57,7 +57,7 @@ fn one_inconclusive_seed_does_not_fail_a_reference() {
     let seeds = "835893389..835893390";
     let ran = run(&["references", "two-phase-commit", "--seeds", seeds, "--out", out]);
     assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
-    assert!(ran.out.contains(" of 20 seeds\n  seed 835893389: "), "{}", ran.out);
+    assert!(ran.out.contains("1 of 2 seeds\n  seed 835893389: "), "{}", ran.out);
 }
 
 #[test]
