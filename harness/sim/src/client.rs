@@ -16,10 +16,12 @@ use crate::chance::{Purpose, Stream};
 use crate::node::{Completed, Control, Cx, Node, NodeId, Payload, Tag};
 use crate::wire::{Idempotency, Reply, Request, Response, Wire};
 
+mod driver;
 mod surge;
 #[cfg(test)]
 mod tests;
 
+pub use driver::{Action, Driver, Event};
 use surge::Surge;
 pub use surge::{SURGE, SurgePlan};
 

@@ -1,18 +1,15 @@
 //! A client of a service: the simulator's client, whose requests become calls of the service.
 
-use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use wrack_history::TraceKind;
-use wrack_sim::chance::{Digest, Purpose};
-use wrack_sim::client::{Client, ClientPlan, ClientTimer};
-use wrack_sim::clock::WALL_EPOCH_NS;
-use wrack_sim::node::{Effect, Effects, LazyStream, TimerCode};
+use wrack_sim::chance::Digest;
+use wrack_sim::client::{Action, ClientPlan, Driver, Event};
 use wrack_sim::record::traced;
-use wrack_sim::{Context, Cx, Disk, Node, NodeId, Reply, Request, Response, Wire};
+use wrack_sim::{NodeId, Reply, Request, Response};
 
 use crate::Service;
 use crate::state::Shared;
@@ -32,106 +29,55 @@ pub(crate) fn now_ns() -> u64 {
 
 /// Runs the operations of a plan, one after the other.
 pub(crate) async fn run<S: Service>(plan: ClientPlan, id: NodeId, seed: u64, state: Shared) {
-    let (answers, inbox) = unbounded_channel();
-    let task = ClientTask {
-        id,
-        node: Client::new(plan),
-        disk: Disk::default(),
-        stream: LazyStream::new(seed, Purpose::Node, u64::from(id.0), 0),
-        effects: Effects::default(),
-        timers: BTreeMap::new(),
-        answers,
-        state,
-    };
-    task.run::<S>(inbox).await;
+    let (answers, mut inbox) = unbounded_channel();
+    let mut task = ClientTask { id, driver: Driver::new(plan, id, seed), answers, state };
+    task.react::<S>(Event::Start);
+    while !task.driver.is_done() {
+        let wait_ns = task.driver.wait_ns(now_ns()).unwrap_or(IDLE_NS);
+        tokio::select! {
+            biased;
+            Some((from, response)) = inbox.recv() => task.react::<S>(Event::Response(from, response)),
+            () = tokio::time::sleep(Duration::from_nanos(wait_ns)) => {
+                if let Some(timer) = task.driver.take_due(now_ns()) {
+                    task.react::<S>(Event::Timer(timer));
+                }
+            }
+        }
+    }
+    task.state.borrow_mut().done += 1;
 }
 
 struct ClientTask {
     id: NodeId,
-    node: Client<()>,
-    disk: Disk,
-    stream: LazyStream,
-    effects: Effects<Wire<()>>,
-    /// The due time of each timer.
-    timers: BTreeMap<u64, u64>,
+    driver: Driver,
     answers: UnboundedSender<Answer>,
     state: Shared,
 }
 
 impl ClientTask {
-    async fn run<S: Service>(mut self, mut inbox: UnboundedReceiver<Answer>) {
-        self.callback::<S>(|node, cx| node.start(cx));
-        while !self.node.is_done() {
-            let now = now_ns();
-            let due = self.timers.iter().min_by_key(|(timer, due)| (**due, **timer));
-            let due = due.map(|(timer, due)| (*timer, *due));
-            let wait_ns = due.map_or(IDLE_NS, |(_, due)| due.saturating_sub(now));
-            tokio::select! {
-                biased;
-                Some((from, response)) = inbox.recv() => {
-                    self.callback::<S>(|node, cx| node.on_message(from, Wire::Response(response), cx));
+    fn react<S: Service>(&mut self, event: Event) {
+        let (now, id) = (now_ns(), self.id);
+        for action in self.driver.react(now, event) {
+            match action {
+                Action::Send(to, request) => self.send::<S>(to, request),
+                Action::Invoke(operation) => {
+                    let detail = Digest::of(&(operation.id, &operation.argument));
+                    let state = &mut *self.state.borrow_mut();
+                    let at = state.at(now);
+                    let text =
+                        || format!("invokes {} {}", operation.function, operation.key).into();
+                    state.recorder.trace(traced(TraceKind::Invoke, at, (id, id), detail), text);
+                    state.recorder.invoke(operation, at);
                 }
-                () = tokio::time::sleep(Duration::from_nanos(wait_ns)) => {
-                    let Some((timer, due)) = due else { continue };
-                    if due <= now_ns() {
-                        self.timers.remove(&timer);
-                        let timer = ClientTimer::from_code(timer);
-                        self.callback::<S>(|node, cx| node.on_timer(timer, cx));
-                    }
-                }
-            }
-        }
-        self.state.borrow_mut().done += 1;
-    }
-
-    fn callback<S: Service>(
-        &mut self,
-        call: impl FnOnce(&mut Client<()>, &mut Cx<'_, Client<()>>),
-    ) {
-        let now = now_ns();
-        let Self { id, node, disk, stream, effects, .. } = self;
-        call(node, &mut Context::new(*id, (now, WALL_EPOCH_NS + now), stream, disk, effects));
-        let mut effects = std::mem::take(&mut self.effects);
-        for effect in std::mem::take(&mut effects.list) {
-            self.carry_out::<S>(effect, &mut effects, now);
-        }
-        effects.clear();
-        self.effects = effects;
-    }
-
-    fn carry_out<S: Service>(&mut self, effect: Effect, effects: &mut Effects<Wire<()>>, now: u64) {
-        match effect {
-            Effect::Send { to, message } => {
-                if let Wire::Request(request) = effects.messages.take(message) {
-                    self.send::<S>(to, request);
+                Action::Complete(completed) => {
+                    let detail = Digest::of(&(completed.operation, &completed.result));
+                    let state = &mut *self.state.borrow_mut();
+                    let at = state.at(now);
+                    let text = || format!("completes {}", completed.result).into();
+                    state.recorder.trace(traced(TraceKind::Complete, at, (id, id), detail), text);
+                    state.recorder.complete(completed, at);
                 }
             }
-            Effect::Arm { timer, after_ns } => {
-                self.timers.insert(timer, now.saturating_add(after_ns));
-            }
-            Effect::Disarm { timer } => {
-                self.timers.remove(&timer);
-            }
-            Effect::Invoke(place) => {
-                let operation = effects.operations.take(place);
-                let detail = Digest::of(&(operation.id, &operation.argument));
-                let state = &mut *self.state.borrow_mut();
-                let (at, id) = (state.at(now), self.id);
-                let text = || format!("invokes {} {}", operation.function, operation.key).into();
-                state.recorder.trace(traced(TraceKind::Invoke, at, (id, id), detail), text);
-                state.recorder.invoke(operation, at);
-            }
-            Effect::Complete(place) => {
-                let completed = effects.completions.take(place);
-                let detail = Digest::of(&(completed.operation, &completed.result));
-                let state = &mut *self.state.borrow_mut();
-                let (at, id) = (state.at(now), self.id);
-                let text = || format!("completes {}", completed.result).into();
-                state.recorder.trace(traced(TraceKind::Complete, at, (id, id), detail), text);
-                state.recorder.complete(completed, at);
-            }
-            // Clients have no disk and record no facts.
-            _ => {}
         }
     }
 
