@@ -10,6 +10,7 @@
 use std::collections::BTreeSet;
 
 use wrack_history::catalogue::GuaranteeInfo;
+use wrack_history::fact::Observed;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
 use crate::words::node;
@@ -22,6 +23,7 @@ pub const GUARANTEE: Guarantee = Guarantee {
         doc: "Every `always` assertion of the design holds, and no callback panics.\n\n\
               A design states an invariant with `always(name, condition)`. A false condition or a \
               panic is recorded with its event, so that the run can be replayed up to that point. \
+              On a running system, the invariants of its description are the assertions. \
               A panic of Wrack itself does not count here: it is a bug of the harness.",
         parameters: &[],
     },
@@ -37,7 +39,7 @@ struct Assertions {
 
 impl Invariant for Assertions {
     fn observe(&mut self, record: &FactRecord) {
-        self.facts += 1;
+        self.facts += u64::from(Observed::of(&record.fact).is_none());
         if let Fact::AssertionFailed { name, .. } = &record.fact
             && self.failed.len() < ANOMALIES_MAX
             && self.seen.insert((record.node, name.clone()))

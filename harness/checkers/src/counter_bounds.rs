@@ -18,7 +18,7 @@
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings};
-use wrack_sequential::counter::is_increment;
+use wrack_sequential::counter::adds;
 
 use crate::final_reads::settled_reads;
 use crate::tally::{Sizes, Tally};
@@ -141,7 +141,7 @@ fn bounds<'a>(operations: &[&'a Operation], initial: i128) -> Vec<Bounds<'a>> {
     let (mut possible, mut certain) = (Sums::default(), Sums::default());
     let mut bounds = Vec::new();
     for (_, completes, number, operation) in events {
-        let delta = is_increment(&operation.function).then(|| operation.argument.as_integer());
+        let delta = adds(&operation.function).then(|| operation.argument.as_integer());
         match (delta.flatten(), completes) {
             (Some(delta), false) => possible.add(delta),
             (Some(delta), true) => certain.add(delta),

@@ -40,6 +40,7 @@ mod order;
 mod oversell;
 mod phantom;
 mod promised;
+mod queue;
 mod raft;
 mod read_your_writes;
 mod register;
@@ -138,6 +139,8 @@ pub struct Derived<'a> {
     effects: Arc<OnceLock<Vec<effects::Effect>>>,
     /// The sessions whose reads are final; `None` if the checkers must infer them.
     final_sessions: Option<Range<u32>>,
+    /// Whether the nodes are programs that record no effects.
+    is_black_box: bool,
 }
 
 impl Derived<'_> {
@@ -145,6 +148,12 @@ impl Derived<'_> {
     #[doc(hidden)]
     pub fn with_final_sessions(sessions: Range<u32>) -> Self {
         Self { final_sessions: Some(sessions), ..Self::default() }
+    }
+
+    /// The same, and says whether the nodes are programs that record no effects.
+    #[doc(hidden)]
+    pub fn of_black_box(self, is_black_box: bool) -> Self {
+        Self { is_black_box, ..self }
     }
 }
 
@@ -176,6 +185,11 @@ impl<'a> Evidence<'a> {
             real_time: true,
             derived: Derived::default(),
         }
+    }
+
+    /// Whether only clients observed the system.
+    pub(crate) fn is_black_box(&self) -> bool {
+        self.derived.is_black_box || self.nodes.is_empty() && self.facts.is_empty()
     }
 
     pub(crate) fn by_key(&self) -> &ByKey<'a> {
@@ -281,6 +295,7 @@ impl Guarantee {
                 model == "bank" || ["charge", "buy"].iter().any(|one| functions.contains(one))
             }
             "OVER" => functions.contains(&"buy"),
+            "QUEUE" => functions.contains(&"publish"),
             "UNIQ" => model == "unique-ids",
             "LOG" => model == "log",
             code if isolation::is_level(code) => isolation::is_transactional(model),
@@ -337,6 +352,7 @@ pub const ALL: &[Guarantee] = &[
     isolation::PREFIX,
     phantom::GUARANTEE,
     isolation::PARALLEL_SNAPSHOT_ISOLATION,
+    queue::GUARANTEE,
     isolation::READ_ATOMIC,
     raft::GUARANTEE,
     isolation::READ_COMMITTED,

@@ -132,7 +132,9 @@ pub(crate) fn judge_apart(
             let timeline = Timeline::known(&keys, evidence);
             all.iter_mut().for_each(|(rule, one)| judge_known(one, &timeline, *rule));
         }
-        Err(reason) if evidence.facts.is_empty() && !evidence.is_set() => {
+        Err(reason)
+            if (evidence.is_black_box() || evidence.facts.is_empty()) && !evidence.is_set() =>
+        {
             match Timeline::unknown(evidence, Clocks { gap_ns }) {
                 Ok(timeline) => {
                     let open =

@@ -74,7 +74,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     let mut judgement = Judgement::new(GUARANTEE.info.code);
     let bound = settings.duration("bound").expect("it has a default");
     judgement.bound = Some(duration::format(bound));
-    if evidence.nodes.is_empty() && evidence.facts.is_empty() {
+    if evidence.is_black_box() {
         return unordered::judge(judgement, evidence, unordered::Age::SinceAcknowledged, bound);
     }
     let keys = match versions(evidence) {

@@ -4,11 +4,15 @@
 //! during a run or from a recorded one. Facts refer to operations by the id that the harness
 //! assigns. A design carries this id but cannot read it.
 
+mod observed;
+
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
 use crate::NodeIndex;
 use crate::value::Value;
+#[doc(hidden)]
+pub use observed::Observed;
 
 /// One fact, which holds from the time of its record.
 ///

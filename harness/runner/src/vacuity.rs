@@ -42,9 +42,13 @@ fn too_little(scenario: &Scenario, history: &History) -> Vec<String> {
     let minimum = &scenario.minimum;
     let (reads, writes) = kinds(&scenario.workload.mix);
     let pairs = activity.overlapping_pairs;
+    // A single poll can read a whole log.
+    let polls = history.operations.iter().filter(|one| one.is_ok() && one.function == "poll");
+    let entries = polls.filter_map(|poll| Some(poll.result.as_list()?.len() as u64)).max();
+    let reads_ok = activity.reads_ok.max(entries.unwrap_or(0));
     [
         ("operations ended ok", activity.ok, minimum.ok_operations, true),
-        ("reads ended ok", activity.reads_ok, minimum.reads, reads),
+        ("reads ended ok", reads_ok, minimum.reads, reads),
         (
             "pairs of a read and a write overlapped",
             pairs,

@@ -20,6 +20,7 @@ pub mod log;
 pub mod orders;
 pub mod payments;
 pub mod plan;
+pub mod queue;
 pub mod register;
 pub mod text;
 pub mod transactions;
@@ -84,6 +85,7 @@ pub const ALL: &[Entry] = &[
     log::ENTRY,
     orders::ENTRY,
     payments::ENTRY,
+    queue::ENTRY,
     register::ENTRY,
     text::ENTRY,
     transactions::LISTS,

@@ -40,6 +40,11 @@ pub fn is_increment(function: &str) -> bool {
     matches!(function, "increment" | "add")
 }
 
+/// Whether a function changes the sum of a counter: an increment, or a `charge` of a customer.
+pub fn adds(function: &str) -> bool {
+    is_increment(function) || function == "charge"
+}
+
 impl Model for Counter {
     type State = i64;
     type Step = Step;

@@ -332,7 +332,7 @@ pub fn observes(function: &str) -> bool {
     only_observes(function)
         || matches!(
             function,
-            "dequeue" | "pop" | "delete-min" | "generate" | "txn" | "range" | "watch"
+            "dequeue" | "pop" | "delete-min" | "receive" | "generate" | "txn" | "range" | "watch"
         )
 }
 

@@ -222,6 +222,9 @@ mod tests {
                 }
             }
         }
+        // Only running systems serve this workload.
+        let queue = names.workloads.iter().find(|workload| workload.name == "queue").unwrap();
+        drawn.extend(queue.parameters.iter().map(|one| format!("workload.{}", one.name)));
         let format = schema(&names);
         for section in SECTIONS {
             let keys = keys(&format["properties"][section]);

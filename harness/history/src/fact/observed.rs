@@ -1,0 +1,70 @@
+//! What Wrack observes of a running system from outside. Results store it as custom facts of its members.
+
+use smol_str::SmolStr;
+
+use super::Fact;
+use crate::value::Value;
+
+/// An observation of a running system.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Observed {
+    /// The member returned this many results of a function.
+    Results {
+        /// The function.
+        function: SmolStr,
+        /// The number of its operations that the member answered with ok.
+        count: u64,
+    },
+    /// The member answered the operation.
+    Answer {
+        /// The operation's id in the history.
+        operation: u64,
+    },
+    /// The transactions of the whole system keep an isolation level, or break it.
+    Level {
+        /// The name of the level.
+        name: SmolStr,
+        /// `None` if that is not known.
+        holds: Option<bool>,
+    },
+    /// A sentence about the run as a whole.
+    Note(SmolStr),
+}
+
+impl From<Observed> for Fact {
+    fn from(observed: Observed) -> Self {
+        let (name, value) = match observed {
+            Observed::Results { function, count } => {
+                ("wrack.results", Value::pair(Value::Text(function), count.cast_signed().into()))
+            }
+            Observed::Answer { operation } => ("wrack.answer", operation.cast_signed().into()),
+            Observed::Level { name, holds } => (
+                "wrack.level",
+                Value::pair(Value::Text(name), holds.map_or(Value::Nil, Value::Bool)),
+            ),
+            Observed::Note(text) => ("wrack.note", Value::Text(text)),
+        };
+        Self::Custom { name: SmolStr::new_static(name), value }
+    }
+}
+
+impl Observed {
+    /// The observation that a fact stores, if it stores one.
+    pub fn of(fact: &Fact) -> Option<Self> {
+        let Fact::Custom { name, value } = fact else { return None };
+        Some(match (name.as_str(), value, value.as_pair()) {
+            ("wrack.results", _, Some((Value::Text(function), Value::Integer(count)))) => {
+                Self::Results { function: function.clone(), count: count.cast_unsigned() }
+            }
+            ("wrack.answer", Value::Integer(id), _) => {
+                Self::Answer { operation: id.cast_unsigned() }
+            }
+            ("wrack.level", _, Some((Value::Text(name), holds))) => Self::Level {
+                name: name.clone(),
+                holds: (!holds.is_nil()).then(|| *holds == true.into()),
+            },
+            ("wrack.note", Value::Text(text), _) => Self::Note(text.clone()),
+            _ => return None,
+        })
+    }
+}
