@@ -5,7 +5,7 @@
 //! the code, so later steps only change the offset.
 //!
 //! Limits: x86-64 only. A wait until a time of day still ends by the real clock. A program that a process executes reads
-//! the real clock until the next step.
+//! the real clock until the offset is set again.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -15,10 +15,13 @@ use std::os::unix::fs::FileExt;
 
 const SECOND_NS: i64 = 1_000_000_000;
 
-/// `clock_gettime`: the system call, and then for the wall clock the sum of result and offset.
-const CLOCK_GETTIME: [u8; 56] = [
+/// `clock_gettime`: the system call, and then for a wall clock the sum of result and offset.
+const CLOCK_GETTIME: [u8; 72] = [
+    0x0f, 0x1f, 0x44, 0, 0, // nothing, so that the offset behind the code is aligned
     0xb8, 0xe4, 0, 0, 0, 0x0f, 0x05, // the system call 228
-    0x85, 0xff, 0x75, 0x2c, // return if the clock is not the wall clock
+    0x83, 0xff, 0x0b, 0x77, 0x36, // return if the number of the clock is above 11
+    0xb9, 0x21, 0x08, 0, 0, 0x0f, 0xa3, 0xf9, 0x73,
+    0x2c, // and if it is not REALTIME, REALTIME_COARSE or TAI
     0x48, 0x8b, 0x0d, 0x26, 0, 0, 0, 0x48, 0x01, 0x0e, // add the seconds
     0x48, 0x8b, 0x0d, 0x24, 0, 0, 0, 0x48, 0x03, 0x4e, 0x08, // add the nanoseconds
     0x48, 0x81, 0xf9, 0x00, 0xca, 0x9a, 0x3b, 0x7c, 0x0a, // are they less than a second?

@@ -194,17 +194,23 @@ impl Process {
     }
 }
 
-/// The folders in a user's home that contain programs of `PATH`, such as `~/.cargo`.
+/// The folders of `PATH`, with what their programs need: in a user's home all of `~/.cargo`, and elsewhere the folder that
+/// has `lib` beside `bin`.
 fn tools(home: &Path) -> BTreeSet<PathBuf> {
     let path = env::var_os("PATH").unwrap_or_default();
-    let folder = |program: PathBuf| {
-        let first = program.strip_prefix(home).ok()?.components().next()?;
-        Some(home.join(first)).filter(|folder| folder.exists())
+    let folders = |programs: PathBuf| {
+        let in_home = programs.strip_prefix(home).ok().filter(|_| !home.as_os_str().is_empty());
+        let around = match in_home.and_then(|rest| rest.components().next()) {
+            Some(first) => Some(home.join(first)),
+            None => programs.parent().filter(|_| programs.ends_with("bin")).map(Path::to_owned),
+        };
+        around.into_iter().chain([programs])
     };
-    match home.as_os_str().is_empty() {
-        true => BTreeSet::new(),
-        false => env::split_paths(&path).filter_map(folder).collect(),
-    }
+    env::split_paths(&path)
+        .filter(|folder| folder.is_absolute())
+        .flat_map(folders)
+        .filter(|folder| folder.exists())
+        .collect()
 }
 
 impl Drop for Process {
