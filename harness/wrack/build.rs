@@ -27,14 +27,30 @@ fn main() {
             }
         }
     }
-    table += "];\n/// Names and texts of systems.\n#[cfg(feature = \"systems\")]\npub const SYSTEMS: &[(&str, &str)] = &[\n";
-    for file in entries(Path::new(systems)) {
-        let name = file.file_stem().expect("an entry of a folder has a name").display().to_string();
-        writeln!(table, "({name:?}, {}),", include(&file)).expect("writing to a string");
-    }
     table += "];\n";
+    let systems = Path::new(systems);
+    let name = |file: &Path| file.file_stem().unwrap_or_default().display().to_string();
+    let path = |file: &Path| file.strip_prefix(systems).unwrap_or(file).display().to_string();
+    table += "/// Names and texts of the scenarios without a design.\n";
+    table += &constant("OF_SYSTEMS", &systems.join("scenarios"), |file| {
+        format!("systems/{}", name(file))
+    });
+    table += "/// Names and texts of systems.\n#[cfg(feature = \"systems\")]\n";
+    table += &constant("SYSTEMS", systems, name);
+    table += "/// Paths and texts of the files that they use.\n#[cfg(feature = \"systems\")]\n";
+    table += &constant("HELPERS", &systems.join("helpers"), path);
     let out = std::env::var_os("OUT_DIR").expect("cargo sets OUT_DIR");
     std::fs::write(Path::new(&out).join("built-in.rs"), table).expect("cargo creates OUT_DIR");
+}
+
+/// A constant with the names and texts of the files in a folder.
+fn constant(constant: &str, folder: &Path, name: impl Fn(&Path) -> String) -> String {
+    let files = entries(folder).into_iter().filter(|path| path.is_file());
+    let rows = files.map(|file| format!("({:?}, {})", name(&file), include(&file)));
+    format!(
+        "pub const {constant}: &[(&str, &str)] = &[{}];\n",
+        rows.collect::<Vec<_>>().join(",\n")
+    )
 }
 
 /// The entries of a folder, sorted by name.

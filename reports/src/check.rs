@@ -78,15 +78,11 @@ fn heading(anomaly: &Anomaly) -> String {
 
 /// Isolation levels from weak to strong, each with whether it holds.
 fn levels(check: &Check) -> Vec<String> {
-    let line = |(name, holds): &(&str, Option<bool>)| {
-        let word = match holds {
-            Some(true) => "holds",
-            Some(false) => "broken",
-            None => "unknown",
-        };
-        format!("{name:<34} {word}")
-    };
-    check.levels.iter().map(line).collect()
+    check
+        .levels
+        .iter()
+        .map(|(name, holds)| wrack_plain_text::running::level(name, *holds))
+        .collect()
 }
 
 /// A minimal counterexample: its operations, and why no order of them is legal.

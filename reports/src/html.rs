@@ -55,6 +55,7 @@ pub(crate) fn group(run: &Run, baseline: Option<&Run>, prefix: &str) -> Group {
         space_time::panel(&context),
         Some(promises::panel(&context)),
         running::left_out(&context),
+        running::answers(&context),
         baseline::panel(&context, baseline),
         blast_radius(&context),
         events::panel(&context),

@@ -4,8 +4,8 @@ use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use wrack_scenario::System;
 use wrack_scenario::system::Time;
+use wrack_scenario::{Secrets, System};
 
 /// What the placeholders of a command stand for.
 pub(crate) struct Place<'a> {
@@ -32,6 +32,8 @@ const FIRST_LINE_MAX: u64 = 256;
 pub(crate) struct Command {
     pub words: Vec<PathBuf>,
     pub environment: Vec<(String, String)>,
+    /// The secrets that the program knows.
+    pub secrets: Secrets,
 }
 
 impl Command {
@@ -58,6 +60,7 @@ impl Command {
         Ok(Self {
             words: without_timer(words.collect()),
             environment: environment.chain(own).collect(),
+            secrets: system.secrets.clone(),
         })
     }
 }

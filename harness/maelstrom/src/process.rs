@@ -18,6 +18,7 @@ use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, Signal, kill_process_group};
+use wrack_scenario::Secrets;
 
 use crate::command::Command;
 use guard::Guard;
@@ -46,6 +47,8 @@ pub(crate) struct Process {
     /// The length of the part of this line that has no line break.
     searched: usize,
     log: PathBuf,
+    /// Outside of the program, their placeholders stand for them.
+    secrets: Secrets,
     /// Whether the last read got everything that the program had written.
     is_drained: bool,
     is_paused: bool,
@@ -88,6 +91,7 @@ impl Process {
             line,
             searched,
             log,
+            secrets: command.secrets.clone(),
             is_drained: false,
             is_paused: false,
             has_ended: false,
@@ -96,6 +100,7 @@ impl Process {
 
     /// Adds a line to those that the program will read.
     pub fn tell(&mut self, line: &str) {
+        let line = if self.secrets.is_empty() { line } else { &self.secrets.reveal(line) };
         self.unsent.extend_from_slice(line.as_bytes());
         self.unsent.push(b'\n');
     }
@@ -125,7 +130,7 @@ impl Process {
             if let Some(length) = end.map(|more| self.searched + more) {
                 let text = String::from_utf8_lossy(&rest[..length]).into_owned();
                 (self.line, self.searched) = (self.line + length + 1, 0);
-                return Some(text);
+                return Some(if self.secrets.is_empty() { text } else { self.secrets.mask(&text) });
             }
             self.searched = rest.len();
             self.read.drain(..std::mem::take(&mut self.line));
@@ -182,7 +187,7 @@ impl Process {
             }
         };
         let log = fs::read(&self.log).unwrap_or_default();
-        let log = String::from_utf8_lossy(&log);
+        let log = self.secrets.mask(&String::from_utf8_lossy(&log));
         let lines: Vec<&str> = log.lines().filter(|line| !line.trim().is_empty()).collect();
         let last = &lines[lines.len().saturating_sub(LOG_LINES)..];
         match last.is_empty() {
@@ -215,6 +220,11 @@ impl Drop for Process {
     fn drop(&mut self) {
         let _ = kill_process_group(self.group, Signal::KILL);
         let _ = self.child.wait();
+        if !self.secrets.is_empty()
+            && let Ok(log) = fs::read(&self.log)
+        {
+            let _ = fs::write(&self.log, self.secrets.mask(&String::from_utf8_lossy(&log)));
+        }
         if let Ok(guard) = Guard::get() {
             guard.remove(self.group);
         }

@@ -50,6 +50,7 @@ use wrack_history::catalogue::FaultInfo;
 pub mod swarm;
 
 pub use context::{FaultContext, Injected, NoTarget};
+pub use controls::DESCRIBED;
 pub use schedule::Nemesis;
 
 /// Every fault, sorted by name.

@@ -226,8 +226,7 @@ impl Controller for Nemesis {
 }
 
 fn occurrences(entry: &ScheduledFault) -> impl Iterator<Item = (Name, Occurrence)> + use<'_> {
-    let fault =
-        crate::find(&entry.fault.kind).expect("the reader of scenarios has checked the fault");
+    let fault = crate::find(&entry.fault.kind).unwrap_or_else(|| crate::controls::described(entry));
     let missed = match &entry.when {
         When::At(_) => "the run ended before it was due".into(),
         When::OnFact { fact, .. } => SmolStr::from(format!("{fact} did not occur often enough")),

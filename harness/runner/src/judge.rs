@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use wrack_checkers::{Derived, Evidence, Guarantee, Judge};
 use wrack_engines::{engines, thread};
 use wrack_history::catalogue::{DesignInfo, defaults};
+use wrack_history::fact::Observed;
 use wrack_history::run::{RESULT_FORMAT, Run};
 use wrack_history::{Fact, FactRecord, Judgement, Settings, SmolStr, Verdict, shell};
 use wrack_plain_text::fact::is_remark;
@@ -108,12 +109,18 @@ fn undeclared(design: &DesignInfo, reached: &BTreeMap<SmolStr, u64>) -> Vec<Stri
 /// apply to the workload.
 pub fn promises(scenario: &Scenario, design: &DesignEntry) -> Vec<(SmolStr, Settings)> {
     let mut promises: Vec<(SmolStr, Settings)> = Vec::new();
+    // What a system promises depends on the workload of the scenario.
+    let is_promised =
+        |code| match scenario.subject.as_ref().and_then(|one| one.system.promises.as_ref()) {
+            Some(codes) => codes.iter().any(|one| one == code),
+            None => design.info.guarantees.contains(&code),
+        };
     for guarantee in design.own.guarantees() {
         let code = guarantee.info.code;
         let bounded = scenario.guarantees.iter().find(|promise| promise.code == code);
         if let Some(promise) = bounded {
             promises.push((code.into(), promise.settings.clone()));
-        } else if design.info.guarantees.contains(&code) && applies(guarantee, scenario, design) {
+        } else if is_promised(code) && applies(guarantee, scenario, design) {
             promises.push((code.into(), defaults(guarantee.info.parameters)));
         }
     }
@@ -154,7 +161,8 @@ pub(crate) fn judge(
         initial: &initial,
         states_max: STATES_MAX,
         real_time: true,
-        derived: Derived::with_final_sessions(readers),
+        derived: Derived::with_final_sessions(readers)
+            .of_black_box(order.scenario.subject.is_some()),
     };
     let invariants = &mut execution.invariants;
     let (is_settled, stalled) = (execution.is_settled, &execution.stalled);
@@ -200,6 +208,11 @@ fn undecided(code: &str, reason: &str) -> Judgement {
 
 /// Creates the result of an execution.
 pub(crate) fn describe(order: &Order<'_>, execution: Execution, judgements: Vec<Judgement>) -> Run {
+    #[cfg(feature = "systems")]
+    let (execution, judgements) = match order.scenario.subject {
+        Some(_) => crate::system::name_members(execution, judgements),
+        None => (execution, judgements),
+    };
     let Execution {
         recording, mut faults, phases, names, clients, limit, doubts, unsettled, ..
     } = execution;
@@ -328,5 +341,5 @@ fn is_for_the_report(record: &FactRecord) -> bool {
             | Fact::Resumed
             | Fact::Role { .. }
             | Fact::AssertionFailed { .. }
-    )
+    ) || Observed::of(&record.fact).is_some()
 }

@@ -55,7 +55,9 @@ pub fn draw<'a>(scenario: &'a Scenario, entry: &DesignEntry, seed: u64) -> Cow<'
         drawn.guarantees =
             scenario.guarantees.iter().filter(|one| !is_idle(&one.code)).cloned().collect();
     }
-    drawn.nodes = (design.nodes)(&drawn.parameters);
+    if scenario.subject.is_none() {
+        drawn.nodes = (design.nodes)(&drawn.parameters);
+    }
     for (function, weights) in &swarm.mix {
         let weight = one_of(function, "mix").pick(weights).copied();
         let place = drawn.workload.mix.iter_mut().find(|(name, _)| name == function);

@@ -2,6 +2,8 @@
 
 mod again;
 mod fit;
+mod observed;
+mod workload;
 
 use std::path::Path;
 use std::sync::LazyLock;
@@ -10,24 +12,28 @@ use wrack_history::catalogue::EngineInfo;
 use wrack_history::duration::{MILLISECOND, SECOND, format};
 use wrack_history::picture::Mark;
 use wrack_history::run::Phases;
-use wrack_history::{Anomaly, Run};
+use wrack_history::{Anomaly, FactRecord, Run};
 use wrack_nemesis::Nemesis;
-use wrack_running_systems::{Delivered, Last, run};
+use wrack_running_systems::{Delivered, Last, Stop, run};
 use wrack_scenario::Subject;
 use wrack_scenario::system::FAULTS;
 use wrack_sim::client::ClientPlan;
 use wrack_sim::{NodeId, Observer, Recorder};
 
-use crate::clients::{client_plans, keys, names_of};
+use crate::clients::{client_plans, names_of};
 use crate::execute::{Execution, Order, Samples, Watch, cluster_of, phases};
 use crate::replay::View;
+use crate::{Case, swarm};
 
 pub use again::judge_again;
 pub use fit::{Unfit, fit};
+pub(crate) use observed::name_members;
 pub use wrack_maelstrom::threads_max;
 
 /// The beginning of the reason for an unknown verdict about time.
 pub(crate) const STALLED: &str = "this machine stalled for";
+/// The beginning of the reason for a run that its rehearsal has prevented.
+pub const UNFIT: &str = "the description does not fit the system, as its rehearsal shows:";
 /// Longer stalls of the network or the machine are reported.
 const STALL_NS_MAX: u64 = 500 * MILLISECOND;
 /// The default bound of the guarantee LIVE. Members that had been cut off for 15 s took up to 5.5 s to serve again.
@@ -55,38 +61,43 @@ pub fn engine() -> &'static EngineInfo {
     &ENGINE
 }
 
-/// Executes a run on the system to which the scenario was [fitted](fit).
-pub fn on_system(order: &Order<'_>) -> Execution {
+/// Starts the system of a case, and returns the exchanges of its rehearsal.
+///
+/// Errors: why a run would not begin, as its doubt would say it.
+pub fn rehearse(Case { scenario, design, variant }: Case<'_>, seed: u64) -> Result<String, String> {
+    let scenario = swarm::draw(scenario, design, seed);
+    wrack_running_systems::rehearse(&run_order(&Order::of(&scenario, design, variant, seed, &[])))
+        .map_err(told)
+}
+
+fn told(stop: Stop) -> String {
+    match stop {
+        Stop::NotStarted(why) => why,
+        Stop::Unfit(exchanges) => format!("{UNFIT}\n{exchanges}"),
+    }
+}
+
+fn run_order(order: &Order<'_>) -> wrack_running_systems::Order {
     let scenario = order.scenario;
-    let Subject { system, is_isolated, folder, .. } =
-        scenario.subject.as_deref().expect("it was fitted to a system");
-    let cluster = cluster_of(order);
-    let entries: Vec<NodeId> = system.client.to.clone().map(|place| NodeId(place as u16)).collect();
+    let subject = scenario.subject.as_deref().expect("it was fitted to a system");
+    let Subject { system, folder, .. } = subject;
+    let entries: Vec<NodeId> = system.client.to.iter().map(|place| NodeId(*place as u16)).collect();
     let clients = client_plans(order, &entries, &[]);
-    let (function, argument) = (order.workload().last_read)(&scenario.workload.settings);
-    let reads = scenario.final_reads && system.functions().iter().any(|known| known == function);
+    let workload = workload::of(order, system);
+    let reads = scenario.final_reads && workload.read.is_some();
     let readers = if reads { entries.len() } else { 0 };
-    let names = names_of(&cluster, clients.len(), readers);
-    let Phases { heal_ns, quiet_end_ns, .. } = phases(scenario);
     let first_session = clients.len() as u32;
     let sessions = first_session + readers as u32;
-    let last = reads.then(|| Last {
-        keys: keys(scenario),
-        function: function.into(),
-        argument,
-        first_session,
-        sessions,
-    });
     let has = |kind: &str| scenario.faults.iter().any(|entry| entry.fault.kind == kind);
-    let run_order = wrack_running_systems::Order {
-        system: system.clone(),
+    wrack_running_systems::Order {
+        subject: subject.clone(),
         seed: order.seed,
-        names: names.clone(),
+        names: names_of(&cluster_of(order), clients.len(), readers),
         environment: scenario.environment.clone(),
+        workload,
         clients: clients.into_iter().map(|plan| ClientPlan { clients: sessions, ..plan }).collect(),
-        last,
-        quiet_end_ns,
-        is_isolated: *is_isolated,
+        last: reads.then_some(Last { first_session, sessions }),
+        quiet_end_ns: phases(scenario).quiet_end_ns,
         has_disks: has(DISK_FULL),
         steps_clocks: has(CLOCK_STEP),
         folder: folder
@@ -94,11 +105,37 @@ pub fn on_system(order: &Order<'_>) -> Execution {
             .join(order.variant.variant.as_str())
             .join(scenario.whole_seed(order.seed).file_name())
             .join(MEMBERS),
-    };
+    }
+}
+
+/// Executes a run on the system to which the scenario was [fitted](fit).
+pub fn on_system(order: &Order<'_>) -> Execution {
+    let (scenario, run_order) = (order.scenario, run_order(order));
+    let Phases { heal_ns, quiet_end_ns, .. } = phases(scenario);
     let mut nemesis = Nemesis::new(&scenario.faults, order.seed, heal_ns, &scenario.stays_down);
     let delivered = run(&run_order, &mut nemesis);
     let has_started = delivered.is_ok();
-    let delivered = delivered.unwrap_or_else(nothing);
+    let mut delivered = delivered.unwrap_or_else(|stop| nothing(told(stop)));
+    let wrack_running_systems::Order { subject, names, clients, workload, .. } = run_order;
+    if has_started {
+        let Delivered { recording, end_ns, doubts, .. } = &mut delivered;
+        let due = |plan: &ClientPlan| {
+            plan.operations.iter().take_while(|one| one.due_ns < quiet_end_ns).count()
+        };
+        let behind = observed::behind(
+            scenario,
+            &recording.history,
+            (clients.iter().map(due).sum(), clients.len() as u32),
+        );
+        let all = behind.into_iter().chain(observed::levels(&recording.history, &workload.model));
+        recording.facts.extend(all.map(|one| FactRecord {
+            ns: *end_ns,
+            node: 0,
+            fact: one.into(),
+        }));
+        doubts
+            .extend(observed::never_executed(&recording.history).into_iter().chain(subject.missed));
+    }
     let stall_ns = Some(delivered.health.stall_ns_max).filter(|stall| *stall > STALL_NS_MAX);
     let stalled = stall_ns.map(|stall| format!("{STALLED} {}", format(stall)));
     let doubts = doubts(&delivered);
@@ -106,11 +143,14 @@ pub fn on_system(order: &Order<'_>) -> Execution {
     let mut watch = Watch::over(order.codes, order.own);
     watch.facts(&recording.facts);
     let mut faults = nemesis.finish(&recording.effects);
-    // Failed syncs and clock reads of a process cannot be counted.
+    // Failed syncs, clock reads and lost records of a process cannot be counted.
     for fault in &mut faults {
         match fault.kind.as_str() {
             DISK_FULL => fault.unit = "milliseconds without free space".into(),
             CLOCK_STEP => fault.unit = "milliseconds with a wrong clock".into(),
+            kind if kind == "crash" || !FAULTS.contains(&kind) => {
+                (fault.effect, fault.unit) = (fault.nodes.len() as u64, "members".into());
+            }
             _ => {}
         }
     }
@@ -118,8 +158,8 @@ pub fn on_system(order: &Order<'_>) -> Execution {
         faults,
         recording,
         phases: Phases { heal_ns, quiet_end_ns, end_ns },
+        clients: (names.len() - subject.system.nodes.len()) as u32,
         names,
-        clients: sessions,
         invariants: watch.invariants,
         samples: Samples::default(),
         limit: None,

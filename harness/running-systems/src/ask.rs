@@ -1,13 +1,14 @@
-//! Sends an operation to a member, as a request or through a client program.
+//! Sends an operation to a member, as requests or through a client program.
 
 use std::time::Duration;
 
 use wrack_history::{SmolStr, Value};
-use wrack_scenario::system::Carrier;
+use wrack_scenario::system::{ACKNOWLEDGE, Carrier, Shape};
 
-use crate::members::Places;
+use crate::places::Places;
 use crate::program::Program;
 use crate::requests::Requests;
+use crate::shapes::Reading;
 
 /// An operation to send to a member.
 #[derive(Clone, Copy, Debug)]
@@ -15,34 +16,115 @@ pub(crate) struct Question<'a> {
     pub function: &'a str,
     pub key: &'a str,
     pub argument: &'a Value,
+    /// The same in each attempt at one operation, and in no other.
+    pub id: &'a str,
+    /// The offset of the first entry that a poll asks for.
+    pub offset: i64,
+    /// How long the client waits.
+    pub within: Duration,
+}
+
+impl<'a> Question<'a> {
+    /// The shape that the answer must have, and how it is read.
+    pub fn reading(&self, places: &Places) -> (Shape, Reading<'a>) {
+        let (argument, offset, has_texts) = (self.argument, self.offset, places.workload.has_texts);
+        (Shape::of(self.function, &places.workload.model), Reading { argument, offset, has_texts })
+    }
 }
 
 /// The outcome of an operation.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Answer {
-    /// The operation was executed and returned this value.
-    Ok(Value),
+    /// The operation was executed and returned this value. The number is the member that answered.
+    Ok(Value, usize),
     /// The member guarantees that the operation had no effect and will have none.
     Refused(SmolStr),
     /// The operation was not sent, so it had no effect.
     NotSent(SmolStr),
     /// The outcome is unknown.
     Doubt(SmolStr),
+    /// The description does not say what this answer means, so the outcome is unknown.
+    Unexplained(Gap),
+}
+
+/// An answer that the description does not explain.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Gap {
+    pub why: SmolStr,
+    /// What to change in the description.
+    pub advice: String,
+    /// Whether a system that is still starting may answer like this.
+    pub may_pass: bool,
+}
+
+impl Answer {
+    /// The result, or why there is none.
+    pub fn result(self) -> Result<Value, SmolStr> {
+        match self {
+            Self::Ok(value, _) => Ok(value),
+            Self::Refused(why) | Self::NotSent(why) | Self::Doubt(why) => Err(why),
+            Self::Unexplained(gap) => Err(gap.why),
+        }
+    }
+
+    /// Whether the operation may have had an effect that the client does not know of.
+    pub fn is_unknown(&self) -> bool {
+        matches!(self, Self::Doubt(_) | Self::Unexplained(_))
+    }
+}
+
+/// What was sent and received, each with a word for its direction. The default one keeps nothing.
+#[derive(Debug, Default)]
+pub(crate) struct Transcript(pub Option<Vec<(&'static str, String)>>);
+
+impl Transcript {
+    pub fn note(&mut self, what: &'static str, text: impl FnOnce() -> String) {
+        if let Some(lines) = &mut self.0 {
+            lines.push((what, text()));
+        }
+    }
 }
 
 /// Sends the operations of one client, from the host of that client.
 pub(crate) trait Ask: Send {
     /// Sends an operation to a member once.
-    fn ask(&mut self, member: usize, question: Question<'_>, within: Duration) -> Answer;
+    fn ask(&mut self, member: usize, question: Question<'_>, transcript: &mut Transcript)
+    -> Answer;
 }
 
-/// Creates the connection of a client to the system. The calling thread must have entered the client's host.
-pub(crate) fn carrier(places: &Places) -> Box<dyn Ask> {
-    match &places.system.client.by {
-        Carrier::Requests { calls, refused } => {
-            Box::new(Requests::new(places.clone(), calls.clone(), refused.clone()))
+/// The connection of a client to the system.
+pub(crate) struct Line {
+    ask: Box<dyn Ask>,
+    pub places: Places,
+    pub transcript: Transcript,
+}
+
+impl Line {
+    /// It connects when it is first used, from the host that the calling thread has entered.
+    pub fn new(places: Places) -> Self {
+        let ask: Box<dyn Ask> = match &places.system.client.by {
+            Carrier::Requests { .. } => Box::new(Requests::new(places.clone())),
+            Carrier::Command { command, .. } => Box::new(Program::new(places.clone(), command)),
+            Carrier::Messages => unreachable!("programs on a simulated network have clients there"),
+        };
+        Self { ask, places, transcript: Transcript::default() }
+    }
+
+    /// Sends an operation to a member once. A message that it receives is acknowledged, unless its argument says not to.
+    pub fn ask(&mut self, member: usize, question: Question<'_>) -> Answer {
+        let answer = self.ask.ask(member, question, &mut self.transcript);
+        if let ("receive", Value::Nil, Answer::Ok(message, _)) =
+            (question.function, question.argument, &answer)
+            && !message.is_nil()
+            && self.places.system.has(ACKNOWLEDGE)
+        {
+            let question = Question { function: ACKNOWLEDGE, argument: message, ..question };
+            // The client has the message, whatever comes of this. Only a rehearsal looks at it.
+            let acknowledged = self.ask.ask(member, question, &mut self.transcript);
+            if matches!(acknowledged, Answer::Unexplained(_)) && self.transcript.0.is_some() {
+                return acknowledged;
+            }
         }
-        Carrier::Command { command, .. } => Box::new(Program::new(places.clone(), command)),
-        Carrier::Messages => unreachable!("programs on a simulated network have clients there"),
+        answer
     }
 }

@@ -1,17 +1,21 @@
 //! Runs a client of the simulator on its own host, and translates its requests into calls to the system.
+//!
+//! Pace, retries and late duplicates are those of that client. Only changes that the description calls idempotent are
+//! sent again after an attempt with an unknown outcome.
 
 use std::collections::BTreeMap;
-use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::thread;
 use std::time::Duration;
 
-use wrack_history::load::RetryPolicy;
-use wrack_sim::chance::Purpose;
-use wrack_sim::client::{Client, ClientPlan, ClientTimer};
-use wrack_sim::clock::WALL_EPOCH_NS;
-use wrack_sim::node::{Control, Effect, Effects, LazyStream, TimerCode};
-use wrack_sim::{Context, Cx, Disk, Node, NodeId, Reply, Request, Response, Wire};
+use wrack_history::Value;
+use wrack_sim::client::{Action, ClientPlan, ClientTimer, Driver, Event};
+use wrack_sim::node::Control;
+use wrack_sim::{NodeId, Reply, Request, Response};
 
-use crate::ask::{Answer, Ask, Question};
+use crate::ask::{Line, Question};
+use crate::route::{Carried, Route};
 use crate::shared::Shared;
 
 /// The longest time between two checks whether the run has ended early.
@@ -19,162 +23,134 @@ const LOOK_EVERY: Duration = Duration::from_millis(200);
 
 /// Executes the operations of a plan in sequence.
 pub(crate) struct Running<'a> {
-    id: NodeId,
-    node: Client<()>,
-    disk: Disk,
-    stream: LazyStream,
-    effects: Effects<Wire<()>>,
-    /// The due time of each timer.
-    timers: BTreeMap<u64, u64>,
-    line: Line,
+    driver: Driver,
+    /// The id of the open operation in the history.
+    open: u64,
+    route: Route<'a>,
+    /// For the operations of which a late duplicate is safe, by their numbers: the member and the id.
+    repeatable: BTreeMap<u64, (usize, String)>,
+    /// Takes late duplicates to another thread, so that the client does not wait for their answers.
+    duplicates: Option<Sender<Duplicate>>,
     shared: &'a Shared,
 }
 
-/// The members to which a client sends requests, with timeout and number of attempts.
-struct Line {
-    ask: Box<dyn Ask>,
-    entries: Vec<NodeId>,
-    within: Duration,
-    /// The maximum number of attempts for a read.
-    attempts_max: u32,
-    /// The offset from the client's first member. Each failure increases it by one.
-    moved: usize,
-}
+/// A request with its member and its id.
+type Duplicate = (Arc<Request>, (usize, String));
 
 impl<'a> Running<'a> {
-    pub fn new(
+    /// Runs until the plan is complete or the run ends. The calling thread must have entered the client's host.
+    pub fn run(
         plan: ClientPlan,
         (id, seed): (NodeId, u64),
-        ask: Box<dyn Ask>,
+        line: Line,
         shared: &'a Shared,
-    ) -> Self {
-        let line = Line {
-            ask,
-            entries: plan.entries.clone(),
-            within: Duration::from_nanos(plan.policy.timeout_ns),
-            attempts_max: plan.policy.attempts_max,
-            moved: 0,
-        };
-        Self {
-            id,
-            node: Client::new(ClientPlan { policy: asking_once(&plan.policy), ..plan }),
-            disk: Disk::default(),
-            stream: LazyStream::new(seed, Purpose::Node, u64::from(id.0), 0),
-            effects: Effects::default(),
-            timers: BTreeMap::new(),
-            line,
+        controls: &Receiver<Control>,
+    ) {
+        let (duplicates, due) = channel();
+        let has_duplicates = plan.policy.late_duplicate_per_million > 0;
+        let second = has_duplicates.then(|| Line::new(line.places.clone()));
+        let running = Self {
+            route: Route::new(line, (plan.client, plan.policy.clone()), shared),
+            driver: Driver::new(plan, id, seed),
+            open: 0,
+            repeatable: BTreeMap::new(),
+            duplicates: has_duplicates.then_some(duplicates),
             shared,
-        }
+        };
+        thread::scope(|scope| {
+            if let Some(line) = second {
+                scope.spawn(move || repeat(line, &due, shared));
+            }
+            running.work(controls);
+        });
     }
 
-    /// Runs until the plan is complete or the run ends.
-    pub fn run(mut self, controls: &Receiver<Control>) {
-        self.callback(|node, cx| node.start(cx));
-        while !self.node.is_done() && !self.shared.is_over() {
-            let due = self.timers.iter().min_by_key(|(timer, due)| (**due, **timer));
-            let due = due.map(|(timer, due)| (*timer, *due));
-            let wait = due.map_or(LOOK_EVERY, |(_, due)| {
-                Duration::from_nanos(due.saturating_sub(self.shared.now_ns())).min(LOOK_EVERY)
-            });
+    fn work(mut self, controls: &Receiver<Control>) {
+        self.handle(Event::Start);
+        while !self.driver.is_done() && !self.shared.is_over() {
+            let wait = self.driver.wait_ns(self.shared.now_ns()).map(Duration::from_nanos);
+            let wait = wait.unwrap_or(LOOK_EVERY).min(LOOK_EVERY);
             match controls.recv_timeout(wait) {
-                Ok(control) => self.callback(|node, cx| node.on_control(&control, cx)),
-                Err(RecvTimeoutError::Disconnected) => std::thread::sleep(wait),
+                Ok(control) => self.handle(Event::Control(control)),
+                Err(RecvTimeoutError::Disconnected) => thread::sleep(wait),
                 Err(RecvTimeoutError::Timeout) => {}
             }
-            if let Some((timer, due)) = due.filter(|(_, due)| *due <= self.shared.now_ns())
-                && self.timers.get(&timer) == Some(&due)
-            {
-                self.timers.remove(&timer);
-                let timer = ClientTimer::from_code(timer);
-                self.callback(|node, cx| node.on_timer(timer, cx));
+            match self.driver.take_due(self.shared.now_ns()) {
+                Some(ClientTimer::Late) => self.duplicate(),
+                Some(timer) => self.handle(Event::Timer(timer)),
+                None => {}
             }
         }
     }
 
-    fn callback(&mut self, call: impl FnOnce(&mut Client<()>, &mut Cx<'_, Client<()>>)) {
-        let mut sent = self.react(call);
+    fn handle(&mut self, event: Event) {
+        let mut sent = self.react(event);
         // The client may send its next request as soon as it receives an answer.
         while let Some((to, request)) = sent.take() {
-            let reply = self.line.carry(to, &request);
-            let response = Response { number: request.number, reply };
-            sent = self.react(|node, cx| node.on_message(to, Wire::Response(response), cx));
+            let Carried { reply, may_repeat, duplicate } =
+                self.route.carry(to, (self.open, &request));
+            let number = request.number;
+            self.repeatable
+                .extend(duplicate.filter(|_| self.duplicates.is_some()).map(|to| (number, to)));
+            // After an unknown outcome, a failure ends the operation as `info` without another attempt.
+            let gives_up = match &reply {
+                Reply::Unknown(why) if !may_repeat => Some(Reply::Fail(why.clone())),
+                _ => None,
+            };
+            for reply in [reply].into_iter().chain(gives_up) {
+                sent = self.react(Event::Response(to, Response { number, reply }));
+            }
         }
     }
 
-    /// Executes a callback of the client and applies its effects. Returns the request that the client sends, if any.
-    fn react(
-        &mut self,
-        call: impl FnOnce(&mut Client<()>, &mut Cx<'_, Client<()>>),
-    ) -> Option<(NodeId, std::sync::Arc<Request>)> {
-        let now = self.shared.now_ns();
-        let Self { id, node, disk, stream, effects, .. } = self;
-        call(node, &mut Context::new(*id, (now, WALL_EPOCH_NS + now), stream, disk, effects));
-        let mut effects = std::mem::take(&mut self.effects);
+    /// Sends the late duplicate that is due, if that is safe.
+    fn duplicate(&mut self) {
+        if let Some((_, request)) = self.react(Event::Timer(ClientTimer::Late))
+            && let Some((duplicates, to)) =
+                self.duplicates.as_ref().zip(self.repeatable.get(&request.number))
+        {
+            duplicates.send((request, to.clone())).expect("the thread ends after the client");
+        }
+    }
+
+    /// Records what the client does in reaction to an event. Returns the request that it sends, if any.
+    fn react(&mut self, event: Event) -> Option<(NodeId, Arc<Request>)> {
         let mut sent = None;
-        for effect in std::mem::take(&mut effects.list) {
-            match effect {
-                Effect::Send { to, message } => {
-                    if let Wire::Request(request) = effects.messages.take(message) {
-                        self.shared.lock().send();
-                        sent = Some((to, request));
-                    }
+        for action in self.driver.react(self.shared.now_ns(), event) {
+            match action {
+                Action::Send(to, request) => {
+                    self.shared.lock().send();
+                    sent = Some((to, request));
                 }
-                Effect::Arm { timer, after_ns } => {
-                    self.timers.insert(timer, now.saturating_add(after_ns));
-                }
-                Effect::Disarm { timer } => drop(self.timers.remove(&timer)),
-                Effect::Invoke(place) => {
-                    let operation = effects.operations.take(place);
+                Action::Invoke(operation) => {
+                    self.open = operation.id;
                     self.shared.record(|recorder, now| recorder.invoke(operation, now));
                 }
-                Effect::Complete(place) => {
-                    let completed = effects.completions.take(place);
+                Action::Complete(completed) => {
                     self.shared.record(|recorder, now| recorder.complete(completed, now));
                 }
-                // Clients have no disk and record no facts.
-                _ => {}
             }
         }
-        effects.clear();
-        self.effects = effects;
         sent
     }
 }
 
-/// The retry policy of the simulator's client, without retries: [`Line`] decides which requests can be sent again.
-fn asking_once(policy: &RetryPolicy) -> RetryPolicy {
-    RetryPolicy { attempts_max: 1, late_duplicate_per_million: 0, ..policy.clone() }
+/// Sends late duplicates until the client has ended. Those that pile up behind a slow member are dropped.
+fn repeat(mut line: Line, due: &Receiver<Duplicate>, shared: &Shared) {
+    for (request, (member, id)) in due {
+        let Request { function, key, argument, .. } = &*request;
+        let within = line.places.workload.timeout();
+        shared.tally().repeated[1] += 1;
+        if line
+            .ask(member, Question { function, key, argument, id: &id, offset: 0, within })
+            .is_unknown()
+        {
+            due.try_iter().for_each(drop);
+        }
+    }
 }
 
-impl Line {
-    /// Sends an operation to one member after the other. A change is sent again only if the previous attempt certainly
-    /// had no effect. A read is sent again after any failure.
-    fn carry(&mut self, to: NodeId, request: &Request) -> Reply {
-        let Request { function, key, argument, .. } = request;
-        // Systems differ in how a cas treats a missing key, so a cas that expects one is not sent.
-        if function == "cas" && argument.as_pair().is_some_and(|(expected, _)| expected.is_nil()) {
-            return Reply::Fail("the client has not observed a value yet".into());
-        }
-        let question = Question { function, key, argument };
-        let is_read = function == "read";
-        let first = self.entries.iter().position(|entry| *entry == to).unwrap_or(0);
-        let tries = if is_read { self.attempts_max as usize } else { self.entries.len() };
-        let mut why = Default::default();
-        for _ in 0..tries {
-            let member = self.entries[(first + self.moved) % self.entries.len()].index();
-            match self.ask.ask(member, question, self.within) {
-                Answer::Ok(result) => return Reply::Ok(result),
-                Answer::Doubt(reason) if !is_read => {
-                    self.moved += 1;
-                    return Reply::Unknown(reason);
-                }
-                // Another member may execute the operation: a follower can refuse what the leader accepts.
-                Answer::Refused(reason) | Answer::NotSent(reason) | Answer::Doubt(reason) => {
-                    self.moved += 1;
-                    why = reason;
-                }
-            }
-        }
-        Reply::Fail(why)
-    }
+/// The offset behind the last entry of a poll.
+pub(crate) fn next_offset(entries: &Value) -> Option<i64> {
+    entries.as_list()?.last()?.as_pair()?.0.as_integer()?.checked_add(1)
 }

@@ -3,19 +3,21 @@
 
 use std::sync::mpsc::Sender;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::Value as Json;
 use wrack_history::Value;
-use wrack_scenario::system::{LEADER, Leader};
+use wrack_scenario::system::{Condition, LEADER, Leader};
 use wrack_sim::NodeId;
 
-use crate::answer::at;
-use crate::ask::{Answer, Ask, Question, carrier};
-use crate::members::Places;
+use crate::ask::{Line, Question};
 use crate::net::Net;
-use crate::requests::Connections;
+use crate::places::Places;
+use crate::protocol::{Connections, Sending};
+use crate::requests::holds;
+use crate::response::Response;
 use crate::shared::Shared;
+use crate::values::{Values, text};
 
 const EVERY: Duration = Duration::from_millis(50);
 const ANSWER_WITHIN: Duration = Duration::from_millis(500);
@@ -38,12 +40,12 @@ pub(crate) fn watch(
     }
     let mut ask: Box<dyn FnMut() -> Claim> = match &places.system.leader {
         Some(leader) => {
-            let mut connections = Connections::new();
+            let mut connections = Connections::default();
             Box::new(move || claim(&mut connections, leader, places, member))
         }
         None => {
-            let mut carrier = carrier(places);
-            Box::new(move || told(carrier.as_mut(), member))
+            let mut line = Line::new(places.clone());
+            Box::new(move || told(&mut line, member))
         }
     };
     let mut last = None;
@@ -61,51 +63,58 @@ pub(crate) fn watch(
 
 /// Queries a member through a client program, which returns the member's epoch if it is the leader, and `null`
 /// otherwise.
-fn told(carrier: &mut dyn Ask, member: usize) -> Claim {
-    let question = Question { function: LEADER, key: "", argument: &Value::Nil };
-    match carrier.ask(member, question, ANSWER_WITHIN) {
-        Answer::Ok(Value::Integer(epoch)) => Some((true, epoch.unsigned_abs())),
-        Answer::Ok(_) => Some((false, 0)),
-        _ => None,
-    }
+fn told(line: &mut Line, member: usize) -> Claim {
+    let (argument, within) = (&Value::Nil, ANSWER_WITHIN);
+    let question = Question { function: LEADER, key: "", argument, id: "", offset: 0, within };
+    let epoch = line.ask(member, question).result().ok()?.as_integer();
+    Some((epoch.is_some(), epoch.unwrap_or(0).unsigned_abs()))
 }
 
 fn claim(connections: &mut Connections, leader: &Leader, places: &Places, member: usize) -> Claim {
-    let fill = |text: &str| places.fill(member, text, &|_| None);
-    let json = connections.send(&leader.call, &fill, ANSWER_WITHIN).ok()?;
-    Some(read(leader, &fill(leader.is.as_deref().unwrap_or("true")), &json))
+    let values = Values { places, member, data: &Default::default() };
+    let (call, until) = (&leader.call, Instant::now() + ANSWER_WITHIN);
+    let response =
+        connections.send(Sending { call, values, until, transcript: &mut Default::default() });
+    Some(read(leader, values, &response.ok()?))
 }
 
-/// `wanted` is the value that a leader returns, with its placeholders filled in.
-fn read(leader: &Leader, wanted: &str, json: &Json) -> (bool, u64) {
-    let text = |json: &Json| json.as_str().map_or_else(|| json.to_string(), str::to_owned);
-    let said = text(at(json, leader.call.value.as_deref().unwrap_or_default()));
-    let wanted = match wanted.strip_prefix('{').and_then(|path| path.strip_suffix('}')) {
-        Some(path) => text(at(json, path)),
-        None => wanted.to_owned(),
+fn read(leader: &Leader, values: Values<'_>, response: &Response) -> (bool, u64) {
+    let at = |path: &str| response.at(path).unwrap_or_default();
+    // A command can answer by its success alone.
+    let said = match response.body {
+        None if leader.call.is_program => Json::Bool(true),
+        _ => at(leader.call.value.first().map_or("", String::as_str)),
     };
-    let epoch = leader.epoch.as_ref().and_then(|path| text(at(json, path)).parse().ok());
-    (said == wanted, epoch.unwrap_or(0))
+    let wanted = values.plain(leader.is.as_deref().unwrap_or("true"));
+    let leads = match wanted.strip_prefix('{').and_then(|path| path.strip_suffix('}')) {
+        Some(path) => text(&said) == text(&at(path)),
+        None => holds(&Condition::Is(wanted), &said, values) == Some(true),
+    };
+    let epoch = leader.epoch.as_ref().and_then(|path| text(&at(path)).parse().ok());
+    (leads, epoch.unwrap_or(0))
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value as Json, json};
     use wrack_scenario::system::{Call, Leader};
 
-    use super::read;
+    use super::{Response, Values, read};
+    use crate::tests::places;
 
     #[test]
     fn a_leader_is_known_by_a_value_or_by_two_that_are_equal() {
-        let leader = |value: &str| Leader {
-            call: Call { value: Some(value.into()), ..Call::default() },
-            is: None,
-            epoch: Some("term".into()),
+        let check = |path: &str, is: &str, body: &Json, expected| {
+            let call = Call { value: vec![path.into()], ..Call::default() };
+            let leader = Leader { call, is: Some(is.into()), epoch: Some("term".into()) };
+            let values = Values { places: &places(""), member: 0, data: &Default::default() };
+            let response = Response { body: Some(body.clone()), ..Response::default() };
+            assert_eq!(read(&leader, values, &response), expected);
         };
         let etcd = json!({ "header": { "member_id": "12" }, "leader": "12", "term": "4" });
-        assert_eq!(read(&leader("header.member_id"), "{leader}", &etcd), (true, 4));
+        check("header.member_id", "{leader}", &etcd, (true, 4));
         let shop = json!({ "role": "follower", "leads": true, "term": 2 });
-        assert_eq!(read(&leader("role"), "leader", &shop), (false, 2));
-        assert_eq!(read(&leader("leads"), "true", &shop), (true, 2));
+        check("role", "leader", &shop, (false, 2));
+        check("leads", "true", &shop, (true, 2));
     }
 }

@@ -5,52 +5,87 @@
 //! in a simulated run.
 //!
 //! ```text
-//!   wrack_sim::Client ── Request ─▶ Ask: a request, or a program ── frames ─▶ switch ─▶ host: a member
+//!   wrack_sim::Client ── Request ─▶ Route ─▶ Line: requests in a Protocol, or a program ─▶ switch ─▶ host: a member
 //!        │        ◀── Response ──                                          ▲
 //!        ▼                                                                 │ link rules, kill, pause
 //!   one Recorder: history, facts ◀──────────── Controller: the nemesis ────┘
 //! ```
 //! Without isolated hosts, TCP proxies take the place of the switch.
 //!
-//! A client sends a change again only if the previous attempt certainly had no effect. If no answer arrives, the
-//! outcome of the change is unknown. Reads are retried after any failure. Time is real: a run takes as long as its
+//! A client sends a change again only if the previous attempt certainly had no effect, or if the description
+//! calls it idempotent. Reads are retried after any failure. Time is real: a run takes as long as its
 //! scenario, and two runs with the same seed differ.
 
 #![allow(clippy::disallowed_methods, reason = "time and threads are real here")]
 
-mod answer;
 mod ask;
 mod callers;
 mod client;
-mod http;
+mod invariants;
 mod last;
 mod leaders;
 mod log;
 mod members;
 mod net;
-#[cfg(feature = "postgresql")]
-mod postgresql;
+mod places;
 mod process;
 mod program;
+mod protocol;
 mod proxies;
 mod ready;
-#[cfg(feature = "redis")]
-mod redis;
+mod rehearsal;
 mod requests;
+mod response;
+mod route;
 mod run;
+mod shapes;
 mod shared;
+mod tally;
+mod upgrade;
+mod values;
 mod world;
 
+pub use last::Last;
 pub use log::logged;
-pub use run::{Delivered, Last, Order, run};
+pub use run::{Delivered, Order, Stop, Workload, rehearse, run};
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use wrack_history::Catalogue;
+    use wrack_scenario::Subject;
+
+    use crate::Workload;
+    use crate::net::{Net, Open};
+    use crate::places::Places;
 
     /// A catalogue with the functions `read`, `write` and `cas`.
     pub(crate) fn names() -> Catalogue {
         let workloads = vec![wrack_workloads::register::ENTRY.info];
         Catalogue { workloads, ..Catalogue::default() }
+    }
+
+    /// Three members with registers, and these lines in `[system.client]`.
+    pub(crate) fn places(client: &str) -> Places {
+        places_of("command = \"serve\"", client)
+    }
+
+    pub(crate) fn places_of(system: &str, client: &str) -> Places {
+        places_in(Path::new("two words"), system, client)
+    }
+
+    pub(crate) fn places_in(folder: &Path, system: &str, client: &str) -> Places {
+        let text =
+            format!("[system]\n{system}\n[system.client]\nurl = \"http://{{address}}\"\n{client}");
+        let mut system = wrack_scenario::read_system("a.toml", &text, &names()).unwrap();
+        system.secrets.fetch(|_| None).unwrap();
+        let workload = Workload { model: "cas-register".into(), ..Workload::default() };
+        Places::new(
+            &Subject::new(system, folder.into()),
+            &workload,
+            &Net::Open(Open::default()),
+            folder,
+        )
     }
 }

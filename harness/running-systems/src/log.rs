@@ -16,7 +16,7 @@ use wrack_history::duration::{SECOND, seconds};
 use wrack_history::picture::Mark;
 use wrack_history::{NodeIndex, SmolStr};
 
-use crate::members::Places;
+use crate::places::Places;
 
 /// Longer lines are split, in bytes.
 const LINE_MAX: u64 = 16 * 1_024;
@@ -35,8 +35,9 @@ pub(crate) struct Log {
 }
 
 impl Log {
-    /// Appends to the log at `path` what is written into the returned pipe.
-    pub fn open(path: PathBuf, places: &Places) -> io::Result<(Self, PipeWriter)> {
+    /// Appends to the log with this name what is written into the returned pipe.
+    pub fn open(name: &str, places: &Places) -> io::Result<(Self, PipeWriter)> {
+        let path = places.folder.join(format!("{name}.log"));
         let file = File::options().create(true).append(true).open(&path)?;
         let (output, input) = io::pipe()?;
         let (copying, copied) = channel::<()>();
@@ -75,7 +76,7 @@ fn copy(output: PipeReader, mut log: File, places: &Places) -> io::Result<()> {
     while output.by_ref().take(LINE_MAX).read_until(b'\n', &mut line)? > 0 {
         let time = places.began.get().map(|began| seconds(began.elapsed().as_nanos() as u64));
         let time = time.unwrap_or_else(|| START.to_owned());
-        let text = places.system.secrets.mask(String::from_utf8_lossy(&line).trim_end());
+        let text = places.mask(String::from_utf8_lossy(&line).trim_end());
         // Without a reader, the member would stop at its next line, so this continues if the disk is full.
         let _ = log.write_all(format!("{time:>10}  {text}\n").as_bytes());
         line.clear();

@@ -1,14 +1,15 @@
 //! The network between members and clients: isolated hosts, or the network of this machine.
 
 use std::collections::BTreeMap;
-use std::io;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::{io, thread};
 
 use wrack_isolated_hosts::{Health, Hosts};
 use wrack_sim::NodeId;
 use wrack_sim::network::{FaultHandle, LinkAction, LinkRule, RuleId};
 
-use crate::members::Places;
+use crate::members::command;
+use crate::places::Places;
 use crate::proxies::Proxies;
 
 /// The network that connects members and clients.
@@ -30,6 +31,14 @@ impl Net {
         }
     }
 
+    /// Runs `work` on a host, in a new thread, so that the calling thread stays on its own host.
+    pub fn on<T: Send>(&self, host: NodeId, work: impl FnOnce() -> T + Send) -> Result<T, String> {
+        thread::scope(|scope| {
+            let entered = scope.spawn(|| self.enter(host).map(|()| work()));
+            entered.join().expect("the work does not panic").map_err(|error| error.to_string())
+        })
+    }
+
     pub fn add_rule(&self, places: &Places, fault: FaultHandle, rule: LinkRule) -> RuleId {
         match self {
             Self::Isolated(hosts) => hosts.add_rule(fault, rule),
@@ -40,8 +49,10 @@ impl Net {
 
     /// Makes a rule that cuts links refuse connections. A configured command decides that for itself.
     pub fn refuse(&self, rule: RuleId) {
-        if let Self::Isolated(hosts) = self {
-            hosts.refuse(rule);
+        match self {
+            Self::Isolated(hosts) => hosts.refuse(rule),
+            Self::Open(_) => {}
+            Self::Proxied(proxies) => proxies.refuse(rule),
         }
     }
 
@@ -122,7 +133,7 @@ impl Rules {
         let healed = before.iter().filter(|member| !now.contains(member)).map(|one| (*one, false));
         let cut = now.iter().filter(|member| !before.contains(member)).map(|one| (*one, true));
         for (member, is_injected) in healed.chain(cut) {
-            self.failures.extend(places.command(member, "partition", is_injected).err());
+            self.failures.extend(command(places, member, "partition", is_injected).err());
         }
     }
 }

@@ -34,6 +34,7 @@ exec "$@" </dev/null 3<&-"#;
 #[expect(clippy::upper_case_acronyms, reason = "the names are those of Unix")]
 enum Signal {
     SIGKILL,
+    SIGTERM,
     SIGSTOP,
     SIGCONT,
 }
@@ -115,10 +116,11 @@ impl Process {
         }
     }
 
-    pub fn wait(&mut self) -> io::Result<ExitStatus> {
+    /// Asks the program to end.
+    pub fn terminate(&mut self) -> io::Result<()> {
         match &mut self.running {
-            Running::Isolated(process) => process.wait(),
-            Running::Plain(plain) => plain.child.wait(),
+            Running::Isolated(process) => process.signal(Signal::SIGTERM as i32),
+            Running::Plain(plain) => plain.signal(Signal::SIGTERM),
         }
     }
 }

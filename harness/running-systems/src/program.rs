@@ -1,22 +1,29 @@
 //! Sends operations as lines of JSON to a client program, which can be written in any language.
 //!
 //! ```text
-//! to the program      {"function": "write", "key": "k1", "value": 7, "address": "10.77.0.1", "host": "n1"}
+//! to the program      {"function": "write", "key": "k1", "value": 7, "address": "10.77.0.1", "host": "n1", "id": "…", "line": 4}
 //! from the program    {"ok": null}, {"fail": "why it had no effect"}, or {"info": "why the outcome is unknown"}
 //! ```
-//! The program answers each line, in order. An answer that arrives after the timeout is discarded.
+//! The program answers each line, in order. An answer that arrives after the timeout is discarded. Other lines of its
+//! output go to its log. If an answer repeats `line`, it cannot be taken for that of another operation.
 
-use std::io::{BufRead, BufReader, Write};
+use std::io::{self, BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use serde_json::{Value as Json, json};
+use wrack_history::Value;
+use wrack_scenario::system::Shape;
 
-use crate::answer::value;
-use crate::ask::{Answer, Ask, Question};
-use crate::members::Places;
+use crate::ask::{Answer, Ask, Gap, Question, Transcript};
+use crate::log::Log;
+use crate::places::Places;
+use crate::shapes::value;
+use crate::values::text;
+
+const OUTCOMES: [&str; 3] = ["ok", "fail", "info"];
 
 pub(crate) struct Program {
     places: Places,
@@ -27,9 +34,11 @@ pub(crate) struct Program {
 struct Running {
     child: Child,
     to: ChildStdin,
-    answers: Receiver<String>,
-    /// The number of answers that are still to come, including answers to requests that timed out.
-    late: usize,
+    answers: Receiver<Json>,
+    /// The number of lines that the program was sent, and that of the last one that it answered.
+    sent: u64,
+    answered: u64,
+    log: Log,
 }
 
 impl Drop for Running {
@@ -46,47 +55,92 @@ impl Program {
     }
 
     /// Starts the program on the host of this thread.
-    fn start(&self) -> std::io::Result<Running> {
+    fn start(&self) -> io::Result<Running> {
+        let (log, mut others) = Log::open("clients", &self.places)?;
         let mut child = Command::new(&self.argv[0])
             .args(&self.argv[1..])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
-            .stderr(self.places.client_log()?)
+            .stderr(others.try_clone()?)
             .spawn()?;
         let to = child.stdin.take().expect("it is piped");
         let from = BufReader::new(child.stdout.take().expect("it is piped"));
-        let (lines, answers) = channel();
+        let (sender, answers) = channel();
         thread::spawn(move || {
-            from.lines().map_while(Result::ok).try_for_each(|line| lines.send(line))
+            for line in from.split(b'\n').map_while(Result::ok) {
+                match serde_json::from_slice::<Json>(&line) {
+                    Ok(json) if OUTCOMES.iter().any(|name| json.get(name).is_some()) => {
+                        _ = sender.send(json)
+                    }
+                    _ => _ = writeln!(others, "no answer: {}", String::from_utf8_lossy(&line)),
+                }
+            }
         });
-        Ok(Running { child, to, answers, late: 0 })
+        Ok(Running { child, to, answers, sent: 0, answered: 0, log })
+    }
+
+    fn meaning(&self, json: &Json, member: usize, question: Question<'_>) -> Answer {
+        let (shape, reading) = question.reading(&self.places);
+        let result = match OUTCOMES.map(|name| json.get(name)) {
+            [Some(result), ..] => result,
+            [_, Some(why), _] => return Answer::Refused(text(why).into()),
+            [.., why] => return Answer::Doubt(why.map(text).unwrap_or_default().into()),
+        };
+        let read = match shape {
+            // Not every program says more than that it has executed the operation.
+            Shape::Success if result.is_null() => Some(Value::Nil),
+            Shape::NumberIfGiven => reading.result(shape, result).or(Some(value(result))),
+            _ => reading.result(shape, result),
+        };
+        read.map(|result| Answer::Ok(result, member)).unwrap_or_else(|| {
+            let found = self.places.shown(&result.to_string());
+            gap(format!("{} must return {}, not {found}", question.function, shape.told()))
+        })
     }
 }
 
 impl Ask for Program {
-    fn ask(&mut self, member: usize, question: Question<'_>, within: Duration) -> Answer {
+    fn ask(
+        &mut self,
+        member: usize,
+        question: Question<'_>,
+        transcript: &mut Transcript,
+    ) -> Answer {
         let mut running = match self.running.take().map_or_else(|| self.start(), Ok) {
             Ok(running) => running,
-            Err(error) => return Answer::NotSent(format!("{}: {error}", self.argv[0]).into()),
+            Err(error) => return gap(format!("{}: {error}", self.argv[0])),
         };
-        let Question { function, key, argument } = question;
+        if running.answered == running.sent && running.answers.try_recv().is_ok() {
+            return gap("the client program wrote two answers to one line".into());
+        }
+        running.sent += 1;
+        let Question { function, key, argument, id, offset, within } = question;
         let (address, host) = (&self.places.addresses[member], &self.places.names[member]);
-        let line = json!({
+        let mut line = json!({
             "function": function, "key": self.places.key(key), "value": argument, "address": address,
-            "host": host,
+            "host": host, "id": id, "line": running.sent,
         });
-        if let Err(error) = writeln!(running.to, "{line}").and_then(|()| running.to.flush()) {
-            return Answer::Doubt(error.to_string().into());
+        if function == "poll" {
+            line["offset"] = offset.into();
         }
-        let answer = running.answer(within);
-        if answer != Err(RecvTimeoutError::Disconnected) {
-            self.running = Some(running);
-        }
-        match answer {
-            Ok(line) => meaning(&line),
-            Err(RecvTimeoutError::Timeout) => Answer::Doubt("timeout".into()),
+        transcript.note("sent", || line.to_string());
+        let written = running.to.write_all(format!("{line}\n").as_bytes());
+        let answer = written.map_err(|_| RecvTimeoutError::Disconnected);
+        match answer.and_then(|()| running.answer(Instant::now() + within)) {
+            Ok(json) => {
+                self.running = Some(running);
+                transcript.note("received", || json.to_string());
+                self.meaning(&json, member, question)
+            }
+            Err(RecvTimeoutError::Timeout) => {
+                self.running = Some(running);
+                Answer::Doubt("timeout".into())
+            }
             Err(RecvTimeoutError::Disconnected) => {
-                Answer::Doubt("the client program has exited".into())
+                let last = running.log.tail(1).concat();
+                let why =
+                    format!("the client program has exited; its log ends with: {last}").into();
+                Answer::Unexplained(Gap { why, advice: ADVICE.into(), may_pass: true })
             }
         }
     }
@@ -94,46 +148,54 @@ impl Ask for Program {
 
 impl Running {
     /// Waits for the answer to the last line, and discards answers to earlier lines.
-    fn answer(&mut self, within: Duration) -> Result<String, RecvTimeoutError> {
-        let until = Instant::now() + within;
-        self.late += 1;
+    fn answer(&mut self, until: Instant) -> Result<Json, RecvTimeoutError> {
         loop {
-            let line =
+            let json =
                 self.answers.recv_timeout(until.saturating_duration_since(Instant::now()))?;
-            self.late -= 1;
-            if self.late == 0 {
-                return Ok(line);
+            self.answered = json["line"].as_u64().unwrap_or(self.answered + 1);
+            if self.answered == self.sent {
+                return Ok(json);
             }
         }
     }
 }
 
-fn meaning(line: &str) -> Answer {
-    let text = |json: &Json| json.as_str().map_or_else(|| json.to_string(), str::to_owned).into();
-    let Ok(json) = serde_json::from_str::<Json>(line) else {
-        return Answer::Doubt(format!("the client program wrote invalid JSON: {line}").into());
-    };
-    match (json.get("ok"), json.get("fail"), json.get("info")) {
-        (Some(result), ..) => Answer::Ok(value(result)),
-        (_, Some(why), _) => Answer::Refused(text(why)),
-        (.., Some(why)) => Answer::Doubt(text(why)),
-        _ => Answer::Doubt(
-            format!("the client program returned neither ok, fail nor info: {line}").into(),
-        ),
-    }
+const ADVICE: &str = "correct the client program";
+
+fn gap(why: String) -> Answer {
+    Answer::Unexplained(Gap { why: why.into(), advice: ADVICE.into(), may_pass: false })
 }
 
-#[cfg(test)]
+#[cfg(all(test, unix))]
 mod tests {
-    use super::meaning;
-    use crate::ask::Answer;
+    use std::time::Duration;
+
+    use wrack_history::Value;
+
+    use super::Program;
+    use crate::ask::{Answer, Ask, Question};
+    use crate::tests::places_in;
 
     #[test]
-    fn a_line_says_what_came_of_an_operation() {
-        assert_eq!(meaning(r#"{"ok": 3}"#), Answer::Ok(3.into()));
-        assert_eq!(meaning(r#"{"ok": null}"#), Answer::Ok(Default::default()));
-        assert_eq!(meaning(r#"{"fail": "refused"}"#), Answer::Refused("refused".into()));
-        assert_eq!(meaning(r#"{"info": "timeout"}"#), Answer::Doubt("timeout".into()));
-        assert!(matches!(meaning("hello"), Answer::Doubt(_)));
+    fn only_an_answer_to_its_line_ends_an_operation() {
+        let folder = tempfile::tempdir().unwrap();
+        let script = r#"echo starting; read a; echo '{"ok": "3"}'; read a; echo '{"ok": 4, "line": 1}';
+            echo '{"level": "debug"}'; echo '{"fail": "no", "line": 2}'; read a; echo '{"ok": {"v": 3}}'; read a"#;
+        let command = format!("sh -c {}", shlex::try_quote(script).unwrap());
+        let mut program = Program::new(places_in(folder.path(), "command = \"x\"", ""), &command);
+        let within = Duration::from_secs(30);
+        let question = Question {
+            function: "read",
+            key: "k",
+            argument: &Value::Nil,
+            id: "",
+            offset: 0,
+            within,
+        };
+        let mut ask = || program.ask(1, question, &mut Default::default());
+        assert_eq!(ask(), Answer::Ok(3.into(), 1));
+        assert_eq!(ask(), Answer::Refused("no".into()));
+        assert!(ask().result().unwrap_err().starts_with("read must return a value"));
+        assert!(ask().result().unwrap_err().starts_with("the client program has exited"));
     }
 }

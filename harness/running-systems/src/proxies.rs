@@ -7,7 +7,7 @@
 //!   client-1 ── proxy ──▶ n1 ── proxy ──▶ n2      bytes pass through the link rules of the simulator
 //! ```
 //! TCP repeats what a network loses. So a cut does not drop bytes but holds them back until it is removed, and new
-//! connections wait, too. Loss, duplicates, reordering and UDP are out of reach.
+//! connections wait, too; or, if it refuses connections, it resets them. Loss, duplicates, reordering and UDP are out of reach.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -16,7 +16,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
+use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{Notify, mpsc};
@@ -99,13 +99,23 @@ impl Proxies {
     }
 
     pub fn add_rule(&self, fault: FaultHandle, rule: LinkRule) -> RuleId {
-        let rule = self.links.lock().network.add_rule(fault, rule);
+        let mut state = self.links.lock();
+        let id = state.network.add_rule(fault, rule.clone());
+        state.rules.insert(id.number(), (fault, rule, false));
         self.links.changed.notify_waiters();
-        rule
+        id
+    }
+
+    /// Makes a rule reset the connections that it cuts.
+    pub fn refuse(&self, rule: RuleId) {
+        self.links.lock().rules.entry(rule.number()).and_modify(|(.., refuses)| *refuses = true);
+        self.links.changed.notify_waiters();
     }
 
     pub fn remove_rule(&self, rule: RuleId) {
-        self.links.lock().network.remove_rule(rule);
+        let mut state = self.links.lock();
+        state.network.remove_rule(rule);
+        state.rules.remove(&rule.number());
         self.links.changed.notify_waiters();
     }
 
@@ -180,6 +190,8 @@ struct Links {
 
 struct State {
     network: Network,
+    /// The rules of the network by their numbers, each with its fault and whether it refuses connections.
+    rules: BTreeMap<u32, (FaultHandle, LinkRule, bool)>,
     touched: BTreeMap<FaultHandle, u64>,
     strangers: BTreeSet<String>,
 }
@@ -200,8 +212,8 @@ impl Links {
         // The real links have latencies of their own.
         let latency = || Delay::constant(0);
         let network = Network::new(nodes, members.len(), Noise::new(seed), (latency(), latency()));
-        let (touched, strangers) = (BTreeMap::new(), BTreeSet::new());
-        let state = Mutex::new(State { network, touched, strangers });
+        let (rules, touched, strangers) = Default::default();
+        let state = Mutex::new(State { network, rules, touched, strangers });
         Self { nodes, members, began: Instant::now(), state, changed: Notify::new() }
     }
 
@@ -264,6 +276,27 @@ impl Links {
             changed.await;
         }
     }
+
+    /// Waits until a rule refuses connections in one of the directions of a link.
+    async fn refusal(&self, link: Link) -> io::Error {
+        loop {
+            let changed = self.changed.notified();
+            {
+                let State { rules, touched, .. } = &mut *self.lock();
+                let cuts = |rule: &LinkRule, link: Link| {
+                    rule.from.contains(link.from) && rule.to.contains(link.to)
+                };
+                let mut refusing = rules.values().filter(|(.., refuses)| *refuses);
+                if let Some((fault, ..)) =
+                    refusing.find(|(_, rule, _)| cuts(rule, link) || cuts(rule, link.back()))
+                {
+                    *touched.entry(*fault).or_default() += 1;
+                    return io::ErrorKind::ConnectionRefused.into();
+                }
+            }
+            changed.await;
+        }
+    }
 }
 
 async fn serve(listener: TcpListener, ends: Ends, target: String, links: Arc<Links>) {
@@ -273,8 +306,9 @@ async fn serve(listener: TcpListener, ends: Ends, target: String, links: Arc<Lin
             Ok((near, address)) => {
                 let (target, links) = (target.clone(), Arc::clone(&links));
                 tokio::spawn(async move {
-                    let Some(link) = links.link(ends, address).await else { return Ok(()) };
-                    connect(near, link, target, links).await
+                    if let Some(link) = links.link(ends, address).await {
+                        connect(near, link, &target, &links).await;
+                    }
                 });
             }
             Err(_) => tokio::time::sleep(Duration::from_millis(10)).await,
@@ -282,45 +316,68 @@ async fn serve(listener: TcpListener, ends: Ends, target: String, links: Arc<Lin
     }
 }
 
-/// Connects to the target, and carries bytes in both directions. If the target refuses the connection, the near end is
-/// closed.
-async fn connect(near: TcpStream, link: Link, target: String, links: Arc<Links>) -> io::Result<()> {
-    // The request for a connection and its answer need both directions.
-    for link in [link, link.back()] {
-        links.arrive(link, links.send(link)).await;
+/// Connects to the target, and carries bytes in both directions. If the target or a rule refuses the connection, or one end
+/// resets it, both ends are reset: after an orderly close, a response that was cut off could look complete.
+async fn connect(mut near: TcpStream, link: Link, target: &str, links: &Links) {
+    let mut far = None;
+    let carried = async {
+        // The request for a connection and its answer need both directions.
+        for link in [link, link.back()] {
+            links.arrive(link, links.send(link)).await;
+        }
+        let far = far.insert(TcpStream::connect(target).await?);
+        near.set_nodelay(true)?;
+        far.set_nodelay(true)?;
+        let ((from_near, to_near), (from_far, to_far)) = (near.split(), far.split());
+        let there = carry(from_near, to_far, link, links);
+        tokio::try_join!(there, carry(from_far, to_near, link.back(), links)).map(drop)
+    };
+    let ended: io::Result<()> = tokio::select! {
+        biased;
+        refused = links.refusal(link) => Err(refused),
+        carried = carried => carried,
+    };
+    for end in [Some(near), far].into_iter().flatten().filter(|_| ended.is_err()) {
+        // Fails if that end has reset the connection already.
+        let _ = end.set_zero_linger();
     }
-    let far = TcpStream::connect(target).await?;
-    near.set_nodelay(true)?;
-    far.set_nodelay(true)?;
-    let ((from_near, to_near), (from_far, to_far)) = (near.into_split(), far.into_split());
-    carry(from_near, to_far, link, Arc::clone(&links));
-    carry(from_far, to_near, link.back(), links);
-    Ok(())
 }
 
 /// Carries bytes in one direction, until their sender closes the connection.
-fn carry(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, link: Link, links: Arc<Links>) {
+///
+/// Errors: the sender has reset it.
+async fn carry(
+    mut from: ReadHalf<'_>,
+    mut to: WriteHalf<'_>,
+    link: Link,
+    links: &Links,
+) -> io::Result<()> {
     let (sender, mut pieces) = mpsc::channel::<(Instant, Vec<u8>)>(PIECES_MAX);
-    let sending = Arc::clone(&links);
-    tokio::spawn(async move {
+    let read = async move {
         let mut piece = vec![0; PIECE];
-        while let Ok(size @ 1..) = from.read(&mut piece).await {
-            if sender.send((sending.send(link), piece[..size].to_vec())).await.is_err() {
-                return;
+        while let size @ 1.. = from.read(&mut piece).await? {
+            if sender.send((links.send(link), piece[..size].to_vec())).await.is_err() {
+                break;
             }
         }
-    });
-    tokio::spawn(async move {
+        Ok(())
+    };
+    let to = &mut to;
+    let write = async move {
         while let Some((due, piece)) = pieces.recv().await {
             links.arrive(link, due).await;
             if to.write_all(&piece).await.is_err() {
-                return;
+                break;
             }
         }
-        links.arrive(link, Instant::now()).await;
-        // Fails if the receiver has closed the connection already.
-        let _ = to.shutdown().await;
-    });
+        to
+    };
+    let (read, to): (io::Result<()>, _) = tokio::join!(read, write);
+    links.arrive(link, Instant::now()).await;
+    read?;
+    // Fails if the receiver has closed the connection already.
+    let _ = to.shutdown().await;
+    Ok(())
 }
 
 #[cfg(test)]
@@ -361,6 +418,15 @@ mod tests {
     fn rule(from: u16, to: u16, action: LinkAction) -> LinkRule {
         let [from, to] = [from, to].map(|node| [NodeId(node)].into_iter().collect());
         LinkRule { id: 0, from, to, messages: Messages::All, action }
+    }
+
+    #[test]
+    fn a_cut_that_refuses_resets_connections() {
+        let (proxies, mut client) = echo();
+        client.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
+        proxies.refuse(proxies.add_rule(0, rule(0, 1, LinkAction::Cut)));
+        assert_eq!(client.read(&mut [0]).unwrap_err().kind(), std::io::ErrorKind::ConnectionReset);
+        assert!(proxies.touched(0) > 0);
     }
 
     #[test]

@@ -1,219 +1,462 @@
-//! Sends operations as the requests that the file describes, and interprets the answers.
+//! Sends an operation as the requests that the file describes, and derives its outcome from the responses.
 //!
-//! The URL of a request determines its protocol. No request is sent twice.
+//! An outcome is definite only if the description or a specification says so. An operation that ends after one of its
+//! steps may have changed data has an unknown outcome, unless the steps are a transaction that is then rolled back.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::Instant;
 
-use serde_json::Value as Json;
-use tokio::runtime::{Builder, Runtime};
-use wrack_history::{SmolStr, Value, built_without};
-use wrack_scenario::System;
-use wrack_scenario::system::{Call, protocol};
+use serde_json::{Value as Json, json};
+use wrack_history::Value;
+use wrack_scenario::system::{
+    ACKNOWLEDGE, Call, Carrier, Condition, LOGIN, NO_TRANSACTION, PREPARE, Procedure, SETTINGS,
+    Shape, TRANSACTION, parts,
+};
 
-use crate::answer;
-use crate::ask::{Answer, Ask, Question};
-use crate::http::Http;
-use crate::members::Places;
-#[cfg(feature = "postgresql")]
-use crate::postgresql::PostgreSql;
-#[cfg(feature = "redis")]
-use crate::redis::Redis;
+use crate::ask::{Answer, Ask, Gap, Question, Transcript};
+use crate::places::Places;
+use crate::protocol::{Class, Connections, Sending, Trouble};
+use crate::response::Response;
+use crate::shapes::{json, whole};
+use crate::values::{Data, Values, parsed, text};
 
-/// Why an operation has no result.
-#[derive(Debug)]
-pub(crate) enum Trouble {
-    /// The request was not sent.
-    NotSent(String),
-    /// The server returned this status or error code. The text contains it, too.
-    Code(SmolStr, String),
-    /// The request may have been executed: its outcome is unknown.
-    Doubt(String),
-}
-
-impl Trouble {
-    pub fn text(self) -> String {
-        match self {
-            Self::NotSent(why) | Self::Code(_, why) | Self::Doubt(why) => why,
-        }
-    }
-}
-
-/// The connections of one thread.
-pub(crate) struct Connections {
-    runtime: Runtime,
-    http: Http,
-    #[cfg(feature = "postgresql")]
-    postgresql: PostgreSql,
-    #[cfg(feature = "redis")]
-    redis: Redis,
-}
-
-impl Connections {
-    pub fn new() -> Self {
-        let runtime = Builder::new_current_thread().enable_all().build();
-        Self {
-            runtime: runtime.expect("a single-threaded runtime needs only a few file descriptors"),
-            http: Http::default(),
-            #[cfg(feature = "postgresql")]
-            postgresql: PostgreSql::default(),
-            #[cfg(feature = "redis")]
-            redis: Redis::default(),
-        }
-    }
-
-    /// Sends a request once, and waits for the answer. `fill` replaces placeholders.
-    pub fn send(
-        &mut self,
-        call: &Call,
-        fill: &dyn Fn(&str) -> String,
-        within: Duration,
-    ) -> Result<Json, Trouble> {
-        let url = fill(&call.url);
-        match protocol(&url) {
-            #[cfg(feature = "postgresql")]
-            "postgresql" => self.postgresql.send(&self.runtime, &url, &fill(&call.request), within),
-            #[cfg(feature = "redis")]
-            "redis" | "redis-sentinel" => {
-                // The command is split first, so that a value with spaces stays one argument.
-                let words = shlex::split(&call.request).unwrap_or_default();
-                let words: Vec<String> = words.iter().map(|word| fill(word)).collect();
-                self.redis.send(&url, &words, within)
-            }
-            _ => self.http.send(&self.runtime, call, fill, within),
-        }
-    }
-
-    /// Checks that the server of a URL answers.
-    ///
-    /// Errors: it does not, or an HTTP server returns a status of 400 or more.
-    pub fn reach(&mut self, url: String, within: Duration) -> Result<(), String> {
-        let request = match protocol(&url) {
-            "postgresql" => "select 1",
-            "redis" | "redis-sentinel" => "PING",
-            _ => "GET ",
-        };
-        let call = Call { url, request: request.into(), ..Call::default() };
-        match self.send(&call, &str::to_owned, within) {
-            Err(Trouble::Code(code, _)) if code.starts_with('3') => Ok(()),
-            answer => {
-                answer.map(drop).map_err(|trouble| format!("{}: {}", call.url, trouble.text()))
-            }
-        }
-    }
-}
-
-/// The beginning of protocols that this program may lack, whether it has them, and the message if it does not.
-pub(crate) const OPTIONAL: [(&str, bool, &str); 2] = [
-    ("postgresql", cfg!(feature = "postgresql"), built_without!("postgresql")),
-    ("redis", cfg!(feature = "redis"), built_without!("redis")),
-];
-
-/// The message that this program was built without a protocol that the system needs.
-pub(crate) fn missing(
-    system: &System,
-    optional: &[(&str, bool, &'static str)],
-) -> Option<&'static str> {
-    let uses = |name: &str| system.urls().iter().any(|url| protocol(url).starts_with(name));
-    let lacking = optional.iter().find(|(name, is_built, _)| !is_built && uses(name));
-    lacking.map(|(.., message)| *message)
-}
+/// The status of a request without valid credentials. It was not applied (RFC 9110, 15.5.2).
+const UNAUTHORIZED: &str = "401";
 
 /// Sends the operations of a client.
 pub(crate) struct Requests {
     places: Places,
-    calls: BTreeMap<SmolStr, Call>,
-    refused: Vec<SmolStr>,
     connections: Connections,
+    /// What `login` has kept, for each member.
+    logins: BTreeMap<usize, Data>,
+    /// The values of the last operation, which `acknowledge` knows.
+    last: Data,
 }
 
 impl Requests {
-    pub fn new(places: Places, calls: BTreeMap<SmolStr, Call>, refused: Vec<SmolStr>) -> Self {
-        Self { places, calls, refused, connections: Connections::new() }
+    pub fn new(places: Places) -> Self {
+        let (connections, logins, last) = Default::default();
+        Self { places, connections, logins, last }
     }
 }
 
 impl Ask for Requests {
-    fn ask(&mut self, member: usize, question: Question<'_>, within: Duration) -> Answer {
-        let Question { function, key, argument } = question;
-        let call = &self.calls[function];
-        let key = self.places.key(key);
-        let of_operation = |name: &str| answer::filled(name, &key, argument);
-        let fill = |text: &str| self.places.fill(member, text, &of_operation);
-        let answer = self.connections.send(call, &fill, within);
-        meaning(call, function, answer, &self.refused)
+    fn ask(
+        &mut self,
+        member: usize,
+        question: Question<'_>,
+        transcript: &mut Transcript,
+    ) -> Answer {
+        let Self { places, connections, logins, last } = self;
+        let until = Instant::now() + question.within;
+        let (data, has_effect, commit) = Default::default();
+        let mut attempt = Attempt {
+            places,
+            connections,
+            transcript,
+            member,
+            until,
+            data,
+            has_effect,
+            commit,
+            by: member,
+        };
+        if let Some(login) =
+            places.system.client.procedure(LOGIN).filter(|_| !logins.contains_key(&member))
+        {
+            match attempt.log_in(login, question) {
+                Ok(kept) => _ = logins.insert(member, kept),
+                Err(gap @ Answer::Unexplained(_)) => return gap,
+                Err(other) => {
+                    let why = other.result().err().unwrap_or_default();
+                    return Answer::NotSent(format!("{LOGIN}: {why}").into());
+                }
+            }
+        }
+        attempt.data =
+            if question.function == ACKNOWLEDGE { std::mem::take(last) } else { Data::new() };
+        attempt.data.extend(logins.get(&member).cloned().unwrap_or_default());
+        let answer = match attempt.operation(question) {
+            Ok(result) => Answer::Ok(result, attempt.by),
+            Err(End::Trouble(_, Trouble::Code(code, why, _)))
+                if code == UNAUTHORIZED
+                    && !attempt.has_effect
+                    && logins.remove(&member).is_some() =>
+            {
+                Answer::Refused(why.into())
+            }
+            Err(end) => attempt.ended(end, question),
+        };
+        *last = attempt.data;
+        answer
     }
 }
 
-/// Derives the outcome of an operation from an answer. Only the codes in `refused` guarantee that the operation had no
-/// effect.
-fn meaning(
-    call: &Call,
-    function: &str,
-    answer: Result<Json, Trouble>,
-    refused: &[SmolStr],
-) -> Answer {
-    let json = match answer {
-        Ok(json) => json,
-        Err(Trouble::NotSent(why)) => return Answer::NotSent(why.into()),
-        Err(Trouble::Doubt(why)) => return Answer::Doubt(why.into()),
-        Err(Trouble::Code(code, why)) => {
-            return match Some(&code) {
-                code if code == call.absent.as_ref() => Answer::Ok(Value::Nil),
-                code if code == call.mismatch.as_ref() => Answer::Ok(false.into()),
-                _ if refused.contains(&code) => Answer::Refused(why.into()),
-                _ => Answer::Doubt(why.into()),
-            };
+/// Why an operation ends before its last step has succeeded.
+enum End<'a> {
+    Trouble(&'a Call, Trouble),
+    /// The response has this value, which is not what the step demands.
+    Condition(Json),
+    Gap(Gap),
+}
+
+/// One attempt at an operation.
+struct Attempt<'a> {
+    places: &'a Places,
+    connections: &'a mut Connections,
+    transcript: &'a mut Transcript,
+    member: usize,
+    until: Instant,
+    data: Data,
+    /// Whether a step may have changed data for good.
+    has_effect: bool,
+    /// The request that commits the open transaction.
+    commit: Option<Call>,
+    /// The member that answered last.
+    by: usize,
+}
+
+impl<'a> Attempt<'a> {
+    /// Returns what the requests keep. Those values are secrets.
+    fn log_in(&mut self, login: &'a Procedure, question: Question<'_>) -> Result<Data, Answer> {
+        let question = Question { function: LOGIN, ..question };
+        self.steps(login, question).map_err(|end| self.ended(end, question))?;
+        self.data.iter().for_each(|(name, json)| self.places.hide(&text(json), name));
+        self.has_effect = false;
+        Ok(std::mem::take(&mut self.data))
+    }
+
+    fn operation(&mut self, question: Question<'_>) -> Result<Value, End<'a>> {
+        let client = &self.places.system.client;
+        self.know(question);
+        let result = match client.procedure(question.function) {
+            Some(procedure) => {
+                let is_needed = procedure.steps.len() > 1 || procedure.isolation.is_some();
+                self.begin(procedure, is_needed)?;
+                self.steps(procedure, question)?
+            }
+            None => self.micro_operations(question)?,
+        };
+        if let Some(commit) = self.commit.take() {
+            self.control(&commit)?;
         }
+        Ok(result)
+    }
+
+    /// Sets the placeholders of an operation.
+    fn know(&mut self, question: Question<'_>) {
+        let Question { function, key, argument, id, offset, .. } = question;
+        let mut set = |name: &str, json: Json| self.data.insert(name.to_owned(), json);
+        set("key", self.places.key(key).into());
+        set("id", id.into());
+        set("value", json(argument));
+        match (parts(function), argument.as_list()) {
+            (["offset"], _) => _ = set("offset", offset.into()),
+            ([only], _) => _ = set(only, json(argument)),
+            (names, parts) => {
+                names
+                    .iter()
+                    .zip(parts.unwrap_or_default())
+                    .for_each(|(name, part)| _ = set(name, json(part)));
+            }
+        }
+        for name in SETTINGS.into_iter().filter(|_| function == PREPARE) {
+            set(name, self.places.workload.settings.integer(name).into());
+        }
+    }
+
+    /// Sends the requests of each micro-operation of a transaction.
+    fn micro_operations(&mut self, question: Question<'_>) -> Result<Value, End<'a>> {
+        let mut done = Vec::new();
+        for micro in question.argument.as_list().unwrap_or_default() {
+            let [kind, object, value] = micro.as_list().unwrap_or_default() else { continue };
+            let part = match text(&json(kind)).as_str() {
+                "r" => "read",
+                "w" => "write",
+                _ => "append",
+            };
+            let function = &format!("{TRANSACTION}.{part}");
+            let procedure = self.places.system.client.procedure(function);
+            let procedure = procedure
+                .ok_or_else(|| gap("the workload needs it", format!("describe `{function}`")))?;
+            self.begin(procedure, done.is_empty())?;
+            let argument = &Value::pair(object.clone(), value.clone());
+            let question = Question { function, argument, ..question };
+            self.know(question);
+            let found = self.steps(procedure, question)?;
+            let value = if part == "read" { found } else { value.clone() };
+            done.push(Value::list([kind.clone(), object.clone(), value]));
+        }
+        Ok(Value::list(done))
+    }
+
+    /// Begins a transaction if all steps go to one database that has them.
+    fn begin(&mut self, procedure: &'a Procedure, is_needed: bool) -> Result<(), End<'a>> {
+        let (first, isolation) = (&procedure.steps[0], procedure.isolation.as_deref());
+        let is_same = |call: &Call| call.url == first.url && !call.is_program;
+        if !is_needed || isolation == Some(NO_TRANSACTION) || !procedure.steps.iter().all(is_same) {
+            return Ok(());
+        }
+        let values = Values { places: self.places, member: self.member, data: &self.data };
+        let to =
+            self.connections.to(first, values).map_err(|trouble| End::Trouble(first, trouble))?;
+        let Some(requests) = to.transaction(isolation) else { return Ok(()) };
+        let [begin, commit] =
+            requests.map(|request| Call { url: first.url.clone(), request, ..Call::default() });
+        self.commit = Some(commit);
+        self.control(&begin)
+    }
+
+    /// Sends a request that the description does not contain.
+    fn control(&mut self, call: &Call) -> Result<(), End<'a>> {
+        static UNDESCRIBED: std::sync::LazyLock<Call> = std::sync::LazyLock::new(Call::default);
+        self.send(call).map(drop).map_err(|trouble| End::Trouble(&UNDESCRIBED, trouble))
+    }
+
+    fn send(&mut self, call: &Call) -> Result<Response, Trouble> {
+        let values = Values { places: self.places, member: self.member, data: &self.data };
+        self.connections.send(Sending {
+            call,
+            values,
+            until: self.until,
+            transcript: self.transcript,
+        })
+    }
+
+    /// Sends the steps in their order. The result is that of the last step with `value`, or else of the last step.
+    fn steps(
+        &mut self,
+        procedure: &'a Procedure,
+        question: Question<'_>,
+    ) -> Result<Value, End<'a>> {
+        let steps = &procedure.steps;
+        let gives = |call: &Call| !call.value.is_empty() && call.condition.is_none();
+        let giving = steps.iter().rposition(gives).unwrap_or(steps.len() - 1);
+        let mut result = Value::Nil;
+        for (at, call) in steps.iter().enumerate() {
+            let response = self.send(call).map_err(|trouble| End::Trouble(call, trouble))?;
+            self.by = response
+                .host
+                .as_ref()
+                .and_then(|host| self.places.member_at(host))
+                .unwrap_or(self.member);
+            let is_lasting = response.has_effect && self.commit.is_none();
+            let judged = self.judge(call, &response).and_then(|()| match at == giving {
+                true => self.result(call, &response, question),
+                false => Ok(result),
+            });
+            // A step that declines the operation has changed nothing.
+            let declines = matches!(judged, Err(End::Condition(_)))
+                && question.reading(self.places).0 == Shape::Success;
+            self.has_effect |= is_lasting && !declines;
+            result = judged?;
+            if !result.is_nil() || question.function != "receive" || at < giving {
+                self.keep(call, &response)?;
+            } else {
+                break;
+            }
+        }
+        Ok(result)
+    }
+
+    fn values(&self) -> Values<'_> {
+        Values { places: self.places, member: self.member, data: &self.data }
+    }
+
+    /// Checks the condition of a step.
+    fn judge(&self, call: &Call, response: &Response) -> Result<(), End<'a>> {
+        let Some(condition) = &call.condition else { return Ok(()) };
+        let found =
+            found(call, response, self.values(), false).ok_or_else(|| missing(call, "value"))?;
+        match holds(condition, &found, self.values()) {
+            Some(true) => Ok(()),
+            Some(false) => Err(End::Condition(found)),
+            None => {
+                Err(gap(format!("{found} is no number"), "set `value` to the path of the number"))
+            }
+        }
+    }
+
+    fn keep(&mut self, call: &Call, response: &Response) -> Result<(), End<'a>> {
+        for (name, path) in &call.keep {
+            let found = response.at(&self.values().plain(path));
+            let found = found
+                .ok_or_else(|| gap(format!("the response has no `{path}`"), "correct `keep`"))?;
+            self.data.insert(name.clone(), found);
+        }
+        Ok(())
+    }
+
+    /// The result of the operation in a response.
+    fn result(
+        &self,
+        call: &Call,
+        response: &Response,
+        question: Question<'_>,
+    ) -> Result<Value, End<'a>> {
+        let (shape, reading) = question.reading(self.places);
+        let has_path = !call.value.is_empty() && call.condition.is_none();
+        let json = match shape {
+            Shape::Nothing | Shape::NumberIfGiven if !has_path => return Ok(Value::Nil),
+            Shape::Any if !has_path && question.function != "read" => return Ok(Value::Nil),
+            Shape::Success if call.condition.is_some() => json!(true),
+            Shape::Success
+                if !has_path && (response.status.is_some() || response.body.is_none()) =>
+            {
+                json!(true)
+            }
+            Shape::Success if !has_path && let Some(count) = response.changed => json!(count > 0),
+            _ => {
+                let is_list = matches!(shape, Shape::Elements | Shape::Balances | Shape::Entries);
+                // Some services leave out what is empty or false. Those with a status for that do not.
+                let is_left_out = call.absent.is_none()
+                    && call.mismatch.is_none()
+                    && (call.is_program
+                        || matches!(response.body, Some(Json::Object(_) | Json::Array(_))));
+                let found = found(call, response, self.values(), is_list);
+                found.or(is_left_out.then_some(Json::Null)).ok_or_else(|| missing(call, "value"))?
+            }
+        };
+        let wrong = || {
+            let why = format!(
+                "{} must return {}, not {}",
+                question.function,
+                shape.told(),
+                self.places.shown(&json.to_string())
+            );
+            gap(why, "set `value` to the path of the result")
+        };
+        match reading.result(shape, &json).ok_or_else(wrong)? {
+            Value::Bool(false) if shape == Shape::Success => Err(End::Condition(json)),
+            Value::List(elements) if shape == Shape::Elements && question.function == "read" => {
+                let mut elements = elements.to_vec();
+                elements.sort();
+                Ok(Value::list(elements))
+            }
+            result => Ok(result),
+        }
+    }
+
+    /// The outcome of an operation that has ended early.
+    fn ended(&mut self, end: End<'_>, question: Question<'_>) -> Answer {
+        self.connections.abandon();
+        let is_undone = self.commit.take().is_some();
+        let Carrier::Requests { refused, .. } = &self.places.system.client.by else {
+            unreachable!("the client sends requests")
+        };
+        let (shape, reading) = question.reading(self.places);
+        let declined = || Answer::Ok(false.into(), self.by);
+        let answer = match end {
+            End::Gap(gap) => Answer::Unexplained(gap),
+            End::Condition(_) if shape == Shape::Success => declined(),
+            End::Condition(found) => Answer::Refused(format!("a step returned {found}").into()),
+            End::Trouble(_, Trouble::NotSent(why)) => Answer::NotSent(why.into()),
+            End::Trouble(call, Trouble::Code(code, why, class)) => match Some(&code) {
+                code if code == call.mismatch.as_ref() && shape == Shape::Success => declined(),
+                code if code == call.absent.as_ref() => {
+                    match (shape, reading.result(shape, &Json::Null)) {
+                        (Shape::Nothing | Shape::NumberIfGiven, _) | (_, None) => {
+                            Answer::Refused(why.into())
+                        }
+                        (_, Some(result)) => Answer::Ok(result, self.by),
+                    }
+                }
+                named if named == call.mismatch.as_ref() || refused.contains(&code) => {
+                    Answer::Refused(why.into())
+                }
+                _ if class == Class::Unexplained => Answer::Unexplained(Gap {
+                    advice: advice(&code, shape),
+                    why: why.into(),
+                    may_pass: true,
+                }),
+                _ if class == Class::Undone || is_undone => Answer::Refused(why.into()),
+                _ => Answer::Doubt(why.into()),
+            },
+            End::Trouble(_, Trouble::Doubt(why)) if is_undone => Answer::NotSent(why.into()),
+            End::Trouble(_, Trouble::Doubt(why)) => Answer::Doubt(why.into()),
+        };
+        match answer {
+            answer if !self.has_effect || answer.is_unknown() => answer,
+            answer => {
+                let why = answer.result().err().unwrap_or_else(|| "it was declined".into());
+                Answer::Doubt(format!("{why}, after a request that may have had an effect").into())
+            }
+        }
+    }
+}
+
+/// The value that the paths of a request lead to. Two paths lead to the halves of pairs.
+pub(crate) fn found(
+    call: &Call,
+    response: &Response,
+    values: Values<'_>,
+    is_list: bool,
+) -> Option<Json> {
+    let at = |path: &String| response.at(&values.plain(path));
+    match &call.value[..] {
+        [first, second] => match (at(first)?, at(second)?) {
+            (Json::Array(firsts), Json::Array(seconds)) if firsts.len() == seconds.len() => {
+                Some(firsts.into_iter().zip(seconds).map(|pair| json!(pair)).collect())
+            }
+            (Json::Null, Json::Null) => Some(Json::Null),
+            _ => None,
+        },
+        [path] if !path.is_empty() => at(path),
+        _ if is_list => response.list(),
+        _ => response.body.clone(),
+    }
+}
+
+/// Whether a value meets a condition; `None` if it cannot be compared.
+pub(crate) fn holds(condition: &Condition, found: &Json, values: Values<'_>) -> Option<bool> {
+    let number = |json: &Json| json.as_f64().or_else(|| json.as_str()?.parse().ok());
+    match condition {
+        Condition::AtLeast(least) => Some(number(found)? >= values.plain(least).parse().ok()?),
+        Condition::Is(wanted) => {
+            let wanted = values.plain(wanted);
+            let is_same = match (parsed(&wanted), found.as_str()) {
+                // PostgreSQL's text for truth.
+                (Json::Bool(truth), Some(letter @ ("t" | "f"))) => truth == (letter == "t"),
+                (json, _) => {
+                    json == *found || whole(&json).is_some_and(|one| Some(one) == whole(found))
+                }
+            };
+            Some(is_same || wanted == text(found))
+        }
+    }
+}
+
+fn gap<'a>(why: impl Into<String>, advice: impl Into<String>) -> End<'a> {
+    End::Gap(Gap { why: why.into().into(), advice: advice.into(), may_pass: false })
+}
+
+fn missing<'a>(call: &Call, key: &str) -> End<'a> {
+    match call.value.join("` and `").as_str() {
+        "" => gap(
+            "the response is empty",
+            "name its status in `absent` if it means that there is no value",
+        ),
+        paths => gap(format!("the response has no `{paths}`"), format!("correct `{key}`")),
+    }
+}
+
+/// What to change in a description that does not explain an error.
+fn advice(code: &str, shape: Shape) -> String {
+    let meaning = match code {
+        "401" | "403" | "28000" | "28P01" | "NOAUTH" => {
+            return "give credentials in `url`, `headers` or `login`".into();
+        }
+        "certificate" => {
+            return "name the server's certificate, or its issuer's, in `certificates`".into();
+        }
+        "error" => return "correct `request` or `body`".into(),
+        _ if code.len() == 3 && code < "400" => "`ok` if the request was executed",
+        _ if shape == Shape::Success => "`mismatch` if the operation was declined",
+        _ if shape == Shape::Nothing => "`refused` if the request had no effect",
+        _ => "`absent` if there is no value",
     };
-    let result = call.value.as_ref().map(|path| answer::result(&json, path));
-    Answer::Ok(match (function, result) {
-        // A database returns the number of rows or keys that it changed.
-        ("cas", Some(result)) => matches!(result, Value::Bool(true) | Value::Integer(1)).into(),
-        ("cas", None) => true.into(),
-        (_, result) => result.unwrap_or_default(),
-    })
+    format!("correct `request` or `body`, or name {code} in {meaning}")
 }
 
 #[cfg(test)]
-mod tests {
-    use serde_json::json;
-    use wrack_history::Value;
-    use wrack_scenario::system::Call;
-
-    use super::{Trouble, meaning, missing};
-    use crate::ask::Answer;
-    use crate::tests::names;
-
-    const REDIS: &str = "[system]\ncommand = \"redis-server\"\n\
-                         [system.client]\nurl = \"redis://{address}\"\nread = { request = \"GET {key}\" }";
-
-    #[test]
-    fn a_protocol_that_was_not_built_is_named() {
-        let system = wrack_scenario::read_system("redis.toml", REDIS, &names()).unwrap();
-        let check = |is_built, expected| {
-            assert_eq!(missing(&system, &[("redis", is_built, "no redis")]), expected);
-        };
-        check(true, None);
-        check(false, Some("no redis"));
-    }
-
-    #[test]
-    fn only_what_the_file_lists_is_definite() {
-        let call = Call {
-            value: Some("value".into()),
-            absent: Some("404".into()),
-            mismatch: Some("409".into()),
-            ..Call::default()
-        };
-        let of = |function, answer| meaning(&call, function, answer, &["READONLY".into()]);
-        let code = |code: &str| Err(Trouble::Code(code.into(), format!("{code} why")));
-        assert_eq!(of("read", Ok(json!({ "value": 3 }))), Answer::Ok(3.into()));
-        assert_eq!(of("read", code("404")), Answer::Ok(Value::Nil));
-        assert_eq!(of("cas", code("409")), Answer::Ok(false.into()));
-        assert_eq!(of("cas", Ok(json!({}))), Answer::Ok(false.into()));
-        assert_eq!(of("cas", Ok(json!({ "value": 1 }))), Answer::Ok(true.into()));
-        assert_eq!(of("write", code("READONLY")), Answer::Refused("READONLY why".into()));
-        assert_eq!(of("write", code("503")), Answer::Doubt("503 why".into()));
-    }
-}
+mod tests;

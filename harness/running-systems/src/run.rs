@@ -3,24 +3,27 @@
 use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use wrack_history::SmolStr;
 use wrack_history::load::Environment;
+use wrack_history::{Fact, History, Moment, Operation, Settings, SmolStr, Value};
 use wrack_isolated_hosts::{Health, Hosts};
-use wrack_scenario::System;
+use wrack_scenario::Subject;
 use wrack_sim::client::ClientPlan;
 use wrack_sim::{Controller, NodeId, Recorder, Recording, TraceLevel, Watched};
 
 use crate::client::Running;
-pub use crate::last::Last;
+use crate::invariants::Sampler;
+use crate::last::Last;
 use crate::leaders::{Claim, watch};
-use crate::members::{Members, Places};
+use crate::members::Members;
 use crate::net::{Net, Open};
+use crate::places::Places;
 use crate::proxies::Proxies;
+use crate::rehearsal::{Rehearsal, Rehearsed};
 use crate::shared::Shared;
 use crate::world::Field;
-use crate::{last, ready, requests};
+use crate::{last, protocol, ready};
 
 /// How often the nemesis checks for new facts and due faults.
 const LOOK_EVERY: Duration = Duration::from_millis(5);
@@ -30,28 +33,59 @@ const LATE_NS: u64 = 1_000_000_000;
 /// The input of a run.
 #[derive(Debug)]
 pub struct Order {
-    /// The system.
-    pub system: System,
+    /// The system, and how it may be run.
+    pub subject: Subject,
     /// The seed of workload and faults.
     pub seed: u64,
-    /// Names of the members, then of the clients, then of a final reader for each member.
+    /// Names of the members, then of the clients, then of the final readers.
     pub names: Vec<SmolStr>,
     /// How links behave without faults.
     pub environment: Environment,
+    /// What the operations mean.
+    pub workload: Workload,
     /// The operations of the clients.
     pub clients: Vec<ClientPlan>,
     /// The final reads, if there are any.
     pub last: Option<Last>,
     /// When clients stop, in nanoseconds since the run began.
     pub quiet_end_ns: u64,
-    /// Whether each member and each client gets an isolated host. A system that already runs is never isolated.
-    pub is_isolated: bool,
     /// Whether each member gets its own disk, which faults can fill up.
     pub has_disks: bool,
     /// Whether faults step the clocks of members.
     pub steps_clocks: bool,
     /// Where members keep their data and logs.
     pub folder: PathBuf,
+}
+
+/// What clients must know about a workload beside its operations.
+#[derive(Clone, Debug, Default)]
+pub struct Workload {
+    /// The name of its model.
+    pub model: SmolStr,
+    /// Its settings.
+    pub settings: Settings,
+    /// All its keys; at least one.
+    pub keys: Vec<SmolStr>,
+    /// The value with which each key begins.
+    pub initial: Value,
+    /// The function and the argument that show the data of a key, if the system has one.
+    pub read: Option<(SmolStr, Value)>,
+    /// The other functions for the rehearsal, with values that no client writes.
+    pub changes: Vec<(SmolStr, Value)>,
+    /// Whether a guarantee depends on what reads return.
+    pub judges_values: bool,
+    /// Whether it writes other values than whole numbers.
+    pub has_texts: bool,
+    /// The timeout of an operation, in nanoseconds.
+    pub timeout_ns: u64,
+    /// The time for which its guarantees let reads be stale, in nanoseconds.
+    pub staleness_ns: u64,
+}
+
+impl Workload {
+    pub(crate) fn timeout(&self) -> Duration {
+        Duration::from_nanos(self.timeout_ns)
+    }
 }
 
 /// The result of a run.
@@ -69,100 +103,147 @@ pub struct Delivered {
     pub health: Health,
 }
 
-/// Runs a system. For isolated hosts, this program must be inside [`wrack_isolated_hosts::contain`].
-///
-/// Errors: the reason why the system did not start. If a member exited, the message contains its last log lines.
-pub fn run(order: &Order, nemesis: &mut dyn Controller) -> Result<Delivered, String> {
-    let secrets = &order.system.secrets;
-    let mut delivered = run_all(order, nemesis).map_err(|why| secrets.mask(&why))?;
-    let Delivered { recording, doubts, unsettled, .. } = &mut delivered;
-    doubts.iter_mut().chain(unsettled).for_each(|text| *text = secrets.mask(text));
-    let details = recording.history.operations.iter_mut().filter_map(|one| one.details.as_mut());
-    let errors = details.filter_map(|details| details.error.as_mut());
-    errors.for_each(|error| *error = secrets.mask(error).into());
-    Ok(delivered)
+/// Why a run did not begin.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Stop {
+    /// The system did not start. If a member exited, the text contains its last log lines.
+    NotStarted(String),
+    /// The description does not fit the system. The text shows the exchange, and what to change.
+    Unfit(String),
 }
 
-/// Runs a system. The result can contain secrets of its description.
-fn run_all(order: &Order, nemesis: &mut dyn Controller) -> Result<Delivered, String> {
-    if let Some(missing) = requests::missing(&order.system, &requests::OPTIONAL) {
-        return Err(missing.to_owned());
+impl From<String> for Stop {
+    fn from(why: String) -> Self {
+        Self::NotStarted(why)
+    }
+}
+
+/// Runs a system. For isolated hosts, this program must be inside [`wrack_isolated_hosts::contain`].
+///
+/// Errors: why the run did not begin.
+pub fn run(order: &Order, nemesis: &mut dyn Controller) -> Result<Delivered, Stop> {
+    with_system(order, |(net, places, members), _, rehearsed| {
+        let mut delivered = perform(order, nemesis, (net, places, members))?;
+        prepend(&mut delivered.recording.history, rehearsed);
+        mask(&mut delivered, places);
+        Ok(delivered)
+    })
+}
+
+/// Starts a system, and returns the exchanges of its rehearsal.
+///
+/// Errors: as for [`run`].
+pub fn rehearse(order: &Order) -> Result<String, Stop> {
+    with_system(order, |(_, places, _), told, _| Ok(places.mask(&told)))
+}
+
+/// Starts a system, and rehearses. `then` gets the system, the exchanges, and the operations for the history.
+fn with_system<T>(
+    order: &Order,
+    then: impl for<'a> FnOnce(
+        (&'a Net, &'a Places, Members<'a>),
+        String,
+        Vec<Rehearsed>,
+    ) -> Result<T, Stop>,
+) -> Result<T, Stop> {
+    let system = &order.subject.system;
+    if let Some(missing) = protocol::missing(system, &protocol::OPTIONAL) {
+        return Err(missing.to_owned().into());
     }
     if order.steps_clocks {
         wrack_isolated_hosts::check_clocks().map_err(|error| error.to_string())?;
     }
-    let members = order.system.nodes.len();
-    let is_isolated = order.is_isolated && order.system.addresses.is_empty();
-    let net = &match is_isolated {
-        true => Hosts::new(order.seed, &order.names, members, &order.environment)
+    let count = system.nodes.len();
+    let net = &match order.subject.is_isolated && system.addresses.is_empty() {
+        true => Hosts::new(order.seed, &order.names, count, &order.environment)
             .map(Net::Isolated)
             .map_err(|error| format!("cannot create the isolated hosts: {error}"))?,
-        false if order.system.is_proxied() => {
-            Net::Proxied(Proxies::open(&order.system, order.names.len(), order.seed)?)
+        false if system.is_proxied() => {
+            Net::Proxied(Proxies::open(system, order.names.len(), order.seed)?)
         }
         false => Net::Open(Open::default()),
     };
-    let places = Places::new(&order.system, net, order.folder.clone());
-    let mut processes = Members::start(net, &places, order.has_disks)?;
-    ready::wait(net, NodeId(members as u16), &places, &mut processes)?;
-    let first_client = members as u16;
-    let clients = first_client..first_client + order.clients.len() as u16;
-    let carriers = ready::connect(net, clients, &places)?;
-    let shared = Shared::new(Recorder::new(TraceLevel::Hash, true));
-    let _ = places.began.set(shared.began);
-    let (doubts, unsettled) = thread::scope(|scope| {
-        let mut controls = Vec::new();
-        let mut clients = Vec::new();
-        for ((place, plan), carrier) in order.clients.iter().enumerate().zip(carriers) {
-            let (control, inbox) = channel();
-            controls.push(control);
-            let id = NodeId((members + place) as u16);
-            let shared = &shared;
-            clients.push(scope.spawn(move || {
-                net.enter(id).expect("the hosts exist until the run ends");
-                Running::new(plan.clone(), (id, order.seed), carrier, shared).run(&inbox);
-            }));
-        }
-        let (changes, claims) = channel();
-        for member in 0..members {
-            let (shared, places, changes) = (&shared, &places, changes.clone());
-            scope.spawn(move || watch(net, member, (places, shared), &changes));
-        }
-        let mut field =
-            Field::new((net, &places, processes), (&order.names, order.seed), &shared, controls);
-        let clients_done = || clients.iter().all(thread::ScopedJoinHandle::is_finished);
-        act(&mut field, nemesis, &claims, &|| {
-            let now_ns = shared.now_ns();
-            now_ns >= order.quiet_end_ns + LATE_NS && clients_done()
-        });
-        let reader = NodeId((members + order.clients.len()) as u16);
-        let unsettled = order
-            .last
-            .as_ref()
-            .and_then(|last| last::read(net, reader, (&places, &shared), last).err());
-        shared.end();
-        field.members.end();
-        (field.doubts.into_iter().collect(), unsettled)
-    });
-    let end_ns = shared.now_ns();
-    let recorder = std::mem::take(&mut *shared.lock());
-    Ok(Delivered {
-        recording: recorder.finish(end_ns),
-        end_ns,
-        doubts,
-        unsettled,
-        health: net.health(),
+    let places = &Places::new(&order.subject, &order.workload, net, &order.folder);
+    let begin = || {
+        let mut members = Members::start(net, places, order.has_disks)?;
+        let until = Instant::now() + Duration::from_nanos(system.starts_within_ns);
+        let client = (net, NodeId(count as u16));
+        ready::wait(client, places, &mut members, until)?;
+        let Rehearsal { told, recorded, .. } = Rehearsal::run(client, places, &mut members, until)?;
+        then((net, places, members), told, recorded)
+    };
+    begin().map_err(|stop| match stop {
+        Stop::NotStarted(why) => Stop::NotStarted(places.mask(&why)),
+        Stop::Unfit(why) => Stop::Unfit(places.mask(&why)),
     })
 }
 
-/// Drives the nemesis until `is_over` returns true.
+/// Runs clients and faults on a system that is ready. The result can contain secrets.
+fn perform(
+    order: &Order,
+    nemesis: &mut dyn Controller,
+    (net, places, members): (&Net, &Places, Members<'_>),
+) -> Result<Delivered, String> {
+    let first_client = places.names.len() as u16;
+    let clients = first_client..first_client + order.clients.len() as u16;
+    let lines = ready::connect(net, clients.clone(), places)?;
+    // No fault cuts the host of a final reader off.
+    let observer = NodeId(if order.last.is_some() { clients.end } else { 0 });
+    let shared = &Shared::new(Recorder::new(TraceLevel::Hash, true));
+    let _ = places.began.set(shared.began);
+    let enter = |host| net.enter(host).expect("the hosts exist until the run ends");
+    let (doubts, unsettled) = thread::scope(|scope| {
+        let (mut controls, mut running) = (Vec::new(), Vec::new());
+        for ((id, plan), line) in clients.map(NodeId).zip(&order.clients).zip(lines) {
+            let (control, inbox) = channel();
+            controls.push(control);
+            running.push(scope.spawn(move || {
+                enter(id);
+                Running::run(plan.clone(), (id, order.seed), line, shared, &inbox);
+            }));
+        }
+        let (changes, claims) = channel();
+        for member in 0..places.names.len() {
+            let changes = changes.clone();
+            scope.spawn(move || watch(net, member, (places, shared), &changes));
+        }
+        let sample = |invariant| {
+            scope.spawn(move || {
+                enter(observer);
+                Sampler::new(places, invariant).watch(shared)
+            })
+        };
+        let samplers: Vec<_> = places.system.invariants.iter().map(sample).collect();
+        let mut field =
+            Field::new((net, places, members), (&order.names, order.seed), shared, controls);
+        act(&mut field, nemesis, &claims, &|| {
+            shared.now_ns() >= order.quiet_end_ns + LATE_NS
+                && running.iter().all(|client| client.is_finished())
+        });
+        let doubts = shared.tally().doubts(&places.names);
+        shared.quieten();
+        let unsettled = order.last.and_then(|last| last::read(net, (places, shared), last).err());
+        let unsampled =
+            samplers.into_iter().filter_map(|one| one.join().expect("it does not panic").err());
+        let doubts: Vec<String> = doubts.into_iter().chain(unsampled).collect();
+        field.look_after();
+        shared.end();
+        (field.doubts.into_iter().chain(doubts).collect::<Vec<_>>(), unsettled)
+    });
+    let end_ns = shared.now_ns();
+    let mut recording = std::mem::take(&mut *shared.lock()).finish(end_ns);
+    recording.facts.extend(shared.tally().facts(end_ns));
+    Ok(Delivered { recording, end_ns, doubts, unsettled, health: net.health() })
+}
+
+/// Drives the nemesis until `is_over` returns true, and no upgrade is under way.
 fn act(
     field: &mut Field<'_>,
     nemesis: &mut dyn Controller,
     claims: &Receiver<(usize, Claim)>,
     is_over: &dyn Fn() -> bool,
 ) {
-    while !is_over() {
+    while !(is_over() && field.upgrades.is_done()) {
         match claims.recv_timeout(LOOK_EVERY) {
             Ok((member, claim)) => field.claim(member, claim),
             Err(RecvTimeoutError::Disconnected) => thread::sleep(LOOK_EVERY),
@@ -179,6 +260,47 @@ fn act(
         }
         if nemesis.next_ns().is_some_and(|due_ns| due_ns <= field.shared.now_ns()) {
             nemesis.act(field);
+        }
+    }
+}
+
+/// Puts the operations of the rehearsal at the time 0, into the session of the first client, each with a new process.
+fn prepend(history: &mut History, rehearsed: Vec<Rehearsed>) {
+    let ends = history.operations.iter_mut().flat_map(|one| [&mut one.invoke, &mut one.complete]);
+    let moments = ends.chain(history.nemesis.iter_mut().map(|event| &mut event.at));
+    moments
+        .filter(|at| **at != Moment::NEVER)
+        .for_each(|at| at.index += 2 * rehearsed.len() as u64);
+    let id = history.operations.iter().map(|one| one.id + 1).max().unwrap_or(0);
+    let process = history.operations.iter().map(|one| one.process + 1).max().unwrap_or(1);
+    let first = (0..).zip(rehearsed).map(|(nth, one): (u32, Rehearsed)| {
+        let [invoke, complete] =
+            [0, 1].map(|end| Moment { index: u64::from(2 * nth + end), ns: 0 });
+        let Rehearsed { key, function, argument, outcome, result } = one;
+        let blank = last::operation(id + u64::from(nth), 0, (function, argument));
+        Operation { process: process + nth, key, outcome, result, invoke, complete, ..blank }
+    });
+    history.operations.splice(..0, first);
+}
+
+/// Removes the secrets from all that the system has said.
+fn mask(Delivered { recording, doubts, unsettled, .. }: &mut Delivered, places: &Places) {
+    fn masked(value: &Value, places: &Places) -> Value {
+        match value {
+            Value::Text(text) => places.mask(text).as_str().into(),
+            Value::List(values) => Value::list(values.iter().map(|value| masked(value, places))),
+            value => value.clone(),
+        }
+    }
+    doubts.iter_mut().chain(unsettled).for_each(|text| *text = places.mask(text));
+    for Operation { result, details, .. } in &mut recording.history.operations {
+        *result = masked(result, places);
+        let error = details.as_mut().and_then(|details| details.error.as_mut());
+        error.into_iter().for_each(|error| *error = places.mask(error).into());
+    }
+    for record in &mut recording.facts {
+        if let Fact::Custom { value, .. } = &mut record.fact {
+            *value = masked(value, places);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The state that the threads of a run share: the clock and the recorder.
+//! The state that the threads of a run share: the clock, the recorder, and the tally of answers.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -6,17 +6,21 @@ use std::time::Instant;
 
 use wrack_sim::Recorder;
 
+use crate::tally::Tally;
+
 pub(crate) struct Shared {
     pub began: Instant,
     recorder: Mutex<Recorder>,
+    tally: Mutex<Tally>,
+    is_quiet: AtomicBool,
     is_over: AtomicBool,
 }
 
 impl Shared {
     /// Starts the clock of the run.
     pub fn new(recorder: Recorder) -> Self {
-        let (recorder, is_over) = (Mutex::new(recorder), AtomicBool::new(false));
-        Self { began: Instant::now(), recorder, is_over }
+        let (tally, is_quiet, is_over) = Default::default();
+        Self { began: Instant::now(), recorder: Mutex::new(recorder), tally, is_quiet, is_over }
     }
 
     /// Nanoseconds since the run began.
@@ -34,6 +38,19 @@ impl Shared {
 
     pub fn lock(&self) -> MutexGuard<'_, Recorder> {
         self.recorder.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn tally(&self) -> MutexGuard<'_, Tally> {
+        self.tally.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Signals that all faults are healed and all clients have stopped.
+    pub fn quieten(&self) {
+        self.is_quiet.store(true, Ordering::Relaxed);
+    }
+
+    pub fn is_quiet(&self) -> bool {
+        self.is_quiet.load(Ordering::Relaxed)
     }
 
     /// Signals all threads of the run to stop.

@@ -7,18 +7,23 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::history::NemesisEvent;
 use wrack_history::{Fact, FactRecord, SmolStr};
 use wrack_isolated_hosts::Disk;
+use wrack_scenario::system::UPGRADE;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
 use wrack_sim::record::FaultEffect;
 use wrack_sim::world::{ClockUse, DiskFault, DiskTrouble, TailChance, World};
 use wrack_sim::{Control, NodeId};
 
 use crate::leaders::Claim;
-use crate::members::{Members, Places};
+use crate::members::{Members, command};
 use crate::net::Net;
+use crate::places::Places;
 use crate::shared::Shared;
+use crate::upgrade::Upgrades;
 
 /// The roles of a member that is not the leader, and of one that is.
 const ROLES: [&str; 2] = ["follower", "leader"];
+/// A program that a member executes reads the real clock, until Wrack looks for such programs.
+const CLOCKS_EVERY_NS: u64 = 20 * MILLISECOND;
 
 /// The running system, through the interface that the nemesis uses.
 pub(crate) struct Field<'a> {
@@ -44,7 +49,10 @@ pub(crate) struct Field<'a> {
     pub wrong: BTreeMap<(FaultHandle, usize), u64>,
     /// For each member, how far its wall clock is ahead.
     pub offsets_ns: Vec<i64>,
-    /// Controls that clients have received and that are still active.
+    /// When the clocks of new processes were last set.
+    pub clocks_ns: u64,
+    pub upgrades: Upgrades,
+    /// Controls that nodes have received and that are still active.
     pub given: BTreeMap<(FaultHandle, NodeId), Control>,
     pub boots: Vec<u32>,
     /// Facts that the nemesis has not received yet.
@@ -76,6 +84,8 @@ impl<'a> Field<'a> {
             full: BTreeMap::new(),
             wrong: BTreeMap::new(),
             offsets_ns: vec![0; count],
+            clocks_ns: 0,
+            upgrades: Upgrades::default(),
             given: BTreeMap::new(),
             boots: vec![0; count],
             fresh: Vec::new(),
@@ -123,19 +133,42 @@ impl<'a> Field<'a> {
         }
     }
 
-    /// Records the crash of a member that exited without a fault, and the commands of faults that failed.
+    /// Records the crash of a member that exited without a fault, and the commands of faults that failed. Continues
+    /// upgrades and clock steps.
     pub fn look_after(&mut self) {
+        self.roll();
+        if self.now_ns() >= self.clocks_ns + CLOCKS_EVERY_NS {
+            for (member, offset_ns) in
+                self.offsets_ns.iter().enumerate().filter(|(_, ns)| **ns != 0)
+            {
+                // This fails if a process ends just now, and is then repeated.
+                let _ = self.members.shift_clock(member, *offset_ns);
+            }
+            self.clocks_ns = self.now_ns();
+        }
         if let Some((member, how)) = self.members.fallen() {
             // The process has exited already, so there is nothing left to kill.
             let _ = self.members.kill(member);
             self.note(member, Fact::Crashed);
-            self.doubts.insert(how);
+            // A doubt is one line. The other lines are in the log.
+            let mut lines = how.lines().map(str::trim);
+            let told: Vec<&str> = lines.next().into_iter().chain(lines.next_back()).collect();
+            self.doubts.insert(told.join("; its log ends with: "));
         }
         if let Net::Open(open) = self.net {
             self.doubts.extend(open.failures());
         }
         if let Net::Proxied(proxies) = self.net {
             self.doubts.extend(proxies.strangers());
+        }
+    }
+
+    /// Starts a member again.
+    pub fn start(&mut self, member: usize) {
+        self.boots[member] += 1;
+        match self.members.restart(member) {
+            Ok(()) => self.note(member, Fact::Booted { boot: self.boots[member] }),
+            Err(error) => self.failed(member, "started again", &error),
         }
     }
 
@@ -149,9 +182,18 @@ impl<'a> Field<'a> {
         }
     }
 
-    fn tell(&self, client: NodeId, control: Control) {
-        // Sending fails if the client has finished. Then the control is not needed.
-        let _ = self.controls[client.index() - self.claims.len()].send(control);
+    /// Passes a control on to a client, or applies a fault of the description to a member.
+    fn tell(&mut self, node: NodeId, control: Control) {
+        let (member, places, is_injected) = (node.index(), self.places, !control.is_over);
+        if !self.is_member(node) {
+            // Sending fails if the client has finished. Then the control is not needed.
+            let _ = self.controls[member - self.claims.len()].send(control);
+        } else if control.name != UPGRADE {
+            let done = self.net.on(node, || command(places, member, control.name, is_injected));
+            self.doubts.extend(done.flatten().err());
+        } else if places.system.kind_of(member).upgrade.is_some() {
+            self.upgrades.add(member, is_injected);
+        }
     }
 
     fn is_member(&self, node: NodeId) -> bool {
@@ -234,8 +276,6 @@ impl World for Field<'_> {
             self.note(member, Fact::Crashed);
         }
         self.down[member].insert(fault);
-        let open = self.shared.lock().open_operations();
-        self.touch(fault, open);
     }
 
     fn pause(&mut self, fault: FaultHandle, node: NodeId, _: bool) {
@@ -268,16 +308,7 @@ impl World for Field<'_> {
             }
         }
         if self.down[member].remove(&fault) && self.down[member].is_empty() {
-            self.boots[member] += 1;
-            match self.members.restart(member) {
-                Ok(()) => {
-                    self.note(member, Fact::Booted { boot: self.boots[member] });
-                    if self.offsets_ns[member] != 0 {
-                        self.set_clock(member);
-                    }
-                }
-                Err(error) => self.failed(member, "started again", &error),
-            }
+            self.start(member);
         }
     }
 
@@ -324,9 +355,6 @@ impl World for Field<'_> {
     }
 
     fn control(&mut self, fault: FaultHandle, node: NodeId, control: Control) {
-        if self.is_member(node) {
-            return self.cannot("a client control for a member");
-        }
         self.tell(node, control.clone());
         self.given.insert((fault, node), control);
         self.touch(fault, 1);

@@ -28,6 +28,8 @@ pub(crate) struct Fields<'a> {
     /// Whether a mistake was reported for the table itself. Its missing keys are then not reported.
     broken: bool,
     known: Vec<&'a str>,
+    /// Keys that are read as if the file did not have them.
+    forgotten: &'static [&'static str],
 }
 
 impl<'a> Fields<'a> {
@@ -35,7 +37,7 @@ impl<'a> Fields<'a> {
     pub fn root(findings: &'a Findings, document: &'a Spanned<DeTable<'a>>) -> Self {
         let table = Some(document.get_ref());
         let (span, path, known) = (document.span(), String::new(), Vec::new());
-        Self { findings, span, path, table, broken: false, known }
+        Self { findings, span, path, table, broken: false, known, forgotten: &[] }
     }
 
     /// Reads `item` as a table; anything else is a mistake and counts as an empty table.
@@ -46,7 +48,7 @@ impl<'a> Fields<'a> {
             findings.report(mistake);
         }
         let broken = table.is_none();
-        Self { findings, span: item.span(), path, table, broken, known: Vec::new() }
+        Self { findings, span: item.span(), path, table, broken, known: Vec::new(), forgotten: &[] }
     }
 
     /// The table under `key`; empty if the file does not have it.
@@ -60,6 +62,7 @@ impl<'a> Fields<'a> {
                 table: None,
                 broken: self.broken,
                 known: Vec::new(),
+                forgotten: &[],
             },
         }
     }
@@ -71,7 +74,11 @@ impl<'a> Fields<'a> {
             let path = key_path(&self.path_of(key));
             let title = format!("missing section `[{path}]`");
             let label = format!("`[{path}]` is required");
-            self.report(Mistake::new(self.span.clone(), title, label).of_absence());
+            let mistake = Mistake::new(self.span.clone(), title, label).of_absence();
+            self.report(match path.as_str() {
+                "design" => mistake.help("or run the scenario on a system, with `--system FILE`"),
+                _ => mistake,
+            });
             section.broken = true;
         }
         section
@@ -97,7 +104,13 @@ impl<'a> Fields<'a> {
         if !self.known.contains(&key) {
             self.known.push(key);
         }
-        self.table?.get(key)
+        self.table?.get(key).filter(|_| !self.forgotten.contains(&key))
+    }
+
+    /// Accepts these keys with any value, and does not read them.
+    pub fn forget(&mut self, keys: &'static [&'static str]) {
+        self.known.extend(keys);
+        self.forgotten = keys;
     }
 
     /// The value of `key`; reports a mistake if it is missing.

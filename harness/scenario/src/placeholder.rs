@@ -19,6 +19,8 @@ pub enum Piece<'a> {
 }
 
 const EACH: &str = "each:";
+/// The suffix of a placeholder, or of a path, whose value is base64.
+pub const ENCODED: &str = ":base64";
 
 /// The parts of a text, in order.
 pub fn pieces(text: &str) -> Vec<Piece<'_>> {

@@ -17,25 +17,51 @@ use crate::sections::{
     alert, client, design, environment, fault, guarantee, heading, phases, slo, swarm, system,
     variants, workload,
 };
+use crate::system::System;
 use crate::{openslo, secret, syntax};
 
 /// Reads the scenario file `text` at `path`, and checks it against `catalogue`.
 ///
 /// Errors: all mistakes of the file. Checks that depend on a wrong value are skipped.
 pub fn read(path: &str, text: &str, catalogue: &Catalogue) -> Result<Scenario, Diagnostics> {
+    read_with(path, text, catalogue, None)
+}
+
+/// Reads a scenario that will be run on this system. One that does not fit its design, or has none, is checked against
+/// the system.
+///
+/// Errors: all mistakes of the file.
+pub fn read_for(
+    path: &str,
+    text: &str,
+    catalogue: &Catalogue,
+    system: Option<&System>,
+) -> Result<Scenario, Diagnostics> {
+    read(path, text, catalogue).or_else(|mistakes| match system {
+        Some(_) => read_with(path, text, catalogue, system),
+        None => Err(mistakes),
+    })
+}
+
+fn read_with(
+    path: &str,
+    text: &str,
+    catalogue: &Catalogue,
+    system: Option<&System>,
+) -> Result<Scenario, Diagnostics> {
     let redacted = secret::redact(text);
     let text = redacted.text.as_str();
     let (document, syntax) = syntax::parse(text);
     let findings = Findings::default();
     redacted.mistakes.into_iter().for_each(|mistake| findings.report(mistake));
     let root = Fields::root(&findings, &document);
-    let scenario = sections(root, Scope::new(catalogue), path);
+    let scenario = sections(root, Scope::new(catalogue), path, system);
     let (meaning, defaults) = findings.into_parts();
     let mistakes = syntax.join(meaning);
     match scenario {
         Some(mut scenario) if mistakes.is_empty() => {
             if let Some(subject) = scenario.subject.as_mut().and_then(Arc::get_mut) {
-                subject.system.secrets = redacted.secrets;
+                subject.system.secrets = redacted.secrets.with_names_of(&subject.system.secrets);
             }
             Ok(Scenario {
                 name: name_of(path),
@@ -55,11 +81,20 @@ pub fn read(path: &str, text: &str, catalogue: &Catalogue) -> Result<Scenario, D
 /// Sections are read in the order of their dependencies: `phases` sets whether faults may exceed
 /// the failure model, guarantees determine which anomalies a variant can expect, and the workload
 /// sets how many clients a fault can name.
-fn sections(mut root: Fields, mut scope: Scope, path: &str) -> Option<Scenario> {
+fn sections(
+    mut root: Fields,
+    mut scope: Scope,
+    path: &str,
+    given: Option<&System>,
+) -> Option<Scenario> {
     let heading = heading::read(&mut root);
-    let (design, system) = match root.get("system") {
-        Some(_) => system::in_place(&mut root, &mut scope, path),
-        None => (design::read(&mut root, &mut scope), None),
+    let (design, system) = match (root.get("system"), given) {
+        (_, Some(given)) => {
+            root.forget(&["design", "variants"]);
+            system::enter(given.clone(), &mut root, &mut scope)
+        }
+        (Some(_), None) => system::in_place(&mut root, &mut scope, path),
+        (None, None) => (design::read(&mut root, &mut scope), None),
     };
     let phases = phases::read(&mut root, &mut scope);
     let mut guarantees = guarantee::read(&mut root, &mut scope);

@@ -57,6 +57,8 @@ pub(crate) struct Scope<'a> {
     pub beyond_model: bool,
     /// The default timeout of clients, if the system has one of its own.
     pub answers_within_ns: Option<u64>,
+    /// The faults that the description of the system defines.
+    pub own_faults: Vec<&'static FaultInfo>,
 }
 
 /// A variant whose parameters change the set of nodes.
@@ -84,6 +86,7 @@ impl<'a> Scope<'a> {
             end_ns: None,
             beyond_model: false,
             answers_within_ns: None,
+            own_faults: Vec::new(),
         }
     }
 

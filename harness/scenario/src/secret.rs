@@ -3,48 +3,25 @@
 //! A file marks a text in place: `owner = { secret = "…" }`. Before any other processing, the text
 //! is replaced with a placeholder; equal secrets get the same one. The text that is hashed, run,
 //! judged, recorded, quoted and reported therefore never contains the secret, and a simulated run
-//! does not depend on it. Only a running system receives the [`Secrets`] themselves.
+//! does not depend on it. The password of a URL counts as marked. Only a running system receives the [`Secrets`] themselves.
+
+mod secrets;
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use crate::diagnostic::Span;
 use crate::mistake::Mistake;
+pub use secrets::Secrets;
+pub(crate) use secrets::Source;
 
 /// The key that marks a text.
 pub(crate) const KEY: &str = "secret";
 const PLACEHOLDER: &str = "secret-";
 /// Shorter secrets are not searched for in other texts, because they can appear there by chance.
 const SEARCHED_LENGTH_MIN: usize = 4;
-
-/// The secrets of the description of a running system, by their placeholders.
-#[derive(Clone, Default, PartialEq, Eq)]
-pub struct Secrets(BTreeMap<String, String>);
-
-impl fmt::Debug for Secrets {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Secrets({})", self.0.len())
-    }
-}
-
-impl Secrets {
-    /// Replaces placeholders by their secrets, in a text that the system receives.
-    pub fn reveal(&self, text: &str) -> String {
-        // In descending order, because `secret-1` is the beginning of `secret-10`.
-        let names = self.0.iter().rev();
-        names.fold(text.to_owned(), |text, (name, secret)| text.replace(name, secret))
-    }
-
-    /// Replaces secrets by their placeholders, in a text that the system wrote.
-    pub fn mask(&self, text: &str) -> String {
-        let mut secrets: Vec<_> = self.0.iter().filter(|(_, secret)| is_searched(secret)).collect();
-        secrets.sort_by_key(|(_, secret)| std::cmp::Reverse(secret.len()));
-        secrets.iter().fold(text.to_owned(), |text, (name, secret)| text.replace(*secret, name))
-    }
-}
 
 pub(crate) struct Redacted {
     pub text: String,
@@ -89,7 +66,23 @@ pub(crate) fn redact(text: &str) -> Redacted {
         }
     }
     out.push_str(&text[end..]);
-    names.mask_unmarked(out)
+    let (text, mistakes) = names.mask_unmarked(out);
+    // Mistakes have positions in the text as it is now.
+    let text = if mistakes.is_empty() { names.mask_passwords(text) } else { text };
+    Redacted { text, secrets: names.secrets(), mistakes }
+}
+
+/// The positions of the passwords in the URLs of a text, unless they are placeholders.
+fn passwords(text: &str) -> impl Iterator<Item = Span> + '_ {
+    let password = |(at, mark): (usize, &str)| {
+        let start = at + mark.len();
+        let ends = |c: char| c.is_whitespace() || "/?#\"'".contains(c);
+        let (user, _) = text[start..].split(ends).next()?.rsplit_once('@')?;
+        let (name, password) = user.split_once(':')?;
+        let is_plain = !password.is_empty() && !password.contains(['{', '$', '\\']);
+        (is_plain && !is_placeholder(password)).then(|| start + name.len() + 1..start + user.len())
+    };
+    text.match_indices("://").filter_map(password)
 }
 
 /// The placeholder of each secret.
@@ -97,11 +90,13 @@ struct Placeholders {
     names: BTreeMap<String, String>,
     taken: String,
     next: usize,
+    /// The placeholders of passwords that are not searched for in other texts.
+    words: Vec<String>,
 }
 
 impl Placeholders {
     fn beside(text: &str) -> Self {
-        Self { names: BTreeMap::new(), taken: text.into(), next: 1 }
+        Self { names: BTreeMap::new(), taken: text.into(), next: 1, words: Vec::new() }
     }
 
     /// A placeholder is kept, so that redacting a redacted file changes nothing.
@@ -123,7 +118,7 @@ impl Placeholders {
     }
 
     /// Replaces secrets that appear elsewhere, in a comment or another text, and reports them.
-    fn mask_unmarked(&self, mut text: String) -> Redacted {
+    fn mask_unmarked(&self, mut text: String) -> (String, Vec<Mistake>) {
         let mut mistakes = Vec::new();
         // Longest first: one secret may be part of another.
         let mut names: Vec<_> = self.names.iter().collect();
@@ -143,8 +138,27 @@ impl Placeholders {
                     .push(Mistake::new(start..from, title, "would reveal the secret").help(help));
             }
         }
-        let secrets = self.names.iter().map(|(secret, name)| (name.clone(), secret.clone()));
-        Redacted { text, secrets: Secrets(secrets.collect()), mistakes }
+        (text, mistakes)
+    }
+
+    /// Replaces the passwords of URLs, also where the file repeats them. A password that is an ordinary word, such as
+    /// `postgres`, has other meanings there.
+    fn mask_passwords(&mut self, mut text: String) -> String {
+        loop {
+            let Some(span) = passwords(&text).next() else { return text };
+            let password = text[span.clone()].to_owned();
+            let name = self.of(&password);
+            text.replace_range(span, &name);
+            match is_searched(&password) && !is_word(&password) {
+                true => text = text.replace(&password, &name),
+                false => self.words.push(name),
+            }
+        }
+    }
+
+    fn secrets(&self) -> Secrets {
+        let marked = self.names.iter().map(|(secret, name)| (name.clone(), secret.clone()));
+        Secrets::of(marked.collect(), &self.words)
     }
 }
 
@@ -153,7 +167,13 @@ fn is_searched(secret: &str) -> bool {
     secret.trim().chars().count() >= SEARCHED_LENGTH_MIN
 }
 
-fn is_placeholder(text: &str) -> bool {
+/// Whether a text is a short word or number, as they occur anywhere.
+fn is_word(text: &str) -> bool {
+    let is_all = |is: fn(&u8) -> bool| text.bytes().all(|byte| is(&byte));
+    text.len() < 12 && (is_all(u8::is_ascii_lowercase) || is_all(u8::is_ascii_digit))
+}
+
+pub(crate) fn is_placeholder(text: &str) -> bool {
     let number = text.strip_prefix(PLACEHOLDER);
     number.is_some_and(|number| !number.is_empty() && number.bytes().all(|b| b.is_ascii_digit()))
 }

@@ -1,5 +1,7 @@
 //! A running system under test: how its members are started, and how clients send operations to it.
 
+mod client;
+mod functions;
 mod programs;
 mod reach;
 
@@ -7,7 +9,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use wrack_history::catalogue::{DesignInfo, Tolerance};
+use wrack_history::catalogue::{DesignInfo, Extent, Tolerance};
 use wrack_history::{Catalogue, SmolStr};
 
 use crate::diagnostic::Diagnostics;
@@ -17,10 +19,18 @@ use crate::mistake::Mistake;
 use crate::secret::Secrets;
 use crate::{secret, sections, syntax};
 
+pub(crate) use client::uses;
+pub use client::{
+    ACKNOWLEDGE, Access, Call, Carrier, Condition, ISOLATIONS, Invariant, LEADER, LOGIN, Leader,
+    NO_TRANSACTION, PREPARE, PROTOCOLS, Procedure, TRANSACTION, protocol,
+};
+use functions::PROMISED;
+pub use functions::{SETTINGS, Shape, parts, promised};
 pub(crate) use programs::ANSWERS_WITHIN_NS;
 pub use programs::{
     CONNECTED, NEEDS_N0, NEEDS_REAL_TIME, Programs, RECOVERS_WITHIN_NS, Requests, TOPOLOGIES, Time,
 };
+pub use reach::is_near;
 
 /// Faults of processes, links and clients, full disks and clock steps. Others cannot be injected into a running system.
 pub const FAULTS: [&str; 11] = [
@@ -36,10 +46,8 @@ pub const FAULTS: [&str; 11] = [
     "pause",
     "reorder",
 ];
-/// The function that queries a client program whether a member is the leader. It returns the epoch, or `null`.
-pub const LEADER: &str = "leader";
-/// The default guarantees. They can be checked from the clients' observations, and most systems promise them.
-const PROMISED: [&str; 5] = ["CONV", "LIN", "LIVE", "LOST", "PHANTOM"];
+/// The fault that restarts members with their command `upgrade`, one after the other.
+pub const UPGRADE: &str = "upgrade";
 
 /// A system that replaces the design of a scenario.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,16 +56,27 @@ pub struct Subject {
     pub system: System,
     /// Whether each member gets an isolated host, if Wrack starts them.
     pub is_isolated: bool,
+    /// The public hosts to which clients may send requests.
+    pub allowed: Vec<String>,
     /// The folder for the data and the logs of its members.
     pub folder: PathBuf,
     /// Parts of the scenario that do not apply to a running system, one line each.
     pub left_out: Vec<String>,
+    /// Those of them without which a run cannot be valid.
+    pub missed: Vec<String>,
 }
 
 impl Subject {
     /// A system on isolated hosts, for which nothing is left out.
     pub fn new(system: System, folder: PathBuf) -> Self {
-        Self { system, is_isolated: true, folder, left_out: Vec::new() }
+        Self {
+            system,
+            is_isolated: true,
+            allowed: Vec::new(),
+            folder,
+            left_out: Vec::new(),
+            missed: Vec::new(),
+        }
     }
 }
 
@@ -82,7 +101,7 @@ pub struct System {
     pub addresses: Vec<String>,
     /// The TCP proxies between members that already run. If absent, there are none between clients and members either.
     pub proxies: Option<Vec<Proxy>>,
-    /// The commands that inject faults into a system that already runs, by the name of the fault.
+    /// The commands of its own faults, and of crashes, partitions and pauses if it already runs, by name.
     pub faults: BTreeMap<SmolStr, Commands>,
     /// A command that runs once, on the first member's host, before clients send operations.
     pub setup: Option<String>,
@@ -90,6 +109,8 @@ pub struct System {
     pub starts_within_ns: u64,
     /// How to find out which member is the leader.
     pub leader: Option<Leader>,
+    /// What its data must satisfy.
+    pub invariants: Vec<Invariant>,
     /// The codes of its guarantees; if absent, the default guarantees that clients' observations can decide.
     pub promises: Option<Vec<SmolStr>>,
     /// How clients send operations.
@@ -98,6 +119,8 @@ pub struct System {
     pub programs: Option<Programs>,
     /// The secrets in its description. All its other fields contain their placeholders.
     pub secrets: Secrets,
+    /// The paths and texts of the files that `{here}` contains, if the description is not in a folder.
+    pub helpers: &'static [(&'static str, &'static str)],
     /// The text of its own file, without secrets; empty if a scenario contains the description.
     pub source: String,
 }
@@ -113,6 +136,8 @@ pub struct Kind {
     pub command: String,
     /// The command that restarts a member after a crash; `command` if absent.
     pub restart: Option<String>,
+    /// The command of the version to which the fault [`UPGRADE`] changes a member.
+    pub upgrade: Option<String>,
     /// The TCP ports at which clients and other members reach a member. Without isolated hosts, proxies carry them.
     pub ports: Vec<u16>,
     /// Environment variables of the members.
@@ -141,76 +166,8 @@ pub struct Proxy {
 pub struct Commands {
     /// Injects the fault into a member.
     pub inject: String,
-    /// Heals the fault.
-    pub heal: String,
-}
-
-/// A request that finds out whether a member is the leader. It is sent on the member's host, past network faults.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Leader {
-    /// The request.
-    pub call: Call,
-    /// The value that a leader returns; `true` if absent. `{path}` stands for another value of the same response.
-    pub is: Option<String>,
-    /// The path of the epoch in the response. Of two leaders, the one with the higher epoch counts.
-    pub epoch: Option<String>,
-}
-
-/// How clients send operations.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Access {
-    /// The members to which clients send requests, as positions in [`System::nodes`].
-    pub to: Range<usize>,
-    /// The timeout of an operation, in nanoseconds; the scenario's timeout if absent.
-    pub timeout_ns: Option<u64>,
-    /// The protocol.
-    pub by: Carrier,
-}
-
-/// The protocol that carries operations to the system.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Carrier {
-    /// Requests that the file describes. Their URLs determine the protocol, one of [`PROTOCOLS`].
-    Requests {
-        /// The request of each function.
-        calls: BTreeMap<SmolStr, Call>,
-        /// Statuses and error codes that guarantee that the operation had no effect and will have none.
-        refused: Vec<SmolStr>,
-    },
-    /// A program that reads operations and writes results, each as a line of JSON.
-    Command {
-        /// The command that starts the program.
-        command: String,
-        /// The functions that the program supports.
-        functions: Vec<SmolStr>,
-    },
-    /// Messages of Maelstrom's protocol.
-    Messages,
-}
-
-/// A request, and how its response is interpreted.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Call {
-    /// The URL of the server. With HTTP, the path of the request is appended to it.
-    pub url: String,
-    /// With HTTP a method and a path, otherwise a command of Redis or SQL.
-    pub request: String,
-    /// The body, which is sent as JSON; none if absent. Only for HTTP.
-    pub body: Option<String>,
-    /// The path of the result in the response, such as `kvs.0.value`. The suffix `:base64` decodes the result.
-    pub value: Option<String>,
-    /// The status or error code for a missing key.
-    pub absent: Option<SmolStr>,
-    /// The status or error code of a cas whose expected value did not match.
-    pub mismatch: Option<SmolStr>,
-}
-
-/// The protocols that clients can use.
-pub const PROTOCOLS: [&str; 4] = ["http", "postgresql", "redis", "redis-sentinel"];
-
-/// The protocol of a URL. A URL without one is HTTP.
-pub fn protocol(url: &str) -> &str {
-    url.split_once("://").map_or("http", |(protocol, _)| protocol)
+    /// Heals the fault; absent if it has no duration.
+    pub heal: Option<String>,
 }
 
 impl System {
@@ -229,13 +186,15 @@ impl System {
             let (name, title) = (self.name.to_string().leak(), self.title.clone().leak());
             return Box::leak(Box::new(DesignInfo { name, title, guarantees, ..info }));
         }
+        let faults = FAULTS.iter().chain(leak(&self.own_faults()));
+        let tolerates = faults.map(|fault| Tolerance { fault, nodes: Extent::Any });
         Box::leak(Box::new(DesignInfo {
             name: self.name.to_string().leak(),
             title: self.title.clone().leak(),
             roles: if self.tells_leader() { &["follower", "leader"] } else { &[] },
             functions: leak(&self.functions()),
             guarantees: self.promises.as_ref().map_or(&PROMISED, leak),
-            tolerates: &const { Tolerance::any(FAULTS) },
+            tolerates: tolerates.collect::<Vec<_>>().leak(),
             ..DesignInfo::BLANK
         }))
     }
@@ -259,37 +218,47 @@ impl System {
         kind.expect("every member has a kind")
     }
 
-    /// The URLs that clients, and queries for readiness and leaders, use. They contain placeholders.
-    pub fn urls(&self) -> Vec<&str> {
-        let calls = match &self.client.by {
-            Carrier::Requests { calls, .. } => calls.values().collect(),
-            Carrier::Command { .. } | Carrier::Messages => Vec::new(),
-        };
-        let calls = calls.into_iter().chain(self.leader.as_ref().map(|leader| &leader.call));
-        // The request for the leader can contain the whole URL.
-        let calls = calls.map(|call| match call.url.as_str() {
+    /// The faults that only its description defines.
+    pub fn own_faults(&self) -> Vec<SmolStr> {
+        let own = self.faults.keys().filter(|name| !FAULTS.contains(&name.as_str())).cloned();
+        let upgrades = self.kinds.iter().any(|kind| kind.upgrade.is_some());
+        own.chain(upgrades.then(|| UPGRADE.into())).collect()
+    }
+
+    /// The URLs of clients and of queries. They contain placeholders, and the secrets that are marked in them.
+    pub fn urls(&self) -> Vec<String> {
+        let queries = self.invariants.iter().flat_map(|one| one.equals.iter().chain([&one.query]));
+        let calls = self
+            .client
+            .calls()
+            .chain(queries)
+            .chain(self.leader.as_ref().map(|leader| &leader.call));
+        // A request without a URL contains the whole one.
+        let calls = calls.filter(|call| !call.is_program).map(|call| match call.url.as_str() {
             "" => call.request.split_once(' ').map_or("", |(_, url)| url),
             url => url,
         });
-        calls.chain(self.kinds.iter().filter_map(|kind| kind.ready.as_deref())).collect()
+        let urls = calls.chain(self.kinds.iter().filter_map(|kind| kind.ready.as_deref()));
+        urls.map(|url| self.secrets.reveal_marked(url)).collect()
+    }
+
+    /// Whether its clients support a function, or one of the requests beside them.
+    pub fn has(&self, name: &str) -> bool {
+        match &self.client.by {
+            Carrier::Command { functions, .. } => functions.iter().any(|known| known == name),
+            _ => self.client.procedures_of(name).next().is_some(),
+        }
     }
 
     /// Whether its members can report that they are the leader.
     pub fn tells_leader(&self) -> bool {
-        let is_told = match &self.client.by {
-            Carrier::Command { functions, .. } => functions.iter().any(|name| name == LEADER),
-            Carrier::Requests { .. } | Carrier::Messages => false,
-        };
-        is_told || self.leader.is_some()
+        self.has(LEADER) || self.leader.is_some()
     }
 
     /// The functions that its clients support.
     pub fn functions(&self) -> Vec<SmolStr> {
         match &self.client.by {
-            Carrier::Requests { calls, .. } => calls.keys().cloned().collect(),
-            Carrier::Command { functions, .. } => {
-                functions.iter().filter(|name| *name != LEADER).cloned().collect()
-            }
+            Carrier::Requests { .. } | Carrier::Command { .. } => self.client.functions(),
             Carrier::Messages => {
                 let functions = self.info().functions.iter();
                 functions.map(|name| SmolStr::new_static(name)).collect()
@@ -319,7 +288,8 @@ pub fn read_system(path: &str, text: &str, catalogue: &Catalogue) -> Result<Syst
     let mistakes = syntax.join(meaning);
     match system {
         Some(system) if mistakes.is_empty() => {
-            Ok(System { secrets: redacted.secrets, source: text.to_owned(), ..system })
+            let secrets = redacted.secrets.with_names_of(&system.secrets);
+            Ok(System { secrets, source: text.to_owned(), ..system })
         }
         _ => Err(Diagnostics::new(path, text, mistakes)),
     }
@@ -327,7 +297,7 @@ pub fn read_system(path: &str, text: &str, catalogue: &Catalogue) -> Result<Syst
 
 #[cfg(test)]
 mod tests {
-    use super::{Carrier, System, read_system};
+    use super::{Call, System, read_system};
     use crate::testing::catalogue;
 
     const SHOP: &str = r#"
@@ -344,18 +314,43 @@ write = { request = "PUT /kv/{key}", body = '{"value": {value}}' }
         system.map_err(|diagnostics| diagnostics.to_string())
     }
 
+    fn call<'a>(system: &'a System, function: &str) -> &'a Call {
+        system.client.procedure(function).unwrap().steps.last().unwrap()
+    }
+
+    #[test]
+    fn a_request_knows_the_parts_of_its_function_and_what_was_kept_before_it() {
+        let steps = r#"
+headers = { Authorization = "Bearer {token}", Accept = "*/*" }
+login = { request = "POST /login", keep = { token = "token" } }
+cas.steps = [
+  { request = "GET /{key}", is = "{expected}", keep = { tag = "header:ETag" } },
+  { request = "PUT /{key}", headers = { If-Match = "{tag}" } },
+]"#;
+        let system = read(&format!("{SHOP}{steps}")).unwrap();
+        let headers = |name| call(&system, name).headers.keys().cloned().collect::<Vec<_>>();
+        assert_eq!(headers("cas"), ["accept", "authorization", "if-match"]);
+        assert_eq!(headers("login"), ["accept"]);
+        assert_eq!(system.functions(), ["cas", "read", "write"]);
+        for (from, to) in [
+            ("GET /{key}\", is", "GET /{tag}\", is"),
+            ("PUT /kv/{key}", "PUT /kv/{expected}"),
+            ("PUT /kv/{key}", "PUT /kv/{Key}"),
+            ("POST /login", "POST /{token}"),
+        ] {
+            let told = read(&format!("{SHOP}{steps}").replace(from, to)).unwrap_err();
+            assert!(told.contains("unknown placeholder"), "{to}: {told}");
+        }
+    }
+
     #[test]
     fn ten_lines_describe_a_service() {
         let system = read(SHOP).unwrap();
         assert_eq!((system.name.as_str(), system.here().to_str()), ("shop", Some("systems")));
         assert_eq!(system.nodes, ["n1", "n2", "n3"]);
         assert_eq!(system.functions(), ["read", "write"]);
-        let Carrier::Requests { calls, .. } = &system.client.by else { panic!("it has requests") };
-        assert_eq!(calls["read"].absent.as_deref(), Some("404"));
-        assert_eq!(calls["write"].body.as_deref(), Some(r#"{"value": {value}}"#));
-        let whole = read(&SHOP.replace(", value = \"value\"", "")).unwrap();
-        let Carrier::Requests { calls, .. } = &whole.client.by else { panic!("it has requests") };
-        assert_eq!(calls["read"].value.as_deref(), Some(""), "the whole response");
+        assert_eq!(call(&system, "read").absent.as_deref(), Some("404"));
+        assert_eq!(call(&system, "write").body.as_deref(), Some(r#"{"value": {value}}"#));
     }
 
     #[test]
@@ -394,10 +389,8 @@ read = { url = "postgresql://{database}/shop", request = "select v from kv where
         )
         .unwrap();
         assert_eq!(system.nodes, ["database", "shop-1", "shop-2"]);
-        assert_eq!((&system.kind_of(2).name[..], system.client.to.clone()), ("shop", 1..3));
-        let Carrier::Requests { calls, .. } = &system.client.by else { panic!("it has requests") };
-        assert_eq!(calls["read"].value.as_deref(), Some(""), "the whole reply");
-        assert_eq!(calls["write"].url, "http://{address}");
+        assert_eq!((&system.kind_of(2).name[..], system.client.to.clone()), ("shop", vec![1, 2]));
+        assert_eq!(call(&system, "write").url, "http://{address}");
     }
 
     #[test]

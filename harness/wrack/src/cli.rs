@@ -249,6 +249,9 @@ pub struct Run {
     /// Run so many times, with one seed after the other
     #[arg(long, value_name = "N", conflicts_with = "seeds", value_parser = clap::value_parser!(u64).range(1..))]
     pub repeat: Option<u64>,
+    /// Start the running system, show how each function is sent and its answer is read, and end
+    #[arg(long, conflicts_with_all = ["seeds", "repeat", "format"])]
+    pub rehearse: bool,
     /// Output folder
     #[arg(long, value_name = "DIR", default_value = "wrack-out")]
     pub out: PathBuf,

@@ -10,7 +10,7 @@ use std::path::{Component, Path, PathBuf};
 use wrack_history::{Catalogue, shell, text};
 use wrack_scenario::{SEARCH, nearest, search};
 
-// `SCENARIOS`, and `POLICY` of the gate.
+// The built-in files.
 include!(concat!(env!("OUT_DIR"), "/built-in.rs"));
 
 /// The folders that are searched for a name, in this order.
@@ -174,7 +174,9 @@ fn with_suggestion(word: &Path, error: Error) -> Error {
         (GAMEDAYS, day) => Some(day),
         (family, _) => Some(family),
     });
-    let known: Vec<&str> = names.iter().map(String::as_str).chain(short).collect();
+    let of_systems = OF_SYSTEMS.iter().map(|(name, _)| *name);
+    let known: Vec<&str> =
+        names.iter().map(String::as_str).chain(short).chain(of_systems).collect();
     let near = nearest(&name(word), &known).map(|near| format!("did you mean {near}? "));
     let near = near.unwrap_or_default();
     let message = "there is no such file or scenario";
@@ -227,7 +229,9 @@ pub fn files(folder: &Path) -> Result<Vec<PathBuf>> {
 fn built_in(word: &Path) -> Vec<Source> {
     let named = |wanted: &Path| -> Vec<Source> {
         let is_wanted = |name: &str| Path::new(name).starts_with(wanted);
-        SCENARIOS.iter().filter(|(name, _)| is_wanted(name)).map(source).collect()
+        // Those of systems need different ones, so they are no family.
+        let of_systems = OF_SYSTEMS.iter().filter(|(name, _)| wanted == Path::new(name));
+        SCENARIOS.iter().filter(|(name, _)| is_wanted(name)).chain(of_systems).map(source).collect()
     };
     if !is_name(word) {
         return Vec::new();

@@ -9,7 +9,7 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::run::Slo;
 use wrack_history::{Judgement, Run, Verdict};
 
-use crate::{cause, fact, summary, text, traffic};
+use crate::{cause, fact, running, summary, text, traffic};
 
 const ANOMALIES_MAX: usize = 10;
 const FAULTS_MAX: usize = 40;
@@ -32,6 +32,9 @@ pub fn text(run: &Run, links: &Links<'_>) -> String {
     lines.extend(section("protocol", remarks(run)));
     lines.extend(section("faults", faults(run)));
     lines.extend(section("guarantees", run.judgements.iter().map(promise)));
+    lines.extend(section("levels", running::levels(run)));
+    lines.extend(section("answers", running::answers(run)));
+    lines.extend(section("left out", run.left_out.iter().cloned()));
     lines.extend(section("objectives", run.slos.iter().map(objective)));
     lines.extend(section("alerts", run.alerts.iter().map(alert)));
     lines.extend(section("next", next(links)));

@@ -6,6 +6,7 @@ pub mod cause;
 pub mod fact;
 pub mod human;
 pub mod operation;
+pub mod running;
 pub mod summary;
 pub mod text;
 pub mod traffic;

@@ -1,8 +1,9 @@
-//! What only the report of a running system has: parts of the scenario that were left out, and lines of the members'
-//! logs.
+//! What only the report of a running system has: parts of the scenario that were left out, who answered, and
+//! lines of the members' logs.
 
 use askama::Template;
 use wrack_history::picture::Mark;
+use wrack_plain_text::running;
 
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
@@ -25,6 +26,21 @@ pub(crate) fn left_out(context: &RunContext<'_>) -> Option<Panel> {
     let lines = left_out.iter().map(|line| text::full_sentence(line)).collect();
     let body = LeftOut { lines };
     Some(context.panel("left-out", "Left out of the scenario", Audience::OnCall, body))
+}
+
+#[derive(Template)]
+#[template(path = "answers.html")]
+struct Answers {
+    answers: Vec<String>,
+    levels: Vec<String>,
+}
+
+/// How many operations each member answered, and which isolation levels hold.
+pub(crate) fn answers(context: &RunContext<'_>) -> Option<Panel> {
+    let body =
+        Answers { answers: running::answers(context.run), levels: running::levels(context.run) };
+    (!body.answers.is_empty())
+        .then(|| context.panel("answers", "Answers of the members", Audience::OnCall, body))
 }
 
 #[derive(Template)]

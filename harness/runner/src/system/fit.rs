@@ -1,64 +1,76 @@
 //! Adapts a scenario to a running system: parts that apply only to a design are left out.
 
+mod guarantees;
+
 use std::sync::Arc;
 
-use wrack_checkers::Judge;
 use wrack_history::catalogue::defaults;
-use wrack_history::{ScheduledFault, Setting, SmolStr, Target, When};
-use wrack_scenario::system::{Programs, Proxy, Requests};
-use wrack_scenario::{Expectation, Follow, Promise, Scenario, Subject, System};
+use wrack_history::{Fault, ScheduledFault, Setting, SmolStr, Target, When};
+use wrack_nemesis::DESCRIBED;
+use wrack_scenario::system::{ACKNOWLEDGE, FAULTS, Programs, Proxy, Requests, UPGRADE};
+use wrack_scenario::{Expectation, Follow, Scenario, Subject, System};
 use wrack_sim::chance::{Purpose, Stream};
 
-use super::{SERVES_WITHIN_NS, engine};
-use crate::Own;
+use super::engine;
 use crate::undirected::without_failpoint;
+use crate::{Catalogue, Own};
 
 /// Why a scenario cannot be run on a system, one line each.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unfit(pub Vec<String>);
 
-/// Guarantees that need facts that only a design records.
-const OF_FACTS: [&str; 20] = [
-    "AGREE", "ASSERT", "ATOM", "BLOCK", "CRDT", "DRIFT", "DUP", "KST", "MISS", "MONO", "MR", "MW",
-    "ORD", "RAFT", "RYW", "SAGA", "SEC", "SPLIT", "STALE", "WFR",
-];
 /// Facts that Wrack records for every process.
 const NOTED: [&str; 4] = ["booted", "crashed", "paused", "resumed"];
 
 /// Replaces the design of a scenario by this system.
 ///
 /// Errors: the scenario depends on something that a running system does not support.
-pub fn fit(scenario: &Scenario, subject: Subject, own: &Own) -> Result<Scenario, Unfit> {
-    let system = &subject.system;
+pub fn fit(
+    scenario: &Scenario,
+    mut subject: Subject,
+    designs: &Catalogue,
+) -> Result<Scenario, Unfit> {
+    let (system, own) = (&subject.system, designs.own());
     if system.programs.is_some() && scenario.subject.is_some() {
         return Ok(of_itself(scenario, subject));
     }
     // Faults reach the links of programs on a simulated network, as they reach those of isolated hosts.
     let is_isolated =
         subject.is_isolated && system.addresses.is_empty() || system.programs.is_some();
-    let (left_out, refused) = (Vec::new(), Vec::new());
-    let mut fitting = Fitting { system, is_isolated, left_out, refused };
+    let design = designs.get(&scenario.design).filter(|_| scenario.subject.is_none());
+    let of_design = design.map_or(&[][..], |design| design.info.guarantees);
+    let (left_out, missed, refused) = Default::default();
+    let mut fitting = Fitting { system, is_isolated, of_design, left_out, missed, refused };
     let mut fitted = scenario.clone();
     fitted.design = system.name.clone();
     fitted.parameters = Default::default();
     fitted.nodes = system.nodes.clone();
-    fitted.variants = vec![fitting.variant(scenario)];
+    if scenario.subject.is_none() {
+        fitting.leave_out(format!(
+            "the design {}, with its parameters, variants and disks",
+            scenario.design
+        ));
+    }
     fitted.stays_down.retain(|name| system.nodes.contains(name));
     fitted.client.timeout_ns = system.client.timeout_ns.unwrap_or(fitted.client.timeout_ns);
     fitting.workload(&mut fitted, own);
     fitting.mix(&mut fitted);
     fitting.failpoints(&mut fitted);
-    fitted.faults.iter_mut().for_each(|fault| fitting.fault(fault));
+    fitted.faults.iter_mut().for_each(|fault| fitting.fault(fault, scenario.phases.faults_ns));
+    fitting.swarm(&mut fitted);
     fitting.links();
-    fitting.guarantees(&mut fitted, own);
-    if let Some(programs) = &system.programs {
-        fitting.programs(programs, &mut fitted);
+    let promises = fitting.guarantees(&mut fitted, own);
+    fitted.variants = vec![variant(system, &promises, &fitted)];
+    match &system.programs {
+        Some(programs) => fitting.programs(programs, &mut fitted),
+        None => fitting.clients(&mut fitted, own),
     }
-    let Fitting { left_out, refused, .. } = fitting;
+    let Fitting { left_out, missed, refused, .. } = fitting;
     if !refused.is_empty() {
         return Err(Unfit(refused));
     }
-    fitted.subject = Some(Arc::new(Subject { left_out, ..subject }));
+    subject.system.promises = Some(promises);
+    fitted.subject = Some(Arc::new(Subject { left_out, missed, ..subject }));
     Ok(fitted)
 }
 
@@ -71,10 +83,29 @@ fn of_itself(scenario: &Scenario, subject: Subject) -> Scenario {
     Scenario { subject: Some(Arc::new(subject)), ..fitted }
 }
 
+/// The only variant: the unchanged system. If it is known to break a promise, its other guarantees may fail, too.
+fn variant(system: &System, promises: &[SmolStr], fitted: &Scenario) -> Expectation {
+    let follow = |code: &SmolStr| Follow {
+        code: code.clone(),
+        because: "the system is known to break a promise".to_owned(),
+    };
+    let judged = promises.iter().chain(fitted.guarantees.iter().map(|promise| &promise.code));
+    Expectation {
+        variant: SmolStr::new_static("reference"),
+        anomaly: system.expect.clone(),
+        share_per_million: 1_000_000,
+        follows: judged.filter(|_| system.expect.is_some()).map(follow).collect(),
+        parameters: Default::default(),
+    }
+}
+
 struct Fitting<'a> {
     system: &'a System,
     is_isolated: bool,
+    /// The guarantees of the design that the system replaces.
+    of_design: &'static [&'static str],
     left_out: Vec<String>,
+    missed: Vec<String>,
     refused: Vec<String>,
 }
 
@@ -98,27 +129,84 @@ impl Fitting<'_> {
         }
     }
 
-    /// The only variant: the unchanged system.
-    fn variant(&mut self, scenario: &Scenario) -> Expectation {
-        // A scenario with its own `[system]` has no design.
-        if scenario.subject.is_none() {
-            let design = &scenario.design;
-            self.leave_out(format!("the design {design}, with its parameters, variants and disks"));
-        }
-        // When the system breaks the known promise, its other guarantees may fail as a consequence.
-        let follow = |code: &&'static str| Follow {
-            code: SmolStr::new_static(code),
-            because: "the system is known to break a promise".to_owned(),
+    /// Names what the requests of the system cannot do for the clients.
+    fn clients(&mut self, fitted: &mut Scenario, own: &Own) {
+        let (client, workload) = (&self.system.client, &mut fitted.workload);
+        let used = || {
+            workload
+                .mix
+                .iter()
+                .filter(|(_, weight)| *weight > 0)
+                .map(|(function, _)| function.as_str())
         };
-        let promised = self.system.info().guarantees.iter();
-        let is_known = self.system.expect.is_some();
-        Expectation {
-            variant: SmolStr::new_static("reference"),
-            anomaly: self.system.expect.clone(),
-            share_per_million: 1_000_000,
-            follows: promised.filter(|_| is_known).map(follow).collect(),
-            parameters: Default::default(),
+        let is_once = |function: &&str| {
+            !matches!(*function, "poll" | "read" | "receive")
+                && !client.idempotent.iter().any(|one| one == function)
+        };
+        let once = used().filter(is_once).collect::<Vec<_>>().join(", ");
+        let is_set = !fitted.defaults.iter().any(|(key, _)| key == "client.attempts");
+        let repeats = [
+            ("`attempts`", is_set && fitted.client.attempts_max > 1),
+            ("`late_duplicates`", fitted.client.late_duplicate_per_million > 0),
+        ];
+        for (key, _) in repeats.iter().filter(|(_, is_asked)| *is_asked && !once.is_empty()) {
+            self.leave_out(format!(
+                "{key} for {once}: the description does not say `idempotent = true`"
+            ));
         }
+        let model = own.workload(&workload.name).expect("the reader knows the workload").info.model;
+        let keyless = used().find(|function| !client.has_keys(function)).map(SmolStr::new);
+        if let Some(function) =
+            keyless.filter(|_| workload.keys > 1 && !wrack_checkers::is_transactional(model))
+        {
+            let why = format!("the requests of {function} have no `{{key}}`");
+            match fitted.operations {
+                Some(_) => {
+                    self.refused.push(format!("the operations have several keys, but {why}"))
+                }
+                None => self.leave_out(format!("all keys but one: {why}")),
+            }
+            workload.keys = 1;
+        }
+        if workload.settings.per_million("abandoned").is_some() && !self.system.has(ACKNOWLEDGE) {
+            self.leave_out(format!("abandoned messages: the description has no `{ACKNOWLEDGE}`"));
+            workload.settings.0.insert("abandoned".into(), Setting::PerMillion(0));
+        }
+        if let Some(idle) =
+            client.to.get(workload.clients as usize..).filter(|idle| !idle.is_empty())
+        {
+            let names: Vec<&str> =
+                idle.iter().map(|member| self.system.nodes[*member].as_str()).collect();
+            self.missed.push(format!(
+                "no client belongs to {}: the workload needs more `clients`",
+                names.join(", ")
+            ));
+        }
+    }
+
+    /// Lets a swarm draw only faults that can be injected in each of their forms, and nothing that belongs to a design.
+    fn swarm(&mut self, fitted: &mut Scenario) {
+        let Some(swarm) = fitted.swarm.as_mut().filter(|_| self.system.programs.is_none()) else {
+            return;
+        };
+        let can = |kind: &SmolStr| {
+            let fault = Fault { kind: kind.clone(), settings: Default::default() };
+            FAULTS.contains(&kind.as_str()) && self.out_of_reach(&fault).is_none()
+        };
+        let (kept, others): (Vec<_>, Vec<_>) =
+            std::mem::take(&mut swarm.faults).into_iter().partition(can);
+        swarm.faults = kept;
+        if !others.is_empty() {
+            self.leave_out(format!(
+                "faults of the swarm that cannot be injected: {}",
+                others.join(", ")
+            ));
+        }
+        if !fitted.loads.is_empty() || fitted.vary_per_million > 0 || !swarm.mix.is_empty() {
+            self.leave_out("the other loads and settings that the swarm draws".into());
+        }
+        (swarm.parameters, swarm.mix, swarm.reach, fitted.loads, fitted.vary_per_million) =
+            Default::default();
     }
 
     /// Replaces a workload if the system's clients support none of its changes, but all functions of another one.
@@ -204,21 +292,39 @@ impl Fitting<'_> {
             self.leave_out(format!(
                 "the failpoint {point}: the fault occurs at random times instead"
             ));
+            self.missed.push(format!(
+                "a running system has no failpoint {point}, so its fault may have missed the moment"
+            ));
+            self.missed.dedup();
             let mut stream = Stream::new(0, Purpose::Swarm, u64::from(entry.id), u64::MAX);
             without_failpoint(&entry, &mut stream, within_ns)
         };
         fitted.faults = std::mem::take(&mut fitted.faults).into_iter().flat_map(replaced).collect();
     }
 
-    fn fault(&mut self, entry: &mut ScheduledFault) {
+    fn fault(&mut self, entry: &mut ScheduledFault, faults_ns: u64) {
         let kind = entry.fault.kind.clone();
         if engine().faults_refused.contains(&kind.as_str()) {
             self.refused.push(format!("a running system does not support the fault {kind}"));
             return;
         }
-        if let Some(why) = self.out_of_reach(entry) {
+        if self.system.own_faults().contains(&kind) {
+            let lasts = kind == UPGRADE || self.system.faults[&kind].heal.is_some();
+            entry.lasts_ns = entry.lasts_ns.or(lasts.then_some(faults_ns));
+            entry.fault.settings.0.insert(DESCRIBED.into(), Setting::Choice(kind.clone()));
+        } else if let Some(why) = self.out_of_reach(&entry.fault) {
             self.refused.push(why);
             return;
+        }
+        if kind == "crash" && self.system.programs.is_none() {
+            self.leave_out(
+                "the loss of data that was not synced: a crash only kills processes".into(),
+            );
+            if entry.fault.settings.per_million("torn").is_some_and(|share| share > 0) {
+                self.missed
+                    .push("a crash of a running system cannot tear records: remove `torn`".into());
+                self.missed.dedup();
+            }
         }
         for setting in entry.fault.settings.0.values_mut() {
             match setting {
@@ -249,19 +355,15 @@ impl Fitting<'_> {
     }
 
     /// Why a fault cannot be injected without isolated hosts; `None` if it can.
-    fn out_of_reach(&self, entry: &ScheduledFault) -> Option<String> {
-        let kind = entry.fault.kind.as_str();
-        let settings = &entry.fault.settings;
+    fn out_of_reach(&self, Fault { kind, settings }: &Fault) -> Option<String> {
+        let kind = kind.as_str();
         if self.is_isolated || kind == "load-surge" {
             return None;
         }
         let is_started = self.system.addresses.is_empty();
         let is_carried = matches!(kind, "latency" | "partition");
         if self.system.is_proxied() && (is_carried || kind == "pause") {
-            let refuses = settings.choice("mode").as_deref() == Some("refuse");
-            return refuses.then(|| {
-                "a partition that refuses connections needs isolated hosts: use `mode = \"drop\"`".into()
-            });
+            return None;
         }
         if is_started && matches!(kind, "crash" | "pause") {
             return None;
@@ -314,32 +416,6 @@ impl Fitting<'_> {
                 "a fault targets {name}, but the system has {count} members: set `nodes` in `[system]`"
             ));
         }
-    }
-
-    fn guarantees(&mut self, fitted: &mut Scenario, own: &Own) {
-        let by_facts = |code: &str| {
-            let judged =
-                own.guarantee(code).map(|guarantee| matches!(guarantee.judge, Judge::Facts(_)));
-            judged.unwrap_or(true) || OF_FACTS.contains(&code)
-        };
-        let (unjudged, mut judged): (Vec<_>, Vec<_>) = std::mem::take(&mut fitted.guarantees)
-            .into_iter()
-            .partition(|promise| by_facts(&promise.code));
-        if !unjudged.is_empty() {
-            let codes: Vec<&str> = unjudged.iter().map(|promise| promise.code.as_str()).collect();
-            self.leave_out(format!(
-                "guarantees that need facts from inside a design: {}",
-                codes.join(", ")
-            ));
-        }
-        let promises_live = self.system.info().guarantees.contains(&"LIVE");
-        let has_live = judged.iter().any(|promise| promise.code == "LIVE");
-        if let Some(live) = own.guarantee("LIVE").filter(|_| promises_live && !has_live) {
-            let settings =
-                defaults(live.info.parameters).with("within", Setting::Duration(SERVES_WITHIN_NS));
-            judged.push(Promise { code: "LIVE".into(), settings });
-        }
-        fitted.guarantees = judged;
     }
 }
 

@@ -29,7 +29,7 @@ pub(super) struct System {
     members: Option<BTreeMap<String, PlainWords>>,
     /// TCP proxies between members that already run. An empty list has only those between clients and members.
     proxies: Option<Vec<Proxy>>,
-    /// Commands that inject `partition`, `pause` and `crash` into members that already run.
+    /// Faults of your own, by their names; also `partition`, `pause` and `crash` for members that already run.
     faults: Option<BTreeMap<String, Commands>>,
     /// A command that runs once, on the host of the first member, before clients send operations.
     setup: Option<PlainWords>,
@@ -39,6 +39,10 @@ pub(super) struct System {
     promises: Option<Vec<Anomaly>>,
     /// How to find out whether a member is the leader.
     leader: Option<Leader>,
+    /// Queries that must hold in each sample, or within a bound after the faults.
+    invariant: Option<Vec<Invariant>>,
+    /// Secrets, by the names of their placeholders.
+    secrets: Option<BTreeMap<String, Secret>>,
     /// How clients send operations; only programs that speak Maelstrom's protocol omit it.
     client: Option<Client>,
     /// `maelstrom`: its members are programs that read and write Maelstrom's messages on a simulated network.
@@ -100,6 +104,8 @@ struct Kind {
     command: Option<PlainWords>,
     /// The command that restarts a member after a crash; `command` if absent.
     restart: Option<PlainWords>,
+    /// The command of another version. The fault `upgrade` restarts members with it, one after the other.
+    upgrade: Option<PlainWords>,
     /// The TCP ports of a member. With `--no-isolation`, proxies listen there, so that links can fail.
     ports: Option<Vec<u16>>,
     /// Environment variables of the members.
@@ -130,67 +136,173 @@ struct Proxy {
 struct Commands {
     /// Injects the fault into a member, such as `docker pause {host}`.
     inject: PlainWords,
-    /// Heals the fault.
-    heal: PlainWords,
+    /// Heals the fault; absent if it has no duration.
+    heal: Option<PlainWords>,
+}
+
+/// Where a secret comes from.
+#[derive(JsonSchema)]
+#[schemars(rename = "named_secret", rename_all = "lowercase")]
+enum Secret {
+    /// The name of a variable of Wrack's environment.
+    Env(String),
+    /// The text itself.
+    Secret(String),
+}
+
+/// Where requests go. A function inherits this from the client, and a step from its function.
+#[derive(JsonSchema)]
+struct Server {
+    /// The beginning of the URL of an HTTP request, such as `http://{address}:8080`, or the URL of a database:
+    /// `postgresql://user@{address}/database`, `mysql://…`, `redis://{address}`, `redis-sentinel://{address}:26379/main`.
+    url: Option<Words>,
+    /// Header fields of HTTP.
+    headers: Option<BTreeMap<String, Words>>,
+    /// A PEM file with the certificates to trust for HTTPS; those of this machine if absent.
+    certificates: Option<PlainWords>,
+    /// The statuses which mean that a request was executed; 200 to 299 except 202, 206 and 207 if absent.
+    ok: Option<Vec<Code>>,
+}
+
+/// A request, and where its response has the value.
+#[derive(JsonSchema)]
+#[schemars(rename = "query", deny_unknown_fields)]
+struct Query {
+    #[schemars(flatten)]
+    server: Server,
+    /// A method and a path, such as `GET /kv/{key}`, a command of Redis, or SQL.
+    request: Option<Request>,
+    /// In the place of `request`: a program with its arguments, whose output is the response.
+    command: Option<PlainWords>,
+    /// The body of an HTTP request.
+    body: Option<Words>,
+    /// The path of the value in the response, such as `kvs.0.value`, `items.*.id` or `header:ETag`; two paths for pairs.
+    /// The suffix `:base64` decodes the value.
+    value: Option<OneOrMore>,
+}
+
+/// What the value of a response must be.
+#[derive(JsonSchema)]
+struct Condition {
+    /// It equals this.
+    is: Option<serde_json::Value>,
+    /// It is at least this number.
+    at_least: Option<serde_json::Value>,
 }
 
 /// A request that is sent to every member from its own host, and the response of a leader.
 #[derive(JsonSchema)]
 #[schemars(rename = "leader", deny_unknown_fields)]
 struct Leader {
-    /// The URL of a database; absent if the request is HTTP.
-    url: Option<PlainWords>,
-    /// A method and an address, such as `GET http://{address}:8080/status`, or a command for the database.
-    request: Request,
-    /// The body.
-    body: Option<PlainWords>,
-    /// The path of the value that shows whether the member is the leader.
-    value: Option<PlainWords>,
+    #[schemars(flatten)]
+    query: Query,
     /// The value of a leader; `true` if absent. `{path}` stands for another value of the response.
     is: Option<PlainWords>,
     /// The path of the epoch in the response.
     epoch: Option<PlainWords>,
 }
 
+/// A query that must find nothing, unless `is`, `at_least` or `equals` says what it must find.
+#[derive(JsonSchema)]
+#[schemars(rename = "invariant", deny_unknown_fields)]
+struct Invariant {
+    /// What it says, in words.
+    name: PlainWords,
+    #[schemars(flatten)]
+    query: Query,
+    #[schemars(flatten)]
+    condition: Condition,
+    /// A second query, which must have the same result after the clients have stopped.
+    equals: Option<Query>,
+    /// The time after the clients have stopped by which it must hold. If absent, it must hold in each sample.
+    within: Option<Duration>,
+    /// The time between two samples; 500ms if absent.
+    every: Option<Duration>,
+}
+
 /// How clients send operations: `url` with a request for each function, or `command`.
 #[derive(JsonSchema)]
 #[schemars(rename = "system_client")]
 struct Client {
-    /// The kind of members to which clients send requests; all members if absent.
-    to: Option<PlainWords>,
-    /// The beginning of the URL of every request, such as `http://{address}:8080`, or the URL of a database:
-    /// `postgresql://user@{address}/database`, `redis://{address}` or `redis-sentinel://{address}:26379/main`.
-    url: Option<PlainWords>,
+    /// The kinds of members to which clients send requests; all members if absent.
+    to: Option<OneOrMore>,
+    #[schemars(flatten)]
+    server: Server,
     /// A program that reads operations and writes results, each as a line of JSON.
     command: Option<PlainWords>,
     /// The functions that this program supports; read, write and cas if absent.
     functions: Option<Vec<PlainWords>>,
     /// The timeout of an operation; the scenario's timeout if absent.
     timeout: Option<Duration>,
-    /// Statuses and error codes that guarantee that the operation had no effect and will have none.
+    /// Statuses and error codes that guarantee that a request had no effect and will have none.
     refused: Option<Vec<Code>>,
-    /// The request of each function: `read`, `write` …
     #[schemars(flatten)]
-    calls: BTreeMap<String, Call>,
+    manner: Manner,
+    /// The requests of each function: `read`, `write` …; and of `login`, `prepare` and `acknowledge`.
+    #[schemars(flatten)]
+    calls: BTreeMap<String, Function>,
+}
+
+/// How operations are sent. A function inherits this from the client.
+#[derive(JsonSchema)]
+struct Manner {
+    /// Whether the system executes an operation once, however often its request arrives. Only then are changes repeated.
+    idempotent: Option<bool>,
+    /// The isolation level of SQL. With `none`, each step commits by itself.
+    isolation: Option<Isolation>,
+}
+
+/// An isolation level of SQL.
+#[derive(JsonSchema)]
+#[schemars(rename = "isolation", rename_all = "kebab-case")]
+enum Isolation {
+    Serializable,
+    RepeatableRead,
+    ReadCommitted,
+    ReadUncommitted,
+    None,
+}
+
+/// The request of a function, or its steps.
+#[derive(JsonSchema)]
+#[schemars(rename = "call", deny_unknown_fields)]
+struct Function {
+    #[schemars(flatten)]
+    step: Step,
+    #[schemars(flatten)]
+    manner: Manner,
+    /// Several requests, in their order.
+    steps: Option<Vec<Step>>,
+    /// Only in `txn`: the requests of a read.
+    read: Option<Box<Function>>,
+    /// Only in `txn`: the requests of a write.
+    write: Option<Box<Function>>,
+    /// Only in `txn`: the requests of an append.
+    append: Option<Box<Function>>,
 }
 
 /// A request, and how its response is interpreted.
 #[derive(JsonSchema)]
-#[schemars(rename = "call", deny_unknown_fields)]
-struct Call {
-    /// The URL for this function, if it differs from that of the client.
-    url: Option<PlainWords>,
-    /// A method and a path, such as `GET /kv/{key}`, a command of Redis, or SQL.
-    request: Request,
-    /// The body. {key}, {value} and {expected} are replaced; the suffix `:base64` in a placeholder encodes its value.
-    body: Option<PlainWords>,
-    /// The path of the result in the response, such as `kvs.0.value`. The suffix `:base64` decodes the result. If absent,
-    /// the whole response to a `read` is its result.
-    value: Option<PlainWords>,
+#[schemars(rename = "step", deny_unknown_fields)]
+struct Step {
+    #[schemars(flatten)]
+    query: Query,
+    #[schemars(flatten)]
+    condition: Condition,
+    /// Placeholders for later requests, with the paths of their values in the response.
+    keep: Option<BTreeMap<String, String>>,
     /// The status or error code for a missing key.
     absent: Option<Code>,
-    /// The status or error code of a cas whose expected value did not match.
+    /// The status or error code of an operation that the system declined, such as a cas with another value.
     mismatch: Option<Code>,
+}
+
+/// A text, or a list of texts.
+#[derive(JsonSchema)]
+#[schemars(rename = "texts", untagged)]
+enum OneOrMore {
+    One(String),
+    More(Vec<String>),
 }
 
 /// A method and a path, or a command.

@@ -54,8 +54,9 @@ fn draft(mut fields: Fields, position: u32, scope: &Scope) -> Option<Draft> {
     let (findings, before) = (fields.findings, fields.findings.count());
     let item = fields.need("kind")?;
     let kind = fields.keep("kind", value::name(item))?;
-    let Some(info) = scope.catalogue.fault(&kind) else {
-        let known = scope.catalogue.faults.iter().map(|info| info.name).collect::<Vec<_>>();
+    let all = || scope.catalogue.faults.iter().chain(&scope.own_faults).copied();
+    let Some(info) = all().find(|info| info.name == kind) else {
+        let known = all().map(|info| info.name).collect::<Vec<_>>();
         fields.report(unknown("fault", &kind, item.span(), &known));
         return None;
     };

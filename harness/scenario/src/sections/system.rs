@@ -1,25 +1,31 @@
 //! Reads `[system]`: a running system that replaces a design.
 
+mod call;
 mod programs;
+mod queries;
 mod requests;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use wrack_history::SmolStr;
-use wrack_history::catalogue::Catalogue;
+use wrack_history::catalogue::{
+    Catalogue, DefaultSetting, FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind,
+};
 use wrack_history::duration::SECOND;
 
+use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
 use crate::mistake::Mistake;
-use crate::placeholder::{Piece, pieces};
+use crate::placeholder::{ENCODED, Piece, pieces};
 use crate::scope::Scope;
+use crate::secret::{Secrets, Source};
 use crate::sections::design::Design;
 use crate::suggestion::{suggest, unknown};
-use crate::system::{ANSWERS_WITHIN_NS, Commands, Kind, Proxy, Subject, System};
+use crate::system::{ANSWERS_WITHIN_NS, Commands, Kind, Proxy, Subject, System, UPGRADE};
 use crate::value;
 
-use requests::{OF_OPERATIONS, client, leader};
+use requests::{OF_OPERATIONS, client};
 
 /// More members than this do not fit on one machine.
 const NODES_MAX: i64 = 25;
@@ -29,7 +35,8 @@ const STARTS_WITHIN_NS: u64 = 60 * SECOND;
 /// Placeholders for properties of members. The name of a kind stands for the addresses of its members.
 const OF_MEMBERS: [&str; 7] = ["host", "address", "advertised", "data", "first", "peers", "here"];
 /// Keys that describe how a kind of members is started.
-const KIND_KEYS: [&str; 6] = ["command", "nodes", "restart", "files", "environment", "ports"];
+const KIND_KEYS: [&str; 7] =
+    ["command", "nodes", "restart", "upgrade", "files", "environment", "ports"];
 
 /// Reads the section in a scenario, where it replaces the design.
 pub(crate) fn in_place(
@@ -41,17 +48,47 @@ pub(crate) fn in_place(
         let title = "`design` and `system` exclude each other";
         root.report(Mistake::new(design.span(), title, "give only one of them"));
     }
-    let Some(mut system) = read(root, path, scope.catalogue) else {
+    let Some(system) = read(root, path, scope.catalogue) else {
         return (Design::default(), None);
     };
+    enter(system, root, scope)
+}
+
+/// Puts a system in the place of the design.
+pub(crate) fn enter(
+    mut system: System,
+    root: &mut Fields,
+    scope: &mut Scope,
+) -> (Design, Option<Subject>) {
     if let Some(own) = &mut system.programs {
         programs::fit_workload(own, root);
         scope.answers_within_ns = Some(ANSWERS_WITHIN_NS);
     }
     scope.design = Some(system.info());
     scope.nodes = Some(system.nodes.clone());
+    scope.own_faults = system.own_faults().iter().map(|name| own_fault(name, &system)).collect();
     let design = Design { name: system.name.clone(), ..Design::default() };
     (design, Some(Subject::new(system, PathBuf::new())))
+}
+
+/// A fault that only this system has, as scenarios see it. Its memory is never freed.
+fn own_fault(name: &str, system: &System) -> &'static FaultInfo {
+    const TARGET: ParameterInfo = ParameterInfo::new(
+        "target",
+        ParameterKind::Target,
+        DefaultSetting::All,
+        "Members that it affects.",
+    );
+    let is_instant = system.faults.get(name).is_some_and(|commands| commands.heal.is_none());
+    Box::leak(Box::new(FaultInfo {
+        name: name.to_owned().leak(),
+        code: "",
+        doc: "",
+        parameters: &[TARGET],
+        effect: "",
+        lasts: if is_instant { Lasting::Instant } else { Lasting::For },
+        needs: Needs::Nothing,
+    }))
 }
 
 /// Reads the section. If it contains mistakes, they are added to the findings, and the result is `None`.
@@ -74,19 +111,21 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
     }
     let Heading { name, title, package, expect } = heading;
     let members = members(&mut fields);
-    let names = names(&mut fields);
+    let mut names = names(&mut fields);
+    let secrets = secrets(&mut fields, &mut names);
     let kinds = kinds(&mut fields, members.len(), &names);
     let nodes: Vec<SmolStr> = match members.is_empty() {
         true => kinds.iter().flat_map(names_of).collect(),
         false => members.iter().map(|(name, _)| name.clone()).collect(),
     };
     let proxies = proxies(&mut fields, &nodes, !members.is_empty());
-    let faults = faults(&mut fields, &names);
+    let faults = faults(&mut fields, &names, catalogue);
     let setup = fields.read("setup", |item| filled(item, &names));
     let starts_within_ns = fields.read("starts_within", value::duration);
     let promises = fields.read("promises", |item| codes(item, catalogue));
-    let leader = leader(&mut fields, &names);
-    let client = client(&mut fields, &kinds, &names, catalogue);
+    let leader = queries::leader(&mut fields, &names);
+    let (client, inherited) = client(&mut fields, &kinds, &names, catalogue).unzip();
+    let invariants = queries::invariants(&mut fields, &inherited.unwrap_or_default(), &names);
     fields.finish();
     if root.findings.count() > before {
         return None;
@@ -105,10 +144,12 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
         setup,
         starts_within_ns: starts_within_ns.unwrap_or(STARTS_WITHIN_NS),
         leader,
+        invariants,
         promises,
         client: client?,
         programs: None,
-        secrets: Default::default(),
+        secrets,
+        helpers: &[],
         source: String::new(),
     })
 }
@@ -128,7 +169,7 @@ fn names<'a>(fields: &mut Fields<'a>) -> Vec<&'a str> {
     for (name, span, _) in section.entries() {
         let is_host = name.starts_with(|c: char| c.is_ascii_lowercase())
             && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
-        if !is_host || OF_MEMBERS.iter().chain(&OF_OPERATIONS).any(|known| *known == name) {
+        if !is_host || OF_MEMBERS.iter().chain(&OF_OPERATIONS[..2]).any(|known| *known == name) {
             let title = format!("`{name}` cannot be the name of a kind");
             let label = "needs lower-case letters and digits, and no name of another placeholder";
             section.report(Mistake::new(span, title, label));
@@ -136,6 +177,39 @@ fn names<'a>(fields: &mut Fields<'a>) -> Vec<&'a str> {
         names.push(name);
     }
     names
+}
+
+/// Reads `[system.secrets]`, and adds their names to the placeholders.
+fn secrets<'a>(fields: &mut Fields<'a>, names: &mut Vec<&'a str>) -> Secrets {
+    let mut section = fields.section("secrets");
+    let mut secrets = Secrets::default();
+    for (name, span, item) in section.entries() {
+        section.keep(name, judge_new_name(name, span, names));
+        let mut secret = Fields::of(item, section.path_of(name), section.findings);
+        if let Some((key, item)) = secret.one_of(&["env", "secret"])
+            && let Some(text) = secret.keep(key, value::words(item))
+        {
+            secrets.name(
+                name,
+                if key == "env" { Source::Variable(text) } else { Source::Marked(text) },
+            );
+        }
+        secret.finish();
+        names.push(name);
+    }
+    secrets
+}
+
+/// Errors: a placeholder cannot have this name, or one has it already.
+fn judge_new_name(name: &str, span: Span, taken: &[&str]) -> Result<(), Mistake> {
+    let is_name = pieces(&format!("{{{name}}}")) == [Piece::Name(name)] && !name.contains(':');
+    let is_taken = OF_MEMBERS.iter().chain(&OF_OPERATIONS).chain(taken).any(|known| *known == name);
+    let title = format!("`{name}` cannot be the name of a placeholder");
+    match (is_name, is_taken) {
+        (true, false) => Ok(()),
+        (true, true) => Err(Mistake::new(span, title, "another one has this name")),
+        (false, _) => Err(Mistake::new(span, title, "use lower-case letters, digits and `_`")),
+    }
 }
 
 /// Reads `[system.kinds]`. Without it, all members are of one kind, which `[system]` itself describes.
@@ -169,11 +243,22 @@ fn kind(fields: &mut Fields, given: usize, names: &[&str]) -> Option<Kind> {
     let count = fields.read("nodes", |item| value::whole(item, 1, NODES_MAX)).unwrap_or(NODES);
     let command = fields.read_required("command", of_member);
     let restart = fields.read("restart", of_member);
+    let upgrade = fields.read(UPGRADE, of_member);
     let ports = fields.read("ports", ports).unwrap_or_default();
     let environment = texts(fields, "environment", names);
     let files = texts(fields, "files", names);
     let (name, members) = (SmolStr::default(), 0..count as usize);
-    Some(Kind { name, members, command: command?, restart, ports, environment, files, ready })
+    Some(Kind {
+        name,
+        members,
+        command: command?,
+        restart,
+        upgrade,
+        ports,
+        environment,
+        files,
+        ready,
+    })
 }
 
 fn ports(item: &Item) -> Result<Vec<u16>, Mistake> {
@@ -239,23 +324,29 @@ fn proxies(fields: &mut Fields, nodes: &[SmolStr], is_given: bool) -> Option<Vec
     Some(fields.list("proxies").into_iter().filter_map(read).collect())
 }
 
-/// Reads the commands that inject faults into a system that already runs.
-fn faults(fields: &mut Fields, names: &[&str]) -> BTreeMap<SmolStr, Commands> {
+/// Reads the commands of the system's own faults, and of those that members which already run cannot get otherwise.
+fn faults(
+    fields: &mut Fields,
+    names: &[&str],
+    catalogue: &Catalogue,
+) -> BTreeMap<SmolStr, Commands> {
     const COMMANDED: &[&str] = &["crash", "partition", "pause"];
     let mut section = fields.section("faults");
     let mut faults = BTreeMap::new();
     for (name, span, item) in section.entries() {
-        if !COMMANDED.contains(&name) {
-            section.report(unknown("fault", name, span, COMMANDED));
+        if !COMMANDED.contains(&name) && (catalogue.fault(name).is_some() || name == UPGRADE) {
+            let title = format!("commands cannot replace the fault `{name}`");
+            section.report(Mistake::new(span, title, "give your fault another name"));
             continue;
         }
         let mut commands = Fields::of(item, section.path_of(name), section.findings);
         let inject = commands.read_required("inject", |item| filled(item, names));
-        let heal = commands.read_required("heal", |item| filled(item, names));
+        let heal = match COMMANDED.contains(&name) {
+            true => commands.read_required("heal", |item| filled(item, names)),
+            false => commands.read("heal", |item| filled(item, names)),
+        };
         commands.finish();
-        if let (Some(inject), Some(heal)) = (inject, heal) {
-            faults.insert(name.into(), Commands { inject, heal });
-        }
+        faults.extend(inject.map(|inject| (name.into(), Commands { inject, heal })));
     }
     faults
 }
@@ -269,7 +360,7 @@ fn filled(item: &Item, known: &[&str]) -> Result<String, Mistake> {
 
 fn judge_names(text: &str, item: &Item, known: &[&str]) -> Result<(), Mistake> {
     pieces(text).into_iter().try_for_each(|piece| match piece {
-        Piece::Name(name) if !known.contains(&name) => {
+        Piece::Name(name) if !known.contains(&name.trim_end_matches(ENCODED)) => {
             let title = format!("unknown placeholder `{{{name}}}`");
             Err(suggest(Mistake::new(item.span(), title, "no such placeholder"), name, known))
         }

@@ -2,6 +2,8 @@
 
 use std::net::IpAddr;
 
+use percent_encoding::percent_decode_str;
+
 use super::System;
 use crate::placeholder::fill;
 
@@ -17,11 +19,15 @@ impl System {
                 matches!(name, "address" | "advertised" | "first")
                     || self.kinds.iter().any(|kind| kind.name == name)
             };
-            let address =
-                move |address: &String, name: &str| is_address(name).then(|| address.clone());
-            addresses.iter().map(move |one| fill(url, &|name| address(one, name), &|_| vec![]))
+            let address = move |address: &String, name: &str| match name {
+                // Without a value, it would look like the name of a host.
+                "host" if self.addresses.is_empty() => Some(address.clone()),
+                name => is_address(name).then(|| address.clone()),
+            };
+            let fill = move |one| fill(&url, &|name| address(one, name), &|_| vec![]);
+            addresses.iter().map(fill)
         });
-        let hosts = filled.map(|url| host_of(&url).to_owned());
+        let hosts = filled.flat_map(|url| hosts_of(&self.secrets.reveal(&url)));
         let proxies = self.proxies.iter().flatten();
         let proxied = proxies.flat_map(|proxy| proxy.target.iter().chain([&proxy.at]));
         let given = addresses.iter().chain(proxied);
@@ -31,6 +37,29 @@ impl System {
         public.dedup();
         public
     }
+}
+
+/// All hosts that a client may choose for a URL: those of a list, and those of the parameters `host` and `hostaddr`.
+fn hosts_of(url: &str) -> Vec<String> {
+    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
+    let (base, query) = rest.split_once('?').unwrap_or((rest, ""));
+    let before_path = |text: &'_ str| text.split(['/', '#']).next().unwrap_or_default().to_owned();
+    let behind_user = |text: &'_ str| text.rsplit('@').next().unwrap_or_default().to_owned();
+    let mut lists = vec![behind_user(&before_path(base))];
+    // PostgreSQL's client ends the user at the first `@` of the whole URL, and others end it before the path.
+    if super::protocol(url).starts_with("postgres") {
+        let behind = rest.split_once('@').and_then(|(_, rest)| rest.split('?').next());
+        lists.extend(behind.map(before_path));
+        lists.retain(|list| !list.is_empty());
+    }
+    let decoded = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
+    let parameters = query.split('&').filter_map(|parameter| parameter.split_once('='));
+    let named = parameters.filter(|(name, _)| matches!(&*decoded(name), "host" | "hostaddr"));
+    lists.extend(named.map(|(_, list)| list.to_owned()));
+    let lists: Vec<String> = lists.iter().map(|list| decoded(list)).collect();
+    // A path is a socket of this machine.
+    let hosts = lists.iter().flat_map(|list| list.split(',')).filter(|host| !host.starts_with('/'));
+    hosts.map(|host| host_of(host).to_owned()).collect()
 }
 
 /// The host of a URL or an address, without its port.
@@ -48,7 +77,7 @@ fn host_of(url: &str) -> &str {
 }
 
 /// Whether a host is this machine or on a private network. Of names, only `localhost` counts.
-fn is_near(host: &str) -> bool {
+pub fn is_near(host: &str) -> bool {
     match host.parse::<IpAddr>() {
         Ok(IpAddr::V4(address)) => address.is_loopback() || address.is_private(),
         Ok(IpAddr::V6(address)) => address.is_loopback() || address.is_unique_local(),
@@ -58,7 +87,23 @@ fn is_near(host: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{host_of, is_near};
+    use super::{host_of, hosts_of, is_near};
+
+    #[test]
+    fn every_host_that_a_client_could_choose_is_found() {
+        let check = |url: &str, expected: &[&str]| {
+            let mut hosts = hosts_of(url);
+            hosts.sort();
+            hosts.dedup();
+            assert_eq!(hosts, expected, "{url}");
+        };
+        check("postgresql://u@10.0.0.1:5432,db.example.com/x", &["10.0.0.1", "db.example.com"]);
+        check("postgresql://u@10.0.0.1/x?hostaddr=203.0.113.9", &["10.0.0.1", "203.0.113.9"]);
+        check("postgresql:///x?user=u&h%6fst=a.example,b.example", &["a.example", "b.example"]);
+        check("postgresql://u@%2Fvar%2Frun/x", &[]);
+        check("postgresql://10.0.0.1/a@db.example.com/x", &["10.0.0.1", "db.example.com"]);
+        check("mysql://u:p@[::1]:3306/x", &["::1"]);
+    }
 
     #[test]
     fn only_this_machine_and_private_networks_are_near() {

@@ -51,7 +51,7 @@ fn openslo(run: &Run, designs: &Catalogue) -> Result<String, Failure> {
 
 /// The copy of the scenario in the result.
 fn scenario_of(run: &Run, designs: &Catalogue) -> Result<Scenario, Failure> {
-    rerun::read_scenario(&run.scenario_path, &run.scenario_source, designs)
+    rerun::scenario_of(run, &run.scenario_source, designs)
 }
 
 /// Adds the messages to a run. Results do not contain them, so the run is repeated. If this version of Wrack cannot

@@ -34,7 +34,7 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     let designs = &with_engine(designs, options.on.engine)?;
     let paths = &options.scenarios.paths;
     let placement = Placement::new(designs, &options.running, paths, &options.out)?;
-    let scenarios = files::read(files::find_all(paths, &designs.names())?, &designs.names())?;
+    let scenarios = placement.scenarios(files::find_all(paths, &designs.names())?, designs)?;
     let (designs, mut scenarios) = placement.place(designs, scenarios)?;
     scenarios.sort_by_key(|scenario| !scenario.name.starts_with(REGRESSIONS));
     let seeds = options.seeds.clone().unwrap_or(policy.seeds.clone());

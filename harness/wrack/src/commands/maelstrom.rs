@@ -111,6 +111,7 @@ fn run_options(options: &MaelstromTest, path: &Path) -> cli::Run {
         on: cli::On { engine: &wrack_runner::engines::SIM },
         running: cli::Running { system: None, no_isolation: false, allow: Vec::new() },
         repeat: None,
+        rehearse: false,
         out: options.out.clone(),
         keep: None,
         format: options.format,

@@ -7,9 +7,9 @@ use wrack_history::{Anomaly, Run, ScheduledFault, shell};
 use wrack_runner::catalogue::DesignEntry;
 use wrack_runner::shrink::{Goal, NoStory};
 use wrack_runner::{Case, determinism, engines, swarm};
-use wrack_scenario::{Expectation, Scenario};
+use wrack_scenario::{Expectation, Scenario, System};
 
-use super::system::{EXTERNAL, again};
+use super::system::{EXTERNAL, again, system_of};
 use super::{files, with_engine};
 use crate::Catalogue;
 use crate::cli::OnAgain;
@@ -65,7 +65,7 @@ impl Rerun {
             true => files::scenario_text(&Source::File(path.into()), &designs.names())?,
             false => result.scenario_source.clone(),
         };
-        let scenario = read_scenario(&result.scenario_path, &source, &designs)?;
+        let scenario = scenario_of(&result, &source, &designs)?;
         let (designs, scenario) = again(&designs, scenario, &result)?;
         if !current_file && has_changed(path, &result, &designs) {
             let path = path.display();
@@ -175,7 +175,21 @@ pub fn variant<'a>(scenario: &'a Scenario, name: &str) -> Result<&'a Expectation
 
 /// Reads a scenario, and prints all errors in it.
 pub fn read_scenario(path: &str, text: &str, designs: &Catalogue) -> Result<Scenario, Failure> {
-    wrack_scenario::read(path, text, &designs.names()).map_err(|diagnostics| {
+    read_for(path, text, designs, None)
+}
+
+/// Reads the scenario of a result, or a newer text of it, for the system that the result has.
+pub fn scenario_of(result: &Run, text: &str, designs: &Catalogue) -> Result<Scenario, Failure> {
+    read_for(&result.scenario_path, text, designs, system_of(result, designs)?.as_ref())
+}
+
+fn read_for(
+    path: &str,
+    text: &str,
+    designs: &Catalogue,
+    system: Option<&System>,
+) -> Result<Scenario, Failure> {
+    wrack_scenario::read_for(path, text, &designs.names(), system).map_err(|diagnostics| {
         anstream::eprintln!("{}", diagnostics.render(true));
         Failure::input(format!("{path}: the scenario has errors"))
     })

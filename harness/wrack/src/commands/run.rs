@@ -11,7 +11,7 @@ use wrack_runner::catalogue::DesignEntry;
 use wrack_runner::{Case, Group, GroupSummary, lack_of_memory, parallel};
 use wrack_scenario::Scenario;
 
-use super::system::{Placement, started};
+use super::system::{Placement, rehearse, started};
 use super::{files, with_engine};
 use crate::Catalogue;
 use crate::cli::{self, Format, Keep};
@@ -27,12 +27,18 @@ pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
     let designs = &with_engine(designs, options.on.engine)?;
     let paths = &options.scenarios.paths;
     let placement = Placement::new(designs, &options.running, paths, &options.out)?;
-    let mut scenarios = files::scenarios(paths, &designs.names())?;
+    let mut scenarios = placement.scenarios(files::find_some(paths, &designs.names())?, designs)?;
     for scenario in &mut scenarios {
         scenario.start_with(options.seed.as_ref());
     }
     let (designs, scenarios) = &placement.place(designs, scenarios)?;
     let cases = cases(designs, scenarios, &options.variant)?;
+    if options.rehearse {
+        cases
+            .iter()
+            .try_for_each(|case| print(rehearse(*case, options.seeds_of(case.scenario).start)?))?;
+        return Ok(Exit::AsExpected);
+    }
     let single = matches!(&cases[..], [one] if options.seeds_of(one.scenario).count() == 1);
     if options.seed.is_none() {
         files::print_fixed_seeds(cases.iter().map(|case| case.scenario));

@@ -1,13 +1,21 @@
 //! Runs real systems instead of designs: `--system`.
 
 use wrack_history::Run;
+use wrack_scenario::Scenario;
 
+use super::files;
+use crate::Catalogue;
 use crate::exit::{Exit, Failure};
+use crate::source::Source;
 
 #[cfg(not(feature = "systems"))]
-pub use elsewhere::{Placement, again, is_repeated, stored, threads_max, with_programs};
+pub use elsewhere::{
+    Placement, again, is_repeated, rehearse, stored, system_of, threads_max, with_programs,
+};
 #[cfg(feature = "systems")]
-pub use here::{Placement, again, all, is_repeated, stored, threads_max, with_programs};
+pub use here::{
+    Placement, again, all, is_repeated, rehearse, stored, system_of, threads_max, with_programs,
+};
 
 /// The engine of results of running systems.
 pub const EXTERNAL: &str = "external";
@@ -17,8 +25,28 @@ pub const EXTERNAL: &str = "external";
 /// Errors: the system did not start. If a member exited, the message contains its last log lines.
 pub fn started(run: Run) -> Result<Run, Failure> {
     match run.phases.end_ns {
-        0 => Err(Failure { exit: Exit::Unknown, message: run.doubts.join("\n") }),
+        0 => Err(not_started(run.doubts.join("\n"))),
         _ => Ok(run),
+    }
+}
+
+/// A description that does not fit its system is a mistake in the input.
+fn not_started(message: String) -> Failure {
+    #[cfg(feature = "systems")]
+    if message.starts_with(wrack_runner::system::UNFIT) {
+        return Failure::input(message);
+    }
+    Failure { exit: Exit::Unknown, message }
+}
+
+impl Placement<'_> {
+    /// Reads scenario files. With a system on the command line, they need no design.
+    pub fn scenarios(
+        &self,
+        sources: Vec<Source>,
+        designs: &Catalogue,
+    ) -> Result<Vec<Scenario>, Failure> {
+        files::read_for(sources, &designs.names(), self.system())
     }
 }
 
@@ -29,7 +57,8 @@ mod elsewhere {
     use std::path::{Path, PathBuf};
 
     use wrack_history::Run;
-    use wrack_scenario::Scenario;
+    use wrack_runner::Case;
+    use wrack_scenario::{Scenario, System};
 
     use crate::exit::Failure;
     use crate::{Catalogue, cli};
@@ -52,6 +81,10 @@ mod elsewhere {
             }
         }
 
+        pub fn system(&self) -> Option<&System> {
+            None
+        }
+
         /// Returns the scenarios unchanged.
         pub fn place(
             &self,
@@ -60,6 +93,14 @@ mod elsewhere {
         ) -> Result<(Catalogue, Vec<Scenario>), Failure> {
             Ok((designs.clone(), scenarios))
         }
+    }
+
+    pub fn rehearse(_: Case<'_>, _: u64) -> Result<String, Failure> {
+        Err(Failure::usage(format!("--rehearse: {MISSING}")))
+    }
+
+    pub fn system_of(_: &Run, _: &Catalogue) -> Result<Option<System>, Failure> {
+        Ok(None)
     }
 
     pub fn is_repeated() -> bool {
@@ -99,10 +140,10 @@ mod here {
     use wrack_scenario::system::Time;
     use wrack_scenario::{Scenario, Subject, System, read_system};
 
-    use crate::commands::rerun::read_scenario;
+    use crate::commands::rerun::scenario_of;
     use crate::exit::{Exit, Failure};
     use crate::output::read_text;
-    use crate::source::{self, SYSTEMS};
+    use crate::source::{self, HELPERS, SYSTEMS};
     use crate::{Catalogue, cli};
 
     /// Whether this program repeats the beginning of an outer one, which has printed its messages already.
@@ -142,6 +183,11 @@ mod here {
             Ok(placement)
         }
 
+        /// The system that the command line names.
+        pub fn system(&self) -> Option<&System> {
+            self.system.as_ref()
+        }
+
         /// Whether the system gets isolated hosts. One that runs already cannot be reached from them.
         fn is_isolated(&self, system: &System) -> bool {
             !self.running.no_isolation && system.addresses.is_empty() && system.programs.is_none()
@@ -177,16 +223,33 @@ mod here {
         fn fit(&self, designs: &Catalogue, scenario: Scenario) -> Result<Scenario, Failure> {
             let own = scenario.subject.as_ref().map(|subject| &subject.system);
             let Some(system) = self.system.as_ref().or(own) else { return Ok(scenario) };
-            if !self.is_isolated(system) {
-                check_hosts(system, self.running)?;
+            let mut system = system.clone();
+            #[expect(clippy::disallowed_methods, reason = "only a running system receives secrets")]
+            let fetched = system.secrets.fetch(|name| std::env::var(name).ok());
+            fetched.map_err(|why| Failure::input(format!("{}: {why}", system.path.display())))?;
+            if !self.is_isolated(&system) {
+                check_hosts(&system, self.running)?;
             }
-            let subject = Subject::new(system.clone(), self.out.to_owned());
-            let subject = Subject { is_isolated: !self.running.no_isolation, ..subject };
-            fit(&scenario, subject, designs.own()).map_err(|Unfit(reasons)| {
+            let (is_isolated, allowed) = (!self.running.no_isolation, self.running.allow.clone());
+            let subject =
+                Subject { is_isolated, allowed, ..Subject::new(system, self.out.to_owned()) };
+            fit(&scenario, subject, designs).map_err(|Unfit(reasons)| {
                 let lines = reasons.iter().map(|reason| format!("{}: {reason}", scenario.path));
                 Failure::input(lines.collect::<Vec<_>>().join("\n"))
             })
         }
+    }
+
+    /// Starts the system of a case, and returns the exchanges of its rehearsal.
+    ///
+    /// Errors: the case has no running system, it does not start, or its description does not fit it.
+    pub fn rehearse(case: Case<'_>, seed: u64) -> Result<String, Failure> {
+        if case.design.engine.name != super::EXTERNAL {
+            return Err(Failure::usage(
+                "--rehearse needs a running system with `[system.client]`: add --system",
+            ));
+        }
+        wrack_runner::system::rehearse(case, seed).map_err(super::not_started)
     }
 
     /// Adds the programs of scenarios whose runs can be repeated. A second process may run them in another working folder,
@@ -239,12 +302,11 @@ mod here {
     ///
     /// Errors: the result does not contain its scenario and its system, or they cannot be read any more.
     pub fn stored(designs: &Catalogue, result: &Run) -> Result<Run, Failure> {
-        let scenario = read_scenario(&result.scenario_path, &result.scenario_source, designs)?;
-        let system = match (&scenario.subject, result.system_source.as_str()) {
-            (Some(subject), "") => subject.system.clone(),
-            (None, "") => return Err(Failure::input("the result does not describe its system")),
-            _ => system_of(result, designs)?,
-        };
+        let scenario = scenario_of(result, &result.scenario_source, designs)?;
+        let own = || Some(scenario.subject.as_ref()?.system.clone());
+        let system = system_of(result, designs)?.or_else(own);
+        let system =
+            system.ok_or_else(|| Failure::input("the result does not describe its system"))?;
         let scenario = fitted(&scenario, system, designs)?;
         let subject = scenario.subject.as_ref().expect("it was fitted to a system");
         let designs = designs.clone().system(&subject.system);
@@ -253,10 +315,13 @@ mod here {
         Ok(judge_again(case, result))
     }
 
-    /// The system whose description the result contains.
-    fn system_of(result: &Run, designs: &Catalogue) -> Result<System, Failure> {
+    /// The system whose description the result contains, unless that is a part of its scenario.
+    pub fn system_of(result: &Run, designs: &Catalogue) -> Result<Option<System>, Failure> {
+        if result.system_source.is_empty() {
+            return Ok(None);
+        }
         let system = parse("the system in the result", &result.system_source, designs)?;
-        Ok(System { name: result.design.as_str().into(), ..system })
+        Ok(Some(System { name: result.design.as_str().into(), ..system }))
     }
 
     fn fitted(
@@ -264,7 +329,7 @@ mod here {
         system: System,
         designs: &Catalogue,
     ) -> Result<Scenario, Failure> {
-        fit(scenario, Subject::new(system, PathBuf::new()), designs.own())
+        fit(scenario, Subject::new(system, PathBuf::new()), designs)
             .map_err(|Unfit(reasons)| Failure::input(reasons.join("\n")))
     }
 
@@ -274,9 +339,9 @@ mod here {
         scenario: Scenario,
         result: &Run,
     ) -> Result<(Catalogue, Scenario), Failure> {
-        let mut scenario = match result.system_source.is_empty() {
-            true => scenario,
-            false => fitted(&scenario, system_of(result, designs)?, designs)?,
+        let mut scenario = match system_of(result, designs)? {
+            None => scenario,
+            Some(system) => fitted(&scenario, system, designs)?,
         };
         let designs = with_programs(designs, std::slice::from_mut(&mut scenario));
         Ok((designs, scenario))
@@ -305,7 +370,8 @@ mod here {
     fn read(path: &Path, designs: &Catalogue) -> Result<System, Failure> {
         let system = parse(&path.display().to_string(), &text(path)?, designs)?;
         if system.programs.is_none() {
-            return Ok(system);
+            let helpers = if path.exists() && !path.is_dir() { &[] } else { HELPERS };
+            return Ok(System { helpers, ..system });
         }
         // A result contains the description, and is repeated without the file.
         let here = std::path::absolute(system.here()).unwrap_or_else(|_| system.here().into());

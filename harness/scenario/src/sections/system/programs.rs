@@ -62,7 +62,7 @@ pub(super) fn read(fields: &mut Fields) -> Option<(Kind, Programs, Access)> {
             in_order,
             keys_at_once,
         },
-        Access { to: members, timeout_ns: None, by },
+        Access { to: members.collect(), timeout_ns: None, idempotent: Vec::new(), by },
     ))
 }
 
@@ -116,20 +116,23 @@ pub(super) fn system(
         setup: None,
         starts_within_ns: STARTS_WITHIN_NS,
         leader: None,
+        invariants: Vec::new(),
         promises: None,
         client,
         programs: Some(programs),
         secrets: Default::default(),
+        helpers: &[],
         source: String::new(),
     }
 }
 
 /// Reports keys that only other systems have.
 fn refuse_others(fields: &mut Fields) {
-    const OTHERS: [&str; 12] = [
+    const OTHERS: [&str; 15] = [
         "client",
         "faults",
         "files",
+        "invariant",
         "kinds",
         "leader",
         "members",
@@ -137,8 +140,10 @@ fn refuse_others(fields: &mut Fields) {
         "proxies",
         "ready",
         "restart",
+        "secrets",
         "setup",
         "starts_within",
+        "upgrade",
     ];
     for key in OTHERS {
         if let Some(item) = fields.get(key) {

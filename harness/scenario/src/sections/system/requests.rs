@@ -1,75 +1,85 @@
-//! Reads the requests of clients, and the one that finds the leader.
+//! Reads `[system.client]`: the requests of each function, or the program that sends them.
 
 use std::collections::BTreeMap;
 
 use wrack_history::SmolStr;
 use wrack_history::catalogue::Catalogue;
 
-use super::filled;
+use super::{call, filled};
 use crate::fields::{Fields, Item};
 use crate::mistake::Mistake;
 use crate::suggestion::unknown;
-use crate::system::{Access, Call, Carrier, Kind, LEADER, Leader, PROTOCOLS, protocol};
+use crate::system::{
+    ACKNOWLEDGE, Access, Call, Carrier, ISOLATIONS, Kind, LEADER, LOGIN, PREPARE, Procedure,
+    SETTINGS, TRANSACTION, parts, uses,
+};
 use crate::value;
 
-/// Placeholders for properties of an operation.
-pub(super) const OF_OPERATIONS: [&str; 6] =
-    ["key", "value", "expected", "key:base64", "value:base64", "expected:base64"];
+/// Placeholders that every operation has.
+pub(super) const OF_OPERATIONS: [&str; 3] = ["key", "value", "id"];
 /// Keys of `[system.client]` that are not functions.
-const CLIENT_KEYS: &[&str] = &["url", "command", "functions", "timeout", "refused", "to"];
+const CLIENT_KEYS: &[&str] = &[
+    "url",
+    "command",
+    "functions",
+    "timeout",
+    "refused",
+    "to",
+    "headers",
+    "certificates",
+    "ok",
+    "idempotent",
+    "isolation",
+];
+const MICRO_OPERATIONS: [&str; 3] = ["append", "read", "write"];
 
-/// Reads how to find out whether a member is the leader.
-pub(super) fn leader(fields: &mut Fields, names: &[&str]) -> Option<Leader> {
-    let item = fields.get("leader")?;
-    let mut leader = Fields::of(item, fields.path_of("leader"), fields.findings);
-    let url = leader.read("url", |item| url(item, names)).unwrap_or_default();
-    let call = call(&mut leader, &url, names);
-    let is = leader.read("is", value::words);
-    let epoch = leader.read("epoch", value::words);
-    leader.finish();
-    Some(Leader { call: call?, is, epoch })
-}
-
-/// Reads `[system.client]`.
+/// Reads `[system.client]`. Also returns what queries without a URL of their own inherit from it.
 pub(super) fn client(
     fields: &mut Fields,
     kinds: &[Kind],
     names: &[&str],
     catalogue: &Catalogue,
-) -> Option<Access> {
+) -> Option<(Access, Call)> {
     let mut client = fields.required_section("client");
     let timeout_ns = client.read("timeout", value::duration);
-    let to = client.read("to", |item| {
-        let name = value::name(item)?;
-        let known: Vec<&str> = kinds.iter().map(|kind| kind.name.as_str()).collect();
-        let kind = kinds.iter().find(|kind| kind.name == name);
-        let kind = kind.ok_or_else(|| unknown("kind", &name, item.span(), &known))?;
-        Ok(kind.members.clone())
-    });
-    let to = to.or_else(|| Some(0..kinds.last()?.members.end));
+    let to = client.read("to", |item| members(item, kinds));
+    let to = to.or_else(|| Some((0..kinds.last()?.members.end).collect()));
+    let is_idempotent = client.read("idempotent", value::flag).unwrap_or(false);
+    let mut reader = Reader::default();
     let by = match client.one_of(&["url", "command"])? {
         ("command", item) => Carrier::Command {
             command: client.keep("command", filled(item, names))?,
             functions: functions(&mut client, catalogue),
         },
-        (_, item) => {
-            let url = client.keep("url", url(item, names))?;
-            let refused = client.read("refused", codes_of_errors).unwrap_or_default();
-            let names: Vec<&str> = names.iter().copied().chain(OF_OPERATIONS).collect();
-            Carrier::Requests { calls: calls(&mut client, &url, &names, catalogue), refused }
+        _ => {
+            let refused = client.read("refused", call::codes).unwrap_or_default();
+            reader.read(&mut client, names, catalogue);
+            Carrier::Requests { procedures: reader.procedures, refused }
         }
     };
     client.finish();
-    Some(Access { to: to?, timeout_ns, by })
+    let mut access = Access { to: to?, timeout_ns, idempotent: Vec::new(), by };
+    let is_so = |name: &SmolStr| reader.idempotent.get(name).copied().unwrap_or(is_idempotent);
+    access.idempotent = access.functions().into_iter().filter(is_so).collect();
+    Some((access, without(reader.base, &OF_OPERATIONS)))
 }
 
-/// A URL with a protocol that clients can use.
-fn url(item: &Item, names: &[&str]) -> Result<String, Mistake> {
-    let url = filled(item, names)?;
-    let protocol = protocol(&url);
-    match PROTOCOLS.contains(&protocol) {
-        true => Ok(url),
-        false => Err(unknown("protocol", protocol, item.span(), &PROTOCOLS)),
+/// The members of one kind, or of several.
+fn members(item: &Item, kinds: &[Kind]) -> Result<Vec<usize>, Mistake> {
+    let known: Vec<&str> = kinds.iter().map(|kind| kind.name.as_str()).collect();
+    let items = item.get_ref().as_array().map_or(std::slice::from_ref(item), |items| items);
+    let mut members = Vec::new();
+    for item in items {
+        let name = value::name(item)?;
+        let kind = kinds.iter().find(|kind| kind.name == name);
+        let kind = kind.ok_or_else(|| unknown("kind", &name, item.span(), &known))?;
+        members.extend(kind.members.clone());
+    }
+    members.sort_unstable();
+    members.dedup();
+    match members.is_empty() {
+        true => Err(Mistake::new(item.span(), "an empty list", "name at least one kind")),
+        false => Ok(members),
     }
 }
 
@@ -84,7 +94,7 @@ fn known_functions(catalogue: &Catalogue) -> Vec<&'static str> {
 
 fn functions(client: &mut Fields, catalogue: &Catalogue) -> Vec<SmolStr> {
     let mut known = known_functions(catalogue);
-    known.push(LEADER);
+    known.extend([ACKNOWLEDGE, LEADER, PREPARE]);
     let read = |item: &Item| {
         let items = item.get_ref().as_array();
         let items = items.ok_or_else(|| value::mismatch(item, "a list of functions"))?;
@@ -99,74 +109,104 @@ fn functions(client: &mut Fields, catalogue: &Catalogue) -> Vec<SmolStr> {
         .unwrap_or_else(|| ["cas", "read", "write"].map(Into::into).into())
 }
 
-fn calls(
-    client: &mut Fields,
-    of_client: &str,
-    names: &[&str],
-    catalogue: &Catalogue,
-) -> BTreeMap<SmolStr, Call> {
-    let known = known_functions(catalogue);
-    let mut calls = BTreeMap::new();
-    for (name, span, item) in client.entries() {
-        if CLIENT_KEYS.contains(&name) {
-            continue;
-        }
-        if !known.contains(&name) {
-            let all: Vec<&str> = CLIENT_KEYS.iter().chain(&known).copied().collect();
-            client.report(unknown("key or function", name, span, &all));
-            continue;
-        }
-        let mut fields = Fields::of(item, client.path_of(name), client.findings);
-        let own = fields.read("url", |item| url(item, names));
-        let url = own.as_deref().unwrap_or(of_client);
-        let call = call(&mut fields, url, names);
-        if let (Some(call), Some(item)) = (&call, fields.get("request"))
-            && protocol(url) == "http"
-            && !call.request.contains(" /")
-        {
-            let mistake = Mistake::new(item.span(), "a path begins with `/`", "follows the `url`");
-            fields.report(mistake);
-        }
-        fields.finish();
-        calls.extend(call.map(|mut call| {
-            // By default, the whole response is the value. An HTTP response to a `cas` can contain anything.
-            if name == "read" || (name == "cas" && protocol(url) != "http") {
-                call.value.get_or_insert_default();
+/// Reads the requests of all functions.
+#[derive(Default)]
+struct Reader {
+    /// What all requests inherit.
+    base: Call,
+    isolation: Option<SmolStr>,
+    procedures: BTreeMap<SmolStr, Procedure>,
+    /// The functions that say whether they are idempotent.
+    idempotent: BTreeMap<SmolStr, bool>,
+}
+
+impl Reader {
+    fn read(&mut self, client: &mut Fields, names: &[&str], catalogue: &Catalogue) {
+        let of_login = client.get(LOGIN).map(kept_in).unwrap_or_default();
+        let of_receive = client.get("receive").map(kept_in).unwrap_or_default();
+        let common = [names, &OF_OPERATIONS, &of_login].concat();
+        self.base = call::inherited(client, &Call::default(), &common);
+        self.isolation = client.read("isolation", |item| value::choice(item, &ISOLATIONS));
+        let known = [&known_functions(catalogue)[..], &[ACKNOWLEDGE, LOGIN, PREPARE]].concat();
+        for (name, span, item) in client.entries() {
+            if CLIENT_KEYS.contains(&name) {
+                continue;
             }
-            (SmolStr::from(name), call)
-        }));
+            if !known.contains(&name) {
+                let all = [CLIENT_KEYS, &known].concat();
+                client.report(unknown("key or function", name, span, &all));
+                continue;
+            }
+            let (base, names) = match name {
+                LOGIN => {
+                    let unknown_yet = [&OF_OPERATIONS[..], &of_login].concat();
+                    (without(self.base.clone(), &unknown_yet), names.to_vec())
+                }
+                PREPARE => (self.base.clone(), [&common, &SETTINGS[..]].concat()),
+                ACKNOWLEDGE => (self.base.clone(), [&common[..], &of_receive].concat()),
+                _ => (self.base.clone(), common.clone()),
+            };
+            let mut fields = Fields::of(item, client.path_of(name), client.findings);
+            self.function(name, &mut fields, &base, &names);
+            fields.finish();
+        }
+    }
+
+    fn function(&mut self, name: &str, fields: &mut Fields, outer: &Call, names: &[&str]) {
+        let is_idempotent = fields.read("idempotent", value::flag);
+        self.idempotent.extend(is_idempotent.map(|is_idempotent| (name.into(), is_idempotent)));
+        let isolation = fields.read("isolation", |item| value::choice(item, &ISOLATIONS));
+        let isolation = isolation.or_else(|| self.isolation.clone());
+        let mut add = |name: &str, fields: &mut Fields, outer: &Call| {
+            let steps = steps(fields, outer, &[names, parts(name)].concat());
+            self.procedures.insert(name.into(), Procedure { steps, isolation: isolation.clone() });
+        };
+        let micro = |part: &'static str| Some((part, fields.get(part)?));
+        let micros = MICRO_OPERATIONS.into_iter().filter(|_| name == TRANSACTION);
+        let micros: Vec<_> = micros.filter_map(micro).collect();
+        if micros.is_empty() {
+            return add(name, fields, outer);
+        }
+        let base = call::inherited(fields, outer, names);
+        for (part, item) in micros {
+            let mut micro = Fields::of(item, fields.path_of(part), fields.findings);
+            add(&format!("{name}.{part}"), &mut micro, &base);
+            micro.finish();
+        }
+    }
+}
+
+/// Reads `steps`, or the table itself as the only step. Each step knows what the earlier ones keep.
+fn steps(fields: &mut Fields, outer: &Call, names: &[&str]) -> Vec<Call> {
+    let mut names = names.to_vec();
+    let base = call::inherited(fields, outer, &names);
+    let Some(item) = fields.get("steps") else {
+        return call::step(fields, base, &names).into_iter().collect();
+    };
+    let tables = item.get_ref().as_array().map_or(&[][..], |tables| tables);
+    if item.get_ref().as_array().is_some() && tables.is_empty() {
+        fields.report(Mistake::new(item.span(), "`steps` is empty", "write at least one request"));
+    }
+    let mut calls = Vec::new();
+    for (mut step, table) in fields.list("steps").into_iter().zip(tables) {
+        let base = call::inherited(&mut step, &base, &names);
+        calls.extend(call::step(&mut step, base, &names));
+        names.extend(kept_in(table));
+        step.finish();
     }
     calls
 }
 
-fn call(fields: &mut Fields, url: &str, names: &[&str]) -> Option<Call> {
-    let is_http = protocol(url) == "http";
-    let request = fields.read_required("request", |item| {
-        let text = filled(item, names)?;
-        let (method, path) = text.split_once(' ').unwrap_or(("", &text));
-        let is_method = !method.is_empty() && method.chars().all(|c| c.is_ascii_uppercase());
-        if !is_http || (is_method && !path.contains(' ')) {
-            return Ok(text);
-        }
-        let mistake = Mistake::new(item.span(), "not a request", "expected a method and a path");
-        Err(mistake.help("such as \"GET /kv/{key}\""))
-    });
-    let body = if is_http { fields.read("body", |item| filled(item, names)) } else { None };
-    let value = fields.read("value", value::words);
-    let (absent, mismatch) = (fields.read("absent", code), fields.read("mismatch", code));
-    Some(Call { url: url.to_owned(), request: request?, body, value, absent, mismatch })
+/// The placeholders that a request, or its steps, keep.
+fn kept_in<'a>(item: &'a Item<'a>) -> Vec<&'a str> {
+    let of = |key: &str| item.get_ref().get(key).map(|item| item.get_ref());
+    let own = of("keep").and_then(|keep| keep.as_table()).into_iter().flatten();
+    let steps = of("steps").and_then(|steps| steps.as_array()).into_iter().flatten();
+    own.map(|(name, _)| name.get_ref().as_ref()).chain(steps.flat_map(kept_in)).collect()
 }
 
-/// The status of an HTTP response, or the error code of a database.
-fn code(item: &Item) -> Result<SmolStr, Mistake> {
-    match item.get_ref().as_str() {
-        Some(code) => Ok(code.into()),
-        None => Ok(value::whole(item, 100, 599)?.to_string().into()),
-    }
-}
-
-fn codes_of_errors(item: &Item) -> Result<Vec<SmolStr>, Mistake> {
-    let items = item.get_ref().as_array();
-    let items = items.ok_or_else(|| value::mismatch(item, "a list of statuses or error codes"))?;
-    items.iter().map(code).collect()
+/// The same without the header fields that need one of these placeholders.
+fn without(mut call: Call, names: &[&str]) -> Call {
+    call.headers.retain(|_, text| !names.iter().any(|name| uses(text, name)));
+    call
 }

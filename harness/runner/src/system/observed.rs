@@ -1,0 +1,104 @@
+//! What a result says about a running system beside the verdict: who answered, what was not tested, which levels hold.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use wrack_checkers::Evidence;
+use wrack_history::fact::Observed;
+use wrack_history::load::Pace;
+use wrack_history::{FactRecord, History, Judgement, Operation, SmolStr, Verdict};
+use wrack_scenario::Scenario;
+
+use crate::execute::Execution;
+
+/// The number of operations of an anomaly for which its explanation names the member.
+const NAMED_MAX: usize = 3;
+/// Clients that invoke less than this share of their operations, in percent, have not kept the rate.
+const KEPT_MIN: usize = 90;
+
+/// Names the functions that clients invoked, and that the system never executed.
+pub(super) fn never_executed(history: &History) -> Vec<String> {
+    let mut functions = BTreeMap::<&str, (bool, Vec<&Operation>)>::new();
+    for operation in &history.operations {
+        let (is_executed, all) = functions.entry(&operation.function).or_default();
+        *is_executed |= operation.is_ok() && operation.result != false.into();
+        all.push(operation);
+    }
+    let doubt = |(function, (_, all)): (&str, (bool, Vec<&Operation>))| {
+        let last = all.last().and_then(|last| last.details.as_ref()?.error.clone());
+        let last = last.unwrap_or_else(|| "it was declined".into());
+        format!("none of {} operations {function} succeeded; the last one: {last}", all.len())
+    };
+    functions.into_iter().filter(|(_, (is_executed, _))| !is_executed).map(doubt).collect()
+}
+
+/// Says so if the clients invoked clearly fewer operations than were due.
+pub(super) fn behind(
+    scenario: &Scenario,
+    history: &History,
+    (due, clients): (usize, u32),
+) -> Option<Observed> {
+    let invoked = history.operations.iter().filter(|operation| operation.session < clients).count();
+    (scenario.workload.pace == Pace::Open && invoked * 100 < due * KEPT_MIN).then(|| {
+        let note = format!(
+            "the clients could not keep the rate: they invoked {invoked} of {due} operations, because each waits for \
+             its last one; add clients"
+        );
+        Observed::Note(note.into())
+    })
+}
+
+/// Whether each isolation level holds.
+pub(super) fn levels(history: &History, model: &str) -> Vec<Observed> {
+    if !wrack_checkers::is_transactional(model) {
+        return Vec::new();
+    }
+    let evidence =
+        Evidence { states_max: crate::STATES_MAX, ..Evidence::of_history(history, model) };
+    let judgements = wrack_checkers::levels(&evidence, None).judgements;
+    let level = |(name, code): (&str, &str)| {
+        let verdict = judgements.iter().find(|judgement| judgement.code == code)?.verdict;
+        Some(Observed::Level {
+            name: name.into(),
+            holds: (verdict != Verdict::Unknown).then_some(verdict == Verdict::Valid),
+        })
+    };
+    wrack_checkers::level_names().filter_map(level).collect()
+}
+
+/// Adds the members that answered to the explanations of anomalies. Forgets who answered other operations.
+pub(crate) fn name_members(
+    mut execution: Execution,
+    mut judgements: Vec<Judgement>,
+) -> (Execution, Vec<Judgement>) {
+    let answer = |record: &FactRecord| match Observed::of(&record.fact)? {
+        Observed::Answer { operation } => Some((operation, usize::from(record.node))),
+        _ => None,
+    };
+    let (history, facts) = (&execution.recording.history, &mut execution.recording.facts);
+    let anomalies = judgements.iter().flat_map(|judgement| &judgement.anomalies);
+    let named: BTreeSet<u64> =
+        anomalies.flat_map(|anomaly| anomaly.operations.iter().copied()).collect();
+    facts.retain(|record| answer(record).is_none_or(|(operation, _)| named.contains(&operation)));
+    let members: BTreeMap<u64, usize> = facts.iter().filter_map(answer).collect();
+    let told = |id: &u64| {
+        let (member, operation): (&SmolStr, _) =
+            (&execution.names[*members.get(id)?], history.operation(*id)?);
+        let shown = [&operation.argument, &operation.result]
+            .into_iter()
+            .find_map(|value| value.as_integer());
+        Some(format!(
+            "{member} answered {}{}",
+            operation.function,
+            shown.map(|one| format!(" {one}")).unwrap_or_default()
+        ))
+    };
+    for anomaly in judgements.iter_mut().flat_map(|judgement| &mut judgement.anomalies) {
+        let mut all: Vec<String> = anomaly.operations.iter().filter_map(told).collect();
+        all.dedup();
+        all.truncate(NAMED_MAX);
+        if !all.is_empty() {
+            anomaly.explanation += &format!(" ({})", all.join(", "));
+        }
+    }
+    (execution, judgements)
+}

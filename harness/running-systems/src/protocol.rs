@@ -1,0 +1,210 @@
+//! What a protocol of clients must do: send one request once, and say what came of it.
+//!
+//! Each protocol is one file below this one. To add one, implement [`Protocol`], and name it in [`open`] and in
+//! `wrack_scenario::system::PROTOCOLS`.
+
+pub(crate) mod command;
+mod http;
+#[cfg(feature = "mysql")]
+mod mysql;
+#[cfg(feature = "postgresql")]
+mod postgresql;
+#[cfg(feature = "redis")]
+mod redis;
+#[cfg(any(feature = "mysql", feature = "postgresql"))]
+mod sql;
+#[cfg(feature = "tls")]
+mod tls;
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::time::{Duration, Instant};
+
+use tokio::runtime::{Builder, Runtime};
+use wrack_history::{SmolStr, built_without};
+use wrack_scenario::System;
+use wrack_scenario::system::{Call, protocol};
+
+use crate::ask::Transcript;
+use crate::response::Response;
+use crate::values::Values;
+
+/// The connection of one client to one server.
+pub(crate) trait Protocol: Send {
+    /// Sends a request once, and waits for its response.
+    fn send(&mut self, sending: &mut Sending<'_>) -> Result<Response, Trouble>;
+
+    /// A request that any server answers as soon as it is ready.
+    fn probe(&self) -> &'static str;
+
+    /// The requests that begin and commit a transaction at this isolation level; `None` if there are no transactions.
+    fn transaction(&self, _isolation: Option<&str>) -> Option<[String; 2]> {
+        None
+    }
+
+    /// Discards what earlier requests have begun and not finished, such as a transaction.
+    fn abandon(&mut self) {}
+}
+
+/// A request on its way.
+pub(crate) struct Sending<'a> {
+    pub call: &'a Call,
+    pub values: Values<'a>,
+    /// When the client stops waiting.
+    pub until: Instant,
+    pub transcript: &'a mut Transcript,
+}
+
+impl Sending<'_> {
+    /// The time that is left; never none, which sockets take for no limit.
+    pub fn left(&self) -> Duration {
+        self.until.saturating_duration_since(Instant::now()).max(Duration::from_millis(1))
+    }
+}
+
+/// Why a request has no result.
+#[derive(Debug)]
+pub(crate) enum Trouble {
+    /// The request was not sent.
+    NotSent(String),
+    /// The server answered with this status or error code. The text contains it, too.
+    Code(SmolStr, String, Class),
+    /// The request may have been executed: its outcome is unknown.
+    Doubt(String),
+}
+
+/// What the specification of a protocol says about an error.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Class {
+    /// The server is in trouble.
+    Passing,
+    /// The server has undone the request.
+    Undone,
+    /// The server does not expect such a request, or the answer is one that a description has to explain.
+    Unexplained,
+}
+
+impl Trouble {
+    pub fn text(self) -> String {
+        match self {
+            Self::NotSent(why) | Self::Code(_, why, _) | Self::Doubt(why) => why,
+        }
+    }
+}
+
+/// The protocol for a URL.
+///
+/// Errors: this program was built without it, or the URL is wrong.
+fn open(url: &str) -> Result<Box<dyn Protocol>, String> {
+    Ok(match protocol(url) {
+        #[cfg(feature = "postgresql")]
+        "postgres" | "postgresql" => Box::new(sql::Sql::new(postgresql::PostgreSql::new(url)?)),
+        #[cfg(feature = "mysql")]
+        "mariadb" | "mysql" => Box::new(sql::Sql::new(mysql::MySql::new(url)?)),
+        #[cfg(feature = "redis")]
+        "redis" | "redis-sentinel" => Box::new(redis::Redis::new(url)),
+        "http" | "https" => Box::new(http::Http::new(url)),
+        other => return Err(format!("this program has no client for the protocol {other}")),
+    })
+}
+
+/// The beginnings of protocols that a build may lack, whether this one has them, and the message if it does not.
+pub(crate) const OPTIONAL: [(&str, bool, &str); 5] = [
+    ("https", cfg!(feature = "tls"), built_without!("tls")),
+    ("mariadb", cfg!(feature = "mysql"), built_without!("mysql")),
+    ("mysql", cfg!(feature = "mysql"), built_without!("mysql")),
+    ("postgres", cfg!(feature = "postgresql"), built_without!("postgresql")),
+    ("redis", cfg!(feature = "redis"), built_without!("redis")),
+];
+
+/// The message that this program was built without a protocol that the system needs.
+pub(crate) fn missing(
+    system: &System,
+    optional: &[(&str, bool, &'static str)],
+) -> Option<&'static str> {
+    let uses = |name: &str| system.urls().iter().any(|url| protocol(url).starts_with(name));
+    let lacking = optional.iter().find(|(name, is_built, _)| !is_built && uses(name));
+    lacking.map(|(.., message)| *message)
+}
+
+/// The connections of one client, by their URLs. Programs have the empty one.
+#[derive(Default)]
+pub(crate) struct Connections(BTreeMap<Option<String>, Box<dyn Protocol>>);
+
+impl Connections {
+    /// The connection over which a request goes.
+    pub fn to(&mut self, call: &Call, values: Values<'_>) -> Result<&mut dyn Protocol, Trouble> {
+        // A request without a URL contains the whole one.
+        let own = call.request.split_once(' ').filter(|_| call.url.is_empty());
+        let url = own.map_or(call.url.as_str(), |(_, url)| url);
+        Ok(match self.0.entry((!call.is_program).then(|| values.in_url(url))) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => {
+                let opened = match new.key() {
+                    Some(url) => open(url).map_err(Trouble::NotSent)?,
+                    None => Box::new(command::Command),
+                };
+                new.insert(opened)
+            }
+        }
+        .as_mut())
+    }
+
+    /// Sends a request once, and waits for its response.
+    pub fn send(&mut self, mut sending: Sending<'_>) -> Result<Response, Trouble> {
+        let answer = self.to(sending.call, sending.values).and_then(|to| to.send(&mut sending));
+        sending.transcript.note("received", || match &answer {
+            Ok(response) => response.to_string(),
+            Err(Trouble::NotSent(why) | Trouble::Code(_, why, _) | Trouble::Doubt(why)) => {
+                why.clone()
+            }
+        });
+        answer
+    }
+
+    /// Discards all that earlier requests have begun and not finished.
+    pub fn abandon(&mut self) {
+        self.0.values_mut().for_each(|connection| connection.abandon());
+    }
+
+    /// Checks that the server of a URL answers.
+    ///
+    /// Errors: it does not, or an HTTP server returns a status of 400 or more.
+    pub fn reach(&mut self, url: &str, values: Values<'_>, within: Duration) -> Result<(), String> {
+        let mut call = Call { url: url.to_owned(), ..Call::default() };
+        let mut steps = values.places.system.client.calls();
+        call.certificates = steps.find_map(|call| call.certificates.clone());
+        call.request = self.to(&call, values).map_err(Trouble::text)?.probe().to_owned();
+        let (until, transcript) = (Instant::now() + within, &mut Transcript::default());
+        match self.send(Sending { call: &call, values, until, transcript }) {
+            Err(Trouble::Code(code, ..)) if code.len() == 3 && code.as_str() < "400" => Ok(()),
+            answer => answer.map(drop).map_err(Trouble::text),
+        }
+    }
+}
+
+/// A runtime for the library of one connection.
+fn runtime() -> Runtime {
+    let runtime = Builder::new_current_thread().enable_all().build();
+    runtime.expect("a single-threaded runtime needs only a few file descriptors")
+}
+
+/// The user with the password, and the host with the port, of a URL.
+fn authority(url: &str) -> (Option<&str>, &str) {
+    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
+    let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
+    authority.rsplit_once('@').map_or((None, authority), |(user, host)| (Some(user), host))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::missing;
+    use crate::tests::places;
+
+    #[test]
+    fn a_protocol_that_was_not_built_is_named() {
+        let places = places("read = { url = { secret = \"redis://h\" }, request = \"GET {key}\" }");
+        assert_eq!(missing(&places.system, &[("redis", true, "no redis")]), None);
+        assert_eq!(missing(&places.system, &[("redis", false, "no redis")]), Some("no redis"));
+    }
+}

@@ -1,0 +1,86 @@
+//! Runs a program for each request. Its output is the response.
+
+use std::io::{self, Read};
+use std::process::{ExitStatus, Stdio};
+use std::sync::mpsc::{Receiver, channel};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use super::{Class, Protocol, Sending, Trouble};
+use crate::response::Response;
+use crate::values::parsed;
+
+const LOOK_EVERY: Duration = Duration::from_millis(2);
+/// The longest wait for the output of a program that has ended. A child that it left behind can keep the pipe open.
+const COMPLETE_WITHIN: Duration = Duration::from_millis(200);
+const OUTPUT_BYTES_MAX: u64 = 64 << 20;
+
+pub(super) struct Command;
+
+impl Protocol for Command {
+    fn send(&mut self, sending: &mut Sending<'_>) -> Result<Response, Trouble> {
+        let words = sending.values.words(&sending.call.request);
+        sending.transcript.note("ran", || words.join(" "));
+        let Ended { status, out, err } = match run(&words, sending.until) {
+            Ok(ended) => ended,
+            Err(error) if error.kind() == io::ErrorKind::TimedOut => {
+                return Err(Trouble::Doubt("timeout".into()));
+            }
+            Err(error) => return Err(Trouble::NotSent(error.to_string())),
+        };
+        if status.success() {
+            let body = (!out.is_empty()).then(|| parsed(&out));
+            return Ok(Response { body, has_effect: true, ..Response::default() });
+        }
+        let code = status.code().unwrap_or(-1).to_string();
+        // A program that complains is in trouble. One that does not gives its answer by its status.
+        let class = if err.is_empty() { Class::Unexplained } else { Class::Passing };
+        let said = sending.values.places.shown(if err.is_empty() { &out } else { &err });
+        Err(Trouble::Code(code.into(), format!("{status} {said}").trim_end().to_owned(), class))
+    }
+
+    fn probe(&self) -> &'static str {
+        "true"
+    }
+}
+
+/// A program that has ended, with what it wrote.
+pub(crate) struct Ended {
+    pub status: ExitStatus,
+    pub out: String,
+    pub err: String,
+}
+
+/// Runs a program on the host of this thread.
+///
+/// Errors: it cannot be started; `TimedOut` if it has not ended in time, and was killed.
+pub(crate) fn run(words: &[String], until: Instant) -> io::Result<Ended> {
+    let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
+    let mut command = std::process::Command::new(program);
+    command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let named = |error: io::Error| io::Error::new(error.kind(), format!("{program}: {error}"));
+    let mut child = command.spawn().map_err(named)?;
+    let (out, err) = (collect(child.stdout.take()), collect(child.stderr.take()));
+    let status = loop {
+        match child.try_wait()? {
+            Some(status) => break status,
+            None if Instant::now() < until => thread::sleep(LOOK_EVERY),
+            None => {
+                child.kill().and_then(|()| child.wait())?;
+                return Err(io::ErrorKind::TimedOut.into());
+            }
+        }
+    };
+    let [out, err] = [out, err].map(|text| text.recv_timeout(COMPLETE_WITHIN).unwrap_or_default());
+    Ok(Ended { status, out, err })
+}
+
+fn collect(pipe: Option<impl Read + Send + 'static>) -> Receiver<String> {
+    let (sender, text) = channel();
+    thread::spawn(move || {
+        let mut bytes = Vec::new();
+        let _ = pipe.expect("it is piped").take(OUTPUT_BYTES_MAX).read_to_end(&mut bytes);
+        sender.send(String::from_utf8_lossy(&bytes).trim().to_owned())
+    });
+    text
+}

@@ -1,0 +1,106 @@
+//! The driver for MySQL and MariaDB.
+
+use std::time::Instant;
+
+use mysql_async::prelude::Queryable;
+use mysql_async::{Conn, Error, Opts, OptsBuilder, Row, Value};
+use serde_json::Value as Json;
+use tokio::runtime::Runtime;
+use tokio::time::timeout_at;
+
+use super::sql::{self, Dialect, Driver, Statement, Table};
+use super::{Class, Trouble, authority, runtime};
+use crate::values::{parsed, text};
+
+pub(super) struct MySql {
+    options: Opts,
+    host: String,
+    /// The connection is dropped outside of its runtime, which closes it without a further word.
+    session: Option<(Conn, Runtime)>,
+}
+
+impl MySql {
+    /// Errors: the URL is wrong.
+    pub fn new(url: &str) -> Result<Self, String> {
+        let options = Opts::from_url(&url.replacen("mariadb:", "mysql:", 1));
+        let options = OptsBuilder::from_opts(options.map_err(|error| error.to_string())?);
+        // The socket that a server names is on its host. A row that keeps its value counts as changed, as elsewhere.
+        let options = options.prefer_socket(false).client_found_rows(true).into();
+        Ok(Self { options, host: authority(url).1.to_owned(), session: None })
+    }
+}
+
+impl Driver for MySql {
+    const DIALECT: Dialect = Dialect::MySql;
+
+    fn host(&self) -> &str {
+        &self.host
+    }
+
+    fn is_open(&mut self) -> bool {
+        self.session.is_some()
+    }
+
+    fn open(&mut self, until: Instant) -> Result<(), Trouble> {
+        let runtime = runtime();
+        let not_sent = |why: &str| Trouble::NotSent(format!("{}: {why}", self.host));
+        let opening = async { timeout_at(until.into(), Conn::new(self.options.clone())).await };
+        let opened = runtime.block_on(opening).map_err(|_| not_sent("the connection timed out"))?;
+        let connection = opened.map_err(|error| match trouble(error) {
+            denied @ Trouble::Code(.., Class::Unexplained) => denied,
+            other => not_sent(&other.text()),
+        })?;
+        self.session = Some((connection, runtime));
+        Ok(())
+    }
+
+    fn close(&mut self) {
+        self.session = None;
+    }
+
+    fn execute(&mut self, statement: &Statement, until: Instant) -> Result<Table, Trouble> {
+        let (connection, runtime) = self.session.as_mut().expect("it is open");
+        let parameters: Vec<Value> = statement.parameters.iter().map(parameter).collect();
+        let rows = async {
+            match parameters.is_empty() {
+                true => connection.query(&statement.text).await,
+                false => connection.exec(&statement.text, parameters).await,
+            }
+        };
+        let rows = runtime.block_on(async { timeout_at(until.into(), rows).await });
+        let rows: Vec<Row> =
+            rows.map_err(|_| Trouble::Doubt("timeout".into()))?.map_err(trouble)?;
+        let columns = rows.first().map_or(&[][..], Row::columns_ref).iter();
+        let columns = columns.map(|column| column.name_str().into_owned()).collect();
+        let count = connection.affected_rows().max(rows.len() as u64);
+        let cells = |row: Row| row.unwrap().into_iter().map(cell).collect();
+        Ok(Table { columns, rows: rows.into_iter().map(cells).collect(), count })
+    }
+}
+
+fn trouble(error: Error) -> Trouble {
+    match error {
+        Error::Server(error) => sql::error(&error.state, error.message),
+        other => Trouble::Doubt(other.to_string()),
+    }
+}
+
+fn parameter(json: &Json) -> Value {
+    match json {
+        Json::Null => Value::NULL,
+        Json::Bool(truth) => (*truth).into(),
+        json => json.as_i64().map_or_else(|| text(json).into(), Value::Int),
+    }
+}
+
+fn cell(value: Value) -> Json {
+    match value {
+        Value::NULL => Json::Null,
+        Value::Int(number) => number.into(),
+        Value::UInt(number) => number.into(),
+        Value::Float(number) => number.into(),
+        Value::Double(number) => number.into(),
+        Value::Bytes(bytes) => parsed(&String::from_utf8_lossy(&bytes)),
+        time => time.as_sql(true).trim_matches('\'').into(),
+    }
+}

@@ -1,0 +1,221 @@
+//! Commands of Redis, to a server or to the primary that a Sentinel names.
+//!
+//! No command is sent twice: if a connection breaks, the outcome of its command is unknown.
+//! Source: redis.io, "Sentinel client spec".
+
+use redis::{Client, Cmd, Connection, ConnectionLike, ErrorKind, RedisError, Value};
+use serde_json::Value as Json;
+
+use super::{Class, Protocol, Sending, Trouble, authority};
+use crate::response::Response;
+use crate::values::{parsed, text};
+
+/// The protocol of a URL that names a Sentinel and, as its path, the primary: `redis-sentinel://10.77.0.1:26379/main`.
+const SENTINEL: &str = "redis-sentinel://";
+/// Commands that change no data, and that procedures send before a change.
+const READS: [&str; 9] =
+    ["EXISTS", "GET", "HGET", "HGETALL", "LLEN", "MGET", "MULTI", "SISMEMBER", "WATCH"];
+
+pub(super) struct Redis {
+    server: Server,
+    /// The Sentinel that names the server, and the name of the primary.
+    sentinel: Option<(Server, String)>,
+    /// Whether the connection is between `WATCH` or `MULTI` and their end.
+    in_transaction: bool,
+}
+
+struct Server {
+    url: String,
+    connection: Option<Connection>,
+}
+
+impl Redis {
+    pub fn new(url: &str) -> Self {
+        let server = |url: String| Server { url, connection: None };
+        let sentinel = url.strip_prefix(SENTINEL).map(|rest| {
+            let (sentinel, primary) = rest.split_once('/').unwrap_or((rest, ""));
+            (server(format!("redis://{sentinel}")), primary.to_owned())
+        });
+        Self { server: server(url.to_owned()), sentinel, in_transaction: false }
+    }
+
+    /// Asks the Sentinel for the primary, and connects to it with the same password.
+    fn follow(&mut self, sending: &Sending<'_>) -> Result<(), String> {
+        let Some((sentinel, name)) = &mut self.sentinel else { return Ok(()) };
+        let question = ["SENTINEL", "get-master-addr-by-name", name.as_str()];
+        let found = sentinel.command(&question, sending).map_err(Trouble::text)?;
+        let host = found[0].as_str().ok_or("the Sentinel does not know this primary")?;
+        if !sending.values.places.permits(host) {
+            return Err(format!("the Sentinel names {host}, which needs --allow {host}"));
+        }
+        let user = authority(&sentinel.url).0.map(|user| format!("{user}@")).unwrap_or_default();
+        let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
+        let url = format!("redis://{user}{host}:{}", text(&found[1]));
+        if self.server.url == url && self.server.connection.is_some() {
+            return Ok(());
+        }
+        self.server = Server { url, connection: None };
+        // A Sentinel can be out of date.
+        if self.server.command(&["ROLE"], sending).map_err(Trouble::text)?[0] != "master" {
+            self.server.connection = None;
+            return Err(format!("the Sentinel names {host}, which is not a primary"));
+        }
+        Ok(())
+    }
+}
+
+impl Protocol for Redis {
+    fn send(&mut self, sending: &mut Sending<'_>) -> Result<Response, Trouble> {
+        if !self.in_transaction {
+            self.follow(sending).map_err(Trouble::NotSent)?;
+        }
+        let words = sending.values.words(&sending.call.request);
+        let host = authority(&self.server.url).1.to_owned();
+        sending.transcript.note("sent", || format!("{} to {host}", words.join(" ")));
+        let verb = words.first().map(|verb| verb.to_uppercase()).unwrap_or_default();
+        match verb.as_str() {
+            "MULTI" | "WATCH" => self.in_transaction = true,
+            "DISCARD" | "EXEC" | "UNWATCH" => self.in_transaction = false,
+            _ => {}
+        }
+        let body = self.server.command(&words, sending)?;
+        let is_idle = body == "QUEUED" || verb == "EXEC" && body.is_null();
+        let has_effect = !is_idle && !READS.contains(&verb.as_str());
+        Ok(Response { body: Some(body), host: Some(host), has_effect, ..Response::default() })
+    }
+
+    fn probe(&self) -> &'static str {
+        "PING"
+    }
+
+    fn abandon(&mut self) {
+        if std::mem::take(&mut self.in_transaction) {
+            self.server.connection = None;
+        }
+    }
+}
+
+impl Server {
+    fn command(
+        &mut self,
+        words: &[impl AsRef<str>],
+        sending: &Sending<'_>,
+    ) -> Result<Json, Trouble> {
+        let connect =
+            || Client::open(self.url.as_str())?.get_connection_with_timeout(sending.left());
+        let open = self.connection.take().map_or_else(connect, Ok).and_then(|open| {
+            open.set_read_timeout(Some(sending.left()))?;
+            open.set_write_timeout(Some(sending.left()))?;
+            Ok(open)
+        });
+        let not_sent = |error: RedisError| {
+            let why = format!("{}: {error}", authority(&self.url).1);
+            match error.kind() == ErrorKind::AuthenticationFailed
+                || error.code() == Some("WRONGPASS")
+            {
+                true => Trouble::Code("NOAUTH".into(), why, Class::Unexplained),
+                false => Trouble::NotSent(why),
+            }
+        };
+        let mut open = open.map_err(not_sent)?;
+        let mut command = Cmd::new();
+        for word in words {
+            command.arg(word.as_ref());
+        }
+        let reply = open.req_command(&command).and_then(Value::extract_error);
+        let reply = reply.map(|reply| json(&reply)).map_err(|error| trouble(&error));
+        self.connection = Some(open).filter(|_| !matches!(reply, Err(Trouble::Doubt(_))));
+        reply
+    }
+}
+
+fn trouble(error: &RedisError) -> Trouble {
+    let Some(code) = error.code() else {
+        return Trouble::Doubt(if error.is_timeout() {
+            "timeout".into()
+        } else {
+            error.to_string()
+        });
+    };
+    let is_unexplained =
+        matches!(code, "ERR" | "NOAUTH" | "NOGROUP" | "NOPERM" | "WRONGTYPE" | "MOVED");
+    let class = if is_unexplained { Class::Unexplained } else { Class::Passing };
+    Trouble::Code(code.into(), format!("{code} {}", error.detail().unwrap_or_default()), class)
+}
+
+/// A reply as JSON. Texts that are valid JSON, such as numbers, are parsed.
+fn json(reply: &Value) -> Json {
+    match reply {
+        Value::Int(number) => (*number).into(),
+        Value::Double(number) => (*number).into(),
+        Value::Boolean(truth) => (*truth).into(),
+        Value::BulkString(bytes) => parsed(&String::from_utf8_lossy(bytes)),
+        Value::SimpleString(words) | Value::VerbatimString { text: words, .. } => parsed(words),
+        Value::Okay => "OK".into(),
+        Value::Array(items) | Value::Set(items) => items.iter().map(json).collect(),
+        Value::Map(entries) => {
+            entries.iter().map(|(key, value)| (text(&json(key)), json(value))).collect()
+        }
+        _ => Json::Null,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{Read, Write};
+    use std::net::TcpListener;
+    use std::thread;
+    use std::time::{Duration, Instant};
+
+    use serde_json::{Value as Json, json};
+
+    use wrack_scenario::system::Call;
+
+    use super::{Protocol, Redis, Sending, Trouble};
+    use crate::tests::places;
+    use crate::values::Values;
+
+    /// Sends a command to a server that replies with this text, or closes the connection if the text is empty. Checks
+    /// that the server received the command once.
+    fn send(reply: &'static str) -> Result<Json, Trouble> {
+        let server = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("redis://{}", server.local_addr().unwrap());
+        let served = thread::spawn(move || {
+            let (mut client, _) = server.accept().unwrap();
+            let (mut received, mut piece) = (String::new(), [0; 1_024]);
+            while !received.contains("SADD") {
+                let size = client.read(&mut piece).unwrap();
+                let text = String::from_utf8_lossy(&piece[..size]);
+                // A new connection first tells the name and the version of the client.
+                client
+                    .write_all("+OK\r\n".repeat(text.matches("SETINFO").count()).as_bytes())
+                    .unwrap();
+                received += &text;
+            }
+            client.write_all(reply.as_bytes()).unwrap();
+            (received, server)
+        });
+        let call = &Call { request: "SADD k1 7".into(), ..Call::default() };
+        let values = Values { places: &places(""), member: 0, data: &Default::default() };
+        let (until, transcript) =
+            (Instant::now() + Duration::from_secs(5), &mut Default::default());
+        let answer = Redis::new(&url).send(&mut Sending { call, values, until, transcript });
+        let (received, server) = served.join().unwrap();
+        assert_eq!(received.matches("SADD").count(), 1, "{received}");
+        server.set_nonblocking(true).unwrap();
+        assert!(server.accept().is_err(), "there is no second connection");
+        answer.map(|response| response.body.unwrap())
+    }
+
+    #[test]
+    fn a_command_is_sent_once_and_only_a_reply_is_definite() {
+        assert_eq!(send(":1\r\n").unwrap(), json!(1));
+        assert_eq!(send("*2\r\n$2\r\n17\r\n$1\r\na\r\n").unwrap(), json!([17, "a"]));
+        assert!(matches!(send(""), Err(Trouble::Doubt(_))));
+        let refused = send("-READONLY You can't write against a read only replica.\r\n");
+        assert!(
+            matches!(&refused, Err(Trouble::Code(code, ..)) if code == "READONLY"),
+            "{refused:?}"
+        );
+    }
+}

@@ -1,0 +1,107 @@
+//! Chooses the member for each attempt of a client, and says whether the client may repeat it.
+//!
+//! A client has a member of its own. After a failure it asks the next one, and returns a little later. Otherwise a member
+//! that had failed once would never be tested again.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use wrack_history::load::RetryPolicy;
+use wrack_history::{SmolStr, Value};
+use wrack_sim::{NodeId, Reply, Request};
+
+use crate::ask::{Line, Question};
+use crate::client::next_offset;
+use crate::shared::Shared;
+
+/// How long a client stays away from its member after a failure.
+const AWAY: Duration = Duration::from_millis(500);
+
+pub(crate) struct Route<'a> {
+    line: Line,
+    shared: &'a Shared,
+    session: u32,
+    policy: RetryPolicy,
+    /// The client is this many members behind its own, until that time.
+    away: Option<(usize, Instant)>,
+    /// For each log, the offset behind the last entry that the client has received.
+    offsets: BTreeMap<SmolStr, i64>,
+    /// The number of the last operation of which an attempt had an unknown outcome.
+    doubted: Option<u64>,
+    /// The number of attempts so far.
+    attempts: u64,
+}
+
+/// What came of an attempt.
+pub(crate) struct Carried {
+    pub reply: Reply,
+    /// Whether another attempt is safe although the outcome is unknown.
+    pub may_repeat: bool,
+    /// The member and the id for a late duplicate, if one is safe.
+    pub duplicate: Option<(usize, String)>,
+}
+
+impl<'a> Route<'a> {
+    pub fn new(line: Line, (session, policy): (u32, RetryPolicy), shared: &'a Shared) -> Self {
+        let (away, offsets, doubted, attempts) = Default::default();
+        Self { line, shared, session, policy, away, offsets, doubted, attempts }
+    }
+
+    /// Sends an operation to one member after the other, as long as it certainly has no effect. A read is sent again
+    /// after any failure.
+    pub fn carry(&mut self, home: NodeId, (operation, request): (u64, &Request)) -> Carried {
+        let Request { function, key, argument, number, idempotency, .. } = request;
+        let ends = |reply| Carried { reply, may_repeat: false, duplicate: None };
+        // Systems differ in how a cas treats a missing key, so a cas that expects one is not sent.
+        if function == "cas" && argument.as_pair().is_some_and(|(expected, _)| expected.is_nil()) {
+            return ends(Reply::Fail("the client has not observed a value yet".into()));
+        }
+        let places = self.line.places.clone();
+        let (to, is_read) =
+            (&places.system.client.to, matches!(function.as_str(), "read" | "poll"));
+        let is_retry = self.doubted == Some(*number);
+        let is_idempotent =
+            !is_read && function != "receive" && places.system.client.idempotent.contains(function);
+        self.shared.tally().repeated[0] += u64::from(is_retry);
+        self.attempts += 1;
+        let id = places.id(self.session, idempotency.map_or(self.attempts, |key| key.sequence));
+        let offset = argument.as_integer().or(self.offsets.get(key).copied()).unwrap_or(0);
+        let within = Duration::from_nanos(self.policy.timeout_ns);
+        let question = Question { function, key, argument, id: &id, offset, within };
+        let first = to.iter().position(|member| *member == home.index()).unwrap_or(0);
+        let mut moved =
+            self.away.filter(|(_, until)| Instant::now() < *until).map_or(0, |(moved, _)| moved);
+        let mut why = SmolStr::default();
+        for _ in 0..if is_read { self.policy.attempts_max as usize } else { to.len() } {
+            let member = to[(first + moved) % to.len()];
+            let answer = self.line.ask(member, question);
+            self.shared.tally().add((operation, question), member, &answer);
+            let (is_unknown, duplicate) =
+                (answer.is_unknown(), is_idempotent.then(|| (member, id.clone())));
+            match answer.result() {
+                // An earlier attempt may still be under way, and a later one could be accepted.
+                Ok(Value::Bool(false)) if is_retry => {
+                    return ends(Reply::Fail("declined after an attempt without an answer".into()));
+                }
+                Ok(Value::Bool(false)) => return ends(Reply::Ok(false.into())),
+                Ok(result) => {
+                    let next = next_offset(&result).filter(|_| function == "poll");
+                    self.offsets.extend(next.map(|next| (key.clone(), next)));
+                    return Carried { duplicate, ..ends(Reply::Ok(result)) };
+                }
+                Err(reason) => why = reason,
+            }
+            moved += 1;
+            self.away = Some((moved % to.len(), Instant::now() + AWAY));
+            if is_unknown && !is_read {
+                self.doubted = Some(*number);
+                return Carried {
+                    reply: Reply::Unknown(why),
+                    may_repeat: is_idempotent,
+                    duplicate,
+                };
+            }
+        }
+        ends(Reply::Fail(why))
+    }
+}

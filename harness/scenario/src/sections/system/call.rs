@@ -1,0 +1,144 @@
+//! Reads one request, with all that says how its response is interpreted.
+
+use std::collections::BTreeMap;
+
+use wrack_history::SmolStr;
+
+use super::{filled, judge_names};
+use crate::fields::{Fields, Item};
+use crate::mistake::Mistake;
+use crate::secret::is_placeholder;
+use crate::suggestion::unknown;
+use crate::system::{Call, Condition, PROTOCOLS, protocol};
+use crate::value;
+
+/// Reads the keys that a table passes on to the requests in it, over those of the table around it.
+pub(super) fn inherited(fields: &mut Fields, outer: &Call, names: &[&str]) -> Call {
+    let mut call = Call { headers: outer.headers.clone(), ..Call::default() };
+    call.url = fields.read("url", |item| url(item, names)).unwrap_or_else(|| outer.url.clone());
+    let certificates = fields.read("certificates", |item| filled(item, names));
+    call.certificates = certificates.or_else(|| outer.certificates.clone());
+    call.ok = fields.read("ok", codes).unwrap_or_else(|| outer.ok.clone());
+    let mut headers = fields.section("headers");
+    for (name, span, item) in headers.entries() {
+        if !name.chars().all(|c| c.is_ascii_alphanumeric() || "!#$%&'*+-.^_`|~".contains(c)) {
+            let title = format!("`{name}` cannot be the name of a header field");
+            headers.report(Mistake::new(span, title, "use letters, digits and `-`"));
+        }
+        let text = headers.keep(name, filled(item, names));
+        call.headers.extend(text.map(|text| (name.to_ascii_lowercase(), text)));
+    }
+    call
+}
+
+/// Reads a request and the path of its value. `base` is what it has [`inherited`].
+pub(super) fn query(fields: &mut Fields, base: Call, names: &[&str]) -> Option<Call> {
+    let (key, item) = fields.one_of(&["request", "command"])?;
+    let request = fields.keep(key, sent(item, names))?;
+    let mut call = Call { request, is_program: key == "command", ..base };
+    // The protocol of a URL that is a secret is not known here.
+    let is_secret = is_placeholder(&call.url);
+    if !call.is_program && protocol(&call.url).starts_with("http") {
+        if !is_secret {
+            fields.keep(key, judge_http(&call, item))?;
+        }
+        call.body = fields.read("body", |item| sent(item, names));
+    }
+    call.value = fields.read("value", paths).unwrap_or_default();
+    Some(call)
+}
+
+/// Reads a request of a function.
+pub(super) fn step(fields: &mut Fields, base: Call, names: &[&str]) -> Option<Call> {
+    let call = query(fields, base, names);
+    let (absent, mismatch) = (fields.read("absent", code), fields.read("mismatch", code));
+    let (keep, condition) = (kept(fields), condition(fields, names));
+    Some(Call { keep, condition, absent, mismatch, ..call? })
+}
+
+/// Reads `is` or `at_least`.
+pub(super) fn condition(fields: &mut Fields, names: &[&str]) -> Option<Condition> {
+    let compared = |item: &Item| match value::value(item, i64::MAX)? {
+        wrack_history::Value::Text(text) => judge_names(&text, item, names).map(|()| text.into()),
+        value => Ok(serde_json::to_string(&value).expect("a value is plain data")),
+    };
+    let is = fields.read("is", compared).map(Condition::Is);
+    let at_least = fields.read("at_least", compared).map(Condition::AtLeast);
+    if is.is_some() && at_least.is_some() {
+        fields.one_of(&["is", "at_least"]);
+    }
+    is.or(at_least)
+}
+
+fn kept(fields: &mut Fields) -> BTreeMap<String, String> {
+    let mut section = fields.section("keep");
+    let mut kept = BTreeMap::new();
+    for (name, span, item) in section.entries() {
+        section.keep(name, super::judge_new_name(name, span, &[]));
+        let path = section.keep(name, value::text(item));
+        kept.extend(path.map(|path| (name.to_owned(), path.to_owned())));
+    }
+    kept
+}
+
+/// A text that is sent. Braces around a known name in another spelling would be sent as they are.
+fn sent(item: &Item, names: &[&str]) -> Result<String, Mistake> {
+    let text = filled(item, names)?;
+    let insides = text.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
+    for inside in insides {
+        let name = inside.trim().to_ascii_lowercase().replace('-', "_");
+        if name != inside && names.contains(&name.as_str()) {
+            let title = format!("unknown placeholder `{{{inside}}}`");
+            let mistake = Mistake::new(item.span(), title, "no such placeholder");
+            return Err(mistake.help(format!("did you mean `{{{name}}}`?")));
+        }
+    }
+    Ok(text)
+}
+
+fn judge_http(call: &Call, item: &Item) -> Result<(), Mistake> {
+    let (method, path) = call.request.split_once(' ').unwrap_or_default();
+    let is_method = !method.is_empty() && method.chars().all(|c| c.is_ascii_uppercase());
+    if !is_method || path.contains(' ') {
+        let mistake = Mistake::new(item.span(), "not a request", "expected a method and a path");
+        return Err(mistake.help("such as \"GET /kv/{key}\""));
+    }
+    match call.url.is_empty() || path.starts_with(['/', '{']) {
+        true => Ok(()),
+        false => Err(Mistake::new(item.span(), "a path begins with `/`", "follows the `url`")),
+    }
+}
+
+/// A URL with a protocol that clients can use.
+fn url(item: &Item, names: &[&str]) -> Result<String, Mistake> {
+    let url = filled(item, names)?;
+    let protocol = protocol(&url);
+    match PROTOCOLS.contains(&protocol) {
+        true => Ok(url),
+        false => Err(unknown("protocol", protocol, item.span(), &PROTOCOLS)),
+    }
+}
+
+/// One path, or the two paths of pairs. The empty path leads to the whole response.
+fn paths(item: &Item) -> Result<Vec<String>, Mistake> {
+    let path = |item: &Item| value::text(item).map(|path| path.trim().to_owned());
+    match item.get_ref().as_array() {
+        None => Ok(vec![path(item)?]),
+        Some(items) if items.len() == 2 => items.iter().map(path).collect(),
+        Some(_) => Err(Mistake::new(item.span(), "expected one path or two", "pairs have two")),
+    }
+}
+
+/// The status of an HTTP response, or the error code of a database.
+fn code(item: &Item) -> Result<SmolStr, Mistake> {
+    match item.get_ref().as_str() {
+        Some(code) => Ok(code.into()),
+        None => Ok(value::whole(item, 100, 599)?.to_string().into()),
+    }
+}
+
+pub(super) fn codes(item: &Item) -> Result<Vec<SmolStr>, Mistake> {
+    let items = item.get_ref().as_array();
+    let items = items.ok_or_else(|| value::mismatch(item, "a list of statuses or error codes"))?;
+    items.iter().map(code).collect()
+}

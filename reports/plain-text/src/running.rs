@@ -1,0 +1,52 @@
+//! What Wrack has observed of a running system: who answered, which isolation levels hold, and notes.
+
+use std::collections::BTreeMap;
+
+use wrack_history::Run;
+use wrack_history::fact::Observed;
+
+use crate::text;
+
+fn observed(run: &Run) -> impl Iterator<Item = (u16, Observed)> {
+    run.facts.iter().filter_map(|record| Some((record.node, Observed::of(&record.fact)?)))
+}
+
+/// For each member, how many operations of each function it answered with ok; then the notes about the run.
+pub fn answers(run: &Run) -> Vec<String> {
+    let (mut members, mut notes) = (BTreeMap::<u16, Vec<String>>::new(), Vec::new());
+    for (member, observed) in observed(run) {
+        match observed {
+            Observed::Results { function, count } => {
+                members
+                    .entry(member)
+                    .or_default()
+                    .push(format!("{} {function}", text::count(count)));
+            }
+            Observed::Note(note) => notes.push(note.to_string()),
+            Observed::Answer { .. } | Observed::Level { .. } => {}
+        }
+    }
+    let line = |(member, counts): (u16, Vec<String>)| {
+        format!("{}: {}", text::node(run, member), counts.join(", "))
+    };
+    members.into_iter().map(line).chain(notes).collect()
+}
+
+/// The isolation levels from weak to strong, each with whether it holds.
+pub fn levels(run: &Run) -> Vec<String> {
+    let line = |(_, observed)| match observed {
+        Observed::Level { name, holds } => Some(level(&name, holds)),
+        _ => None,
+    };
+    observed(run).filter_map(line).collect()
+}
+
+/// A line of a table of isolation levels.
+pub fn level(name: &str, holds: Option<bool>) -> String {
+    let word = match holds {
+        Some(true) => "holds",
+        Some(false) => "broken",
+        None => "unknown",
+    };
+    format!("{name:<34} {word}")
+}
