@@ -19,12 +19,14 @@ needs python3 python3
 python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv)
 needs shellcheck shellcheck
 needs npm npm
+needs openssl /usr/bin/openssl
 needs chromium chromium chromium-browser google-chrome
 # Members of systems run as another user, who has another PATH.
 needs etcd-server /usr/bin/etcd
 needs redis-server /usr/bin/redis-server
 needs redis-sentinel /usr/bin/redis-sentinel
 needs postgresql /usr/lib/postgresql/*/bin/initdb
+needs mariadb-server-core /usr/sbin/mariadbd
 [ "${#missing[@]}" -gt 0 ] || exit 0
 
 apt=(env DEBIAN_FRONTEND=noninteractive apt-get -qq)

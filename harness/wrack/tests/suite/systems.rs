@@ -3,7 +3,9 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::disallowed_methods, reason = "time is real here")]
 
+mod described;
 mod needs;
+mod workloads;
 
 use std::io::ErrorKind;
 use std::os::unix::fs::{MetadataExt, chown};
@@ -66,6 +68,9 @@ fn page() -> String {
     fs::read_to_string(root().join("docs/test-a-running-system.md")).unwrap()
 }
 
+/// Makes the scenario of the page one of a design, which the system then replaces.
+const DESIGN: &str = "\n[design]\nname = \"raft\"\n";
+
 /// Faults that the service survives.
 const MORE_FAULTS: &str = r#"
 [[fault]]
@@ -119,9 +124,7 @@ fn check_result(folder: &Path) {
     let log = fs::read_to_string(result.join("members/n2.log")).unwrap();
     assert!(log.contains(" s  a member cannot be reached\n"), "{log}");
     let report = fs::read_to_string(result.join("report.html")).unwrap();
-    for expected in
-        ["Logs of the members", "a member cannot be reached", "Left out of the scenario"]
-    {
+    for expected in ["Logs of the members", "a member cannot be reached", "Answers"] {
         assert!(report.contains(expected), "{expected}");
     }
     let replay = || run(program(folder, false), &["replay", "wrack-out/cut-off/reference/0"]);
@@ -233,7 +236,7 @@ fn cut_leader_off(system: &str, options: &[&str]) -> Ran {
         .replace(r#""n2""#, r#"{ role = "leader" }"#)
         .replace(r#"quiet = "1s""#, r#"quiet = "3s""#);
     let folder = tempfile::tempdir().unwrap();
-    let scenario = scenario + "\n[minimum]\nopen_in_fault = 1\n";
+    let scenario = scenario + DESIGN + "\n[minimum]\nopen_in_fault = 1\n";
     fs::write(folder.path().join("cut-off.toml"), scenario).unwrap();
     let words = [&["run", "./cut-off.toml", "--system", system], options].concat();
     run(program(folder.path(), true), &words)
@@ -303,7 +306,7 @@ scenario = "short.toml"
     let page = fs::read_to_string(root().join("docs/test-a-running-system.md")).unwrap();
     let scenario =
         block(&page, "`cut-off.toml`:").replace("\"3s\"", "\"1s\"").replace("\"5s\"", "\"2s\"");
-    fs::write(path.join("short.toml"), scenario).unwrap();
+    fs::write(path.join("short.toml"), scenario + DESIGN).unwrap();
     fs::write(path.join("day.toml"), DAY).unwrap();
     let expected: [(&[&str], &[&str]); 3] = [
         (&["matrix", "./short.toml", "--seeds", "0..1"], &["raft (sim)", "shop (external)"]),

@@ -10,6 +10,8 @@ use crate::program::Ran;
 pub enum Need {
     Namespaces,
     Etcd,
+    MariaDb,
+    OpenSsl,
     PostgreSql,
     Redis,
     Sentinel,
@@ -22,6 +24,8 @@ impl Need {
         let (is_there, package) = match self {
             Self::Namespaces => return refusal_of_namespaces(),
             Self::Etcd => (is_there("/usr/bin/etcd"), "etcd-server"),
+            Self::MariaDb => (is_there("/usr/sbin/mariadbd"), "mariadb-server-core"),
+            Self::OpenSsl => (is_there("/usr/bin/openssl"), "openssl"),
             Self::Redis => (is_there("/usr/bin/redis-server"), "redis-server"),
             Self::Sentinel => (is_there("/usr/bin/redis-sentinel"), "redis-sentinel"),
             Self::PostgreSql => {

@@ -1,0 +1,96 @@
+//! Each workload against a correct and a broken system, with the guarantees that Wrack chooses for it.
+
+use super::described::{CHANGE, Case, decided, together};
+use super::needs::{Need, lacks};
+use super::{program, run};
+
+#[test]
+fn each_workload_tells_a_correct_service_from_one_that_forgets_changes() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let read = |function: &str, path: &str, value: &str| {
+        format!("{function} = {{ request = 'GET /{path}', value = '{value}', absent = 404 }}")
+    };
+    let both = |change: &str, read: String| format!("{change} = {CHANGE}\n{read}");
+    let txn = r#"txn = { request = "POST /txn/", body = '{"value": {value}}', value = "value" }"#;
+    let cases = [
+        ("register", both("write", read("read", "last/{key}", "value")), "LIN"),
+        ("append-set", both("add", read("read", "all/{key}", "items.*.value")), "LOST"),
+        ("counter", both("increment", read("read", "sum/{key}", "value")), "LIN"),
+        ("log", both("append", read("poll", "page/{key}?{offset}", "value")), "LOG"),
+        ("queue", both("publish", read("receive", "next/{key}", "value")), "QUEUE"),
+        ("unique-ids", read("generate", "id/{key}", "value"), "UNIQ"),
+        ("transactions-registers", txn.to_owned(), "SER"),
+    ];
+    together(&cases, |(workload, client, code)| {
+        let more = if *workload == "queue" {
+            "redelivery = '200ms'\n[[guarantee]]\ncode = 'QUEUE'\ndelivery = 'exactly-once'\norder = 'key'"
+        } else {
+            ""
+        };
+        let case = |mode| Case { mode, workload, client, more, ..Case::default() };
+        case("correct").run().expect(0, &["valid: 1 seed"]);
+        case("broken").run().expect(1, &[&format!("  {code:<8}invalid")]);
+    });
+}
+
+#[test]
+fn the_bound_of_a_stale_replica_is_judged() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let cases = [("STALE", "200ms", 1), ("STALE", "5s", 0), ("DELTA", "200ms", 1), ("RYW", "", 1)];
+    together(&cases, |(code, bound, exit)| {
+        let bound = if bound.is_empty() { String::new() } else { format!("bound = '{bound}'") };
+        let more = &format!("[[guarantee]]\ncode = '{code}'\n{bound}");
+        let verdict = if *exit == 0 { "valid" } else { "invalid" };
+        let ran = Case { mode: "stale", more, ..Case::default() }.run();
+        ran.expect(*exit, &[&format!("  {code:<8}{verdict}")]);
+    });
+}
+
+/// Runs systems that come with Wrack in their scenarios, as an ordinary user. Each must show its text.
+fn check_built_in(cases: &[(&str, &str, &str)]) {
+    together(cases, |(scenario, system, expected)| {
+        let folder = tempfile::tempdir().unwrap();
+        let scenario = format!("systems/{scenario}");
+        let words = ["run", &scenario, "--system", system, "--out", "two words"];
+        let ran = decided(|| run(program(folder.path(), true), &words));
+        assert!(ran.code == 0 && ran.out.contains(expected), "{system}\n{}\n{}", ran.out, ran.err);
+    });
+}
+
+#[test]
+fn the_planted_bugs_of_the_shop_are_found() {
+    if !lacks(&[Need::Namespaces]) {
+        check_built_in(&[
+            ("charges", "shop-charges", "changes were sent again with the same id"),
+            ("charges", "shop-double-charge", "INVALID, as expected (reference → SUM)"),
+            ("orders", "shop-orders", "OVER    valid"),
+            ("orders", "shop-oversell", "INVALID, as expected (reference → OVER)"),
+            ("transfers", "shop-transfers", "CONS    valid"),
+            ("transfers", "shop-overdraft", "INVALID, as expected (reference → CONS)"),
+        ]);
+    }
+}
+
+#[test]
+fn databases_keep_their_isolation_level_and_no_higher_one() {
+    let broken = "\n  serializable                       broken";
+    if !lacks(&[Need::Namespaces, Need::PostgreSql, Need::MariaDb]) {
+        check_built_in(&[
+            ("lists", "postgresql-serializable", "SER     valid"),
+            ("lists", "postgresql-read-committed", broken),
+            ("lists", "mariadb-serializable", "SER     valid"),
+            ("lists", "mariadb-read-committed", broken),
+        ]);
+    }
+}
+
+#[test]
+fn redis_streams_deliver_each_message() {
+    if !lacks(&[Need::Namespaces, Need::Redis]) {
+        check_built_in(&[("queue", "redis-streams", "QUEUE   valid")]);
+    }
+}
