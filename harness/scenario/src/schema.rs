@@ -29,7 +29,8 @@ pub fn schema(catalogue: &Catalogue) -> Value {
     }
     let required = root["required"].as_array_mut().expect("the title is required");
     required.push(json!("workload"));
-    root["oneOf"] = json!([{ "required": ["design"] }, { "required": ["system"] }]);
+    // Without both, the command line names the system.
+    root["not"] = json!({ "required": ["design", "system"] });
     root["allOf"] = variants;
     fill_in_names(&mut root["$defs"], catalogue);
     root
