@@ -30,12 +30,15 @@ pub fn guards(history: &History) -> Guards {
     for operation in &history.operations {
         guards.ok += u64::from(operation.is_ok());
         let (observed, changed) = (is_ok_observation(operation), may_have_changed(operation));
+        // Whether an order or a transfer is accepted depends on the data, as the result of a read does.
+        let decides =
+            operation.is_ok() && matches!(operation.function.as_str(), "buy" | "transfer");
         if !observed && !changed {
             continue;
         }
         let key = keys.entry(operation.key.as_str()).or_default();
-        if observed {
-            guards.reads_ok += 1;
+        guards.reads_ok += u64::from(observed);
+        if observed || decides {
             let (from, to) = (operation.invoke.index, operation.complete.index);
             key.reads.push(Observation { from, to, changed });
         }
@@ -134,6 +137,12 @@ mod tests {
         assert_eq!(open.between(31_000_000, 39_000_000), 1);
         assert_eq!(open.between(20_000_000, 26_000_000), 5);
         assert_eq!(open.between(0, 9_000_000), 0);
+    }
+
+    #[test]
+    fn orders_that_compete_are_pairs_without_a_read() {
+        let history = history("p1 buy a 1 10..20 true\n p2 buy a 1 15..30 true");
+        assert_eq!(guards(&history), Guards { ok: 2, reads_ok: 0, overlapping_pairs: 2 });
     }
 
     #[test]
