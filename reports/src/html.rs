@@ -1,5 +1,6 @@
 //! HTML pages. A page is a frame with a list of panels; each panel has its own file.
 
+mod about;
 mod anomalies;
 mod banner;
 mod baseline;
@@ -20,6 +21,7 @@ pub(crate) mod mark;
 pub(crate) mod notes;
 mod operations;
 mod origin;
+mod overview;
 pub(crate) mod panel;
 mod promises;
 mod running;
@@ -49,6 +51,8 @@ pub(crate) fn group(run: &Run, baseline: Option<&Run>, prefix: &str) -> Group {
     let context = RunContext::of(run, prefix);
     let panels = [
         Some(banner::panel(&context)),
+        overview::panel(&context),
+        Some(about::panel(&context)),
         Some(impact::panel(&context)),
         Some(anomalies::panel(&context)),
         causes::panel(&context),

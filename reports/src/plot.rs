@@ -38,7 +38,8 @@ use time::{LEFT, RIGHT, TimeAxis};
 const FINE: u32 = 2;
 /// Height of the labels below a plot.
 const FOOT: u32 = 26;
-const HEIGHT: u32 = 240;
+/// The usual height of a plot.
+pub(crate) const HEIGHT: u32 = 240;
 /// Space above the highest value.
 const HEAD: u32 = 10;
 
@@ -96,6 +97,8 @@ pub(crate) struct Canvas<'a> {
     pub(crate) bands: &'a [Band],
     /// Before every id.
     pub(crate) prefix: &'a str,
+    /// Of a plot with its labels.
+    pub(crate) height: u32,
 }
 
 impl Canvas<'_> {
@@ -114,22 +117,26 @@ fn draw(
     value_axis: &ValueAxis<'_>,
     paint: impl FnOnce(&mut Plane<'_, '_>),
 ) -> String {
-    let end = canvas.axis.end_ns;
-    let still = layer(end, value_axis, |plane| draw_axes(plane, value_axis));
-    let moving = layer(end, value_axis, |plane| {
+    let (end, height) = (canvas.axis.end_ns, canvas.height);
+    let still = layer((end, height), value_axis, |plane| draw_axes(plane, value_axis));
+    let moving = layer((end, height), value_axis, |plane| {
         draw_bands(plane, canvas, value_axis);
         paint(plane);
     });
     let ticks = rows::ticks(canvas.axis);
-    let drawing = Drawing { name, still, moving, ticks, over_time: true };
+    let drawing = Drawing { name, still, moving, ticks, height, over_time: true };
     drawing.render().expect(NEVER_FAILS)
 }
 
 /// One drawing of plotters.
-fn layer(end: u64, value_axis: &ValueAxis<'_>, paint: impl FnOnce(&mut Plane<'_, '_>)) -> String {
+fn layer(
+    (end, height): (u64, u32),
+    value_axis: &ValueAxis<'_>,
+    paint: impl FnOnce(&mut Plane<'_, '_>),
+) -> String {
     let mut svg = String::new();
     {
-        let area = Svg(&mut svg).into_drawing_area();
+        let area = Svg { text: &mut svg, height }.into_drawing_area();
         paint(&mut plane(&area, end, value_axis));
     }
     svg

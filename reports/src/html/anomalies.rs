@@ -1,5 +1,7 @@
 //! Anomalies: each as text, on a timeline, and as a table of its operations.
 
+use std::collections::BTreeSet;
+
 use askama::Template;
 use wrack_history::picture::{Step, StepKind};
 use wrack_history::verdict::Counterexample;
@@ -12,7 +14,7 @@ use crate::{cycle, summary, text, timeline};
 
 /// Maximum number of anomalies with their operations.
 const DRAWN_MAX: usize = 10;
-/// This many of them are expanded when the page opens.
+/// The first anomaly of each guarantee is expanded when the page opens, up to this number.
 const OPEN_MAX: usize = 3;
 /// Maximum number of further anomalies, which are listed as text.
 const TOLD_MAX: usize = 100;
@@ -70,11 +72,14 @@ struct Row<'a> {
 pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
     let run = context.run;
     let count = run.anomalies().count();
-    let ordered = summary::anomalies(run);
+    let mut codes = BTreeSet::new();
+    let (firsts, others): (Vec<_>, Vec<_>) =
+        summary::anomalies(run).into_iter().partition(|anomaly| codes.insert(&anomaly.code));
+    let (open_max, ordered) = (firsts.len().min(OPEN_MAX), [firsts, others].concat());
     let drawn = ordered.iter().take(DRAWN_MAX).enumerate();
     let described = ordered.iter().skip(DRAWN_MAX).take(TOLD_MAX);
     let body = Anomalies {
-        open_max: OPEN_MAX,
+        open_max,
         drawn: drawn.map(|(position, anomaly)| draw(context, position + 1, anomaly)).collect(),
         described: described
             .map(|anomaly| (anomaly.code.as_str(), text::full_sentence(&anomaly.explanation)))

@@ -8,7 +8,7 @@ use crate::blast::Blast;
 use crate::plot::band::{Band, bands};
 use crate::plot::bins::Bins;
 use crate::plot::time::TimeAxis;
-use crate::plot::{Canvas, Chart};
+use crate::plot::{Canvas, Chart, HEIGHT};
 
 /// A run with its time axis, faults and measurements.
 pub(crate) struct RunContext<'a> {
@@ -64,6 +64,6 @@ impl<'a> RunContext<'a> {
 
     /// What all charts of this run share.
     pub(crate) fn canvas(&self) -> Canvas<'_> {
-        Canvas { axis: &self.axis, bands: &self.bands, prefix: &self.prefix }
+        Canvas { axis: &self.axis, bands: &self.bands, prefix: &self.prefix, height: HEIGHT }
     }
 }

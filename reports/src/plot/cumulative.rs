@@ -49,12 +49,13 @@ pub(crate) fn chart(id: String, of: &str, distribution: &Distribution) -> Option
     path.push((end, 1_000));
     let drawing = Drawing {
         name: &Name { id: &id, title: &title, description: &caption },
-        still: layer(end, &value_axis, |plane| draw_axes(plane, &value_axis)),
-        moving: layer(end, &value_axis, |plane| {
+        still: layer((end, super::HEIGHT), &value_axis, |plane| draw_axes(plane, &value_axis)),
+        moving: layer((end, super::HEIGHT), &value_axis, |plane| {
             let style = color("l1").stroke_width(2 * FINE);
             plane.draw_series([PathElement::new(path, style)]).expect(NEVER_FAILS);
         }),
         ticks: ticks(low, high, unit),
+        height: super::HEIGHT,
         over_time: false,
     };
     let svg = drawing.render().expect(NEVER_FAILS);

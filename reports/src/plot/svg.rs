@@ -11,9 +11,9 @@ use plotters_backend::{
     BackendColor, BackendCoord, BackendStyle, BackendTextStyle, DrawingErrorKind,
 };
 
+use super::FINE;
 use super::rows::{Tick, px};
 use super::time::WIDTH;
-use super::{FINE, HEIGHT};
 
 const CLASSES: [&str; 19] = [
     "text", "axis", "grid", "fault", "quiet", "p50", "p95", "p99", "max", "ok", "fail", "info",
@@ -26,7 +26,10 @@ pub(super) fn color(class: &str) -> RGBColor {
     RGBColor(0, 0, index as u8)
 }
 
-pub(super) struct Svg<'a>(pub(super) &'a mut String);
+pub(super) struct Svg<'a> {
+    pub(super) text: &'a mut String,
+    pub(super) height: u32,
+}
 
 type Drawn = Result<(), DrawingErrorKind<fmt::Error>>;
 
@@ -34,8 +37,8 @@ impl Svg<'_> {
     /// Adds an element, unless it is transparent.
     fn add(&mut self, color: BackendColor, element: impl FnOnce(&str) -> String) -> Drawn {
         if color.alpha > 0.0 {
-            self.0.push_str(&element(CLASSES[usize::from(color.rgb.2)]));
-            self.0.push('\n');
+            self.text.push_str(&element(CLASSES[usize::from(color.rgb.2)]));
+            self.text.push('\n');
         }
         Ok(())
     }
@@ -49,7 +52,7 @@ impl DrawingBackend for Svg<'_> {
     type ErrorType = fmt::Error;
 
     fn get_size(&self) -> (u32, u32) {
-        (WIDTH * FINE, HEIGHT * FINE)
+        (WIDTH * FINE, self.height * FINE)
     }
 
     fn ensure_prepared(&mut self) -> Drawn {
@@ -154,6 +157,7 @@ pub(super) struct Drawing<'a> {
     /// The part that scales when the page zooms.
     pub(super) moving: String,
     pub(super) ticks: Vec<Tick>,
+    pub(super) height: u32,
     /// Whether its horizontal axis is the common time axis.
     pub(super) over_time: bool,
 }

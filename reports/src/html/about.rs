@@ -1,0 +1,71 @@
+//! What was run: story, hypothesis, identity, and the command that repeats it.
+
+use askama::Template;
+use wrack_history::Run;
+
+use super::context::RunContext;
+use super::panel::{Audience, Panel};
+use crate::{summary, text};
+
+#[derive(Template)]
+#[template(path = "about.html")]
+struct About<'a> {
+    run: &'a Run,
+    story: String,
+    /// Whether the story is a list of steps, one a line.
+    has_steps: bool,
+    hypothesis: String,
+    identity: Vec<(&'static str, String)>,
+}
+
+pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
+    let run = context.run;
+    let about = About {
+        run,
+        story: text::paragraph(&run.story),
+        has_steps: has_steps(&run.story),
+        hypothesis: text::paragraph(&run.hypothesis),
+        identity: identity(run),
+    };
+    context.panel("about", "", Audience::Executive, about)
+}
+
+/// Whether a story is a generated list of steps with times: `0.200 s  client-2: read`. Other stories are
+/// prose, whose line breaks have no meaning.
+fn has_steps(story: &str) -> bool {
+    let at = story.split_once("  ").and_then(|(at, _)| at.strip_suffix(" s"));
+    at.is_some_and(|at| at.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.'))
+}
+
+fn engine(run: &Run) -> String {
+    let name = text::label(&run.engine);
+    match run.not_deterministic {
+        true => format!("{name}, not deterministic: the same seed may give a different run"),
+        false => name,
+    }
+}
+
+fn identity(run: &Run) -> Vec<(&'static str, String)> {
+    let clients = u64::from(run.clients);
+    let servers = (run.nodes.len() as u64).saturating_sub(clients);
+    let mut identity = vec![
+        ("Design", text::label(&run.design)),
+        ("Variant", text::label(&run.variant)),
+        ("Seed", run.whole_seed().to_string()),
+        ("Engine", engine(run)),
+    ];
+    if !run.nodes.is_empty() {
+        let (asking, readers) = summary::clients(run);
+        let mut cluster =
+            vec![text::counted(servers, "nodes"), text::counted(u64::from(asking), "clients")];
+        cluster.extend((readers > 0).then(|| text::counted(u64::from(readers), "final readers")));
+        identity.push(("Cluster", cluster.join(", ")));
+    }
+    if run.messages > 0 {
+        identity.push(("Messages", text::count(run.messages)));
+    }
+    if run.phases.end_ns > 0 {
+        identity.push(("Duration", text::moment(run.phases.end_ns)));
+    }
+    identity
+}
