@@ -22,7 +22,7 @@ day=scenarios/gamedays/leaders-go-away.toml
 "$wrack" run "$raft" --out "$folder/run" >/dev/null
 "$wrack" run "$raft" --variant stale_local_read --out "$folder/run" >/dev/null
 results=$folder/run/raft/leader-isolated
-"$wrack" report "$results/stale_local_read/0" --baseline "$results/reference/0" --out "$folder/stale-local-read.html" >/dev/null
+"$wrack" report "$results/stale_local_read/0" --compare "$results/reference/0" --out "$folder/stale-local-read.html" >/dev/null
 "$wrack" sweep "$raft" --variant stale_local_read --seeds 0..20 --out "$folder/sweep" >/dev/null
 cp "$folder/sweep/report.html" "$folder/sweep.html"
 for page in brief run postmortem; do

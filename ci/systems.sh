@@ -34,7 +34,7 @@ check() {
     cat "$1.err" "$1.out"
     [ "$code" = "$2" ] && grep -q "^$3" "$1.out" || { echo "$1: expected exit code $2 and \"$3\"" && exit 1; }
 }
-"${as_user[@]}" ./wrack new shop --system
+"${as_user[@]}" ./wrack new shop --service
 check etcd 0 valid &
 etcd=$!
 failed=0

@@ -2,6 +2,7 @@
 
 mod level;
 mod maelstrom;
+mod overview;
 
 use std::num::NonZeroUsize;
 use std::ops::Range;
@@ -21,7 +22,7 @@ pub use maelstrom::{Concurrency, LatencyDist, Maelstrom, MaelstromTest, Nemesis,
 
 /// Tests whether distributed systems keep their consistency guarantees under faults.
 #[derive(Debug, Parser)]
-#[command(name = "wrack", version, propagate_version = true)]
+#[command(name = "wrack", version, propagate_version = true, help_template = overview::TEMPLATE)]
 pub struct Cli {
     #[command(subcommand)]
     pub command: Command,
@@ -95,10 +96,9 @@ pub enum Command {
     Scoreboard(Scoreboard),
     /// Run reference designs with other clients, loads and networks than in their scenarios
     ///
-    /// Each scenario with a `[swarm]` runs unchanged, and then with short client timeouts, delayed duplicates of
-    /// requests, a single attempt, a single attempt without an idempotency key, ten times the rate, a single key, and
-    /// long-tailed latencies of links and disks. Any anomaly is a bug of the design; the command writes a scenario
-    /// that reproduces it. A setting also fails if most of its runs are inconclusive.
+    /// Each scenario with a `[swarm]` runs unchanged, then with one setting changed, such as short timeouts, late
+    /// duplicates or long-tailed latencies, and then with all settings drawn. Any anomaly is a bug of the design; the
+    /// command writes a scenario that reproduces it. A setting also fails if most of its runs are inconclusive.
     References(References),
     /// Explain a design, variant, fault, guarantee, metric, workload or scenario, or the exit codes
     Explain {
@@ -139,7 +139,7 @@ pub enum Command {
         /// Folder of the result
         result: PathBuf,
         /// Folder of another result to compare with
-        #[arg(long, value_name = "RESULT")]
+        #[arg(long = "compare", alias = "baseline", value_name = "RESULT")]
         baseline: Option<PathBuf>,
         /// Output file; by default beside the result
         #[arg(long)]
@@ -198,6 +198,8 @@ pub struct GamedayRun {
     pub on: On,
     #[command(flatten)]
     pub running: Running,
+    #[command(flatten)]
+    pub jobs: Jobs,
     /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
@@ -252,6 +254,8 @@ pub struct Run {
     /// Start the running system, show how each function is sent and its answer is read, and end
     #[arg(long, conflicts_with_all = ["seeds", "repeat", "format"])]
     pub rehearse: bool,
+    #[command(flatten)]
+    pub jobs: Jobs,
     /// Output folder
     #[arg(long, value_name = "DIR", default_value = "wrack-out")]
     pub out: PathBuf,
@@ -316,10 +320,10 @@ pub struct New {
     #[arg(long, conflicts_with = "from")]
     pub gameday: bool,
     /// Create the description of a running system instead, and a small HTTP service that it starts
-    #[arg(long, conflicts_with_all = ["from", "gameday"])]
+    #[arg(long = "service", alias = "system", conflicts_with_all = ["from", "gameday"])]
     pub system: bool,
     /// Scenario or game day to copy: a file or a name such as raft/leader-isolated
-    #[arg(long, value_name = SCENARIO)]
+    #[arg(long = "copy", alias = "from", value_name = SCENARIO)]
     pub from: Option<PathBuf>,
 }
 
@@ -503,9 +507,8 @@ pub struct Sweep {
     /// Variant to run, or `all`
     #[arg(long, value_name = "NAME", default_value = "reference")]
     pub variant: String,
-    /// Number of parallel runs; by default one per core
-    #[arg(long, value_name = "N")]
-    pub jobs: Option<NonZeroUsize>,
+    #[command(flatten)]
+    pub jobs: Jobs,
     /// Run only every N-th seed, starting with the I-th
     #[arg(long, value_name = "I/N", value_parser = shard)]
     pub shard: Option<(u64, u64)>,
@@ -515,12 +518,11 @@ pub struct Sweep {
     /// Continue the sweep in the output folder
     #[arg(long)]
     pub resume: bool,
-    /// Prefer seeds that are likely to reach rare situations
+    /// Continue earlier runs from states that few runs reached
     ///
-    /// Every scenario needs a `[swarm]`. The first 64 seeds run in order. Afterwards, half of the runs use seeds that
-    /// draw the same faults and settings as earlier runs that came close to a bound or reached a rare situation. A
-    /// quarter are variations of such runs: seeds that are equal modulo 1,048,576 draw the same kinds of faults,
-    /// settings and mix, and share three of four faults. The share of failing seeds is not representative.
+    /// Every scenario needs a `[swarm]`. Half of the runs are new seeds. The others repeat an earlier run up to a rare
+    /// state, and continue with other random draws and new faults; their seeds have the form 17@1.5s:903. The share of
+    /// failing runs is not representative.
     #[arg(long)]
     pub guided: bool,
     /// End a run at its first linearizability anomaly, where the scenario expects one
@@ -560,9 +562,8 @@ pub struct Matrix {
     /// Largest number of seeds to try until a broken variant shows its anomaly
     #[arg(long, value_name = "N", default_value_t = 20)]
     pub seeds_max: u64,
-    /// Number of parallel runs; by default one per core
-    #[arg(long, value_name = "N")]
-    pub jobs: Option<NonZeroUsize>,
+    #[command(flatten)]
+    pub jobs: Jobs,
     /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: TableFormat,
@@ -590,9 +591,8 @@ pub struct Gate {
     /// Range of seeds, without B; by default from the policy
     #[arg(long, value_name = "A..B", value_parser = seeds)]
     pub seeds: Option<Range<u64>>,
-    /// Number of parallel runs; by default one per core
-    #[arg(long, value_name = "N")]
-    pub jobs: Option<NonZeroUsize>,
+    #[command(flatten)]
+    pub jobs: Jobs,
     #[command(flatten)]
     pub running: Running,
     /// Fail if a running system misses an objective or is slower than its baseline
@@ -636,6 +636,8 @@ pub struct Replay {
     /// same anomaly jumps at the event that made the difference. The report of the result then shows the curve.
     #[arg(long, conflicts_with_all = ["until", "entity", "trace"])]
     pub causes: bool,
+    #[command(flatten)]
+    pub jobs: Jobs,
     /// Use the current scenario file instead of the copy in the result
     #[arg(long)]
     pub force: bool,
@@ -673,9 +675,8 @@ pub struct Shrink {
     /// Largest number of runs; makes the output reproducible on every machine
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub max_runs: Option<u64>,
-    /// Number of parallel runs; by default one per core
-    #[arg(long, value_name = "N")]
-    pub jobs: Option<NonZeroUsize>,
+    #[command(flatten)]
+    pub jobs: Jobs,
     /// Use the current scenario file instead of the copy in the result
     #[arg(long)]
     pub force: bool,
@@ -711,6 +712,8 @@ pub struct Scoreboard {
     /// Processor time after which a search gives up, with `--unaided`
     #[arg(long, value_name = "TIME", default_value = "20s", requires = "unaided", value_parser = time)]
     pub time_limit: Duration,
+    #[command(flatten)]
+    pub jobs: Jobs,
     /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: TableFormat,
@@ -729,9 +732,8 @@ pub struct References {
     /// Output folder for scenarios that reproduce an anomaly
     #[arg(long, value_name = "DIR", default_value = "wrack-out/references")]
     pub out: PathBuf,
-    /// Number of parallel runs; by default one per core
-    #[arg(long, value_name = "N")]
-    pub jobs: Option<NonZeroUsize>,
+    #[command(flatten)]
+    pub jobs: Jobs,
     /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
@@ -757,6 +759,8 @@ pub struct VerifyDeterminism {
     pub seed: Option<Seed>,
     #[command(flatten)]
     pub on: On,
+    #[command(flatten)]
+    pub jobs: Jobs,
     /// Print digests instead of comparing them, as the second process does; this seed is the default
     #[arg(long, hide = true, value_name = "N", value_parser = seed)]
     pub print: Option<u64>,
@@ -831,6 +835,14 @@ pub enum Format {
     Human,
     /// One JSON document
     Json,
+}
+
+/// How many seeds run at the same time.
+#[derive(Clone, Copy, Debug, Default, Args)]
+pub struct Jobs {
+    /// Number of parallel runs; by default one per core
+    #[arg(long = "jobs", id = "jobs", value_name = "N")]
+    pub count: Option<NonZeroUsize>,
 }
 
 /// The engine of a run.

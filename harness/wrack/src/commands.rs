@@ -30,7 +30,6 @@ mod sweep;
 mod system;
 mod watch;
 
-use std::num::NonZeroUsize;
 use std::time::Instant;
 
 use clap::error::{ContextKind, ContextValue};
@@ -41,7 +40,7 @@ use wrack_runner::catalogue::mistakes;
 use wrack_runner::parallel;
 
 use crate::Catalogue;
-use crate::cli::{self, Cli, Command};
+use crate::cli::{self, Cli, Command, Jobs};
 use crate::exit::{Exit, Failure};
 use crate::output::print;
 
@@ -169,8 +168,8 @@ fn require_deterministic(engine: &EngineInfo) -> Result<(), Failure> {
 }
 
 /// Limits the number of parallel runs. The default is one per core.
-fn limit_jobs(jobs: Option<NonZeroUsize>) -> Result<(), Failure> {
-    let limited = jobs.map_or(Ok(()), |jobs| parallel::limit(jobs.get()));
+fn limit_jobs(jobs: Jobs) -> Result<(), Failure> {
+    let limited = jobs.count.map_or(Ok(()), |jobs| parallel::limit(jobs.get()));
     limited.map_err(|error| Failure::usage(format!("--jobs: {error}")))
 }
 

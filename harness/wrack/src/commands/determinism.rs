@@ -22,6 +22,7 @@ use crate::output::print;
 
 /// Compares both processes or, with `--print` or `--trace`, acts as the second one.
 pub fn verify(designs: &Catalogue, options: &VerifyDeterminism) -> Result<Exit, Failure> {
+    super::limit_jobs(options.jobs)?;
     require_deterministic(options.on.engine)?;
     let designs = &with_engine(designs, options.on.engine)?;
     let mut scenarios = files::scenarios(&options.scenarios.paths, &designs.names())?;

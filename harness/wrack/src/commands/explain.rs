@@ -49,7 +49,7 @@ fn scenario(scenario: &Scenario) -> String {
             .expect("writing to a string");
     }
     let (program, word) = (shell::program(), shell::word(path));
-    page + &format!("\nRun it\n  {program} run {word}\nCopy it\n  {program} new --from {word}\n")
+    page + &format!("\nRun it\n  {program} run {word}\nCopy it\n  {program} new --copy {word}\n")
 }
 
 fn page(catalogue: &Names, name: &str) -> Option<String> {

@@ -32,6 +32,9 @@ pub fn gameday(designs: &Catalogue, what: &Gameday) -> Result<Exit, Failure> {
         Gameday::Brief(page) | Gameday::Postmortem(page) => page,
         Gameday::Run(run) => &run.page,
     };
+    if let Gameday::Run(run) = what {
+        super::limit_jobs(run.jobs)?;
+    }
     let once = || match what {
         Gameday::Brief(page) => brief(designs, page),
         Gameday::Run(run) => day(designs, run),
@@ -43,7 +46,7 @@ pub fn gameday(designs: &Catalogue, what: &Gameday) -> Result<Exit, Failure> {
     let playlist = source::one(&page.playlist).map_err(Failure::usage)?;
     if let Source::BuiltIn { name, .. } = playlist {
         let message = format!("--watch needs a file, and {name} is built in: copy it first");
-        return Err(Failure::usage(format!("{message} ({} new --from {name})", shell::program())));
+        return Err(Failure::usage(format!("{message} ({} new --copy {name})", shell::program())));
     }
     watch(once, || sources(designs, &playlist, page, matches!(what, Gameday::Postmortem(_))))
 }

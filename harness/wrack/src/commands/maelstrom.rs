@@ -112,6 +112,7 @@ fn run_options(options: &MaelstromTest, path: &Path) -> cli::Run {
         running: cli::Running { system: None, no_isolation: false, allow: Vec::new() },
         repeat: None,
         rehearse: false,
+        jobs: cli::Jobs::default(),
         out: options.out.clone(),
         keep: None,
         format: options.format,

@@ -21,6 +21,7 @@ use crate::results;
 
 /// Repeats the run of a result or scenario, and prints its steps.
 pub fn replay(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Failure> {
+    super::limit_jobs(options.jobs)?;
     let path = &options.path;
     let is_result = path.is_dir() || path.extension().is_some_and(|extension| extension == "json");
     if is_result {

@@ -24,6 +24,7 @@ const STORED_FAILURES_MAX: usize = 10;
 
 /// Runs the selected variants and seeds of all scenarios.
 pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
+    super::limit_jobs(options.jobs)?;
     let designs = &with_engine(designs, options.on.engine)?;
     let paths = &options.scenarios.paths;
     let placement = Placement::new(designs, &options.running, paths, &options.out)?;

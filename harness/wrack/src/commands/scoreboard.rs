@@ -20,6 +20,7 @@ use crate::output::print;
 
 /// Runs every broken variant of every scenario, and prints in how many seeds its anomaly was found.
 pub fn scoreboard(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit, Failure> {
+    super::limit_jobs(options.jobs)?;
     let designs = &with_engine(designs, options.on.engine)?;
     let catalogue = designs.names();
     if let Some(name) = options.design.as_deref().filter(|name| catalogue.design(name).is_none()) {

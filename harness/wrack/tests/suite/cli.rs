@@ -55,7 +55,7 @@ fn a_printed_command_begins_as_the_program_was_started() {
     let path = started().get_program().to_str().unwrap().to_owned();
     let output = ran(started().args(["explain", "raft/leader-isolated"]).output().unwrap()).out;
     let copy = output.lines().last().unwrap().trim();
-    assert_eq!(copy, format!("{path} new --from scenarios/raft/leader-isolated.toml"));
+    assert_eq!(copy, format!("{path} new --copy scenarios/raft/leader-isolated.toml"));
     let folder = tempfile::tempdir().unwrap();
     let scenario = short_scenario(folder.path(), "short", &[]);
     let words = ["run", scenario.to_str().unwrap(), "--out", folder.path().to_str().unwrap()];

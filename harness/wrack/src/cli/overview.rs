@@ -1,0 +1,77 @@
+//! The text of `wrack --help`: the commands in groups, which clap cannot do.
+
+pub const TEMPLATE: &str = "\
+{about-with-newline}
+{usage-heading} {usage}
+
+Start:
+  new        Create a scenario, or the description of a service
+  init       Create a Rust project that tests your own design
+  list       List designs, scenarios, systems, faults, guarantees and more
+  explain    Explain one of them
+
+Test:
+  run        Run scenarios on a design or a running system, and write a report
+  check      Check a history that another program recorded
+  sweep      Run many seeds, or search a design for unknown bugs
+  maelstrom  Test nodes that speak Maelstrom's protocol
+
+Understand a failure:
+  shrink     Reduce it to the fewest operations and faults
+  replay     Repeat it step by step
+  keep       Save it as a regression scenario
+
+Work as a team:
+  gate       Fail a CI pipeline on new problems
+  gameday    Plan, run and document a game day
+
+Stored results:   report, export, diff, merge, verify-certificate
+Editor and shell: schema, completions, man
+For maintainers:  scoreboard, references, matrix, verify-determinism, generate-history
+
+Options:
+{options}
+
+`help COMMAND` describes a command.";
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use clap::CommandFactory;
+
+    use super::TEMPLATE;
+    use crate::cli::Cli;
+
+    #[test]
+    fn the_overview_names_each_command_once() {
+        let in_line = |line: &'static str| match line.strip_prefix("  ") {
+            Some(row) => row.split(' ').take(1).collect(),
+            None => line
+                .split_once(": ")
+                .map_or(Vec::new(), |(_, all)| all.trim().split(", ").collect()),
+        };
+        let mut named: Vec<&str> = TEMPLATE.lines().flat_map(in_line).collect();
+        let cli = Cli::command();
+        let mut all: Vec<&str> = cli.get_subcommands().map(|one| one.get_name()).collect();
+        named.sort_unstable();
+        all.sort_unstable();
+        assert_eq!(named, all);
+    }
+
+    #[test]
+    fn a_flag_takes_the_same_kind_of_value_in_all_commands() {
+        let mut kinds = BTreeMap::new();
+        let cli = Cli::command();
+        let flags = cli.get_subcommands().flat_map(|one| one.get_arguments());
+        for flag in flags.filter(|flag| !flag.is_hide_set()) {
+            // The output is a file or a folder, and `matrix` takes several engines.
+            let Some(long) = flag.get_long().filter(|long| !["out", "engine"].contains(long))
+            else {
+                continue;
+            };
+            let kind = (flag.get_action().takes_values(), flag.get_value_names());
+            assert_eq!(*kinds.entry(long).or_insert(kind), kind, "--{long}");
+        }
+    }
+}
