@@ -11,6 +11,7 @@ from wire import Answer, PostgreSql, Redis, Service
 
 ADDRESS, POSTGRESQL, REDIS, WAY = sys.argv[1:]
 TIMEOUT = 0.5
+PENDING = "select k || ' ' || string_agg(v::text, ',') from outbox group by k"
 
 
 class Orders(Service):
@@ -38,10 +39,10 @@ def relay() -> None:
     postgresql, redis = PostgreSql(POSTGRESQL, TIMEOUT), Redis(REDIS, TIMEOUT)
     while True:
         try:
-            for row in postgresql("select k || ' ' || v from outbox limit 100"):
-                key, order = row.rsplit(" ", 1)
-                redis("SADD", key, order)
-                postgresql(f"delete from outbox where v = {order}")
+            for row in postgresql(PENDING):
+                key, orders = row.rsplit(" ", 1)
+                redis("SADD", key, *orders.split(","))
+                postgresql(f"delete from outbox where v in ({orders})")
             time.sleep(0.02)
         except OSError as error:
             print("the relay begins again:", error, flush=True)

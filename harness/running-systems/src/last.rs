@@ -168,7 +168,15 @@ impl Reader<'_> {
             self.next.id += u64::from(self.sessions);
             self.next.process += if is_unknown { self.sessions } else { 0 };
         }
-        answer.result()
+        // The order in which a member lists the elements of a set is no disagreement.
+        answer.result().map(|result| match result.as_list() {
+            Some(elements) if self.line.places.workload.model == "set" => {
+                let mut elements = elements.to_vec();
+                elements.sort();
+                Value::list(elements)
+            }
+            _ => result,
+        })
     }
 
     /// Reads a whole log: each poll continues behind the last one, until it brings nothing new.
