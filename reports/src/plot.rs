@@ -40,6 +40,8 @@ const FINE: u32 = 2;
 const FOOT: u32 = 26;
 /// The usual height of a plot.
 pub(crate) const HEIGHT: u32 = 240;
+/// The least distance between two labels of values.
+const LABEL_HEIGHT: usize = 16;
 /// Space above the highest value.
 const HEAD: u32 = 10;
 
@@ -147,6 +149,9 @@ fn plane<'a, 'b>(
     end: u64,
     value_axis: &ValueAxis<'_>,
 ) -> Plane<'a, 'b> {
+    let room = area.dim_in_pixel().1 / FINE - HEAD - FOOT;
+    let step = (value_axis.ticks.len() * LABEL_HEIGHT).div_ceil(room as usize).max(1);
+    let ticks = value_axis.ticks.iter().copied().step_by(step).collect();
     ChartBuilder::on(area)
         .margin_top(HEAD * FINE)
         .margin_right(RIGHT * FINE)
@@ -154,7 +159,7 @@ fn plane<'a, 'b>(
         .set_label_area_size(LabelAreaPosition::Bottom, FOOT * FINE)
         .build_cartesian_2d(
             (0..end).with_key_points(Vec::new()),
-            (value_axis.from..value_axis.to).with_key_points(value_axis.ticks.clone()),
+            (value_axis.from..value_axis.to).with_key_points(ticks),
         )
         .expect(NEVER_FAILS)
 }
