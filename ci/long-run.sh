@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Runs the reference variant of all scenarios over many seeds, none of which may show an anomaly. It is not part
 # of CI, because 10,000 seeds take hours on one core. An interrupted run continues when the script runs again.
-# Results of past runs: models/designs/LONG-RUNS.md
 #
 # usage: ci/long-run.sh [SEEDS] [OUT]
 set -euo pipefail

@@ -46,8 +46,8 @@ gate() {
 
 scoreboard_is_current() {
     "$wrack" scoreboard --format markdown >"$scratch/scoreboard.md"
-    diff "$scratch/scoreboard.md" models/designs/SCOREBOARD.md || {
-        echo "if the change is intended: wrack scoreboard --format markdown > models/designs/SCOREBOARD.md"
+    diff "$scratch/scoreboard.md" docs/scoreboard.md || {
+        echo "if the change is intended: wrack scoreboard --format markdown > docs/scoreboard.md"
         return 1
     }
 }

@@ -8,8 +8,7 @@
 //! values, ok and indeterminate, once up to renaming and symmetry. The second checks the given
 //! number of random histories of 5 to 8 operations for each model, or for one; for locks also
 //! as many with clients, times and settings. Both stop at the
-//! first difference. The tests run a small part of both, and `LONG-RUNS.md` of this crate lists the
-//! completed runs.
+//! first difference. The tests run a small part of both.
 
 mod locks;
 mod objects;

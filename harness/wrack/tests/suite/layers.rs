@@ -7,7 +7,7 @@ use crate::program::root;
 
 /// For each crate in the table of the architecture page, the crates that it uses.
 fn documented() -> BTreeMap<String, BTreeSet<String>> {
-    let page = std::fs::read_to_string(root().join("harness/ARCHITECTURE.md")).unwrap();
+    let page = std::fs::read_to_string(root().join("docs/internals/architecture.md")).unwrap();
     let rows = page.lines().map(|line| line.split(" | ").collect::<Vec<_>>());
     let crates = rows.filter_map(|cells| match &cells[..] {
         [name, _, _, uses] => Some((name.strip_prefix("| `")?.strip_suffix('`')?.into(), *uses)),
@@ -45,7 +45,7 @@ fn crates_use_what_the_architecture_page_says() {
 
 #[test]
 fn the_life_of_a_run_names_functions_that_exist() {
-    let page = std::fs::read_to_string(root().join("harness/ARCHITECTURE.md")).unwrap();
+    let page = std::fs::read_to_string(root().join("docs/internals/architecture.md")).unwrap();
     let mut functions = 0;
     for place in page.split("`harness/").skip(1).filter_map(|rest| rest.split_once(".rs`: `")) {
         let (file, rest) = place;

@@ -16,6 +16,7 @@ mod layers;
 mod locks;
 mod maelstrom;
 mod maelstrom_alike;
+mod manual;
 mod numbers;
 mod program;
 mod reading;

@@ -1,0 +1,179 @@
+//! The pages of the manual: the galleries are current, and all links lead somewhere.
+
+use std::fmt::Write as _;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use wrack_history::catalogue::{Catalogue, DesignInfo, ParameterInfo};
+use wrack_scenario::Scenario;
+
+use crate::program::root;
+
+/// All files with this extension below a folder of the repository, without links.
+fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(folder).unwrap().map(Result::unwrap) {
+        let (path, kind) = (entry.path(), entry.file_type().unwrap());
+        if kind.is_dir() {
+            found.extend(files(&path, extension));
+        } else if kind.is_file() && path.extension().is_some_and(|one| one == extension) {
+            found.push(path);
+        }
+    }
+    found.sort();
+    found
+}
+
+/// A description as Markdown. Diagrams become blocks of code.
+fn prose(doc: &str) -> String {
+    let paragraph =
+        |text: &str| match text.lines().any(|line| line.starts_with("  ") || line.contains("──"))
+        {
+            true => format!("```text\n{text}\n```\n\n"),
+            false => format!("{text}\n\n"),
+        };
+    doc.split("\n\n").map(paragraph).collect()
+}
+
+fn cell(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ").replace('|', "\\|")
+}
+
+/// A page with a link to each section.
+fn gallery(title: &str, sections: &[(&str, String)]) -> String {
+    let links: Vec<String> =
+        sections.iter().map(|(name, _)| format!("[{name}](#{})", anchor(name))).collect();
+    let mut page = format!(
+        "# {title}\n\n`wrack explain NAME` prints each entry with more details.\n\n{}\n\n",
+        links.join(" · ")
+    );
+    sections.iter().for_each(|(name, text)| write!(page, "## {name}\n\n{text}").unwrap());
+    page.trim_end().to_owned() + "\n"
+}
+
+fn with_parameters(doc: &str, parameters: &[ParameterInfo]) -> String {
+    let rows: String =
+        parameters.iter().map(|one| format!("| `{}` | {} |\n", one.name, cell(one.doc))).collect();
+    match rows.is_empty() {
+        true => prose(doc),
+        false => format!("{}| parameter | meaning |\n|---|---|\n{rows}\n", prose(doc)),
+    }
+}
+
+fn design(info: &DesignInfo, scenarios: &[Scenario]) -> String {
+    let mut text = format!("**{}**\n\n{}", info.title, prose(info.doc));
+    text += "| variant | change | incident that shows it |\n|---|---|---|\n";
+    for variant in info.variants {
+        let of_design =
+            scenarios.iter().filter(|one| one.design == info.name && one.swarm.is_none());
+        let mut runs = of_design.flat_map(|one| one.variants.iter().map(move |run| (one, run)));
+        let shown = runs.find(|(_, run)| run.variant == variant.name).map(|(scenario, run)| {
+            let Scenario { title, name, .. } = scenario;
+            format!(
+                "{}: `wrack run {name} --variant {}` → {}",
+                cell(title),
+                run.variant,
+                run.expected()
+            )
+        });
+        writeln!(
+            text,
+            "| `{}` | {} | {} |",
+            variant.name,
+            cell(variant.doc),
+            shown.unwrap_or_default()
+        )
+        .unwrap();
+    }
+    let sources: Vec<String> = info.sources.iter().map(|source| cell(source)).collect();
+    match sources.is_empty() {
+        true => text + "\n",
+        false => format!("{text}\nSources: {}\n\n", sources.join("; ")),
+    }
+}
+
+fn scenarios(names: &Catalogue) -> Vec<Scenario> {
+    let all = files(&root().join("scenarios"), "toml");
+    let read = |path: &PathBuf| {
+        let name = path.strip_prefix(root()).unwrap().to_str().unwrap();
+        wrack_scenario::read(name, &fs::read_to_string(path).unwrap(), names).unwrap()
+    };
+    all.iter().filter(|path| !path.parent().unwrap().ends_with("gamedays")).map(read).collect()
+}
+
+#[test]
+fn the_galleries_are_those_of_the_catalogue() {
+    let names = wrack::Catalogue::builtin().names();
+    let scenarios = scenarios(&names);
+    let designs = names.designs.iter().map(|info| (info.name, design(info, &scenarios)));
+    let faults =
+        names.faults.iter().map(|info| (info.name, with_parameters(info.doc, info.parameters)));
+    let guarantees = names.guarantees.iter().map(|info| {
+        (info.code, format!("**{}**\n\n{}", info.name, with_parameters(info.doc, info.parameters)))
+    });
+    for (file, page) in [
+        ("designs.md", gallery("Designs", &designs.collect::<Vec<_>>())),
+        ("faults.md", gallery("Faults", &faults.collect::<Vec<_>>())),
+        (
+            "definitions.md",
+            gallery("Definitions of the guarantees", &guarantees.collect::<Vec<_>>()),
+        ),
+    ] {
+        let path = root().join("docs").join(file);
+        if std::env::var_os("WRACK_BLESS").is_some() {
+            fs::write(&path, &page).unwrap();
+        }
+        assert!(
+            fs::read_to_string(path).unwrap() == page,
+            "{file} is old: write it with WRACK_BLESS=1"
+        );
+    }
+}
+
+/// The anchor of a heading, as GitHub makes it.
+fn anchor(heading: &str) -> String {
+    let kept = heading.chars().filter(|c| c.is_alphanumeric() || " -_".contains(*c));
+    kept.collect::<String>().to_lowercase().replace(' ', "-")
+}
+
+/// The text of a page outside of its blocks of code.
+fn without_code(page: &Path) -> String {
+    fs::read_to_string(page).unwrap().split("```").step_by(2).collect()
+}
+
+fn leads_somewhere(page: &Path, link: &str) -> bool {
+    let (path, wanted) = link.split_once('#').unwrap_or((link, ""));
+    let target = if path.is_empty() { page.to_owned() } else { page.with_file_name(path) };
+    let is_wanted =
+        |line: &str| line.starts_with('#') && anchor(line.trim_start_matches(['#', ' '])) == wanted;
+    target.exists() && (wanted.is_empty() || without_code(&target).lines().any(is_wanted))
+}
+
+#[test]
+fn each_link_leads_to_a_file_and_a_heading_and_the_index_has_each_page() {
+    let manual = files(&root().join("docs"), "md");
+    let mut pages =
+        ["README.md", "CHANGELOG.md", "CONTRIBUTING.md"].map(|name| root().join(name)).to_vec();
+    pages.extend(["ci", "harness"].iter().flat_map(|folder| files(&root().join(folder), "md")));
+    let (mut count, mut broken) = (0, Vec::new());
+    for page in pages.iter().chain(&manual) {
+        let text = without_code(page);
+        let links = text.split("](").skip(1).filter_map(|rest| Some(rest.split_once(')')?.0));
+        for link in links.filter(|link| !link.contains("://")) {
+            count += 1;
+            broken.extend(
+                (!leads_somewhere(page, link)).then(|| format!("{}: {link}", page.display())),
+            );
+        }
+    }
+    assert!(count > 100 && broken.is_empty(), "of {count} links: {broken:#?}");
+    let index = without_code(&root().join("docs/README.md"));
+    for page in manual.iter().map(|page| page.strip_prefix(root().join("docs")).unwrap().display())
+    {
+        let page = page.to_string();
+        assert!(
+            page == "README.md" || index.contains(&format!("]({page})")),
+            "the index lacks {page}"
+        );
+    }
+}
