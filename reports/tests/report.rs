@@ -391,6 +391,8 @@ fn panels_are_in_order_and_each_chart_has_a_name_and_values() {
     let page = html(&sample::invalid(500));
     let ids = [
         "verdict",
+        "overview",
+        "about",
         "impact",
         "anomalies",
         "promises",
@@ -415,7 +417,10 @@ fn panels_are_in_order_and_each_chart_has_a_name_and_values() {
     for id in ["blast", "phases", "latency", "throughput", "by-function", "nodes-over-time"] {
         assert!(page.contains(&format!("<details class=\"numbers-of\" id=\"{id}-numbers\">")));
     }
-    assert_eq!(without_scripts(&page).matches("<svg class=\"chart").count(), 7);
+    for id in ["phases", "throughput", "latency"] {
+        assert!(page.contains(&format!("<title id=\"overview-{id}-title\">")));
+    }
+    assert_eq!(without_scripts(&page).matches("<svg class=\"chart").count(), 10);
 }
 
 #[test]
