@@ -55,13 +55,6 @@ pub(crate) struct Sending<'a> {
     pub transcript: &'a mut Transcript,
 }
 
-impl Sending<'_> {
-    /// The time that is left; never none, which sockets take for no limit.
-    pub fn left(&self) -> Duration {
-        self.until.saturating_duration_since(Instant::now()).max(Duration::from_millis(1))
-    }
-}
-
 /// Why a request has no result.
 #[derive(Debug)]
 pub(crate) enum Trouble {

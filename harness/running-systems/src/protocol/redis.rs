@@ -3,6 +3,8 @@
 //! No command is sent twice: if a connection breaks, the outcome of its command is unknown.
 //! Source: redis.io, "Sentinel client spec".
 
+use std::time::{Duration, Instant};
+
 use redis::{Client, Cmd, Connection, ConnectionLike, ErrorKind, RedisError, Value};
 use serde_json::Value as Json;
 
@@ -126,6 +128,13 @@ impl Server {
         let reply = reply.map(|reply| json(&reply)).map_err(|error| trouble(&error));
         self.connection = Some(open).filter(|_| !matches!(reply, Err(Trouble::Doubt(_))));
         reply
+    }
+}
+
+impl Sending<'_> {
+    /// The time that is left; never none, which sockets take for no limit.
+    fn left(&self) -> Duration {
+        self.until.saturating_duration_since(Instant::now()).max(Duration::from_millis(1))
     }
 }
 
