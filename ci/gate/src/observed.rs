@@ -333,6 +333,7 @@ mod tests {
                 Pooled { duplicates: *duplicates, effects: 20_000, at_most_per_million: 100 };
             all = Some(all.map_or(pooled, |all| all.and(pooled)));
             let slo = Slo {
+                limit: None,
                 name: "duplicate-effects".into(),
                 objective: String::new(),
                 observed: String::new(),

@@ -20,6 +20,7 @@ use std::collections::BTreeMap;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
+use crate::profile::{Needs, Profile};
 use crate::words::node;
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
 
@@ -37,6 +38,14 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Facts(|| Box::<Agreement>::default()),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "agreement",
+    synonyms: &["consensus"],
+    broken: "no agreement",
+    needs: Needs::Facts,
+    ..Profile::USUAL
 };
 
 /// A change that a node knows to be chosen.

@@ -13,6 +13,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::fact::Observed;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
+use crate::profile::{Needs, Profile};
 use crate::words::node;
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
 
@@ -28,6 +29,14 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Facts(|| Box::<Assertions>::default()),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "assertions",
+    synonyms: &["invariants"],
+    broken: "an assertion failed",
+    needs: Needs::Facts,
+    ..Profile::USUAL
 };
 
 #[derive(Default)]

@@ -22,6 +22,7 @@ use wrack_history::duration::seconds;
 use wrack_history::{Anomaly, Judgement, NodeIndex, Operation, Settings, Value};
 use wrack_sequential::may_change;
 
+use crate::profile::{Needs, Profile};
 use crate::promised::{Transaction, transactions};
 use crate::words::{done_at, noun};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
@@ -42,6 +43,14 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "atomic-commit",
+    synonyms: &["atomic-commitment"],
+    broken: "not atomic",
+    needs: Needs::Facts,
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

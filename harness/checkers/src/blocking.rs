@@ -17,8 +17,10 @@
 //! processes reach a decision); Skeen 1981 (blocking).
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
+use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Judgement, NodeIndex, Settings, duration};
 
+use crate::profile::{Needs, Profile};
 use crate::promised::{Part, transactions};
 use crate::words::noun;
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
@@ -43,6 +45,14 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "non-blocking",
+    synonyms: &["bounded-in-doubt-time"],
+    broken: "a transaction stays in doubt",
+    needs: Needs::Facts,
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
@@ -80,6 +90,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         }
     }
     judgement.observed = Some(format!("in doubt for {} at most", duration::seconds(longest)));
+    judgement.compare(within, longest, Unit::Ns);
     if early > 0 && evidence.phases.end_ns < evidence.phases.heal_ns.saturating_add(within) {
         judgement.doubt("the run ended before the bound had passed");
     }

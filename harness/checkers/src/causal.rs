@@ -40,6 +40,7 @@ mod patterns;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Judgement, Settings};
 
+use crate::profile::{Needs, Profile};
 use crate::tally::{Tally, some_ids};
 use crate::unique::Unique;
 use crate::words::{list, told};
@@ -72,6 +73,15 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "causal-consistency",
+    synonyms: &["causally-consistent"],
+    broken: "not causally consistent",
+    needs: Needs::Sessions,
+    applies: |all| all.are_of_registers(),
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {

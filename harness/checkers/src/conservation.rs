@@ -25,6 +25,7 @@ use std::collections::BTreeSet;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, ParameterKind};
 use wrack_history::{Anomaly, Judgement, Operation, Settings};
 
+use crate::profile::{End, Profile};
 use crate::tally::Tally;
 use crate::words::{done_at, list};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
@@ -67,6 +68,15 @@ pub const GUARANTEE: Guarantee = Guarantee {
         ],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "conservation",
+    synonyms: &["balanced-books"],
+    broken: "totals do not add up",
+    end: End::Still,
+    applies: |all| all.model == "bank" || all.call("charge") || all.call("buy"),
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {

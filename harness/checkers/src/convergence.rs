@@ -24,6 +24,7 @@ use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value, dur
 use wrack_sequential::may_change;
 
 use crate::final_reads::{changes_over, settled_reads};
+use crate::profile::{End, Profile};
 use crate::tally::{Sizes, Tally};
 use crate::words::{done_at, of, short};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
@@ -42,6 +43,15 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "convergence",
+    synonyms: &["eventual-consistency", "eventually-consistent"],
+    broken: "replicas do not converge",
+    end: End::Still,
+    applies: |all| all.call("read"),
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

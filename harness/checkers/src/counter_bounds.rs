@@ -21,6 +21,7 @@ use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings};
 use wrack_sequential::counter::adds;
 
 use crate::final_reads::settled_reads;
+use crate::profile::Profile;
 use crate::tally::{Sizes, Tally};
 use crate::words::{done_at, noun, of};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
@@ -45,6 +46,13 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "counter-bounds",
+    broken: "a wrong sum",
+    applies: |all| all.model == "counter",
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {

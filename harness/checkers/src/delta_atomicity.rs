@@ -15,6 +15,7 @@
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Judgement, Settings, duration};
 
+use crate::profile::Profile;
 use crate::staleness::unordered::{self, Age};
 use crate::{Evidence, Guarantee, Judge};
 
@@ -41,6 +42,14 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "delta-atomicity",
+    synonyms: &["delta-atomic"],
+    broken: "a read is too stale",
+    applies: |all| all.are_of_registers() || all.model == "kv" && !all.append_texts(),
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {

@@ -25,6 +25,7 @@ use wrack_history::{
 };
 
 use crate::effects::{Effect, by_key};
+use crate::profile::{Needs, Profile};
 use crate::tally::Sizes;
 use crate::words::{node, short};
 use crate::{Evidence, Guarantee, Judge};
@@ -48,6 +49,15 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "no-drift",
+    synonyms: &["derived-state"],
+    broken: "a copy differs from its source",
+    needs: Needs::Facts,
+    applies: |all| all.have_versions(),
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {

@@ -17,6 +17,7 @@ use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings};
 use wrack_sequential::may_change;
 
 use crate::effects::{Effect, by_operation};
+use crate::profile::{Needs, Profile};
 use crate::words::{list, noun, of};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
 
@@ -36,6 +37,14 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "no-duplicate-effects",
+    synonyms: &["at-most-once", "idempotent"],
+    broken: "a duplicate effect",
+    needs: Needs::Facts,
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

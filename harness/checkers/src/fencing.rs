@@ -18,6 +18,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::fact::place;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
+use crate::profile::{Needs, Profile};
 use crate::words::node;
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
 
@@ -37,6 +38,14 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Facts(|| Box::<Fencing>::default()),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "fencing",
+    synonyms: &["no-split-brain"],
+    broken: "split brain",
+    needs: Needs::Facts,
+    ..Profile::USUAL
 };
 
 #[derive(Clone, Copy)]

@@ -16,9 +16,11 @@
 //! sustains itself after its trigger has been removed.
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
+use wrack_history::gate::Unit;
 use wrack_history::setting::percent;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, duration};
 
+use crate::profile::Profile;
 use crate::words::count;
 use crate::{Evidence, Guarantee, Judge, doubted};
 
@@ -57,6 +59,13 @@ pub const GUARANTEE: Guarantee = Guarantee {
     judge: Judge::Evidence(judge),
 };
 
+pub const PROFILE: Profile = Profile {
+    name: "goodput",
+    synonyms: &["no-retry-storm"],
+    broken: "the service does not recover",
+    ..Profile::USUAL
+};
+
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     let mut judgement = Judgement::new(GUARANTEE.info.code);
     let within = settings.duration("within").expect("it has a default");
@@ -81,6 +90,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     let ok = offered.len() - failed.len();
     let served = (ok as u64 * 1_000_000 / offered.len() as u64) as u32;
     judgement.observed = Some(percent(served));
+    judgement.compare(share.into(), served.into(), Unit::PerMillion);
     if served < share {
         judgement.contradict(Anomaly {
             explanation: format!(

@@ -11,6 +11,7 @@
 mod agreement;
 mod assertion;
 mod atomicity;
+mod audit;
 mod blocking;
 mod causal;
 mod conservation;
@@ -37,14 +38,17 @@ mod monotonic_reads;
 mod monotonic_writes;
 pub mod online;
 mod order;
+mod orphans;
 mod oversell;
 mod phantom;
+pub mod profile;
 mod promised;
 mod queue;
 mod raft;
 mod read_your_writes;
 mod register;
 mod replicated_value;
+mod revocation;
 mod saga;
 mod sequential;
 mod sessions;
@@ -52,6 +56,7 @@ mod set_full;
 mod staleness;
 mod strong_convergence;
 mod tally;
+mod tiers;
 mod timing;
 mod unique;
 mod unique_ids;
@@ -65,20 +70,24 @@ mod story;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use rustc_hash::FxHashMap;
 use wrack_history::catalogue::{GuaranteeInfo, defaults};
 use wrack_history::run::Phases;
 use wrack_history::{FactRecord, History, Judgement, Moment, Operation, Settings, SmolStr, Value};
-use wrack_sequential::counter::is_increment;
 use wrack_sequential::{OwnModel, Specification};
 
+use self::profile::{Operations, Profile};
+
+pub use audit::{AUDITED, entries as audit_entries};
 pub use isolation::anomalies::ANOMALIES;
 pub use isolation::names::level_named;
 pub use isolation::{Levels, is_transactional, level_names, levels, levels_beside};
 pub use linearizability::{KeyVerdict, Witness, is_linearizable, verdicts, witnesses};
 pub use lost::LOST_WRITES;
+pub use orphans::{ORPHANS, orphans};
+pub use revocation::{UNAUTHORISED, attempts as attempts_after_revocation};
 pub use timing::Timing;
 
 /// Tests use the random histories and the reference of `examples/exhaustive`.
@@ -271,38 +280,7 @@ impl Guarantee {
     ///
     /// A scenario is judged only by the guarantees that its design or the scenario itself lists.
     pub fn applies(&self, model: &str, functions: &[&str]) -> bool {
-        let is_set = matches!(model, "set" | "g-set");
-        let is_register = matches!(model, "register" | "cas-register")
-            || model == "kv"
-                && functions.iter().all(|one| matches!(*one, "read" | "write" | "cas"));
-        match self.info.code {
-            // The value after an append depends on the value before it.
-            "LUPD" | "LOST" if model == "kv" && functions.contains(&"append") => false,
-            "LUPD" => {
-                let adds = |function: &&str| model == "counter" && is_increment(function);
-                functions.iter().any(|function| *function == "cas" || adds(function))
-            }
-            "LOST" => model != "bank",
-            "PHANTOM" => is_set || is_register,
-            "STALE" | "DELTA" if model == "kv" => !functions.contains(&"append"),
-            "STALE" | "DRIFT" | "KST" | "RYW" | "MR" | "MW" | "WFR" => {
-                is_register || model == "counter"
-            }
-            "CAUS" | "DELTA" => is_register,
-            "SETFULL" => is_set,
-            "SUM" => model == "counter",
-            "CONS" => {
-                model == "bank" || ["charge", "buy"].iter().any(|one| functions.contains(one))
-            }
-            "OVER" => functions.contains(&"buy"),
-            "QUEUE" => functions.contains(&"publish"),
-            "UNIQ" => model == "unique-ids",
-            "LOG" => model == "log",
-            code if isolation::is_level(code) => isolation::is_transactional(model),
-            "CONV" => functions.contains(&"read"),
-            "CRDT" => is_set || is_register || matches!(model, "cart" | "counter"),
-            _ => true,
-        }
+        (profile(self.info.code).applies)(Operations { model, functions })
     }
 
     /// Judges a completed run. Missing settings take their defaults.
@@ -323,60 +301,96 @@ impl Guarantee {
     }
 }
 
-/// Every guarantee, sorted by code.
-pub const ALL: &[Guarantee] = &[
-    agreement::GUARANTEE,
-    assertion::GUARANTEE,
-    atomicity::GUARANTEE,
-    blocking::GUARANTEE,
-    causal::GUARANTEE,
+/// Lists the guarantees with their profiles: modules, and levels of isolation.
+macro_rules! guarantees {
+    (@guarantee $module:ident) => { $module::GUARANTEE };
+    (@guarantee $module:ident $level:ident) => { $module::$level };
+    (@profile $module:ident) => { $module::PROFILE };
+    (@profile $module:ident $level:ident) => { $module::profile($module::$level.info.name) };
+    ($($module:ident $(:: $level:ident)?,)*) => {
+        /// Every guarantee, sorted by code.
+        pub const ALL: &[Guarantee] = &[$(guarantees!(@guarantee $module $($level)?)),*];
+        /// Their profiles, in the same order.
+        static PROFILES: LazyLock<Vec<Profile>> = LazyLock::new(|| vec![$(guarantees!(@profile $module $($level)?)),*]);
+    };
+}
+
+guarantees![
+    agreement,
+    assertion,
+    atomicity,
+    audit,
+    revocation,
+    blocking,
+    causal,
     isolation::CAUSAL,
-    conservation::GUARANTEE,
-    convergence::GUARANTEE,
-    replicated_value::GUARANTEE,
-    delta_atomicity::GUARANTEE,
-    drift::GUARANTEE,
-    duplicate::GUARANTEE,
-    version_lag::GUARANTEE,
-    linearizability::GUARANTEE,
-    liveness::GUARANTEE,
-    log::GUARANTEE,
-    lost::GUARANTEE,
-    lost_update::GUARANTEE,
-    missing::GUARANTEE,
-    monotone_versions::GUARANTEE,
-    monotonic_reads::GUARANTEE,
-    monotonic_writes::GUARANTEE,
-    order::GUARANTEE,
-    oversell::GUARANTEE,
+    conservation,
+    convergence,
+    replicated_value,
+    delta_atomicity,
+    drift,
+    duplicate,
+    version_lag,
+    linearizability,
+    liveness,
+    log,
+    lost,
+    lost_update,
+    missing,
+    monotone_versions,
+    monotonic_reads,
+    monotonic_writes,
+    order,
+    orphans,
+    oversell,
     isolation::PREFIX,
-    phantom::GUARANTEE,
+    phantom,
     isolation::PARALLEL_SNAPSHOT_ISOLATION,
-    queue::GUARANTEE,
+    queue,
     isolation::READ_ATOMIC,
-    raft::GUARANTEE,
+    raft,
     isolation::READ_COMMITTED,
     isolation::READ_COMMITTED_AXIOMATIC,
-    goodput::GUARANTEE,
+    goodput,
     isolation::REPEATABLE_READ,
     isolation::READ_UNCOMMITTED,
-    read_your_writes::GUARANTEE,
-    saga::GUARANTEE,
-    strong_convergence::GUARANTEE,
-    sequential::GUARANTEE,
+    read_your_writes,
+    saga,
+    strong_convergence,
+    sequential,
     isolation::SERIALIZABLE,
-    set_full::GUARANTEE,
+    set_full,
     isolation::SNAPSHOT_ISOLATION,
-    fencing::GUARANTEE,
+    fencing,
     isolation::STRICT_SERIALIZABLE,
     isolation::STRONG_SESSION_SERIALIZABLE,
     isolation::STRONG_SESSION_SNAPSHOT_ISOLATION,
-    staleness::GUARANTEE,
+    staleness,
     isolation::STRONG_SNAPSHOT_ISOLATION,
-    counter_bounds::GUARANTEE,
-    unique_ids::GUARANTEE,
-    writes_follow_reads::GUARANTEE,
+    counter_bounds,
+    tiers,
+    unique_ids,
+    writes_follow_reads,
 ];
+
+/// The profile of the guarantee with this code. One that users define has no name there.
+pub fn profile(code: &str) -> &'static Profile {
+    let place = ALL.binary_search_by_key(&code, |guarantee| guarantee.info.code);
+    place.map_or(&Profile::USUAL, |place| &PROFILES[place])
+}
+
+/// The names and synonyms of all guarantees, each with its code.
+pub fn names() -> impl Iterator<Item = (&'static str, &'static str)> {
+    ALL.iter().zip(PROFILES.iter()).flat_map(|(guarantee, profile)| {
+        let names = std::iter::once(&profile.name).chain(profile.synonyms);
+        names.map(|name| (*name, guarantee.info.code))
+    })
+}
+
+/// The code of the guarantee with this name or synonym; any other text as it is.
+pub fn code_of(name: &str) -> &str {
+    names().find(|(other, _)| *other == name).map_or(name, |(_, code)| code)
+}
 
 /// The guarantee of this code.
 pub fn by_code(code: &str) -> Option<&'static Guarantee> {
@@ -475,8 +489,8 @@ mod tests {
             codes
                 .filter(|code| {
                     ![
-                        "AGREE", "ASSERT", "ATOM", "BLOCK", "DUP", "LIN", "LIVE", "LOST", "MISS",
-                        "RETRY", "SAGA",
+                        "AGREE", "ASSERT", "ATOM", "AUD", "BLOCK", "DUP", "LIN", "LIVE", "LOST",
+                        "MISS", "ORPH", "RETRY", "SAGA",
                     ]
                     .contains(code)
                 })
@@ -494,6 +508,17 @@ mod tests {
         assert_eq!(codes("log", &["append", "poll"]), log);
         let ids = ["MONO", "ORD", "RAFT", "SEC", "SEQ", "SPLIT", "UNIQ"];
         assert_eq!(codes("unique-ids", &["generate"]), ids);
+    }
+
+    #[test]
+    fn each_name_belongs_to_one_guarantee() {
+        let names: std::collections::BTreeSet<&str> =
+            super::names().map(|(name, _)| name).collect();
+        assert_eq!(names.len(), super::names().count());
+        assert!(names.iter().all(|name| !name.is_empty() && by_code(name).is_none()));
+        let codes =
+            ["linearizability", "causal", "external-consistency", "LOST"].map(super::code_of);
+        assert_eq!(codes, ["LIN", "CC", "SSER", "LOST"]);
     }
 
     #[test]

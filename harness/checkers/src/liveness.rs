@@ -35,8 +35,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
+use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, duration};
 
+use crate::profile::Profile;
 use crate::words::{count, of};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge, doubted};
 
@@ -63,6 +65,9 @@ pub const GUARANTEE: Guarantee = Guarantee {
     judge: Judge::Evidence(judge),
 };
 
+pub const PROFILE: Profile =
+    Profile { name: "liveness", synonyms: &["progress"], broken: "no progress", ..Profile::USUAL };
+
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     let mut judgement = Judgement::new(GUARANTEE.info.code);
     let within_ns = settings.duration("within").expect("it has a default");
@@ -82,6 +87,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         Some(first_ns) => format!("{} after the heal", duration::seconds(first_ns - heal_ns)),
         None => "nothing completed after the heal".to_owned(),
     });
+    first.into_iter().for_each(|ns| judgement.compare(within_ns, ns - heal_ns, Unit::Ns));
     let mut periods = fault_free.periods.clone();
     periods.retain(|period| period.end - period.start >= within_ns);
     let too_short = periods.is_empty() && !fault_free.has_phases;

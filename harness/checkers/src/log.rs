@@ -46,6 +46,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, Value};
 
+use crate::profile::Profile;
 use crate::tally::{Tally, some_ids};
 use crate::words::{done_at, noun, short};
 use crate::{Evidence, Guarantee, Judge};
@@ -71,6 +72,13 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: terms::PARAMETERS,
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "append-only-log",
+    broken: "the log is inconsistent",
+    applies: |all| all.model == "log",
+    ..Profile::USUAL
 };
 
 const ANOMALIES_MAX: usize = 20;

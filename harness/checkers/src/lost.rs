@@ -43,6 +43,7 @@ use wrack_sequential::is_acknowledged_change;
 
 use crate::final_reads::final_reads;
 use crate::lost_update::Sum;
+use crate::profile::{End, Profile};
 use crate::register::left;
 use crate::words::{count, done_at, list, noun, of, short};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
@@ -74,6 +75,15 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "no-lost-writes",
+    synonyms: &["durability", "durable"],
+    broken: "a lost write",
+    end: End::Settled,
+    applies: |all| all.model != "bank" && !all.append_texts(),
+    ..Profile::USUAL
 };
 
 /// The number in `examined` of the operations that ended ok and are lost; absent if there are none.

@@ -26,6 +26,7 @@ use wrack_sequential::counter::is_increment;
 
 use crate::effects::by_operation;
 use crate::final_reads::final_reads;
+use crate::profile::Profile;
 use crate::register::{found, left};
 use crate::words::{count, done_at, noun, of, sentence};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
@@ -47,6 +48,17 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "no-lost-updates",
+    broken: "a lost update",
+    applies: |all| {
+        let adds =
+            all.model == "counter" && all.functions.iter().any(|function| is_increment(function));
+        !all.append_texts() && (adds || all.call("cas"))
+    },
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

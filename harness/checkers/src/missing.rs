@@ -15,6 +15,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value};
 use wrack_sequential::is_acknowledged_change;
 
+use crate::profile::{End, Needs, Profile};
 use crate::words::{done_at, noun, of};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
 
@@ -34,6 +35,15 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "no-missing-effects",
+    synonyms: &["at-least-once"],
+    broken: "a missing effect",
+    needs: Needs::Facts,
+    end: End::Still,
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

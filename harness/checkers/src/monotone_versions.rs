@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
+use crate::profile::{Needs, Profile};
 use crate::words::node;
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
 
@@ -32,6 +33,13 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Facts(|| Box::<Monotone>::default()),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "monotonic-versions",
+    broken: "a version went back",
+    needs: Needs::Facts,
+    ..Profile::USUAL
 };
 
 #[derive(Clone, Copy)]

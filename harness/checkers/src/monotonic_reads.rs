@@ -13,6 +13,7 @@
 
 use wrack_history::catalogue::GuaranteeInfo;
 
+use crate::profile::{Needs, Profile};
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
 use crate::words::{done_at, short};
 use crate::{Guarantee, Judge};
@@ -32,6 +33,14 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[sessions::ORDER],
     },
     judge: Judge::Evidence(|evidence, settings| sessions::judge(evidence, settings, RULE.code)),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "monotonic-reads",
+    broken: "reads go back in time",
+    needs: Needs::Sessions,
+    applies: |all| all.have_versions(),
+    ..Profile::USUAL
 };
 
 pub(crate) const RULE: Rule = Rule {

@@ -14,6 +14,7 @@
 
 use wrack_history::catalogue::GuaranteeInfo;
 
+use crate::profile::{Needs, Profile};
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
 use crate::words::{done_at, noun, of, short};
 use crate::{Guarantee, Judge};
@@ -35,6 +36,14 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[sessions::ORDER],
     },
     judge: Judge::Evidence(|evidence, settings| sessions::judge(evidence, settings, RULE.code)),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "monotonic-writes",
+    broken: "a session's writes are out of order",
+    needs: Needs::Sessions,
+    applies: |all| all.have_versions(),
+    ..Profile::USUAL
 };
 
 pub(crate) const RULE: Rule = Rule {

@@ -22,6 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, Value, duration};
 
+use crate::profile::{Needs, Profile};
 use crate::words::node;
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
 
@@ -42,6 +43,14 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Facts(|| Box::<Order>::default()),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "order-per-key",
+    synonyms: &["fifo"],
+    broken: "effects are out of order",
+    needs: Needs::Facts,
+    ..Profile::USUAL
 };
 
 /// A change that took effect at a consumer.

@@ -24,6 +24,7 @@ use wrack_history::duration::seconds;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, Value};
 
 use crate::effects::by_operation;
+use crate::profile::Profile;
 use crate::words::{noun, of};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge, doubted};
 
@@ -46,6 +47,13 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "no-oversell",
+    broken: "oversold",
+    applies: |all| all.call("buy"),
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {

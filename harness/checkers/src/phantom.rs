@@ -16,6 +16,7 @@ use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value, duration};
 
+use crate::profile::{Needs, Profile};
 use crate::register::{is_refused, left};
 use crate::words::{done_at, noun, of};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge, doubted};
@@ -35,6 +36,15 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "no-unwritten-reads",
+    synonyms: &["no-corrupt-data"],
+    broken: "a read of an unwritten value",
+    needs: Needs::Sessions,
+    applies: |all| all.are_of_sets() || all.are_of_registers(),
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

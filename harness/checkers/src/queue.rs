@@ -20,6 +20,7 @@ use std::collections::BTreeMap;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value};
 
+use crate::profile::Profile;
 use crate::tally::some_ids;
 use crate::words::{count, done_at, of, short};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
@@ -52,6 +53,13 @@ pub const GUARANTEE: Guarantee = Guarantee {
         ],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "queue-delivery",
+    broken: "a wrong delivery",
+    applies: |all| all.call("publish"),
+    ..Profile::USUAL
 };
 
 const AT_LEAST_ONCE: &str = "at-least-once";

@@ -34,6 +34,7 @@ use wrack_sequential::is_acknowledged_change;
 
 use crate::deliveries::{Deliveries, Object};
 use crate::final_reads::final_reads;
+use crate::profile::{End, Needs, Profile};
 use crate::tally::Sizes;
 use crate::words::{done_at, list, noun, of, short};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge, doubted};
@@ -56,6 +57,15 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "correct-merges",
+    broken: "a merge is wrong",
+    needs: Needs::Facts,
+    end: End::Still,
+    applies: |all| all.are_of_sets() || all.have_versions() || all.model == "cart",
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

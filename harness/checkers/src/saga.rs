@@ -20,9 +20,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::duration::{SECOND, format, seconds};
+use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Fact, Judgement, Operation, Settings, SmolStr, Value};
 
 use crate::conservation::books::Books;
+use crate::profile::{Needs, Profile};
 use crate::words::{list, noun, of};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
 
@@ -47,6 +49,9 @@ pub const GUARANTEE: Guarantee = Guarantee {
     },
     judge: Judge::Evidence(judge),
 };
+
+pub const PROFILE: Profile =
+    Profile { name: "all-or-nothing", broken: "half done", needs: Needs::Facts, ..Profile::USUAL };
 
 /// What the services have done for one operation.
 #[derive(Default)]
@@ -104,6 +109,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         }
     }
     judgement.observed = Some(format!("half done for {} at most", seconds(longest_ns)));
+    judgement.compare(within_ns, longest_ns, Unit::Ns);
     if judgement.examined.is_empty() {
         judgement.doubt("no two services recorded steps of the same operations");
     }

@@ -31,6 +31,7 @@ use wrack_sequential::is_ok_observation;
 
 use crate::causal::graph::{Graph, Unit};
 use crate::causal::{self, Pattern};
+use crate::profile::{Needs, Profile};
 use crate::tally::some_ids;
 use crate::unique::Unique;
 use crate::words::{count, list, sentence};
@@ -57,6 +58,14 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "sequential-consistency",
+    synonyms: &["sequential", "sequentially-consistent"],
+    broken: "not sequentially consistent",
+    needs: Needs::Sessions,
+    ..Profile::USUAL
 };
 
 /// The bound of configurations per key for the check of linearizability; sufficient for most keys.

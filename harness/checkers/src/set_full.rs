@@ -23,6 +23,7 @@ use rustc_hash::FxHashMap;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Judgement, Moment, Operation, Outcome, Settings, Value, duration};
 
+use crate::profile::Profile;
 use crate::tally::{Sizes, Tally, some_ids};
 use crate::words::{done_at, of, short};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
@@ -50,6 +51,14 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "no-lost-elements",
+    synonyms: &["set-full"],
+    broken: "a lost element",
+    applies: |all| all.are_of_sets(),
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {

@@ -21,8 +21,10 @@
 
 use rustc_hash::FxHashMap;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
+use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, duration};
 
+use crate::profile::Profile;
 use crate::tally::{Sizes, Tally, region};
 use crate::versions::{Version, Versioned, versions};
 use crate::words::{done_at, noun, sentence};
@@ -70,6 +72,13 @@ pub const GUARANTEE: Guarantee = Guarantee {
     judge: Judge::Evidence(judge),
 };
 
+pub const PROFILE: Profile = Profile {
+    name: "bounded-staleness",
+    broken: "a read is too stale",
+    applies: |all| all.have_versions() || all.model == "kv" && !all.append_texts(),
+    ..Profile::USUAL
+};
+
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     let mut judgement = Judgement::new(GUARANTEE.info.code);
     let bound = settings.duration("bound").expect("it has a default");
@@ -112,6 +121,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         late.take(ANOMALIES_MAX).for_each(|anomaly| judgement.contradict(anomaly));
     }
     judgement.observed = Some(format!("{} at most", duration::seconds(sizes.max())));
+    judgement.compare(bound, sizes.max(), Unit::Ns);
     sizes.tell(&mut judgement);
     visibility.tell(&mut judgement);
     tally.tell(&mut judgement);

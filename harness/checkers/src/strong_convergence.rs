@@ -18,6 +18,7 @@ use wrack_history::fact::UpdateName;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, Settings, SmolStr, duration};
 
 use crate::deliveries::{Deliveries, Updates};
+use crate::profile::{Needs, Profile};
 use crate::tally::Sizes;
 use crate::words::{count, node};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
@@ -39,6 +40,13 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "strong-eventual-consistency",
+    broken: "replicas with the same updates differ",
+    needs: Needs::Facts,
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

@@ -13,6 +13,7 @@ use rustc_hash::FxHashMap;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value};
 
+use crate::profile::{Needs, Profile};
 use crate::tally::{Tally, some_ids};
 use crate::words::{count, done_at, list, of, short};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
@@ -29,6 +30,14 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "unique-identifiers",
+    broken: "an identifier is not unique",
+    needs: Needs::Sessions,
+    applies: |all| all.model == "unique-ids",
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

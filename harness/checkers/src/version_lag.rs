@@ -13,8 +13,10 @@
 //! (k-regularity); Golab, Li and Shah 2011.
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
+use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Judgement, Operation, Settings};
 
+use crate::profile::{Needs, Profile};
 use crate::tally::{Sizes, Tally};
 use crate::versions::{Version, Versioned, versions};
 use crate::words::{count, done_at, list, noun, sentence};
@@ -39,6 +41,15 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "bounded-version-lag",
+    synonyms: &["k-staleness"],
+    broken: "a read is too many versions behind",
+    needs: Needs::Facts,
+    applies: |all| all.have_versions(),
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
@@ -70,6 +81,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         }
     }
     judgement.observed = Some(format!("{} would hold", count(sizes.max() as usize + 1, "version")));
+    judgement.compare(bound as u64, sizes.max() + 1, Unit::Count);
     sizes.tell(&mut judgement);
     tally.tell(&mut judgement);
     judgement

@@ -17,6 +17,7 @@
 
 use wrack_history::catalogue::GuaranteeInfo;
 
+use crate::profile::{Needs, Profile};
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
 use crate::words::{done_at, of, short};
 use crate::{Guarantee, Judge};
@@ -38,6 +39,14 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[sessions::ORDER],
     },
     judge: Judge::Evidence(|evidence, settings| sessions::judge(evidence, settings, RULE.code)),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "writes-follow-reads",
+    broken: "a write precedes what its session had read",
+    needs: Needs::Sessions,
+    applies: |all| all.have_versions(),
+    ..Profile::USUAL
 };
 
 pub(crate) const RULE: Rule = Rule {

@@ -32,6 +32,8 @@ pub struct Catalogue {
     pub services: Vec<(&'static str, &'static EngineInfo)>,
     /// Named anomalies of transactions.
     pub anomalies: &'static [NamedDoc],
+    /// Names and synonyms of guarantees, each with its code. The name of a guarantee precedes its synonyms.
+    pub guarantee_names: Vec<(&'static str, &'static str)>,
 }
 
 /// The name that stands for all designs that are not listed.
@@ -279,7 +281,7 @@ pub struct DesignInfo {
     pub functions: &'static [&'static str],
     /// Its parameters.
     pub parameters: &'static [ParameterInfo],
-    /// Codes of the guarantees that it must keep.
+    /// Names or codes of the guarantees that it must keep.
     pub guarantees: &'static [&'static str],
     /// Names of the faults that it must survive. All other faults are beyond its model.
     pub tolerates: &'static [Tolerance],
@@ -541,9 +543,17 @@ impl Catalogue {
         self.faults.iter().copied().find(|info| info.name == name)
     }
 
-    /// The guarantee of this code.
-    pub fn guarantee(&self, code: &str) -> Option<&'static GuaranteeInfo> {
+    /// The guarantee of this code, name or synonym.
+    pub fn guarantee(&self, name: &str) -> Option<&'static GuaranteeInfo> {
+        let named = self.guarantee_names.iter().find(|(other, _)| *other == name);
+        let code = named.map_or(name, |(_, code)| code);
         self.guarantees.iter().copied().find(|info| info.code == code)
+    }
+
+    /// All codes, names and synonyms of guarantees.
+    pub fn guarantee_spellings(&self) -> Vec<&'static str> {
+        let codes = self.guarantees.iter().map(|info| info.code);
+        codes.chain(self.guarantee_names.iter().map(|(name, _)| *name)).collect()
     }
 
     /// The metric of this name, or of the code that it had in earlier releases.

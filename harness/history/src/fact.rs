@@ -5,6 +5,7 @@
 //! assigns. A design carries this id but cannot read it.
 
 mod observed;
+mod reported;
 
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
@@ -13,6 +14,7 @@ use crate::NodeIndex;
 use crate::value::Value;
 #[doc(hidden)]
 pub use observed::Observed;
+pub use reported::{Incident, Reported};
 
 /// One fact, which holds from the time of its record.
 ///
@@ -268,6 +270,26 @@ impl Fact {
             Self::Role { role, .. } => wanted.strip_prefix("role.") == Some(role.as_str()),
             Self::Sometimes { name } | Self::Custom { name, .. } => wanted == name.as_str(),
             other => wanted == other.kind(),
+        }
+    }
+
+    /// The operation that the fact is about, if it is about a single one.
+    pub fn operation(&self) -> Option<u64> {
+        match self {
+            Self::Effect { operation, .. }
+            | Self::Acknowledged { operation }
+            | Self::Queued { operation, .. }
+            | Self::Taken { operation, .. }
+            | Self::Posted { operation, .. }
+            | Self::Processed { operation, .. }
+            | Self::Compared { operation, .. }
+            | Self::CacheRead { operation, .. }
+            | Self::Prepared { operation, .. }
+            | Self::Settled { operation, .. } => Some(*operation),
+            _ => match Reported::of(self)? {
+                Reported::Audited { operation, .. } => Some(operation),
+                _ => None,
+            },
         }
     }
 

@@ -31,6 +31,20 @@ pub struct Picture {
     /// When the anomaly became likely, if that was determined.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub causes: Option<Causes>,
+    /// Why the anomalies happened, beginning with the first reported one.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub why: Vec<Cause>,
+}
+
+/// The cause of one or more anomalies of a guarantee.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cause {
+    /// The indices of the anomalies among all of the run. The text tells the first one.
+    pub anomalies: Vec<u32>,
+    /// What went wrong, in a few sentences.
+    pub text: String,
+    /// The indices of the faults that the text names.
+    pub faults: Vec<u32>,
 }
 
 /// When an anomaly became likely: the share of continuations of a run that end in it.
@@ -149,6 +163,12 @@ pub mod series {
     pub const EVENT_LAG_AS_SEEN: &str = "event-lag-as-seen";
     /// Number of pending items: events in queues, changes that copies have not applied.
     pub const BACKLOG: &str = "backlog";
+    /// Number of external resources without an owner.
+    pub const ORPHANS: &str = "orphans";
+    /// Number of effects that the audit trail lacks.
+    pub const UNAUDITED: &str = "unaudited";
+    /// Number of accesses after a revocation so far.
+    pub const UNAUTHORISED: &str = "unauthorised-access";
 }
 
 /// The error budget of a run over time.

@@ -171,6 +171,9 @@ pub struct Slo {
     /// The observed value as a number, if it is one, for comparisons with other runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub measured: Option<Measured>,
+    /// The objective as a number, in the unit of `measured`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit: Option<u64>,
     /// Counts for an objective that needs more events than one run has, over all seeds of a group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pooled: Option<Pooled>,

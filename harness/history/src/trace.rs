@@ -1,5 +1,7 @@
 //! The trace: the events of the simulator in order.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
@@ -70,8 +72,8 @@ impl TracedMessage {
         text.split_once(": ").map(|(_, content)| Self::in_text(content))
     }
 
-    /// Reads the `Debug` text of a message. Only this form shows the variants and tags of every
-    /// design; serialised messages can contain encoded requests.
+    /// Reads the `Debug` text of a message. That is the fallback for stored results, and for messages
+    /// whose serialised form hides their kind or their tags.
     pub fn in_text(text: &str) -> Self {
         let content = text.trim_start_matches("Peer(");
         let end = content.find(|c: char| !c.is_alphanumeric() && c != '_');
@@ -89,4 +91,19 @@ pub struct Trace {
     pub events: Vec<TraceEvent>,
     /// The content of each event in words if it was requested, else empty.
     pub texts: Vec<SmolStr>,
+    /// What each message is about, by its number.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub messages: BTreeMap<u64, TracedMessage>,
+    /// The failpoints at which a node crashed or was paused: time, node and name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failpoints: Vec<(u64, NodeIndex, SmolStr)>,
+}
+
+impl Trace {
+    /// The message that an event sent, delivered or dropped; `None` if the trace does not have its sending.
+    pub fn message(&self, event: &TraceEvent) -> Option<&TracedMessage> {
+        let is_message =
+            matches!(event.kind, TraceKind::Send | TraceKind::Deliver | TraceKind::Drop);
+        self.messages.get(&event.detail).filter(|_| is_message)
+    }
 }

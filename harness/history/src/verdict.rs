@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
 use crate::NodeIndex;
+use crate::gate::Unit;
 
 /// The verdict of a checker. Of several verdicts, the greatest one applies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -109,6 +110,9 @@ pub struct Judgement {
     /// The observed value to compare with the bound: `0.112 s at most`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed: Option<String>,
+    /// Bound and observed value as numbers, if they are comparable.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub margin: Option<Margin>,
     /// Why the verdict is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
@@ -124,6 +128,17 @@ pub struct Judgement {
     /// Distributions of the examined values, for plots.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub distributions: Vec<Distribution>,
+}
+
+/// A bound, and the value that was observed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Margin {
+    /// The largest value that is allowed, or the smallest share.
+    pub bound: u64,
+    /// The worst value that was observed.
+    pub observed: u64,
+    /// The unit of both.
+    pub unit: Unit,
 }
 
 /// Number and names of the keys, sessions or regions with anomalies.
@@ -187,6 +202,11 @@ impl Judgement {
     /// A valid judgement without anomalies.
     pub fn new(code: &str) -> Self {
         Self { code: code.into(), ..Self::default() }
+    }
+
+    /// Records how far the observed value is from its bound.
+    pub fn compare(&mut self, bound: u64, observed: u64, unit: Unit) {
+        self.margin = Some(Margin { bound, observed, unit });
     }
 
     /// Adds to the number of examined items.

@@ -297,9 +297,9 @@ const ALL: &[Vocabulary] = &[
         Keys::Independent,
         &[
             READ_ALL,
-            function("add", &[], Takes::Value, Gives::Truth),
-            function("remove", &["rem"], Takes::Value, Gives::Truth),
-            function("contains", &["has"], Takes::Value, Gives::Truth),
+            function("add", &["grant"], Takes::Value, Gives::Truth),
+            function("remove", &["rem", "revoke"], Takes::Value, Gives::Truth),
+            function("contains", &["has", "access", "authorize"], Takes::Value, Gives::Truth),
         ],
     ),
     vocabulary(

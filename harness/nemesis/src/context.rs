@@ -150,6 +150,10 @@ impl FaultContext<'_> {
     pub fn name(&self, nodes: &[NodeId]) -> String {
         let (names, clients) = (self.world.names(), self.clients());
         let are_all = clients.len() > 1 && clients.iter().all(|client| nodes.contains(client));
+        const NAMED_MAX: usize = 30;
+        if nodes.iter().filter(|node| self.is_server(**node)).count() > NAMED_MAX {
+            return format!("{} members", nodes.len());
+        }
         let named = nodes.iter().filter(|node| !are_all || self.is_server(**node));
         let mut names: Vec<&str> = named.map(|node| names[node.index()].as_str()).collect();
         names.extend(are_all.then_some("all clients"));

@@ -47,7 +47,7 @@ fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     Box::new(Crash {
         target: settings.target("target").expect("`target` is required"),
         tail: TailChance { lucky_per_million: share("lucky"), torn_per_million: share("torn") },
-        replaces_disk: false,
+        disk: None,
         down: Down::default(),
     })
 }
@@ -55,9 +55,14 @@ fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
 pub(crate) struct Crash {
     pub target: Target,
     pub tail: TailChance,
-    /// Whether the nodes boot with an empty disk.
-    pub replaces_disk: bool,
+    /// What replaces the disk while the node is down.
+    pub disk: Option<NewDisk>,
     pub down: Down,
+}
+
+pub(crate) enum NewDisk {
+    Empty,
+    Backup,
 }
 
 /// The nodes that a fault keeps down until it is healed.
@@ -98,8 +103,12 @@ impl FaultBehaviour for Crash {
     fn inject(&mut self, context: &mut FaultContext<'_>) -> Result<Injected, NoTarget> {
         let nodes = context.resolve_servers(&self.target)?;
         let injected = self.down.crash(nodes, self.tail, context);
-        for node in injected.nodes.iter().filter(|_| self.replaces_disk) {
-            context.world.replace_disk(context.handle, *node);
+        for node in &injected.nodes {
+            match self.disk {
+                Some(NewDisk::Empty) => context.world.replace_disk(context.handle, *node),
+                Some(NewDisk::Backup) => context.world.restore(context.handle, *node),
+                None => {}
+            }
         }
         Ok(injected)
     }

@@ -4,7 +4,7 @@ use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
 use wrack_sim::world::TailChance;
 
-use crate::crash::{Crash, Down};
+use crate::crash::{Crash, Down, NewDisk};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -36,7 +36,7 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let target = settings.target("target").expect("`target` is required");
     let tail = TailChance::default();
-    Box::new(Crash { target, tail, replaces_disk: true, down: Down::default() })
+    Box::new(Crash { target, tail, disk: Some(NewDisk::Empty), down: Down::default() })
 }
 
 #[cfg(test)]

@@ -8,10 +8,15 @@
 //! # Adding a fault
 //! Write a file with an `ENTRY` in it, and add its two lines below, in alphabetical order.
 
+mod backup;
+mod bandwidth;
 mod bit_rot;
 mod bus_outage;
+mod byzantine;
 mod clock_step;
+mod clock_uncertainty;
 mod crash;
+mod deploy;
 mod disk_error;
 mod disk_full;
 mod disk_loss;
@@ -27,14 +32,23 @@ mod load_surge;
 mod loss;
 mod lost_invalidation;
 mod lying_disk;
+mod metric_dropout;
+mod migration_failure;
+mod offline;
 mod partition;
 mod pause;
+mod rebalance;
 mod relay_down;
 mod relay_scale;
 mod reorder;
+mod replay;
 mod replica_lag;
+mod restore;
+mod retention_cut;
 mod slow_disk;
+mod slow_worker;
 mod ttl_change;
+mod watch_gap;
 
 mod context;
 mod controls;
@@ -55,10 +69,15 @@ pub use schedule::Nemesis;
 
 /// Every fault, sorted by name.
 pub const ALL: &[FaultEntry] = &[
+    backup::ENTRY,
+    bandwidth::ENTRY,
     bit_rot::ENTRY,
     bus_outage::ENTRY,
+    byzantine::ENTRY,
     clock_step::ENTRY,
+    clock_uncertainty::ENTRY,
     crash::ENTRY,
+    deploy::ENTRY,
     disk_error::ENTRY,
     disk_full::ENTRY,
     disk_loss::ENTRY,
@@ -74,14 +93,23 @@ pub const ALL: &[FaultEntry] = &[
     loss::ENTRY,
     lost_invalidation::ENTRY,
     lying_disk::ENTRY,
+    metric_dropout::ENTRY,
+    migration_failure::ENTRY,
+    offline::ENTRY,
     partition::ENTRY,
     pause::ENTRY,
+    rebalance::ENTRY,
     relay_down::ENTRY,
     relay_scale::ENTRY,
     reorder::ENTRY,
+    replay::ENTRY,
     replica_lag::ENTRY,
+    restore::ENTRY,
+    retention_cut::ENTRY,
     slow_disk::ENTRY,
+    slow_worker::ENTRY,
     ttl_change::ENTRY,
+    watch_gap::ENTRY,
 ];
 
 /// A fault of the catalogue.

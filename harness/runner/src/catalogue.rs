@@ -155,6 +155,7 @@ impl Catalogue {
         (engine, is_service): (&'static EngineInfo, bool),
         execute: fn(&Order<'_>) -> Execution,
     ) {
+        let info = with_codes(info);
         self.designs.retain(|entry| entry.info.name != info.name);
         let own = Arc::clone(&self.own);
         self.designs.push(DesignEntry { info, execute, engine, is_service, own });
@@ -252,14 +253,25 @@ impl Catalogue {
             engine: self.designs.iter().find(|entry| !entry.is_service).map(|entry| entry.engine),
             services: services.chain(missing).collect(),
             anomalies: wrack_checkers::ANOMALIES,
+            guarantee_names: wrack_checkers::names().collect(),
         }
+    }
+}
+
+/// The description with the codes of its guarantees in place of their names. The memory of a copy is never freed.
+fn with_codes(info: &'static DesignInfo) -> &'static DesignInfo {
+    let codes: Vec<&str> =
+        info.guarantees.iter().map(|name| wrack_checkers::code_of(name)).collect();
+    match codes == info.guarantees {
+        true => info,
+        false => Box::leak(Box::new(DesignInfo { guarantees: codes.leak(), ..*info })),
     }
 }
 
 /// Names in designs and workloads that this catalogue does not contain, one line each.
 pub fn mistakes(catalogue: &Catalogue) -> Vec<String> {
     let names = catalogue.names();
-    let codes: Vec<&str> = names.guarantees.iter().map(|info| info.code).collect();
+    let codes = names.guarantee_spellings();
     let faults: Vec<&str> = names.faults.iter().map(|info| info.name).collect();
     let models: Vec<&str> = names.models.iter().map(|info| info.name).collect();
     let functions: Vec<&str> =

@@ -6,7 +6,7 @@
 //! share had risen before that event, a message, timer or sync since the event before it is named.
 
 use wrack_history::picture::{Causes, Continued, Decisive};
-use wrack_history::{Anomaly, Branch, Fact, Run, SmolStr, TraceEvent, TraceKind, TracedMessage};
+use wrack_history::{Anomaly, Branch, Fact, Run, SmolStr, TraceEvent, TraceKind};
 use wrack_plain_text::fact::clause;
 use wrack_plain_text::operation::process_invocation;
 use wrack_plain_text::text;
@@ -124,11 +124,11 @@ fn events(run: &Run, anomaly: &Anomaly, end_ns: u64) -> Vec<Event> {
 fn steps(run: &Run, after_ns: u64, before_ns: u64) -> Vec<Event> {
     let Some(trace) = &run.trace else { return Vec::new() };
     let name = |node| text::node(run, node);
-    let step = |(event, words): (&TraceEvent, &SmolStr)| {
+    let step = |event: &TraceEvent| {
         let node = name(event.node);
         let what = match event.kind {
             TraceKind::Deliver => {
-                let message = TracedMessage::of(words)?.kind;
+                let message = &trace.message(event)?.kind;
                 format!("{node} receives {message} from {}", name(event.peer))
             }
             TraceKind::Timer => format!("a timer of {node} fires"),
@@ -137,8 +137,7 @@ fn steps(run: &Run, after_ns: u64, before_ns: u64) -> Vec<Event> {
         };
         Some((event.ns, what))
     };
-    let traced = trace.events.iter().zip(&trace.texts);
-    let between = traced.filter(|(event, _)| after_ns < event.ns && event.ns < before_ns);
+    let between = trace.events.iter().filter(|event| after_ns < event.ns && event.ns < before_ns);
     joined(between.filter_map(step).collect())
 }
 
@@ -174,23 +173,23 @@ fn is_turning(fact: &Fact) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::Trace;
+    use wrack_history::{Trace, TracedMessage};
 
     use super::*;
 
     #[test]
     fn what_nodes_did_between_two_events_is_named() {
         let event = |ns, kind, node, peer| TraceEvent { ns, detail: 0, kind, node, peer };
-        let events = [
-            (event(1, TraceKind::Timer, 0, 0), "n1: Beat"),
-            (event(2, TraceKind::Deliver, 1, 0), "n1 → n2: Peer(Vote { term: 1 })"),
-            (event(2, TraceKind::Timer, 1, 1), "n2: Beat"),
-            (event(3, TraceKind::Synced, 1, 1), "n2: sync 8 Ok(())"),
-            (event(4, TraceKind::Timer, 0, 0), "n1: Beat"),
+        let events = vec![
+            event(1, TraceKind::Timer, 0, 0),
+            event(2, TraceKind::Deliver, 1, 0),
+            event(2, TraceKind::Timer, 1, 1),
+            event(3, TraceKind::Synced, 1, 1),
+            event(4, TraceKind::Timer, 0, 0),
         ];
-        let (events, texts) = events.map(|(event, text)| (event, text.into())).into_iter().unzip();
-        let nodes = vec!["n1".into(), "n2".into()];
-        let run = Run { nodes, trace: Some(Trace { events, texts }), ..Run::default() };
+        let messages = [(0, TracedMessage { kind: "Vote".into(), operations: Vec::new() })].into();
+        let trace = Some(Trace { events, messages, ..Trace::default() });
+        let run = Run { nodes: vec!["n1".into(), "n2".into()], trace, ..Run::default() };
         let arrived = "n2 receives Vote from n1; a timer of n2 fires".to_owned();
         let synced = "n2 has synced its disk".to_owned();
         assert_eq!(steps(&run, 1, 4), [(2, arrived), (3, synced)]);

@@ -325,12 +325,12 @@ fn guarantees(question: &Question<'_>, initial: &Value) -> Vec<Asked> {
     codes.iter().filter_map(known).collect()
 }
 
-/// Parses a guarantee of the command line: `LIN`, or with settings `STALE:bound=500ms`.
+/// Parses a guarantee of the command line: `linearizable`, or with settings `bounded-staleness:bound=500ms`.
 ///
 /// Errors: unknown guarantee or setting, or invalid value.
 pub fn asked(text: &str, own: &Own) -> Result<Asked, String> {
     let (code, settings) = text.split_once(':').unwrap_or((text, ""));
-    let guarantee = own.guarantee(code).ok_or_else(|| {
+    let guarantee = own.guarantee(wrack_checkers::code_of(code)).ok_or_else(|| {
         format!("unknown guarantee \"{code}\": see `{} list guarantees`", shell::program())
     })?;
     let mut chosen = Settings::default();

@@ -28,7 +28,7 @@ pub(crate) fn final_readers(
     if !scenario.final_reads || !workload.info.functions.contains(&last_read) {
         return Vec::new();
     }
-    if design.guarantees.contains(&"CONV") {
+    if design.guarantees.iter().any(|name| wrack_checkers::code_of(name) == "CONV") {
         return entries.iter().map(|entry| vec![*entry]).collect();
     }
     vec![entries.to_vec()]

@@ -143,6 +143,7 @@ mod tests {
         let trace = |times: &[u64]| Trace {
             events: times.iter().map(|ns| event(*ns)).collect(),
             texts: times.iter().map(|ns| format!("at {ns}").into()).collect(),
+            ..Trace::default()
         };
         assert_eq!(first_event(&trace(&[1, 2]), &trace(&[1, 2])), None);
         let lines = first_event(&trace(&[1, 2, 3]), &trace(&[1, 2])).unwrap();

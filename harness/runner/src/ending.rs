@@ -10,13 +10,13 @@ use std::rc::Rc;
 use wrack_history::FactRecord;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_nemesis::Nemesis;
-use wrack_scenario::Scenario;
 use wrack_scenario::system::Time;
+use wrack_scenario::{Route, Scenario};
 use wrack_sim::network::FaultHandle;
 use wrack_sim::{Controller, NodeId, Watched, World};
 
 use crate::execute::phases;
-use crate::timing;
+use crate::{routes, timing};
 
 const CHECK_EVERY_NS: u64 = 100 * MILLISECOND;
 /// The run does not wait longer than this for pending work after the clients stop.
@@ -60,6 +60,8 @@ pub(crate) struct Ending {
     pub nemesis: Nemesis,
     /// Work that was still pending at the timeout, in words.
     pub unsettled: Vec<String>,
+    /// The routes, until they are laid at the beginning of the run.
+    routes: Vec<Route>,
     settled: Settled,
     /// The time of the next check.
     check_ns: u64,
@@ -80,6 +82,7 @@ impl Ending {
         Self {
             nemesis,
             unsettled: Vec::new(),
+            routes: scenario.routes.clone(),
             settled: Settled::default(),
             // Shortly before the final reads are due.
             check_ns: from_ns - 1,
@@ -124,10 +127,14 @@ impl Ending {
 impl Controller for Ending {
     fn next_ns(&self) -> Option<u64> {
         let check_ns = Some(self.check_ns).filter(|ns| *ns != u64::MAX);
-        self.nemesis.next_ns().into_iter().chain(check_ns).min()
+        let routes_ns = (!self.routes.is_empty()).then_some(0);
+        self.nemesis.next_ns().into_iter().chain(check_ns).chain(routes_ns).min()
     }
 
     fn act(&mut self, world: &mut dyn World) {
+        if !self.routes.is_empty() {
+            routes::lay(&std::mem::take(&mut self.routes), world);
+        }
         self.nemesis.act(world);
         if world.now_ns() >= self.check_ns {
             self.check(world);

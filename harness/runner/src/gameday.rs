@@ -89,6 +89,7 @@ mod tests {
             lin.contradict(Anomaly { at_ns, ..Anomaly::default() });
         }
         let slo = |name: &str, met| Slo {
+            limit: None,
             name: name.into(),
             objective: String::new(),
             observed: String::new(),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use wrack_checkers::profile::End;
 use wrack_checkers::{Derived, Evidence, Guarantee, Judge};
 use wrack_engines::{engines, thread};
 use wrack_history::catalogue::{DesignInfo, defaults};
@@ -21,9 +22,7 @@ use crate::{determinism, early, memory, metrics, swarm, timing, vacuity};
 /// The default limit of checkers, in configurations per key.
 pub const STATES_MAX: u64 = 1_000_000;
 
-/// Guarantees that are judged by the state after all pending work is complete.
-const OF_THE_END: [&str; 5] = ["CONS", "CONV", "CRDT", "LOST", "MISS"];
-/// Why they are unknown if it was not complete.
+/// Why a guarantee about the end of a run is unknown.
 pub(crate) const PENDING: &str = "work was still pending when the final reads started";
 const OVERLAPPED: &str = "a client's change completed after the final reads had started";
 
@@ -172,12 +171,10 @@ pub(crate) fn judge(
             let guarantee = order.own.guarantee(code)?;
             match guarantee.judge {
                 Judge::Evidence(judge) => {
-                    let obstacle = match code.as_str() {
-                        "LIVE" => stalled.as_deref(),
-                        code if !OF_THE_END.contains(&code) => None,
+                    let obstacle = match wrack_checkers::profile(code).end {
+                        End::Any => stalled.as_deref().filter(|_| code == "LIVE"),
                         _ if !is_settled => Some(PENDING),
-                        // Only LOST allows for changes that overlap a final read.
-                        code if !is_still && code != "LOST" => Some(OVERLAPPED),
+                        End::Still if !is_still => Some(OVERLAPPED),
                         _ => None,
                     };
                     if let Some(reason) = obstacle {

@@ -31,6 +31,7 @@ mod programs;
 pub mod regression;
 pub mod replay;
 pub mod resolve;
+mod routes;
 #[cfg(feature = "service")]
 pub mod service;
 pub mod shrink;

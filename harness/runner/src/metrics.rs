@@ -5,6 +5,7 @@ use std::cell::OnceCell;
 use hdrhistogram::Histogram;
 use wrack_checkers::LOST_WRITES;
 use wrack_history::duration::{MICROSECOND, MILLISECOND, format as duration};
+use wrack_history::fact::Incident;
 use wrack_history::gate::{Measured, Unit};
 use wrack_history::picture::Metric;
 use wrack_history::run::{Pooled, Slo};
@@ -27,7 +28,9 @@ mod caches;
 mod catalogue;
 mod conflicts;
 mod copies;
+mod counts;
 mod leaders;
+mod propagation;
 mod queue;
 mod recovery;
 #[cfg(all(test, feature = "designs"))]
@@ -61,7 +64,10 @@ pub fn others(run: &Run, facts: &[FactRecord]) -> Vec<Metric> {
     others
         .filter_map(|objective| {
             let observed = observe(&objective, run, &counted);
-            observed.measured(false).filter(|measured| measured.events > 0)?;
+            let is_incident = Incident::ALL.iter().any(|one| one.metric() == objective.metric);
+            observed
+                .measured(false)
+                .filter(|one| one.events > 0 && (one.number > 0 || !is_incident))?;
             Some(Metric { name: name(&objective).into(), observed: observed.to_string() })
         })
         .collect()
@@ -119,6 +125,7 @@ fn observe(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Observed 
         }
         "replica-lag-positions" => counted.copies().behind(objective.quantile_per_million),
         "reconciler-backlog" => counted.copies().backlog(),
+        "audit-completeness" => counts::audited(run),
         "availability" => match objective.slices {
             None => availability::of_operations(run),
             Some(slices) => availability::of_time(run, slices),
@@ -132,13 +139,17 @@ fn observe(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Observed 
         "latency" => latency(objective, run, quantile),
         "leader-churn" => counted.leaders().churn(),
         "leaderless" => counted.leaders().leaderless(),
+        "lost-writes" => counts::examined(run, "LOST", LOST_WRITES),
+        "orphans" => counts::examined(run, "ORPH", wrack_checkers::ORPHANS),
+        "propagation" => propagation::to_all(counted.facts, run.phases.end_ns, quantile),
         "recovery" => recovery::recovery(run, objective.quantile_per_million),
         "retry-amplification" => attempts(run),
         "siblings" => siblings(run),
         "silent-drops" => silent_drops(run),
         "stale-hits" => stale_hits(counted.caches()),
         "write-amplification" => writes(run),
-        other => unreachable!("the reader knows no metric {other}"),
+        "unauthorised-access" => counts::examined(run, "AUTHZ", wrack_checkers::UNAUTHORISED),
+        other => counts::incidents(counted.facts, other),
     }
 }
 
@@ -155,6 +166,10 @@ fn slo(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Slo {
         met: met(objective, &observed),
         observed: observed.to_string(),
         measured: observed.measured(matches!(objective.bound, Bound::AtLeast(_))),
+        limit: Some(match objective.bound {
+            Bound::AtLeast(share) | Bound::AtMostShare(share) => share.into(),
+            Bound::AtMost(limit) | Bound::AtMostCount(limit) => limit,
+        }),
         pooled: pooled(objective, &observed),
     }
 }
@@ -207,9 +222,15 @@ fn name(objective: &Objective) -> String {
     let quantile = f64::from(objective.quantile_per_million) / 10_000.0;
     if matches!(
         objective.metric.as_str(),
-        "convergence" | "staleness" | "replica-lag" | "replica-lag-positions" | "recovery"
+        "convergence"
+            | "propagation"
+            | "staleness"
+            | "replica-lag"
+            | "replica-lag-positions"
+            | "recovery"
     ) {
-        return format!("{} p{quantile}", objective.metric);
+        let of = objective.function.as_ref().map(|function| format!(" of {function}"));
+        return format!("{} p{quantile}{}", objective.metric, of.unwrap_or_default());
     }
     if let Some(Slices { length_ns, good_per_million }) = objective.slices {
         let good = good_per_million.map(|share| format!(" with {}", percent(share)));
@@ -327,11 +348,13 @@ fn is_write(operation: &Operation) -> bool {
 }
 
 fn staleness(objective: &Objective, run: &Run) -> Observed {
-    let judgement = run.judgements.iter().find(|judgement| judgement.code == "STALE");
-    let Some(judgement) = judgement else {
-        return Observed::Nothing("the scenario does not promise STALE");
+    let of = |code| run.judgements.iter().find(|judgement| judgement.code == code);
+    let distribution = match (objective.function.as_deref(), of("STALE"), of("TIER")) {
+        (None | Some("read"), Some(judgement), _) => judgement.distribution("time to visibility"),
+        (Some(tier), _, Some(judgement)) => judgement.distribution(&format!("staleness of {tier}")),
+        _ => return Observed::Nothing("the scenario does not promise bounded-staleness"),
     };
-    match judgement.distribution("time to visibility") {
+    match distribution {
         Some(visibility) => Observed::Time {
             ns: visibility.quantile(objective.quantile_per_million),
             events: visibility.count(),

@@ -4,6 +4,7 @@
 //! identical, because a run is a function of scenario, variant, seed and version. Memory is
 //! bounded: the trace is only kept around anomalies, and the number of samples is fixed.
 
+mod counts;
 mod series;
 mod space_time;
 pub(crate) mod story;
@@ -72,6 +73,7 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Picture {
             .collect(),
         logs: Vec::new(),
         causes: None,
+        why: Vec::new(),
     }
 }
 

@@ -218,17 +218,8 @@ fn is_shown(fact: &Fact, view: &View, keys: &BTreeMap<u64, &SmolStr>) -> bool {
             wanted(key)
         }
         Fact::Durable { resource, .. } | Fact::Accepted { resource, .. } => wanted(resource),
-        Fact::Acknowledged { operation }
-        | Fact::Queued { operation, .. }
-        | Fact::Taken { operation, .. }
-        | Fact::Posted { operation, .. }
-        | Fact::Processed { operation, .. }
-        | Fact::Compared { operation, .. }
-        | Fact::CacheRead { operation, .. }
-        | Fact::Prepared { operation, .. }
-        | Fact::Settled { operation, .. } => of(operation),
         Fact::Recovered { operations } => operations.iter().any(of),
-        _ => view.keys.is_empty(),
+        other => other.operation().map_or(view.keys.is_empty(), |operation| of(&operation)),
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use wrack_history::duration::seconds;
 use wrack_history::fault::{NO_EFFECT, ResolvedFault};
-use wrack_history::{Anomaly, Run, Trace, TraceKind, TracedMessage};
+use wrack_history::{Anomaly, Run, Trace, TraceKind};
 use wrack_plain_text::operation::{outcome, process_invocation, sentence};
 use wrack_scenario::{Remarks, Scenario};
 
@@ -46,17 +46,18 @@ pub(crate) struct Late {
     pub words: String,
 }
 
-/// Requests that reached nodes after their operation had ended. Empty if the trace has no words.
+/// Requests that reached nodes after their operation had ended.
 pub(crate) fn late(run: &Run, trace: &Trace) -> Vec<Late> {
     let servers = run.nodes.len() - run.clients as usize;
-    let delivered = trace.events.iter().zip(&trace.texts).filter(|(event, _)| {
-        event.kind == TraceKind::Deliver && usize::from(event.peer) >= servers
-    });
+    let delivered = trace
+        .events
+        .iter()
+        .filter(|event| event.kind == TraceKind::Deliver && usize::from(event.peer) >= servers);
     let (mut known, mut all) = (BTreeSet::new(), Vec::new());
-    for (event, text) in delivered {
-        let requested = TracedMessage::of(text).map(|message| message.operations);
-        let requested = requested.into_iter().flatten();
-        let operation = requested.into_iter().find_map(|id| run.history.operation(id));
+    for event in delivered {
+        let mut requested =
+            trace.message(event).into_iter().flat_map(|message| &message.operations);
+        let operation = requested.find_map(|id| run.history.operation(*id));
         let Some(operation) = operation else { continue };
         let how = if known.insert(operation.id) { "late" } else { "again" };
         if event.ns > operation.complete.ns {
@@ -118,12 +119,14 @@ mod tests {
         };
         let delivered =
             |ns, detail| TraceEvent { ns, detail, kind: TraceKind::Deliver, node: 0, peer: 1 };
+        let request = wrack_history::TracedMessage { kind: "Request".into(), operations: vec![0] };
         let mut run = Run {
             nodes: vec!["payments".into(), "client-1".into()],
             clients: 1,
             trace: Some(Trace {
                 events: vec![delivered(2_000_000, 1), delivered(3_001_000_000, 2)],
-                texts: vec!["client-1 ⇒ payments: Request { tag: Tag(0) }".into(); 2],
+                messages: [(1, request.clone()), (2, request)].into(),
+                ..Trace::default()
             }),
             ..Run::default()
         };

@@ -54,7 +54,7 @@ pub use policy::{Allowance, Date, POLICY_SCHEMA, Policy, Tolerance, read_policy}
 pub use reader::{design_of, read, read_for};
 pub use scenario::{
     Alerting, Bound, Expectation, Follow, Load, Minimum, Objective, Patience, PhaseLengths,
-    Promise, Scenario, Slices,
+    Promise, Route, Scenario, Slices,
 };
 pub use schema::{schema, system_schema};
 pub use search::{SEARCH, search, settings_to_draw};

@@ -50,7 +50,12 @@ pub struct Playlist {
     pub steps: Vec<Step>,
     /// The conditions that end the day early.
     pub stops: Vec<Stop>,
+    /// The stages of the runbook that the file has, each with its instructions.
+    pub runbook: Vec<(&'static str, Vec<String>)>,
 }
+
+/// The stages of a runbook, in their order.
+const STAGES: [&str; 4] = ["triage", "containment", "diagnosis", "recovery"];
 
 /// A role of the team.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -153,6 +158,7 @@ pub fn read_playlist(
     let steps: Vec<Step> = steps.collect();
     let stops = root.list("stop").into_iter().filter_map(|one| reading.stop(one, &steps));
     let stops = stops.collect();
+    let runbook = runbook(root.section("runbook"));
     root.finish();
     let mistakes = syntax.join(findings.into_parts().0);
     if !mistakes.is_empty() {
@@ -166,7 +172,7 @@ pub fn read_playlist(
     }
     let hash = hasher.finalize().to_hex()[..16].into();
     let (name, path) = (reader::name_of(path), path.into());
-    Ok(Playlist { name, path, hash, title, objective, roles, checks, steps, stops })
+    Ok(Playlist { name, path, hash, title, objective, roles, checks, steps, stops, runbook })
 }
 
 /// Reports a list that is too long, and truncates it.
@@ -177,6 +183,19 @@ fn limited(mut list: Vec<Fields<'_>>) -> Vec<Fields<'_>> {
         list.truncate(LIST_MAX);
     }
     list
+}
+
+fn runbook(mut fields: Fields) -> Vec<(&'static str, Vec<String>)> {
+    let instructions = |item: &Item| {
+        let items =
+            item.get_ref().as_array().ok_or_else(|| value::mismatch(item, "a list of texts"))?;
+        items.iter().map(value::words).collect()
+    };
+    let stages =
+        STAGES.into_iter().filter_map(|stage| Some((stage, fields.read(stage, instructions)?)));
+    let stages = stages.collect();
+    fields.finish();
+    stages
 }
 
 fn role(mut fields: Fields) -> Option<Role> {
@@ -292,11 +311,14 @@ impl Reading<'_> {
             "standing" => {
                 fields.keep(kind, value::choice(item, &["not-as-expected", "unknown"]))?
             }
+            "anomaly" => {
+                let code = value::guarantee(item, self.catalogue, (kind, &[]));
+                code.map_err(|mistake| fields.report(mistake)).ok()?
+            }
             "slo" => metric::by_name(&fields.keep(kind, value::name(item))?).into(),
-            _ => fields.keep(kind, value::name(item))?,
+            _ => unreachable!("a sign has one of these keys"),
         };
         let judged = match kind {
-            "anomaly" => self.code(&name, item),
             "slo" => self.objective(&name, item, scenario),
             "alert" => alerting(item, scenario),
             _ => Ok(()),
@@ -308,14 +330,6 @@ impl Reading<'_> {
             "alert" => Sign::Alert(name),
             _ => Sign::Standing(name),
         })
-    }
-
-    fn code(&self, name: &str, item: &Item) -> Result<(), Mistake> {
-        let known = self.catalogue.guarantees.iter().map(|info| info.code).collect::<Vec<_>>();
-        match known.contains(&name) {
-            true => Ok(()),
-            false => Err(unknown("anomaly", name, item.span(), &known)),
-        }
     }
 
     fn objective(

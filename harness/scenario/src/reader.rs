@@ -14,8 +14,8 @@ use crate::scenario::{Load, Scenario};
 use crate::scope::Scope;
 use crate::sections::fault::Draft;
 use crate::sections::{
-    alert, client, design, environment, fault, guarantee, heading, phases, slo, swarm, system,
-    variants, workload,
+    alert, client, design, environment, fault, guarantee, heading, phases, route, slo, swarm,
+    system, variants, workload,
 };
 use crate::system::System;
 use crate::{openslo, secret, syntax};
@@ -101,6 +101,7 @@ fn sections(
     let variants = variants::read(&mut root, &design.parameters, &mut scope);
     let environment = environment::read(&mut root, &scope);
     let load = workload::read(&mut root, &mut scope);
+    let routes = route::read(&mut root, &scope);
     let client = client::read(&mut root, &scope);
     let drafts = fault::read(&mut root, &scope);
     judge_faults(&drafts, &root, &scope);
@@ -149,6 +150,7 @@ fn sections(
         nodes: scope.nodes.clone().unwrap_or_default(),
         variants,
         environment,
+        routes,
         workload: load.workload,
         operations: load.operations,
         final_reads: load.final_reads,

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use wrack_history::duration::SECOND;
 use wrack_history::load::{Environment, ExplicitOperation, RetryPolicy, Workload};
-use wrack_history::{Branch, ScheduledFault, Seed, Settings, SmolStr, Swarm};
+use wrack_history::setting::Delay;
+use wrack_history::{Branch, ScheduledFault, Seed, Settings, SmolStr, Swarm, Target};
 
 use crate::delay::typical_ns;
 use crate::system::Subject;
@@ -48,6 +49,8 @@ pub struct Scenario {
     pub variants: Vec<Expectation>,
     /// How links and disks behave without faults.
     pub environment: Environment,
+    /// Links that are slower than the others.
+    pub routes: Vec<Route>,
     /// How operations are generated.
     pub workload: Workload,
     /// Explicit operations in order of time, instead of generated ones.
@@ -148,6 +151,15 @@ impl Scenario {
     }
 }
 
+/// The distance between members that are far apart.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Route {
+    /// The members at each end.
+    pub ends: [Target; 2],
+    /// What each message between them takes in addition.
+    pub latency: Delay,
+}
+
 /// A load that a swarm can draw.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Load {
@@ -229,7 +241,7 @@ pub const BY_DEADLINE: &str = "reconciliation";
 pub struct Objective {
     /// The metric: `write-success`, `availability`, `latency` …
     pub metric: SmolStr,
-    /// For `latency`: the function to measure; all functions if absent.
+    /// For `latency` and `staleness`: the function to measure; all functions if absent.
     pub function: Option<SmolStr>,
     /// For [`BY_DEADLINE`]: the deadline after the start, in nanoseconds.
     pub deadline_ns: Option<u64>,

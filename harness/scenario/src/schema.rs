@@ -50,7 +50,7 @@ pub fn system_schema(catalogue: &Catalogue) -> Value {
 
 /// Restricts names to those of the catalogue.
 fn fill_in_names(forms: &mut Value, catalogue: &Catalogue) {
-    let codes = catalogue.guarantees.iter().map(|info| info.code.to_owned()).collect::<Vec<_>>();
+    let codes = catalogue.guarantee_spellings().into_iter().map(str::to_owned).collect::<Vec<_>>();
     let designs = &catalogue.designs;
     let roles = designs.iter().flat_map(|design| design.roles).map(|role| (*role).to_owned());
     let messages = designs.iter().flat_map(|d| names(d.messages)).map(str::to_owned);

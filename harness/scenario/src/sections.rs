@@ -10,6 +10,7 @@ pub(crate) mod heading;
 pub(crate) mod mix;
 pub(crate) mod operation;
 pub(crate) mod phases;
+pub(crate) mod route;
 pub(crate) mod slo;
 pub(crate) mod swarm;
 pub(crate) mod system;
@@ -39,6 +40,11 @@ pub(crate) const ALL: &[Section] = &[
         name: "network",
         doc: "Latencies of the network without faults.",
         keys: environment::NETWORK,
+    },
+    Section {
+        name: "route",
+        doc: "The distance between members that are far apart.",
+        keys: route::KEYS,
     },
     Section { name: "disk", doc: "Latencies of disks without faults.", keys: environment::DISK },
     Section {

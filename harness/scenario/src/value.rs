@@ -2,7 +2,7 @@
 
 use toml::de::DeValue;
 use wrack_history::setting::percent;
-use wrack_history::{SmolStr, Value, duration};
+use wrack_history::{Catalogue, SmolStr, Value, duration};
 
 use crate::decimal;
 use crate::fields::Item;
@@ -58,6 +58,26 @@ pub(crate) fn words(item: &Item) -> Result<String, Mistake> {
 
 pub(crate) fn name(item: &Item) -> Result<SmolStr, Mistake> {
     text(item).map(SmolStr::from)
+}
+
+/// The code of the guarantee that the item names, or one of the other words. `what` says what is expected.
+pub(crate) fn guarantee(
+    item: &Item,
+    catalogue: &Catalogue,
+    (what, others): (&str, &[&str]),
+) -> Result<SmolStr, Mistake> {
+    let name = name(item)?;
+    if others.contains(&name.as_str()) {
+        return Ok(name);
+    }
+    let code = catalogue.guarantee(&name).map(|info| SmolStr::new_static(info.code));
+    code.ok_or_else(|| {
+        let codes = catalogue.guarantees.iter().map(|info| info.code).collect::<Vec<_>>();
+        let is_code = !name.contains(char::is_lowercase) || catalogue.guarantee_names.is_empty();
+        let names = catalogue.guarantee_names.iter().map(|(name, _)| *name).collect();
+        let known = [others, &if is_code { codes } else { names }].concat();
+        crate::suggestion::unknown(what, &name, item.span(), &known)
+    })
 }
 
 pub(crate) fn flag(item: &Item) -> Result<bool, Mistake> {

@@ -60,6 +60,11 @@ impl Writer<'_> {
         let mut sections = vec![self.heading(), self.operations(), self.design()];
         sections.extend(scenario.variants.iter().map(variant));
         sections.extend(environment(&scenario.environment));
+        sections.extend(scenario.routes.iter().map(|route| {
+            let [between, and] = route.ends.each_ref().map(target);
+            let latency = setting(&Setting::Delay(route.latency.clone()));
+            Lines::of("[[route]]").key("between", between).key("and", and).key("latency", latency).0
+        }));
         sections.extend([self.workload(), client("client", &scenario.client, scenario.patience)]);
         let faults = scenario.faults.iter().enumerate();
         sections.extend(faults.map(|(place, fault)| self.fault(place, fault)));

@@ -1,7 +1,7 @@
 //! A design: nodes that together provide guarantees, and the named variants that break them.
 
 use wrack_history::catalogue::DesignInfo;
-use wrack_history::{Settings, SmolStr};
+use wrack_history::{Settings, SmolStr, TracedMessage};
 
 use crate::node::{Node, NodeId, Payload};
 use crate::wire::Wire;
@@ -56,6 +56,11 @@ pub trait Design: 'static {
     fn kind(message: &Self::Peer) -> &'static str {
         let _ = message;
         ""
+    }
+
+    /// The kind of a message between servers and the operations that it carries, for causes and diagrams.
+    fn describe(message: &Self::Peer) -> TracedMessage {
+        crate::describe::describe(message)
     }
 
     /// The servers that accept client requests.

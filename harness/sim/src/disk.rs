@@ -118,6 +118,12 @@ impl Disk {
         Recovered { records, torn: false }
     }
 
+    /// Reads the whole log as a program without checksums would. A record that cannot be decoded is `None`.
+    pub fn recover_unchecked<R: DeserializeOwned>(&self) -> Vec<Option<R>> {
+        let read = |index| postcard::from_bytes(self.record(index)?.get(CHECKSUM_BYTES..)?).ok();
+        (0..self.len()).map(read).collect()
+    }
+
     /// Reads a named cell; `None` if it was never written.
     pub fn cell<V: DeserializeOwned>(&self, name: &str) -> Result<Option<V>, DiskError> {
         match self.cells.get(name).and_then(|cell| cell.current.as_deref()) {
@@ -238,6 +244,21 @@ impl Disk {
         let held = self.ends.len() + self.cells.len();
         *self = Self { capacity: self.capacity, ..Self::default() };
         held
+    }
+
+    /// A copy of what is durable.
+    pub(crate) fn backup(&self) -> Self {
+        let mut backup = self.clone();
+        backup.crash(CrashTail::default());
+        backup
+    }
+
+    /// Replaces the content by that of a backup. Returns how many records the backup lacks.
+    pub(crate) fn restore(&mut self, backup: &Self) -> usize {
+        let written = |disk: &Self| disk.discarded + disk.len();
+        let lost = written(self).saturating_sub(written(backup));
+        *self = Self { capacity: self.capacity, ..backup.clone() };
+        lost
     }
 
     /// Number of records and cells that a crash would lose.

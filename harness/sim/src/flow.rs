@@ -188,6 +188,11 @@ impl<M> FlowContext<M> {
         self.with(|cx| cx.disk().recover())
     }
 
+    /// The log as the disk held it when the node booted, read without checksums. A record that cannot be decoded is `None`.
+    pub fn recover_unchecked<R: DeserializeOwned>(&self) -> Vec<Option<R>> {
+        self.with(|cx| cx.disk().recover_unchecked())
+    }
+
     /// A named cell as the disk held it when the node booted.
     pub fn cell<V: DeserializeOwned>(&self, name: &str) -> Result<Option<V>, DiskError> {
         self.with(|cx| cx.disk().cell(name))
@@ -259,11 +264,12 @@ impl<M> FlowContext<M> {
 
     /// Receives the next message, in order of arrival. No message is lost if the future is dropped.
     pub async fn recv(&self) -> (NodeId, M) {
-        poll_fn(|_| match self.shared.borrow_mut().inbox.pop_front() {
-            Some(message) => Poll::Ready(message),
-            None => Poll::Pending,
-        })
-        .await
+        poll_fn(|_| self.try_recv().map_or(Poll::Pending, Poll::Ready)).await
+    }
+
+    /// The next message, if one has arrived.
+    pub fn try_recv(&self) -> Option<(NodeId, M)> {
+        self.shared.borrow_mut().inbox.pop_front()
     }
 
     /// Receives all messages that have arrived, in order; waits for one if there are none.

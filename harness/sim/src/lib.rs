@@ -9,6 +9,7 @@ mod cause;
 pub mod chance;
 pub mod client;
 pub mod clock;
+pub mod describe;
 pub mod design;
 pub mod disk;
 pub mod engine;

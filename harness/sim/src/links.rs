@@ -27,6 +27,11 @@ impl Link {
         self.last_delivery
     }
 
+    /// When the last message that keeps its order arrives.
+    pub fn last_delivery(&self) -> u64 {
+        self.last_delivery
+    }
+
     /// The bucket of a message that is sent now, and its number in the bucket.
     #[inline]
     pub fn number(&mut self, now: u64) -> (u64, u32) {

@@ -1,5 +1,7 @@
 //! A member of a cluster: a server of the design, or a client that sends it requests.
 
+use wrack_history::TracedMessage;
+
 use crate::client::Client;
 use crate::design::Design;
 use crate::disk::DiskError;
@@ -66,6 +68,13 @@ impl<D: Design> Node for Member<D> {
             Wire::Request(_) => MessageClass::Request,
             Wire::Response(_) => MessageClass::Response,
             Wire::Peer(message) => MessageClass::Peer(D::kind(message)),
+        }
+    }
+
+    fn describe(message: &Wire<D::Peer>) -> TracedMessage {
+        match message {
+            Wire::Peer(message) => D::describe(message),
+            of_client => crate::describe::describe(of_client),
         }
     }
 

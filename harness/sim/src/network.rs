@@ -142,6 +142,13 @@ pub enum LinkAction {
         /// Additional delay of each copy.
         delay: Delay,
     },
+    /// The link carries one message after the other, and drops those for which its queue has no room.
+    Limit {
+        /// The time that one message takes, in nanoseconds.
+        each_ns: u64,
+        /// The number of messages that can wait.
+        queue: u32,
+    },
     /// The message may overtake others, and others may overtake it.
     Reorder {
         /// Share of affected messages, in millionths.
@@ -279,7 +286,8 @@ impl Network {
         to: NodeId,
         class: MessageClass,
     ) -> Routed {
-        let (bucket, index) = self.links.get(from, to, now).number(now);
+        let link = self.links.get(from, to, now);
+        let ((bucket, index), busy_until) = (link.number(now), link.last_delivery());
         let noise = self.noise;
         let word = |purpose| noise.word(from.0, to.0, purpose, bucket, index);
         let mut routed = Routed::default();
@@ -325,6 +333,12 @@ impl Network {
                         }
                     }
                     hit
+                }
+                LinkAction::Limit { each_ns, queue } => {
+                    let wait_ns = (busy_until + each_ns).saturating_sub(at);
+                    lost |= wait_ns > each_ns.saturating_mul(u64::from(*queue));
+                    at += wait_ns;
+                    wait_ns > 0
                 }
                 LinkAction::Reorder { per_million, window_ns } => {
                     let hit = hit(NoisePurpose::Reorder, *per_million);

@@ -15,7 +15,9 @@ use std::panic::Location;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use slab::Slab;
-use wrack_history::{Fact, FactRecord, NodeIndex, Operation, Outcome, Settings, SmolStr, Value};
+use wrack_history::{
+    Fact, FactRecord, NodeIndex, Operation, Outcome, Settings, SmolStr, TracedMessage, Value,
+};
 
 use crate::chance::Stream;
 use crate::clock::Reading;
@@ -105,6 +107,11 @@ pub trait Node {
     fn class(message: &Self::Message) -> MessageClass {
         let _ = message;
         MessageClass::Peer("")
+    }
+
+    /// The kind of a message and the operations that it carries, for the trace.
+    fn describe(message: &Self::Message) -> TracedMessage {
+        crate::describe::describe(message)
     }
 
     /// Describes a timer, for the trace.
@@ -402,6 +409,7 @@ impl Facts {
 pub struct Messages<M> {
     messages: Slab<Cell<M>>,
     class: fn(&M) -> MessageClass,
+    describe: fn(&M) -> TracedMessage,
 }
 
 impl<M> Messages<M> {
@@ -426,7 +434,11 @@ impl<M> Messages<M> {
 
 impl<M> Default for Messages<M> {
     fn default() -> Self {
-        Self { messages: Slab::new(), class: |_| MessageClass::Peer("") }
+        Self {
+            messages: Slab::new(),
+            class: |_| MessageClass::Peer(""),
+            describe: |_| TracedMessage::default(),
+        }
     }
 }
 
@@ -441,6 +453,8 @@ pub(crate) trait AnyMessages {
     fn class(&mut self, place: Place) -> MessageClass;
 
     fn text(&mut self, place: Place) -> String;
+
+    fn describe(&mut self, place: Place) -> TracedMessage;
 
     /// Takes a message and appends its serialised form to `bytes`.
     fn encode(&mut self, place: Place, bytes: &mut Vec<u8>);
@@ -469,6 +483,10 @@ impl<M: Payload> AnyMessages for Messages<M> {
 
     fn text(&mut self, place: Place) -> String {
         format!("{:?}", self.get(place))
+    }
+
+    fn describe(&mut self, place: Place) -> TracedMessage {
+        (self.describe)(self.get(place))
     }
 
     fn encode(&mut self, place: Place, bytes: &mut Vec<u8>) {
@@ -541,9 +559,10 @@ impl<Store: Default> Default for EffectsWith<Store> {
 }
 
 impl<M> Effects<M> {
-    /// Effects whose messages are classified by `class`.
-    pub(crate) fn classed(class: fn(&M) -> MessageClass) -> Self {
-        Self { messages: Messages { class, ..Messages::default() }, ..Self::default() }
+    /// The effects of nodes of this type, which classifies and describes their messages.
+    pub(crate) fn of<N: Node<Message = M>>() -> Self {
+        let messages = Messages { messages: Slab::new(), class: N::class, describe: N::describe };
+        Self { messages, ..Self::default() }
     }
 
     /// Removes everything that remains of the callback, but keeps the allocated memory.

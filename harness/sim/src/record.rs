@@ -6,6 +6,7 @@ use std::hint::cold_path;
 use wrack_history::history::NemesisEvent;
 use wrack_history::{
     Fact, FactRecord, History, Moment, Operation, SmolStr, Trace, TraceEvent, TraceKind,
+    TracedMessage,
 };
 
 use crate::chance::{Digest, finish};
@@ -307,17 +308,30 @@ impl Recorder {
         kept
     }
 
-    /// Keeps an event, if it is within the recorded time windows.
+    /// Keeps an event if it is within the recorded time windows, and returns whether it is.
     #[cold]
     #[inline(never)]
-    pub(crate) fn keep(&mut self, event: TraceEvent, text: impl FnOnce() -> SmolStr) {
+    pub(crate) fn keep(&mut self, event: TraceEvent, text: impl FnOnce() -> SmolStr) -> bool {
         let within = |(from, to): &(u64, u64)| (*from..=*to).contains(&event.ns);
         if !self.windows.is_empty() && !self.windows.iter().any(within) {
-            return;
+            return false;
         }
         if self.level == TraceLevel::Texts {
             self.trace.texts.push(text());
         }
         self.trace.events.push(event);
+        true
+    }
+
+    /// Keeps what the message of this number is about.
+    pub(crate) fn describe(&mut self, number: u64, message: TracedMessage) {
+        self.trace.messages.insert(number, message);
+    }
+
+    /// Keeps that a trap stopped a node at this failpoint.
+    pub(crate) fn trapped(&mut self, ns: u64, node: NodeId, failpoint: &str) {
+        if self.level >= TraceLevel::Events {
+            self.trace.failpoints.push((ns, node.0, failpoint.into()));
+        }
     }
 }

@@ -195,6 +195,14 @@ pub trait World {
     fn replace_disk(&mut self, fault: FaultHandle, node: NodeId) {
         self.cannot("the loss of a disk");
     }
+    /// Copies what is durable on the disk of a node, in place of its earlier backup.
+    fn back_up(&mut self, fault: FaultHandle, node: NodeId) {
+        self.cannot("a backup");
+    }
+    /// Replaces the disk of a node by its last backup, or by an empty one. The node must be down.
+    fn restore(&mut self, fault: FaultHandle, node: NodeId) {
+        self.cannot("a restore");
+    }
     /// Sends a control to a node, which stays active until it is ended or the fault sends another
     /// one. A node that is down or paused gets it when it returns.
     fn control(&mut self, fault: FaultHandle, node: NodeId, control: Control) {

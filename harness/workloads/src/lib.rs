@@ -10,6 +10,7 @@
 //! # Adding a workload
 //! Write a file with its [`WorkloadInfo`] and its `argument` function, and add its two lines here.
 
+pub mod access;
 pub mod append_set;
 pub mod cart;
 pub mod counter;
@@ -23,6 +24,7 @@ pub mod plan;
 pub mod queue;
 pub mod register;
 pub mod text;
+pub mod tiers;
 pub mod transactions;
 pub mod transfers;
 pub mod unique_ids;
@@ -78,6 +80,7 @@ pub struct Question<'a> {
 
 /// Every workload, sorted by name.
 pub const ALL: &[Entry] = &[
+    access::ENTRY,
     append_set::ENTRY,
     cart::ENTRY,
     counter::ENTRY,
@@ -88,6 +91,7 @@ pub const ALL: &[Entry] = &[
     queue::ENTRY,
     register::ENTRY,
     text::ENTRY,
+    tiers::ENTRY,
     transactions::LISTS,
     transactions::REGISTERS,
     transfers::ENTRY,

@@ -208,7 +208,8 @@ pub mod history {
 
 /// The types of a guarantee and of the evidence that it judges.
 pub use wrack_checkers::{Evidence, Guarantee, Invariant, Judge};
-/// Parts of designs: a replicated table of keys, and the table by which a node recognises retried commands.
+pub use wrack_design_kit as kit;
+/// The earlier name of [`kit`].
 pub use wrack_design_kit as parts;
 pub use wrack_history::catalogue::{
     DefaultSetting, DesignInfo, Extent, GuaranteeInfo, ModelInfo, NamedDoc, ParameterInfo,

@@ -173,7 +173,7 @@ mod tests {
     fn read(events: &[TraceEvent], operations: u64) -> Messages {
         let mut run = Run { nodes: vec!["n1".into(), "client-1".into()], ..Run::default() };
         run.history.operations = (0..operations).map(operation).collect();
-        run.trace = Some(Trace { events: events.to_vec(), texts: Vec::new() });
+        run.trace = Some(Trace { events: events.to_vec(), ..Trace::default() });
         Messages::of(&run)
     }
 

@@ -147,6 +147,7 @@ mod tests {
     fn lines_of_the_variant_and_of_a_missed_objective_are_marked() {
         let source = "title = \"x\"\n\n[variants.reference]\nexpect = \"valid\"\n\n[[slo]]\nmetric = \"write-success\"\n";
         let missed = Slo {
+            limit: None,
             name: "write-success".into(),
             objective: String::new(),
             observed: String::new(),

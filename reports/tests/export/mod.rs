@@ -193,7 +193,7 @@ fn traced() -> Run {
         event(4, TraceKind::Deliver, client, 0, 11),
         event(4, TraceKind::Complete, client, client, 0),
     ];
-    run.trace = Some(Trace { events, texts: Vec::new() });
+    run.trace = Some(Trace { events, ..Trace::default() });
     run
 }
 

@@ -273,6 +273,7 @@ fn faults() -> Vec<ResolvedFault> {
 
 fn slos() -> Vec<Slo> {
     let slo = |name: &str, objective: &str, observed: &str, met| Slo {
+        limit: None,
         name: name.into(),
         objective: objective.into(),
         observed: observed.into(),

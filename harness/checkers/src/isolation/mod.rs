@@ -59,6 +59,7 @@ use wrack_history::{Judgement, certificate};
 use crate::{Evidence, Guarantee, Judge};
 use answer::{Answer, shown};
 use level::{ALL, Level};
+pub(crate) use names::profile;
 use observed::observe;
 use transactions::Style;
 

@@ -5,6 +5,7 @@
 //! Source: `elle.consistency-model` of jepsen-io/elle.
 
 use super::level::{ALL, Level};
+use crate::profile::{Needs, Profile};
 
 /// Other names of the same definition.
 const SAME: &[(Level, &[&str])] = &[
@@ -13,9 +14,15 @@ const SAME: &[(Level, &[&str])] = &[
     (Level::ParallelSnapshotIsolation, &["consistent-view", "PL-2+"]),
     (Level::SnapshotIsolation, &["PL-SI"]),
     (Level::RepeatableRead, &["PL-2.99"]),
-    (Level::Serializable, &["conflict-serializable", "PL-3", "view-serializable", "1SR"]),
+    (
+        Level::Serializable,
+        &["conflict-serializable", "PL-3", "view-serializable", "1SR", "serializability"],
+    ),
     (Level::StrongSessionSerializable, &["session-serializable"]),
-    (Level::StrictSerializable, &["strong-serializable", "PL-SS"]),
+    (
+        Level::StrictSerializable,
+        &["strong-serializable", "PL-SS", "external-consistency", "strict-serializability"],
+    ),
 ];
 
 /// A level that Wrack does not judge: its names, what it demands, and a level that implies it.
@@ -77,6 +84,21 @@ const OF_OBJECTS: &[(&str, &[&str], Level)] = &[
     ("monotonic-writes", &["MW"], Level::Causal),
     ("writes-follow-reads", &["WFR"], Level::Causal),
 ];
+
+/// The profile of the level of this name.
+pub fn profile(name: &'static str) -> Profile {
+    let level = ALL.iter().find(|info| info.name == name).expect("it is a level").level;
+    let synonyms =
+        SAME.iter().find(|(other, _)| *other == level).map_or(&[][..], |(_, names)| names);
+    Profile {
+        name,
+        synonyms,
+        broken: format!("not {name}").leak(),
+        needs: if level.has_real_time() { Needs::Times } else { Needs::Sessions },
+        applies: |all| super::is_transactional(all.model),
+        ..Profile::USUAL
+    }
+}
 
 /// Wrack's name of the level with this name in Wrack, Elle or Adya's thesis; `None` if it is none of
 /// their names. Case, a leading colon, `_` for `-` and British spelling make no difference.

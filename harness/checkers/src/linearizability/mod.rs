@@ -107,6 +107,7 @@ use wrack_sequential::queue::Queue;
 use wrack_sequential::stack::Stack;
 use wrack_sequential::{Model, ModelError, Specification, is_ok_observation};
 
+use crate::profile::Profile;
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
 use call::{Answer, calls};
 use search::{Hints, search};
@@ -131,6 +132,13 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "linearizable",
+    synonyms: &["linearizability", "linearisable", "linearisability"],
+    broken: "not linearizable",
+    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

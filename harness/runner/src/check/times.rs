@@ -1,14 +1,12 @@
 //! Makes a verdict unknown if it rests on times that may have been misread, or that order nothing.
 
+use wrack_checkers::profile::Needs;
 use wrack_history::check::{Assumption, Check, DOUBT, OTHER_UNIT, Recording};
 use wrack_history::duration::{self, MICROSECOND};
 use wrack_history::{Judgement, Moment, Value, Verdict};
 
 use super::properties::{has_duration, measures};
 use super::{Question, holds};
-
-/// Guarantees, other than levels of isolation, that need only the order within each client.
-const WITHOUT_CLOCKS: [&str; 8] = ["CAUS", "MR", "MW", "PHANTOM", "RYW", "SEQ", "UNIQ", "WFR"];
 
 fn find<'a>(assumed: &'a [Assumption], name: &str) -> Option<&'a Assumption> {
     assumed.iter().find(|said| said.name == name)
@@ -55,11 +53,10 @@ pub(super) fn doubt_unit(check: &mut Check, other: &Check) {
 /// need an order between clients.
 pub(super) fn doubt_coarse(check: &mut Check, question: &Question<'_>, model_measures: bool) {
     let Some(doubt) = find(&check.assumed, DOUBT) else { return };
-    let is_level = |code: &str| wrack_checkers::level_names().any(|(_, level)| level == code);
     for judgement in check.run.judgements.iter_mut().filter(|one| one.verdict != Verdict::Unknown) {
         let code = judgement.code.as_str();
         let has_bound = question.own.guarantee(code).is_some_and(has_duration);
-        let needs_order = code == "SSER" || !is_level(code) && !WITHOUT_CLOCKS.contains(&code);
+        let needs_order = wrack_checkers::profile(code).needs != Needs::Sessions;
         if has_bound || model_measures && code == "LIN" {
             *judgement = Judgement::new(code);
             judgement.doubt(&doubt.words);

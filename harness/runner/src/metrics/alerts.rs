@@ -175,6 +175,7 @@ impl<'a> Traffic<'a> {
             objective: format!("at most 100% spent (objective {objective})"),
             observed: format!("{spent_text} ({failed} of {total} failed)"),
             met: enough.then_some(spent <= 1_000_000),
+            limit: Some(1_000_000),
             measured: Some(Measured {
                 number: spent,
                 unit: Unit::PerMillion,

@@ -17,7 +17,8 @@ pub const ALL: &[&MetricInfo] = &[
         doc: "Read staleness: the time from the acknowledgement of a write until the last read began that still \
               returned an older value, at a quantile over all writes and regions. A write that no later read \
               returned counts until the end of the run; writes whose key was not read again are left out. The \
-              scenario must list the guarantee STALE.",
+              scenario must promise `bounded-staleness`. With `consistency-per-tier`, `function` selects a tier, and the \
+              metric is how far its reads are behind.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },
@@ -84,6 +85,13 @@ pub const ALL: &[&MetricInfo] = &[
         kind: COUNT,
     },
     &MetricInfo {
+        name: "audit-completeness",
+        doc: "The share of effects whose entry is in the audit trail and was not deleted early. The design must \
+              promise `complete-audit-trail`.",
+        higher_is_better: true,
+        kind: ParameterKind::PerMillion,
+    },
+    &MetricInfo {
         name: "availability",
         doc: "The share of operations that ended ok.",
         higher_is_better: true,
@@ -101,6 +109,13 @@ pub const ALL: &[&MetricInfo] = &[
               end of the run.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
+    },
+    &MetricInfo {
+        name: "cold-starts",
+        doc: "The number of times that an instance had to start before it could serve a request. The design must \
+              report them.",
+        higher_is_better: false,
+        kind: COUNT,
     },
     &MetricInfo {
         name: "conflicts",
@@ -133,6 +148,12 @@ pub const ALL: &[&MetricInfo] = &[
         kind: ParameterKind::Duration,
     },
     &MetricInfo {
+        name: "failed-migrations",
+        doc: "The number of steps of migrations that failed. The design must report them.",
+        higher_is_better: false,
+        kind: COUNT,
+    },
+    &MetricInfo {
         name: "latency",
         doc: "The time from invocation to completion of operations that ended ok, at a quantile, of one function \
               or of all.",
@@ -155,12 +176,41 @@ pub const ALL: &[&MetricInfo] = &[
         kind: ParameterKind::Duration,
     },
     &MetricInfo {
+        name: "lost-writes",
+        doc: "The number of acknowledged writes that are lost, for example after a restore: the recovery point. The \
+              design must promise `no-lost-writes`.",
+        higher_is_better: false,
+        kind: COUNT,
+    },
+    &MetricInfo {
+        name: "orphans",
+        doc: "The number of external resources that had no owner for longer than `no-orphans` allows. The design must \
+              promise that guarantee.",
+        higher_is_better: false,
+        kind: COUNT,
+    },
+    &MetricInfo {
+        name: "propagation",
+        doc: "The time from a change until the last node that follows its source has it, at a quantile over all \
+              changes: the delay of a flag, or the convergence of a fleet. A change that some node never gets counts \
+              until the end of the run.",
+        higher_is_better: false,
+        kind: ParameterKind::Duration,
+    },
+    &MetricInfo {
         name: "recovery",
         doc: "The time from the start of a fault until the first write that was invoked after it is acknowledged, \
               at a quantile over all faults, in true time. A fault without such a write counts until the end of \
               the run.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
+    },
+    &MetricInfo {
+        name: "region-conflicts",
+        doc: "The number of changes that a region made to keys whose home is another region. The design must report \
+              them.",
+        higher_is_better: false,
+        kind: COUNT,
     },
     &MetricInfo {
         name: "retry-amplification",
@@ -188,6 +238,13 @@ pub const ALL: &[&MetricInfo] = &[
               beside `cache-hits`, which counts stale hits as hits.",
         higher_is_better: false,
         kind: ParameterKind::PerMillion,
+    },
+    &MetricInfo {
+        name: "unauthorised-access",
+        doc: "The number of accesses that were allowed although the principal had been revoked for longer than the \
+              bound of `no-access-after-revocation`, which must be promised.",
+        higher_is_better: false,
+        kind: COUNT,
     },
     &MetricInfo {
         name: "write-amplification",

@@ -7,6 +7,7 @@ use wrack_history::gate::Unit;
 use wrack_history::picture::{Series, series};
 use wrack_history::{Fact, FactRecord, NodeIndex, Run, SmolStr};
 
+use super::counts;
 use crate::execute::Samples;
 
 /// The maximum number of nodes with their own series.
@@ -21,6 +22,7 @@ pub(super) fn of(facts: &[FactRecord], run: &Run, step_ns: u64) -> Vec<Series> {
     all.extend(spread(facts, step_ns));
     all.extend(events(facts, step_ns));
     all.extend(backlog(facts, &copies, &samples));
+    all.extend(counts::of(facts, run, &samples));
     all
 }
 
@@ -195,23 +197,14 @@ fn backlog(facts: &[FactRecord], copies: &Copies, samples: &[u64]) -> Option<Ser
             _ => {}
         }
     }
-    if open.is_empty() && copies.reached.is_empty() {
-        return None;
+    if !open.is_empty() {
+        return Some(counts::open_at(series::BACKLOG, open.into_values().collect(), samples));
     }
-    let mut since: Vec<u64> = open.values().map(|(since, _)| *since).collect();
-    let mut until: Vec<u64> = open.values().map(|(_, until)| *until).collect();
-    since.sort_unstable();
-    until.sort_unstable();
-    let by = |times: &[u64], ns: u64| times.partition_point(|at| *at <= ns) as i64;
-    let waiting = |ns: u64| match open.is_empty() {
-        true => copies.pending(ns),
-        false => by(&since, ns) - by(&until, ns),
-    };
-    Some(Series {
+    (!copies.reached.is_empty()).then(|| Series {
         name: SmolStr::new_static(series::BACKLOG),
         unit: Unit::Count,
         node: None,
-        points: samples.iter().map(|ns| (*ns, waiting(*ns))).collect(),
+        points: samples.iter().map(|ns| (*ns, copies.pending(*ns))).collect(),
     })
 }
 

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use wrack_history::picture::{Mark, Message, SpaceTime};
-use wrack_history::{FactRecord, Run, Trace, TraceEvent, TraceKind, TracedMessage};
+use wrack_history::{FactRecord, Run, Trace, TraceEvent, TraceKind};
 use wrack_plain_text::fact::predicate;
 use wrack_plain_text::text;
 
@@ -25,7 +25,7 @@ pub(super) fn of(
     for (event, words) in trace.events.iter().zip(&trace.texts) {
         match event.kind {
             TraceKind::Send if within(event.ns) => {
-                sent.insert(event.detail, message(event, words));
+                sent.insert(event.detail, message(event, words, trace));
             }
             TraceKind::Deliver | TraceKind::Drop => {
                 if let Some(message) = sent.get_mut(&event.detail) {
@@ -51,7 +51,7 @@ fn is_mark(record: &FactRecord) -> bool {
     !matches!(record.fact.kind(), "appended" | "committed" | "applied" | "sometimes" | "durable")
 }
 
-fn message(event: &TraceEvent, words: &str) -> Message {
+fn message(event: &TraceEvent, words: &str, trace: &Trace) -> Message {
     // The text of a sent message has the form `a ⇒ b: content`.
     let content = words.split_once(": ").map_or(words, |(_, content)| content);
     Message {
@@ -61,7 +61,7 @@ fn message(event: &TraceEvent, words: &str) -> Message {
         ended_ns: None,
         lost: false,
         text: text::clip(content, TEXT_CHARS_MAX).into(),
-        kind: TracedMessage::in_text(content).kind,
+        kind: trace.message(event).map(|message| message.kind.clone()).unwrap_or_default(),
     }
 }
 

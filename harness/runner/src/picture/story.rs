@@ -7,7 +7,7 @@ use wrack_history::fact::is_exclusive;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::picture::{Meaning, Step, StepKind, Story};
 use wrack_history::{
-    Anomaly, Fact, FactRecord, Operation, Run, SmolStr, Trace, TraceEvent, TraceKind, TracedMessage,
+    Anomaly, Fact, FactRecord, Operation, Run, SmolStr, Trace, TraceEvent, TraceKind,
 };
 use wrack_plain_text::fact::{clause, is_change};
 use wrack_plain_text::operation::{invocation, process_invocation, result};
@@ -34,11 +34,9 @@ pub(super) fn of(
 ) -> Story {
     let mut steps = steps(anomaly, run, facts, trace);
     if steps.len() > STEPS_MAX {
-        let is_idle = |fault: &ResolvedFault| fault.effect == 0;
-        let idle = (1..).zip(&run.faults).filter(|(_, fault)| is_idle(fault));
-        let idle: Vec<String> = idle.map(|(number, _)| format!("F{number} ")).collect();
-        let is_of = |step: &Step| idle.iter().any(|name| step.text.starts_with(name.as_str()));
-        steps.retain(|step| step.kind != StepKind::Fault || !is_of(step));
+        let idle = (1..).zip(&run.faults).filter(|(_, fault)| fault.effect == 0);
+        let idle: Vec<Step> = idle.flat_map(|(number, fault)| of_fault(number, fault)).collect();
+        steps.retain(|step| !idle.contains(step));
     }
     let left_out = steps.len().saturating_sub(STEPS_MAX);
     if left_out > 0 {
@@ -65,7 +63,7 @@ pub(crate) fn steps(
     });
     let window = from_ns..=last_ns;
     let mut steps = Vec::new();
-    faults(run, from_ns, last_ns, &mut steps);
+    faults(run, from_ns, &mut steps);
     nodes(run, facts, &window, &mut steps);
     clients(run, &named, (trace, servers, &roles), &mut steps);
     effects(run, facts, &named, last_ns, &mut steps);
@@ -115,20 +113,18 @@ impl<'a> Roles<'a> {
     }
 }
 
-fn faults(run: &Run, from_ns: u64, last_ns: u64, steps: &mut Vec<Step>) {
-    for (number, fault) in (1..).zip(&run.faults) {
-        let Some(injected_ns) = fault.injected_ns.filter(|ns| *ns <= last_ns) else { continue };
-        let healed_ns = fault.healed_ns.unwrap_or(u64::MAX);
-        if healed_ns < from_ns {
-            continue;
-        }
-        let (kind, what) = (StepKind::Fault, format!("F{number} {}", fault.kind));
-        let text = format!("{what} begins: {}", fault.detail);
-        steps.push(Step::new(injected_ns, kind, text));
-        if healed_ns <= last_ns {
-            steps.push(Step::new(healed_ns, kind, format!("{what} ends")));
-        }
-    }
+fn faults(run: &Run, from_ns: u64, steps: &mut Vec<Step>) {
+    let lasting =
+        (1..).zip(&run.faults).filter(|(_, fault)| fault.healed_ns.is_none_or(|ns| ns >= from_ns));
+    steps.extend(lasting.flat_map(|(number, fault)| of_fault(number, fault)));
+}
+
+/// The beginning and the end of a fault.
+fn of_fault(number: u32, fault: &ResolvedFault) -> impl Iterator<Item = Step> {
+    let step =
+        |ns, what| Step::new(ns, StepKind::Fault, format!("F{number} {} {what}", fault.kind));
+    let begins = fault.injected_ns.map(|ns| step(ns, format!("begins: {}", fault.detail)));
+    begins.into_iter().chain(fault.healed_ns.map(|ns| step(ns, "ends".into())))
 }
 
 /// Adds what happened to nodes: a new exclusive role, a crash, a pause.
@@ -212,12 +208,12 @@ fn messages(run: &Run, named: &[&Operation], trace: &Trace, last_ns: u64, steps:
     let servers = run.nodes.len() - run.clients as usize;
     let is_server = |node: u16| usize::from(node) < servers;
     let name = |node: u16| run.nodes[usize::from(node)].to_string();
-    let sent = trace.events.iter().zip(&trace.texts).filter(|(event, _)| {
+    let sent = trace.events.iter().filter(|event| {
         let between = is_server(event.node) && is_server(event.peer);
         event.kind == TraceKind::Send && between && event.ns <= last_ns
     });
-    let step = |(event, text): (&TraceEvent, &SmolStr)| {
-        let message = TracedMessage::of(text)?;
+    let step = |event: &TraceEvent| {
+        let message = trace.message(event)?;
         let operation = named.iter().find(|one| message.operations.contains(&one.id))?;
         let (from, operation) = (name(event.node), invocation(operation, run));
         let message = format!("{} to {}", message.kind, name(event.peer));
@@ -244,16 +240,9 @@ fn effects(
             Fact::Effect { operation, position, .. } => {
                 is_named(operation) && seen.insert((*operation, *position))
             }
-            Fact::Queued { operation, .. }
-            | Fact::Taken { operation, .. }
-            | Fact::Posted { operation, .. }
-            | Fact::Processed { operation, .. }
-            | Fact::Compared { operation, .. }
-            | Fact::CacheRead { operation, .. }
-            | Fact::Prepared { operation, .. }
-            | Fact::Settled { operation, .. } => is_named(operation),
+            Fact::Acknowledged { .. } => false,
             Fact::Recovered { operations } => operations.iter().any(is_named),
-            _ => false,
+            other => other.operation().as_ref().is_some_and(is_named),
         };
         if shown {
             let meaning = match &record.fact {

@@ -59,6 +59,7 @@ pub fn fit(
     fitted.faults.iter_mut().for_each(|fault| fitting.fault(fault, scenario.phases.faults_ns));
     fitting.swarm(&mut fitted);
     fitting.links();
+    fitting.routes(&mut fitted);
     let promises = fitting.guarantees(&mut fitted, own);
     fitted.variants = vec![variant(system, &promises, &fitted)];
     match &system.programs {
@@ -140,7 +141,8 @@ impl Fitting<'_> {
                 .map(|(function, _)| function.as_str())
         };
         let is_once = |function: &&str| {
-            !matches!(*function, "poll" | "read" | "receive")
+            !wrack_sequential::only_observes(function)
+                && *function != "receive"
                 && !client.idempotent.iter().any(|one| one == function)
         };
         let once = used().filter(is_once).collect::<Vec<_>>().join(", ");
@@ -232,6 +234,13 @@ impl Fitting<'_> {
         workload.mix = other.functions.iter().copied().map(weight).collect();
         workload.settings = defaults(other.parameters);
         workload.name = other.name.into();
+    }
+
+    /// Leaves out the routes, unless the links are simulated.
+    fn routes(&mut self, fitted: &mut Scenario) {
+        if self.system.programs.is_none() && !std::mem::take(&mut fitted.routes).is_empty() {
+            self.leave_out("the routes: inject `latency` instead".into());
+        }
     }
 
     /// Names the links between members that have no proxy, although others have one.

@@ -44,7 +44,10 @@ impl<'a> Builder<'a> {
         let faults = catalogue.faults.iter().map(|fault| self.fault(fault)).collect();
         let metrics = catalogue.metrics.iter().map(|metric| self.objective(metric)).collect();
         let promise = |info: &&'static GuaranteeInfo| {
-            self.object(info.parameters).named("code", info.code, info.name).build()
+            let names = catalogue.guarantee_names.iter().filter(|(_, code)| *code == info.code);
+            let names: Vec<&str> = names.map(|(name, _)| *name).chain([info.code]).collect();
+            let object = self.object(info.parameters).named("code", info.code, info.name);
+            object.optional("code", json!({ "enum": names })).build()
         };
         let promises = catalogue.guarantees.iter().map(promise).collect();
         let mut sections = vec![
@@ -52,6 +55,10 @@ impl<'a> Builder<'a> {
             ("system", self.system()),
             ("workload", choices(workloads, doc_of("workload"))),
             ("operation", array(self.operation())),
+            (
+                "route",
+                array(self.object(sections::keys_of("route")).describe(doc_of("route")).build()),
+            ),
             ("fault", array(choices(faults, doc_of("fault")))),
             (
                 "guarantee",
@@ -60,7 +67,7 @@ impl<'a> Builder<'a> {
             ("slo", array(choices(metrics, "A service level objective."))),
         ];
         for section in sections::ALL {
-            if !matches!(section.name, "workload" | "operation" | "fault") {
+            if !matches!(section.name, "workload" | "operation" | "route" | "fault") {
                 let mut object = self.object(section.keys).describe(section.doc);
                 object = match section.name {
                     "phases" => object.optional("stays_down", stays_down()),
@@ -183,7 +190,7 @@ impl<'a> Builder<'a> {
             let (slice, share) = (self.form::<forms::Duration>(), self.form::<forms::Share>());
             object = object.optional("slice", slice).optional("good_slice", share);
         }
-        if info.name == "latency" {
+        if sections::slo::has_function(info.name) {
             object = object.optional("function", json!({ "type": "string" }));
         }
         object.build()

@@ -6,7 +6,6 @@ use crate::mistake::Mistake;
 use crate::parameters;
 use crate::scenario::Promise;
 use crate::scope::Scope;
-use crate::suggestion::unknown;
 use crate::value;
 
 /// Reads every guarantee, and stores their codes in `scope`.
@@ -21,12 +20,9 @@ pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Vec<Promise> {
 
 fn promise(mut fields: Fields, seen: &mut Vec<(String, Span)>, scope: &Scope) -> Option<Promise> {
     let item = fields.need("code")?;
-    let code = fields.keep("code", value::name(item))?;
-    let Some(info) = scope.catalogue.guarantee(&code) else {
-        let known = scope.catalogue.guarantees.iter().map(|info| info.code).collect::<Vec<_>>();
-        fields.report(unknown("guarantee", &code, item.span(), &known));
-        return None;
-    };
+    let code = value::guarantee(item, scope.catalogue, ("guarantee", &[]));
+    let code = code.map_err(|mistake| fields.report(mistake)).ok()?;
+    let info = scope.catalogue.guarantee(&code)?;
     if let Some((_, first)) = seen.iter().find(|(other, _)| *other == code) {
         let title = format!("duplicate guarantee `{code}`");
         let mistake = Mistake::new(item.span(), title, "repeated here");

@@ -105,8 +105,12 @@ fn amount(item: &Item, info: &MetricInfo) -> Result<Bound, Mistake> {
 fn function(fields: &mut Fields, info: &MetricInfo, scope: &Scope) -> Option<SmolStr> {
     let item = fields.get("function")?;
     let function = fields.keep("function", value::name(item))?;
-    if info.name != "latency" {
-        fields.report(misplaced(item.span(), "function", "is only valid for `latency`"));
+    if !has_function(info.name) {
+        fields.report(misplaced(
+            item.span(),
+            "function",
+            "is only valid for `latency` and `staleness`",
+        ));
     }
     match scope.workload {
         Some(workload) if !workload.functions.contains(&function.as_str()) => {
@@ -116,6 +120,11 @@ fn function(fields: &mut Fields, info: &MetricInfo, scope: &Scope) -> Option<Smo
         }
         _ => Some(function),
     }
+}
+
+/// Whether a metric can be limited to one function.
+pub(crate) fn has_function(metric: &str) -> bool {
+    matches!(metric, "latency" | "staleness")
 }
 
 /// Metrics that are a duration with one value per run.

@@ -387,22 +387,12 @@ fn texts(fields: &mut Fields, key: &'static str, names: &[&str]) -> BTreeMap<Str
 
 /// `valid`, or the code of an anomaly.
 fn expected(item: &Item, catalogue: &Catalogue) -> Result<Option<SmolStr>, Mistake> {
-    let name = value::name(item)?;
-    let codes = catalogue.guarantees.iter().map(|info| info.code);
-    let known: Vec<&str> = std::iter::once("valid").chain(codes).collect();
-    match known.contains(&name.as_str()) {
-        true => Ok(Some(name).filter(|name| name != "valid")),
-        false => Err(unknown("anomaly", &name, item.span(), &known)),
-    }
+    let code = value::guarantee(item, catalogue, ("anomaly", &["valid"]))?;
+    Ok(Some(code).filter(|code| code != "valid"))
 }
 
 fn codes(item: &Item, catalogue: &Catalogue) -> Result<Vec<SmolStr>, Mistake> {
-    let known: Vec<&str> = catalogue.guarantees.iter().map(|info| info.code).collect();
     let items =
-        item.get_ref().as_array().ok_or_else(|| value::mismatch(item, "a list of codes"))?;
-    let code = |item: &Item| match value::name(item)? {
-        code if known.contains(&code.as_str()) => Ok(code),
-        code => Err(unknown("guarantee", &code, item.span(), &known)),
-    };
-    items.iter().map(code).collect()
+        item.get_ref().as_array().ok_or_else(|| value::mismatch(item, "a list of guarantees"))?;
+    items.iter().map(|item| value::guarantee(item, catalogue, ("guarantee", &[]))).collect()
 }

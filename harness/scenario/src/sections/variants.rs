@@ -54,8 +54,9 @@ fn variant<'a>(
     let mut expectation = valid(name.into());
     expectation.parameters = own_parameters(&mut fields, name, base, scope);
     let expected = fields.need("expect").and_then(|item| {
-        let code = fields.keep("expect", value::name(item))?;
-        Some((code, item.span()))
+        let name = fields.keep("expect", value::name(item))?;
+        let code = value::guarantee(item, scope.catalogue, ("anomaly", &["valid"]));
+        Some((code.map_err(|mistake| fields.report(mistake)).unwrap_or(name), item.span()))
     });
     match expected {
         Some((code, span)) if code != "valid" => {
@@ -113,8 +114,8 @@ fn judge_code(
     info: Option<&VariantInfo>,
     scope: &Scope,
 ) -> Result<(), Mistake> {
-    known_code(code, span.clone(), scope, &["valid"])?;
     match info {
+        _ if scope.catalogue.guarantee(code).is_none() => Ok(()),
         Some(info) if !info.broken && !scope.beyond_model => {
             let title = format!("variant `{}` is not broken, but `{code}` is expected", info.name);
             Err(Mistake::new(span, title, "should be \"valid\"").help(
@@ -142,15 +143,6 @@ fn judge_promised(code: &str, span: Span, scope: &Scope) -> Result<(), Mistake> 
     Err(Mistake::new(span, title, "can never be found").help(promises).help(add))
 }
 
-fn known_code(code: &str, span: Span, scope: &Scope, more: &[&str]) -> Result<(), Mistake> {
-    let codes = scope.catalogue.guarantees.iter().map(|info| info.code);
-    let codes = more.iter().copied().chain(codes).collect::<Vec<_>>();
-    if codes.contains(&code) {
-        return Ok(());
-    }
-    Err(unknown("anomaly", code, span, &codes))
-}
-
 fn read_share(fields: &mut Fields, of_anomaly: bool) -> u32 {
     let Some(item) = fields.get("share") else {
         if of_anomaly {
@@ -176,16 +168,14 @@ fn read_follows(fields: &mut Fields, code: SmolStr, expectation: &mut Expectatio
 
 fn follow(mut fields: Fields, expected: &str, scope: &Scope) -> Option<Follow> {
     let code = fields.need("code").and_then(|item| {
-        let code = fields.keep("code", value::name(item))?;
-        let judged = known_code(&code, item.span(), scope, &[]).and_then(|()| {
+        let code = value::guarantee(item, scope.catalogue, ("anomaly", &[])).and_then(|code| {
             if code != expected {
-                return Ok(());
+                return Ok(code);
             }
             let title = format!("`{code}` is already the expected anomaly");
             Err(Mistake::new(item.span(), title, "the same code as `expect`"))
         });
-        judged.map_err(|mistake| fields.report(mistake)).ok()?;
-        Some(code)
+        code.map_err(|mistake| fields.report(mistake)).ok()
     });
     let because = fields.read_required("because", value::words);
     fields.finish();

@@ -31,16 +31,18 @@ impl Shape {
     /// The shape of the answer to a function in a workload with this model.
     pub fn of(function: &str, model: &str) -> Self {
         match (function, model) {
-            ("read", "cas-register") | ("txn.read", "rw-register") | ("receive", _) => Self::Value,
+            ("read" | "read-bounded" | "read-cached", "cas-register")
+            | ("txn.read", "rw-register")
+            | ("receive", _) => Self::Value,
             ("read", "counter" | "stock") => Self::Number,
             ("read", "set") | ("txn.read", _) => Self::Elements,
             ("read", "bank") => Self::Balances,
-            ("cas" | "buy" | "transfer", _) => Self::Success,
+            ("cas" | "buy" | "transfer" | "contains", _) => Self::Success,
             ("increment", _) | ("append", "log") => Self::NumberIfGiven,
             ("poll", _) => Self::Entries,
             ("generate", _) => Self::Identifier,
             ("txn", _) => Self::Transaction,
-            ("write" | "add" | "charge" | "publish" | "txn.write" | "txn.append", _) => {
+            ("write" | "add" | "remove" | "charge" | "publish" | "txn.write" | "txn.append", _) => {
                 Self::Nothing
             }
             _ => Self::Any,
@@ -83,6 +85,10 @@ pub const SETTINGS: [&str; 3] = ["accounts", "balance", "stock"];
 /// The guarantees that a system without `promises` must keep in a workload with this model.
 pub fn promised(model: &str, functions: &[&str]) -> &'static [&'static str] {
     match model {
+        _ if functions.contains(&"contains") => &["AUTHZ", "LIVE"],
+        _ if functions.contains(&"read-bounded") || functions.contains(&"read-cached") => {
+            &["LIVE", "TIER"]
+        }
         "bank" => &["CONS", "LIN", "LIVE"],
         "counter" if functions.contains(&"charge") => &["LIVE", "SUM"],
         "list-append" | "rw-register" => &["LIVE", "SER"],
@@ -95,6 +101,7 @@ pub fn promised(model: &str, functions: &[&str]) -> &'static [&'static str] {
 }
 
 /// All codes that [`promised`] returns.
-pub(super) const PROMISED: [&str; 12] = [
-    "CONS", "CONV", "LIN", "LIVE", "LOG", "LOST", "OVER", "PHANTOM", "QUEUE", "SER", "SUM", "UNIQ",
+pub(super) const PROMISED: [&str; 14] = [
+    "AUTHZ", "CONS", "CONV", "LIN", "LIVE", "LOG", "LOST", "OVER", "PHANTOM", "QUEUE", "SER",
+    "SUM", "TIER", "UNIQ",
 ];

@@ -12,6 +12,7 @@ const SHARE: ParameterKind = ParameterKind::PerMillion;
 /// Everything that the tests may name.
 pub(crate) fn catalogue() -> Catalogue {
     Catalogue {
+        guarantee_names: Vec::new(),
         designs: vec![&CACHE, &LEDGER, &RAFT],
         workloads: vec![&COUNTER, &QUEUE, &REGISTER, &TRANSACTIONS, &TRANSFERS],
         faults: vec![

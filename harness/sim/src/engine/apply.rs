@@ -174,7 +174,9 @@ impl State {
         if self.record.digest(&event(self.now)) {
             let (from, to) = (&self.names[from.index()], &self.names[to.index()]);
             let text = || format!("{from} ⇒ {to}: {}", effects.messages.text(place)).into();
-            self.record.keep(event(self.now), text);
+            if self.record.keep(event(self.now), text) {
+                self.record.describe(number, effects.messages.describe(place));
+            }
         }
         self.dispatch(place, Flight { number, from, to, cause: self.cause });
         if self.network.calm(from, to) {
@@ -297,6 +299,7 @@ impl State {
             if scale(word, 1_000_000) < u64::from(trap.per_million) {
                 set.triggered += 1;
                 set.caught.push(id);
+                self.record.trapped(self.now, id, name);
                 return Some((set.fault, trap.action.clone()));
             }
         }

@@ -54,7 +54,7 @@ pub(super) struct NodesOf<N: Node> {
 impl<N: Node> NodesOf<N> {
     /// Room for `count` nodes, none of them up.
     pub fn new(boot: Boot<N>, count: usize) -> Self {
-        let effects = Effects { failpoints_wanted: false, ..Effects::classed(N::class) };
+        let effects = Effects { failpoints_wanted: false, ..Effects::of::<N>() };
         Self { boot, nodes: (0..count).map(|_| None).collect(), effects }
     }
 

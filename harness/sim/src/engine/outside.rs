@@ -178,6 +178,19 @@ impl World for Outside<'_, '_> {
         self.damage(fault, held as u64);
     }
 
+    fn back_up(&mut self, fault: FaultHandle, node: NodeId) {
+        let member = self.driver.state.member(node);
+        member.backup = Some(Box::new(member.disk.backup()));
+        self.damage(fault, 1);
+    }
+
+    fn restore(&mut self, fault: FaultHandle, node: NodeId) {
+        assert!(!self.is_up(node), "only the disk of a node that is down can be restored");
+        let member = self.driver.state.member(node);
+        let lost = member.disk.restore(member.backup.get_or_insert_default());
+        self.damage(fault, lost as u64);
+    }
+
     fn control(&mut self, fault: FaultHandle, node: NodeId, control: Control) {
         let controls = &mut self.driver.state.members[node.index()].controls;
         controls.retain(|(other, _)| *other != fault);

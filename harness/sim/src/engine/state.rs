@@ -78,6 +78,8 @@ pub(super) struct Member {
     pub life: u32,
     pub clock: Clock,
     pub disk: Disk,
+    /// The last backup of its disk.
+    pub backup: Option<Box<Disk>>,
     pub stream: LazyStream,
     pub timers: Timers<u64>,
     /// Boxed, because it is large and rarely present.
@@ -104,6 +106,7 @@ impl Member {
             life: 0,
             clock: Clock::default(),
             disk: Disk::default(),
+            backup: None,
             stream: LazyStream::new(seed, Purpose::Node, 0, 0),
             timers: Timers::default(),
             pause: None,

@@ -1,6 +1,7 @@
 //! Chooses the guarantees by which a running system is judged.
 
 use wrack_checkers::Judge;
+use wrack_checkers::profile::Needs;
 use wrack_history::catalogue::defaults;
 use wrack_history::{Setting, SmolStr};
 use wrack_scenario::system::{ACKNOWLEDGE, TRANSACTION, promised, protocol};
@@ -9,12 +10,6 @@ use wrack_scenario::{Promise, Scenario};
 use super::Fitting;
 use crate::Own;
 use crate::system::SERVES_WITHIN_NS;
-
-/// Guarantees that need facts that only a design records.
-const OF_FACTS: [&str; 15] = [
-    "AGREE", "ASSERT", "ATOM", "BLOCK", "CRDT", "DRIFT", "DUP", "KST", "MISS", "MONO", "ORD",
-    "RAFT", "SAGA", "SEC", "SPLIT",
-];
 
 /// The guarantee that finds the violations of another one in a workload with this model.
 fn replacement(code: &str, model: &str) -> Option<&'static str> {
@@ -44,7 +39,7 @@ impl Fitting<'_> {
             let guarantee = own.guarantee(code);
             !is_recorded
                 && (guarantee.is_none_or(|one| matches!(one.judge, Judge::Facts(_)))
-                    || OF_FACTS.contains(&code))
+                    || wrack_checkers::profile(code).needs == Needs::Facts)
         };
         let applies =
             |code: &str| own.guarantee(code).is_some_and(|one| one.applies(model, &functions));

@@ -1,0 +1,85 @@
+//! What the rest of Wrack must know about a built-in guarantee, besides its definition.
+
+/// The names of a guarantee, and what it needs.
+#[derive(Clone, Copy)]
+pub struct Profile {
+    /// The name that people know: `linearizable`.
+    pub name: &'static str,
+    /// Other names that are accepted.
+    pub synonyms: &'static [&'static str],
+    /// An anomaly in a few words: `not linearizable`.
+    pub broken: &'static str,
+    /// What it is judged by.
+    pub needs: Needs,
+    /// What must be true of the end of a run.
+    pub end: End,
+    /// Whether it is meaningful for these operations.
+    pub applies: fn(Operations<'_>) -> bool,
+}
+
+/// The evidence that a guarantee needs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Needs {
+    /// A history with the order within each client.
+    Sessions,
+    /// A history with the order between clients.
+    Times,
+    /// Facts that only a design records.
+    Facts,
+}
+
+/// What a guarantee needs of the end of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum End {
+    /// Nothing.
+    Any,
+    /// No work is pending when the final reads start.
+    Settled,
+    /// Besides, no change overlaps the final reads.
+    Still,
+}
+
+impl Profile {
+    /// The profile of a guarantee that users define, and the defaults of the others.
+    pub const USUAL: Self = Self {
+        name: "",
+        synonyms: &[],
+        broken: "",
+        needs: Needs::Times,
+        end: End::Any,
+        applies: |_| true,
+    };
+}
+
+/// The model of a history, and its functions.
+#[derive(Clone, Copy)]
+pub struct Operations<'a> {
+    pub(crate) model: &'a str,
+    pub(crate) functions: &'a [&'a str],
+}
+
+impl Operations<'_> {
+    pub(crate) fn call(self, function: &str) -> bool {
+        self.functions.contains(&function)
+    }
+
+    pub(crate) fn are_of_sets(self) -> bool {
+        matches!(self.model, "set" | "g-set")
+    }
+
+    pub(crate) fn are_of_registers(self) -> bool {
+        let is_plain = |function: &&str| matches!(*function, "read" | "write" | "cas");
+        matches!(self.model, "register" | "cas-register")
+            || self.model == "kv" && self.functions.iter().all(is_plain)
+    }
+
+    /// Whether each change makes a version that reads can tell from the others.
+    pub(crate) fn have_versions(self) -> bool {
+        self.are_of_registers() || self.model == "counter"
+    }
+
+    /// Whether they append to the texts of a key-value store, so that a value depends on the one before it.
+    pub(crate) fn append_texts(self) -> bool {
+        self.model == "kv" && self.call("append")
+    }
+}

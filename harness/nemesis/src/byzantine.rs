@@ -1,0 +1,41 @@
+//! A Byzantine node: it lies to its peers, or stays silent.
+
+use wrack_history::Settings;
+use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
+
+use crate::controls::{OnControl, TARGET};
+use crate::{FaultBehaviour, FaultEntry};
+
+pub const INFO: FaultInfo = FaultInfo {
+    name: "byzantine",
+    code: "X38",
+    doc: "\
+A node deviates from its protocol. With `equivocate`, it tells different peers different things: \
+as primary, it proposes and supports two values for one position. With `mute`, it receives \
+everything and sends nothing. It cannot forge the messages of other nodes.
+
+The fault needs a design with the control `byzantine`, which decides what a lie is in its \
+protocol. After healing, the node follows the protocol again.",
+    parameters: &[
+        ParameterInfo::choice(
+            "behaviour",
+            &["equivocate", "mute"],
+            "equivocate",
+            "What the node does.",
+        ),
+        TARGET,
+    ],
+    effect: "messages forged or withheld",
+    lasts: Lasting::For,
+    needs: Needs::Control("byzantine"),
+};
+
+pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
+
+fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
+    let what = match settings.choice("behaviour").as_deref() {
+        Some("mute") => "silence of".into(),
+        _ => "contradicting messages from".into(),
+    };
+    Box::new(OnControl::new(INFO.name, settings, what))
+}

@@ -1,0 +1,30 @@
+//! A metric dropout: the measurements of a node stop arriving.
+
+use wrack_history::Settings;
+use wrack_history::catalogue::{FaultInfo, Lasting, Needs};
+
+use crate::controls::{OnControl, TARGET};
+use crate::{FaultBehaviour, FaultEntry};
+
+pub const INFO: FaultInfo = FaultInfo {
+    name: "metric-dropout",
+    code: "X43",
+    doc: "\
+A node serves as before, but its metrics do not arrive: a series was renamed, or its exporter is \
+down. A query for its errors then returns no data. Automation that takes no data for no errors \
+promotes a broken release, and an alert on errors stays silent.
+
+The fault needs a design with the control `metric-dropout`. After healing, the metrics arrive \
+again.",
+    parameters: &[TARGET],
+    effect: "samples missing",
+    lasts: Lasting::For,
+    needs: Needs::Control("metric-dropout"),
+};
+
+pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
+
+fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
+    let what = "no metrics from".into();
+    Box::new(OnControl::new(INFO.name, settings, what))
+}

@@ -1,0 +1,32 @@
+//! A migration failure: steps of a schema migration end with an error.
+
+use wrack_history::Settings;
+use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
+use wrack_history::setting::percent;
+
+use crate::controls::{OnControl, TARGET};
+use crate::{FaultBehaviour, FaultEntry};
+
+pub const INFO: FaultInfo = FaultInfo {
+    name: "migration-failure",
+    code: "X28",
+    doc: "\
+Each step of a migration fails with the probability `share`, as when a statement hits a lock \
+timeout. The step has done none or a part of its work. A migration that goes on with the next step \
+leaves rows behind. To crash it instead, use `failpoint`.
+
+The fault needs a design with the control `migration-failure`. After healing, all steps succeed. \
+The metric `failed-migrations` counts the failures.",
+    parameters: &[ParameterInfo::share("share", 300_000, "Probability that a step fails."), TARGET],
+    effect: "steps failed",
+    lasts: Lasting::For,
+    needs: Needs::Control("migration-failure"),
+};
+
+pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
+
+fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
+    let share = settings.per_million("share").expect("`share` has a default");
+    let what = format!("{} of steps fail at", percent(share));
+    Box::new(OnControl::new(INFO.name, settings, what))
+}

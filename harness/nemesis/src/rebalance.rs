@@ -1,0 +1,30 @@
+//! A rebalance: the consumers of a group stop, and resume at their committed offsets.
+
+use wrack_history::Settings;
+use wrack_history::catalogue::{FaultInfo, Lasting, Needs};
+
+use crate::controls::{OnControl, TARGET};
+use crate::{FaultBehaviour, FaultEntry};
+
+pub const INFO: FaultInfo = FaultInfo {
+    name: "rebalance",
+    code: "X21",
+    doc: "\
+A consumer joins or leaves its group, and the broker assigns the partitions again. All consumers \
+stop for the duration of the fault. Then each continues at the last offset that was committed, so \
+it receives again what it had processed since. A consumer that does not recognise these events \
+applies them twice.
+
+The fault needs a design with the control `rebalance`. Healing ends the pause.",
+    parameters: &[TARGET],
+    effect: "polls skipped",
+    lasts: Lasting::For,
+    needs: Needs::Control("rebalance"),
+};
+
+pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
+
+fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
+    let what = "partitions revoked from".into();
+    Box::new(OnControl::new(INFO.name, settings, what))
+}

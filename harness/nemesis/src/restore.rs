@@ -1,0 +1,54 @@
+//! A restore: a node crashes, and boots with the disk of its last backup.
+
+use wrack_history::Settings;
+use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
+use wrack_sim::world::TailChance;
+
+use crate::crash::{Crash, Down, NewDisk};
+use crate::{FaultBehaviour, FaultEntry};
+
+pub const INFO: FaultInfo = FaultInfo {
+    name: "restore",
+    code: "X42",
+    doc: "\
+A node loses its disk, and gets the copy from its last `backup`; without one, an empty disk. The \
+data looks sound, but is old: the node has forgotten the writes, the answers to retries and the \
+epochs since then. It must fetch them from elsewhere before it serves.
+
+`for` is the downtime. Healing boots the node. The metric `recovery` measures the time until \
+writes succeed again, and `lost-writes` the data that did not return.",
+    parameters: &[ParameterInfo::required(
+        "target",
+        ParameterKind::Target,
+        "Nodes that are restored.",
+    )],
+    effect: "records and messages lost",
+    lasts: Lasting::For,
+    needs: Needs::Nothing,
+};
+
+pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
+
+fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
+    let target = settings.target("target").expect("`target` is required");
+    let tail = TailChance::default();
+    Box::new(Crash { target, tail, disk: Some(NewDisk::Backup), down: Down::default() })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testbed::{fault, run};
+
+    #[test]
+    fn a_restored_disk_lacks_what_was_written_after_the_backup() {
+        let at_the_end = |backup_ms: Option<u64>, kind| {
+            let backup = backup_ms.map(|ms| fault("backup").at(ms).on("n2"));
+            let faults = [fault(kind).at(400).lasts(100).on("n2")].into_iter().chain(backup);
+            run(&faults.collect::<Vec<_>>()).engine_disk_durable(1)
+        };
+        assert_eq!(at_the_end(None, "restore"), at_the_end(None, "disk-loss"));
+        let records = [None, Some(100), Some(300)].map(|ms| at_the_end(ms, "restore"));
+        assert!(records[0] < records[1] && records[1] < records[2], "{records:?}");
+        assert!(records[2] < at_the_end(Some(300), "crash"));
+    }
+}

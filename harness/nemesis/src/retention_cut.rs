@@ -1,0 +1,35 @@
+//! A retention cut: old entries of a log are to be deleted earlier than planned.
+
+use wrack_history::Settings;
+use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
+use wrack_history::duration::{self, SECOND};
+
+use crate::controls::{OnControl, TARGET};
+use crate::{FaultBehaviour, FaultEntry};
+
+pub const INFO: FaultInfo = FaultInfo {
+    name: "retention-cut",
+    code: "X40",
+    doc: "\
+An operator shortens the retention of a log to `retention`, usually to free a full disk. A log \
+that must keep its entries for longer, such as an audit trail under a legal hold, has to refuse \
+that.
+
+The fault needs a design with the control `retention-cut`. Healing restores the setting. Deleted \
+entries stay deleted.",
+    parameters: &[
+        ParameterInfo::duration("retention", SECOND, "Age from which entries are to be deleted."),
+        TARGET,
+    ],
+    effect: "attempts to delete entries",
+    lasts: Lasting::For,
+    needs: Needs::Control("retention-cut"),
+};
+
+pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
+
+fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
+    let retention = settings.duration("retention").expect("`retention` has a default");
+    let what = format!("a retention of {} at", duration::format(retention));
+    Box::new(OnControl::new(INFO.name, settings, what))
+}

@@ -1,0 +1,44 @@
+//! A slow worker: each piece of background work takes longer, or none is done.
+
+use wrack_history::Settings;
+use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
+use wrack_history::duration::{self, MILLISECOND};
+
+use crate::controls::{OnControl, TARGET};
+use crate::{FaultBehaviour, FaultEntry};
+
+pub const INFO: FaultInfo = FaultInfo {
+    name: "slow-worker",
+    code: "X22",
+    doc: "\
+Each piece of work of a consumer, a reconciler or another worker takes `delay` longer, as under a \
+limit of CPU time or with a slow dependency. With `stopped`, the worker finishes nothing, like a \
+job that was disabled. Its node stays up and answers health checks, so only the backlog shows the \
+problem.
+
+The fault needs a design with the control `slow-worker`. After healing, work takes its usual time, \
+and the backlog remains to be done.",
+    parameters: &[
+        ParameterInfo::duration(
+            "delay",
+            50 * MILLISECOND,
+            "Additional time for each piece of work.",
+        ),
+        ParameterInfo::flag("stopped", false, "Whether the worker does nothing at all."),
+        TARGET,
+    ],
+    effect: "pieces of work delayed",
+    lasts: Lasting::For,
+    needs: Needs::Control("slow-worker"),
+};
+
+pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
+
+fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
+    let delay = duration::format(settings.duration("delay").expect("`delay` has a default"));
+    let what = match settings.flag("stopped") {
+        Some(true) => "no work done by".into(),
+        _ => format!("{delay} more for each piece of work of"),
+    };
+    Box::new(OnControl::new(INFO.name, settings, what))
+}

@@ -1,0 +1,31 @@
+//! A gap in a watch: changes are never announced to those who watch a store.
+
+use wrack_history::Settings;
+use wrack_history::catalogue::{FaultInfo, Lasting, Needs};
+
+use crate::controls::{OnControl, TARGET};
+use crate::{FaultBehaviour, FaultEntry};
+
+pub const INFO: FaultInfo = FaultInfo {
+    name: "watch-gap",
+    code: "X30",
+    doc: "\
+A store announces none of the changes that it commits during the fault, and cannot replay them \
+afterwards. That happens when a watch reconnects after the store has compacted its history. Reads \
+and writes work as usual. A watcher must notice the gap by the versions, and read the whole state \
+again.
+
+The fault needs a design with the control `watch-gap`. After healing, new changes are announced. \
+Those in the gap never are.",
+    parameters: &[TARGET],
+    effect: "changes not announced",
+    lasts: Lasting::For,
+    needs: Needs::Control("watch-gap"),
+};
+
+pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
+
+fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
+    let what = "no changes announced by".into();
+    Box::new(OnControl::new(INFO.name, settings, what))
+}

@@ -1,0 +1,37 @@
+//! Metrics that count: what checkers found, and incidents that nodes reported.
+
+use wrack_checkers::AUDITED;
+use wrack_history::fact::Reported;
+use wrack_history::{FactRecord, Judgement, Run, Verdict};
+
+use super::Observed;
+
+const UNDECIDED: Observed =
+    Observed::Nothing("the guarantee that counts it is not promised, or unknown");
+
+fn decided<'a>(run: &'a Run, code: &str) -> Option<&'a Judgement> {
+    run.judgements.iter().find(|one| one.code == code && one.verdict != Verdict::Unknown)
+}
+
+fn number(judgement: &Judgement, what: &str) -> u64 {
+    judgement.examined.get(what).copied().unwrap_or(0)
+}
+
+/// The number of these items that the checker of a guarantee found.
+pub(super) fn examined(run: &Run, code: &str, what: &str) -> Observed {
+    decided(run, code).map_or(UNDECIDED, |judgement| Observed::Number(number(judgement, what)))
+}
+
+/// The share of effects whose entry is in the audit trail.
+pub(super) fn audited(run: &Run) -> Observed {
+    decided(run, "AUD").map_or(UNDECIDED, |judgement| {
+        let [whole, missing] = AUDITED.map(|what| number(judgement, what));
+        Observed::Share { part: whole - missing, whole }
+    })
+}
+
+/// The number of the incidents that this metric counts.
+pub(super) fn incidents(facts: &[FactRecord], metric: &str) -> Observed {
+    let is_one = |record: &&FactRecord| matches!(Reported::of(&record.fact), Some(Reported::Counted(one)) if one.metric() == metric);
+    Observed::Number(facts.iter().filter(is_one).count() as u64)
+}

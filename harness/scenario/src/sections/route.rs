@@ -1,0 +1,66 @@
+//! `[[route]]`: the distance between regions.
+
+use wrack_history::Target;
+use wrack_history::catalogue::{ParameterInfo, ParameterKind};
+
+use crate::fields::Fields;
+use crate::mistake::Mistake;
+use crate::parameters;
+use crate::scenario::Route;
+use crate::scope::Scope;
+
+pub(crate) const KEYS: &[ParameterInfo] = &[
+    ParameterInfo::required("between", ParameterKind::Target, "The nodes or clients at one end."),
+    ParameterInfo::required("and", ParameterKind::Target, "Those at the other end."),
+    ParameterInfo::required(
+        "latency",
+        ParameterKind::Delay,
+        "What each message takes in addition, in either direction: half of the round trip.",
+    ),
+];
+
+pub(crate) fn read(root: &mut Fields, scope: &Scope) -> Vec<Route> {
+    root.list("route").into_iter().filter_map(|fields| route(fields, scope)).collect()
+}
+
+fn route(mut fields: Fields, scope: &Scope) -> Option<Route> {
+    let settings = parameters::read(&mut fields, KEYS, scope).settings;
+    let [between, and] = ["between", "and"].map(|key| {
+        let end = settings.target(key)?;
+        let is_named =
+            matches!(end, Target::Node(_) | Target::Nodes(_) | Target::All | Target::Clients);
+        if !is_named {
+            let mistake = Mistake::new(
+                fields.place_of(key),
+                "the ends of a route do not change",
+                "not fixed",
+            );
+            fields.report(mistake.help("name the nodes or clients: `[\"n1\", \"client-2\"]`"));
+        }
+        is_named.then_some(end)
+    });
+    fields.finish();
+    Some(Route { ends: [between?, and?], latency: settings.delay("latency")? })
+}
+
+#[cfg(test)]
+mod tests {
+    use wrack_history::Target;
+
+    use crate::testing::{catalogue, read_good};
+    use crate::{Remarks, read, write};
+
+    const ROUTE: &str =
+        "[[route]]\nbetween = \"n1\"\nand = [\"n2\", \"client-1\"]\nlatency = \"40ms..50ms\"";
+
+    #[test]
+    fn a_route_is_read_and_written() {
+        let scenario = read_good(ROUTE);
+        assert_eq!(scenario.routes[0].ends[0], Target::Node("n1".into()));
+        let text = write(&scenario, &catalogue(), &Remarks::default());
+        assert_eq!(read("a.toml", &text, &catalogue()).unwrap().routes, scenario.routes);
+        let by_role = text.replace("between = \"n1\"", "between = { role = \"leader\" }");
+        let mistake = read("a.toml", &by_role, &catalogue()).unwrap_err().to_string();
+        assert!(mistake.contains("the ends of a route do not change"), "{mistake}");
+    }
+}
