@@ -1,53 +1,76 @@
-//! Building blocks for designs, the reference designs and your own: a table of keys that nodes replicate, and the
-//! session records by which they recognise a retried command.
+//! The kit for designs: the reference designs and your own.
 //!
-//! A node that keeps both changes them in one step, and writes the change to its disk in one record:
+//! [`design!`] declares variants, parameters and nodes. Each node is an `async fn` that gets a [`Node`], and
+//! [joins](join) what it does at the same time:
+//!
+//! | to | use |
+//! |---|---|
+//! | answer clients | [`Node::serve`] |
+//! | call other nodes, and answer them | [`calls!`], [`Node::call`], [`Node::insist`], [`Node::on`] |
+//! | do something regularly | [`Node::every`] |
+//! | keep state through crashes | [`Durable`] |
+//! | execute the usual functions once | [`Machine`], or its parts [`Table`] and [`Sessions`] |
+//! | have a part that is not under test | [`database`], [`broker`], [`cache`], [`lease`], [`external`] |
 //!
 //! ```
-//! use std::sync::Arc;
-//! use wrack_design_kit::{Recall, Sessions, Table, keyed, own_key};
-//! # use wrack_sim::{Idempotency, NodeId, Reply, Request, Tag};
+//! use wrack_design_kit::database::{self, Commit, Transaction};
+//! use wrack_design_kit::{Node, crash_recovery, design};
 //!
-//! #[derive(Default)]
-//! struct Store {
-//!     table: Table,
-//!     sessions: Sessions,
-//! }
-//!
-//! impl Store {
-//!     /// The answer to a command, or `None` if its client has already sent a later one.
-//!     fn carry_out(&mut self, request: &Request) -> Option<Reply> {
-//!         match self.sessions.recall(request.idempotency) {
-//!             Recall::New => {}
-//!             Recall::Answered(reply) => return Some(reply.clone()),
-//!             Recall::Superseded => return None,
-//!         }
-//!         let applied = self.table.apply(&request.function, &request.key, &request.argument);
-//!         self.sessions.remember(request.idempotency, &applied.reply);
-//!         Some(applied.reply)
+//! design! {
+//!     /// Stateless servers in front of a database.
+//!     pub struct Shop = DesignInfo {
+//!         name: "shop",
+//!         functions: &["read", "write"],
+//!         guarantees: &["linearizable"],
+//!         tolerates: crash_recovery!(),
+//!         ..DesignInfo::BLANK
+//!     };
+//!     variants {
+//!         /// A server answers before the database has.
+//!         AckEarly = "ack_early",
 //!     }
+//!     parameters {
+//!         /// number of servers
+//!         servers: usize = integer((1, 100), 2).drawn_from(1, 3),
+//!     }
+//!     nodes { DATABASE = "database" => database::run, SERVERS = "server" * servers => server }
+//!     clients = SERVERS;
 //! }
 //!
-//! # let request = Arc::new(Request {
-//! #     tag: Tag::of(0),
-//! #     client: NodeId(9),
-//! #     number: 0,
-//! #     idempotency: None,
-//! #     key: "k".into(),
-//! #     function: "increment".into(),
-//! #     argument: 5.into(),
-//! # });
-//! // This client gave no idempotency key. The node that receives the request adds one, so the design may send the
-//! // command twice.
-//! let request = keyed(request, || own_key(7, 0));
-//! let mut store = Store::default();
-//! assert_eq!(store.carry_out(&request), Some(Reply::Ok(5.into())));
-//! assert_eq!(store.carry_out(&request), Some(Reply::Ok(5.into())));
-//! assert_eq!(store.table.read("k"), 5.into());
+//! async fn server(node: &Node, rules: Rules) {
+//!     node.serve(async |request| {
+//!         if rules.variant == Variant::AckEarly && request.function == "write" {
+//!             node.respond(&request, wrack_design_kit::DONE);
+//!         }
+//!         node.call(DATABASE, Commit { transaction: Transaction::of(request) }).await?
+//!     })
+//!     .await;
+//! }
+//! # use wrack_sim::Design;
+//! # assert_eq!((Shop::INFO.nodes)(&Default::default()), ["database", "server-1", "server-2"]);
+//! # assert_eq!(Shop::INFO.variants[1].doc, "A server answers before the database has.");
 //! ```
 
+pub mod broker;
+pub mod cache;
+pub mod database;
+#[doc(hidden)]
+pub mod declare;
+mod durable;
+pub mod external;
+pub mod lease;
+mod machine;
+mod message;
+mod mirror;
+mod node;
 mod sessions;
 mod table;
 
+pub use durable::{Durable, State, Turn, recover};
+pub use machine::{DONE, Machine};
+pub use message::{Call, Message};
+pub use mirror::Mirror;
+pub use node::{Address, Group, Lock, Locked, Node};
 pub use sessions::{Recall, Sessions, keyed, own_key};
 pub use table::{Applied, Cell, FUNCTIONS, Table, is_read};
+pub use wrack_history::duration::{MILLISECOND, SECOND};

@@ -3,35 +3,52 @@
 //! A variant is one small named branch of the reference that reproduces a real incident. Designs do
 //! not depend on faults or checkers.
 
+pub mod access;
 mod ask;
+pub mod audit;
 mod authority;
+pub mod backup;
 #[cfg(test)]
 mod bench;
 pub mod cache;
+pub mod cdc;
 pub mod crdt;
 #[cfg(feature = "library-designs")]
 pub mod crdts_library;
+pub mod event_sourcing;
 mod evictable;
 pub mod failover;
+pub mod flags;
+pub mod fleet;
 pub mod inventory;
 pub mod last_writer_wins;
 pub mod locks;
+mod micros;
+pub mod operator;
 pub mod optimistic_lock;
 pub mod outbox;
 pub mod partitioned_log;
 pub mod paxos;
 pub mod payments;
+pub mod pbft;
 pub mod projection;
 pub mod quorum;
 pub mod raft;
 #[cfg(all(feature = "library-designs", not(all(target_os = "macos", target_arch = "aarch64"))))]
 pub mod raft_tikv;
+pub mod reconciler;
+pub mod regions;
 pub mod replicas;
 pub mod retries;
 pub mod saga;
+pub mod schema_migration;
+pub mod serverless;
+pub mod sessions;
 pub mod sharding;
 pub mod single_writer;
 pub mod snapshot_store;
+pub mod tiers;
+pub mod truetime;
 pub mod two_phase_commit;
 pub mod write_through;
 #[cfg(feature = "library-designs")]
@@ -40,73 +57,34 @@ pub mod yrs_library;
 #[cfg(test)]
 mod test_run;
 
-use serde::de::DeserializeOwned;
+use wrack_design_kit::{crash_recovery, recover};
 use wrack_history::built_without;
 use wrack_history::catalogue::EngineInfo;
-use wrack_sim::FlowContext;
-use wrack_sim::node::Payload;
-
-/// The faults of the crash-recovery model, which a design tolerates if everything that matters is
-/// on a disk and everything else can be requested again:
-/// - Any number of nodes crash, pause, and restart with what their disks had synced.
-/// - Clocks are wrong.
-/// - Messages are delayed, lost, duplicated and reordered.
-///
-/// Retries are recognised by their idempotency key only. The arguments add faults and limits.
-macro_rules! crash_recovery {
-    ($($more:literal),* $(,)?) => {
-        &wrack_history::catalogue::Tolerance::any([
-            "clock-step",
-            "crash",
-            "disk-error",
-            "disk-full",
-            "drift",
-            "duplicate",
-            "failpoint",
-            "grey-link",
-            "latency",
-            "loss",
-            "partition",
-            "pause",
-            "reorder",
-            "slow-disk",
-            "not client.key=colliding",
-            "not client.key=none and client.attempts>1",
-            "not client.key=none and duplicate.messages=all",
-            "not client.key=none and duplicate.messages=requests",
-            $($more),*
-        ])
-    };
-}
-pub(crate) use crash_recovery;
-
-/// The records in the log of a node that boots. If the last one is torn, it is cut off.
-///
-/// The node may have crashed after a sync and before it recorded the facts about it. So designs apply the records
-/// again as they did before, with the same facts. Facts about the same position count once.
-fn recover<R: DeserializeOwned>(cx: &FlowContext<impl Payload>) -> Vec<R> {
-    let log = cx.recover();
-    if log.torn {
-        cx.truncate(log.records.len());
-    }
-    log.records
-}
 
 /// Registers every reference design, sorted by name.
 pub fn register(registry: &mut impl wrack_sim::Registry) {
+    registry.add::<access::Access>();
+    registry.add::<audit::Audit>();
+    registry.add::<backup::Backup>();
     registry.add::<cache::Cache>();
+    registry.add::<cdc::Cdc>();
     registry.add::<crdt::Crdt>();
     #[cfg(feature = "library-designs")]
     registry.add::<crdts_library::CrdtsLibrary>();
+    registry.add::<event_sourcing::EventSourcing>();
     registry.add::<failover::Failover>();
+    registry.add::<flags::Flags>();
+    registry.add::<fleet::Fleet>();
     registry.add::<inventory::Inventory>();
     registry.add::<last_writer_wins::LastWriterWins>();
     registry.add::<locks::Locks>();
+    registry.add::<operator::Operator>();
     registry.add::<optimistic_lock::OptimisticLock>();
     registry.add::<outbox::Outbox>();
     registry.add::<partitioned_log::PartitionedLog>();
     registry.add::<paxos::Paxos>();
     registry.add::<payments::Payments>();
+    registry.add::<pbft::Pbft>();
     registry.add::<projection::Projection>();
     registry.add::<quorum::Quorum>();
     registry.add::<raft::RaftDesign>();
@@ -115,12 +93,19 @@ pub fn register(registry: &mut impl wrack_sim::Registry) {
         not(all(target_os = "macos", target_arch = "aarch64"))
     ))]
     registry.add::<raft_tikv::RaftTikv>();
+    registry.add::<reconciler::Reconciler>();
+    registry.add::<regions::Regions>();
     registry.add::<replicas::Replicas>();
     registry.add::<retries::Retries>();
     registry.add::<saga::Saga>();
+    registry.add::<schema_migration::SchemaMigration>();
+    registry.add::<serverless::Serverless>();
+    registry.add::<sessions::WebSessions>();
     registry.add::<sharding::Sharding>();
     registry.add::<single_writer::SingleWriter>();
     registry.add::<snapshot_store::SnapshotStore>();
+    registry.add::<tiers::Tiers>();
+    registry.add::<truetime::TrueTime>();
     registry.add::<two_phase_commit::TwoPhaseCommit>();
     registry.add::<write_through::WriteThrough>();
     #[cfg(feature = "library-designs")]

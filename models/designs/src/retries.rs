@@ -16,12 +16,12 @@
 //! |---|---|---|
 //! | `gateway` | limit retries to a small share of the load | `backoff_only` |
 //! | `gateway` | delay retries, longer each time and at random | `retries_only`, which has no budget either |
+//! | `breaker` | instead of budget and bound: stop calling, and probe soon | `slow_breaker` |
 //! | `backend` | reject calls that would wait for too long | `unbounded_queue` |
 //! | `backend` | store an answer with its effect | retries take effect twice |
 //!
 //! # Limits
-//! There is no circuit breaker, which would save little beside a budget. Requests have no priorities, whereas a
-//! production system under overload rejects the less important ones first.
+//! Requests have no priorities, whereas a production system under overload rejects the less important ones first.
 
 use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
 use wrack_history::duration::MILLISECOND;
@@ -31,6 +31,7 @@ use wrack_sim::{Cluster, Design, Flow, NodeId};
 use self::message::{Message, Peer};
 
 mod backend;
+mod breaker;
 mod gateway;
 mod message;
 
@@ -60,10 +61,22 @@ const INFO: DesignInfo = DesignInfo {
              backend accepts every call. Delays postpone retries without reducing their number: if \
              the service is late for all requests, it receives all of their retries.",
         ),
+        VariantInfo {
+            name: "breaker",
+            doc: "A circuit breaker instead of the budget and the bounded queue. After five failed \
+                  calls in a row a gateway answers at once without calling. Twice a second it lets \
+                  one call through, and a success closes the breaker.",
+            broken: false,
+        },
         VariantInfo::broken(
             "retries_only",
             "Gateways retry at once, and the backend accepts every call, as with a hand-written \
              loop around a call.",
+        ),
+        VariantInfo::broken(
+            "slow_breaker",
+            "The same breaker, but it waits a minute before it tries again. An outage of seconds \
+             becomes one of a minute.",
         ),
         VariantInfo::broken(
             "unbounded_queue",
@@ -152,6 +165,8 @@ struct Rules {
     backoff: bool,
     /// Whether a retry needs budget.
     budgeted: bool,
+    /// How long a circuit breaker stays open, if there is one.
+    open_ns: Option<u64>,
 }
 
 impl Rules {
@@ -164,7 +179,12 @@ impl Rules {
             attempts: cluster.integer("attempts") as u32,
             bounded: variant == "reference",
             backoff: variant != "retries_only",
-            budgeted: !matches!(variant, "backoff_only" | "retries_only"),
+            budgeted: matches!(variant, "reference" | "unbounded_queue"),
+            open_ns: match variant {
+                "breaker" => Some(500 * MILLISECOND),
+                "slow_breaker" => Some(60_000 * MILLISECOND),
+                _ => None,
+            },
         }
     }
 }

@@ -35,7 +35,6 @@ use self::message::{Message, Peer};
 
 mod gateway;
 mod message;
-mod micros;
 mod store;
 
 /// The design of the snapshot store.

@@ -323,7 +323,7 @@ pub fn may_change(operation: &Operation) -> bool {
 
 /// Whether a function never changes its object.
 pub fn only_observes(function: &str) -> bool {
-    matches!(function, "read" | "contains" | "peek" | "poll")
+    matches!(function, "read" | "read-bounded" | "read-cached" | "contains" | "peek" | "poll")
 }
 
 /// Whether a function returns the content of its object: a read, or a function that removes an

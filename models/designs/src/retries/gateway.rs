@@ -13,6 +13,7 @@ use wrack_history::SmolStr;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_sim::{FlowContext, Reply, Request, Wire};
 
+use super::breaker::Breaker;
 use super::message::{Message, Peer};
 use super::{BACKEND, Rules};
 
@@ -37,11 +38,13 @@ struct Gateway {
     rules: Rules,
     calls: BTreeMap<u64, Call>,
     budget: u64,
+    breaker: Breaker,
 }
 
 /// A gateway as a flow. It has no durable state: after a crash its clients retry.
 pub async fn gateway(cx: FlowContext<Message>, rules: Rules) {
-    let mut this = Gateway { cx, rules, calls: BTreeMap::new(), budget: BUDGET_MAX };
+    let (calls, breaker) = Default::default();
+    let mut this = Gateway { cx, rules, calls, budget: BUDGET_MAX, breaker };
     loop {
         let now_ns = this.cx.now();
         let due_ns = this.calls.values().map(|call| call.due_ns).min();
@@ -69,6 +72,7 @@ impl Gateway {
             }
             Wire::Peer(Peer::Answer { number, reply }) => {
                 if let Some(call) = self.calls.remove(&number) {
+                    self.breaker.count(false);
                     self.cx.respond(&call.request, reply);
                 }
             }
@@ -84,6 +88,9 @@ impl Gateway {
     }
 
     fn attempt(&mut self, number: u64) {
+        if self.rules.open_ns.is_some_and(|ns| !self.breaker.allows(self.cx.now(), ns)) {
+            return self.give_up(number);
+        }
         let due_ns = self.cx.now() + self.rules.timeout_ns;
         if let Some(call) = self.calls.get_mut(&number) {
             (call.attempts, call.waits, call.due_ns) = (call.attempts + 1, false, due_ns);
@@ -97,6 +104,7 @@ impl Gateway {
         let Some(call) = self.calls.get_mut(&number).filter(|call| !call.waits) else {
             return;
         };
+        self.breaker.count(true);
         let affordable = !self.rules.budgeted || self.budget >= RETRY;
         if call.attempts < self.rules.attempts && affordable {
             self.budget = self.budget.saturating_sub(RETRY);
@@ -109,6 +117,10 @@ impl Gateway {
         if !affordable {
             self.cx.sometimes("a retry is not affordable");
         }
+        self.give_up(number);
+    }
+
+    fn give_up(&mut self, number: u64) {
         let call = self.calls.remove(&number).expect("the call is pending");
         // The outcome is unknown: an earlier attempt, or a duplicate in the network, may still take effect.
         let reply = Reply::Unknown(SmolStr::new_static("the backend is busy"));

@@ -15,7 +15,7 @@ use wrack_history::{SmolStr, Value};
 use wrack_sim::{Cx, Node, NodeId, Reply, Wire};
 
 use super::message::{Attempt, Commit, Message, Peer};
-use super::micros::{Micro, micros};
+use crate::micros::{Micro, micros};
 
 pub struct Gateway {
     /// The store of all objects.

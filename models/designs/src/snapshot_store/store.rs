@@ -20,7 +20,7 @@ use wrack_sim::{FlowContext, Reply, Request, Wire};
 
 use super::Validate;
 use super::message::{Attempt, Commit, Message, Peer};
-use super::micros::micros;
+use crate::micros::micros;
 use crate::recover;
 
 /// A transaction with this many conflicts gets priority …

@@ -1,0 +1,229 @@
+//! The macros that declare a design, and what they expand to.
+
+use std::future::poll_fn;
+use std::ops::Range;
+use std::task::Poll;
+
+pub use wrack_history::catalogue::{DesignInfo, ParameterInfo, Tolerance, VariantInfo};
+use wrack_history::{Setting, SmolStr};
+pub use wrack_history::{Settings, TracedMessage};
+pub use wrack_sim::{Cluster, Design, Flow, NodeId, Wire};
+
+pub use crate::node::Task;
+use crate::{Message, Node};
+
+/// Declares a design. [The front page](crate) has an example; `variants` and `parameters` may be left out.
+///
+/// | part | declares |
+/// |---|---|
+/// | `struct` | the design, with a `DesignInfo` whose variants, parameters and nodes follow |
+/// | `variants` | `enum Variant`: `Reference`, and the broken ones with their names in scenario files |
+/// | `parameters` | `struct Rules`, with these fields and `variant`. Each names a function of `ParameterInfo`, without its name and doc |
+/// | `nodes` | a [`Group`](crate::Group) for each entry: its name, perhaps the parameter that counts its nodes, and its `async fn(&Node, Rules)` |
+/// | `clients` | the group that takes requests |
+#[macro_export]
+macro_rules! design {
+    (
+        $(#[$doc:meta])* $visibility:vis struct $design:ident = $info:expr;
+        $(variants { $($(#[doc = $variant_doc:literal])+ $variant:ident = $variant_name:literal),* $(,)? })?
+        $(parameters { $(
+            $(#[doc = $parameter_doc:literal])+
+            $parameter:ident: $type:ty = $kind:ident($($argument:expr),*) $(.$more:ident($($more_argument:expr),*))*
+        ),* $(,)? })?
+        nodes { $($group:ident = $name:literal $(* $count:ident)? => $run:path),+ $(,)? }
+        clients = $entries:ident;
+    ) => {
+        $(#[$doc])*
+        $visibility struct $design;
+
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        enum Variant { Reference, $($($variant),*)? }
+
+        #[derive(Clone, Copy, Debug)]
+        #[allow(dead_code, reason = "a design may have no variants")]
+        struct Rules { variant: Variant, $($($parameter: $type),*)? }
+
+        #[allow(non_camel_case_types, clippy::upper_case_acronyms, reason = "it only numbers the constants")]
+        enum Groups { $($group),+ }
+        $(
+            #[allow(dead_code, reason = "not every group is called")]
+            const $group: $crate::Group = $crate::Group(Groups::$group as usize);
+        )+
+
+        const _: () = {
+            use $crate::declare::*;
+
+            const PARAMETERS: &[ParameterInfo] = &[$($(
+                ParameterInfo::$kind(stringify!($parameter), $($argument,)* concat!($($parameter_doc),+).trim_ascii())
+                    $(.$more($($more_argument),*))*
+            ),*)?];
+
+            #[allow(unused_variables, reason = "a design may have no parameters")]
+            fn rules(variant: &str, settings: &Settings) -> Rules {
+                let variant = match variant { $($($variant_name => Variant::$variant,)*)? _ => Variant::Reference };
+                Rules { variant, $($($parameter: parameter(stringify!($parameter), settings, PARAMETERS)),*)? }
+            }
+
+            #[allow(unused_variables, reason = "a design may have only single nodes")]
+            fn layout(settings: &Settings) -> Layout {
+                let rules = rules("", settings);
+                Layout(vec![$(($name, None$(.or(Some(rules.$count)))?)),+])
+            }
+
+            impl Design for $design {
+                type Peer = $crate::Message;
+                type Node = Flow<Wire<$crate::Message>>;
+                const INFO: &'static DesignInfo = &DesignInfo {
+                    variants: &[
+                        DesignInfo::BLANK.variants[0],
+                        $($(VariantInfo::broken($variant_name, concat!($($variant_doc),+).trim_ascii())),*)?
+                    ],
+                    parameters: PARAMETERS,
+                    nodes: |settings| layout(settings).names(),
+                    ..$info
+                };
+
+                fn boot(cluster: &Cluster, id: NodeId) -> Self::Node {
+                    let mains: &[for<'a> fn(&'a $crate::Node, Rules) -> Task<'a>] =
+                        &[$(|node, rules| Box::pin($run(node, rules))),+];
+                    layout(&cluster.settings).boot(id, mains, rules(&cluster.variant, &cluster.settings))
+                }
+
+                fn kind(message: &$crate::Message) -> &'static str {
+                    declared_kind(message, Self::INFO)
+                }
+
+                fn describe(message: &$crate::Message) -> TracedMessage {
+                    message.describe()
+                }
+
+                fn entries(cluster: &Cluster) -> Vec<NodeId> {
+                    layout(&cluster.settings).ids().swap_remove($entries.0).map(NodeId).collect()
+                }
+            }
+        };
+    };
+}
+
+/// Runs futures side by side until all have ended. The parts of a node usually never do.
+#[macro_export]
+macro_rules! join {
+    ($($part:expr),+ $(,)?) => {
+        $crate::declare::join_all(vec![$(Box::pin($part)),+]).await
+    };
+}
+
+/// The faults of the crash-recovery model, for `tolerates`. A design tolerates them if everything that matters is on a
+/// disk and everything else can be requested again:
+/// - Any number of nodes crash, pause, and restart with what their disks had synced.
+/// - Clocks are wrong.
+/// - Messages are delayed, lost, duplicated and reordered.
+///
+/// Retries are recognised by their idempotency key only. The arguments add faults and limits.
+#[macro_export]
+macro_rules! crash_recovery {
+    ($($more:literal),* $(,)?) => {
+        &$crate::declare::Tolerance::any([
+            "clock-step",
+            "crash",
+            "disk-error",
+            "disk-full",
+            "drift",
+            "duplicate",
+            "failpoint",
+            "grey-link",
+            "latency",
+            "loss",
+            "partition",
+            "pause",
+            "reorder",
+            "slow-disk",
+            "not client.key=colliding",
+            "not client.key=none and client.attempts>1",
+            "not client.key=none and duplicate.messages=all",
+            "not client.key=none and duplicate.messages=requests",
+            $($more),*
+        ])
+    };
+}
+
+pub async fn join_all(mut tasks: Vec<Task<'_>>) {
+    poll_fn(|waker| {
+        tasks.retain_mut(|task| task.as_mut().poll(waker).is_pending());
+        if tasks.is_empty() { Poll::Ready(()) } else { Poll::Pending }
+    })
+    .await;
+}
+
+/// The name of each group, and the number of its nodes if they are numbered.
+pub struct Layout(pub Vec<(&'static str, Option<usize>)>);
+
+impl Layout {
+    pub fn names(&self) -> Vec<SmolStr> {
+        let of_group = |(name, count): &(&str, Option<usize>)| match count {
+            None => vec![SmolStr::new(name)],
+            Some(count) => (1..=*count).map(|number| format!("{name}-{number}").into()).collect(),
+        };
+        self.0.iter().flat_map(of_group).collect()
+    }
+
+    pub fn ids(&self) -> Vec<Range<u16>> {
+        let mut end = 0;
+        let next = |(_, count): &(_, Option<usize>)| {
+            let start = end;
+            end += count.unwrap_or(1) as u16;
+            start..end
+        };
+        self.0.iter().map(next).collect()
+    }
+
+    pub fn boot<R: 'static>(
+        &self,
+        id: NodeId,
+        mains: &[for<'a> fn(&'a Node, R) -> Task<'a>],
+        rules: R,
+    ) -> Flow<Wire<Message>> {
+        let groups = self.ids();
+        let main = mains[groups.partition_point(|group| group.end <= id.0)];
+        Flow::new(async move |cx| {
+            let node = Node::new(cx, groups);
+            node.drive(main(&node, rules)).await;
+        })
+    }
+}
+
+/// The kind that the design declares for a message: the name of its call, in any case.
+pub fn declared_kind(message: &Message, info: &DesignInfo) -> &'static str {
+    let mut kinds = info.messages.iter().map(|kind| kind.name);
+    kinds.find(|kind| kind.eq_ignore_ascii_case(&message.kind)).unwrap_or_default()
+}
+
+/// The type of a field of `Rules`.
+pub trait Parameter: Sized {
+    fn of(setting: Setting) -> Option<Self>;
+}
+
+macro_rules! parameters {
+    ($($type:ty: $pattern:pat => $value:expr;)*) => {$(
+        impl Parameter for $type {
+            fn of(setting: Setting) -> Option<Self> {
+                if let $pattern = setting { Some($value) } else { None }
+            }
+        }
+    )*};
+}
+
+parameters! {
+    bool: Setting::Flag(flag) => flag;
+    i64: Setting::Integer(number) => number;
+    usize: Setting::Integer(number @ 0..) => number as usize;
+    u32: Setting::PerMillion(share) => share;
+    u64: Setting::Duration(ns) => ns;
+}
+
+pub fn parameter<T: Parameter>(name: &str, settings: &Settings, infos: &[ParameterInfo]) -> T {
+    let default = || infos.iter().find(|info| info.name == name)?.default.map(Setting::from);
+    settings.0.get(name).cloned().or_else(default).and_then(T::of).unwrap_or_else(|| {
+        panic!("the parameter `{name}` has the wrong type: a flag is bool, an integer i64 or usize, a share u32, a duration u64")
+    })
+}

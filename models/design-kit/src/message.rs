@@ -1,0 +1,113 @@
+//! Typed calls between nodes, and the one message that carries them all.
+
+use std::fmt::{self, Debug};
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use wrack_history::{SmolStr, TracedMessage};
+use wrack_sim::describe::operations_in;
+
+/// A request to another node, and the type of its answer. [`calls!`](crate::calls) declares some.
+pub trait Call: Serialize + DeserializeOwned + Debug + 'static {
+    /// Its name in traces. A fault selects calls and answers by it, if the design lists it among its `messages`.
+    const KIND: &'static str;
+    /// What the other node returns.
+    type Answer: Serialize + DeserializeOwned + Debug + 'static;
+}
+
+/// Declares calls as structs, each with the type of its answer. The crate needs `serde` with the feature `derive`.
+///
+/// ```
+/// wrack_design_kit::calls! {
+///     /// Returns whether there were enough.
+///     Reserve { item: String, pieces: u32 } -> bool;
+///     Ping {} -> ();
+/// }
+/// ```
+#[macro_export]
+macro_rules! calls {
+    ($(
+        $(#[$doc:meta])* $visibility:vis $name:ident { $($(#[$field_doc:meta])* $field:ident: $type:ty),* $(,)? } -> $answer:ty;
+    )*) => {$(
+        $(#[$doc])*
+        #[derive(Clone, Debug, ::serde::Serialize, ::serde::Deserialize)]
+        $visibility struct $name { $($(#[$field_doc])* pub $field: $type),* }
+
+        impl $crate::Call for $name {
+            const KIND: &'static str = stringify!($name);
+            type Answer = $answer;
+        }
+    )*};
+}
+
+/// A call, an answer or a notice, in its serialised form.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Message {
+    pub(crate) kind: SmolStr,
+    pub(crate) purpose: Purpose,
+    bytes: Vec<u8>,
+    /// Decodes the bytes for a trace. An engine with real sockets loses it.
+    #[serde(skip)]
+    inspect: Option<Inspect>,
+}
+
+type Inspect = fn(&[u8], &mut dyn FnMut(&dyn Debug, Vec<u64>));
+
+/// A call and its answer have the same random number.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Purpose {
+    Call(u64),
+    Answer(u64),
+    /// A call that nobody waits for.
+    Notice,
+}
+
+impl Message {
+    pub(crate) fn new<T: Serialize + DeserializeOwned + Debug>(
+        kind: &'static str,
+        purpose: Purpose,
+        content: &T,
+    ) -> Self {
+        let bytes = postcard::to_stdvec(content).expect("a message can be serialised");
+        let inspect: Inspect = |bytes, look| {
+            let content: T = decode(bytes);
+            look(&content, operations_in(&content));
+        };
+        Self { kind: SmolStr::new_static(kind), purpose, bytes, inspect: Some(inspect) }
+    }
+
+    pub(crate) fn content<T: DeserializeOwned>(&self) -> T {
+        decode(&self.bytes)
+    }
+
+    /// The kind of the call, or `answer to` that, and the operations that it carries.
+    pub fn describe(&self) -> TracedMessage {
+        let mut operations = Vec::new();
+        if let Some(inspect) = self.inspect {
+            inspect(&self.bytes, &mut |_, carried| operations = carried);
+        }
+        let kind = match self.purpose {
+            Purpose::Answer(_) => format!("an answer to {}", self.kind).into(),
+            _ => self.kind.clone(),
+        };
+        TracedMessage { kind, operations }
+    }
+}
+
+fn decode<T: DeserializeOwned>(bytes: &[u8]) -> T {
+    postcard::from_bytes(bytes).expect("two calls of one design do not have the same name")
+}
+
+impl Debug for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Some(inspect) = self.inspect else { return f.write_str(&self.kind) };
+        let mut written = Ok(());
+        inspect(&self.bytes, &mut |content, _| {
+            written = match self.purpose {
+                Purpose::Answer(_) => write!(f, "{} returns {content:?}", self.kind),
+                _ => content.fmt(f),
+            };
+        });
+        written
+    }
+}

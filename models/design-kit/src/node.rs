@@ -1,0 +1,308 @@
+//! A node that does several things at a time: it serves, calls, waits and ticks.
+//!
+//! Everything runs on one thread, and changes over only at an `await`. So the parts of a node share their state by plain
+//! references, with a `Cell` or `RefCell` for what changes.
+
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, VecDeque};
+use std::future::poll_fn;
+use std::ops::{Deref, Range};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::Poll;
+
+use wrack_history::duration::MILLISECOND;
+use wrack_history::fact::{Incident, Reported};
+use wrack_history::{Fact, Settings, SmolStr};
+use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
+
+use crate::declare::join_all;
+use crate::message::{Call, Message, Purpose};
+use crate::{keyed, own_key};
+
+/// How long a call waits for its answer, before it gives up or asks again.
+const ANSWER_NS: u64 = 300 * MILLISECOND;
+
+/// One of the things that a node does.
+pub type Task<'a> = Pin<Box<dyn Future<Output = ()> + 'a>>;
+
+/// Nodes that run the same function. [`design!`](crate::design) declares a constant for each group.
+#[derive(Clone, Copy, Debug)]
+pub struct Group(#[doc(hidden)] pub usize);
+
+/// The receiver of a call: a node, or the first node of a group.
+pub trait Address: Copy {
+    /// Its id.
+    fn id(self, node: &Node) -> NodeId;
+}
+
+impl Address for NodeId {
+    fn id(self, _: &Node) -> NodeId {
+        self
+    }
+}
+
+impl Address for Group {
+    fn id(self, node: &Node) -> NodeId {
+        NodeId(node.groups[self.0].start)
+    }
+}
+
+/// A node's interface to the world. It also has the methods of [`FlowContext`], but must not use them to receive.
+pub struct Node {
+    cx: FlowContext<Wire<Message>>,
+    groups: Vec<Range<u16>>,
+    requests: RefCell<VecDeque<Arc<Request>>>,
+    /// Calls that no handler has taken yet, by their kind.
+    calls: RefCell<BTreeMap<SmolStr, VecDeque<(NodeId, Message)>>>,
+    /// Answers that have arrived in this callback, by the number of their call.
+    answers: RefCell<Vec<(u64, Message)>>,
+    /// Whether a task waits for a condition, and whether such a wait has ended, in this pass over the tasks.
+    has_waiters: Cell<bool>,
+    has_woken: Cell<bool>,
+}
+
+impl Deref for Node {
+    type Target = FlowContext<Wire<Message>>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.cx
+    }
+}
+
+impl Node {
+    pub(crate) fn new(cx: FlowContext<Wire<Message>>, groups: Vec<Range<u16>>) -> Self {
+        let (requests, calls, answers, has_waiters, has_woken) = Default::default();
+        Self { cx, groups, requests, calls, answers, has_waiters, has_woken }
+    }
+
+    /// Runs the function of the node. After each event, it goes on until no task can.
+    pub(crate) async fn drive(&self, mut main: Task<'_>) {
+        poll_fn(|waker| {
+            self.sort_messages();
+            // In the first pass the event may have changed a condition, in later ones only a task that had waited.
+            self.has_woken.set(true);
+            loop {
+                let polled = main.as_mut().poll(waker);
+                let (has_waiters, has_woken) = (self.has_waiters.take(), self.has_woken.take());
+                if polled.is_ready() || !(has_waiters && has_woken) {
+                    return polled;
+                }
+            }
+        })
+        .await;
+    }
+
+    fn sort_messages(&self) {
+        self.answers.borrow_mut().clear();
+        while let Some((from, message)) = self.try_recv() {
+            match message {
+                Wire::Request(request) => self.requests.borrow_mut().push_back(request),
+                Wire::Peer(message @ Message { purpose: Purpose::Answer(number), .. }) => {
+                    self.answers.borrow_mut().push((number, message));
+                }
+                Wire::Peer(message) => {
+                    self.calls
+                        .borrow_mut()
+                        .entry(message.kind.clone())
+                        .or_default()
+                        .push_back((from, message));
+                }
+                Wire::Response(_) => {}
+            }
+        }
+    }
+
+    /// The nodes of a group.
+    pub fn all(&self, group: Group) -> Vec<NodeId> {
+        self.groups[group.0].clone().map(NodeId).collect()
+    }
+
+    /// Answers the requests of clients, each in a task of its own, for ever. After `None`, the client gets no answer.
+    ///
+    /// A request without an idempotency key gets one, so that the design can recognise its own duplicates of it.
+    pub async fn serve(&self, handle: impl AsyncFn(Arc<Request>) -> Option<Reply>) {
+        let handle = &handle;
+        spawning(&mut || {
+            let request = self.requests.borrow_mut().pop_front()?;
+            let request = keyed(request, || own_key(self.random(|stream| stream.word()), 0));
+            Some(Box::pin(async move {
+                if let Some(reply) = handle(Arc::clone(&request)).await {
+                    self.respond(&request, reply);
+                }
+            }))
+        })
+        .await;
+    }
+
+    /// Answers calls of one type, each in a task of its own, for ever. The handler also gets the caller. After `None`,
+    /// the caller gets no answer. The network may deliver a call twice.
+    pub async fn on<C: Call>(&self, handle: impl AsyncFn(C, NodeId) -> Option<C::Answer>) {
+        let handle = &handle;
+        spawning(&mut || {
+            let (from, call) = self.calls.borrow_mut().get_mut(C::KIND)?.pop_front()?;
+            Some(Box::pin(async move {
+                if let (Some(answer), Purpose::Call(number)) =
+                    (handle(call.content(), from).await, call.purpose)
+                {
+                    self.send(
+                        from,
+                        Wire::Peer(Message::new(C::KIND, Purpose::Answer(number), &answer)),
+                    );
+                }
+            }))
+        })
+        .await;
+    }
+
+    /// Does something whenever the control of this name begins, for ever.
+    pub async fn on_control(&self, name: &'static str, handle: impl AsyncFn(Settings)) {
+        let mut was_active = false;
+        spawning(&mut || {
+            let settings = self.control(name);
+            let is_new = !std::mem::replace(&mut was_active, settings.is_some());
+            Some(Box::pin(handle(settings.filter(|_| is_new)?)))
+        })
+        .await;
+    }
+
+    /// Does something, waits for about the period, and so on for ever. The result of a round is ignored, so that `?`
+    /// can end one.
+    pub async fn every<T>(&self, period_ns: u64, mut round: impl AsyncFnMut() -> T) {
+        loop {
+            round().await;
+            // Nodes that boot together must not tick together.
+            self.sleep(
+                self.random(|stream| stream.between(period_ns / 4 * 3, period_ns / 4 * 5)).max(1),
+            )
+            .await;
+        }
+    }
+
+    /// Does a job for each item, with this number of workers side by side.
+    pub async fn share<I, T>(
+        &self,
+        items: impl IntoIterator<Item = I>,
+        workers: usize,
+        job: impl AsyncFn(I) -> T,
+    ) {
+        let items = RefCell::new(items.into_iter());
+        let next = || items.borrow_mut().next();
+        let worker = |_| -> Task<'_> {
+            Box::pin(async {
+                while let Some(item) = next() {
+                    job(item).await;
+                }
+            })
+        };
+        join_all((0..workers).map(worker).collect()).await;
+    }
+
+    /// Calls a node once. `None` after 300 ms without an answer: the call may have been executed, or may still be.
+    pub async fn call<C: Call>(&self, to: impl Address, call: C) -> Option<C::Answer> {
+        let (number, message) = self.numbered(&call);
+        Some(self.exchange(to.id(self), number, message).await?.content())
+    }
+
+    /// Calls a node every 300 ms until it answers. It may execute the call several times.
+    pub async fn insist<C: Call>(&self, to: impl Address, call: C) -> C::Answer {
+        let (number, message) = self.numbered(&call);
+        loop {
+            if let Some(answer) = self.exchange(to.id(self), number, message.clone()).await {
+                return answer.content();
+            }
+        }
+    }
+
+    /// Sends a call, and wants no answer.
+    pub fn tell<C: Call>(&self, to: impl Address, call: &C) {
+        self.send(to.id(self), Wire::Peer(Message::new(C::KIND, Purpose::Notice, call)));
+    }
+
+    fn numbered<C: Call>(&self, call: &C) -> (u64, Message) {
+        let number = self.random(|stream| stream.word());
+        (number, Message::new(C::KIND, Purpose::Call(number), call))
+    }
+
+    async fn exchange(&self, to: NodeId, number: u64, message: Message) -> Option<Message> {
+        self.send(to, Wire::Peer(message));
+        let answer = poll_fn(|_| {
+            let answers = &mut *self.answers.borrow_mut();
+            let place = answers.iter().position(|(other, _)| *other == number);
+            place.map_or(Poll::Pending, |place| Poll::Ready(answers.swap_remove(place).1))
+        });
+        self.within(ANSWER_NS, answer).await
+    }
+
+    /// Waits until a condition holds that another part of this node, or a control, makes true.
+    pub async fn until(&self, condition: impl Fn() -> bool) {
+        let mut has_waited = false;
+        poll_fn(|_| {
+            if condition() {
+                self.has_woken.set(self.has_woken.get() || has_waited);
+                return Poll::Ready(());
+            }
+            has_waited = true;
+            self.has_waiters.set(true);
+            Poll::Pending
+        })
+        .await;
+    }
+
+    /// The settings of the control of this name, if it is active. The call then counts as an effect of its fault.
+    pub fn fault(&self, control: &'static str) -> Option<Settings> {
+        self.control(control).inspect(|_| self.touched(control, 1))
+    }
+
+    /// Spends time on a piece of work. The fault `slow-worker` makes it take longer, or stops it.
+    pub async fn work(&self, ns: u64) {
+        const SLOW: &str = "slow-worker";
+        self.sleep(ns + self.fault(SLOW).and_then(|slow| slow.duration("delay")).unwrap_or(0))
+            .await;
+        self.until(|| self.control(SLOW).is_none_or(|slow| slow.flag("stopped") != Some(true)))
+            .await;
+    }
+
+    /// Reports that the node has this role from now on.
+    pub fn role(&self, role: &'static str, epoch: u64) {
+        self.note(Fact::Role { role: SmolStr::new_static(role), epoch });
+    }
+
+    /// Reports an incident to its metric.
+    pub fn count(&self, incident: Incident) {
+        self.note(Reported::Counted(incident).into());
+    }
+}
+
+/// Runs the tasks that `next` returns, side by side and for ever.
+async fn spawning<'a>(next: &mut dyn FnMut() -> Option<Task<'a>>) {
+    let mut tasks = Vec::new();
+    poll_fn(|waker| {
+        tasks.extend(std::iter::from_fn(&mut *next));
+        tasks.retain_mut(|task| task.as_mut().poll(waker).is_pending());
+        Poll::Pending
+    })
+    .await
+}
+
+/// Lets one task of a node at a time do something that spans an `await`.
+#[derive(Debug, Default)]
+pub struct Lock(Cell<bool>);
+
+/// Holds a [`Lock`] until it is dropped.
+pub struct Locked<'a>(&'a Lock);
+
+impl Lock {
+    /// Waits for the lock.
+    pub async fn take(&self, node: &Node) -> Locked<'_> {
+        node.until(|| !self.0.get()).await;
+        self.0.set(true);
+        Locked(self)
+    }
+}
+
+impl Drop for Locked<'_> {
+    fn drop(&mut self) {
+        self.0.0.set(false);
+    }
+}

@@ -1,0 +1,139 @@
+//! Access control: APIs check signed tokens themselves, and still honour a revocation.
+//!
+//! ```text
+//!   client ── add, remove ──▶ browser ──▶ directory { principal: granted, secret } ── Feed ──▶ api
+//!          ── contains ─────▶ browser: Login if it has no token; Use(token) ─────────────────▶ api
+//! ```
+//! A token is signed with the secret of its principal, and a revocation replaces that secret.
+//!
+//! | rule | without it |
+//! |---|---|
+//! | an API compares a token with the current secret | `no_revocation` |
+//! | only the current secret counts | `old_secret_accepted` |
+//! | an API whose copy of the directory is old refuses everyone | `cached_acl` |
+//!
+//! # Limits
+//! Tokens do not expire within a run. The node `browser` stands for the devices of all principals.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use wrack_design_kit::database::{self, Commit, Read, Row, Transaction};
+use wrack_design_kit::{DONE, Mirror, Node, SECOND, calls, crash_recovery, design, join};
+use wrack_history::catalogue::NamedDoc;
+use wrack_history::{SmolStr, Value};
+use wrack_sim::{Reply, Request};
+
+design! {
+    /// Access control as a design.
+    pub struct Access = DesignInfo {
+        name: "access",
+        codes: &["P32", "P43"],
+        title: "Access control: a revoked token stops working within two seconds",
+        doc: "A directory has a secret for each principal, and replaces it when access is revoked. \
+              Principals log in once, and keep their token. Each API has a copy of the directory. It \
+              accepts a token that is signed with the current secret, if the copy was current a second \
+              ago, and refuses all others.\n\n\
+              The guarantee: no access later than two seconds after a revocation. It holds through \
+              crashes, pauses, gaps in the watch and any network fault, as long as clocks go on.",
+        roles: &["api"],
+        failpoints: &[database::COMMITTED],
+        messages: &NamedDoc::all([("feed", "the watch of an API")]),
+        controls: &[database::WATCH_GAP],
+        functions: &["add", "remove", "contains"],
+        guarantees: &["ASSERT", "AUTHZ", "LIVE"],
+        tolerates: crash_recovery!("watch-gap", "not pause.clock=stops", "not failpoint.clock=stops"),
+        sources: &["RFC 7009: OAuth 2.0 Token Revocation, section 3"],
+        ..DesignInfo::BLANK
+    };
+    variants {
+        /// An API that cannot reach the directory goes on with its copy, however old.
+        CachedAcl = "cached_acl",
+        /// An API checks only the signature of a token. A revoked one works until it expires.
+        NoRevocation = "no_revocation",
+        /// An API also accepts the previous secret, so that a rotation disturbs nobody. That grace never ends.
+        OldSecretAccepted = "old_secret_accepted",
+    }
+    parameters {
+        /// number of APIs, named api-1, api-2 …
+        apis: usize = integer((1, 100), 2).drawn_from(1, 3),
+    }
+    nodes { BROWSER = "browser" => browser, APIS = "api" * apis => api, DIRECTORY = "directory" => database::run }
+    clients = BROWSER;
+}
+
+calls! {
+    /// Whether the access is allowed; `None` if the API cannot tell. A token is the number of its secret.
+    Use { request: Arc<Request>, token: i64 } -> Option<bool>;
+}
+
+fn principal(request: &Request) -> SmolStr {
+    format!("{}/{}", request.key, request.argument).into()
+}
+
+/// Whether a principal is granted access, and the number of its secret. At first all are.
+fn entry(row: &Row) -> (bool, i64) {
+    match row.value.as_pair() {
+        Some((Value::Bool(is_granted), Value::Integer(secret))) => (*is_granted, *secret),
+        _ => (true, 0),
+    }
+}
+
+async fn browser(node: &Node, _: Rules) {
+    let (tokens, apis) = (RefCell::new(BTreeMap::new()), node.all(APIS));
+    let look_up =
+        async |name: &SmolStr| node.call(DIRECTORY, Read { keys: vec![name.clone()] }).await?.pop();
+    let access = async |request: Arc<Request>| {
+        let name = principal(&request);
+        let known = tokens.borrow().get(&name).copied();
+        let token = match known {
+            Some(token) => token,
+            None => match entry(&look_up(&name).await?) {
+                (true, secret) => secret,
+                (false, _) => return Some(Reply::Ok(false.into())),
+            },
+        };
+        let api = node.random(|stream| stream.pick(&apis).copied())?;
+        let Some(is_allowed) = node.call(api, Use { request, token }).await? else {
+            return Some(Reply::Unknown("the API cannot reach the directory".into()));
+        };
+        match is_allowed {
+            true => tokens.borrow_mut().insert(name, token),
+            false => tokens.borrow_mut().remove(&name),
+        };
+        Some(Reply::Ok(is_allowed.into()))
+    };
+    node.serve(async |request| {
+        if request.function == "contains" {
+            return access(request).await;
+        }
+        let (name, grants) = (principal(&request), request.function == "add");
+        let row = look_up(&name).await?;
+        let changed = Value::pair(grants.into(), (entry(&row).1 + i64::from(!grants)).into());
+        let transaction = Transaction::answering(request, DONE)
+            .when(name.clone(), row.version)
+            .write(name, changed);
+        let reply = node.call(DIRECTORY, Commit { transaction }).await?;
+        Some(reply.unwrap_or(Reply::Unknown("the principal has changed".into())))
+    })
+    .await;
+}
+
+async fn api(node: &Node, Rules { variant, .. }: Rules) {
+    let directory = Mirror::default();
+    let age_ns = if variant == Variant::CachedAcl { u64::MAX } else { SECOND };
+    node.role("api", 0);
+    join!(
+        directory.replicate(node, DIRECTORY),
+        node.on(async |Use { request, token }, _| {
+            let (_, secret) = entry(&directory.row(&principal(&request)));
+            let is_allowed = match variant {
+                Variant::NoRevocation => true,
+                Variant::OldSecretAccepted => token + 1 >= secret,
+                _ => token >= secret,
+            };
+            Some(directory.is_within(node, age_ns).then_some(is_allowed))
+        }),
+    );
+}

@@ -1,0 +1,141 @@
+//! An audit trail: each change has one entry, which is kept.
+//!
+//! ```text
+//!   client ── write ──▶ store { change and its entry, in one record } ── Feed ──▶ trail { entries, position }
+//! ```
+//! | rule | without it |
+//! |---|---|
+//! | the entry is committed with its change, and the trail fetches it | `async_audit` |
+//! | a hold outweighs the setting of retention | `early_rotation` |
+//!
+//! # Limits
+//! Entries are not chained by hashes: nobody in this design forges them. Reads are not audited.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use wrack_design_kit::database::{self, Commits, Database, Feed};
+use wrack_design_kit::{
+    Durable, MILLISECOND, Node, State, calls, crash_recovery, design, is_read, join,
+};
+use wrack_history::catalogue::NamedDoc;
+use wrack_history::fact::Reported;
+use wrack_sim::{Idempotency, Request};
+
+design! {
+    /// The audit trail as a design.
+    pub struct Audit = DesignInfo {
+        name: "audit",
+        codes: &["P39"],
+        title: "Audit trail: an entry for every change, kept against a shorter retention",
+        doc: "A store commits each change together with its entry. The trail fetches the entries from \
+              the store, and keeps them with its position in one record. All entries are under a hold, \
+              so the trail ignores a shorter retention.\n\n\
+              The guarantee: each change has exactly one entry, which is kept. It holds through \
+              crashes, pauses, any network fault and cuts of the retention.",
+        failpoints: &[database::COMMITTED, NamedDoc::new("trail.appended", "entries are durable")],
+        messages: &NamedDoc::all([("feed", "entries that the trail fetches"), ("log", "entries that the store sends")]),
+        controls: &NamedDoc::all([("retention-cut", "the trail is told to delete old entries")]),
+        functions: &["read", "write"],
+        guarantees: &["ASSERT", "AUD", "DUP", "LIVE"],
+        tolerates: crash_recovery!("retention-cut"),
+        sources: &["NIST SP 800-92: Guide to Computer Security Log Management, 2006"],
+        ..DesignInfo::BLANK
+    };
+    variants {
+        /// The store sends an entry after the commit, once, as a logging library does.
+        AsyncAudit = "async_audit",
+        /// The trail deletes what its setting of retention says, without regard to a hold.
+        EarlyRotation = "early_rotation",
+    }
+    nodes { STORE = "store" => store, TRAIL = "trail" => trail }
+    clients = STORE;
+}
+
+calls! {
+    Log { request: Arc<Request> } -> ();
+}
+
+async fn store(node: &Node, rules: Rules) {
+    let database = Database::recover(node, Commits::AreBoth);
+    join!(
+        database.answer_calls(),
+        node.serve(async |request| {
+            let reply = database.execute(Arc::clone(&request)).await?;
+            if rules.variant == Variant::AsyncAudit && !is_read(&request.function) {
+                node.tell(TRAIL, &Log { request });
+            }
+            Some(reply)
+        }),
+    );
+}
+
+#[derive(Serialize, Deserialize)]
+enum Step {
+    /// Commands, the position in the feed after them, and the time.
+    Append(Vec<Arc<Request>>, u64, u64),
+    /// Deletes the entries up to this number.
+    Purge(usize),
+}
+
+#[derive(Default)]
+struct Trail {
+    known: BTreeSet<Option<Idempotency>>,
+    /// When each entry was written.
+    written_ns: Vec<u64>,
+    purged: usize,
+    position: u64,
+}
+
+impl State for Trail {
+    type Record = Step;
+    type Outcome = ();
+
+    fn apply(&mut self, step: Step, node: &Node) {
+        match step {
+            Step::Append(requests, position, now_ns) => {
+                for request in
+                    requests.iter().filter(|request| self.known.insert(request.idempotency))
+                {
+                    self.written_ns.push(now_ns);
+                    let (operation, entry) =
+                        (request.tag.operation(), self.written_ns.len() as u64);
+                    node.note(Reported::Audited { operation, entry }.into());
+                    database::taken(node, request.tag);
+                }
+                self.position = position;
+            }
+            Step::Purge(last) => {
+                self.purged = last;
+                node.note(Reported::Purged(last as u64).into());
+            }
+        }
+    }
+}
+
+async fn trail(node: &Node, rules: Rules) {
+    let trail = Durable::recover(node, Trail::default());
+    let fetch = async || {
+        let after = Some(trail.get().position).filter(|_| rules.variant != Variant::AsyncAudit)?;
+        let batch = node.insist(STORE, Feed { after }).await;
+        (batch.version > after).then_some(())?;
+        let requests = batch.changes.into_iter().filter_map(|change| change.request).collect();
+        trail.write(Step::Append(requests, batch.version, node.now())).await?;
+        node.failpoint("trail.appended");
+        Some(())
+    };
+    let rotate = async || {
+        let retention_ns = node.fault("retention-cut")?.duration("retention")?;
+        let old = trail.get().written_ns.partition_point(|ns| ns + retention_ns <= node.now());
+        (rules.variant == Variant::EarlyRotation && old > trail.get().purged).then_some(())?;
+        trail.write(Step::Purge(old)).await
+    };
+    join!(
+        node.every(20 * MILLISECOND, fetch),
+        node.every(50 * MILLISECOND, rotate),
+        node.on(async |Log { request }, _| trail
+            .write(Step::Append(vec![request], 0, node.now()))
+            .await),
+    );
+}
