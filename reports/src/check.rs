@@ -59,20 +59,20 @@ fn first_line(check: &Check) -> String {
             let doubts = summary::doubts(run);
             format!("unknown: {}", doubts.first().map_or("no reason given", String::as_str))
         }
-        Verdict::Invalid => {
-            let first = summary::first_anomaly(run);
-            let described =
-                first.map(|one| format!("{}: {}", one.code, text::paragraph(&one.explanation)));
-            format!("INVALID, {}", described.unwrap_or_default())
-        }
+        Verdict::Invalid => format!(
+            "INVALID: {}",
+            summary::first_anomaly(run).map(summary::finding).unwrap_or_default()
+        ),
     };
     format!("{}: {said}", check.path)
 }
 
 fn heading(anomaly: &Anomaly) -> String {
     match &anomaly.key {
-        Some(key) => format!("counterexample: {} of key {}", anomaly.code, text::label(key)),
-        None => format!("counterexample: {}", anomaly.code),
+        Some(key) => {
+            format!("counterexample: {} of key {}", text::name_of(&anomaly.code), text::label(key))
+        }
+        None => format!("counterexample: {}", text::name_of(&anomaly.code)),
     }
 }
 

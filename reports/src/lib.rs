@@ -92,3 +92,8 @@ pub fn html_against(run: &Run, baseline: &Run) -> String {
 pub fn human(run: &Run, links: &Links<'_>) -> String {
     human::text(run, links)
 }
+
+/// Like [`human`], but a valid run takes only a few lines.
+pub fn human_brief(run: &Run, links: &Links<'_>) -> String {
+    human::brief(run, links)
+}

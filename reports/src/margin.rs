@@ -1,24 +1,29 @@
 //! The margin between an observed value and its bound.
 //!
-//! A margin exists if bound and observation begin with a duration, a percentage or a whole number.
+//! Results have both as numbers. Those of older releases have only their texts, which [`quantity`] reads.
 
-use wrack_history::duration;
 use wrack_history::gate::{Measured, Unit};
 use wrack_history::run::Slo;
+use wrack_history::verdict::Margin;
+use wrack_history::{Judgement, duration};
 
 use crate::text;
 
 /// The margin of a guarantee: `4.89 s (97%) left`.
-pub(crate) fn of_promise(bound: &str, observed: &str) -> Option<String> {
-    let (bound, unit) = quantity(bound)?;
-    let (observed, other) = quantity(observed)?;
-    (unit == other).then(|| described(bound, observed, unit, false))
+pub(crate) fn of_promise(judgement: &Judgement) -> Option<String> {
+    let in_texts = || {
+        let (bound, unit) = quantity(judgement.bound.as_ref()?)?;
+        let (observed, other) = quantity(judgement.observed.as_ref()?)?;
+        (unit == other).then_some(Margin { bound, observed, unit })
+    };
+    let Margin { bound, observed, unit } = judgement.margin.or_else(in_texts)?;
+    Some(described(bound, observed, unit, false))
 }
 
 pub(crate) fn of_slo(slo: &Slo) -> Option<String> {
     let Measured { number, unit, higher_is_better, .. } = *slo.measured.as_ref()?;
     let words = slo.objective.trim_start_matches("at least ").trim_start_matches("at most ");
-    let (bound, of_bound) = quantity(words)?;
+    let (bound, of_bound) = slo.limit.map(|limit| (limit, unit)).or_else(|| quantity(words))?;
     (unit == of_bound).then(|| described(bound, number, unit, higher_is_better))
 }
 
@@ -68,7 +73,12 @@ fn described(bound: u64, observed: u64, unit: Unit, higher_is_better: bool) -> S
 
 #[cfg(test)]
 mod tests {
-    use super::of_promise;
+    use wrack_history::Judgement;
+
+    fn of_promise(bound: &str, observed: &str) -> Option<String> {
+        let (bound, observed) = (Some(bound.into()), Some(observed.into()));
+        super::of_promise(&Judgement { bound, observed, ..Judgement::new("STALE") })
+    }
 
     #[test]
     fn a_margin_is_the_distance_to_the_bound_and_its_share() {

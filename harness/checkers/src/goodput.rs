@@ -63,6 +63,7 @@ pub const PROFILE: Profile = Profile {
     name: "goodput",
     synonyms: &["no-retry-storm"],
     broken: "the service does not recover",
+    is_liveness: true,
     ..Profile::USUAL
 };
 

@@ -65,8 +65,13 @@ pub const GUARANTEE: Guarantee = Guarantee {
     judge: Judge::Evidence(judge),
 };
 
-pub const PROFILE: Profile =
-    Profile { name: "liveness", synonyms: &["progress"], broken: "no progress", ..Profile::USUAL };
+pub const PROFILE: Profile = Profile {
+    name: "liveness",
+    synonyms: &["progress"],
+    broken: "no progress",
+    is_liveness: true,
+    ..Profile::USUAL
+};
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     let mut judgement = Judgement::new(GUARANTEE.info.code);

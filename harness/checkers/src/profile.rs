@@ -13,6 +13,8 @@ pub struct Profile {
     pub needs: Needs,
     /// What must be true of the end of a run.
     pub end: End,
+    /// Whether an anomaly is that clients wait or are refused, and not that something is wrong.
+    pub is_liveness: bool,
     /// Whether it is meaningful for these operations.
     pub applies: fn(Operations<'_>) -> bool,
 }
@@ -47,6 +49,7 @@ impl Profile {
         broken: "",
         needs: Needs::Times,
         end: End::Any,
+        is_liveness: false,
         applies: |_| true,
     };
 }

@@ -45,6 +45,7 @@ pub mod system;
 mod timing;
 pub mod undirected;
 pub mod vacuity;
+mod why;
 
 pub use case::Case;
 pub use catalogue::{Catalogue, Own};

@@ -16,7 +16,7 @@ use wrack_scenario::{Alerting, Bound, Objective, Scenario};
 
 use crate::case::Case;
 use crate::execute::{Frame, Order, TraceLevel};
-use crate::{judge, memory, metrics, swarm};
+use crate::{judge, memory, metrics, swarm, why};
 
 /// The number of samples over the length of a run.
 const SAMPLES: u64 = 240;
@@ -73,7 +73,7 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Picture {
             .collect(),
         logs: Vec::new(),
         causes: None,
-        why: Vec::new(),
+        why: why::of(run, Case { scenario, ..case }),
     }
 }
 

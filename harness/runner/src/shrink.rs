@@ -242,6 +242,7 @@ impl<'a> Shrinker<'a> {
             // A small story includes delayed requests, which only a trace in words contains.
             self.run = self.case(&self.best).traced(self.goal.seed, TraceLevel::Texts);
         }
+        self.run.picture.why = crate::why::of(&self.run, self.case(&self.best));
         let Self { goal, best, run, runs, before, .. } = self;
         Shrunk { code: goal.code, scenario: best, run, before, after, runs, finished }
     }

@@ -6,6 +6,7 @@ use wrack_history::duration::seconds;
 use wrack_history::fault::{NO_EFFECT, ResolvedFault};
 use wrack_history::{Anomaly, Run, Trace, TraceKind};
 use wrack_plain_text::operation::{outcome, process_invocation, sentence};
+use wrack_plain_text::{cause, summary};
 use wrack_scenario::{Remarks, Scenario};
 
 use crate::resolve;
@@ -33,7 +34,8 @@ pub fn tell(run: &Run, anomaly: &Anomaly) -> String {
     if more > 0 {
         lines.push(format!("… and {more} more steps."));
     }
-    lines.push(format!("{}: {}", anomaly.code, anomaly.explanation));
+    lines.push(summary::finding(anomaly));
+    lines.extend(cause::of(run, anomaly).map(|cause| format!("Cause: {}", cause.text)));
     lines.join("\n")
 }
 

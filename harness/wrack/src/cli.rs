@@ -44,6 +44,8 @@ pub enum Command {
     List {
         /// What to list
         what: Kind,
+        /// List only the entries that fit these words best: `charged twice`
+        words: Vec<String>,
         /// Output format
         #[arg(long, value_enum, default_value_t)]
         format: Format,
@@ -102,8 +104,9 @@ pub enum Command {
     References(References),
     /// Explain a design, variant, fault, guarantee, metric, workload or scenario, or the exit codes
     Explain {
-        /// Name or code, or `exit-codes`
-        name: String,
+        /// Name or code, `exit-codes`, or the words of a symptom: `charged twice`
+        #[arg(required = true)]
+        name: Vec<String>,
     },
     /// Plan, run and document a game day: a team practises on several scenarios
     #[command(subcommand)]
@@ -265,7 +268,7 @@ pub struct Run {
     /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
-    /// Show all default values in use
+    /// Show all of a valid run, and the default values in use
     #[arg(short, long)]
     pub verbose: bool,
 }

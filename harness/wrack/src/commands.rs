@@ -27,6 +27,7 @@ mod run;
 mod scoreboard;
 mod shrink;
 mod sweep;
+mod symptoms;
 mod system;
 mod watch;
 
@@ -63,7 +64,9 @@ pub fn dispatch(designs: &Catalogue) -> Result<Exit, Failure> {
     match cli.command {
         Command::Run(run) => run::run(designs, &run),
         Command::Check(options) => check::check(designs, &options),
-        Command::List { what, format } => list::list(designs, what, format),
+        Command::List { what, words, format } => {
+            list::list(designs, what, &words.join(" "), format)
+        }
         Command::Matrix(options) => matrix::matrix(designs, &options),
         Command::Sweep(options) => sweep::sweep(designs, &options),
         Command::Merge { folders, out, format } => merge::merge(&folders, &out, format),
@@ -74,7 +77,7 @@ pub fn dispatch(designs: &Catalogue) -> Result<Exit, Failure> {
         Command::Shrink(options) => shrink::shrink(designs, &options),
         Command::Scoreboard(options) => scoreboard::scoreboard(designs, &options),
         Command::References(options) => references::references(designs, &options),
-        Command::Explain { name } => explain::explain(designs, &name),
+        Command::Explain { name } => explain::explain(designs, &name.join(" ")),
         Command::Gameday(what) => gameday::gameday(designs, &what),
         Command::Maelstrom(what) => maelstrom::maelstrom(designs, &what),
         Command::New(options) => new::new(designs, &options),

@@ -8,7 +8,7 @@
 //! | to | start with |
 //! |---|---|
 //! | [run a scenario as a test](#run-a-scenario-as-a-test) | [`scenario`], [`Trial`] |
-//! | [test your own design](#test-your-own-design) | [`Design`], [`Flow`], [`Node`], [`parts`] |
+//! | [test your own design](#test-your-own-design) | [`kit`], or [`Design`], [`Flow`] and [`Node`] |
 //! | [add a workload, a model or a guarantee](#add-a-workload-a-model-or-a-guarantee) | [`Workload`], [`Model`], [`Guarantee`] |
 //! | [test a tokio service](#test-a-tokio-service) | [`Service`] |
 //! | [use the command line](#use-the-command-line) | [`main`], [`Catalogue`] |
@@ -95,7 +95,7 @@
 //! let message = trial.outcome().unwrap_err();
 //! assert!(message.contains("read nil of k"), "{message}");
 //! ```
-//! [`parts`] contains what most designs need: a replicated table of keys with registers, counters and sets, and the
+//! [`kit`] contains what most designs need: a replicated table of keys with registers, counters and sets, and the
 //! table by which a node recognises a retried command.
 //!
 //! # Add a workload, a model or a guarantee

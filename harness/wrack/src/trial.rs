@@ -138,7 +138,7 @@ impl Trial {
         let mut tally = Tally::new(case.group());
         let seeds = self.seeds_of(&scenario).into_iter();
         parallel::each(seeds, |seed| case.run(seed), |run| tally.add(run));
-        tally.outcome(&self.path)
+        tally.outcome(&self.path, case)
     }
 
     /// Runs all seeds and returns the runs in the order of their seeds, for tests that examine more than the verdict.
@@ -217,7 +217,7 @@ impl Tally {
         }
     }
 
-    fn outcome(self, path: &str) -> Result<(), String> {
+    fn outcome(self, path: &str, case: Case<'_>) -> Result<(), String> {
         let Group { variant, expected, found, seeds, standing, .. } = &self.group;
         if *standing == Standing::AsExpected {
             return Ok(());
@@ -234,7 +234,8 @@ impl Tally {
                 )
             }
         };
-        let run = self.first.or(self.example).expect("at least one seed ran");
+        let mut run = self.first.or(self.example).expect("at least one seed ran");
+        run.picture = case.picture(&run);
         // If the test was built without the command line, the printed command adds it.
         let program = match cfg!(feature = "cli") {
             true => "cargo run",

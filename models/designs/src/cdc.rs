@@ -104,7 +104,7 @@ async fn source(node: &Node, rules: Rules) {
             let numbered = batch.changes.windows(2).filter_map(|pair| {
                 Some((
                     pair[1].row.value.as_integer()?.cast_unsigned(),
-                    pair[0].request.clone().filter(|_| pair[1].key == NUMBER)?,
+                    pair[0].request.clone().filter(|_| pair[0].key != NUMBER)?,
                 ))
             });
             rows.extend(numbered.filter(|(number, _)| *number > above));

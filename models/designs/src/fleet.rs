@@ -88,8 +88,8 @@ async fn hub(node: &Node, rules: Rules) {
         unconfirmed.borrow().iter().for_each(|(device, message)| node.tell(*device, &**message))
     };
     let confirm = async |Applied { version }, device| {
-        (unconfirmed.borrow().get(&device)?.version == version)
-            .then(|| drop(unconfirmed.borrow_mut().remove(&device)))
+        let unconfirmed = &mut *unconfirmed.borrow_mut();
+        (unconfirmed.get(&device)?.version == version).then(|| drop(unconfirmed.remove(&device)))
     };
     let compare = async |Report { version, rows }, _| {
         if rules.variant == Variant::ReportedOverwrites && !rows.is_empty() {

@@ -42,7 +42,7 @@ design! {
               through crashes, pauses and any network fault.",
         failpoints: &NamedDoc::all([("replica.promised", "a vote is durable, and not yet sent")]),
         controls: &NamedDoc::all([(BYZANTINE, "a replica lies as primary, or is silent")]),
-        roles: &["primary"],
+        roles: &["primary", "backup"],
         situations: &NamedDoc::all([("a prepared batch is proposed again", "The view changed before it was executed.")]),
         functions: &["read", "write", "cas"],
         guarantees: &["AGREE", "ASSERT", "LIN", "LIVE", "PHANTOM"],
@@ -61,7 +61,7 @@ design! {
     }
     parameters {
         /// number of replicas, named replica-1, replica-2 …; f is a third of one less
-        replicas: usize = integer((4, 31), 4),
+        replicas: usize = integer((4, 31), 4).drawn_from(4, 5),
     }
     nodes { PROXY = "proxy" => proxy, REPLICAS = "replica" * replicas => replica }
     clients = PROXY;

@@ -61,7 +61,7 @@ design! {
     }
     parameters {
         /// how long the cache keeps a row
-        ttl: u64 = duration(20 * SECOND),
+        ttl: u64 = duration(20 * SECOND).drawn_from(1_000_000_000, 30_000_000_000),
     }
     nodes { APP = "app" => app, CACHE = "cache" => cache::run, REPLICA = "replica" => replica, PRIMARY = "primary" => database::run }
     clients = APP;

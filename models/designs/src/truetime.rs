@@ -80,7 +80,7 @@ design! {
         /// number of gateways, named gateway-1, gateway-2 …
         gateways: usize = integer((1, 100), 2).drawn_from(2, 3),
         /// uncertainty of a clock that has contact with its time servers
-        epsilon: u64 = duration(4 * MILLISECOND),
+        epsilon: u64 = duration(4 * MILLISECOND).drawn_from(1_000_000, 7_000_000),
     }
     nodes { TABLET = "tablet" => tablet, GATEWAYS = "gateway" * gateways => gateway }
     clients = GATEWAYS;

@@ -1,6 +1,6 @@
 //! Facts that nodes reported, as clauses: `n1 restarts`.
 
-use wrack_history::fact::place;
+use wrack_history::fact::{Reported, place};
 use wrack_history::{Fact, FactRecord, Run, Value};
 
 use crate::{operation, text};
@@ -34,6 +34,21 @@ pub fn predicate(record: &FactRecord, run: &Run) -> String {
         known
             .map_or_else(|| format!("operation {operation}"), |one| operation::invocation(one, run))
     };
+    match Reported::of(&record.fact) {
+        Some(Reported::Created { resource, owner, by }) => {
+            return format!("creates {resource} for {owner}, asked by {}", node(&by));
+        }
+        Some(Reported::Destroyed(resource)) => return format!("destroys {resource}"),
+        Some(Reported::Released(owner)) => return format!("deletes {owner}"),
+        Some(Reported::Audited { operation, entry }) => {
+            return format!("records {} as entry {entry}", name(&operation));
+        }
+        Some(Reported::Purged(entry)) => return format!("deletes the entries up to {entry}"),
+        Some(Reported::Counted(incident)) => {
+            return format!("counts one of the {}", incident.metric());
+        }
+        _ => {}
+    }
     match &record.fact {
         Fact::Booted { boot: 0 } => "boots".into(),
         Fact::Booted { .. } => "restarts".into(),

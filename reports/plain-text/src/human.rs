@@ -7,7 +7,7 @@ use std::fmt::Write;
 use wrack_history::alert::Alert;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::run::Slo;
-use wrack_history::{Judgement, Run, Verdict};
+use wrack_history::{Anomaly, Judgement, Run, Verdict};
 
 use crate::{cause, fact, running, summary, text, traffic};
 
@@ -25,18 +25,35 @@ pub struct Links<'a> {
 
 /// The whole report, ending with a line feed.
 pub fn text(run: &Run, links: &Links<'_>) -> String {
+    report(run, links, true)
+}
+
+/// The same, but of a valid run only what needs attention.
+pub fn brief(run: &Run, links: &Links<'_>) -> String {
+    report(run, links, run.verdict != Verdict::Valid)
+}
+
+fn report(run: &Run, links: &Links<'_>, is_whole: bool) -> String {
     let mut lines = vec![first_line(run)];
     lines.extend(notes(run));
+    if !is_whole {
+        let names: Vec<_> = run.judgements.iter().map(|one| text::name_of(&one.code)).collect();
+        lines.push(format!("  held: {} (-v has the details)", names.join(", ")));
+    }
     lines.extend(section("operations", traffic::lines(run)));
     lines.extend(section("anomalies", anomalies(run)));
     lines.extend(section("protocol", remarks(run)));
-    lines.extend(section("faults", faults(run)));
-    lines.extend(section("guarantees", run.judgements.iter().map(promise)));
+    if is_whole {
+        lines.extend(section("faults", faults(run)));
+        lines.extend(section("guarantees", run.judgements.iter().map(promise)));
+    }
     lines.extend(section("levels", running::levels(run)));
     lines.extend(section("answers", running::answers(run)));
     lines.extend(section("left out", run.left_out.iter().cloned()));
-    lines.extend(section("objectives", run.slos.iter().map(objective)));
-    lines.extend(section("alerts", run.alerts.iter().map(alert)));
+    let slos = run.slos.iter().filter(|slo| is_whole || slo.met != Some(true));
+    lines.extend(section("objectives", slos.map(objective)));
+    let alerts = run.alerts.iter().filter(|alert| is_whole || alert.fired_ns.is_some());
+    lines.extend(section("alerts", alerts.map(alert)));
     lines.extend(section("next", next(links)));
     document(lines)
 }
@@ -66,17 +83,10 @@ fn first_line(run: &Run) -> String {
             let reason = doubts.first().map_or("no reason given", String::as_str);
             format!("unknown: {reason}")
         }
-        Verdict::Invalid => {
-            let found = summary::codes_found(run).join(", ");
-            let explanation = summary::first_anomaly(run).map_or("", |a| a.explanation.as_str());
-            let shown = if run.as_expected { &run.expected } else { &found };
-            format!(
-                "INVALID, {} ({} → {shown}): {}",
-                summary::expectation(run),
-                run.variant,
-                text::paragraph(explanation)
-            )
-        }
+        Verdict::Invalid => format!(
+            "INVALID: {}",
+            summary::first_anomaly(run).map(summary::finding).unwrap_or_default()
+        ),
     }
 }
 
@@ -94,14 +104,17 @@ fn notes(run: &Run) -> Vec<String> {
         let doubts = summary::doubts(run);
         notes.extend(doubts.iter().skip(1).map(|doubt| format!("  also: {doubt}")));
     }
-    if !run.as_expected {
-        notes.push(format!("  expected result of {}: {}", run.variant, run.expected));
+    let (variant, expected) = (&run.variant, text::name_of(&run.expected));
+    if !run.as_expected && !summary::is_plain(run) {
+        notes
+            .push(format!("  not as expected: the scenario expects this of {variant}: {expected}"));
         notes.extend(summary::not_listed_of(run).iter().map(|line| format!("  {line}")));
     } else if summary::expected_not_found(run) {
         notes.push(format!(
-            "  {} is expected of {}, but this seed did not show it",
-            run.expected, run.variant
+            "  {variant} is expected to break {expected}, but this seed did not show it"
         ));
+    } else if run.as_expected && run.verdict == Verdict::Invalid {
+        notes.push(format!("  as expected: the scenario says that {variant} breaks {expected}"));
     }
     notes
 }
@@ -117,19 +130,25 @@ pub fn section(heading: &str, lines: impl IntoIterator<Item = String>) -> Vec<St
     heading.into_iter().chain(indented).collect()
 }
 
-/// All anomalies; empty if there is only one, which the first line already shows.
+/// One anomaly for each cause, with the number of the others; empty if the first line already shows all.
 pub fn anomalies(run: &Run) -> Vec<String> {
-    let total = run.anomalies().count();
-    if total < 2 {
+    if run.anomalies().count() < 2 {
         return Vec::new();
     }
-    let mut lines: Vec<String> = run
-        .anomalies()
+    let groups = match run.picture.why.is_empty() {
+        true => run.anomalies().map(|anomaly| vec![anomaly]).collect(),
+        false => cause::grouped(run),
+    };
+    let line = |group: &Vec<&Anomaly>| match group.len() - 1 {
+        0 => summary::finding(group[0]),
+        more => format!("{} (and {more} more with this cause)", summary::finding(group[0])),
+    };
+    groups
+        .iter()
         .take(ANOMALIES_MAX)
-        .map(|anomaly| format!("{:<8}{}", anomaly.code, text::paragraph(&anomaly.explanation)))
-        .collect();
-    lines.extend(left_out(total, ANOMALIES_MAX));
-    lines
+        .map(line)
+        .chain(left_out(groups.len(), ANOMALIES_MAX))
+        .collect()
 }
 
 fn faults(run: &Run) -> Vec<String> {
@@ -140,11 +159,6 @@ fn faults(run: &Run) -> Vec<String> {
 
 /// `partition: n3 from the others, 5.000 s to 12.000 s: 123 messages dropped, 22 operations open`.
 fn fault(fault: &ResolvedFault) -> String {
-    let span = match (fault.injected_ns, fault.healed_ns) {
-        (None, _) => "never injected".to_owned(),
-        (Some(from), None) => format!("at {}", text::moment(from)),
-        (Some(from), Some(to)) => format!("{} to {}", text::moment(from), text::moment(to)),
-    };
     let open = fault.operations_open;
     let touched = match (fault.effect, open) {
         (0, 1..) => format!("had no effect on {}", text::counted(open, "open operations")),
@@ -157,22 +171,33 @@ fn fault(fault: &ResolvedFault) -> String {
         "" => String::new(),
         detail => format!(": {detail}"),
     };
-    format!("{}{detail}, {span}: {touched}", fault.kind)
+    format!("{}{detail}, {}: {touched}", fault.kind, span(fault))
 }
 
-/// `STALE   valid    bounded staleness in time; bound 5s; observed 0.112 s at most; examined 1,480 reads`.
+/// `partition (n3 from the others; 5.000 s to 12.000 s)`.
+pub fn fault_in_time(fault: &ResolvedFault) -> String {
+    format!("{} ({}; {})", fault.kind, text::clip(&fault.detail, 120), span(fault))
+}
+
+fn span(fault: &ResolvedFault) -> String {
+    match (fault.injected_ns, fault.healed_ns) {
+        (None, _) => "never injected".to_owned(),
+        (Some(from), None) => format!("at {}", text::moment(from)),
+        (Some(from), Some(to)) => format!("{} to {}", text::moment(from), text::moment(to)),
+    }
+}
+
+/// `valid    bounded-staleness: bound 5s; observed 0.112 s at most; examined 1,480 reads`.
 pub fn promise(judgement: &Judgement) -> String {
-    let mut line = format!("{:<8}{:<9}", judgement.code, judgement.verdict.to_string());
-    let mut parts = vec![text::guarantee(&judgement.code)];
+    let mut parts = Vec::new();
     parts.extend(judgement.bound.as_ref().map(|bound| format!("bound {bound}")));
     parts.extend(judgement.observed.as_ref().map(|seen| format!("observed {seen}")));
     if !judgement.examined.is_empty() {
         parts.push(format!("examined {}", summary::examined_counts(judgement)));
     }
     parts.extend(judgement.reason.clone());
-    parts.retain(|part| !part.is_empty());
-    line.push_str(&parts.join("; "));
-    line
+    let details = if parts.is_empty() { String::new() } else { format!(": {}", parts.join("; ")) };
+    format!("{:<9}{}{details}", judgement.verdict.to_string(), text::name_of(&judgement.code))
 }
 
 /// `met     availability >= 99.9%: 99.95% (3,012 operations)`.

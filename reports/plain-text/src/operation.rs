@@ -26,7 +26,8 @@ fn client(operation: &Operation, run: &Run) -> String {
     text::client(run, operation).unwrap_or_else(|| format!("session {}", operation.session))
 }
 
-fn request(operation: &Operation) -> String {
+/// The request alone: `write 7 under k0`.
+pub fn request(operation: &Operation) -> String {
     let Operation { function, key, argument, .. } = operation;
     let argument = if argument.is_nil() { String::new() } else { format!(" {}", short(argument)) };
     let under = if key.is_empty() { String::new() } else { format!(" under {key}") };

@@ -57,7 +57,7 @@ pub fn blocked(found: &Counterexample) -> Vec<String> {
     blocked.map(|(place, step)| format!("({}) {}", place + 1, step.text)).collect()
 }
 
-/// `LIN examined 1,480 reads on 5 keys`.
+/// `linearizable examined 1,480 reads on 5 keys`.
 fn examined(judgement: &Judgement) -> String {
     let counts = match (judgement.examined.get("reads"), judgement.examined.get("keys")) {
         (Some(reads), Some(keys)) => {
@@ -65,7 +65,7 @@ fn examined(judgement: &Judgement) -> String {
         }
         _ => examined_counts(judgement),
     };
-    format!("{} examined {counts}", judgement.code)
+    format!("{} examined {counts}", text::name_of(&judgement.code))
 }
 
 /// `1,480 reads on 5 keys`. Keys always come last.
@@ -114,6 +114,15 @@ pub fn first_anomaly(run: &Run) -> Option<&Anomaly> {
         .or_else(|| run.anomalies().next())
 }
 
+/// An anomaly in plain words: `not linearizable: process 2 read …`.
+pub fn finding(anomaly: &Anomaly) -> String {
+    let broken = match wrack_checkers::profile(&anomaly.code).broken {
+        "" => &anomaly.code,
+        words => words,
+    };
+    format!("{broken}: {}", text::paragraph(&anomaly.explanation))
+}
+
 /// Number of clients of the workload and of final readers, which only read the remaining state at the end.
 pub fn clients(run: &Run) -> (u32, u32) {
     let last = run.nodes.iter().rev().take(run.clients as usize);
@@ -138,17 +147,6 @@ pub fn anomalies_found<'a>(judgements: impl IntoIterator<Item = &'a Judgement>) 
     format!("{}{more}", text::count(kept.iter().sum::<usize>() as u64))
 }
 
-/// Codes of all anomalies that were found, each once, in the order of the judgements.
-pub fn codes_found(run: &Run) -> Vec<String> {
-    let mut codes: Vec<String> = Vec::new();
-    for anomaly in run.anomalies() {
-        if !codes.iter().any(|code| *code == anomaly.code) {
-            codes.push(anomaly.code.to_string());
-        }
-    }
-    codes
-}
-
 /// Why the verdict is unknown.
 pub fn doubts(run: &Run) -> Vec<String> {
     if !run.doubts.is_empty() {
@@ -158,14 +156,9 @@ pub fn doubts(run: &Run) -> Vec<String> {
         .iter()
         .filter_map(|judgement| {
             let reason = judgement.reason.as_ref()?;
-            Some(format!("{}: {reason}", judgement.code))
+            Some(format!("{}: {reason}", text::name_of(&judgement.code)))
         })
         .collect()
-}
-
-/// `as expected` or `not as expected`.
-pub fn expectation(run: &Run) -> &'static str {
-    if run.as_expected { "as expected" } else { "not as expected" }
 }
 
 /// Lists unexpected anomalies of the variant `of`. If the expected anomaly was `found`, the text adds how
@@ -179,13 +172,18 @@ pub fn not_listed(
     if foreign.is_empty() {
         return Vec::new();
     }
-    let named: Vec<String> = foreign.iter().map(|(code, more)| format!("{code}{more}")).collect();
+    let named: Vec<String> =
+        foreign.iter().map(|(code, more)| text::name_of(code) + more).collect();
     let mut lines = vec![format!("unexpected anomalies of {of}: {}", text::list(&named))];
     if found && expected != "valid" {
-        let follows =
-            foreign.iter().map(|(code, _)| format!("{{ code = \"{code}\", because = \"…\" }}"));
+        let follows = foreign
+            .iter()
+            .map(|(code, _)| format!("{{ code = \"{}\", because = \"…\" }}", text::name_of(code)));
         let follows = follows.collect::<Vec<_>>().join(", ");
-        lines.push(format!("if they follow from {expected}, add to [variants.{of}]:"));
+        lines.push(format!(
+            "if they follow from {}, add to [variants.{of}]:",
+            text::name_of(expected)
+        ));
         lines.push(format!("  follows = [{follows}]"));
     }
     lines
@@ -196,6 +194,11 @@ pub fn not_listed_of(run: &Run) -> Vec<String> {
     let foreign: Vec<_> =
         run.foreign.iter().map(|code| (code.to_string(), String::new())).collect();
     not_listed(&foreign, &run.variant, &run.expected, run.found())
+}
+
+/// Whether the run is of a design or system as it is meant to be, so that no variant needs to be named.
+pub fn is_plain(run: &Run) -> bool {
+    run.variant == "reference" && run.expected == "valid"
 }
 
 /// Whether the scenario expects an anomaly of the variant and this seed did not show it.
@@ -254,11 +257,7 @@ pub fn confidence(run: &Run) -> String {
 }
 
 fn promised(run: &Run) -> String {
-    let name = |code: &str| match text::guarantee(code) {
-        name if name.is_empty() => text::label(code),
-        name => name,
-    };
-    named(run.judgements.iter().map(|judgement| name(&judgement.code)).collect())
+    named(run.judgements.iter().map(|judgement| text::name_of(&judgement.code)).collect())
 }
 
 /// Joins names to a list; of many names, only the first ones.

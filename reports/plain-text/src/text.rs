@@ -193,17 +193,25 @@ fn ending(value: &Value) -> String {
     }
 }
 
-/// The name of a guarantee; empty for codes that Wrack does not define.
+/// The name by which people know a guarantee, or else its code: `linearizable`.
+pub fn name_of(code: &str) -> String {
+    match wrack_checkers::profile(code).name {
+        "" => label(code),
+        name => name.into(),
+    }
+}
+
+/// The title of a guarantee; empty for codes that Wrack does not define.
 pub fn guarantee(code: &str) -> String {
     let known = wrack_checkers::by_code(code);
     known.map_or_else(String::new, |known| known.info.name.replace('-', " "))
 }
 
-/// The code of a guarantee with its name, where it has one: `LIN (linearizability)`.
+/// The name of a guarantee with its code, where it has both: `linearizable (LIN)`.
 pub fn code_and_name(code: &str) -> String {
-    match guarantee(code) {
-        name if name.is_empty() => label(code),
-        name => format!("{code} ({name})"),
+    match wrack_checkers::profile(code).name {
+        "" => label(code),
+        name => format!("{name} ({code})"),
     }
 }
 

@@ -77,12 +77,13 @@ impl TraceReader {
         let mut reader = Self { messages, places, causes, open, invoked: 0 };
         for (place, event) in trace.events.iter().enumerate() {
             let words = trace.texts.get(place).map_or("", |words| words.as_str());
-            reader.take(event, words);
+            let kind = trace.message(event).cloned().or_else(|| TracedMessage::of(words));
+            reader.take(event, words, kind.unwrap_or_default().kind);
         }
         reader.messages
     }
 
-    fn take(&mut self, event: &TraceEvent, words: &str) {
+    fn take(&mut self, event: &TraceEvent, words: &str, kind: SmolStr) {
         let node = event.node as usize;
         match event.kind {
             TraceKind::Invoke => {
@@ -97,7 +98,7 @@ impl TraceReader {
                     self.messages.answers.insert(done, answer);
                 }
             }
-            TraceKind::Send => self.send(event, words),
+            TraceKind::Send => self.send(event, words, kind),
             TraceKind::Deliver => {
                 self.causes[node] = Cause::Unknown;
                 if let Some(place) = self.places.get(&event.detail) {
@@ -120,7 +121,7 @@ impl TraceReader {
         }
     }
 
-    fn send(&mut self, event: &TraceEvent, words: &str) {
+    fn send(&mut self, event: &TraceEvent, words: &str, kind: SmolStr) {
         let cause = self.causes[event.node as usize];
         let operation = match cause {
             Cause::Operation(operation) => Some(operation),
@@ -138,7 +139,7 @@ impl TraceReader {
             cause,
             operation,
             words: words.split_once(": ").map_or(words, |(_, words)| words).into(),
-            kind: TracedMessage::of(words).unwrap_or_default().kind,
+            kind,
         });
     }
 }

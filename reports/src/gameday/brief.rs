@@ -50,6 +50,12 @@ struct Stops {
     stops: Vec<(String, String)>,
 }
 
+#[derive(Template)]
+#[template(path = "gameday-runbook.html")]
+struct Runbook<'a> {
+    stages: &'a [(&'static str, Vec<String>)],
+}
+
 /// The page for the facilitator before a game day: roles, preconditions, steps, expected signals and stop
 /// conditions. The variant of a hidden step is not revealed.
 pub fn page(playlist: &Playlist) -> String {
@@ -57,6 +63,14 @@ pub fn page(playlist: &Playlist) -> String {
     let roles = Roles { roles: &playlist.roles };
     panels.push(Panel::new("roles", "Roles", Audience::OnCall, roles));
     panels.push(checks(playlist));
+    if !playlist.runbook.is_empty() {
+        panels.push(Panel::new(
+            "runbook",
+            "Runbook",
+            Audience::OnCall,
+            Runbook { stages: &playlist.runbook },
+        ));
+    }
     panels.extend(playlist.steps.iter().zip(1..).map(|(step, number)| before(step, number)));
     panels.push(stops(&playlist.stops));
     panels.push(notes::panel(""));

@@ -1,7 +1,5 @@
 //! Anomalies: each as text, on a timeline, and as a table of its operations.
 
-use std::collections::BTreeSet;
-
 use askama::Template;
 use wrack_history::picture::{Step, StepKind};
 use wrack_history::verdict::Counterexample;
@@ -10,11 +8,11 @@ use wrack_history::{Anomaly, Operation, Run};
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
 use crate::plot::band::Band;
-use crate::{cycle, summary, text, timeline};
+use crate::{cause, cycle, summary, text, timeline};
 
 /// Maximum number of anomalies with their operations.
 const DRAWN_MAX: usize = 10;
-/// The first anomaly of each guarantee is expanded when the page opens, up to this number.
+/// The number of causes that are expanded when the page opens.
 const OPEN_MAX: usize = 3;
 /// Maximum number of further anomalies, which are listed as text.
 const TOLD_MAX: usize = 100;
@@ -25,7 +23,7 @@ struct Anomalies<'a> {
     drawn: Vec<Drawn<'a>>,
     /// The others are in a collapsed section.
     open_max: usize,
-    described: Vec<(&'a str, String)>,
+    described: Vec<(String, String)>,
     left_out: usize,
 }
 
@@ -33,6 +31,7 @@ struct Drawn<'a> {
     heading: String,
     about: Vec<String>,
     explanation: String,
+    cause: Option<&'a str>,
     timeline: Option<timeline::Drawn>,
     steps: Vec<StoryStep>,
     steps_left_out: u32,
@@ -72,19 +71,21 @@ struct Row<'a> {
 pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
     let run = context.run;
     let count = run.anomalies().count();
-    let mut codes = BTreeSet::new();
-    let (firsts, others): (Vec<_>, Vec<_>) =
-        summary::anomalies(run).into_iter().partition(|anomaly| codes.insert(&anomaly.code));
-    let (open_max, ordered) = (firsts.len().min(OPEN_MAX), [firsts, others].concat());
-    let drawn = ordered.iter().take(DRAWN_MAX).enumerate();
-    let described = ordered.iter().skip(DRAWN_MAX).take(TOLD_MAX);
+    let groups = cause::grouped(run);
+    let drawn = groups.iter().take(DRAWN_MAX).enumerate();
+    let others = groups
+        .iter()
+        .enumerate()
+        .flat_map(|(place, group)| &group[usize::from(place < DRAWN_MAX)..]);
+    let described = others
+        .take(TOLD_MAX)
+        .map(|one| (text::name_of(&one.code), text::full_sentence(&one.explanation)));
+    let described: Vec<_> = described.collect();
     let body = Anomalies {
-        open_max,
-        drawn: drawn.map(|(position, anomaly)| draw(context, position + 1, anomaly)).collect(),
-        described: described
-            .map(|anomaly| (anomaly.code.as_str(), text::full_sentence(&anomaly.explanation)))
-            .collect(),
-        left_out: count.saturating_sub(DRAWN_MAX + TOLD_MAX),
+        open_max: groups.len().min(OPEN_MAX),
+        left_out: count - drawn.len() - described.len(),
+        drawn: drawn.map(|(position, group)| draw(context, position + 1, group)).collect(),
+        described,
     };
     let panel = context.panel("anomalies", "Anomalies", Audience::OnCall, body);
     panel.counted(match count {
@@ -93,7 +94,8 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
     })
 }
 
-fn draw<'a>(context: &RunContext<'a>, number: usize, anomaly: &'a Anomaly) -> Drawn<'a> {
+fn draw<'a>(context: &RunContext<'a>, number: usize, group: &[&'a Anomaly]) -> Drawn<'a> {
+    let anomaly = group[0];
     let (run, bands): (&'a Run, &[Band]) = (context.run, &context.bands);
     let known = anomaly.operations.iter().filter_map(|id| run.history.operation(*id));
     let shown: Vec<&Operation> = known.take(timeline::OPERATIONS_MAX).collect();
@@ -103,7 +105,12 @@ fn draw<'a>(context: &RunContext<'a>, number: usize, anomaly: &'a Anomaly) -> Dr
     let story = stories.iter().find(|story| place == Some(story.anomaly as usize));
     let title = format!("Operations of anomaly {number}, {heading}");
     Drawn {
-        about: about(context, anomaly),
+        about: (group.len() > 1)
+            .then(|| format!("{} times", group.len()))
+            .into_iter()
+            .chain(about(context, anomaly))
+            .collect(),
+        cause: cause::of(run, anomaly).map(|cause| cause.text.as_str()),
         explanation: text::full_sentence(&anomaly.explanation),
         timeline: timeline::draw(
             &context.id(&format!("anomaly-{number}")),

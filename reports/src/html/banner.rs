@@ -76,7 +76,7 @@ fn expected(run: &Run) -> Option<String> {
              A sweep over many seeds judges whether enough of them do."
         ));
     }
-    if !run.as_expected {
+    if !run.as_expected && !summary::is_plain(run) {
         let expects =
             format!("The scenario expects this result of the variant {variant}: {}", run.expected);
         let lines: Vec<_> = [expects].into_iter().chain(summary::not_listed_of(run)).collect();

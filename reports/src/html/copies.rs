@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use wrack_history::Fact;
-use wrack_history::fact::is_exclusive;
+use wrack_history::fact::{Incident, is_exclusive};
 use wrack_history::gate::Unit;
 use wrack_history::picture::{Series, series};
 
@@ -16,9 +16,57 @@ use crate::text;
 /// Maximum number of charts of distributions.
 const DISTRIBUTIONS_MAX: usize = 6;
 
+/// Series that count something: name, title and caption.
+const COUNTS: [(&str, &str, &str); 7] = [
+    (
+        series::BACKLOG,
+        "Backlog",
+        "Events in queues, or changes that replicas had not applied, in total.",
+    ),
+    (series::ORPHANS, "Orphaned resources", "Resources whose object is gone, or has another one."),
+    (
+        series::UNAUDITED,
+        "Changes without an audit entry",
+        "Effects whose entry is not yet in the trail, or no longer.",
+    ),
+    (
+        series::UNAUTHORISED,
+        "Access after revocation",
+        "Accesses that were allowed after a revocation, so far.",
+    ),
+    (
+        Incident::ColdStart.metric(),
+        "Cold starts",
+        "Instances that had to start before they could serve, so far.",
+    ),
+    (
+        Incident::FailedMigration.metric(),
+        "Failed steps of migrations",
+        "Steps that failed, so far.",
+    ),
+    (
+        Incident::RegionConflict.metric(),
+        "Conflicts between regions",
+        "Changes outside of the home of their key, so far.",
+    ),
+];
+
 /// The panel; `None` if the run measured none of these.
 pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
-    let mut charts = vec![lag(context), events(context), backlog(context)];
+    let mut charts = vec![lag(context), events(context)];
+    charts.extend(COUNTS.map(|(name, title, caption)| {
+        lines(
+            context,
+            Lines {
+                id: name,
+                title,
+                caption,
+                unit: Unit::Count,
+                limit: None,
+                lines: of(context, name),
+            },
+        )
+    }));
     charts.extend(distributions(context).map(Some));
     let lead = "Measured in simulated true time, which no node can see. Event lag is also shown as the clocks of the nodes measured it.";
     let title = "Staleness, lag and backlog";
@@ -88,20 +136,6 @@ fn events(context: &RunContext<'_>) -> Option<Chart> {
             unit: Unit::Ns,
             limit: None,
             lines: both.into_iter().flatten().collect(),
-        },
-    )
-}
-
-fn backlog(context: &RunContext<'_>) -> Option<Chart> {
-    lines(
-        context,
-        Lines {
-            id: "backlog",
-            title: "Backlog",
-            caption: "Events in queues, or changes that replicas had not applied, in total.",
-            unit: Unit::Count,
-            limit: None,
-            lines: of(context, series::BACKLOG),
         },
     )
 }

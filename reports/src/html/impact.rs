@@ -31,7 +31,7 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
         worst(context),
         Some(faults(context.run)),
         detected(context.run),
-        recovered(context),
+        served_again(context.run).or_else(|| recovered(context)),
     ];
     let body = Impact { tiles: tiles.into_iter().flatten().collect() };
     context.panel("impact", "Impact", Audience::Executive, body)
@@ -138,6 +138,21 @@ fn detected(run: &Run) -> Option<Tile> {
     })
 }
 
+/// The time that LIVE measured from the last heal until all clients were served again.
+fn served_again(run: &Run) -> Option<Tile> {
+    let live = run.judgements.iter().find(|one| one.code == "LIVE")?.margin?;
+    let (value, words) = (
+        format!("after {}", text::short_duration(live.observed)),
+        "from the last heal until clients were served again".into(),
+    );
+    Some(Tile {
+        name: "Recovery",
+        value,
+        words,
+        status: if live.observed > live.bound { "bad" } else { "calm" },
+    })
+}
+
 /// When the last affected operation ended, relative to the last heal.
 fn recovered(context: &RunContext<'_>) -> Option<Tile> {
     let healed = context.bands.iter().map(|band| band.to_ns).max()?;
@@ -148,7 +163,7 @@ fn recovered(context: &RunContext<'_>) -> Option<Tile> {
         None => ("not needed".into(), "no operation was affected".into(), "calm"),
         Some(ns) if ns > healed + context.bins.width_ns => {
             let words = format!(
-                "from the last heal at {} until the last affected operation",
+                "from the last heal at {} until the last operation that failed or was slow",
                 text::moment(healed)
             );
             (format!("after {}", text::short_duration(ns - healed)), words, "doubt")
@@ -158,5 +173,5 @@ fn recovered(context: &RunContext<'_>) -> Option<Tile> {
             (format!("by {}", tick_label(ns)), words, "calm")
         }
     };
-    Some(Tile { name: "Recovery", value, words, status })
+    Some(Tile { name: "Back to normal", value, words, status })
 }

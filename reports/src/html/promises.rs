@@ -42,10 +42,7 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
 
 fn row<'a>(run: &Run, judgement: &'a Judgement) -> Row<'a> {
     let or_dash = |text: &'a Option<String>| text.as_deref().unwrap_or("–");
-    let margin = match (&judgement.bound, &judgement.observed) {
-        (Some(bound), Some(observed)) => margin::of_promise(bound, observed),
-        _ => None,
-    };
+    let margin = margin::of_promise(judgement);
     Row {
         code: &judgement.code,
         name: text::guarantee(&judgement.code),

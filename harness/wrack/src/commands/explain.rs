@@ -11,7 +11,9 @@ use wrack_history::setting::Setting;
 use wrack_history::{Catalogue as Names, shell};
 use wrack_scenario::Scenario;
 
-use super::files;
+use wrack_plain_text::text;
+
+use super::{files, symptoms};
 use crate::Catalogue;
 use crate::exit::{self, Exit, Failure};
 use crate::output::print;
@@ -23,14 +25,15 @@ const HISTORY: &str = "history";
 /// Prints the description of the entry with this name or code.
 pub fn explain(designs: &Catalogue, name: &str) -> Result<Exit, Failure> {
     let catalogue = designs.names();
-    let page = match page(&catalogue, name) {
-        Some(page) => page.replace("`wrack ", &format!("`{} ", shell::program())),
-        None if source::exists(Path::new(name)) => scenarios(&catalogue, name)?,
-        None => match wrack_checkers::level_named(name) {
-            Some(level) => return explain(designs, level.map_err(Failure::usage)?),
-            None => return Err(unknown(&catalogue, name)),
-        },
-    };
+    let page =
+        match page(&catalogue, name).or_else(|| page(&catalogue, wrack_checkers::code_of(name))) {
+            Some(page) => page.replace("`wrack ", &format!("`{} ", shell::program())),
+            None if source::exists(Path::new(name)) => scenarios(&catalogue, name)?,
+            None => match wrack_checkers::level_named(name) {
+                Some(level) => return explain(designs, level.map_err(Failure::usage)?),
+                None => symptoms::page(name).ok_or_else(|| unknown(&catalogue, name))?,
+            },
+        };
     print(page).map(|()| Exit::AsExpected)
 }
 
@@ -45,7 +48,7 @@ fn scenario(scenario: &Scenario) -> String {
     let (story, hypothesis) = (wrap(story), wrap(hypothesis));
     let mut page = format!("{path}: {title}\n\n{story}\n\n{hypothesis}\n\nVariants of {design}\n");
     for variant in &scenario.variants {
-        writeln!(page, "  {} → {}", variant.variant, variant.expected())
+        writeln!(page, "  {} → {}", variant.variant, text::name_of(variant.expected()))
             .expect("writing to a string");
     }
     let (program, word) = (shell::program(), shell::word(path));
@@ -76,7 +79,7 @@ fn page_of(catalogue: &Names, is: &dyn Fn(&str) -> bool) -> Option<String> {
         return Some(fault(info));
     }
     if let Some(info) = catalogue.guarantees.iter().find(|g| is(g.code) || is(g.name)) {
-        let title = format!("{}: {}", info.code, info.name);
+        let title = format!("{}: {}", text::code_and_name(info.code), info.name);
         return Some(with_parameters(&title, info.doc, info.parameters));
     }
     if let Some(info) = catalogue.workloads.iter().find(|workload| is(workload.name)) {
@@ -128,6 +131,7 @@ fn unknown(catalogue: &Names, name: &str) -> Failure {
     }));
     names.extend(catalogue.faults.iter().flat_map(|fault| [fault.name, fault.code]));
     names.extend(catalogue.guarantees.iter().map(|guarantee| guarantee.code));
+    names.extend(wrack_checkers::names().map(|(name, _)| name));
     names.extend(catalogue.workloads.iter().map(|workload| workload.name));
     names.extend(catalogue.models.iter().map(|model| model.name));
     names.extend(catalogue.metrics.iter().map(|metric| metric.name));

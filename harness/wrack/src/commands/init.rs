@@ -19,7 +19,7 @@ const FILES: &[File] = &[
     ("src/lib.rs", include_str!("init/lib.rs.in")),
     ("src/main.rs", include_str!("init/main.rs.in")),
     ("tests/holds.rs", include_str!("init/holds.rs.in")),
-    ("scenarios/store-crashes.toml", include_str!("init/store-crashes.toml.in")),
+    ("scenarios/orders-crash.toml", include_str!("init/orders-crash.toml.in")),
 ];
 const GITHUB: File = (".github/workflows/wrack.yml", include_str!("init/github.yml.in"));
 const GITLAB: File = (".gitlab-ci.yml", include_str!("init/gitlab.yml.in"));

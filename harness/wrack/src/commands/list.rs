@@ -3,10 +3,11 @@
 use serde_json::{Value, json};
 use wrack_history::catalogue::EngineInfo;
 use wrack_history::shell;
+use wrack_plain_text::text;
 use wrack_runner::engines;
 use wrack_scenario::Scenario;
 
-use super::{files, gameday};
+use super::{files, gameday, symptoms};
 use crate::Catalogue;
 use crate::cli::{Format, Kind};
 use crate::exit::{Exit, Failure};
@@ -24,9 +25,17 @@ impl Row {
     }
 }
 
-/// Prints all entries of one kind.
-pub fn list(designs: &Catalogue, kind: Kind, format: Format) -> Result<Exit, Failure> {
-    let rows = rows(designs, kind)?;
+/// Prints all entries of one kind, or those that fit the words.
+pub fn list(designs: &Catalogue, kind: Kind, words: &str, format: Format) -> Result<Exit, Failure> {
+    let mut rows = rows(designs, kind)?;
+    if !words.is_empty() {
+        rows = symptoms::best(words, rows, |row| {
+            format!("{} {} {}", row.name, row.about, symptoms::of(&row.name))
+        });
+    }
+    if rows.is_empty() && !words.is_empty() && format == Format::Human {
+        return Err(Failure::usage(format!("no entry fits \"{words}\": try fewer or other words")));
+    }
     let text = match format {
         Format::Json => {
             let row = |row: &Row| json!({"name": row.name, "about": row.about});
@@ -70,7 +79,8 @@ fn rows(designs: &Catalogue, kind: Kind) -> Result<Vec<Row>, Failure> {
         }
         Kind::Guarantees => {
             let row = |info: &&'static wrack_history::catalogue::GuaranteeInfo| {
-                Row::new(info.code, format!("{}: {}", info.name, first_sentence(info.doc)))
+                let (name, about) = (text::name_of(info.code), first_sentence(info.doc));
+                Row::new(info.code, format!("{name}: {about}"))
             };
             catalogue.guarantees.iter().map(row).collect()
         }
@@ -121,7 +131,7 @@ fn engine(info: &EngineInfo) -> Row {
 fn scenarios(designs: &Catalogue) -> Result<Vec<Row>, Failure> {
     let row = |scenario: Scenario| {
         let expected = |variant: &wrack_scenario::Expectation| {
-            format!("{} → {}", variant.variant, variant.expected())
+            format!("{} → {}", variant.variant, text::name_of(variant.expected()))
         };
         let variants: Vec<_> = scenario.variants.iter().map(expected).collect();
         Row::new(scenario.path, format!("{} ({})", scenario.title, variants.join(", ")))

@@ -83,7 +83,8 @@ struct Finding {
     codes: BTreeSet<String>,
 }
 
-/// Runs each scenario with a swarm in each setting, and prints the number of seeds with an anomaly.
+/// Runs each scenario with a swarm in each setting, and prints the number of seeds with an anomaly. For a design without
+/// such a scenario, it runs the general search.
 pub fn references(designs: &Catalogue, options: &cli::References) -> Result<Exit, Failure> {
     limit_jobs(options.jobs)?;
     let catalogue = designs.names();
@@ -91,10 +92,19 @@ pub fn references(designs: &Catalogue, options: &cli::References) -> Result<Exit
         [] => files::all_scenarios(&catalogue)?,
         some => files::scenarios(some, &catalogue)?,
     };
+    let designs_of = |has_swarm| -> BTreeSet<_> {
+        scenarios
+            .iter()
+            .filter(|one| one.swarm.is_some() == has_swarm)
+            .map(|one| one.design.clone())
+            .collect()
+    };
+    let searches: Vec<PathBuf> = (&designs_of(false) - &designs_of(true))
+        .iter()
+        .map(|design| format!("search/{design}").into())
+        .collect();
     scenarios.retain(|scenario| scenario.swarm.is_some());
-    if scenarios.is_empty() {
-        return Err(Failure::usage("none of these scenarios has a [swarm]: nothing was run"));
-    }
+    scenarios.extend(files::scenarios(&searches, &catalogue)?);
     let human = options.format == Format::Human;
     if human {
         let names: Vec<_> = SETTINGS.iter().map(|(name, _)| (*name).to_owned()).collect();

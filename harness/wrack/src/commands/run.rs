@@ -216,7 +216,9 @@ impl<'a> ResultStore<'a> {
         let report = folder.map(|folder| self.options.out.join(folder).join("report.html"));
         let report = report.map(|path| path.display().to_string());
         let links = Links { report: report.as_deref(), replay: Some(&run.replay) };
-        self.text.get_or_insert_with(|| wrack_reports::human(run, &links));
+        let human =
+            if self.options.verbose { wrack_reports::human } else { wrack_reports::human_brief };
+        self.text.get_or_insert_with(|| human(run, &links));
     }
 
     /// Writes the example, and adds the folders of all stored runs to the summary.
@@ -254,6 +256,7 @@ fn group_line(group: &Group, case: Case<'_>) -> String {
         let (system, found) = (case.design.info.name, found_in_runs(group));
         return format!("{standing}: {scenario} on {system}: {found}\n") + &reasons(group);
     }
+    let expected = wrack_plain_text::text::name_of(expected);
     let pooled = pooled.map_or_else(String::new, |pooled| format!("; {pooled}"));
     let result = match group.unknown() {
         0 => format!("{expected} in {found} of {seeds} seeds"),

@@ -1,21 +1,16 @@
-//! `wrack init`: the test of a new project finds its bug, and passes once the line that the message names is fixed.
+//! `wrack init` and its tutorial: the test of a new project finds its bug, and passes with the fix of the page.
 
 use std::path::Path;
 use std::process::Command;
-use std::sync::{Mutex, PoisonError};
 
 use crate::program::{Ran, ran, root, wrack};
-
-/// Held by tests with a project called `my-check`. They share a target folder, so cargo would take the program of one for
-/// that of the other.
-pub static MY_CHECK: Mutex<()> = Mutex::new(());
 
 fn init(words: &[&str], folder: &Path) -> Ran {
     ran(wrack().arg("init").args(words).current_dir(folder).output().unwrap())
 }
 
 /// Creates the project `my-check` in this folder, so that it can use the libraries that the workspace has built.
-pub fn init_my_check(folder: &Path) -> Ran {
+fn init_my_check(folder: &Path) -> Ran {
     let wrote = init(&["my-check"], folder);
     assert_eq!(wrote.code, 0, "{}", wrote.err);
     let manifest = folder.join("my-check/Cargo.toml");
@@ -41,9 +36,16 @@ pub fn cargo(words: &[&str], project: &Path) -> Ran {
     ran(command.env("CARGO_NET_OFFLINE", "true").output().unwrap())
 }
 
+/// The block that follows this line of the page.
+fn block<'a>(page: &'a str, line: &str) -> &'a str {
+    let (_, rest) = page.split_once(&format!("\n{line}\n")).unwrap_or_else(|| panic!("no {line}"));
+    let (_, rest) = rest.split_once("```").expect("a block follows");
+    let (_, rest) = rest.split_once('\n').expect("the block has a language");
+    rest.split_once("```").expect("the block ends").0
+}
+
 #[test]
 fn the_test_of_a_new_project_finds_its_bug_and_passes_once_it_is_fixed() {
-    let _alone = MY_CHECK.lock().unwrap_or_else(PoisonError::into_inner);
     let folder = tempfile::tempdir().unwrap();
     let wrote = init_my_check(folder.path());
     assert!(wrote.out.contains("cd my-check && cargo wrack sweep my-check"), "{}", wrote.out);
@@ -52,22 +54,19 @@ fn the_test_of_a_new_project_finds_its_bug_and_passes_once_it_is_fixed() {
     let failed = cargo(&["test"], &project);
     assert_ne!(failed.code, 0, "{}", failed.out);
     let message = failed.out.as_str();
-    assert!(message.contains("acknowledged"), "{message}{}", failed.err);
-    let replay = "replay  cargo run --features wrack/cli -- run scenarios/store-crashes.toml";
+    let page = std::fs::read_to_string(root().join("docs/test-your-design.md")).unwrap();
+    let anomaly = block(&page, "The test fails, and explains the anomaly:");
+    assert!(message.contains(anomaly), "{message}{}", failed.err);
+    let replay = "replay  cargo run --features wrack/cli -- run scenarios/orders-crash.toml";
     assert!(message.contains(replay), "{message}");
 
     let source = project.join("src/lib.rs");
     let text = std::fs::read_to_string(&source).unwrap();
-    let (_, place) = message.split_once("src/lib.rs:").expect("the message names a line");
-    let digits = place.find(|letter: char| !letter.is_ascii_digit()).unwrap();
-    let line: usize = place[..digits].parse().unwrap();
-    let fixed = text.lines().enumerate().map(|(index, one)| match index + 2 == line {
-        true => one.replacen("// ", "", 1) + "\n",
-        false => one.to_owned() + "\n",
-    });
-    let fixed: String = fixed.collect();
-    assert_ne!(fixed, text, "line {line} of\n{text}");
-    std::fs::write(&source, fixed).unwrap();
+    assert_eq!(text, block(&page, "`src/lib.rs`:"));
+    let fix = block(&page, "Replace the rest of `orders`, from the comment `The bug` on:");
+    assert!(std::fs::read_to_string(project.join("README.md")).unwrap().contains(fix));
+    let (kept, _) = text.split_once("    // The bug").unwrap();
+    std::fs::write(&source, format!("{kept}{fix}}}\n")).unwrap();
 
     let passed = cargo(&["test"], &project);
     assert_eq!(passed.code, 0, "{}{}", passed.out, passed.err);
@@ -76,7 +75,7 @@ fn the_test_of_a_new_project_finds_its_bug_and_passes_once_it_is_fixed() {
     // The command line uses the libraries that the tests have built.
     assert!(!searched.err.contains("Compiling wrack-checkers"), "{}", searched.err);
     let explained = cargo(&["wrack", "explain", "my-check"], &project);
-    let title = "A set on one node that survives its crashes";
+    let title = "Orders that send one mail each";
     assert!(explained.out.contains(title), "{}{}", explained.out, explained.err);
     errors_name_missing_features(&project);
 }
@@ -97,7 +96,7 @@ fn errors_name_missing_features(project: &Path) {
 
     let openslo = "add `--features wrack/openslo` to the command that builds it";
     std::fs::write(project.join("scenarios/slos.yaml"), "apiVersion: openslo/v1\n").unwrap();
-    let scenario = project.join("scenarios/store-crashes.toml");
+    let scenario = project.join("scenarios/orders-crash.toml");
     let text = std::fs::read_to_string(&scenario).unwrap();
     std::fs::write(&scenario, format!("openslo = \"slos.yaml\"\n{text}")).unwrap();
     let ran = cargo(&["wrack", "run", "scenarios"], project);
@@ -106,10 +105,10 @@ fn errors_name_missing_features(project: &Path) {
     std::fs::write(&scenario, text).unwrap();
     let ran = cargo(&["wrack", "run", "scenarios"], project);
     assert_eq!(ran.code, 0, "{}", ran.err);
-    let replay = "replay  cargo wrack run scenarios/store-crashes.toml";
+    let replay = "replay  cargo wrack run scenarios/orders-crash.toml";
     assert!(ran.out.contains(replay), "{}", ran.out);
     let exported = cargo(
-        &["wrack", "export", "openslo", "wrack-out/scenarios/store-crashes/reference/0"],
+        &["wrack", "export", "openslo", "wrack-out/scenarios/orders-crash/reference/0"],
         project,
     );
     assert_eq!(exported.code, 64, "{}", exported.out);

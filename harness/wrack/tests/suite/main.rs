@@ -30,4 +30,3 @@ mod staleness;
 mod swarm;
 mod sweep;
 mod systems;
-mod tutorial;

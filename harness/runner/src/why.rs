@@ -1,0 +1,96 @@
+//! Why the anomalies of a run happened, in a few sentences each.
+//!
+//! The run is repeated with all its messages, and [`rules`] follow the operations of an anomaly through them. They know
+//! nothing about a design but its facts. [`needed`] repeats the run without each kind of fault, so that a cause names only
+//! faults that the anomaly needs.
+
+mod needed;
+mod record;
+mod rules;
+
+use wrack_history::picture::Cause;
+use wrack_history::{Anomaly, NodeIndex, Run, SmolStr};
+use wrack_plain_text::{human, text};
+
+use crate::case::Case;
+use crate::execute::{Frame, Order, TraceLevel};
+use crate::judge;
+use needed::Needed;
+use record::Record;
+
+/// Longer runs are not repeated with all their messages, which take about 200 bytes each.
+const OPERATIONS_MAX: usize = 100_000;
+
+/// The causes of a run of this case, whose scenario contains what its swarm drew. Anomalies of one guarantee that the same
+/// rule explains by the same kinds of faults have one cause.
+pub(crate) fn of(run: &Run, case: Case<'_>) -> Vec<Cause> {
+    if run.anomalies().next().is_none() || run.history.operations.len() > OPERATIONS_MAX {
+        return Vec::new();
+    }
+    let Case { scenario, design, variant } = case;
+    let codes: Vec<_> =
+        judge::promises(scenario, design).into_iter().map(|(code, _)| code).collect();
+    let frame = Frame { windows: vec![(0, u64::MAX)], step_ns: run.phases.end_ns };
+    let order = Order::of(scenario, design, variant, run.seed, &codes);
+    let order = Order { trace: TraceLevel::Events, frame: Some(&frame), ..order };
+    let recording = (design.execute)(&order).recording;
+    if format!("{:016x}", recording.trace_hash) != run.trace_hash {
+        return Vec::new();
+    }
+    let (record, mut needed) =
+        (Record::new(run, &recording.facts, &recording.trace), Needed::new(case, run.seed));
+    let mut causes: Vec<(_, Cause)> = Vec::new();
+    for (place, anomaly) in (0..).zip(run.anomalies()) {
+        let kinds = needed.kinds(&anomaly.code);
+        let (rule, told) = rules::tell(&record, anomaly, &kinds);
+        match causes.iter_mut().find(|(key, _)| *key == (&anomaly.code, rule)) {
+            Some((_, cause)) => cause.anomalies.push(place),
+            None => {
+                let faults = faults(&record, anomaly, &told.nodes, &kinds);
+                let sentences = told.sentences.into_iter().chain([blame(run, &faults)]);
+                let text = sentences.map(|words| words + ".").collect::<Vec<_>>().join(" ");
+                causes
+                    .push(((&anomaly.code, rule), Cause { anomalies: vec![place], text, faults }));
+            }
+        }
+    }
+    causes.into_iter().map(|(_, cause)| cause).collect()
+}
+
+/// For each needed kind, the number of the fault that acted: one that hit these nodes during the operations, if there is one.
+fn faults(
+    record: &Record<'_>,
+    anomaly: &Anomaly,
+    nodes: &[NodeIndex],
+    kinds: &[SmolStr],
+) -> Vec<u32> {
+    let (run, at_ns) = (record.run, record.time_of(anomaly));
+    let named = record.named(anomaly);
+    let of_kind = |kind: &SmolStr| {
+        let faults = (1..).zip(&run.faults).filter(|(_, fault)| fault.kind == *kind);
+        let begun = faults.filter_map(|(number, fault)| Some((number, fault, fault.injected_ns?)));
+        let best = begun.max_by_key(|&(_, fault, from_ns)| {
+            let to_ns = fault.healed_ns.unwrap_or(from_ns);
+            let hits =
+                nodes.iter().any(|node| fault.nodes.contains(&run.nodes[usize::from(*node)]));
+            let meets =
+                named.iter().any(|one| one.invoke.ns <= to_ns && from_ns <= one.complete.ns);
+            (from_ns <= at_ns, fault.effect > 0, hits, meets, from_ns)
+        });
+        best.map(|(number, ..)| number)
+    };
+    kinds.iter().filter_map(of_kind).collect()
+}
+
+/// The last sentence of a cause.
+fn blame(run: &Run, faults: &[u32]) -> String {
+    let described = |number: &u32| human::fault_in_time(&run.faults[*number as usize - 1]);
+    match (faults, run.faults.is_empty()) {
+        ([], true) => "No fault was needed".into(),
+        ([], false) => "No fault is needed: it also happens without them".into(),
+        _ => format!(
+            "It needs the {}",
+            text::list(&faults.iter().map(described).collect::<Vec<_>>())
+        ),
+    }
+}

@@ -1,0 +1,254 @@
+//! What happened to each operation and each node of a run: the questions that the rules ask.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+use wrack_history::fact::is_exclusive;
+use wrack_history::{
+    Anomaly, Fact, FactRecord, NodeIndex, Operation, Run, SmolStr, Trace, TraceEvent, TraceKind,
+};
+use wrack_plain_text::text;
+
+/// The number of operations from which the usual way of a function is learned.
+const SAMPLES: usize = 200;
+
+pub(super) struct Record<'a> {
+    pub run: &'a Run,
+    pub facts: &'a [FactRecord],
+    pub trace: &'a Trace,
+    /// The messages that carry operations, by their numbers.
+    hops: BTreeMap<u64, Hop<'a>>,
+    /// The numbers of the messages of each operation, and the facts about it.
+    paths: BTreeMap<u64, Vec<u64>>,
+    noted: BTreeMap<u64, Vec<&'a FactRecord>>,
+}
+
+/// A message that carries an operation.
+pub(super) struct Hop<'a> {
+    pub from: NodeIndex,
+    pub to: NodeIndex,
+    pub kind: &'a SmolStr,
+    pub sent_ns: u64,
+    /// Empty if it was lost; several times if the network duplicated it.
+    pub arrived_ns: Vec<u64>,
+}
+
+/// A node's part in an answer.
+#[derive(Clone, Copy)]
+pub(super) struct Answer {
+    pub node: NodeIndex,
+    pub caller: NodeIndex,
+    pub asked_ns: u64,
+    pub sent_ns: u64,
+}
+
+impl<'a> Record<'a> {
+    pub fn new(run: &'a Run, facts: &'a [FactRecord], trace: &'a Trace) -> Self {
+        let (hops, paths, noted) = Default::default();
+        let mut this = Self { run, facts, trace, hops, paths, noted };
+        for event @ &TraceEvent { ns, detail, kind, node, peer } in &trace.events {
+            let Some(message) = trace.message(event).filter(|one| !one.operations.is_empty())
+            else {
+                continue;
+            };
+            if kind == TraceKind::Send {
+                let hop = Hop {
+                    from: node,
+                    to: peer,
+                    kind: &message.kind,
+                    sent_ns: ns,
+                    arrived_ns: Vec::new(),
+                };
+                this.hops.insert(detail, hop);
+                for operation in message.operations.iter().collect::<BTreeSet<_>>() {
+                    this.paths.entry(*operation).or_default().push(detail);
+                }
+            } else if let (TraceKind::Deliver, Some(hop)) = (kind, this.hops.get_mut(&detail)) {
+                hop.arrived_ns.push(ns);
+            }
+        }
+        for (operation, record) in facts.iter().filter_map(|one| Some((one.fact.operation()?, one)))
+        {
+            this.noted.entry(operation).or_default().push(record);
+        }
+        this
+    }
+
+    pub fn name(&self, node: NodeIndex) -> String {
+        text::node(self.run, node)
+    }
+
+    /// The name without its number: nodes of one group do the same.
+    pub fn group(&self, node: NodeIndex) -> &'a str {
+        self.run.nodes[usize::from(node)].trim_end_matches(|c: char| c.is_ascii_digit() || c == '-')
+    }
+
+    pub fn is_server(&self, node: NodeIndex) -> bool {
+        usize::from(node) < self.run.nodes.len() - self.run.clients as usize
+    }
+
+    /// The operations of an anomaly, in order of invocation.
+    pub fn named(&self, anomaly: &Anomaly) -> Vec<&'a Operation> {
+        let mut named: Vec<_> =
+            anomaly.operations.iter().filter_map(|id| self.run.history.operation(*id)).collect();
+        named.sort_by_key(|one| one.invoke.index);
+        named
+    }
+
+    pub fn time_of(&self, anomaly: &Anomaly) -> u64 {
+        let completed = self.named(anomaly).into_iter().map(|one| one.complete.ns).max();
+        anomaly.at_ns.or(completed).unwrap_or(u64::MAX).min(self.run.phases.end_ns)
+    }
+
+    /// The messages that carry an operation, in order of sending.
+    pub fn path(&self, operation: &Operation) -> impl DoubleEndedIterator<Item = &Hop<'a>> + Clone {
+        self.paths.get(&operation.id).into_iter().flatten().map(|number| &self.hops[number])
+    }
+
+    /// Those between two nodes of the design.
+    pub fn inner_path(
+        &self,
+        operation: &Operation,
+    ) -> impl DoubleEndedIterator<Item = &Hop<'a>> + Clone {
+        self.path(operation).filter(|hop| self.is_server(hop.from) && self.is_server(hop.to))
+    }
+
+    /// When an operation first reached a node.
+    pub fn reached(&self, operation: &Operation, node: NodeIndex) -> Option<u64> {
+        self.path(operation)
+            .filter(|hop| hop.to == node)
+            .filter_map(|hop| hop.arrived_ns.first().copied())
+            .min()
+    }
+
+    pub fn noted(&self, operation: &Operation) -> impl Iterator<Item = &'a FactRecord> + Clone {
+        self.noted.get(&operation.id).into_iter().flatten().copied()
+    }
+
+    pub fn events(&self, time: RangeInclusive<u64>) -> &'a [TraceEvent] {
+        let events = &self.trace.events;
+        let end = events.partition_point(|event| event.ns <= *time.end());
+        &events[events[..end].partition_point(|event| event.ns < *time.start())..end]
+    }
+
+    /// The first event of this kind at a node.
+    pub fn first(
+        &self,
+        kind: TraceKind,
+        node: NodeIndex,
+        time: RangeInclusive<u64>,
+    ) -> Option<u64> {
+        self.events(time)
+            .iter()
+            .find(|event| (event.kind, event.node) == (kind, node))
+            .map(|event| event.ns)
+    }
+
+    /// The node that answered the client.
+    pub fn answer(&self, operation: &Operation) -> Option<Answer> {
+        let response = self.path(operation).find(|hop| {
+            !self.is_server(hop.to) && hop.arrived_ns.contains(&operation.complete.ns)
+        })?;
+        let requests =
+            self.path(operation).filter(|hop| hop.to == response.from && !self.is_server(hop.from));
+        let asked_ns =
+            requests.flat_map(|hop| &hop.arrived_ns).filter(|ns| **ns <= response.sent_ns).max()?;
+        Some(Answer {
+            node: response.from,
+            caller: response.to,
+            asked_ns: *asked_ns,
+            sent_ns: response.sent_ns,
+        })
+    }
+
+    /// The node whose answer that one passed on, through any number of gateways.
+    pub fn origin(&self, operation: &Operation) -> Option<Answer> {
+        let passed_on = |outer: &Answer| {
+            let during = outer.asked_ns..=outer.sent_ns;
+            let calls = self
+                .inner_path(operation)
+                .filter(|hop| hop.from == outer.node && hop.to != outer.caller);
+            let mut calls = calls.filter(|hop| during.contains(&hop.sent_ns));
+            let call = calls.next_back()?;
+            // A node that writes to several at once decides itself.
+            calls.all(|other| other.sent_ns < call.sent_ns).then_some(())?;
+            let asked_ns = *call.arrived_ns.first()?;
+            let mut events = self.events(asked_ns..=outer.sent_ns).iter();
+            let sent = events.rfind(|one| {
+                (one.kind, one.node, one.peer) == (TraceKind::Send, call.to, outer.node)
+                    && self.arrives(one, outer.sent_ns)
+            })?;
+            Some(Answer { node: call.to, caller: outer.node, asked_ns, sent_ns: sent.ns })
+        };
+        std::iter::successors(self.answer(operation), passed_on).take(8).last()
+    }
+
+    fn arrives(&self, sent: &TraceEvent, at_ns: u64) -> bool {
+        self.events(at_ns..=at_ns)
+            .iter()
+            .any(|one| one.kind == TraceKind::Deliver && one.detail == sent.detail)
+    }
+
+    /// The other nodes from which a node heard between a request and its answer.
+    pub fn consulted(&self, answer: &Answer) -> BTreeSet<NodeIndex> {
+        let events = self.events(answer.asked_ns..=answer.sent_ns).iter();
+        let heard =
+            events.filter(|event| (event.kind, event.node) == (TraceKind::Deliver, answer.node));
+        heard
+            .map(|event| event.peer)
+            .filter(|peer| self.is_server(*peer) && *peer != answer.caller)
+            .collect()
+    }
+
+    /// The role and epoch that a node considered itself to have, and since when.
+    pub fn role(&self, node: NodeIndex, ns: u64) -> Option<(&'a SmolStr, u64, u64)> {
+        let earlier = &self.facts[..self.facts.partition_point(|record| record.ns <= ns)];
+        let last = earlier.iter().rfind(|one| {
+            one.node == node && matches!(one.fact, Fact::Role { .. } | Fact::Crashed)
+        })?;
+        let Fact::Role { role, epoch } = &last.fact else { return None };
+        Some((role, *epoch, last.ns))
+    }
+
+    /// The facts by which nodes took an exclusive role.
+    pub fn takeovers(
+        &self,
+        time: RangeInclusive<u64>,
+    ) -> impl DoubleEndedIterator<Item = (&'a FactRecord, &'a SmolStr, u64)> {
+        self.facts.iter().filter_map(move |record| match &record.fact {
+            Fact::Role { role, epoch } if is_exclusive(role) && time.contains(&record.ns) => {
+                Some((record, role, *epoch))
+            }
+            _ => None,
+        })
+    }
+
+    /// The first step that most operations of this function take and this one did not, as a message of another one.
+    pub fn missing_hop(&self, operation: &Operation) -> Option<&Hop<'a>> {
+        let step = |hop: &Hop<'a>| (self.group(hop.from), self.group(hop.to), hop.kind);
+        let arrived = |one| self.inner_path(one).filter(|hop| !hop.arrived_ns.is_empty());
+        let others = self
+            .run
+            .history
+            .operations
+            .iter()
+            .filter(|one| one.is_ok() && one.function == operation.function);
+        let others: Vec<_> = others.take(SAMPLES).collect();
+        let takes = |one, wanted: &Hop<'a>| arrived(one).any(|hop| step(hop) == step(wanted));
+        let is_usual =
+            |hop: &&Hop<'a>| others.iter().filter(|one| takes(one, hop)).count() * 2 > others.len();
+        others
+            .iter()
+            .take(10)
+            .flat_map(|one| arrived(one))
+            .filter(|hop| !takes(operation, hop))
+            .find(is_usual)
+    }
+
+    /// `crashed at 1.000 s`, with the failpoint if there was one.
+    pub fn stopped(&self, verb: &str, node: NodeIndex, ns: u64) -> String {
+        let point = self.trace.failpoints.iter().find(|(at_ns, at, _)| (*at_ns, *at) == (ns, node));
+        let point = point.map(|(.., name)| format!(" at `{name}`")).unwrap_or_default();
+        format!("{verb}{point} at {}", text::moment(ns))
+    }
+}
