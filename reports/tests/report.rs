@@ -136,6 +136,11 @@ fn hostile_picture() -> Picture {
             left_out: 2,
         }],
         logs: vec![Mark { ns: 12_010_000_000, node: 60_000, text: HOSTILE.into() }],
+        why: vec![wrack_history::picture::Cause {
+            anomalies: vec![0],
+            text: HOSTILE.into(),
+            faults: vec![],
+        }],
         causes: Some(Causes {
             code: HOSTILE.into(),
             curve: vec![continued(1, 1), continued(2, 20)],

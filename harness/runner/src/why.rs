@@ -8,6 +8,8 @@ mod needed;
 mod record;
 mod rules;
 
+use std::collections::BTreeSet;
+
 use wrack_history::picture::Cause;
 use wrack_history::{Anomaly, NodeIndex, Run, SmolStr};
 use wrack_plain_text::{human, text};
@@ -41,12 +43,14 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Vec<Cause> {
         (Record::new(run, &recording.facts, &recording.trace), Needed::new(case, run.seed));
     let mut causes: Vec<(_, Cause)> = Vec::new();
     for (place, anomaly) in (0..).zip(run.anomalies()) {
-        let kinds = needed.kinds(&anomaly.code);
+        let all = faults(&record, anomaly, &anomaly.nodes, |_| true);
+        let kinds = needed
+            .kinds(&anomaly.code, all.iter().map(|number| &run.faults[*number as usize - 1].kind));
         let (rule, told) = rules::tell(&record, anomaly, &kinds);
         match causes.iter_mut().find(|(key, _)| *key == (&anomaly.code, rule)) {
             Some((_, cause)) => cause.anomalies.push(place),
             None => {
-                let faults = faults(&record, anomaly, &told.nodes, &kinds);
+                let faults = faults(&record, anomaly, &told.nodes, |kind| kinds.contains(kind));
                 let sentences = told.sentences.into_iter().chain([blame(run, &faults)]);
                 let text = sentences.map(|words| words + ".").collect::<Vec<_>>().join(" ");
                 causes
@@ -57,29 +61,32 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Vec<Cause> {
     causes.into_iter().map(|(_, cause)| cause).collect()
 }
 
-/// For each needed kind, the number of the fault that acted: one that hit these nodes during the operations, if there is one.
+/// For each of these kinds, the number of its fault that is nearest to the anomaly; the nearest of all comes last.
 fn faults(
     record: &Record<'_>,
     anomaly: &Anomaly,
     nodes: &[NodeIndex],
-    kinds: &[SmolStr],
+    is_wanted: impl Fn(&SmolStr) -> bool,
 ) -> Vec<u32> {
-    let (run, at_ns) = (record.run, record.time_of(anomaly));
-    let named = record.named(anomaly);
-    let of_kind = |kind: &SmolStr| {
-        let faults = (1..).zip(&run.faults).filter(|(_, fault)| fault.kind == *kind);
-        let begun = faults.filter_map(|(number, fault)| Some((number, fault, fault.injected_ns?)));
-        let best = begun.max_by_key(|&(_, fault, from_ns)| {
-            let to_ns = fault.healed_ns.unwrap_or(from_ns);
-            let hits =
-                nodes.iter().any(|node| fault.nodes.contains(&run.nodes[usize::from(*node)]));
-            let meets =
-                named.iter().any(|one| one.invoke.ns <= to_ns && from_ns <= one.complete.ns);
-            (from_ns <= at_ns, fault.effect > 0, hits, meets, from_ns)
-        });
-        best.map(|(number, ..)| number)
-    };
-    kinds.iter().filter_map(of_kind).collect()
+    let (run, at_ns, named) = (record.run, record.time_of(anomaly), record.named(anomaly));
+    let wanted = (1..).zip(&run.faults).filter(|(_, fault)| is_wanted(&fault.kind));
+    let ranked = wanted.filter_map(|(number, fault)| {
+        let from_ns = fault.injected_ns?;
+        let to_ns = fault.healed_ns.unwrap_or(from_ns);
+        let hits = nodes.iter().any(|node| fault.nodes.contains(&run.nodes[usize::from(*node)]));
+        let meets = named.iter().any(|one| one.invoke.ns <= to_ns && from_ns <= one.complete.ns);
+        Some(((from_ns <= at_ns, fault.effect > 0, hits, meets, from_ns), number, &fault.kind))
+    });
+    let ranked: BTreeSet<_> = ranked.collect();
+    let mut kinds = BTreeSet::new();
+    let mut nearest: Vec<u32> = ranked
+        .into_iter()
+        .rev()
+        .filter(|(.., kind)| kinds.insert(*kind))
+        .map(|(_, number, _)| number)
+        .collect();
+    nearest.reverse();
+    nearest
 }
 
 /// The last sentence of a cause.

@@ -116,14 +116,17 @@ impl State for Trail {
 
 async fn trail(node: &Node, rules: Rules) {
     let trail = Durable::recover(node, Trail::default());
+    let append = async |requests, position| {
+        trail.write(Step::Append(requests, position, node.now())).await?;
+        node.failpoint("trail.appended");
+        Some(())
+    };
     let fetch = async || {
         let after = Some(trail.get().position).filter(|_| rules.variant != Variant::AsyncAudit)?;
         let batch = node.insist(STORE, Feed { after }).await;
         (batch.version > after).then_some(())?;
         let requests = batch.changes.into_iter().filter_map(|change| change.request).collect();
-        trail.write(Step::Append(requests, batch.version, node.now())).await?;
-        node.failpoint("trail.appended");
-        Some(())
+        append(requests, batch.version).await
     };
     let rotate = async || {
         let retention_ns = node.fault("retention-cut")?.duration("retention")?;
@@ -134,8 +137,6 @@ async fn trail(node: &Node, rules: Rules) {
     join!(
         node.every(20 * MILLISECOND, fetch),
         node.every(50 * MILLISECOND, rotate),
-        node.on(async |Log { request }, _| trail
-            .write(Step::Append(vec![request], 0, node.now()))
-            .await),
+        node.on(async |Log { request }, _| append(vec![request], 0).await),
     );
 }

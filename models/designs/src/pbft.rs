@@ -42,6 +42,11 @@ design! {
               through crashes, pauses and any network fault.",
         failpoints: &NamedDoc::all([("replica.promised", "a vote is durable, and not yet sent")]),
         controls: &NamedDoc::all([(BYZANTINE, "a replica lies as primary, or is silent")]),
+        messages: &NamedDoc::all([
+            ("prepare", "votes for the batch of the primary"),
+            ("commit", "votes for a prepared batch"),
+            ("decided", "batches for a replica that is behind"),
+        ]),
         roles: &["primary", "backup"],
         situations: &NamedDoc::all([("a prepared batch is proposed again", "The view changed before it was executed.")]),
         functions: &["read", "write", "cas"],
@@ -85,7 +90,19 @@ impl Rules {
 calls! {
     Submit { request: Arc<Request> } -> ();
     Executed { command: Option<Idempotency>, reply: Reply } -> ();
-    Say { slot: usize, view: usize, word: Word } -> ();
+    // One kind for each word, so that faults can select them.
+    ViewChange { say: Say } -> ();
+    PrePrepare { say: Say } -> ();
+    Prepare { say: Say } -> ();
+    Commit { say: Say } -> ();
+    Decided { say: Say } -> ();
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Say {
+    slot: usize,
+    view: usize,
+    word: Word,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -195,8 +212,9 @@ impl State for Promises {
 
 impl Promises {
     fn execute(&mut self, batch: Batch, node: &Node) -> Vec<Executed> {
-        let (first, position) = (&batch.requests[0], self.log.len() as u64 + 1);
-        node.effect(first.tag, &"the log".into(), &first.argument, position);
+        let (last, position) =
+            (batch.requests.last().expect("no batch is empty"), self.log.len() as u64 + 1);
+        node.effect(last.tag, &"the log".into(), &last.argument, position);
         let execute = |request: &Arc<Request>| {
             Some(Executed {
                 command: request.idempotency,
@@ -346,7 +364,13 @@ impl Replica<'_> {
             }
             _ => {}
         }
-        self.node.tell(to, &say);
+        match say.word {
+            Word::ViewChange(_) => self.node.tell(to, &ViewChange { say }),
+            Word::PrePrepare(..) => self.node.tell(to, &PrePrepare { say }),
+            Word::Prepare(_) => self.node.tell(to, &Prepare { say }),
+            Word::Commit(_) => self.node.tell(to, &Commit { say }),
+            Word::Decided(_) => self.node.tell(to, &Decided { say }),
+        }
     }
 
     fn broadcast(&self, word: &Word) {
@@ -439,7 +463,7 @@ async fn replica(node: &Node, rules: Rules) {
             }
         }
     };
-    let hear = async |say, from| {
+    let hear = |say, from| {
         this.hear(say, from);
         None
     };
@@ -448,7 +472,11 @@ async fn replica(node: &Node, rules: Rules) {
         None
     };
     join!(
-        node.on::<Say>(hear),
+        node.on(async |ViewChange { say }, from| hear(say, from)),
+        node.on(async |PrePrepare { say }, from| hear(say, from)),
+        node.on(async |Prepare { say }, from| hear(say, from)),
+        node.on(async |Commit { say }, from| hear(say, from)),
+        node.on(async |Decided { say }, from| hear(say, from)),
         node.on(submit),
         node.every(PATIENCE_NS / 4, async || this.tick()),
         steps

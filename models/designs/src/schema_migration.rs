@@ -64,7 +64,7 @@ design! {
         ..DesignInfo::BLANK
     };
     variants {
-        /// Version 2 writes the new column with a second statement. Those of two writers overtake each other, or one is lost,
+        /// Version 2 writes the new column with a second statement. Those of two writers overtake each other,
         /// and the columns disagree when the old one is dropped.
         DualWriteUnordered = "dual_write_unordered",
         /// The old column is dropped while version 1 can still return. After a rollback it finds no data.

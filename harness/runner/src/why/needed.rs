@@ -19,15 +19,19 @@ impl<'a> Needed<'a> {
         Self { case, seed, shown: BTreeMap::new() }
     }
 
-    /// Kinds with which the seed shows an anomaly of this code, and of which none could be left out.
-    pub fn kinds(&mut self, code: &SmolStr) -> Vec<SmolStr> {
+    /// Kinds with which the seed shows an anomaly of this code, and of which none could be left out. Where either of two
+    /// suffices, the one that comes later in `injected` stays.
+    pub fn kinds<'k>(
+        &mut self,
+        code: &SmolStr,
+        injected: impl Iterator<Item = &'k SmolStr> + Clone,
+    ) -> Vec<SmolStr> {
         if self.shows(&[], code) {
             return Vec::new();
         }
-        let all: BTreeSet<_> =
-            self.case.scenario.faults.iter().map(|one| one.fault.kind.clone()).collect();
-        let mut kinds: Vec<_> = all.iter().cloned().collect();
-        for kind in &all {
+        let mut kinds: Vec<_> = injected.clone().cloned().collect();
+        kinds.sort();
+        for kind in injected {
             let others: Vec<_> = kinds.iter().filter(|other| *other != kind).cloned().collect();
             if self.shows(&others, code) {
                 kinds = others;

@@ -16,6 +16,8 @@ pub(super) struct Record<'a> {
     pub run: &'a Run,
     pub facts: &'a [FactRecord],
     pub trace: &'a Trace,
+    /// When each message was sent, by its number.
+    sent_ns: BTreeMap<u64, u64>,
     /// The messages that carry operations, by their numbers.
     hops: BTreeMap<u64, Hop<'a>>,
     /// The numbers of the messages of each operation, and the facts about it.
@@ -44,9 +46,12 @@ pub(super) struct Answer {
 
 impl<'a> Record<'a> {
     pub fn new(run: &'a Run, facts: &'a [FactRecord], trace: &'a Trace) -> Self {
-        let (hops, paths, noted) = Default::default();
-        let mut this = Self { run, facts, trace, hops, paths, noted };
+        let (sent_ns, hops, paths, noted) = Default::default();
+        let mut this = Self { run, facts, trace, sent_ns, hops, paths, noted };
         for event @ &TraceEvent { ns, detail, kind, node, peer } in &trace.events {
+            if kind == TraceKind::Send {
+                this.sent_ns.insert(detail, ns);
+            }
             let Some(message) = trace.message(event).filter(|one| !one.operations.is_empty())
             else {
                 continue;
@@ -81,6 +86,15 @@ impl<'a> Record<'a> {
     /// The name without its number: nodes of one group do the same.
     pub fn group(&self, node: NodeIndex) -> &'a str {
         self.run.nodes[usize::from(node)].trim_end_matches(|c: char| c.is_ascii_digit() || c == '-')
+    }
+
+    /// The node, or `any relay` if it is one of several.
+    pub fn kin(&self, node: NodeIndex) -> String {
+        match self.group(node) {
+            group if group == self.name(node) => group.into(),
+            "n" => "any other node".into(),
+            group => format!("any {group}"),
+        }
     }
 
     pub fn is_server(&self, node: NodeIndex) -> bool {
@@ -144,21 +158,46 @@ impl<'a> Record<'a> {
             .map(|event| event.ns)
     }
 
+    /// When the message of a delivery was sent.
+    pub fn sent_ns(&self, delivery: &TraceEvent) -> u64 {
+        self.sent_ns.get(&delivery.detail).copied().unwrap_or(delivery.ns)
+    }
+
+    /// The messages that a node received from other nodes of the design.
+    pub fn heard(
+        &self,
+        node: NodeIndex,
+        time: RangeInclusive<u64>,
+    ) -> impl DoubleEndedIterator<Item = &'a TraceEvent> + Clone {
+        self.events(time).iter().filter(move |one| {
+            (one.kind, one.node) == (TraceKind::Deliver, node) && self.is_server(one.peer)
+        })
+    }
+
+    /// The last answer that a caller received in this time, from a node to which it had sent the operation.
+    fn answer_to(
+        &self,
+        operation: &Operation,
+        caller: NodeIndex,
+        time: RangeInclusive<u64>,
+    ) -> Option<Answer> {
+        let from_ns = *time.start();
+        self.heard(caller, time).rev().find_map(|response| {
+            let (node, sent_ns) = (response.peer, self.sent_ns(response));
+            let calls = self
+                .path(operation)
+                .filter(|hop| (hop.from, hop.to) == (caller, node) && hop.sent_ns >= from_ns);
+            let asked_ns =
+                *calls.flat_map(|hop| &hop.arrived_ns).filter(|ns| **ns <= sent_ns).max()?;
+            Some(Answer { node, caller, asked_ns, sent_ns })
+        })
+    }
+
     /// The node that answered the client.
     pub fn answer(&self, operation: &Operation) -> Option<Answer> {
-        let response = self.path(operation).find(|hop| {
-            !self.is_server(hop.to) && hop.arrived_ns.contains(&operation.complete.ns)
-        })?;
-        let requests =
-            self.path(operation).filter(|hop| hop.to == response.from && !self.is_server(hop.from));
-        let asked_ns =
-            requests.flat_map(|hop| &hop.arrived_ns).filter(|ns| **ns <= response.sent_ns).max()?;
-        Some(Answer {
-            node: response.from,
-            caller: response.to,
-            asked_ns: *asked_ns,
-            sent_ns: response.sent_ns,
-        })
+        let (client, ns) = (self.path(operation).next()?.from, operation.complete.ns);
+        self.heard(client, ns..=ns).next()?;
+        self.answer_to(operation, client, operation.invoke.ns..=ns)
     }
 
     /// The node whose answer that one passed on, through any number of gateways.
@@ -167,37 +206,22 @@ impl<'a> Record<'a> {
             let during = outer.asked_ns..=outer.sent_ns;
             let calls = self
                 .inner_path(operation)
-                .filter(|hop| hop.from == outer.node && hop.to != outer.caller);
-            let mut calls = calls.filter(|hop| during.contains(&hop.sent_ns));
-            let call = calls.next_back()?;
+                .filter(|hop| hop.from == outer.node && during.contains(&hop.sent_ns));
+            let times: Vec<u64> = calls.map(|hop| hop.sent_ns).collect();
             // A node that writes to several at once decides itself.
-            calls.all(|other| other.sent_ns < call.sent_ns).then_some(())?;
-            let asked_ns = *call.arrived_ns.first()?;
-            let mut events = self.events(asked_ns..=outer.sent_ns).iter();
-            let sent = events.rfind(|one| {
-                (one.kind, one.node, one.peer) == (TraceKind::Send, call.to, outer.node)
-                    && self.arrives(one, outer.sent_ns)
-            })?;
-            Some(Answer { node: call.to, caller: outer.node, asked_ns, sent_ns: sent.ns })
+            times.is_sorted_by(|one, next| one < next).then_some(())?;
+            let inner = self.answer_to(operation, outer.node, during.clone())?;
+            (inner.node != outer.caller && self.group(inner.node) != self.group(outer.node)
+                || times.len() == 1)
+                .then_some(inner)
         };
         std::iter::successors(self.answer(operation), passed_on).take(8).last()
     }
 
-    fn arrives(&self, sent: &TraceEvent, at_ns: u64) -> bool {
-        self.events(at_ns..=at_ns)
-            .iter()
-            .any(|one| one.kind == TraceKind::Deliver && one.detail == sent.detail)
-    }
-
     /// The other nodes from which a node heard between a request and its answer.
     pub fn consulted(&self, answer: &Answer) -> BTreeSet<NodeIndex> {
-        let events = self.events(answer.asked_ns..=answer.sent_ns).iter();
-        let heard =
-            events.filter(|event| (event.kind, event.node) == (TraceKind::Deliver, answer.node));
-        heard
-            .map(|event| event.peer)
-            .filter(|peer| self.is_server(*peer) && *peer != answer.caller)
-            .collect()
+        let heard = self.heard(answer.node, answer.asked_ns..=answer.sent_ns);
+        heard.map(|event| event.peer).filter(|peer| *peer != answer.caller).collect()
     }
 
     /// The role and epoch that a node considered itself to have, and since when.

@@ -2,10 +2,12 @@
 //!
 //! A rule states only what the record shows. [`as_it_ran`] applies to any anomaly.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::fact::{Reported, is_exclusive};
-use wrack_history::{Anomaly, Fact, NodeIndex, Operation, Outcome, SmolStr, TraceKind};
+use wrack_history::value::short;
+use wrack_history::{Anomaly, Fact, NodeIndex, Operation, SmolStr, TraceKind};
 use wrack_plain_text::operation::{request, result};
 use wrack_plain_text::text::{self, moment};
 
@@ -43,7 +45,7 @@ struct Scene<'a> {
 
 type Rule = fn(&Scene<'_>) -> Option<Told>;
 
-const RULES: [Rule; 13] = [
+const RULES: [Rule; 14] = [
     orphan,
     no_leader,
     overload,
@@ -54,6 +56,7 @@ const RULES: [Rule; 13] = [
     lost_message,
     not_passed_on,
     outdated_answer,
+    overtaken,
     race,
     of_nodes,
     as_it_ran,
@@ -130,14 +133,41 @@ impl Scene<'_> {
             (None, 1..=3) => format!(" after hearing from {}", self.names(consulted)),
             (None, _) => String::new(),
         };
-        let (name, what) = (self.name(answer.node), request(operation));
-        Some((answer, format!("{name} answered {what} at {}{how}", moment(answer.sent_ns))))
+        let (name, what, at) = (self.name(answer.node), request(operation), moment(answer.sent_ns));
+        Some((
+            answer,
+            match (only_reads(operation), operation.is_ok()) {
+                (false, true) => format!("{name} acknowledged {what} at {at}{how}"),
+                (true, true) => {
+                    format!("{name} answered {what} with {} at {at}{how}", short(&operation.result))
+                }
+                (_, false) => format!("{name} answered {what} at {at}{how}: {}", result(operation)),
+            },
+        ))
+    }
+
+    /// A node that had an operation, and stopped within a second.
+    fn interrupted(&self, operation: &Operation) -> Option<String> {
+        let mut hops = self.record.path(operation).filter(|hop| self.record.is_server(hop.to));
+        hops.find_map(|hop| {
+            let ns = *hop.arrived_ns.first()?;
+            let (_, stop) = self.stop(hop.to, ns, (ns + SECOND).min(self.at_ns))?;
+            Some(format!(
+                "{} had {} since {}, and {stop}",
+                self.name(hop.to),
+                request(operation),
+                moment(ns)
+            ))
+        })
     }
 
     /// What a node did with an operation, and when: `committed add 7 at 1.000 s`.
     fn took(&self, operation: &Operation, node: NodeIndex) -> Option<(u64, String)> {
         let verb = |fact: &Fact| match fact {
-            Fact::Effect { .. } | Fact::Queued { .. } | Fact::Posted { .. } => Some("committed"),
+            Fact::Effect { .. }
+            | Fact::Queued { .. }
+            | Fact::Posted { .. }
+            | Fact::Acknowledged { .. } => Some("committed"),
             Fact::Prepared { .. } => Some("prepared"),
             _ => None,
         };
@@ -169,7 +199,7 @@ fn orphan(scene: &Scene<'_>) -> Option<Told> {
         .map(|(ns, ..)| *ns)
         .or(released_ns)
         .unwrap_or(scene.at_ns)
-        .max(*first_ns + 50_000_000);
+        .max(*first_ns + 50 * MILLISECOND);
     let stop = scene
         .stop(*first, *first_ns, until_ns)
         .map(|(_, words)| format!(", and {words}"))
@@ -250,27 +280,33 @@ fn overload(scene: &Scene<'_>) -> Option<Told> {
     let (from, to) = (scene.name(last.from), scene.name(last.to));
     let sent =
         format!("{from} sent {} to {to}{times} from {} on", request(one), moment(last.sent_ns));
-    let refused = record.answer(one).filter(|answer| {
-        answer.sent_ns - answer.asked_ns < (one.complete.ns - one.invoke.ns)
-            && !record.is_server(last.from)
-    });
-    let fate = match (alike.flat_map(|hop| hop.arrived_ns.first()).min(), refused) {
+    let fate = match (alike.flat_map(|hop| hop.arrived_ns.first()).min(), record.origin(one)) {
         (None, _) => "It never arrived".into(),
-        (Some(_), Some(answer)) => format!(
-            "{} passed it to no other node, and the client got: {}",
-            scene.name(answer.node),
-            result(one)
-        ),
-        (Some(ns), None) => match record.noted(one).find(|fact| fact.node == last.to) {
+        (Some(_), Some(answer)) if answer.node == last.to && answer.sent_ns == answer.asked_ns => {
+            format!("{to} answered at once: {}", result(one))
+        }
+        (Some(ns), _) => match record.noted(one).find(|fact| fact.node == last.to) {
             Some(done) => format!(
-                "{to} got to it after {}, and the client's result was: {}",
-                text::short_duration(done.ns.saturating_sub(*ns)),
-                result(one)
+                "{to} executed it {} later, but its client had no answer in time",
+                text::short_duration(done.ns.saturating_sub(*ns))
             ),
-            None => format!("It arrived, and the client's result was: {}", result(one)),
+            None => format!("It arrived, and ended as {}", result(one)),
         },
     };
-    told([last.to], [Some(sent), Some(fate)])
+    let load = |to_ns: u64| record.heard(last.to, to_ns.saturating_sub(SECOND)..=to_ns).count();
+    let (now, before) = (
+        load(last.sent_ns),
+        record.run.faults.iter().filter_map(|fault| fault.injected_ns).min().map(load),
+    );
+    let load = before.filter(|before| *before > 0 && now >= 2 * before).map(|before| {
+        format!("{to} then received {now} messages a second, and {before} before the first fault")
+    });
+    let stopped =
+        record.trace.failpoints.iter().rfind(|(ns, ..)| scene.needs_faults && *ns <= scene.at_ns);
+    let stopped = stopped.and_then(|(ns, node, _)| {
+        Some(format!("Earlier, {} {}", scene.name(*node), scene.stop(*node, *ns, *ns)?.1))
+    });
+    told([last.to], [Some(sent), Some(fate), load, stopped])
 }
 
 /// An operation took effect twice: it looks for where its path forks.
@@ -304,7 +340,7 @@ fn executed_twice(scene: &Scene<'_>) -> Option<Told> {
         .path(one)
         .filter(|hop| record.is_server(hop.to) && hop.sent_ns <= second.ns)
         .collect();
-    let fork = path.iter().enumerate().find_map(|(place, hop)| {
+    let fork = |(place, hop): (usize, &&Hop<'_>)| {
         let (from, to) = (scene.name(hop.from), scene.name(hop.to));
         if hop.arrived_ns.iter().filter(|ns| **ns <= second.ns).count() > 1 {
             return Some((
@@ -338,8 +374,9 @@ fn executed_twice(scene: &Scene<'_>) -> Option<Told> {
             format!("as {} had", scene.name(earlier.from))
         };
         Some((node, format!("{from} sent it to {to} {how} at {}{after}", moment(hop.sent_ns))))
-    });
-    let (node, fork) = fork.unzip();
+    };
+    let later = path.iter().enumerate().filter(|(_, hop)| hop.sent_ns > first.ns).find_map(fork);
+    let (node, fork) = later.or_else(|| path.iter().enumerate().find_map(fork)).unzip();
     let forgot =
         scene.last_restart(second.node, first.ns, second.ns).filter(|_| node != Some(second.node));
     told(node.into_iter().chain([second.node]), [Some(twice), fork, forgot])
@@ -445,10 +482,10 @@ fn stopped_midway(scene: &Scene<'_>) -> Option<Told> {
             record.path(one).filter(|hop| record.group(hop.to) == record.group(next.from));
         let (node, took, (stop_ns, stop)) = holders.into_iter().find_map(|hop| {
             let (ns, took) = scene.took(one, hop.to)?;
-            Some((hop.to, took, scene.stop(hop.to, ns, (ns + 1_000_000_000).min(scene.at_ns))?))
+            Some((hop.to, took, scene.stop(hop.to, ns, (ns + SECOND).min(scene.at_ns))?))
         })?;
         record.inner_path(one).all(|hop| hop.from != node || hop.kind != next.kind).then_some(())?;
-        let (kind, to) = (next.kind, record.group(next.to));
+        let (kind, to) = (next.kind, record.kin(next.to));
         let retried =
             record.answer(one).filter(|answer| answer.node == node && answer.sent_ns > stop_ns);
         let after = retried
@@ -489,7 +526,11 @@ fn lost_message(scene: &Scene<'_>) -> Option<Told> {
             moment(lost.sent_ns),
             lost.kind
         );
-        told([lost.from, lost.to], [Some(words), reader.clone().map(|(_, words)| words)])
+        let acknowledged = scene.answered(one).map(|(_, words)| words);
+        told(
+            [lost.from, lost.to],
+            [Some(words), acknowledged, reader.clone().map(|(_, words)| words)],
+        )
     })
 }
 
@@ -498,20 +539,34 @@ fn not_passed_on(scene: &Scene<'_>) -> Option<Told> {
     let record = scene.record;
     scene.acknowledged().find_map(|one| {
         let (next, origin) = (record.missing_hop(one)?, record.origin(one)?);
+        let reader = scene.read.and_then(|read| record.origin(read));
+        let is_asked = |by: Answer| {
+            record
+                .consulted(&by)
+                .into_iter()
+                .chain([by.node])
+                .any(|node| record.group(node) == record.group(next.to))
+        };
+        reader.is_none_or(is_asked).then_some(())?;
         let holder = record
             .path(one)
             .map(|hop| hop.to)
             .find(|node| record.group(*node) == record.group(next.from));
         let (ns, took) = scene.took(one, holder.unwrap_or(origin.node))?;
-        let from = holder.map_or(record.group(next.from).into(), |node| scene.name(node));
+        let from = holder.map_or_else(|| record.kin(next.from), |node| scene.name(node));
         let words = format!(
             "Unlike other changes, it never went from {from} to {} ({})",
-            record.group(next.to),
+            record.kin(next.to),
             next.kind
         );
-        let stop = scene
-            .stop(next.to, ns.saturating_sub(3_000_000_000), scene.at_ns)
-            .map(|(_, stop)| format!("{} {stop}", scene.name(next.to)));
+        let stop = |node| {
+            Some(format!(
+                "{} {}",
+                scene.name(node),
+                scene.stop(node, ns.saturating_sub(3 * SECOND), scene.at_ns)?.1
+            ))
+        };
+        let stop = scene.interrupted(one).or_else(|| stop(next.to));
         told(
             [next.from, next.to],
             [
@@ -556,10 +611,18 @@ fn outdated_answer(scene: &Scene<'_>) -> Option<Told> {
                     .then(|| format!("The change had reached {name} at {}", moment(ns)))
             })
         }
-        None if record.consulted(&reader).is_empty() => {
-            Some(format!("No message brought that operation to {name}"))
+        None => {
+            let last =
+                record.heard(reader.node, 0..=reader.sent_ns).rfind(|one| one.peer == writer.node);
+            let last = last.filter(|last| last.ns < writer.asked_ns);
+            last.map(|last| {
+                format!(
+                    "{name} had last heard from {} at {}",
+                    scene.name(writer.node),
+                    moment(last.ns)
+                )
+            })
         }
-        None => None,
     };
     let sources = [reader.node].into_iter().chain(record.consulted(&reader)).chain([writer.node]);
     let restart = sources
@@ -571,6 +634,37 @@ fn outdated_answer(scene: &Scene<'_>) -> Option<Told> {
     let takeover = takeover
         .map(|(one, role, _)| format!("{name} became {} at {}", text::label(role), moment(one.ns)));
     told([reader.node, writer.node], [Some(written), knows, restart, takeover, Some(answered)])
+}
+
+/// Two changes reached the node of the anomaly in the wrong order.
+fn overtaken(scene: &Scene<'_>) -> Option<Told> {
+    let (&[node], [one, other]) = (&scene.anomaly.nodes[..], &scene.changes[..]) else {
+        return None;
+    };
+    let way = |one: &Operation| {
+        let ns = scene.record.reached(one, node)?;
+        let mut way: Vec<String> = Vec::new();
+        for hop in scene
+            .record
+            .inner_path(one)
+            .filter(|hop| hop.arrived_ns.first().is_some_and(|at| *at <= ns))
+        {
+            way.extend(Some(scene.name(hop.from)).filter(|name| !way.contains(name)));
+        }
+        Some((
+            ns,
+            format!(
+                "{} received {} at {}, by way of {}",
+                scene.name(node),
+                request(one),
+                moment(ns),
+                text::list(&way)
+            ),
+        ))
+    };
+    let mut ways = [way(one)?, way(other)?];
+    ways.sort();
+    told([node], ways.map(|(_, words)| Some(words)))
 }
 
 /// Two changes overlapped, or two nodes made them without knowing of each other.
@@ -607,61 +701,82 @@ fn race(scene: &Scene<'_>) -> Option<Told> {
                     moment(other.invoke.ns)
                 )
             };
-        let stop = |(one, by): (&Operation, &Answer)| {
-            let mut nodes =
-                record.path(one).map(|hop| hop.to).filter(|node| record.is_server(*node));
-            nodes.find_map(|node| {
-                Some(format!(
-                    "{} {} in the middle of {}",
-                    scene.name(node),
-                    scene.stop(node, one.invoke.ns, by.sent_ns)?.1,
-                    request(one)
-                ))
-            })
-        };
         told(
             [first.node, second.node],
-            [Some(words), stop((one, first)).or_else(|| stop((other, second)))],
+            [Some(words), scene.interrupted(one).or_else(|| scene.interrupted(other))],
         )
     })
 }
 
 /// The anomaly is in the state of nodes: it tells what happened to them last.
 fn of_nodes(scene: &Scene<'_>) -> Option<Told> {
-    let (record, nodes) = (scene.record, &scene.anomaly.nodes);
-    let mut last = BTreeMap::new();
-    for &node in nodes.iter().take(2) {
+    let (record, at_ns) = (scene.record, scene.at_ns);
+    let witnesses = record
+        .facts
+        .iter()
+        .filter(|one| one.ns == at_ns && record.is_server(one.node))
+        .map(|one| one.node);
+    let mut nodes: Vec<_> = scene.anomaly.nodes.iter().copied().take(2).collect();
+    nodes.first()?;
+    nodes.extend(witnesses.filter(|node| !scene.anomaly.nodes.contains(node)).take(1));
+    let mut last = BTreeSet::new();
+    for &node in &nodes {
         let name = scene.name(node);
-        let events = record.events(0..=scene.at_ns);
-        let crash = events
+        let faults = record
+            .events(0..=at_ns.saturating_sub(1))
             .iter()
-            .rfind(|one| (one.kind, one.node) == (TraceKind::Crash, node))
-            .filter(|_| scene.needs_faults);
-        last.extend(crash.map(|one| {
-            (
-                (one.ns, node),
-                format!(
-                    "{name} {}, and restarted with what its disk had",
-                    record.stopped("crashed", node, one.ns)
-                ),
-            )
-        }));
-        let role = record.role(node, scene.at_ns).filter(|(role, ..)| is_exclusive(role));
-        last.extend(role.map(|(role, _, ns)| {
-            ((ns, node), format!("{name} became {} at {}", text::label(role), moment(ns)))
-        }));
-        let heard = events.iter().rfind(|one| {
-            (one.kind, one.node) == (TraceKind::Deliver, node) && record.is_server(one.peer)
-        });
-        last.extend(heard.and_then(|one| {
-            let (kind, from) = (&record.trace.message(one)?.kind, scene.name(one.peer));
-            Some((
-                (one.ns + 1, node),
-                format!("The last message to {name} was {kind} from {from}, at {}", moment(one.ns)),
-            ))
+            .filter(|one| scene.needs_faults && one.node == node);
+        if let Some(stop) =
+            faults.rev().find(|one| matches!(one.kind, TraceKind::Crash | TraceKind::Pause))
+        {
+            let then = match record.first(TraceKind::Resume, node, stop.ns..=at_ns) {
+                Some(ns) => format!(", and went on where it was at {}", moment(ns)),
+                None => record
+                    .first(TraceKind::Boot, node, stop.ns..=at_ns)
+                    .map(|_| ", and restarted with only what its disk had".into())
+                    .unwrap_or_default(),
+            };
+            last.extend(
+                scene
+                    .stop(node, stop.ns, stop.ns)
+                    .map(|(ns, stop)| (ns, format!("{name} {stop}{then}"))),
+            );
+        }
+        let took = record.takeovers(0..=at_ns).rfind(|(one, ..)| one.node == node);
+        last.extend(took.map(|(one, role, _)| {
+            (one.ns, format!("{name} became {} at {}", text::label(role), moment(one.ns)))
         }));
     }
-    Some(Told { sentences: last.into_values().collect(), nodes: nodes.clone() })
+    let just_before = at_ns.saturating_sub(20 * MILLISECOND)..=at_ns;
+    let deliveries = nodes.iter().flat_map(|node| record.heard(*node, just_before.clone()));
+    let arrivals = deliveries.filter_map(|one| {
+        let (kind, sent_ns) = (&record.trace.message(one)?.kind, record.sent_ns(one));
+        let mut earlier = record
+            .heard(one.node, sent_ns..=one.ns.saturating_sub(1))
+            .filter(|other| other.peer == one.peer);
+        let (rank, how) = match () {
+            () if earlier.clone().any(|other| other.detail == one.detail) => {
+                (2, format!(", a second copy of the one sent at {}", moment(sent_ns)))
+            }
+            () if earlier.any(|other| record.sent_ns(other) > sent_ns) => {
+                (1, format!(", which was sent at {} and overtaken by later ones", moment(sent_ns)))
+            }
+            () => (0, String::new()),
+        };
+        Some((
+            rank,
+            one.ns,
+            format!(
+                "It happened when {} received {kind} from {}{how}",
+                scene.name(one.node),
+                scene.name(one.peer)
+            ),
+        ))
+    });
+    let sentences =
+        last.into_iter().map(|(_, words)| words).chain(arrivals.max().map(|(.., words)| words));
+    let interrupted = scene.changes.first().and_then(|one| scene.interrupted(one));
+    Some(Told { sentences: interrupted.into_iter().chain(sentences).collect(), nodes })
         .filter(|told| !told.sentences.is_empty())
 }
 
@@ -670,25 +785,16 @@ fn as_it_ran(scene: &Scene<'_>) -> Option<Told> {
     let record = scene.record;
     let mut told = Told::default();
     for one in &scene.named[scene.named.len().saturating_sub(2)..] {
-        let effect = record.noted(one).find(|noted| matches!(noted.fact, Fact::Effect { .. }));
         let (answer, words) = scene.answered(one).unzip();
-        told.sentences.extend(match (effect, answer) {
-            (Some(effect), Some(answer))
-                if one.outcome == Outcome::Fail || effect.node != answer.node =>
-            {
-                let took = scene.took(one, effect.node).map(|(_, words)| words);
-                took.map(|took| {
-                    format!("{took}, and {} answered: {}", scene.name(answer.node), result(one))
-                })
-            }
-            (Some(effect), None) => scene.took(one, effect.node).map(|(_, words)| words),
-            _ => words,
+        let effect = record.noted(one).find(|noted| matches!(noted.fact, Fact::Effect { .. }));
+        let elsewhere =
+            effect.filter(|effect| answer.is_none_or(|answer| answer.node != effect.node));
+        told.sentences.extend(elsewhere.and_then(|effect| Some(scene.took(one, effect.node)?.1)));
+        told.sentences.extend(words);
+        told.sentences.extend(match only_reads(one) {
+            true => answer.and_then(|by| scene.last_restart(by.node, 0, by.sent_ns)),
+            false => scene.interrupted(one),
         });
-        told.sentences.extend(
-            answer
-                .and_then(|by| scene.last_restart(by.node, 0, by.sent_ns))
-                .filter(|_| only_reads(one)),
-        );
         told.nodes.extend(answer.map(|answer| answer.node));
     }
     Some(told)
