@@ -659,7 +659,7 @@ fn the_first_line_is_the_verdict() {
          on 5 keys; 3 of 3 faults had an effect"
     );
     let invalid = sample::invalid(500);
-    let start = "INVALID, as expected (stale_local_read → LIN): process 3 read 4 at 12.031 s, but ";
+    let start = "INVALID: not linearizable: process 3 read 4 at 12.031 s, but ";
     assert!(first(&invalid).starts_with(start), "{}", first(&invalid));
     let foreign = Run { as_expected: false, foreign: vec!["RAFT".into()], ..invalid };
     let start = "INVALID, not as expected (stale_local_read → LIN, RAFT): n1 and n3 both acted";

@@ -7,6 +7,7 @@
 mod needed;
 mod record;
 mod rules;
+mod scene;
 
 use std::collections::BTreeSet;
 

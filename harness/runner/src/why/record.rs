@@ -184,11 +184,16 @@ impl<'a> Record<'a> {
         let from_ns = *time.start();
         self.heard(caller, time).rev().find_map(|response| {
             let (node, sent_ns) = (response.peer, self.sent_ns(response));
-            let calls = self
-                .path(operation)
-                .filter(|hop| (hop.from, hop.to) == (caller, node) && hop.sent_ns >= from_ns);
-            let asked_ns =
-                *calls.flat_map(|hop| &hop.arrived_ns).filter(|ns| **ns <= sent_ns).max()?;
+            // A client may be answered by another node than the one that it asked.
+            let is_call = |hop: &&Hop<'_>| {
+                hop.to == node
+                    && hop.sent_ns >= from_ns
+                    && (hop.from == caller || !self.is_server(caller))
+            };
+            let arrivals = self.path(operation).filter(is_call).flat_map(|hop| {
+                hop.arrived_ns.iter().map(|ns| (hop.from == caller, *ns, hop.from))
+            });
+            let (_, asked_ns, caller) = arrivals.filter(|(_, ns, _)| *ns <= sent_ns).max()?;
             Some(Answer { node, caller, asked_ns, sent_ns })
         })
     }
@@ -218,10 +223,21 @@ impl<'a> Record<'a> {
         std::iter::successors(self.answer(operation), passed_on).take(8).last()
     }
 
-    /// The other nodes from which a node heard between a request and its answer.
+    /// The messages that a node sent to others than its caller, between a request and its answer.
+    pub fn questions(&self, answer: Answer) -> impl Iterator<Item = &'a TraceEvent> {
+        let sent = self
+            .events(answer.asked_ns..=answer.sent_ns)
+            .iter()
+            .filter(move |one| (one.kind, one.node) == (TraceKind::Send, answer.node));
+        sent.filter(move |one| one.peer != answer.caller && self.is_server(one.peer))
+    }
+
+    /// The nodes from which it heard after that, and before its answer.
     pub fn consulted(&self, answer: &Answer) -> BTreeSet<NodeIndex> {
-        let heard = self.heard(answer.node, answer.asked_ns..=answer.sent_ns);
-        heard.map(|event| event.peer).filter(|peer| *peer != answer.caller).collect()
+        let answers = |asked: &&TraceEvent| {
+            self.heard(answer.node, asked.ns + 1..=answer.sent_ns).any(|one| one.peer == asked.peer)
+        };
+        self.questions(*answer).filter(answers).map(|asked| asked.peer).collect()
     }
 
     /// The role and epoch that a node considered itself to have, and since when.
@@ -249,7 +265,7 @@ impl<'a> Record<'a> {
 
     /// The first step that most operations of this function take and this one did not, as a message of another one.
     pub fn missing_hop(&self, operation: &Operation) -> Option<&Hop<'a>> {
-        let step = |hop: &Hop<'a>| (self.group(hop.from), self.group(hop.to), hop.kind);
+        let step = |hop: &Hop<'a>| (self.group(hop.to), hop.kind);
         let arrived = |one| self.inner_path(one).filter(|hop| !hop.arrived_ns.is_empty());
         let others = self
             .run

@@ -12,6 +12,7 @@ use std::path::Path;
 use wrack_history::check::{Assumption, Check};
 use wrack_history::codec::Event;
 use wrack_history::{Moment, Verdict};
+use wrack_plain_text::summary;
 
 use super::check::document::document;
 use super::check::{self, check_one};
@@ -91,9 +92,7 @@ impl Repeated<'_> {
                 Ok(Checked { check, .. }) if self.is_certain(&check) => {
                     return self.tell(Checked { check, cut: Some(GOES_ON) });
                 }
-                Ok(Checked { check, .. }) => check.run.anomalies().next().map(|anomaly| {
-                    format!("{}: {}", anomaly.code, anomaly.explanation.replace('\n', " "))
-                }),
+                Ok(Checked { check, .. }) => check.run.anomalies().next().map(summary::finding),
                 Err(failure) if failure.exit == Exit::Usage => return Err(failure),
                 Err(failure) => Some(failure.message).filter(|_| !input.lines().is_empty()),
             };

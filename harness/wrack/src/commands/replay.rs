@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use wrack_history::duration::seconds;
 use wrack_history::picture::Causes;
 use wrack_history::{Anomaly, Run, shell};
+use wrack_plain_text::{cause, summary};
 use wrack_runner::causes::causes;
 use wrack_runner::replay::{View, steps};
 use wrack_runner::{Case, TraceLevel, engines, swarm};
@@ -38,9 +39,11 @@ pub fn replay(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Failur
     let variant = rerun::variant(&scenario, wanted)?;
     let design = designs.of(&scenario);
     let drawn = swarm::draw(&scenario, design, seed);
-    let run = in_full(designs, &drawn, variant, seed);
+    let mut run = in_full(designs, &drawn, variant, seed);
+    let case = Case { scenario: &drawn, design, variant };
+    run.picture = case.picture(&run);
     match options.causes {
-        true => show_causes(&find_causes(Case { scenario: &drawn, design, variant }, &run)?)?,
+        true => show_causes(&find_causes(case, &run)?)?,
         false => show(&run, options, &[])?,
     }
     Ok(Exit::AsExpected)
@@ -61,11 +64,12 @@ fn replay_result(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Fai
     }
     let rerun = Rerun::of(result, &options.path, designs, options.force, options.on)?;
     let result = &rerun.result;
-    let run = in_full(&rerun.designs, &rerun.scenario, rerun.variant()?, result.seed);
+    let mut run = in_full(&rerun.designs, &rerun.scenario, rerun.variant()?, result.seed);
     let same = run.trace_hash == result.trace_hash;
+    let case =
+        Case { scenario: &rerun.scenario, design: rerun.design(), variant: rerun.variant()? };
+    run.picture = case.picture(&run);
     if options.causes && same {
-        let variant = rerun.variant()?;
-        let case = Case { scenario: &rerun.scenario, design: rerun.design(), variant };
         let causes = find_causes(case, &run)?;
         show_causes(&causes)?;
         let mut result = results::read(&options.path)?;
@@ -125,7 +129,10 @@ fn show(run: &Run, options: &cli::Replay, notes: &[String]) -> Result<(), Failur
             writeln!(to, "{line}")?;
         }
         for anomaly in run.anomalies() {
-            writeln!(to, "{}: {}", anomaly.code, anomaly.explanation)?;
+            writeln!(to, "{}", summary::finding(anomaly))?;
+        }
+        if let Some(cause) = cause::cause(run) {
+            writeln!(to, "cause: {cause}")?;
         }
         writeln!(to)?;
         lines.iter().try_for_each(|line| writeln!(to, "{line}"))

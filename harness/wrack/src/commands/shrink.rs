@@ -89,7 +89,12 @@ fn human(shrunk: &Shrunk, goal: &Goal, path: &Path) -> String {
         true => "nothing else can be removed",
         false => "the search reached its limit",
     };
-    let mut text = format!("{} in {}: {} runs, {end}\n", goal.code, goal.variant, shrunk.runs);
+    let mut text = format!(
+        "{} in {}: {} runs, {end}\n",
+        wrack_plain_text::text::code_and_name(&goal.code),
+        goal.variant,
+        shrunk.runs
+    );
     text += &line("operations", &before.operations, &after.operations);
     text += &line("faults", &before.faults, &after.faults);
     text += &line("clients", &before.clients, &after.clients);

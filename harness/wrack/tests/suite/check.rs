@@ -341,7 +341,7 @@ fn a_history_is_followed_to_its_first_anomaly() {
     assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
     let ran = follow(1, &register);
     assert_eq!(ran.code, 1, "{}{}", ran.out, ran.err);
-    let why = "INVALID, LIN: process 1 read 1 of k at";
+    let why = "INVALID: not linearizable: process 1 read 1 of k at";
     assert!(ran.out.contains(why), "{}", ran.out);
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("whole.jsonl");

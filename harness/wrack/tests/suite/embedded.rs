@@ -49,7 +49,7 @@ fn every_command_that_takes_scenarios_takes_names_in_an_empty_folder() {
 fn a_built_in_scenario_runs_as_its_file_does() {
     let folder = tempfile::tempdir().unwrap();
     let words = |scenario, out| ["run", scenario, "--variant", "stale_local_read", "--out", out];
-    check(folder.path(), &words(NAME, "wrack-out"), 0, "INVALID, as expected");
+    check(folder.path(), &words(NAME, "wrack-out"), 0, "INVALID: not linearizable");
     let of_file = folder.path().join("of-file");
     let ran = run(&words("scenarios/raft/leader-isolated.toml", of_file.to_str().unwrap()));
     assert_eq!(ran.code, 0, "{}", ran.err);
@@ -152,7 +152,7 @@ fn the_run_of_a_built_in_scenario_can_be_repeated_in_any_folder() {
     check(&["shrink", result, "--max-runs", "20"], 0, "wrote wrack-shrunk/leader-isolated-stale");
     check(&["report", result, "--out", "report.html"], 0, "wrote report.html");
     let again: Vec<&str> = printed.split(' ').skip(1).collect();
-    check(&again, 0, "INVALID, as expected");
+    check(&again, 0, "INVALID: not linearizable");
     check(&["diff", result, RESULT], 0, "the same run");
 }
 

@@ -30,7 +30,7 @@ fn isolated_leaders_give_the_expected_verdicts_and_reports_on_every_engine() {
         assert!(good.out.contains("3 of 3 faults had an effect"), "{engine}: {}", good.out);
         let broken = on(engine, path, &["--out", out, "--variant", "stale_local_read"]);
         assert_eq!(broken.code, 0, "{engine}: {}{}", broken.out, broken.err);
-        let expected = "INVALID, as expected (stale_local_read → LIN)";
+        let expected = "INVALID: not linearizable";
         assert!(broken.out.starts_with(expected), "{engine}: {}", broken.out);
         for variant in ["reference", "stale_local_read"] {
             let kept = folder.path().join("raft/leader-isolated").join(variant).join("0");

@@ -253,7 +253,7 @@ fn a_pipe_that_stays_open_is_followed_to_its_first_anomaly() {
     let stale = acts(&[(0, "write", 1), (0, "write", 2), (1, "read", 1)]);
     for text in [recorded(&stale), events(&stale)] {
         let ran = piped(&text, false, &REGISTER);
-        says(&ran, 1, "INVALID, LIN: process 1 read 1");
+        says(&ran, 1, "INVALID: not linearizable: process 1 read 1");
         says(&ran, 1, "later lines are not judged");
     }
 }
@@ -272,7 +272,11 @@ fn a_client_may_continue_after_a_timeout_in_the_own_format() {
     history[1].is_ok = false;
     says(&follow(&own(&history), &[]), 0, "a new process in the same session");
     history[2].value = 0;
-    says(&follow(&own(&history), &["--guarantee", "SEQ"]), 1, "INVALID, SEQ");
+    says(
+        &follow(&own(&history), &["--guarantee", "SEQ"]),
+        1,
+        "INVALID: not sequentially consistent",
+    );
 }
 
 #[test]

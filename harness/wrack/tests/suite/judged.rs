@@ -49,9 +49,9 @@ const REGISTER: [&str; 2] = ["--model", "register"];
 fn guarantees_with_a_time_bound_need_times() {
     let stale = [(0, "write", "1", "1"), (0, "write", "2", "2"), (1, "read", "nil", "1")];
     let words = ["--model", "register", "--guarantee", "DELTA:bound=10us"];
-    says(&check("a.edn", &edn(&stale, true), &words), 1, "INVALID, DELTA");
+    says(&check("a.edn", &edn(&stale, true), &words), 1, "INVALID: a read is too stale");
     says(&check("a.edn", &edn(&stale, false), &words), 2, "the history has no times");
-    says(&check("a.edn", &edn(&stale, false), &REGISTER), 1, "INVALID, LIN");
+    says(&check("a.edn", &edn(&stale, false), &REGISTER), 1, "INVALID: not linearizable");
 }
 
 #[test]
@@ -160,19 +160,19 @@ fn guarantees_that_are_checked_together_share_one_order_of_versions() {
 fn locks_can_expire_be_reentrant_and_have_tokens() {
     let twice = edn(&[(0, "acquire", "nil", "7"), (1, "acquire", "nil", "9")], true);
     says(&check("a.edn", &twice, &["--model", "lock:ttl=1ms"]), 0, "valid");
-    says(&check("a.edn", &twice, &["--model", "lock:ttl=1h"]), 1, "INVALID, LIN");
+    says(&check("a.edn", &twice, &["--model", "lock:ttl=1h"]), 1, "INVALID: not linearizable");
     says(
         &check("a.edn", &twice.replace('9', "6"), &["--model", "lock:ttl=1ms"]),
         1,
-        "INVALID, LIN",
+        "INVALID: not linearizable",
     );
     let untimed = edn(&[(0, "acquire", "nil", "nil"), (1, "acquire", "nil", "nil")], false);
     says(&check("a.edn", &untimed, &["--model", "lock:ttl=1ms"]), 2, "the history has no times");
     let again = edn(&[(0, "acquire", "nil", "nil"), (0, "acquire", "nil", "nil")], false);
     says(&check("a.edn", &again, &["--model", "lock:reentrant=2"]), 0, "valid");
-    says(&check("a.edn", &again, &["--model", "lock"]), 1, "INVALID, LIN");
+    says(&check("a.edn", &again, &["--model", "lock"]), 1, "INVALID: not linearizable");
     says(&check("a.edn", &again, &["--model", "semaphore:permits=2"]), 0, "valid");
-    says(&check("a.edn", &again, &["--model", "semaphore"]), 1, "INVALID, LIN");
+    says(&check("a.edn", &again, &["--model", "semaphore"]), 1, "INVALID: not linearizable");
     assert_eq!(check("a.edn", &again, &["--model", "lock:permits=2"]).code, 64);
 }
 
@@ -191,10 +191,18 @@ fn timestamps_must_increase_and_queues_can_be_unordered() {
         (1, "dequeue", "nil", "2"),
         (1, "dequeue", "nil", "1"),
     ];
-    says(&check("a.edn", &edn(&queue, true), &["--model", "queue"]), 1, "INVALID, LIN");
+    says(
+        &check("a.edn", &edn(&queue, true), &["--model", "queue"]),
+        1,
+        "INVALID: not linearizable",
+    );
     says(&check("a.edn", &edn(&queue, true), &["--model", "unordered-queue"]), 0, "valid");
     let twice = [&queue[..], &queue[3..]].concat();
-    says(&check("a.edn", &edn(&twice, true), &["--model", "unordered-queue"]), 1, "INVALID, LIN");
+    says(
+        &check("a.edn", &edn(&twice, true), &["--model", "unordered-queue"]),
+        1,
+        "INVALID: not linearizable",
+    );
 }
 
 #[test]
@@ -209,7 +217,7 @@ fn lost_writes_count_in_addition_to_levels_unless_they_are_ignored() {
     let level = ["--model", "list-append", "--consistency", "snapshot-isolation"];
     says(&check("a.edn", &edn(&read("[[:r 1 [1 2 3]]]"), true), &level), 0, "valid");
     let lost = edn(&read("[[:r 1 [1 3]]]"), true);
-    says(&check("a.edn", &lost, &level), 1, "INVALID, LOST: T1 appended 2 to 1");
+    says(&check("a.edn", &lost, &level), 1, "INVALID: a lost write: T1 appended 2 to 1");
     let ignored = [&level[..], &["--ignore", "LOST"]].concat();
     says(&check("a.edn", &lost, &ignored), 0, "ignored anomalies: LOST");
     let past = [

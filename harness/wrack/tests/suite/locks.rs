@@ -171,7 +171,11 @@ fn a_bank_may_read_bare_balances() {
         [["read", "nil", "[6 6]"], ["transfer", transfer, transfer], ["read", "nil", read]]
     };
     says(&bank(&moved("[0 1 2]", "[4 8]"), &["--initial", "[6 6]"]), 0, "counted from 0");
-    says(&bank(&moved("[0 1 2]", "[8 4]"), &["--initial", "[6 6]"]), 1, "INVALID, LIN");
+    says(
+        &bank(&moved("[0 1 2]", "[8 4]"), &["--initial", "[6 6]"]),
+        1,
+        "INVALID: not linearizable",
+    );
     says(&bank(&moved("[0 1 2]", "[4 6]"), &[]), 1, "a total of 10 instead of 12");
     says(&bank(&moved("[1 2 2]", "[4 8]"), &["--initial", "{1 6, 2 6}"]), 0, "counted from 1");
     says(&bank(&moved("[1 2 2]", "[4 8]"), &["--initial", "[6 6]"]), 65, "count from 0");

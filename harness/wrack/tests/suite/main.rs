@@ -1,5 +1,6 @@
 //! Tests of the whole program: the command line, results, determinism, the layers and the README.
 
+mod causes;
 mod check;
 mod cli;
 mod conformance;

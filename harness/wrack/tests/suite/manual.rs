@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use wrack_history::catalogue::{Catalogue, DesignInfo, ParameterInfo};
+use wrack_plain_text::text::name_of;
 use wrack_scenario::Scenario;
 
 use crate::program::root;
@@ -35,7 +36,7 @@ fn prose(doc: &str) -> String {
     doc.split("\n\n").map(paragraph).collect()
 }
 
-fn cell(text: &str) -> String {
+pub fn cell(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ").replace('|', "\\|")
 }
 
@@ -73,7 +74,7 @@ fn design(info: &DesignInfo, scenarios: &[Scenario]) -> String {
                 "{}: `wrack run {name} --variant {}` → {}",
                 cell(title),
                 run.variant,
-                run.expected()
+                name_of(run.expected())
             )
         });
         writeln!(
@@ -92,7 +93,7 @@ fn design(info: &DesignInfo, scenarios: &[Scenario]) -> String {
     }
 }
 
-fn scenarios(names: &Catalogue) -> Vec<Scenario> {
+pub fn scenarios(names: &Catalogue) -> Vec<Scenario> {
     let all = files(&root().join("scenarios"), "toml");
     let read = |path: &PathBuf| {
         let name = path.strip_prefix(root()).unwrap().to_str().unwrap();
@@ -109,7 +110,8 @@ fn the_galleries_are_those_of_the_catalogue() {
     let faults =
         names.faults.iter().map(|info| (info.name, with_parameters(info.doc, info.parameters)));
     let guarantees = names.guarantees.iter().map(|info| {
-        (info.code, format!("**{}**\n\n{}", info.name, with_parameters(info.doc, info.parameters)))
+        let (name, text) = (name_of(info.code), with_parameters(info.doc, info.parameters));
+        (info.code, format!("**{}**: `{name}`\n\n{text}", info.name))
     });
     for (file, page) in [
         ("designs.md", gallery("Designs", &designs.collect::<Vec<_>>())),
@@ -119,15 +121,20 @@ fn the_galleries_are_those_of_the_catalogue() {
             gallery("Definitions of the guarantees", &guarantees.collect::<Vec<_>>()),
         ),
     ] {
-        let path = root().join("docs").join(file);
-        if std::env::var_os("WRACK_BLESS").is_some() {
-            fs::write(&path, &page).unwrap();
-        }
-        assert!(
-            fs::read_to_string(path).unwrap() == page,
-            "{file} is old: write it with WRACK_BLESS=1"
-        );
+        is_current(file, &page);
     }
+}
+
+/// Compares a generated page with the manual, or writes it.
+pub fn is_current(file: &str, page: &str) {
+    let path = root().join("docs").join(file);
+    if std::env::var_os("WRACK_BLESS").is_some() {
+        fs::write(&path, page).unwrap();
+    }
+    assert!(
+        fs::read_to_string(path).unwrap() == page,
+        "{file} is old: write it with WRACK_BLESS=1"
+    );
 }
 
 /// The anchor of a heading, as GitHub makes it.

@@ -10,6 +10,7 @@ use wrack_history::codec::{CodecError, Completion, Event, Reader};
 use wrack_history::history::Counts;
 use wrack_history::text::Plain;
 use wrack_history::{Anomaly, Operation, Settings, SmolStr, Verdict};
+use wrack_plain_text::summary;
 use wrack_runner::Asked;
 
 use super::NO_END;
@@ -229,9 +230,7 @@ impl Stream {
             print(format!("{document:#}\n"))?;
         } else {
             let mut text = match anomaly {
-                Some(Anomaly { code, explanation, .. }) => {
-                    format!("{name}: INVALID, {code}: {explanation}\n")
-                }
+                Some(anomaly) => format!("{name}: INVALID: {}\n", summary::finding(anomaly)),
                 None => {
                     let why = cut.or(vacuous).or(doubts.first().map(|(_, doubt)| *doubt));
                     format!(

@@ -66,11 +66,11 @@ fn the_planted_bugs_of_the_shop_are_found() {
     if !lacks(&[Need::Namespaces]) {
         check_built_in(&[
             ("charges", "shop-charges", "changes were sent again with the same id"),
-            ("charges", "shop-double-charge", "INVALID, as expected (reference → SUM)"),
+            ("charges", "shop-double-charge", "INVALID: a wrong sum"),
             ("orders", "shop-orders", "OVER    valid"),
-            ("orders", "shop-oversell", "INVALID, as expected (reference → OVER)"),
+            ("orders", "shop-oversell", "INVALID: oversold"),
             ("transfers", "shop-transfers", "CONS    valid"),
-            ("transfers", "shop-overdraft", "INVALID, as expected (reference → CONS)"),
+            ("transfers", "shop-overdraft", "INVALID: totals do not add up"),
         ]);
     }
 }

@@ -1,0 +1,99 @@
+//! Rules for clients that waited in vain.
+
+use wrack_history::Operation;
+use wrack_history::duration::SECOND;
+use wrack_history::fact::is_exclusive;
+use wrack_plain_text::operation::{request, result};
+use wrack_plain_text::text::{self, moment};
+
+use super::{Told, told};
+use crate::why::scene::Scene;
+
+/// Whether clients waited in vain.
+fn is_outage(scene: &Scene<'_>) -> bool {
+    wrack_checkers::profile(&scene.anomaly.code).is_liveness
+}
+
+/// Clients waited while no node had the exclusive role that one had before, or while it moved again and again.
+pub fn no_leader(scene: &Scene<'_>) -> Option<Told> {
+    let (record, from_ns) =
+        (scene.record, scene.named.first().filter(|_| is_outage(scene))?.invoke.ns);
+    let (last, role, _) = record.takeovers(0..=scene.at_ns).next_back()?;
+    let (count, role) = (record.takeovers(from_ns..=scene.at_ns).count(), text::label(role));
+    if count >= 3 {
+        let (from, until) = (moment(from_ns), moment(scene.at_ns));
+        return told(
+            [last.node],
+            [Some(format!(
+                "A node became {role} {count} times between {from} and {until}, so none could finish its work"
+            ))],
+        );
+    }
+    let leads = |node| record.role(node, scene.at_ns).is_some_and(|(role, ..)| is_exclusive(role));
+    (count == 0 && !record.takeovers(0..=scene.at_ns).any(|(one, ..)| leads(one.node)))
+        .then_some(())?;
+    told(
+        [last.node],
+        [Some(format!(
+            "No node was {role} while clients waited. The last one had been {}, from {} on",
+            scene.name(last.node),
+            moment(last.ns)
+        ))],
+    )
+}
+
+/// Clients waited or were refused: it follows one such operation as far as it got.
+pub fn overload(scene: &Scene<'_>) -> Option<Told> {
+    let record = scene.record;
+    is_outage(scene).then_some(())?;
+    let failed = |one: &&Operation| {
+        !one.is_ok() && one.invoke.ns <= scene.at_ns && record.path(one).next().is_some()
+    };
+    let all = &record.run.history.operations;
+    let one = scene.named.iter().copied().find(failed).or_else(|| all.iter().rfind(failed))?;
+    let last = record
+        .path(one)
+        .filter(|hop| record.is_server(hop.to))
+        .max_by_key(|hop| (record.is_server(hop.from), std::cmp::Reverse(hop.sent_ns)))?;
+    let alike = record
+        .path(one)
+        .filter(|hop| (hop.from, hop.to, hop.kind) == (last.from, last.to, last.kind));
+    let times = match alike.clone().count() {
+        1 => String::new(),
+        count => format!(" {count} times"),
+    };
+    let (from, to) = (scene.name(last.from), scene.name(last.to));
+    let sent =
+        format!("{from} sent {} to {to}{times} from {} on", request(one), moment(last.sent_ns));
+    let fate = match (alike.flat_map(|hop| hop.arrived_ns.first()).min(), record.origin(one)) {
+        (None, _) => "It never arrived".into(),
+        (Some(_), Some(answer)) if answer.node == last.to && answer.sent_ns == answer.asked_ns => {
+            format!("{to} answered at once: {}", result(one))
+        }
+        (Some(ns), _) => match record.noted(one).find(|fact| fact.node == last.to) {
+            Some(done) => format!(
+                "{to} executed it {} later, but its client had no answer in time",
+                text::short_duration(done.ns.saturating_sub(*ns))
+            ),
+            None => format!("It arrived, and ended as {}", result(one)),
+        },
+    };
+    let load = |to_ns: u64| record.heard(last.to, to_ns.saturating_sub(SECOND)..=to_ns).count();
+    let (now, before) = (
+        load(last.sent_ns),
+        record.run.faults.iter().filter_map(|fault| fault.injected_ns).min().map(load),
+    );
+    let load = before.filter(|before| !times.is_empty() && *before > 0 && now >= 2 * before).map(
+        |before| {
+            format!(
+                "{to} then received {now} messages a second, and {before} before the first fault"
+            )
+        },
+    );
+    let stopped =
+        record.trace.failpoints.iter().rfind(|(ns, ..)| scene.needs_faults && *ns <= scene.at_ns);
+    let stopped = stopped.and_then(|(ns, node, _)| {
+        Some(format!("Earlier, {} {}", scene.name(*node), scene.stop(*node, *ns, *ns)?.1))
+    });
+    told([last.to], [Some(sent), Some(fate), load, stopped])
+}
