@@ -53,7 +53,7 @@ mod tests {
         let limit = fault("bandwidth").at(100).lasts(600).with("rate", Setting::Integer(20));
         let limited = run(&[limit.with("queue", Setting::Integer(1))]);
         let from_n1 = |result: &crate::testbed::Outcome, from_ms, to_ms| {
-            result.received_by(1, from_ms, to_ms).iter().filter(|one| one.from == 0).count()
+            result.received_by(1, from_ms, to_ms).iter().filter(|one| one.from.0 == 0).count()
         };
         assert!((5..=10).contains(&from_n1(&limited, 200, 700)));
         assert!(from_n1(&limited, 0, 1_000) < from_n1(&run(&[]), 0, 1_000));

@@ -12,7 +12,7 @@ mod scene;
 use std::collections::BTreeSet;
 
 use wrack_history::picture::Cause;
-use wrack_history::{Anomaly, NodeIndex, Run, SmolStr};
+use wrack_history::{Anomaly, NodeIndex, Run, SmolStr, TraceKind};
 use wrack_plain_text::{human, text};
 
 use crate::case::Case;
@@ -52,7 +52,8 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Vec<Cause> {
             Some((_, cause)) => cause.anomalies.push(place),
             None => {
                 let faults = faults(&record, anomaly, &told.nodes, |kind| kinds.contains(kind));
-                let sentences = told.sentences.into_iter().chain([blame(run, &faults)]);
+                let hit = failpoint(&record, anomaly, &faults, &told.sentences);
+                let sentences = told.sentences.into_iter().chain(hit).chain([blame(run, &faults)]);
                 let text = sentences.map(|words| words + ".").collect::<Vec<_>>().join(" ");
                 causes
                     .push(((&anomaly.code, rule), Cause { anomalies: vec![place], text, faults }));
@@ -88,6 +89,27 @@ fn faults(
         .collect();
     nearest.reverse();
     nearest
+}
+
+/// The last stop at a failpoint, if the anomaly needs one that its rule has not told.
+fn failpoint(
+    record: &Record<'_>,
+    anomaly: &Anomaly,
+    faults: &[u32],
+    told: &[String],
+) -> Option<String> {
+    faults.iter().find(|number| record.run.faults[**number as usize - 1].kind == "failpoint")?;
+    let (ns, node, name) =
+        record.trace.failpoints.iter().rfind(|(ns, ..)| *ns <= record.time_of(anomaly))?;
+    let verb = if record.first(TraceKind::Crash, *node, *ns..=*ns).is_some() {
+        "crashed"
+    } else {
+        "been paused"
+    };
+    let is_told = told.iter().any(|sentence| sentence.contains(name.as_str()));
+    (!is_told).then(|| {
+        format!("Before that, {} had {}", record.name(*node), record.stopped(verb, *node, *ns))
+    })
 }
 
 /// The last sentence of a cause.

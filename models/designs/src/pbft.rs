@@ -15,7 +15,7 @@
 //! checkpoints. Signatures are assumed: a liar contradicts itself or is silent, but forges no certificate.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -237,13 +237,16 @@ const PATIENCE_NS: u64 = 400 * MILLISECOND;
 /// The number of batches that a replica that is behind gets at a time.
 const CATCH_UP: usize = 100;
 
+/// The first word of each replica in one phase.
+type Words = BTreeMap<NodeId, Word>;
+
 struct Replica<'a> {
     node: &'a Node,
     rules: Rules,
     all: Vec<NodeId>,
     promises: Durable<'a, Promises>,
-    /// The first word of each replica, by slot, view and phase.
-    heard: RefCell<BTreeMap<(usize, usize, u8), BTreeMap<NodeId, Word>>>,
+    /// By slot, view and phase.
+    heard: RefCell<BTreeMap<(usize, usize, u8), Words>>,
     pending: RefCell<Vec<Arc<Request>>>,
     /// Since when it has waited in this view, and whether that is too long.
     since_ns: Cell<u64>,
@@ -257,7 +260,7 @@ impl Replica<'_> {
     }
 
     /// The words of a phase in the current view.
-    fn words(&self, phase: u8) -> BTreeMap<NodeId, Word> {
+    fn words(&self, phase: u8) -> Words {
         let Promises { log, view, .. } = &*self.promises.get();
         let view = if phase == DECIDED { 0 } else { *view };
         self.heard.borrow().get(&(log.len(), view, phase)).cloned().unwrap_or_default()
@@ -278,7 +281,7 @@ impl Replica<'_> {
     /// The latest view of this slot that at least this number of replicas have reached.
     fn view_of(&self, replicas: usize) -> usize {
         let (slot, heard) = (self.promises.get().log.len(), self.heard.borrow());
-        let mut seen = std::collections::BTreeSet::<NodeId>::new();
+        let mut seen = BTreeSet::<NodeId>::new();
         let mut views = heard.range((slot, 0, 0)..(slot + 1, 0, 0)).rev();
         let reached = views.find(|(_, words)| {
             seen.extend(words.keys());

@@ -26,12 +26,14 @@ fn operations(counts: &Counts) -> String {
     )
 }
 
-/// The judgement to show first: that of the expected anomaly, else the first one that examined reads, else
+/// The judgement to show first: that of the first or the expected anomaly, else the first one that examined reads, else
 /// the first one that examined anything.
 fn leading(run: &Run) -> Option<&Judgement> {
     let looked = || run.judgements.iter().filter(|j| !j.examined.is_empty());
     looked()
-        .find(|judgement| judgement.code == run.expected)
+        .find(|judgement| {
+            judgement.code == first_anomaly(run).map_or(run.expected.as_str(), |one| &one.code)
+        })
         .or_else(|| looked().find(|judgement| judgement.examined.contains_key("reads")))
         .or_else(|| looked().next())
 }

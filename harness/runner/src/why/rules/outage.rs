@@ -90,10 +90,5 @@ pub fn overload(scene: &Scene<'_>) -> Option<Told> {
             )
         },
     );
-    let stopped =
-        record.trace.failpoints.iter().rfind(|(ns, ..)| scene.needs_faults && *ns <= scene.at_ns);
-    let stopped = stopped.and_then(|(ns, node, _)| {
-        Some(format!("Earlier, {} {}", scene.name(*node), scene.stop(*node, *ns, *ns)?.1))
-    });
-    told([last.to], [Some(sent), Some(fate), load, stopped])
+    told([last.to], [Some(sent), Some(fate), load])
 }
