@@ -383,7 +383,7 @@ fn every_fault_and_promise_and_objective_is_in_both_reports() {
     for report in [&plain, &text] {
         assert!(report.contains("no effect"));
         for judgement in &run.judgements {
-            assert!(report.contains(judgement.code.as_str()));
+            assert!(report.contains(&wrack_plain_text::text::name_of(&judgement.code)));
         }
         for slo in &run.slos {
             assert!(report.contains(&slo.objective) && report.contains(&slo.observed));
@@ -611,7 +611,7 @@ fn headlines_agree_with_tables() {
     run.nodes[12] = "final-reader".into();
     let page = html(&run);
     assert!(page.contains("<dt>Anomalies</dt><dd><b>11 or more</b>"));
-    assert!(page.contains("3 guarantees were violated: LIN (linearizability), RAFT"));
+    assert!(page.contains("3 guarantees were violated: linearizable (LIN), raft-safety"));
     assert!(page.contains("3 of 4 guarantees violated") && page.contains("1 of 4 held"));
     assert!(page.contains("5 nodes, 7 clients, 1 final reader"));
     assert!(page.contains("clients: 7 of 7"));
@@ -655,18 +655,18 @@ fn the_first_line_is_the_verdict() {
     let first = |run: &Run| human(run, &Links::default()).lines().next().unwrap().to_owned();
     assert_eq!(
         first(&sample::valid(3_012)),
-        "valid: 1 seed, 3,012 operations (2,844 ok, 117 fail, 51 info); LIN examined 1,506 reads \
+        "valid: 1 seed, 3,012 operations (2,844 ok, 117 fail, 51 info); linearizable examined 1,506 reads \
          on 5 keys; 3 of 3 faults had an effect"
     );
     let invalid = sample::invalid(500);
     let start = "INVALID: not linearizable: process 3 read 4 at 12.031 s, but ";
     assert!(first(&invalid).starts_with(start), "{}", first(&invalid));
     let foreign = Run { as_expected: false, foreign: vec!["RAFT".into()], ..invalid };
-    let start = "INVALID, not as expected (stale_local_read → LIN, RAFT): n1 and n3 both acted";
+    let start = "INVALID: Raft is unsafe: n1 and n3 both acted";
     assert!(first(&foreign).starts_with(start), "{}", first(&foreign));
     let text = human(&foreign, &Links::default());
-    let follows = "\n  unexpected anomalies of stale_local_read: RAFT\n  if they follow from LIN, add to \
-                   [variants.stale_local_read]:\n    follows = [{ code = \"RAFT\", because = \"…\" }]\n";
+    let follows = "\n  unexpected anomalies of stale_local_read: raft-safety\n  if they follow from linearizable, add to \
+                   [variants.stale_local_read]:\n    follows = [{ code = \"raft-safety\", because = \"…\" }]\n";
     assert!(text.contains(follows), "{text}");
     let start = "unknown: fault F3 (clock_step) touched nothing";
     assert!(first(&sample::unknown(500)).starts_with(start));
@@ -678,7 +678,7 @@ fn a_valid_run_without_the_expected_anomaly_is_explained() {
         Run { variant: "stale_local_read".into(), expected: "LIN".into(), ..sample::valid(500) };
     assert!(
         html(&run)
-            .contains("is expected to show LIN (linearizability), but this seed did not show it")
+            .contains("is expected to show linearizable (LIN), but this seed did not show it")
     );
     assert!(
         human(&run, &Links::default())

@@ -42,7 +42,7 @@ mod tests {
     #[test]
     fn a_restored_disk_lacks_what_was_written_after_the_backup() {
         let at_the_end = |backup_ms: Option<u64>, kind| {
-            let backup = backup_ms.map(|ms| fault("backup").at(ms).on("n2"));
+            let backup = backup_ms.map(|ms| fault("backup").id(2).at(ms).on("n2"));
             let faults = [fault(kind).at(400).lasts(100).on("n2")].into_iter().chain(backup);
             run(&faults.collect::<Vec<_>>()).engine_disk_durable(1)
         };

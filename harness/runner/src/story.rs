@@ -137,7 +137,7 @@ mod tests {
             Anomaly { code: "DUP".into(), explanation: "twice".into(), ..Anomaly::default() };
         let expected = "0.000 s  client-1 (process 0): charge 1 under k0: ok at 0.016 s.\n\
                         3.001 s  client-1 (process 0): charge 1 under k0 reaches payments again.\n\
-                        DUP: twice";
+                        a duplicate effect: twice";
         assert_eq!(tell(&run, &anomaly), expected);
     }
 }

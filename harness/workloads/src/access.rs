@@ -8,7 +8,9 @@ use wrack_sim::client::Argument;
 use crate::{Entry, Question};
 
 /// The workload `access`.
-pub const ENTRY: Entry = Entry::new(
+pub const ENTRY: Entry = Entry { last_read: |_| ("contains", Value::Integer(1)), ..PLAIN };
+
+const PLAIN: Entry = Entry::new(
     &WorkloadInfo {
         name: "access",
         doc: "Each key is a resource with a set of principals that may use it. `add` grants access to a \

@@ -49,7 +49,9 @@ design! {
         guarantees: &["ASSERT", "DUP", "LIN", "LIVE", "LOST", "PHANTOM"],
         tolerates: crash_recovery!(
             "backup", "bit-rot", "disk-loss", "restore",
-            "not bit-rot.target!=the primary", "not disk-loss.target!=the primary", "not restore.target!=the primary",
+            "not bit-rot.target!=the primary and bit-rot.target!=pod-1",
+            "not disk-loss.target!=the primary and disk-loss.target!=pod-1",
+            "not restore.target!=the primary and restore.target!=pod-1",
         ),
         roles: &["primary"],
         sources: &[

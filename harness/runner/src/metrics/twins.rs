@@ -2,6 +2,7 @@
 //!
 //! The twins follow the definitions in the catalogue, and share no code with metrics or checkers.
 
+mod reported;
 mod runs;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -102,6 +103,12 @@ impl Twin<'_> {
                 per_hundred(self.run.writes, ok().filter(|one| changes(one)).count())
             }
             "write-success" => self.write_success(),
+            "audit-completeness" => self.audit_completeness(),
+            "cold-starts" | "failed-migrations" | "region-conflicts" => self.incidents(metric),
+            "lost-writes" => self.is_decided("LOST").then(|| self.lost_writes() as u64),
+            "orphans" => self.orphans(),
+            "propagation" => self.propagation(),
+            "unauthorised-access" => self.unauthorised(),
             other => panic!("the metric {other} has no twin"),
         }
     }
@@ -168,18 +175,21 @@ impl Twin<'_> {
         })
     }
 
-    fn write_success(&self) -> Option<u64> {
-        let all = self.run.history.operations.iter();
-        let writes = Vec::from_iter(all.filter(|one| changes(one) && !is_refused(one)));
-        let ok = writes.iter().filter(|one| one.is_ok()).count();
+    fn lost_writes(&self) -> usize {
         // Each increment adds 1.
         let lacking = self.final_reads().map(|read| {
             let added =
                 self.of_key(&read.key).filter(|one| one.function == "increment" && one.is_ok());
             added.count().saturating_sub(read.result.as_integer().unwrap_or(0) as usize)
         });
-        let lost = self.lost(self.is_causal()).len() + lacking.sum::<usize>();
-        share(ok - if self.promises("LOST") { lost } else { 0 }, writes.len())
+        self.lost(self.is_causal()).len() + lacking.sum::<usize>()
+    }
+
+    fn write_success(&self) -> Option<u64> {
+        let all = self.run.history.operations.iter();
+        let writes = Vec::from_iter(all.filter(|one| changes(one) && !is_refused(one)));
+        let ok = writes.iter().filter(|one| one.is_ok()).count();
+        share(ok - if self.promises("LOST") { self.lost_writes() } else { 0 }, writes.len())
     }
 
     fn siblings(&self) -> Option<u64> {

@@ -8,6 +8,7 @@ use wrack_history::{
     Anomaly, Fact, FactRecord, NodeIndex, Operation, Run, SmolStr, Trace, TraceEvent, TraceKind,
 };
 use wrack_plain_text::text;
+use wrack_sim::Recording;
 
 /// The number of operations from which the usual way of a function is learned.
 const SAMPLES: usize = 200;
@@ -16,6 +17,8 @@ pub(super) struct Record<'a> {
     pub run: &'a Run,
     pub facts: &'a [FactRecord],
     pub trace: &'a Trace,
+    /// How often the design reached each of its situations.
+    pub times_reached: &'a BTreeMap<SmolStr, u64>,
     /// When each message was sent, by its number.
     sent_ns: BTreeMap<u64, u64>,
     /// The messages that carry operations, by their numbers.
@@ -45,9 +48,10 @@ pub(super) struct Answer {
 }
 
 impl<'a> Record<'a> {
-    pub fn new(run: &'a Run, facts: &'a [FactRecord], trace: &'a Trace) -> Self {
+    pub fn new(run: &'a Run, recording: &'a Recording) -> Self {
+        let Recording { facts, trace, sometimes: times_reached, .. } = recording;
         let (sent_ns, hops, paths, noted) = Default::default();
-        let mut this = Self { run, facts, trace, sent_ns, hops, paths, noted };
+        let mut this = Self { run, facts, trace, times_reached, sent_ns, hops, paths, noted };
         for event @ &TraceEvent { ns, detail, kind, node, peer } in &trace.events {
             if kind == TraceKind::Send {
                 this.sent_ns.insert(detail, ns);

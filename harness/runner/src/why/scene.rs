@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use wrack_history::duration::SECOND;
+use wrack_history::fact::is_exclusive;
 use wrack_history::value::short;
 use wrack_history::{Anomaly, Fact, NodeIndex, Operation, TraceKind};
 use wrack_plain_text::operation::{request, result};
@@ -90,6 +91,11 @@ impl Scene<'_> {
             (None, _) => String::new(),
         };
         let (name, what, at) = (self.name(answer.node), request(operation), moment(answer.sent_ns));
+        let role = self.record.role(answer.node, answer.sent_ns).map(|(role, ..)| role);
+        let role =
+            role.filter(|role| !is_exclusive(role) && *role != self.record.group(answer.node));
+        let name =
+            role.map_or_else(|| name.clone(), |role| format!("{name} ({})", text::label(role)));
         let words =
             match (operation.is_ok(), only_reads(operation) || operation.result == false.into()) {
                 (true, false) => format!("{name} acknowledged {what} at {at}{how}"),

@@ -223,7 +223,7 @@ mod tests {
         );
         slo(
             "metric = \"duplicate-effects\"\nfunction = «\"read\"»\nat_most = \"1%\"",
-            "`function` is only valid for `latency`",
+            "`function` is only valid for `latency` and `staleness`",
         );
         check(
             "«[[slo]]»\nmetric = \"reconciliation\"\nat_least = \"95%\"",

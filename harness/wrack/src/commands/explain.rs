@@ -31,7 +31,13 @@ pub fn explain(designs: &Catalogue, name: &str) -> Result<Exit, Failure> {
             None if source::exists(Path::new(name)) => scenarios(&catalogue, name)?,
             None => match wrack_checkers::level_named(name) {
                 Some(level) => return explain(designs, level.map_err(Failure::usage)?),
-                None => symptoms::page(name).ok_or_else(|| unknown(&catalogue, name))?,
+                None => {
+                    // A misspelt name is no symptom.
+                    let is_words = !name.contains(['_', '-', '/']) || name.contains(' ');
+                    symptoms::page(name)
+                        .filter(|_| is_words)
+                        .ok_or_else(|| unknown(&catalogue, name))?
+                }
             },
         };
     print(page).map(|()| Exit::AsExpected)

@@ -104,7 +104,9 @@ pub fn references(designs: &Catalogue, options: &cli::References) -> Result<Exit
         .map(|design| format!("search/{design}").into())
         .collect();
     scenarios.retain(|scenario| scenario.swarm.is_some());
-    scenarios.extend(files::scenarios(&searches, &catalogue)?);
+    if !searches.is_empty() {
+        scenarios.extend(files::scenarios(&searches, &catalogue)?);
+    }
     let human = options.format == Format::Human;
     if human {
         let names: Vec<_> = SETTINGS.iter().map(|(name, _)| (*name).to_owned()).collect();

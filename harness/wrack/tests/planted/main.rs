@@ -104,10 +104,10 @@ fn gate(scenario: &str) -> (Option<i32>, String, String) {
 fn the_gate_fails_on_a_broken_reference_and_names_it() {
     let (code, text, junit) = gate("scenarios/raft/leader-isolated.toml");
     assert_eq!(code, Some(1), "{text}");
-    let expected = "FAILURE: raft/leader-isolated reference: new LIN (linearizability)";
+    let expected = "FAILURE: raft/leader-isolated reference: new linearizable (LIN)";
     assert!(text.contains(expected), "{text}");
     assert!(text.contains("at scenarios/raft/leader-isolated.toml:"), "{text}");
-    assert!(junit.contains("<failure") && junit.contains("new LIN"), "{junit}");
+    assert!(junit.contains("<failure") && junit.contains("new linearizable"), "{junit}");
 }
 
 fn the_gate_fails_on_a_design_that_is_not_deterministic() {

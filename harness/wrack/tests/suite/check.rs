@@ -62,7 +62,7 @@ fn every_guarantee_treats_the_empty_text_like_a_missing_key() {
 fn a_contradiction_is_explained_step_by_step() {
     let ran = check("etcd-stale.log", &["--model", "cas-register", "--explain"]);
     for line in [
-        "counterexample: LIN",
+        "counterexample: linearizable",
         "(1) process 2 invoked write 179 and received ok",
         "the legal order (1) (2) leaves the value 196",
         "this operation cannot come next: (3) process 5 read 179",

@@ -30,10 +30,10 @@ fn every_command_that_takes_scenarios_takes_names_in_an_empty_folder() {
     let check = |words: &[&str], code, contains: &str| check(folder.path(), words, code, contains);
     check(&["run", NAME], 0, "using the built-in raft/leader-isolated");
     check(&["replay", NAME], 0, "raft/leader-isolated, variant reference, seed 0: valid");
-    check(&["explain", NAME], 0, "stale_local_read → LIN");
+    check(&["explain", NAME], 0, "stale_local_read → linearizable");
     check(&["verify-determinism", NAME], 0, "same: raft/leader-isolated stale_local_read");
     check(&["matrix", NAME, "--seeds", "0..1", "--engine", "sim"], 0, "raft/leader-isolated");
-    check(&["sweep", "retries", "--seeds", "0..8"], 0, "using the 2 built-in scenarios of retries");
+    check(&["sweep", "retries", "--seeds", "0..8"], 0, "using the 3 built-in scenarios of retries");
     check(&["gate", "retries", "--seeds", "0..1"], 0, "pass: ");
     let strict = ["gate", "retries", "--seeds", "0..1", "--policy", "gate"];
     check(&strict, 2, "1 seeds ran: at least 20 are needed");
@@ -96,7 +96,7 @@ fn a_file_takes_precedence_over_a_built_in_scenario() {
     // A folder without scenarios does not hide the built-in family of the same name.
     std::fs::create_dir(path.join("retries")).unwrap();
     std::fs::write(path.join("retries/Cargo.toml"), "[package]").unwrap();
-    check(path, &["run", "retries"], 0, "using the 2 built-in scenarios of retries");
+    check(path, &["run", "retries"], 0, "using the 3 built-in scenarios of retries");
     check(path, &["run", "./retries"], 65, "retries/Cargo.toml");
     std::fs::write(path.join("gate"), "twice = 0").unwrap();
     check(path, &["gate", "retries", "--policy", "gate"], 65, "gate:1:9");

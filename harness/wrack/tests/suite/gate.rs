@@ -99,12 +99,12 @@ fn an_anomaly_is_new_then_ongoing_and_passes_only_while_the_policy_allows_it() {
     let gated = Gated::bad();
     let new = gated.gate(&WRITE);
     check(&new, 1, "FAILURE: ");
-    check(&new, 1, "new LUPD (no lost updates)");
+    check(&new, 1, "new no-lost-updates (LUPD)");
     check(&new, 1, "--variant blind_rmw --seed 0");
     let junit = gated.read("out/junit.xml");
     let report = junit_parser::from_reader(junit.as_bytes()).unwrap();
     assert_eq!((report.tests, report.failures, report.errors), (2, 1, 0));
-    check(&gated.gate(&BASELINE), 1, "ongoing LUPD");
+    check(&gated.gate(&BASELINE), 1, "ongoing no-lost-updates");
     let name = gated.folder.path().file_name().unwrap().to_str().unwrap().to_owned();
     let allow = |finding: &str| {
         format!(
@@ -126,7 +126,7 @@ fn an_anomaly_that_no_longer_occurs_is_resolved_or_rare() {
     gated.gate(&WRITE);
     gated.replace("\"findings\": {}", "\"findings\": { \"LIN\": 2 }");
     check(&gated.gate(&BASELINE), 0, "note: ");
-    check(&gated.gate(&BASELINE), 0, "resolved LIN");
+    check(&gated.gate(&BASELINE), 0, "resolved linearizable");
     gated.replace("\"LIN\": 2", "\"LIN\": 1");
     check(&gated.gate(&BASELINE), 2, "rare LIN");
 }
@@ -217,7 +217,7 @@ fn an_exhausted_error_budget_fails_and_shows_which_alerts_fire() {
     let spent = gated.gate(&[]);
     check(&spent, 1, "slo error-budget");
     let out = gated.path("run");
-    let output = run(&["run", text(&gated.scenario), "--out", text(&out)]);
+    let output = run(&["run", text(&gated.scenario), "--out", text(&out), "-v"]);
     check(&output, 1, "MISSED  error-budget at most 100% spent");
     check(&output, 1, "page    1h/5m at 14.4: ");
     let json = run(&["run", text(&gated.scenario), "--out", text(&out), "--format", "json"]);

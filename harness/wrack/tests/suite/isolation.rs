@@ -119,7 +119,7 @@ fn a_lost_update_is_explained_step_by_step() {
         assert!(ran.out.contains(line), "{line}: {}", ran.out);
     }
     let skew = check("rw-write-skew-t0.jsonl", &["--model", "rw-register", "--explain"]);
-    for line in ["write-skew: T", " rw ", "before T", "counterexample: RR"] {
+    for line in ["write-skew: T", " rw ", "before T", "counterexample: repeatable-read"] {
         assert!(skew.out.contains(line), "{line}: {}", skew.out);
     }
 }

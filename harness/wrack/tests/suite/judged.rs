@@ -131,7 +131,7 @@ fn an_anomaly_names_the_fault_during_which_it_occurred() {
 #[test]
 fn the_default_guarantee_follows_from_the_model() {
     let sends = edn(&[(3, "send", "[[:send 7 1]]", "[[:send 7 [537 1]]]")], true);
-    says(&check("a.edn", &sends, &["--model", "log"]), 0, "LOG examined 1 append");
+    says(&check("a.edn", &sends, &["--model", "log"]), 0, "append-only-log examined 1 append");
     let again = [
         (3, "send", "[[:send 7 1]]", "[[:send 7 [5 1]]]"),
         (4, "send", "[[:send 7 2]]", "[[:send 7 [5 2]]]"),

@@ -50,20 +50,20 @@ fn right_nodes_are_valid_in_all_workloads() {
 #[test]
 fn wrong_answers_are_found() {
     check("-w echo --node-count 1 -- echoes-another-text", 1, "has the text of its request");
-    check("-w unique-ids --node-count 2 -- counts-alone", 1, "→ UNIQ)");
-    check("-w g-counter --node-count 1 -- sums loses-an-add", 1, "→ SUM)");
-    check("-w lin-kv --node-count 1 -- swaps-anyway", 1, "→ LIN");
+    check("-w unique-ids --node-count 2 -- counts-alone", 1, "invalid  unique-identifiers");
+    check("-w g-counter --node-count 1 -- sums loses-an-add", 1, "invalid  counter-bounds");
+    check("-w lin-kv --node-count 1 -- swaps-anyway", 1, "INVALID: not linearizable");
 }
 
 /// The final state of every node counts, not that of some of them.
 #[test]
 fn a_node_that_forgets_everything_now_and_then_is_found() {
-    check("-w broadcast --node-count 3 -- forgets", 1, "→ CONV, LOST");
+    check("-w broadcast --node-count 3 -- forgets", 1, "invalid  no-lost-writes");
 }
 
 #[test]
 fn there_is_no_such_key_is_an_answer() {
-    check("-w lin-kv --node-count 1 -- forgets-keys", 1, "→ LIN): ");
+    check("-w lin-kv --node-count 1 -- forgets-keys", 1, "INVALID: not linearizable");
 }
 
 #[test]
@@ -162,9 +162,17 @@ fn a_slow_machine_does_not_change_the_verdict() {
 fn a_partition_is_never_survived_by_luck() {
     for seed in 0..3 {
         let faults = "--nemesis partition --nemesis-interval 1";
-        check(&format!("-w broadcast --node-count 4 {faults} --seed {seed}"), 1, "→ CONV, LOST");
+        check(
+            &format!("-w broadcast --node-count 4 {faults} --seed {seed}"),
+            1,
+            "invalid  no-lost-writes",
+        );
     }
-    check("-w lin-kv --node-count 1 --nemesis crash --nemesis-interval 1", 1, "→ LIN");
+    check(
+        "-w lin-kv --node-count 1 --nemesis crash --nemesis-interval 1",
+        1,
+        "INVALID: not linearizable",
+    );
 }
 
 #[test]

@@ -85,7 +85,10 @@ fn nodes_send_each_other_any_body_from_the_start() {
 
 #[test]
 fn a_node_that_takes_0_for_nothing_is_found() {
-    run("broadcast", "--node-count 1", "drops-zero").ends(1, "LOST").again(as_before).passes();
+    run("broadcast", "--node-count 1", "drops-zero")
+        .ends(1, "invalid  no-lost-writes")
+        .again(as_before)
+        .passes();
 }
 
 #[test]
@@ -93,7 +96,7 @@ fn messages_overtake_each_other_if_their_latencies_differ() {
     let flags = "--node-count 2 --latency 300";
     run("broadcast", flags, "trusts-the-order").passes();
     let uniform = format!("{flags} --latency-dist uniform");
-    run("broadcast", &uniform, "trusts-the-order").ends(1, "CONV, LOST");
+    run("broadcast", &uniform, "trusts-the-order").ends(1, "invalid  no-lost-writes");
 }
 
 #[test]
@@ -130,14 +133,17 @@ fn services_are_as_far_away_as_nodes() {
     let flags = "--node-count 2 --rate 5 --latency 100";
     // Some of these clients lose each race for more than five seconds.
     run("g-counter", "--node-count 1 --concurrency 12 --rate 100 --latency 200", "").passes();
-    run("g-counter", flags, "overwrites").ends(1, "SUM").again(as_before).passes();
+    run("g-counter", flags, "overwrites")
+        .ends(1, "invalid  counter-bounds")
+        .again(as_before)
+        .passes();
 }
 
 #[test]
 fn only_a_write_brings_a_reader_of_seq_kv_up_to_date() {
     let flags = "--node-count 3 --rate 10 --test-count";
     run("g-counter", &format!("{flags} 2"), "seq-kv writes-first").passes();
-    run("g-counter", &format!("{flags} 10"), "seq-kv").ends(1, "SUM");
+    run("g-counter", &format!("{flags} 10"), "seq-kv").ends(1, "counter-bounds");
 }
 
 #[test]
@@ -184,7 +190,8 @@ fn each_flag_has_an_effect_or_is_named() {
     assert!(named.eq(unused.map(|flag| flag.split(' ').next().unwrap())), "{}", ids.ran.err);
     let flags = "--node-count 3 --rate 0 --topology tree --log-net-send";
     run("broadcast", flags, "").ends(2, r#""topology":{"n0":["n1","n2"],"n1":["n0"],"n2":["n0"]}"#);
-    let short = run("broadcast", "--node-count 2 --nemesis partition", "").ends(1, "LOST");
+    let short = run("broadcast", "--node-count 2 --nemesis partition", "")
+        .ends(1, "invalid  no-lost-writes");
     short.ends(1, "faults last for its second half");
 }
 

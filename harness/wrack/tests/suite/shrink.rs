@@ -184,7 +184,7 @@ fn replay_shows_the_stored_history_of_an_older_revision() {
         format!("revision 0 of the engine wrote the result, and this is revision {now}");
     for line in [
         revisions.as_str(),
-        "LIN: process ",
+        "not linearizable: process ",
         "partition begins: n5 and client-5",
         ": read under k0",
     ] {
@@ -317,11 +317,9 @@ fn a_replay_shows_the_steps_around_the_anomaly_and_is_reproducible() {
     let result = result.to_str().unwrap();
     let first = run(&["replay", result]);
     assert_eq!(first.code, 0, "{}{}", first.out, first.err);
-    assert!(
-        first
-            .out
-            .starts_with("raft/leader-isolated, variant stale_local_read, seed 0: invalid\nLIN: ")
-    );
+    assert!(first.out.starts_with(
+        "raft/leader-isolated, variant stale_local_read, seed 0: invalid\nnot linearizable: "
+    ));
     assert!(
         first.out.contains("partition begins: n5 and client-5 from the others"),
         "{}",

@@ -173,7 +173,7 @@ fn a_failure_of_a_swarm_is_reduced_to_a_scenario_without_a_swarm() {
     assert!(!std::fs::read_to_string(story).unwrap().contains("[swarm]"));
     let again = run(&["run", story, "--variant", "blind_rmw", "--out", out]);
     assert_eq!(again.code, 0, "{}", again.out);
-    assert!(again.out.contains("blind_rmw → LUPD"), "{}", again.out);
+    assert!(again.out.contains("blind_rmw breaks no-lost-updates"), "{}", again.out);
 }
 
 #[test]

@@ -130,7 +130,11 @@ fn check_result(folder: &Path) {
     let replay = || run(program(folder, false), &["replay", "wrack-out/cut-off/reference/0"]);
     let same = replay();
     assert_eq!(same.code, 0, "{}\n{}", same.out, same.err);
-    assert!(same.out.contains("its stored history was judged again\nLIN: "), "{}", same.out);
+    assert!(
+        same.out.contains("its stored history was judged again\nnot linearizable: "),
+        "{}",
+        same.out
+    );
     let stored = fs::read_to_string(result.join("result.json")).unwrap();
     let (wrong, right) =
         ("\"verdict\": \"valid\",\n  \"doubts\"", "\"verdict\": \"invalid\",\n  \"doubts\"");

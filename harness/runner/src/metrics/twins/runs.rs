@@ -77,6 +77,32 @@ const RUNS: &[[&str; 4]] = &[
         "kind = 'clock-step'\ntarget = { count = 1 }\noffset = '20s'\nat = '100ms'\nfor = '2s'\n[network]\npeer_latency = '600ms'",
     ],
     ["name = 'snapshot-store'", "reference", "name = 'transactions-lists'", CUT],
+    [
+        "name = 'operator'\n[[guarantee]]\ncode = 'ORPH'\nwithin = '100ms'",
+        "two_operators",
+        "name = 'cart'",
+        CUT,
+    ],
+    [
+        "name = 'audit'",
+        "early_rotation",
+        REGISTER,
+        "kind = 'retention-cut'\nat = '700ms'\nfor = '1s'",
+    ],
+    [
+        "name = 'access'\n[[guarantee]]\ncode = 'AUTHZ'\nbound = '100ms'",
+        "no_revocation",
+        "name = 'access'\nkeys = 1",
+        CUT,
+    ],
+    ["name = 'serverless'", "reference", "name = 'counter'", CUT],
+    ["name = 'regions'", "two_homes", "name = 'counter'", CUT],
+    [
+        "name = 'schema-migration'\napps = 1\nbake = '100ms'",
+        "reference",
+        REGISTER,
+        "kind = 'deploy'\ntarget = 'app-1'\nat = '500ms'\n[[fault]]\nkind = 'migration-failure'\nshare = '100%'\nat = '500ms'",
+    ],
 ];
 
 /// A run of two and a half seconds, and all of its facts.

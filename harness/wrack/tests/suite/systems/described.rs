@@ -62,7 +62,7 @@ impl Case<'_> {
         );
         fs::write(folder.path().join("case.toml"), text).unwrap();
         fs::write(folder.path().join("service.py"), include_str!("service.py")).unwrap();
-        let words = [&["run", "./case.toml"], *options].concat();
+        let words = [&["run", "./case.toml", "-v"], *options].concat();
         let ran = decided(|| {
             let mut program = program(folder.path(), false);
             program.env("WORD", "CANARY-word");
@@ -161,11 +161,11 @@ fn invariants_hold_in_each_sample_or_after_the_clients() {
     let (all, sum) =
         ("request = 'GET /all/k0', value = 'items'", "request = 'GET /sum/k0', value = 'value'");
     let cases = [
-        (format!("{sum}, at_least = 0"), 0, "ASSERT  valid"),
-        (format!("{sum}, at_least = 1, within = '1s'"), 0, "ASSERT  valid"),
-        (format!("{sum}, equals = {{ {sum} }}"), 0, "ASSERT  valid"),
+        (format!("{sum}, at_least = 0"), 0, "valid    assertions"),
+        (format!("{sum}, at_least = 1, within = '1s'"), 0, "valid    assertions"),
+        (format!("{sum}, equals = {{ {sum} }}"), 0, "valid    assertions"),
         (all.to_owned(), 1, r#"{"value":"#),
-        (format!("{sum}, is = 0, within = '1s'"), 1, "ASSERT  invalid"),
+        (format!("{sum}, is = 0, within = '1s'"), 1, "invalid  assertions"),
         ("command = 'sh -c \"echo order 7; exit 1\"'".to_owned(), 1, "order 7"),
     ];
     together(&cases, |(invariant, code, text)| {
@@ -183,7 +183,7 @@ fn an_upgrade_runs_the_other_command_and_is_rolled_back() {
     let more = "[[fault]]\nkind = 'upgrade'\ntarget = 'n1'\nat = '100ms'\nfor = '1s'";
     let done = Case { system, more, ..Case::default() }.run();
     // The service keeps its data in memory.
-    done.expect(1, &["upgrade", "LIN     invalid"]);
+    done.expect(1, &["upgrade", "invalid  linearizable"]);
     let log = done.log();
     let mut modes: Vec<&str> =
         log.split(' ').filter(|word| ["correct", "next"].contains(word)).collect();

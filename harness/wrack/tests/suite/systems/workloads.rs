@@ -1,5 +1,7 @@
 //! Each workload against a correct and a broken system, with the guarantees that Wrack chooses for it.
 
+use wrack_plain_text::text::name_of;
+
 use super::described::{CHANGE, Case, decided, together};
 use super::needs::{Need, lacks};
 use super::{program, run};
@@ -31,7 +33,7 @@ fn each_workload_tells_a_correct_service_from_one_that_forgets_changes() {
         };
         let case = |mode| Case { mode, workload, client, more, ..Case::default() };
         case("correct").run().expect(0, &["valid: 1 seed"]);
-        case("broken").run().expect(1, &[&format!("  {code:<8}invalid")]);
+        case("broken").run().expect(1, &[&format!("  invalid  {}", name_of(code))]);
     });
 }
 
@@ -46,7 +48,7 @@ fn the_bound_of_a_stale_replica_is_judged() {
         let more = &format!("[[guarantee]]\ncode = '{code}'\n{bound}");
         let verdict = if *exit == 0 { "valid" } else { "invalid" };
         let ran = Case { mode: "stale", more, ..Case::default() }.run();
-        ran.expect(*exit, &[&format!("  {code:<8}{verdict}")]);
+        ran.expect(*exit, &[&format!("  {verdict:<9}{}", name_of(code))]);
     });
 }
 
@@ -55,7 +57,7 @@ fn check_built_in(cases: &[(&str, &str, &str)]) {
     together(cases, |(scenario, system, expected)| {
         let folder = tempfile::tempdir().unwrap();
         let scenario = format!("systems/{scenario}");
-        let words = ["run", &scenario, "--system", system, "--out", "two words"];
+        let words = ["run", &scenario, "--system", system, "--out", "two words", "-v"];
         let ran = decided(|| run(program(folder.path(), true), &words));
         assert!(ran.code == 0 && ran.out.contains(expected), "{system}\n{}\n{}", ran.out, ran.err);
     });
@@ -67,9 +69,9 @@ fn the_planted_bugs_of_the_shop_are_found() {
         check_built_in(&[
             ("charges", "shop-charges", "changes were sent again with the same id"),
             ("charges", "shop-double-charge", "INVALID: a wrong sum"),
-            ("orders", "shop-orders", "OVER    valid"),
+            ("orders", "shop-orders", "valid    no-oversell"),
             ("orders", "shop-oversell", "INVALID: oversold"),
-            ("transfers", "shop-transfers", "CONS    valid"),
+            ("transfers", "shop-transfers", "valid    conservation"),
             ("transfers", "shop-overdraft", "INVALID: totals do not add up"),
         ]);
     }
@@ -80,9 +82,9 @@ fn databases_keep_their_isolation_level_and_no_higher_one() {
     let broken = "\n  serializable                       broken";
     if !lacks(&[Need::Namespaces, Need::PostgreSql, Need::MariaDb]) {
         check_built_in(&[
-            ("lists", "postgresql-serializable", "SER     valid"),
+            ("lists", "postgresql-serializable", "valid    serializable"),
             ("lists", "postgresql-read-committed", broken),
-            ("lists", "mariadb-serializable", "SER     valid"),
+            ("lists", "mariadb-serializable", "valid    serializable"),
             ("lists", "mariadb-read-committed", broken),
         ]);
     }
@@ -91,6 +93,6 @@ fn databases_keep_their_isolation_level_and_no_higher_one() {
 #[test]
 fn redis_streams_deliver_each_message() {
     if !lacks(&[Need::Namespaces, Need::Redis]) {
-        check_built_in(&[("queue", "redis-streams", "QUEUE   valid")]);
+        check_built_in(&[("queue", "redis-streams", "valid    queue-delivery")]);
     }
 }
