@@ -40,7 +40,8 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Vec<Cause> {
     if format!("{:016x}", recording.trace_hash) != run.trace_hash {
         return Vec::new();
     }
-    let (record, mut needed) = (Record::new(run, &recording), Needed::new(case, run.seed));
+    let (record, mut needed) =
+        (Record::new(run, &recording.facts, &recording.trace), Needed::new(case, run.seed));
     let mut causes: Vec<(_, Cause)> = Vec::new();
     for (place, anomaly) in (0..).zip(run.anomalies()) {
         let all = faults(&record, anomaly, &anomaly.nodes, |_| true);

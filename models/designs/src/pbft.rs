@@ -110,7 +110,7 @@ struct Batch {
     digest: u64,
     /// The place among the replicas of the one that made it, which is the first primary of the next slot.
     author: usize,
-    requests: Vec<Arc<Request>>,
+    requests: Arc<[Arc<Request>]>,
 }
 
 /// A certificate that a quorum prepared a batch in a view.
@@ -148,7 +148,7 @@ impl Word {
     fn contradiction(mut self) -> Self {
         if let Self::PrePrepare(batch, _) | Self::Prepare(batch) | Self::Commit(batch) = &mut self {
             batch.digest ^= 1;
-            batch.requests.reverse();
+            batch.requests = batch.requests.iter().rev().cloned().collect();
         }
         self
     }
@@ -304,7 +304,7 @@ impl Replica<'_> {
         let own = || {
             let author = self.all.iter().position(|id| *id == self.node.id())?;
             let requests =
-                Some(self.pending.borrow().clone()).filter(|requests| !requests.is_empty())?;
+                Arc::from(Some(&self.pending.borrow()[..]).filter(|all| !all.is_empty())?);
             Some(Batch { digest: self.node.random(|stream| stream.word()), author, requests })
         };
         Some(Word::PrePrepare(latest.clone().map(|(_, batch)| batch).or_else(own)?, latest))

@@ -8,7 +8,6 @@ use wrack_history::{
     Anomaly, Fact, FactRecord, NodeIndex, Operation, Run, SmolStr, Trace, TraceEvent, TraceKind,
 };
 use wrack_plain_text::text;
-use wrack_sim::Recording;
 
 /// The number of operations from which the usual way of a function is learned.
 const SAMPLES: usize = 200;
@@ -17,8 +16,6 @@ pub(super) struct Record<'a> {
     pub run: &'a Run,
     pub facts: &'a [FactRecord],
     pub trace: &'a Trace,
-    /// How often the design reached each of its situations.
-    pub times_reached: &'a BTreeMap<SmolStr, u64>,
     /// When each message was sent, by its number.
     sent_ns: BTreeMap<u64, u64>,
     /// The messages that carry operations, by their numbers.
@@ -48,10 +45,9 @@ pub(super) struct Answer {
 }
 
 impl<'a> Record<'a> {
-    pub fn new(run: &'a Run, recording: &'a Recording) -> Self {
-        let Recording { facts, trace, sometimes: times_reached, .. } = recording;
+    pub fn new(run: &'a Run, facts: &'a [FactRecord], trace: &'a Trace) -> Self {
         let (sent_ns, hops, paths, noted) = Default::default();
-        let mut this = Self { run, facts, trace, times_reached, sent_ns, hops, paths, noted };
+        let mut this = Self { run, facts, trace, sent_ns, hops, paths, noted };
         for event @ &TraceEvent { ns, detail, kind, node, peer } in &trace.events {
             if kind == TraceKind::Send {
                 this.sent_ns.insert(detail, ns);
@@ -216,13 +212,20 @@ impl<'a> Record<'a> {
             let calls = self
                 .inner_path(operation)
                 .filter(|hop| hop.from == outer.node && during.contains(&hop.sent_ns));
-            let times: Vec<u64> = calls.map(|hop| hop.sent_ns).collect();
-            // A node that writes to several at once decides itself.
-            times.is_sorted_by(|one, next| one < next).then_some(())?;
+            let calls: Vec<_> = calls.collect();
+            // A node that calls several at once, or several kinds of nodes, decides itself.
+            calls
+                .is_sorted_by(|one, next| {
+                    one.sent_ns < next.sent_ns && self.group(one.to) == self.group(next.to)
+                })
+                .then_some(())?;
             let inner = self.answer_to(operation, outer.node, during.clone())?;
-            (inner.node != outer.caller && self.group(inner.node) != self.group(outer.node)
-                || times.len() == 1)
-                .then_some(inner)
+            let is_at_once = self
+                .heard(outer.node, outer.sent_ns..=outer.sent_ns)
+                .any(|one| one.peer == inner.node);
+            let is_peer =
+                inner.node == outer.caller || self.group(inner.node) == self.group(outer.node);
+            (is_at_once && (!is_peer || calls.len() == 1)).then_some(inner)
         };
         std::iter::successors(self.answer(operation), passed_on).take(8).last()
     }

@@ -45,7 +45,7 @@ impl Scene<'_> {
 
     /// The changes that were acknowledged, the latest first: the one that others should have seen.
     pub fn acknowledged(&self) -> impl Iterator<Item = &Operation> {
-        self.changes.iter().rev().copied().filter(|one| one.is_ok())
+        self.changes.iter().rev().copied().filter(|one| one.is_ok() && one.result != false.into())
     }
 
     /// `n1 crashed at 1.000 s`, for the first crash or pause of a node in this time.
@@ -117,7 +117,7 @@ impl Scene<'_> {
     pub fn interrupted(&self, operation: &Operation) -> Option<String> {
         let mut hops = self.record.path(operation).filter(|hop| self.record.is_server(hop.to));
         hops.find_map(|hop| {
-            let ns = *hop.arrived_ns.first()?;
+            let ns = *hop.arrived_ns.first().filter(|ns| **ns <= operation.complete.ns)?;
             let (_, stop) = self.stop(hop.to, ns, self.soon_after(ns))?;
             Some(format!(
                 "{} had {} since {}, and {stop}",

@@ -1,7 +1,7 @@
 //! Rules for answers from a node that was not up to date.
 
 use wrack_history::fact::is_exclusive;
-use wrack_history::{Fact, NodeIndex, Operation, SmolStr};
+use wrack_history::{NodeIndex, Operation};
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{self, moment};
 
@@ -79,28 +79,8 @@ pub fn outdated_answer(scene: &Scene<'_>) -> Option<Told> {
     });
     told(
         [source, reader.node, writer.node],
-        [
-            Some(written),
-            knows,
-            rare_situation(scene, writer.sent_ns, reader.sent_ns),
-            restart,
-            takeover,
-            Some(answered),
-        ],
+        [Some(written), knows, restart, takeover, Some(answered)],
     )
-}
-
-/// A situation that the design reached in this time, and at no other time of the run.
-fn rare_situation(scene: &Scene<'_>, from_ns: u64, to_ns: u64) -> Option<String> {
-    let situations = scene.record.facts.iter().filter_map(|one| match &one.fact {
-        Fact::Sometimes { name } => Some((one, name)),
-        _ => None,
-    });
-    let is_once = |name: &SmolStr| scene.record.times_reached.get(name) == Some(&1);
-    let (one, name) = situations
-        .rev()
-        .find(|(one, name)| (from_ns..=to_ns).contains(&one.ns) && is_once(name))?;
-    Some(format!("At {}, {} reported: {name}", moment(one.ns), scene.name(one.node)))
 }
 
 /// What a node had of a change when it served a read.

@@ -181,7 +181,9 @@ pub fn not_passed_on(scene: &Scene<'_>) -> Option<Told> {
                 .any(|node| record.group(node) == record.group(next.to))
         };
         let has_effect = record.noted(one).any(|noted| matches!(noted.fact, Fact::Effect { .. }));
-        reader.map_or(!has_effect, is_asked).then_some(())?;
+        // Between nodes of one kind, a step may be only a detour of the request.
+        (record.group(next.from) != record.group(next.to) && reader.map_or(!has_effect, is_asked))
+            .then_some(())?;
         let holder = record
             .path(one)
             .map(|hop| hop.to)

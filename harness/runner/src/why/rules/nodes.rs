@@ -136,11 +136,12 @@ pub fn of_nodes(scene: &Scene<'_>) -> Option<Told> {
             }
             () => (0, String::new()),
         };
+        let when = if one.ns == at_ns { "It happened when" } else { "Just before," };
         Some((
             rank,
             one.ns,
             format!(
-                "It happened when {} received {kind} from {}{how}",
+                "{when} {} received {kind} from {}{how}",
                 scene.name(one.node),
                 scene.name(one.peer)
             ),
