@@ -235,6 +235,8 @@ impl Controller<'_> {
             ["object", "finalizer", "status"].map(|part| row(part, &identity));
         let Row { value, version } = self.cache.row(&object);
         if value.is_nil() {
+            // It may have been removed while it waited for a worker, before it had a finalizer.
+            self.has("finalizer", &identity).then_some(())?;
             return self.finalize(&identity).await;
         }
         let while_it_exists = Transaction::default().when(object, version);
