@@ -383,7 +383,8 @@ fn every_fault_and_promise_and_objective_is_in_both_reports() {
     for report in [&plain, &text] {
         assert!(report.contains("no effect"));
         for judgement in &run.judgements {
-            assert!(report.contains(&wrack_plain_text::text::name_of(&judgement.code)));
+            let name = wrack_plain_text::text::name_of(&judgement.code);
+            assert!(plain.contains(judgement.code.as_str()) && text.contains(&name));
         }
         for slo in &run.slos {
             assert!(report.contains(&slo.objective) && report.contains(&slo.observed));
@@ -680,10 +681,9 @@ fn a_valid_run_without_the_expected_anomaly_is_explained() {
         html(&run)
             .contains("is expected to show linearizable (LIN), but this seed did not show it")
     );
-    assert!(
-        human(&run, &Links::default())
-            .contains("LIN is expected of stale_local_read, but this seed did not show it")
-    );
+    assert!(human(&run, &Links::default()).contains(
+        "stale_local_read is expected to break linearizable, but this seed did not show it"
+    ));
 }
 
 #[test]

@@ -45,7 +45,7 @@ fn changes(operation: &Operation) -> bool {
             .unwrap()
             .iter()
             .any(|one| one.as_list().unwrap()[0] != "r".into()),
-        function => !["read", "poll"].contains(&function),
+        function => !["contains", "poll", "read"].contains(&function),
     }
 }
 
@@ -276,12 +276,17 @@ impl Twin<'_> {
         let mut terms = Vec::new();
         for node in 0..self.run.nodes.len() as NodeIndex {
             let own = self.facts.iter().filter(|one| one.node == node && one.ns <= end_ns);
-            let mut beliefs = Vec::from_iter(own.filter_map(|one| match &one.fact {
-                Fact::Role { role, epoch } => {
-                    Some((one.ns, ["leader", "owner"].contains(&role.as_str()).then_some(*epoch)))
+            let mut beliefs = Vec::from_iter(own.filter_map(|one| {
+                match &one.fact {
+                    Fact::Role { role, epoch } => Some((
+                        one.ns,
+                        ["holder", "leader", "operator", "owner"]
+                            .contains(&role.as_str())
+                            .then_some(*epoch),
+                    )),
+                    Fact::Crashed | Fact::Booted { .. } => Some((one.ns, None)),
+                    _ => None,
                 }
-                Fact::Crashed | Fact::Booted { .. } => Some((one.ns, None)),
-                _ => None,
             }));
             beliefs.dedup_by_key(|(_, epoch)| *epoch);
             beliefs.push((end_ns, None));

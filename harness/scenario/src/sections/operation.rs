@@ -175,7 +175,7 @@ impl Takes {
     fn of(function: &str, of_accounts: bool) -> Self {
         match function {
             "read" if of_accounts => Self::Accounts,
-            "read" => Self::Nothing,
+            "read" | "read-bounded" | "read-cached" => Self::Nothing,
             "poll" | "generate" => Self::NumberOrNothing,
             "echo" => Self::NumberOrText,
             "transfer" => Self::Transfer,

@@ -128,7 +128,7 @@ fn an_anomaly_that_no_longer_occurs_is_resolved_or_rare() {
     check(&gated.gate(&BASELINE), 0, "note: ");
     check(&gated.gate(&BASELINE), 0, "resolved linearizable");
     gated.replace("\"LIN\": 2", "\"LIN\": 1");
-    check(&gated.gate(&BASELINE), 2, "rare LIN");
+    check(&gated.gate(&BASELINE), 2, "rare linearizable");
 }
 
 #[test]

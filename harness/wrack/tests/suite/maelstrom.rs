@@ -50,15 +50,19 @@ fn right_nodes_are_valid_in_all_workloads() {
 #[test]
 fn wrong_answers_are_found() {
     check("-w echo --node-count 1 -- echoes-another-text", 1, "has the text of its request");
-    check("-w unique-ids --node-count 2 -- counts-alone", 1, "invalid  unique-identifiers");
-    check("-w g-counter --node-count 1 -- sums loses-an-add", 1, "invalid  counter-bounds");
+    check(
+        "-w unique-ids --node-count 2 -- counts-alone",
+        1,
+        "INVALID: an identifier is not unique",
+    );
+    check("-w g-counter --node-count 1 -- sums loses-an-add", 1, "INVALID: a wrong sum");
     check("-w lin-kv --node-count 1 -- swaps-anyway", 1, "INVALID: not linearizable");
 }
 
 /// The final state of every node counts, not that of some of them.
 #[test]
 fn a_node_that_forgets_everything_now_and_then_is_found() {
-    check("-w broadcast --node-count 3 -- forgets", 1, "invalid  no-lost-writes");
+    check("-w broadcast --node-count 3 -- forgets", 1, "INVALID: replicas do not converge");
 }
 
 #[test]
@@ -165,7 +169,7 @@ fn a_partition_is_never_survived_by_luck() {
         check(
             &format!("-w broadcast --node-count 4 {faults} --seed {seed}"),
             1,
-            "invalid  no-lost-writes",
+            "INVALID: replicas do not converge",
         );
     }
     check(

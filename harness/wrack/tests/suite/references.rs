@@ -73,6 +73,11 @@ fn references_hold_with_other_clients_and_networks() {
         let is_left_out = |cell: &&Value| cell["made_for_it"] == false;
         assert_eq!((cells.len(), cells.iter().filter(is_left_out).count()), (10, left_out));
     }
-    let without = run(&["references", "raft/leader-isolated"]);
-    assert!(without.err.contains("none of these scenarios has a [swarm]"), "{}", without.err);
+    let without = run(&["references", "sessions/server-lost", "--seeds", "0..1"]);
+    assert!(
+        without.code == 0 && without.out.contains("search/sessions"),
+        "{}{}",
+        without.out,
+        without.err
+    );
 }

@@ -115,7 +115,7 @@ fn run_service(path: &Path, is_mended: bool) -> Ran {
         fs::write(path.join("shop.toml"), description.replace("[system]", file)).unwrap();
     }
     fs::write(path.join("cut-off.toml"), scenario).unwrap();
-    run(program(path, is_mended), &["run", "./cut-off.toml", "--system", "shop.toml"])
+    run(program(path, is_mended), &["run", "./cut-off.toml", "--system", "shop.toml", "-v"])
 }
 
 /// Checks the logs in the report of the broken service, and that `replay` judges its stored history again.

@@ -100,7 +100,7 @@ const RUNS: &[[&str; 4]] = &[
     [
         "name = 'schema-migration'\napps = 1\nbake = '100ms'",
         "reference",
-        REGISTER,
+        "name = 'register'\nkeys = 50",
         "kind = 'deploy'\ntarget = 'app-1'\nat = '500ms'\n[[fault]]\nkind = 'migration-failure'\nshare = '100%'\nat = '500ms'",
     ],
 ];
@@ -133,6 +133,10 @@ fn every_metric_agrees_with_its_twin() {
     for (run, facts) in RUNS.iter().map(|parts| run(parts, &catalogue)) {
         let counted = Counted::new(&run, &facts);
         for (info, quantile) in ALL.iter().flat_map(|info| [(info, 500_000), (info, 950_000)]) {
+            // The log of an operator also has its own changes, which are no effects, so the twin cannot count them.
+            if run.design == "operator" && info.name == "replica-lag-positions" {
+                continue;
+            }
             let objective = Objective {
                 metric: info.name.into(),
                 function: None,
