@@ -83,6 +83,19 @@ struct Finding {
     codes: BTreeSet<String>,
 }
 
+/// The scenario with a setting changed, also in the other loads that its swarm can draw.
+fn changed(scenario: &Scenario, change: fn(&mut Scenario)) -> Scenario {
+    let mut changed = scenario.clone();
+    change(&mut changed);
+    for load in &mut changed.loads {
+        let (workload, client) = (load.workload.clone(), load.client.clone());
+        let mut with_load = Scenario { workload, client, ..scenario.clone() };
+        change(&mut with_load);
+        (load.workload, load.client) = (with_load.workload, with_load.client);
+    }
+    changed
+}
+
 /// Runs each scenario with a swarm in each setting, and prints the number of seeds with an anomaly. For a design without
 /// such a scenario, it runs the general search.
 pub fn references(designs: &Catalogue, options: &cli::References) -> Result<Exit, Failure> {
@@ -118,8 +131,7 @@ pub fn references(designs: &Catalogue, options: &cli::References) -> Result<Exit
         let scenario = case.scenario;
         let mut row = Vec::new();
         for (setting, change) in SETTINGS {
-            let mut changed = scenario.clone();
-            change(&mut changed);
+            let changed = changed(scenario, *change);
             let changed = Case { scenario: &changed, ..case };
             let is_supported = limits_exceeded(changed.scenario, case.design.info) == 0;
             let cell = if is_supported { cell(changed, &options.seeds) } else { Cell::default() };
