@@ -18,8 +18,8 @@ target=$(mkdir -p "${CARGO_TARGET_DIR:-target}" && cd "${CARGO_TARGET_DIR:-targe
 # The folder for the logs of the steps, the reports of the gate (JUnit, SARIF, Markdown) and screenshots of reports.
 artifacts=${ARTIFACTS:-$target/artifacts}
 logs=$artifacts/steps
-# shellcheck source=ci/steps.sh
-source ci/steps.sh
+# shellcheck source=tools/steps.sh
+source tools/steps.sh
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 wrack=$target/debug/wrack
@@ -32,7 +32,7 @@ export CARGO_TERM_COLOR=never
 [ "$(getconf _NPROCESSORS_ONLN)" -gt 1 ] || export RUST_TEST_THREADS=2
 
 # All packages are always selected, because other features would rebuild the dependencies.
-build=(--config 'build.rustc-workspace-wrapper="ci/rustc.sh"' --workspace --locked)
+build=(--config 'build.rustc-workspace-wrapper="tools/rustc.sh"' --workspace --locked)
 cargo_test() {
     cargo test "${build[@]}" --no-fail-fast "$@"
 }
@@ -74,7 +74,7 @@ installs_from_git() {
 on_madsim() {
     cargo mad test --locked -p wrack-engines -p wrack --lib --test raft -- --skip on_turmoil
     cargo mad test --locked -p wrack-engines -p wrack --test suite engines::
-    ENGINES=madsim SEEDS=1 WRACK=target/madsim/debug/wrack bash ci/engines.sh
+    ENGINES=madsim SEEDS=1 WRACK=target/madsim/debug/wrack bash tools/engines.sh
 }
 
 all_cases() {
@@ -87,9 +87,9 @@ python=$(python3 -c 'import sys; print(sys.executable)') || { echo "install the 
 [ "$python" = "$(command -v python3)" ] || PATH=$(dirname "$python"):$PATH
 
 step "formatting" cargo fmt --all --check
-step "lints of Python" bash ci/lint-scripts.sh python
-step "lints of shell scripts" bash ci/lint-scripts.sh shell
-step "tests of this script" python3 -B -m unittest discover -s ci/tests
+step "lints of Python" bash tools/lint-scripts.sh python
+step "lints of shell scripts" bash tools/lint-scripts.sh shell
+step "tests of this script" python3 -B -m unittest discover -s tools/tests
 step "build of program and tests, with lints" cargo build "${build[@]}" --all-targets --keep-going
 if failed; then finish; fi
 
@@ -100,8 +100,8 @@ step "gate: all variants over $seeds seeds, one of them twice" gate
 step "scoreboard: broken variants over 20 seeds" scoreboard_is_current
 step "reference designs with other clients and networks, seed $first" \
     "$wrack" references --seeds "$first..$((first + 1))" --out "$artifacts/references"
-step "etcd and an HTTP service on isolated hosts, as an ordinary user" bash ci/systems.sh "$wrack"
-step "reports in a browser" bash ci/browser.sh "$wrack" "$scratch" "$artifacts/report"
+step "etcd and an HTTP service on isolated hosts, as an ordinary user" bash tools/systems.sh "$wrack"
+step "reports in a browser" bash tools/browser.sh "$wrack" "$scratch" "$artifacts/report"
 $all || finish
 
 step "documentation without warnings" env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --lib
@@ -109,15 +109,15 @@ step "unit tests with all cases and debug assertions, seed $first" all_cases
 step "build of the program for packages" build_release
 failed || wrack=$(cat "$scratch/program")
 step "tests of the command line with that program" with_release cargo_test --test suite
-step "the same verdicts on simulator and turmoil" with_release bash ci/engines.sh
+step "the same verdicts on simulator and turmoil" with_release bash tools/engines.sh
 step "reference designs with 50 random seeds" \
     "$wrack" references --seeds "$((first + 1))..$((first + 51))" --out "$artifacts/references"
 step "packages, installed in an empty folder" packages
-step "templates for CI systems" bash ci/templates.sh "$wrack" "$scratch/templates"
-step "each feature of the library alone" bash ci/features.sh
+step "templates for CI systems" bash tools/templates.sh "$wrack" "$scratch/templates"
+step "each feature of the library alone" bash tools/features.sh
 step "installation from a Git repository" installs_from_git
 step "quick benchmarks" cargo_test --bench engine --bench runs -- "gossip/5 nodes|leader isolated"
 step "madsim: engines, command line, and 13 scenarios with one seed" on_madsim
-step "import of exported metrics into Prometheus" bash ci/exports.sh "$wrack" "$scratch"
-step "sweeps with GNU parallel and Slurm, with a killed shard" bash ci/shards.sh "$wrack" "$scratch/shards"
+step "import of exported metrics into Prometheus" bash tools/exports.sh "$wrack" "$scratch"
+step "sweeps with GNU parallel and Slurm, with a killed shard" bash tools/shards.sh "$wrack" "$scratch/shards"
 finish

@@ -1,4 +1,4 @@
-//! A test that cannot run on this machine says so, in a line that `ci/summary.py` counts.
+//! A test that cannot run on this machine says so, in a line that `tools/summary.py` counts.
 //!
 //! Rust's test harness cannot skip a test that has started, and hides what a passing test prints. So the line goes
 //! straight to the standard error of the process. Call these functions once, on the thread of the test, and return.

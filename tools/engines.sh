@@ -8,7 +8,7 @@
 # For madsim, WRACK must be built by `cargo mad build`. These commands write the table, which takes long:
 #
 #   cargo mad build --release --locked
-#   WRACK=target/madsim/release/wrack bash ci/engines.sh bless
+#   WRACK=target/madsim/release/wrack bash tools/engines.sh bless
 set -euo pipefail
 cd "$(dirname "$0")/.."
 if [ "${1:-}" = bless ]; then
@@ -74,7 +74,7 @@ awk -F ' *[|] *' '
     }
     END { for (row in rows) { print row " was not run"; wrong = 1 } exit wrong }
 ' "$page" "$table" || {
-    echo "the table in $page does not match; if the change is intended, write it again with the commands at the top of ci/engines.sh"
+    echo "the table in $page does not match; if the change is intended, write it again with the commands at the top of tools/engines.sh"
     exit 1
 }
 exit "$status"

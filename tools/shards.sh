@@ -3,9 +3,9 @@
 # is killed and run again. The merged result must have the same bytes as a sweep without shards. Exits 77 if
 # the schedulers are missing and cannot be installed.
 #
-# usage: ci/shards.sh WRACK FOLDER
+# usage: tools/shards.sh WRACK FOLDER
 set -euo pipefail
-here=$(dirname "$(readlink -f "$0")")
+here=$(dirname "$(readlink -f "$0")")/../ci
 REAL=$(readlink -f "$1")
 mkdir -p "$2"
 folder=$(readlink -f "$2")

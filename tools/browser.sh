@@ -2,7 +2,7 @@
 # Tests reports in a real Chromium; see browser.py. Screenshots and printed pages are written to ARTIFACTS.
 # Exits 77 if the browser, Python or npm is missing, or if axe-core cannot be fetched.
 #
-# usage: ci/browser.sh WRACK FOLDER [ARTIFACTS]
+# usage: tools/browser.sh WRACK FOLDER [ARTIFACTS]
 set -euo pipefail
 wrack=$1
 folder=$2/browser
@@ -31,5 +31,5 @@ done
 cp "$folder/day/brief.html" "$folder/gameday-brief.html"
 cp "$folder/day/report.html" "$folder/gameday-report.html"
 cp "$folder/day/postmortem.html" "$folder/gameday-postmortem.html"
-python3 ci/browser.py "$browser" "$folder/axe/package/axe.min.js" "$artifacts" \
+python3 tools/browser.py "$browser" "$folder/axe/package/axe.min.js" "$artifacts" \
     "$folder"/{stale-local-read,sweep,gameday-brief,gameday-report,gameday-postmortem}.html

@@ -1,6 +1,6 @@
 """Checks all templates with their public schemas or parsers, and runs the parts that work on this machine.
 
-usage: ci/templates.py WRACK FOLDER PACKAGES       in the environment that ci/templates.sh creates
+usage: tools/templates.py WRACK FOLDER PACKAGES       in the environment that tools/templates.sh creates
 """
 
 import os
@@ -13,7 +13,7 @@ import tree_sitter
 import tree_sitter_groovy
 import yaml
 
-CI = pathlib.Path(__file__).resolve().parent
+CI = pathlib.Path(__file__).resolve().parent.parent / "ci"
 WRACK = pathlib.Path(sys.argv[1]).resolve()
 FOLDER = pathlib.Path(sys.argv[2]).resolve()
 PACKAGES = pathlib.Path(sys.argv[3]).resolve()

@@ -1,6 +1,6 @@
 """Ends ci/test.sh: the time of each step, the tests that failed or did not run, and the counts.
 
-usage: ci/summary.py FOLDER
+usage: tools/summary.py FOLDER
 
 FOLDER contains NN.log and NN.step for each step. NN.step is one line with tabs: exit code, seconds,
 seconds of processor time in user and in kernel mode, and name.

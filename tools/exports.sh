@@ -2,7 +2,7 @@
 # Imports runs of ten seconds to three hours into a real Prometheus and sends it all queries of their dashboards.
 # Exits 77 if there is no Prometheus and none can be installed.
 #
-# usage: ci/exports.sh WRACK FOLDER
+# usage: tools/exports.sh WRACK FOLDER
 set -euo pipefail
 wrack=$1
 folder=$2/exports

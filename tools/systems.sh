@@ -2,7 +2,7 @@
 # Tests etcd and the HTTP service of docs/test-a-running-system.md for 20 s each, at the same time, on isolated hosts and as
 # an ordinary user. Exits 77 if etcd or Python is missing, or if the machine forbids namespaces.
 #
-# usage: ci/systems.sh WRACK
+# usage: tools/systems.sh WRACK
 set -euo pipefail
 page=$(dirname "$(readlink -f "$0")")/../docs/test-a-running-system.md
 

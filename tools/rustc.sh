@@ -3,7 +3,7 @@
 # it as `rustc-workspace-wrapper`. A profile cannot do this: it optimises a library and its unit tests alike, and
 # `cargo clippy` goes through all dependencies a second time.
 #
-# usage: ci/rustc.sh RUSTC ARGUMENT...
+# usage: tools/rustc.sh RUSTC ARGUMENT...
 set -euo pipefail
 
 # The crates in which runs and checks spend their time. Level 1 calls the generic functions of unoptimised crates where

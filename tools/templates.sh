@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Checks the templates for CI systems and runs the parts that work on this machine; see ci/templates.py. The
+# Checks the templates for CI systems and runs the parts that work on this machine; see tools/templates.py. The
 # linters are Python packages, which this script installs; exits 77 if that fails. The templates install the
 # packages from ci/package.sh.
 #
-# usage: ci/templates.sh WRACK FOLDER [PACKAGES]       PACKAGES is target/packages by default
+# usage: tools/templates.sh WRACK FOLDER [PACKAGES]       PACKAGES is target/packages by default
 set -euo pipefail
 here=$(dirname "$(readlink -f "$0")")
 tools=${WRACK_CI_TOOLS:-$2/tools}

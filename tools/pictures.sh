@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Makes the pictures of the manual again. Needs Chromium.
 #
-# usage: ci/pictures.sh WRACK
+# usage: tools/pictures.sh WRACK
 set -euo pipefail
 pictures=$(dirname "$(readlink -f "$0")")/../docs/pictures
 folder=$(mktemp -d)

@@ -2,7 +2,7 @@
 # Runs the reference variant of all scenarios over many seeds, none of which may show an anomaly. It is not part
 # of CI, because 10,000 seeds take hours on one core. An interrupted run continues when the script runs again.
 #
-# usage: ci/long-run.sh [SEEDS] [OUT]
+# usage: tools/long-run.sh [SEEDS] [OUT]
 set -euo pipefail
 cd "$(dirname "$0")/.."
 seeds=${1:-10000}

@@ -1,6 +1,6 @@
 """Sends all queries of dashboards to a Prometheus, as Grafana does, and fails if one of them returns no data.
 
-usage: ci/exports.py URL DASHBOARD...
+usage: tools/exports.py URL DASHBOARD...
 """
 
 import datetime
