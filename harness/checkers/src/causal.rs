@@ -80,7 +80,9 @@ pub const PROFILE: Profile = Profile {
     synonyms: &["causally-consistent"],
     broken: "not causally consistent",
     needs: Needs::Sessions,
+    compares_clocks: false,
     applies: |all| all.are_of_registers(),
+    is_relaxed: true,
     ..Profile::USUAL
 };
 

@@ -76,6 +76,7 @@ pub const PROFILE: Profile = Profile {
     broken: "totals do not add up",
     end: End::Still,
     applies: |all| all.model == "bank" || all.call("charge") || all.call("buy"),
+    is_around_one: true,
     ..Profile::USUAL
 };
 

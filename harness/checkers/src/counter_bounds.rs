@@ -52,6 +52,7 @@ pub const PROFILE: Profile = Profile {
     name: "counter-bounds",
     broken: "a wrong sum",
     applies: |all| all.model == "counter",
+    is_around_one: true,
     ..Profile::USUAL
 };
 

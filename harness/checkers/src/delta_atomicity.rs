@@ -49,6 +49,8 @@ pub const PROFILE: Profile = Profile {
     synonyms: &["delta-atomic"],
     broken: "a read is too stale",
     applies: |all| all.are_of_registers() || all.model == "kv" && !all.append_texts(),
+    is_final: true,
+    is_relaxed: true,
     ..Profile::USUAL
 };
 

@@ -22,6 +22,7 @@ mod delta_atomicity;
 mod drift;
 mod duplicate;
 mod effects;
+mod evidence;
 mod fencing;
 mod final_reads;
 mod goodput;
@@ -68,19 +69,15 @@ mod writes_follow_reads;
 #[cfg(test)]
 mod story;
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
-use std::sync::{Arc, LazyLock, OnceLock};
+use std::sync::LazyLock;
 
-use rustc_hash::FxHashMap;
 use wrack_history::catalogue::{GuaranteeInfo, defaults};
-use wrack_history::run::Phases;
-use wrack_history::{FactRecord, History, Judgement, Moment, Operation, Settings, SmolStr, Value};
-use wrack_sequential::{OwnModel, Specification};
+use wrack_history::{FactRecord, History, Judgement, Operation, Settings, SmolStr};
 
 use self::profile::{Operations, Profile};
 
 pub use audit::{AUDITED, entries as audit_entries};
+pub use evidence::{Derived, Evidence, STATES_MAX};
 pub use isolation::anomalies::ANOMALIES;
 pub use isolation::names::level_named;
 pub use isolation::{Levels, is_transactional, level_names, levels, levels_beside};
@@ -88,6 +85,7 @@ pub use linearizability::{KeyVerdict, Witness, is_linearizable, verdicts, witnes
 pub use lost::LOST_WRITES;
 pub use orphans::{ORPHANS, orphans};
 pub use revocation::{UNAUTHORISED, attempts as attempts_after_revocation};
+pub use sessions::is_one as is_of_sessions;
 pub use timing::Timing;
 
 /// Tests use the random histories and the reference of `examples/exhaustive`.
@@ -114,132 +112,12 @@ mod exhaustive {
 #[cfg(test)]
 extern crate self as wrack_checkers;
 
-/// The input of a checker.
-#[derive(Clone, Debug)]
-pub struct Evidence<'a> {
-    /// The operations that clients observed.
-    pub history: &'a History,
-    /// The facts that nodes recorded, in order. Facts that only [`Invariant`]s read (`appended`,
-    /// `committed`, `applied`) may be omitted.
-    pub facts: &'a [FactRecord],
-    /// Names of nodes, then of clients, by index; empty for a history recorded elsewhere.
-    pub nodes: &'a [SmolStr],
-    /// The ends of the phases. A history recorded elsewhere has an end and, if it contains one, a
-    /// last heal; its quiet phase ends at 0.
-    pub phases: Phases,
-    /// The name of the sequential model that the operations follow.
-    pub model: &'a str,
-    /// Models in addition to those of Wrack.
-    pub own_models: &'a [OwnModel],
-    /// The initial value of each key; `Nil` selects the default of the model.
-    pub initial: &'a Value,
-    /// The bound of each search, in configurations per key.
-    pub states_max: u64,
-    /// Whether the order is real time. Otherwise only that within each session counts.
-    pub real_time: bool,
-    /// Data derived from the history and the facts, shared by the checkers.
-    pub derived: Derived<'a>,
-}
-
-/// Data that several checkers need; the first one computes it.
-#[derive(Clone, Debug, Default)]
-pub struct Derived<'a> {
-    by_key: Arc<OnceLock<ByKey<'a>>>,
-    effects: Arc<OnceLock<Vec<effects::Effect>>>,
-    /// The sessions whose reads are final; `None` if the checkers must infer them.
-    final_sessions: Option<Range<u32>>,
-    /// Whether the nodes are programs that record no effects.
-    is_black_box: bool,
-}
-
-impl Derived<'_> {
-    /// For a run in which these sessions made the final reads, and no others.
-    #[doc(hidden)]
-    pub fn with_final_sessions(sessions: Range<u32>) -> Self {
-        Self { final_sessions: Some(sessions), ..Self::default() }
-    }
-
-    /// The same, and says whether the nodes are programs that record no effects.
-    #[doc(hidden)]
-    pub fn of_black_box(self, is_black_box: bool) -> Self {
-        Self { is_black_box, ..self }
-    }
-}
-
-pub(crate) type ByKey<'a> = BTreeMap<&'a SmolStr, Vec<&'a Operation>>;
-
-/// The default bound of a search in configurations per key; sufficient for every workload of Wrack.
-pub const STATES_MAX: u64 = 5_000_000;
-
 /// The number of anomalies of a guarantee that are described. Further ones are only counted.
 const ANOMALIES_MAX: usize = 10;
 
 fn doubted(mut judgement: Judgement, reason: impl Into<String>) -> Judgement {
     judgement.doubt(reason);
     judgement
-}
-
-impl<'a> Evidence<'a> {
-    /// The evidence of a history that was recorded elsewhere: operations without facts.
-    pub fn of_history(history: &'a History, model: &'a str) -> Self {
-        Self {
-            history,
-            facts: &[],
-            nodes: &[],
-            phases: recorded_phases(history),
-            model,
-            own_models: &[],
-            initial: &Value::Nil,
-            states_max: STATES_MAX,
-            real_time: true,
-            derived: Derived::default(),
-        }
-    }
-
-    /// Whether only clients observed the system.
-    pub(crate) fn is_black_box(&self) -> bool {
-        self.derived.is_black_box || self.nodes.is_empty() && self.facts.is_empty()
-    }
-
-    pub(crate) fn by_key(&self) -> &ByKey<'a> {
-        self.derived.by_key.get_or_init(|| operations_by_key(&self.history.operations))
-    }
-
-    pub(crate) fn effects(&self) -> &[effects::Effect] {
-        self.derived.effects.get_or_init(|| effects::effects(self.facts))
-    }
-
-    pub(crate) fn lasting_effects(&self) -> impl Iterator<Item = &effects::Effect> {
-        self.effects().iter().filter(|effect| !effect.undone)
-    }
-
-    /// Whether the objects are sets, whose elements are judged one by one.
-    pub(crate) fn is_set(&self) -> bool {
-        matches!(self.model, "set" | "g-set")
-    }
-
-    pub(crate) fn specification(&self) -> Specification<'a> {
-        Specification { model: self.model, initial: self.initial, own: self.own_models }
-    }
-}
-
-/// The phases of a recorded history: the last heal, if no fault remains active, and the end.
-fn recorded_phases(history: &History) -> Phases {
-    let mut active = BTreeSet::new();
-    let mut heal_ns = 0;
-    for event in &history.nemesis {
-        let fault = (event.fault, event.occurrence);
-        match event.injected {
-            true => _ = active.insert(fault),
-            false if active.remove(&fault) => heal_ns = event.at.ns,
-            false => (),
-        }
-    }
-    let moments = history.operations.iter().flat_map(|one| [one.invoke, one.complete]);
-    let moments = moments.chain(history.nemesis.iter().map(|event| event.at));
-    let end = moments.filter(|moment| *moment != Moment::NEVER).map(|moment| moment.ns).max();
-    let heal_ns = if active.is_empty() { heal_ns } else { 0 };
-    Phases { heal_ns, quiet_end_ns: 0, end_ns: end.unwrap_or(0) }
 }
 
 /// A guarantee about the internal state of a design, judged fact by fact during a run.
@@ -443,22 +321,6 @@ pub fn check(mut operations: Vec<Operation>, model: &str) -> Judgement {
     let history = History { operations, nemesis: Vec::new() };
     let evidence = Evidence::of_history(&history, model);
     linearizability::GUARANTEE.judge(&evidence, &Settings::default())
-}
-
-pub(crate) fn operations_by_key(operations: &[Operation]) -> ByKey<'_> {
-    let mut places = FxHashMap::<&SmolStr, usize>::default();
-    let mut keys: Vec<(&SmolStr, Vec<&Operation>)> = Vec::new();
-    let mut place = 0;
-    for operation in operations {
-        if keys.get(place).is_none_or(|(key, _)| **key != operation.key) {
-            place = *places.entry(&operation.key).or_insert(keys.len());
-            if place == keys.len() {
-                keys.push((&operation.key, Vec::new()));
-            }
-        }
-        keys[place].1.push(operation);
-    }
-    keys.into_iter().collect()
 }
 
 /// The number of proptest cases: a tenth of `all`, which takes seconds, or all of them if the

@@ -78,6 +78,7 @@ pub const PROFILE: Profile = Profile {
     name: "append-only-log",
     broken: "the log is inconsistent",
     applies: |all| all.model == "log",
+    is_around_one: true,
     ..Profile::USUAL
 };
 

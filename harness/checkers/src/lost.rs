@@ -83,6 +83,7 @@ pub const PROFILE: Profile = Profile {
     broken: "a lost write",
     end: End::Settled,
     applies: |all| all.model != "bank" && !all.append_texts(),
+    is_around_one: true,
     ..Profile::USUAL
 };
 

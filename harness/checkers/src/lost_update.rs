@@ -58,6 +58,7 @@ pub const PROFILE: Profile = Profile {
             all.model == "counter" && all.functions.iter().any(|function| is_increment(function));
         !all.append_texts() && (adds || all.call("cas"))
     },
+    is_around_one: true,
     ..Profile::USUAL
 };
 

@@ -39,7 +39,10 @@ pub const PROFILE: Profile = Profile {
     name: "monotonic-reads",
     broken: "reads go back in time",
     needs: Needs::Sessions,
+    compares_clocks: false,
     applies: |all| all.have_versions(),
+    is_final: true,
+    is_relaxed: true,
     ..Profile::USUAL
 };
 

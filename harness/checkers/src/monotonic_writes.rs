@@ -42,7 +42,10 @@ pub const PROFILE: Profile = Profile {
     name: "monotonic-writes",
     broken: "a session's writes are out of order",
     needs: Needs::Sessions,
+    compares_clocks: false,
     applies: |all| all.have_versions(),
+    is_final: true,
+    is_relaxed: true,
     ..Profile::USUAL
 };
 

@@ -44,6 +44,8 @@ pub const PROFILE: Profile = Profile {
     broken: "a read of an unwritten value",
     needs: Needs::Sessions,
     applies: |all| all.are_of_sets() || all.are_of_registers(),
+    is_around_one: true,
+    is_final: true,
     ..Profile::USUAL
 };
 

@@ -15,6 +15,14 @@ pub struct Profile {
     pub end: End,
     /// Whether an anomaly is that clients wait or are refused, and not that something is wrong.
     pub is_liveness: bool,
+    /// Whether the times of different clients can change its verdict.
+    pub compares_clocks: bool,
+    /// Whether all orders that a violation needs begin or end at one operation, whose client therefore sees it.
+    pub is_around_one: bool,
+    /// Whether it stays violated whatever operations begin later.
+    pub is_final: bool,
+    /// Whether it allows some of the outdated reads that linearizability forbids.
+    pub is_relaxed: bool,
     /// Whether it is meaningful for these operations.
     pub applies: fn(Operations<'_>) -> bool,
 }
@@ -50,6 +58,10 @@ impl Profile {
         needs: Needs::Times,
         end: End::Any,
         is_liveness: false,
+        compares_clocks: true,
+        is_around_one: false,
+        is_final: false,
+        is_relaxed: false,
         applies: |_| true,
     };
 }

@@ -40,7 +40,10 @@ pub const PROFILE: Profile = Profile {
     synonyms: &["read-my-writes"],
     broken: "a session misses its own write",
     needs: Needs::Sessions,
+    compares_clocks: false,
     applies: |all| all.have_versions(),
+    is_final: true,
+    is_relaxed: true,
     ..Profile::USUAL
 };
 

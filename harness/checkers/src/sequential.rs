@@ -65,6 +65,8 @@ pub const PROFILE: Profile = Profile {
     synonyms: &["sequential", "sequentially-consistent"],
     broken: "not sequentially consistent",
     needs: Needs::Sessions,
+    compares_clocks: false,
+    is_relaxed: true,
     ..Profile::USUAL
 };
 

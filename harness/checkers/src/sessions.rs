@@ -99,7 +99,7 @@ fn rule(code: &str) -> Option<Rule> {
 }
 
 /// Whether this is the code of a session guarantee.
-pub(crate) fn is_one(code: &str) -> bool {
+pub fn is_one(code: &str) -> bool {
     rule(code).is_some()
 }
 

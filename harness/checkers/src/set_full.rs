@@ -58,6 +58,7 @@ pub const PROFILE: Profile = Profile {
     synonyms: &["set-full"],
     broken: "a lost element",
     applies: |all| all.are_of_sets(),
+    is_around_one: true,
     ..Profile::USUAL
 };
 

@@ -76,6 +76,8 @@ pub const PROFILE: Profile = Profile {
     name: "bounded-staleness",
     broken: "a read is too stale",
     applies: |all| all.have_versions() || all.model == "kv" && !all.append_texts(),
+    is_final: true,
+    is_relaxed: true,
     ..Profile::USUAL
 };
 

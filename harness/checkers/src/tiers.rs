@@ -13,7 +13,7 @@ use wrack_history::{Anomaly, History, Judgement, Operation, Setting, Settings};
 use wrack_sequential::only_observes;
 
 use crate::profile::Profile;
-use crate::{Derived, Evidence, Guarantee, Judge, linearizability, staleness};
+use crate::{Evidence, Guarantee, Judge, linearizability, staleness};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -96,22 +96,7 @@ fn judge_tier(evidence: &Evidence<'_>, function: &str, bound_ns: Option<u64>) ->
     };
     let operations = evidence.history.operations.iter().filter_map(plain).collect();
     let history = &History { operations, nemesis: Vec::new() };
-    let derived = Derived::default().of_black_box(evidence.is_black_box());
-    let Evidence {
-        facts, nodes, phases, model, own_models, initial, states_max, real_time, ..
-    } = *evidence;
-    let evidence = Evidence {
-        history,
-        facts,
-        nodes,
-        phases,
-        model,
-        own_models,
-        initial,
-        states_max,
-        real_time,
-        derived,
-    };
+    let evidence = evidence.with_history(history);
     match bound_ns {
         Some(ns) => staleness::GUARANTEE
             .judge(&evidence, &Settings::default().with("bound", Setting::Duration(ns))),

@@ -20,7 +20,7 @@
 //! | RYW, MR, MW, WFR, CAUS, SEQ | an exact history, because they compare no clocks |
 //! | isolation levels | the loose history, because they add the order of sessions themselves |
 //! | LIN, DELTA | the histories above, else a [`search`] in the certain order |
-//! | [`AROUND_ONE`] | the loose history and those seen by each client |
+//! | those [around one operation](profile::Profile::is_around_one) | the loose history and those seen by each client |
 //! | any other | the histories above, else the verdict is unknown |
 
 mod events;
@@ -37,13 +37,10 @@ use wrack_history::{Anomaly, History, Judgement, Operation, Settings, Verdict, d
 use crate::isolation::is_level;
 use crate::tally::some_ids;
 use crate::words::{list, told};
-use crate::{Derived, Evidence, Guarantee, Levels, levels_beside, sessions};
+use crate::{Evidence, Guarantee, Levels, levels_beside, profile, sessions};
 use events::{Clock, Events};
 use search::{Answer, Certain};
 
-/// Guarantees for which all orders that a violation needs begin or end at one operation. The client
-/// of that operation sees the violation.
-const AROUND_ONE: [&str; 8] = ["CONS", "LOG", "LOST", "LUPD", "PHANTOM", "SETFULL", "SUM", "UNIQ"];
 /// The bound of operations in all histories that are seen by clients, for one guarantee.
 const SEEN_MAX: usize = 1 << 22;
 /// The bounds of further exact histories for one guarantee, and of the operations in all of them.
@@ -88,7 +85,8 @@ impl<'e, 'a> Timing<'e, 'a> {
                 return rough.judge(guarantee, settings);
             }
             let judged = of_sessions.get_or_insert_with(|| {
-                let (exact, gap_ns) = (rough.evidence_of(&rough.exact), Some(rough.gap_ns()));
+                let (exact, gap_ns) =
+                    (rough.evidence.with_history(&rough.exact), Some(rough.gap_ns()));
                 sessions::judge_apart(&exact, &codes, gap_ns).into_iter()
             });
             judged.next().expect("each has its judgement")
@@ -98,7 +96,7 @@ impl<'e, 'a> Timing<'e, 'a> {
     /// Judges isolation levels, as [`levels_beside`] does.
     pub fn levels(&self, only: Option<&str>, ignored: &[&str]) -> Levels {
         // The more the times order, the less has to be searched.
-        let exact = self.rough.as_ref().map(|rough| rough.evidence_of(&rough.exact));
+        let exact = self.rough.as_ref().map(|rough| rough.evidence.with_history(&rough.exact));
         let holds = |levels: &Levels| levels.judgements.iter().all(is_valid);
         let levels = exact.map(|exact| levels_beside(&exact, only, ignored)).filter(holds);
         levels.unwrap_or_else(|| self.loosely(|loose| levels_beside(loose, only, ignored)))
@@ -107,7 +105,7 @@ impl<'e, 'a> Timing<'e, 'a> {
     /// Calls `look` with a history in which only certain orders hold, though not all of them.
     pub fn loosely<T>(&self, look: impl FnOnce(&Evidence<'_>) -> T) -> T {
         match &self.rough {
-            Some(rough) => look(&rough.evidence_of(&rough.loose())),
+            Some(rough) => look(&rough.evidence.with_history(&rough.loose())),
             None => look(self.evidence),
         }
     }
@@ -126,24 +124,6 @@ impl Rough<'_, '_> {
     /// The largest difference between two clocks.
     fn gap_ns(&self) -> u64 {
         self.error_ns.saturating_mul(2)
-    }
-
-    fn evidence_of<'h>(&'h self, history: &'h History) -> Evidence<'h> {
-        let Evidence { facts, nodes, model, own_models, initial, .. } = *self.evidence;
-        let Evidence { phases, states_max, real_time, .. } = *self.evidence;
-        let derived = Derived::default();
-        Evidence {
-            history,
-            facts,
-            nodes,
-            phases,
-            model,
-            own_models,
-            initial,
-            states_max,
-            real_time,
-            derived,
-        }
     }
 
     fn loose(&self) -> History {
@@ -167,9 +147,10 @@ impl Rough<'_, '_> {
     }
 
     fn judge(&self, guarantee: &Guarantee, settings: &Settings) -> Judgement {
-        let judge = |history: &History| guarantee.judge(&self.evidence_of(history), settings);
+        let judge =
+            |history: &History| guarantee.judge(&self.evidence.with_history(history), settings);
         let (code, exact) = (guarantee.info.code, judge(&self.exact));
-        if is_valid(&exact) || matches!(code, "CAUS" | "SEQ") {
+        if is_valid(&exact) || !profile(code).compares_clocks {
             return exact;
         }
         let history = self.loose();
@@ -185,7 +166,7 @@ impl Rough<'_, '_> {
         }
         // Elements of a set that are removed again involve a second client.
         let is_set_lost = (code, self.evidence.model) == ("LOST", "set");
-        let is_around_one = is_valid(&loose) && AROUND_ONE.contains(&code) && !is_set_lost;
+        let is_around_one = is_valid(&loose) && profile(code).is_around_one && !is_set_lost;
         let (clients, size) = (self.clients(), self.exact.operations.len().max(1));
         let asks_all = is_around_one || matches!(answer, Some(Answer::Unknown(_)));
         let asks_all = asks_all && clients.len() * size <= SEEN_MAX;
@@ -219,12 +200,13 @@ impl Rough<'_, '_> {
         let bound = loose.bound.as_deref().filter(|_| loose.code == "DELTA");
         let earlier_ns = bound.map(|bound| duration::parse(bound).expect("it was formatted"));
         if earlier_ns.is_none()
-            && let Some(answer) = transactions::decide(&self.evidence_of(history), &self.exact)
+            && let Some(answer) =
+                transactions::decide(&self.evidence.with_history(history), &self.exact)
         {
             return answer;
         }
         let certain = Certain { gap_ns: self.gap_ns(), earlier_ns };
-        let (evidence, loose) = (self.evidence_of(&self.exact), &history.operations);
+        let (evidence, loose) = (self.evidence.with_history(&self.exact), &history.operations);
         let of_all = search::search(&evidence, loose, certain, None);
         if !matches!(of_all, Answer::Unknown(_)) {
             return of_all;

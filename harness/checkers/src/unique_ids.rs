@@ -37,6 +37,8 @@ pub const PROFILE: Profile = Profile {
     broken: "an identifier is not unique",
     needs: Needs::Sessions,
     applies: |all| all.model == "unique-ids",
+    is_around_one: true,
+    is_final: true,
     ..Profile::USUAL
 };
 

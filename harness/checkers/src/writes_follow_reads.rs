@@ -45,7 +45,10 @@ pub const PROFILE: Profile = Profile {
     name: "writes-follow-reads",
     broken: "a write precedes what its session had read",
     needs: Needs::Sessions,
+    compares_clocks: false,
     applies: |all| all.have_versions(),
+    is_final: true,
+    is_relaxed: true,
     ..Profile::USUAL
 };
 

@@ -254,7 +254,7 @@ fn taken_for_granted((guarantee, settings): &Asked) -> Option<Assumption> {
         Some(Assumption { name, value: value.into(), words: words.to_owned() })
     };
     match (guarantee.info.code, settings.choice("order").as_deref()) {
-        ("RYW" | "MR" | "MW" | "WFR", Some("acknowledged")) => assumption(
+        (code, Some("acknowledged")) if wrack_checkers::is_of_sessions(code) => assumption(
             "order",
             "acknowledged",
             "a write that was acknowledged before another one began has the older version",

@@ -6,7 +6,7 @@
 use wrack_history::picture::{Cause, Meaning};
 use wrack_history::{Anomaly, Run};
 
-use crate::{human, summary};
+use crate::{human, summary, text};
 
 /// The cause of an anomaly of the run, if its picture has one.
 pub fn of<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a Cause> {
@@ -52,9 +52,9 @@ fn known(run: &Run, anomaly: &Anomaly) -> Option<String> {
         fault.injected_ns.is_some_and(|ns| ns <= to_ns)
             && fault.healed_ns.is_none_or(|ns| ns >= from_ns)
     });
-    let faults = active
-        .take(3)
-        .map(|fault| format!("meanwhile there was the {}", human::fault_in_time(fault)));
+    let faults: Vec<_> = active.take(3).map(human::fault_in_time).collect();
+    let faults =
+        (!faults.is_empty()).then(|| format!("it happened during the {}", text::list(&faults)));
     let all: Vec<String> = answer.into_iter().chain(faults).collect();
     (!all.is_empty()).then(|| format!("Only this is known: {}.", all.join("; ")))
 }

@@ -2,6 +2,7 @@
 
 use wrack_history::duration::{MICROSECOND, MILLISECOND, SECOND};
 use wrack_history::fault::NO_EFFECT;
+use wrack_history::gameday::Sign;
 use wrack_history::{NodeIndex, Operation, Outcome, Run, Value};
 
 /// Maximum length of a label, value or name.
@@ -198,6 +199,27 @@ pub fn name_of(code: &str) -> String {
     match wrack_checkers::profile(code).name {
         "" => label(code),
         name => name.into(),
+    }
+}
+
+/// The names of several guarantees: `linearizable, liveness`.
+pub fn names_of(codes: &[impl AsRef<str>]) -> String {
+    codes.iter().map(|code| name_of(code.as_ref())).collect::<Vec<_>>().join(", ")
+}
+
+/// What runs have shown, by a verdict or the code of a guarantee: `valid`, `linearizable violated`.
+pub fn shown(result: &str) -> String {
+    match result {
+        "valid" | "unknown" | "invalid" => result.into(),
+        code => format!("{} violated", name_of(code)),
+    }
+}
+
+/// A sign of a game day: `no-orphans violated`, `page fires`.
+pub fn sign(sign: &Sign) -> String {
+    match sign {
+        Sign::Anomaly(code) => shown(code),
+        other => other.to_string(),
     }
 }
 

@@ -138,6 +138,7 @@ pub const PROFILE: Profile = Profile {
     name: "linearizable",
     synonyms: &["linearizability", "linearisable", "linearisability"],
     broken: "not linearizable",
+    is_final: true,
     ..Profile::USUAL
 };
 

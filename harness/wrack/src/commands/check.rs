@@ -224,7 +224,7 @@ pub fn asked(
 fn acknowledged(guarantees: &mut [Asked]) -> Result<(), Failure> {
     let mut asked = false;
     for (guarantee, settings) in guarantees {
-        if matches!(guarantee.info.code, "RYW" | "MR" | "MW" | "WFR") {
+        if wrack_checkers::is_of_sessions(guarantee.info.code) {
             let order = Setting::Choice("acknowledged".into());
             *settings = std::mem::take(settings).with("order", order);
             asked = true;

@@ -27,8 +27,6 @@ use stream::Stream;
 
 /// The longest text that is checked as a whole.
 const TEXT_BYTES_MAX: usize = 512 << 20;
-/// Guarantees that stay violated whatever operations begin later.
-const FOR_GOOD: [&str; 9] = ["DELTA", "LIN", "MR", "MW", "PHANTOM", "RYW", "STALE", "UNIQ", "WFR"];
 /// Formats in which each operation has a line before it begins. In others, a read can stand before
 /// the write that it returned.
 const OF_EVENTS: [&str; 4] = ["jepsen-edn", "jepsen-json", "jepsen-log", "wrack"];
@@ -130,7 +128,8 @@ impl Repeated<'_> {
         let is_of_events =
             |said: &Assumption| OF_EVENTS.iter().any(|name| said.value == (*name).into());
         let streamed = self.stream.as_ref().and_then(Stream::violated);
-        let is_for_good = |code: &str| FOR_GOOD.contains(&code) || streamed == Some(code);
+        let is_for_good =
+            |code: &str| wrack_checkers::profile(code).is_final || streamed == Some(code);
         assumed("format").is_some_and(is_of_events)
             && assumed("order").is_none()
             && check.run.anomalies().any(|anomaly| is_for_good(&anomaly.code))

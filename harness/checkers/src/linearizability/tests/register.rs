@@ -183,7 +183,7 @@ proptest! {
     fn a_history_of_several_keys_is_as_good_as_its_worst(
         (operations, linearizable) in known(),
     ) {
-        let keys = crate::operations_by_key(&operations);
+        let keys = crate::evidence::operations_by_key(&operations);
         let of_key = |all: &Vec<&Operation>| {
             let all: Vec<Operation> = all.iter().copied().cloned().collect();
             verdict(&all)

@@ -115,15 +115,13 @@ impl Fitting<'_> {
 
     /// The guarantees of a system without `promises`.
     fn usual(&self, model: &str, functions: &[&str], named: &[Promise]) -> Vec<SmolStr> {
-        let names =
-            |codes: &[&str]| named.iter().any(|promise| codes.contains(&promise.code.as_str()));
         let levels: Vec<&str> = wrack_checkers::level_names().map(|(_, code)| code).collect();
         let fitting = |code: &&'static str| match *code {
             // A single member agrees with itself.
             "CONV" if self.system.client.to.len() == 1 => None,
             // Who demands a weaker guarantee does not expect the strongest one.
-            "LIN" if names(&["CAUS", "DELTA", "MR", "MW", "RYW", "SEQ", "STALE", "WFR"]) => None,
-            "SER" if names(&levels) => None,
+            "LIN" if named.iter().any(|one| wrack_checkers::profile(&one.code).is_relaxed) => None,
+            "SER" if named.iter().any(|one| levels.contains(&one.code.as_str())) => None,
             "SER" => Some(self.level()),
             code => Some(code),
         };

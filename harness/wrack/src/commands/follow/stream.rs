@@ -9,12 +9,14 @@ use wrack_checkers::online::{Online, online};
 use wrack_history::codec::{CodecError, Completion, Event, Reader};
 use wrack_history::history::Counts;
 use wrack_history::text::Plain;
-use wrack_history::{Anomaly, Operation, Settings, SmolStr, Verdict};
+use wrack_history::{Anomaly, Operation, Settings, Verdict};
 use wrack_plain_text::summary;
 use wrack_runner::Asked;
 
 use super::NO_END;
 use super::input::Input;
+use wrack_plain_text::text::{name_of, names_of};
+
 use crate::Catalogue;
 use crate::cli::{self, Format};
 use crate::commands::check::{asked, model};
@@ -23,7 +25,6 @@ use crate::output::print;
 
 /// Number of events between two measurements of the operations that the checkers hold.
 const LOOK_EVERY: u64 = 1_024;
-const OF_SESSIONS: [&str; 4] = ["MR", "MW", "RYW", "WFR"];
 
 /// Starts to read Wrack's own format as a check of the whole history does.
 pub fn reader(from: impl Read) -> Result<Reader<impl BufRead>, CodecError> {
@@ -75,7 +76,7 @@ impl Stream {
         let judges: Option<Vec<Judge>> = asked.iter().map(judge).collect();
         let stream = judges.map(|judges| Self { judges, is_asked, ..Self::default() });
         // Several session guarantees need one order of versions, and each checker has its own.
-        Ok(stream.filter(|stream| stream.count(&OF_SESSIONS) < 2))
+        Ok(stream.filter(|stream| stream.of_sessions() < 2))
     }
 
     /// The code of the guarantee that an event violated.
@@ -83,9 +84,9 @@ impl Stream {
         self.anomaly.as_ref().map(|anomaly| anomaly.code.as_str())
     }
 
-    /// The number of judges with one of these codes.
-    fn count(&self, codes: &[&str]) -> usize {
-        self.judges.iter().filter(|judge| codes.contains(&judge.code)).count()
+    /// The number of session guarantees.
+    fn of_sessions(&self) -> usize {
+        self.judges.iter().filter(|judge| wrack_checkers::is_of_sessions(judge.code)).count()
     }
 
     /// Reads events until the end, an obstacle, or shortly after the first anomaly.
@@ -137,7 +138,7 @@ impl Stream {
         }
         let Event::Invoke(Operation { process, .. }) = event else { return None };
         let is_another = *self.first_process.get_or_insert(*process) != *process;
-        if is_another && !names_sessions && self.count(&OF_SESSIONS) > 0 {
+        if is_another && !names_sessions && self.of_sessions() > 0 {
             return Some("the operations have no `session`".to_owned());
         }
         let goes_on = self.retired.contains(process);
@@ -168,7 +169,7 @@ impl Stream {
         self.has_results |=
             operation.is_ok() && (operation.function == "read" || !operation.result.is_nil());
         // Only LOG depends on processes: a new one may start anywhere in the log.
-        if operation.is_info() && self.count(&["LOG"]) > 0 {
+        if operation.is_info() && self.judges.iter().any(|judge| judge.code == "LOG") {
             self.retired.insert(operation.process);
         }
         self.anomaly = self.judges.iter_mut().find_map(|judge| judge.checker.complete(&operation));
@@ -240,15 +241,16 @@ impl Stream {
                 }
             };
             for (code, doubt) in doubts.iter().filter(|_| anomaly.is_none()) {
-                text += &format!("  {code}: {doubt}; a check of the whole history may decide it\n");
+                let name = name_of(code);
+                text += &format!("  {name}: {doubt}; a check of the whole history may decide it\n");
             }
             let Counts { ok, fail, info } = counts;
-            let codes: Vec<SmolStr> = judges.iter().map(|judge| judge.code.into()).collect();
+            let codes: Vec<_> = judges.iter().map(|judge| judge.code).collect();
             text += &format!(
                 "  {events} events of {} operations ({ok} ok, {fail} fail, {info} info); {} checked, at \
                  most {held_max} items held in memory\n",
                 counts.total(),
-                codes.join(", "),
+                names_of(&codes),
             );
             if let Some(why) = cut.filter(|_| anomaly.is_some()) {
                 text += &format!("  {why}\n");
