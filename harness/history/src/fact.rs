@@ -268,6 +268,9 @@ impl Fact {
     pub fn is_named(&self, wanted: &str) -> bool {
         match self {
             Self::Role { role, .. } => wanted.strip_prefix("role.") == Some(role.as_str()),
+            _ if let Some(Reported::Counted(incident)) = Reported::of(self) => {
+                wanted == incident.metric()
+            }
             Self::Sometimes { name } | Self::Custom { name, .. } => wanted == name.as_str(),
             other => wanted == other.kind(),
         }

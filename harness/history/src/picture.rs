@@ -63,11 +63,10 @@ impl Causes {
     pub fn without_event(&self) -> String {
         let first = self.curve.first().map_or(0, |one| one.per_million());
         match first > 500_000 {
-            true => format!(
-                "{} was likely from the beginning: the planned faults lead to it",
-                self.code
-            ),
-            false => format!("no single event made {} likely", self.code),
+            true => {
+                "the anomaly was likely from the beginning: the planned faults lead to it".into()
+            }
+            false => "no single event made the anomaly likely".into(),
         }
     }
 }

@@ -38,6 +38,8 @@ pub struct Order<'a> {
     pub observed: bool,
     /// Additions to the built-in catalogue that the scenario can name.
     pub own: &'a Own,
+    /// The description of the design.
+    pub design: &'static DesignInfo,
     /// The engine that runs the nodes.
     pub engine: &'static EngineInfo,
     /// Measurements for the charts of a report, if needed.
@@ -59,6 +61,7 @@ impl<'a> Order<'a> {
     ) -> Self {
         Self {
             scenario,
+            design: entry.info,
             variant,
             seed,
             trace: TraceLevel::Hash,

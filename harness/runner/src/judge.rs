@@ -267,7 +267,7 @@ pub(crate) fn describe(order: &Order<'_>, execution: Execution, judgements: Vec<
         ..Run::default()
     };
     if is_whole && (variant.anomaly.is_none() || order.observed) {
-        run.slos = metrics::judge(scenario, &run, &recording.facts);
+        run.slos = metrics::judge(scenario, order.design, &run, &recording.facts);
         let (budget, alerts) = metrics::alerts::judge(scenario, &run);
         run.slos.extend(budget);
         run.alerts = alerts;

@@ -4,8 +4,8 @@ use std::cell::OnceCell;
 
 use hdrhistogram::Histogram;
 use wrack_checkers::LOST_WRITES;
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_history::duration::{MICROSECOND, MILLISECOND, format as duration};
-use wrack_history::fact::Incident;
 use wrack_history::gate::{Measured, Unit};
 use wrack_history::picture::Metric;
 use wrack_history::run::{Pooled, Slo};
@@ -42,8 +42,13 @@ const EVENTS_MIN: u64 = 100;
 /// Judges every objective of the scenario.
 ///
 /// `facts` are all that nodes reported; a run keeps only those that reports draw.
-pub fn judge(scenario: &Scenario, run: &Run, facts: &[FactRecord]) -> Vec<Slo> {
-    let counted = Counted::new(run, facts);
+pub fn judge(
+    scenario: &Scenario,
+    design: &DesignInfo,
+    run: &Run,
+    facts: &[FactRecord],
+) -> Vec<Slo> {
+    let counted = Counted { declared: design.facts, ..Counted::new(run, facts) };
     scenario.slos.iter().map(|objective| slo(objective, run, &counted)).collect()
 }
 
@@ -64,10 +69,7 @@ pub fn others(run: &Run, facts: &[FactRecord]) -> Vec<Metric> {
     others
         .filter_map(|objective| {
             let observed = observe(&objective, run, &counted);
-            let is_incident = Incident::ALL.iter().any(|one| one.metric() == objective.metric);
-            observed
-                .measured(false)
-                .filter(|one| one.events > 0 && (one.number > 0 || !is_incident))?;
+            observed.measured(false).filter(|one| one.events > 0)?;
             Some(Metric { name: name(&objective).into(), observed: observed.to_string() })
         })
         .collect()
@@ -77,6 +79,8 @@ pub fn others(run: &Run, facts: &[FactRecord]) -> Vec<Metric> {
 struct Counted<'a> {
     run: &'a Run,
     facts: &'a [FactRecord],
+    /// The facts that the design says it reports.
+    declared: &'a [NamedDoc],
     caches: OnceCell<Caches>,
     copies: OnceCell<Copies>,
     leaders: OnceCell<Leaders>,
@@ -86,7 +90,7 @@ struct Counted<'a> {
 impl<'a> Counted<'a> {
     fn new(run: &'a Run, facts: &'a [FactRecord]) -> Self {
         let (caches, copies, leaders, queues) = Default::default();
-        Self { run, facts, caches, copies, leaders, queues }
+        Self { run, facts, declared: &[], caches, copies, leaders, queues }
     }
 
     fn caches(&self) -> &Caches {
@@ -149,7 +153,7 @@ fn observe(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Observed 
         "stale-hits" => stale_hits(counted.caches()),
         "write-amplification" => writes(run),
         "unauthorised-access" => counts::examined(run, "AUTHZ", wrack_checkers::UNAUTHORISED),
-        other => counts::incidents(counted.facts, other),
+        other => counts::incidents(counted.facts, counted.declared, other),
     }
 }
 

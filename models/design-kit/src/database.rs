@@ -15,8 +15,10 @@ use crate::{
 };
 
 /// The failpoint of the database.
-pub const COMMITTED: NamedDoc =
-    NamedDoc::new("database.committed", "a transaction is durable; nobody knows it yet");
+pub const COMMITTED: NamedDoc = NamedDoc::new(
+    "database.committed",
+    "a transaction is durable, and not yet answered or announced",
+);
 /// The control by which the feed misses changes.
 pub const WATCH_GAP: NamedDoc = NamedDoc::new("watch-gap", "changes are not announced");
 

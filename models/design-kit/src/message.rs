@@ -58,7 +58,7 @@ type Inspect = fn(&[u8], &mut dyn FnMut(&dyn Debug, Vec<u64>));
 pub(crate) enum Purpose {
     Call(u64),
     Answer(u64),
-    /// A call that nobody waits for.
+    /// A call without an answer.
     Notice,
 }
 

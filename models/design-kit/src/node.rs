@@ -268,7 +268,7 @@ impl Node {
         self.note(Fact::Role { role: SmolStr::new_static(role), epoch });
     }
 
-    /// Reports an incident to its metric.
+    /// Reports an incident to its metric. The design lists [`Incident::declared`] in its `facts`.
     pub fn count(&self, incident: Incident) {
         self.note(Reported::Counted(incident).into());
     }

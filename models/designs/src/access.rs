@@ -52,7 +52,7 @@ design! {
         CachedAcl = "cached_acl",
         /// An API checks only the signature of a token. A revoked one works until it expires.
         NoRevocation = "no_revocation",
-        /// An API also accepts the previous secret, so that a rotation disturbs nobody. That grace never ends.
+        /// An API also accepts the previous secret, so that a rotation disturbs no client. That grace never ends.
         OldSecretAccepted = "old_secret_accepted",
     }
     parameters {

@@ -9,7 +9,7 @@
 //! | a hold outweighs the setting of retention | `early_rotation` |
 //!
 //! # Limits
-//! Entries are not chained by hashes: nobody in this design forges them. Reads are not audited.
+//! Entries are not chained by hashes: no node of this design forges them. Reads are not audited.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -33,7 +33,7 @@ design! {
         doc: "Clients write to a source and read from an index. The source sends each change to the \
               index once, so some are lost. In each round, a reconciler compares both stores, and its \
               workers write the rows that the index lacks. The index accepts a row only if it is newer \
-              than its own, from whoever it comes.\n\n\
+              than its own, from any sender.\n\n\
               The guarantees: reads return only values that were written, never go back in time, and \
               show every acknowledged write in the end. They hold through crashes, pauses, any network \
               fault, slow workers, and a job that is run twice. A write counts as queued until a round \
@@ -49,7 +49,7 @@ design! {
     };
     variants {
         /// A repair adds the difference that the job saw, like a correcting entry. If the job runs twice, or a write comes in
-        /// between, the row gets a value that nobody wrote.
+        /// between, the row gets a value that no client wrote.
         NonIdempotentRepair = "non_idempotent_repair",
         /// One worker makes all repairs. When many changes are lost, differences arise faster than it removes them.
         SingleWorker = "single_worker",

@@ -35,6 +35,7 @@ design! {
               hold through partitions, crashes, pauses and any network fault. The metric \
               `region-conflicts` counts the changes to a key outside of its home.",
         failpoints: &[database::COMMITTED],
+        facts: &[Incident::RegionConflict.declared()],
         functions: &["increment", "read"],
         guarantees: &["ASSERT", "DUP", "LIN", "LIVE", "LOST", "LUPD"],
         tolerates: crash_recovery!("bandwidth"),

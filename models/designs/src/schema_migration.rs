@@ -54,6 +54,7 @@ design! {
             ("a release is rolled back", "The router finds too many errors, or no metrics."),
             ("the old column is dropped", "The migration is complete."),
         ]),
+        facts: &[Incident::FailedMigration.declared()],
         functions: &["read", "write"],
         guarantees: &["ASSERT", "LIN", "LIVE", "LOST", "PHANTOM"],
         tolerates: crash_recovery!("deploy", "metric-dropout", "migration-failure"),

@@ -37,6 +37,7 @@ design! {
               through frozen instances, crashes and any network fault.",
         failpoints: &[database::COMMITTED, NamedDoc::new("instance.working", "an invocation has begun; it has written nothing")],
         roles: &["holder"],
+        facts: &[Incident::ColdStart.declared()],
         functions: &["read", "increment"],
         guarantees: &["ASSERT", "DUP", "LIN", "LIVE", "LUPD"],
         tolerates: crash_recovery!(),

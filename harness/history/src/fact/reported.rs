@@ -4,6 +4,7 @@ use smol_str::SmolStr;
 
 use super::Fact;
 use crate::NodeIndex;
+use crate::catalogue::NamedDoc;
 use crate::value::Value;
 
 /// A report of a node, for `note(reported.into())`.
@@ -59,6 +60,11 @@ impl Incident {
             Self::FailedMigration => "failed-migrations",
             Self::RegionConflict => "region-conflicts",
         }
+    }
+
+    /// Its entry in the `facts` of a design that reports it. Without one, its metric is unknown and not 0.
+    pub const fn declared(self) -> NamedDoc {
+        NamedDoc::new(self.metric(), "an event that the metric of this name counts")
     }
 }
 

@@ -1,6 +1,7 @@
 //! Metrics that count: what checkers found, and incidents that nodes reported.
 
 use wrack_checkers::AUDITED;
+use wrack_history::catalogue::NamedDoc;
 use wrack_history::fact::Reported;
 use wrack_history::{FactRecord, Judgement, Run, Verdict};
 
@@ -31,7 +32,12 @@ pub(super) fn audited(run: &Run) -> Observed {
 }
 
 /// The number of the incidents that this metric counts.
-pub(super) fn incidents(facts: &[FactRecord], metric: &str) -> Observed {
+pub(super) fn incidents(facts: &[FactRecord], declared: &[NamedDoc], metric: &str) -> Observed {
     let is_one = |record: &&FactRecord| matches!(Reported::of(&record.fact), Some(Reported::Counted(one)) if one.metric() == metric);
-    Observed::Number(facts.iter().filter(is_one).count() as u64)
+    match facts.iter().filter(is_one).count() as u64 {
+        0 if declared.iter().all(|fact| fact.name != metric) => {
+            Observed::Nothing("the design does not report them")
+        }
+        number => Observed::Number(number),
+    }
 }

@@ -22,7 +22,13 @@ impl Twin<'_> {
 
     pub fn incidents(&self, metric: &str) -> Option<u64> {
         let is_one = |(_, report): &(u64, Reported)| matches!(report, Reported::Counted(one) if one.metric() == metric);
-        Some(self.reports().filter(is_one).count() as u64)
+        let is_declared = matches!(
+            (self.run.design.as_str(), metric),
+            ("serverless", "cold-starts")
+                | ("schema-migration", "failed-migrations")
+                | ("regions", "region-conflicts")
+        );
+        Some(self.reports().filter(is_one).count() as u64).filter(|count| *count > 0 || is_declared)
     }
 
     pub fn audit_completeness(&self) -> Option<u64> {
