@@ -111,8 +111,13 @@ fn mix<'a>(called: impl Iterator<Item = &'a (SmolStr, u32)>) -> Vec<(SmolStr, Ve
 /// are respected later, when the settings are known.
 fn base(design: &DesignInfo, workload: &str, catalogue: &Catalogue) -> String {
     let name = design.name;
-    // A copy that is cut off for longer than the bound of STALE, by default 5 s, cannot keep it.
-    let (faults, quiet) = if design.guarantees.contains(&"STALE") { (4, 6) } else { (6, 4) };
+    let (faults, quiet) = match design.guarantees {
+        // A copy that is cut off for longer than the bound, by default 5 s, cannot keep it.
+        codes if codes.contains(&"STALE") => (4, 6),
+        // Such a copy must refuse to answer, which shows only in a longer fault.
+        codes if codes.contains(&"TIER") || codes.contains(&"AUTHZ") => (15, 4),
+        _ => (6, 4),
+    };
     let variants = design.variants.iter();
     let variants = variants.map(|variant| format!("[variants.{}]\n{EXPECTED}", variant.name));
     let guarantees = design.guarantees.iter().filter_map(|code| catalogue.guarantee(code));
