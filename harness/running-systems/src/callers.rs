@@ -7,6 +7,9 @@
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
+/// The kernel lists its sockets page by page, and skips some if others are closed meanwhile.
+const LOOKS: usize = 3;
+
 /// The process that opened a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Caller {
@@ -25,12 +28,17 @@ pub(crate) fn caller(from: SocketAddr, members: &[SocketAddr]) -> Caller {
     if let (Some((member, _)), None) = (hosts.next(), hosts.next()) {
         return Caller::Member(member);
     }
-    let sockets = sockets();
-    let own = sockets.iter().find(|socket| socket.is_at(from) && !socket.is_listening);
-    let Some(own) = own.filter(|socket| socket.name != name("0")) else {
+    let with_own = |sockets: Vec<Socket>| {
+        let is_own = |socket: &&Socket| {
+            socket.is_at(from) && !socket.is_listening && socket.name != name("0")
+        };
+        let own = sockets.iter().find(is_own)?.name.clone();
+        Some((own, sockets))
+    };
+    let Some((own, sockets)) = (0..LOOKS).find_map(|_| with_own(sockets())) else {
         return if from.ip().is_loopback() { Caller::Gone } else { Caller::Hidden };
     };
-    let Some(owned) = owner(&own.name) else { return Caller::Hidden };
+    let Some(owned) = owner(&own) else { return Caller::Hidden };
     let listens = |member: &SocketAddr| {
         let mut own =
             sockets.iter().filter(|socket| socket.is_listening && owned.contains(&socket.name));
