@@ -43,7 +43,7 @@ output of `wrack scoreboard --format markdown`.
 ";
 
 const COLUMNS: [&str; 7] =
-    ["Design", "Variant", "Scenario", "Anomaly", "Found", "First found", "Unexpected"];
+    ["Design", "Variant", "Scenario", "Violates", "Found", "First found", "Unexpected"];
 /// This column exists only if it was requested.
 const UNDIRECTED: &str = "Undirected";
 
@@ -59,10 +59,10 @@ impl Score {
             self.design.clone(),
             self.variant.clone(),
             or_dash(&self.scenario) + if self.scenario.is_empty() { "" } else { aim },
-            or_dash(&self.anomaly),
+            or_dash(&text::name_of(&self.anomaly)),
             format!("{} of {seeds}", text::count(self.found)),
             first.unwrap_or_else(|| "never".into()),
-            or_dash(&self.foreign.join(" ")),
+            or_dash(&text::names_of(&self.foreign)),
         ];
         cells.extend(self.undirected.map(|found| format!("{} of {seeds}", text::count(found))));
         cells

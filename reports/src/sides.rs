@@ -64,10 +64,12 @@ fn table(scenario: &str, sides: &[Side]) -> Vec<Vec<String>> {
     ]
 }
 
-/// `valid in 2 of 3, LIN in 1 of 3`.
+/// `valid in 2 of 3, linearizable violated in 1 of 3`.
 fn verdicts(side: &Side) -> String {
     let verdicts = side.verdicts.iter().rev();
-    let verdicts = verdicts.map(|(verdict, runs)| format!("{verdict} in {runs} of {}", side.runs));
+    let verdicts = verdicts.map(|(verdict, runs)| {
+        format!("{} in {runs} of {}", wrack_plain_text::text::shown(verdict), side.runs)
+    });
     verdicts.collect::<Vec<_>>().join(", ")
 }
 
@@ -113,7 +115,7 @@ mod tests {
             "raft (sim)",
             "shop (external)",
             "valid in 3 of 3",
-            "valid in 1 of 3, LIN in 2 of 3",
+            "valid in 1 of 3, linearizable violated in 2 of 3",
             "99.5%",
             "97.5%",
             "12.345ms",

@@ -40,7 +40,7 @@ scenario requires to be absent are not searched. In Wrack's repository, this com
 
 ";
 
-const COLUMNS: [&str; 7] = ["Design", "Variant", "Found", "Runs", "CPU time", "Anomalies", "Seed"];
+const COLUMNS: [&str; 7] = ["Design", "Variant", "Found", "Runs", "CPU time", "Violates", "Seed"];
 
 fn table(rows: &[Unaided]) -> Vec<Vec<String>> {
     let cells = |row: &Unaided| {
@@ -58,7 +58,7 @@ fn table(rows: &[Unaided]) -> Vec<Vec<String>> {
             format!("{} of {}", row.found, row.searches),
             of_median(text::count(row.runs)),
             of_median(format!("{}.{} s", row.cpu_ms / 1_000, row.cpu_ms / 100 % 10)),
-            row.anomalies.join(" "),
+            text::names_of(&row.anomalies),
             row.seed.as_ref().map_or_else(|| "–".into(), |seed| seed.to_string()),
         ]
     };

@@ -60,6 +60,14 @@ pub(crate) struct Crash {
     pub down: Down,
 }
 
+impl Crash {
+    /// A crash of the `target`, which boots with another disk.
+    pub fn with_new_disk(settings: &Settings, disk: NewDisk) -> Self {
+        let target = settings.target("target").expect("`target` is required");
+        Self { target, tail: TailChance::default(), disk: Some(disk), down: Down::default() }
+    }
+}
+
 pub(crate) enum NewDisk {
     Empty,
     Backup,

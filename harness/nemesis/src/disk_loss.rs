@@ -2,9 +2,8 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
-use wrack_sim::world::TailChance;
 
-use crate::crash::{Crash, Down, NewDisk};
+use crate::crash::{Crash, NewDisk};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -34,9 +33,7 @@ designs do neither. A scenario that loses a disk must then say `beyond_model = t
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    let target = settings.target("target").expect("`target` is required");
-    let tail = TailChance::default();
-    Box::new(Crash { target, tail, disk: Some(NewDisk::Empty), down: Down::default() })
+    Box::new(Crash::with_new_disk(settings, NewDisk::Empty))
 }
 
 #[cfg(test)]

@@ -2,9 +2,8 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
-use wrack_sim::world::TailChance;
 
-use crate::crash::{Crash, Down, NewDisk};
+use crate::crash::{Crash, NewDisk};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -30,9 +29,7 @@ writes succeed again, and `lost-writes` the data that did not return.",
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    let target = settings.target("target").expect("`target` is required");
-    let tail = TailChance::default();
-    Box::new(Crash { target, tail, disk: Some(NewDisk::Backup), down: Down::default() })
+    Box::new(Crash::with_new_disk(settings, NewDisk::Backup))
 }
 
 #[cfg(test)]

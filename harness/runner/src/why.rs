@@ -25,7 +25,7 @@ use record::Record;
 const OPERATIONS_MAX: usize = 100_000;
 
 /// The causes of a run of this case, whose scenario contains what its swarm drew. Anomalies of one guarantee that the same
-/// rule explains by the same kinds of faults have one cause.
+/// rule explains have one cause.
 pub(crate) fn of(run: &Run, case: Case<'_>) -> Vec<Cause> {
     if run.anomalies().next().is_none() || run.history.operations.len() > OPERATIONS_MAX {
         return Vec::new();
@@ -108,7 +108,11 @@ fn failpoint(
     };
     let is_told = told.iter().any(|sentence| sentence.contains(name.as_str()));
     (!is_told).then(|| {
-        format!("Before that, {} had {}", record.name(*node), record.stopped(verb, *node, *ns))
+        format!(
+            "Before the anomaly, {} had {}",
+            record.name(*node),
+            record.stopped(verb, *node, *ns)
+        )
     })
 }
 

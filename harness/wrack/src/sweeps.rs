@@ -503,7 +503,7 @@ fn human(report: &Report, advice: &dyn Fn(&GroupReport) -> Option<String>) -> St
             "{} {} {}: {}{expected} in {seeds}, such as {}\n",
             signature.scenario,
             signature.variant,
-            signature.code,
+            wrack_plain_text::text::name_of(&signature.code),
             signature.shape,
             signature.example
         );

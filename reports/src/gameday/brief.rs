@@ -120,8 +120,10 @@ fn before(step: &Step, number: usize) -> Panel {
     let described = step.signals.iter().filter(|signal| known(&signal.sign));
     let signals: Vec<String> = described
         .map(|signal| match signal.within_ns {
-            None => signal.sign.to_string(),
-            Some(ns) => format!("{}, within {}", signal.sign, text::short_duration(ns)),
+            None => text::sign(&signal.sign),
+            Some(ns) => {
+                format!("{}, within {}", text::sign(&signal.sign), text::short_duration(ns))
+            }
         })
         .collect();
     let runs = text::counted(seeds.end - seeds.start, "seeds");
@@ -165,7 +167,7 @@ fn expected_text(expected: &str) -> String {
 }
 
 fn stops(stops: &[Stop]) -> Panel {
-    let one = |stop: &Stop| (stop.sign.to_string(), stop.because.clone());
+    let one = |stop: &Stop| (text::sign(&stop.sign), stop.because.clone());
     let body = Stops { stops: stops.iter().map(one).collect() };
     Panel::new("stops", "Stop conditions", Audience::OnCall, body)
 }

@@ -73,7 +73,11 @@ fn row(step: &StepDone, number: usize, prefix: &str) -> Row {
         title: step.title.clone(),
         what: format!("{scenario} {variant}{hidden}"),
         found: match ran {
-            true => format!("{expected} in {found} of {}", text::counted(*seeds, "seeds")),
+            true => format!(
+                "{} in {found} of {}",
+                text::shown(expected),
+                text::counted(*seeds, "seeds")
+            ),
             false => "not run".into(),
         },
         signals: step.signals.iter().map(|signal| described(signal, step)).collect(),
@@ -84,7 +88,7 @@ fn row(step: &StepDone, number: usize, prefix: &str) -> Row {
 /// Whether an expected signal was seen, as a mark and text.
 pub(super) fn described(signal: &SignalSeen, step: &StepDone) -> (Mark, String) {
     let within = signal.within_ns.map(|ns| format!(" within {}", text::short_duration(ns)));
-    let what = format!("{}{}", signal.sign, within.unwrap_or_default());
+    let what = format!("{}{}", text::sign(&signal.sign), within.unwrap_or_default());
     let mark = match signal.standing {
         Standing::AsExpected => Mark::good("seen"),
         Standing::NotAsExpected => Mark::bad("not seen"),

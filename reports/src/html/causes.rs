@@ -34,9 +34,8 @@ fn lead(causes: &Causes) -> String {
         format!("{what} at {} ({before} → {after} of the continuations)", text::moment(event.ns))
     };
     let events: Vec<String> = causes.decisive.iter().map(event).collect();
-    let code = text::label(&causes.code);
     match events.is_empty() {
         true => format!("{}.", text::label(&causes.without_event())),
-        false => format!("{code} became likely with: {}.", events.join("; ")),
+        false => format!("The anomaly became likely with: {}.", events.join("; ")),
     }
 }

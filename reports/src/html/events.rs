@@ -125,7 +125,11 @@ fn nodes(run: &Run, rows: &mut Vec<Event>) {
 fn anomalies(run: &Run, rows: &mut Vec<Event>) {
     for anomaly in summary::anomalies(run).into_iter().take(ANOMALIES_MAX) {
         if let Some(ns) = anomaly.at_ns {
-            let words = format!("{}: {}", anomaly.code, text::clip(&anomaly.explanation, 220));
+            let words = format!(
+                "{}: {}",
+                text::name_of(&anomaly.code),
+                text::clip(&anomaly.explanation, 220)
+            );
             rows.push(happened(ns, "anomaly", "anomaly", words));
         }
     }

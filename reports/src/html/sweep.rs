@@ -189,7 +189,11 @@ fn one_map(sweep: &Sweep, number: usize, group: &SweepGroup) -> OneMap {
     let of = |one: &&SweepCluster| one.scenario == group.scenario && one.variant == group.variant;
     for cluster in sweep.clusters.iter().filter(of) {
         let class = if cluster.expected { "seed-wanted" } else { "seed-bad" };
-        rows.push((format!("{} {}", cluster.code, cluster.shape), class, &cluster.seeds));
+        rows.push((
+            format!("{} {}", text::name_of(&cluster.code), cluster.shape),
+            class,
+            &cluster.seeds,
+        ));
     }
     rows.retain(|(_, _, seeds)| !seeds.is_empty());
     let described: Vec<String> = rows

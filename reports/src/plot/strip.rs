@@ -71,7 +71,7 @@ fn anomalies(run: &Run) -> Option<Row> {
         beside: false,
         words: format!(
             "{} at {}: {}",
-            text::label(&anomaly.code),
+            text::name_of(&anomaly.code),
             text::moment(ns),
             text::clip(&anomaly.explanation, 160)
         ),

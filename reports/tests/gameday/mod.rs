@@ -97,7 +97,7 @@ fn a_post_mortem_lists_events_in_order_of_time() {
     let (day, runs) = day("Leaders go away");
     let html = gameday_postmortem(&day, &runs);
     let begins = html.find("partition begins").unwrap();
-    let anomaly = html.find("LIN: process 3 read 4").or_else(|| html.find("LIN: Process 3 read 4"));
+    let anomaly = html.find("linearizable: process 3 read 4");
     let over = html.find("partition ends").unwrap();
     assert!(begins < anomaly.unwrap() && anomaly.unwrap() < over);
     let diverged =

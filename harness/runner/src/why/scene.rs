@@ -76,7 +76,7 @@ impl Scene<'_> {
         let how = match (cached, consulted.len()) {
             (Some(hit), _) if hit.node == answer.node => " from its cache".into(),
             (Some(hit), _) => format!(" from the cache of {}", self.name(hit.node)),
-            // Nobody expects a change at the only node of its kind to involve another one.
+            // A change at the only node of its kind need not involve another one.
             (None, 0)
                 if !only_reads(operation)
                     && self.record.kin(answer.node) == self.name(answer.node) =>

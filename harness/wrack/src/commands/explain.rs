@@ -25,21 +25,20 @@ const HISTORY: &str = "history";
 /// Prints the description of the entry with this name or code.
 pub fn explain(designs: &Catalogue, name: &str) -> Result<Exit, Failure> {
     let catalogue = designs.names();
-    let page =
-        match page(&catalogue, name).or_else(|| page(&catalogue, wrack_checkers::code_of(name))) {
-            Some(page) => page.replace("`wrack ", &format!("`{} ", shell::program())),
-            None if source::exists(Path::new(name)) => scenarios(&catalogue, name)?,
-            None => match wrack_checkers::level_named(name) {
-                Some(level) => return explain(designs, level.map_err(Failure::usage)?),
-                None => {
-                    // A misspelt name is no symptom.
-                    let is_words = !name.contains(['_', '-', '/']) || name.contains(' ');
-                    symptoms::page(name)
-                        .filter(|_| is_words)
-                        .ok_or_else(|| unknown(&catalogue, name))?
-                }
-            },
-        };
+    let page = match page(&catalogue, name) {
+        Some(page) => page.replace("`wrack ", &format!("`{} ", shell::program())),
+        None if source::exists(Path::new(name)) => scenarios(&catalogue, name)?,
+        None => match wrack_checkers::level_named(name) {
+            Some(level) => return explain(designs, level.map_err(Failure::usage)?),
+            None => {
+                // A misspelt name is no symptom.
+                let is_words = !name.contains(['_', '-', '/']) || name.contains(' ');
+                symptoms::page(name)
+                    .filter(|_| is_words)
+                    .ok_or_else(|| unknown(&catalogue, name))?
+            }
+        },
+    };
     print(page).map(|()| Exit::AsExpected)
 }
 
@@ -84,7 +83,10 @@ fn page_of(catalogue: &Names, is: &dyn Fn(&str) -> bool) -> Option<String> {
     if let Some(info) = catalogue.faults.iter().find(|f| is(f.name) || is(f.code)) {
         return Some(fault(info));
     }
-    if let Some(info) = catalogue.guarantees.iter().find(|g| is(g.code) || is(g.name)) {
+    let is_named = |code| wrack_checkers::names().any(|(name, of)| of == code && is(name));
+    if let Some(info) =
+        catalogue.guarantees.iter().find(|g| is(g.code) || is(g.name) || is_named(g.code))
+    {
         let title = format!("{}: {}", text::code_and_name(info.code), info.name);
         return Some(with_parameters(&title, info.doc, info.parameters));
     }

@@ -363,7 +363,7 @@ impl DayRun<'_> {
         for signal in &done.signals {
             let within = signal.within_ns.map(wrack_history::duration::format);
             let within = within.map(|within| format!(" within {within}")).unwrap_or_default();
-            let what = format!("{}{within}", signal.sign);
+            let what = format!("{}{within}", wrack_plain_text::text::sign(&signal.sign));
             self.print(match signal.standing {
                 Standing::Open => format!("        manual: {what}"),
                 Standing::AsExpected => {
@@ -489,6 +489,7 @@ fn not_run(step: &Step) -> StepDone {
 /// The result of a group, and the first reason if it is not as expected.
 fn group_line(group: &Group) -> String {
     let Group { scenario, variant, expected, found, seeds, .. } = group;
+    let expected = wrack_plain_text::text::shown(expected);
     let line = format!("{scenario} {variant} → {expected} in {found} of {seeds} seeds");
     let shortfalls = shortfalls(&GroupSummary::from(group));
     match shortfalls.lines().next().filter(|_| group.standing != Standing::AsExpected) {

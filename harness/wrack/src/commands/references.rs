@@ -16,6 +16,7 @@ use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::load::{Pace, RetryKey};
 use wrack_history::setting::Delay;
 use wrack_history::{Catalogue as Names, shell};
+use wrack_plain_text::text::shown;
 use wrack_runner::swarm::limits_exceeded;
 use wrack_runner::{Case, parallel};
 use wrack_scenario::{Remarks, Scenario};
@@ -196,13 +197,13 @@ fn line(first: &str, cells: &[String]) -> String {
     format!("{first:28}{}\n", cells.collect::<String>())
 }
 
-/// The anomalies, each with its number of seeds: `LIN in 3, LIVE in 1`.
+/// The anomalies, each with its number of seeds: `liveness violated in 3`.
 fn codes(findings: &[Finding]) -> String {
     let mut seeds = BTreeMap::new();
     for code in findings.iter().flat_map(|finding| &finding.codes) {
         *seeds.entry(code).or_insert(0) += 1;
     }
-    let seeds = seeds.iter().map(|(code, count): (_, &u64)| format!("{code} in {count}"));
+    let seeds = seeds.iter().map(|(code, count): (_, &u64)| format!("{} in {count}", shown(code)));
     seeds.collect::<Vec<_>>().join(", ")
 }
 

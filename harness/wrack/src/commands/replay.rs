@@ -41,10 +41,11 @@ pub fn replay(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Failur
     let drawn = swarm::draw(&scenario, design, seed);
     let mut run = in_full(designs, &drawn, variant, seed);
     let case = Case { scenario: &drawn, design, variant };
-    run.picture = case.picture(&run);
-    match options.causes {
-        true => show_causes(&find_causes(case, &run)?)?,
-        false => show(&run, options, &[])?,
+    if options.causes {
+        show_causes(&find_causes(case, &run)?)?;
+    } else {
+        run.picture = case.picture(&run);
+        show(&run, options, &[])?;
     }
     Ok(Exit::AsExpected)
 }
@@ -68,7 +69,6 @@ fn replay_result(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Fai
     let same = run.trace_hash == result.trace_hash;
     let case =
         Case { scenario: &rerun.scenario, design: rerun.design(), variant: rerun.variant()? };
-    run.picture = case.picture(&run);
     if options.causes && same {
         let causes = find_causes(case, &run)?;
         show_causes(&causes)?;
@@ -77,6 +77,7 @@ fn replay_result(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Fai
         results::write(&mut result, results::folder_at(&options.path))?;
         return Ok(Exit::AsExpected);
     }
+    run.picture = case.picture(&run);
     let notes = match same {
         true => vec![],
         false => vec![
@@ -156,14 +157,15 @@ fn show_causes(causes: &Causes) -> Result<(), Failure> {
     const WIDTH: i64 = 40;
     print_with(|to| {
         let Causes { code, curve, decisive } = causes;
-        writeln!(to, "share of continuations with other random draws that end in {code}:")?;
+        let name = wrack_plain_text::text::name_of(code);
+        writeln!(to, "share of continuations with other random draws that violate {name}:")?;
         for one in curve {
             let bar = "#".repeat((one.per_million() * WIDTH / 1_000_000) as usize);
             writeln!(to, "{}  {:>4} of {:<3}  {bar}", seconds(one.ns), one.percent(), one.of)?;
         }
         match decisive.is_empty() {
             true => writeln!(to, "\n{}", causes.without_event()),
-            false => writeln!(to, "\n{code} became likely with"),
+            false => writeln!(to, "\nthe anomaly became likely with"),
         }?;
         decisive.iter().try_for_each(|event| {
             let (before, after) = (event.before.percent(), event.after.percent());

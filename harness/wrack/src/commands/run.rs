@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use wrack_history::Run;
 use wrack_history::gameday::Standing;
+use wrack_plain_text::text::shown;
 use wrack_reports::Links;
 use wrack_runner::catalogue::DesignEntry;
 use wrack_runner::{Case, Group, GroupSummary, lack_of_memory, parallel};
@@ -256,7 +257,7 @@ fn group_line(group: &Group, case: Case<'_>) -> String {
         let (system, found) = (case.design.info.name, found_in_runs(group));
         return format!("{standing}: {scenario} on {system}: {found}\n") + &reasons(group);
     }
-    let expected = wrack_plain_text::text::name_of(expected);
+    let expected = shown(expected);
     let pooled = pooled.map_or_else(String::new, |pooled| format!("; {pooled}"));
     let result = match group.unknown() {
         0 => format!("{expected} in {found} of {seeds} seeds"),
@@ -271,13 +272,13 @@ fn reasons(group: &Group) -> String {
     group.reasons().iter().map(|line| format!("  {line}\n")).collect()
 }
 
-/// How often a running system showed each anomaly: `LIN found in 3 of 20 runs`.
+/// How often a running system showed each anomaly: `linearizable violated in 3 of 20 runs`.
 fn found_in_runs(Group { expected, found, seeds, foreign, .. }: &Group) -> String {
     let is_valid = expected == "valid";
     let expected = (!is_valid).then_some((expected.as_str(), found)).into_iter();
     let codes = expected.chain(foreign.iter().map(|(code, runs)| (code.as_str(), runs)));
     let codes: Vec<_> =
-        codes.map(|(code, runs)| format!("{code} found in {runs} of {seeds} runs")).collect();
+        codes.map(|(code, runs)| format!("{} in {runs} of {seeds} runs", shown(code))).collect();
     match codes.is_empty() {
         true => format!("valid in {found} of {seeds} runs"),
         false => codes.join(", "),
@@ -319,8 +320,8 @@ mod tests {
             }
             found_in_runs(&group)
         };
-        assert_eq!(group("valid", &[3, 7, 8]), "LIN found in 3 of 20 runs");
-        assert_eq!(group("LIN", &[3]), "LIN found in 1 of 20 runs");
+        assert_eq!(group("valid", &[3, 7, 8]), "linearizable violated in 3 of 20 runs");
+        assert_eq!(group("LIN", &[3]), "linearizable violated in 1 of 20 runs");
         assert_eq!(group("valid", &[]), "valid in 20 of 20 runs");
     }
 }

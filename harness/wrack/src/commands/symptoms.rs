@@ -9,7 +9,7 @@ const PAGE: &str = include_str!("../../SYMPTOMS.md");
 /// A row of the table.
 pub struct Symptom {
     words: &'static str,
-    pub scenario: &'static str,
+    scenario: &'static str,
     variant: &'static str,
     fix: &'static str,
 }

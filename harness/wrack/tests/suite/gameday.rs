@@ -49,13 +49,13 @@ fn the_example_day_is_planned_run_and_written_up() {
     assert_eq!(before.code, 0, "{}", before.err);
     let brief = std::fs::read_to_string(format!("{first}/brief.html")).unwrap();
     assert!(brief.contains("revealed after the step. It is one of: reference"), "{brief}");
-    assert!(!brief.contains("anomaly LIN") && brief.contains("anomaly SPLIT"));
+    assert!(!brief.contains("linearizable violated") && brief.contains("fencing violated"));
     let early = go("postmortem", &first);
     assert_eq!(early.code, 74, "{}", early.err);
     assert!(early.err.contains("run the day first: wrack gameday run"), "{}", early.err);
     let day = go("run", &first);
     assert_eq!(day.code, 0, "{}{}", day.out, day.err);
-    assert!(day.out.contains("seen: anomaly LIN, in 3 of 3 seeds"), "{}", day.out);
+    assert!(day.out.contains("seen: linearizable violated, in 3 of 3 seeds"), "{}", day.out);
     let next = format!("next    wrack gameday postmortem {example} --out {first}\n");
     assert!(day.out.ends_with(&next), "{}", day.out);
     let report = std::fs::read_to_string(format!("{first}/report.html")).unwrap();
