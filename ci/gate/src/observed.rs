@@ -126,6 +126,8 @@ pub struct Tally {
 impl Tally {
     /// Starts without runs.
     pub fn new(scenario: &Scenario, variant: &Expectation) -> Self {
+        let in_real_time =
+            scenario.subject.as_ref().is_some_and(|subject| !subject.system.is_supervised);
         Self::of(Observed {
             scenario: scenario.name.clone(),
             names_operations: scenario.operations.is_some(),
@@ -135,8 +137,8 @@ impl Tally {
             line: scenario.line_of(&variant.variant),
             variant: variant.variant.to_string(),
             expected: variant.expected().into(),
-            in_real_time: scenario.subject.is_some(),
-            excuses_times: scenario.subject.is_some(),
+            in_real_time,
+            excuses_times: in_real_time,
             ..Observed::default()
         })
     }

@@ -140,3 +140,13 @@ pub struct ResolvedFault {
     #[serde(default)]
     pub settings: Settings,
 }
+
+/// The failpoints that every program has in virtual time.
+pub mod failpoints {
+    /// Right after a sync.
+    pub const SYNCED: &str = "synced";
+    /// Right before the program sends to a host of the kind whose name follows.
+    pub const SENDING: &str = "sending.";
+    /// Right after that.
+    pub const SENT: &str = "sent.";
+}

@@ -1,12 +1,13 @@
 //! The load: operations, retries, and the latencies of links and disks without faults.
 
+use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
 use crate::setting::{Delay, Settings};
 use crate::value::Value;
 
 /// Latencies of links and disks without faults.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Environment {
     /// Latency between nodes, one way.
     pub peer_latency: Delay,

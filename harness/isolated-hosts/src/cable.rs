@@ -69,12 +69,21 @@ pub(crate) fn lay(cable: &Cable) -> io::Result<()> {
                 })
             });
     netlink.ask(veth)?;
-    let index = if_nametoindex("eth0")?;
+    add_address(if_nametoindex("eth0")?, cable.address)
+}
+
+/// Gives `lo` a further address, for a host without a cable.
+pub(crate) fn address_loopback(address: Ipv4Addr) -> io::Result<()> {
+    raise_loopback()?;
+    add_address(LOOPBACK, address)
+}
+
+fn add_address(index: u32, address: Ipv4Addr) -> io::Result<()> {
     let mut header = vec![libc::AF_INET as u8, PREFIX, 0, 0];
     header.extend(index.to_ne_bytes());
-    let address = cable.address.octets();
+    let address = address.octets();
     let broadcast = [address[0], address[1], 255, 255];
-    netlink.ask(
+    Netlink::open()?.ask(
         Message::new(libc::RTM_NEWADDR, libc::NLM_F_CREATE | libc::NLM_F_EXCL, &header)
             .with(libc::IFA_LOCAL, &address)
             .with(libc::IFA_ADDRESS, &address)

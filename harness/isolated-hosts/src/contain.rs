@@ -31,6 +31,7 @@ pub(crate) const STAGE: &str = "WRACK_HOSTS_STAGE";
 pub(crate) const GUEST: &str = "guest";
 
 const INSIDE: &str = "inside";
+const DEPUTY: &str = "deputy";
 
 static HAS_BEGUN: AtomicBool = AtomicBool::new(false);
 
@@ -60,7 +61,12 @@ pub fn begin() {
 /// Whether this is the inner program of [`contain`], which repeats what the outer one did before that call.
 pub fn is_inside() -> bool {
     // A program that the inner program starts has another parent. It counts as outside again.
-    env::var(STAGE).as_deref() == Ok(INSIDE) && getppid().as_raw() == 1
+    matches!((env::var(STAGE).as_deref(), getppid().as_raw()), (Ok(INSIDE), 1) | (Ok(DEPUTY), 2))
+}
+
+/// The command with which the inner program starts this program once more, so that it counts as inside, too.
+pub fn deputy() -> Command {
+    again(DEPUTY)
 }
 
 /// Starts the program again, with the same arguments, inside namespaces from which no packet can leave the machine.

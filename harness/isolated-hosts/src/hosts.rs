@@ -27,7 +27,8 @@ pub struct Hosts {
     names: Vec<SmolStr>,
     plan: Plan,
     networks: Vec<File>,
-    switch: Switch,
+    /// Absent if a supervisor carries the traffic.
+    switch: Option<Switch>,
 }
 
 impl Hosts {
@@ -40,17 +41,7 @@ impl Hosts {
         servers: usize,
         environment: &Environment,
     ) -> io::Result<Self> {
-        let plan = Plan { hosts: names.len(), servers };
-        if servers.max(names.len().saturating_sub(servers)) > KIND_MAX {
-            return Err(io::Error::other(format!(
-                "at most {KIND_MAX} members and {KIND_MAX} clients are possible"
-            )));
-        }
-        let Some(network) = contain::network() else {
-            return Err(io::Error::other(
-                "hosts can only be created inside `wrack_isolated_hosts::contain`",
-            ));
-        };
+        let (plan, network) = plan(names, servers)?;
         let set = SETS.fetch_add(1, Ordering::Relaxed);
         let (networks, ports) = in_thread(|| {
             // The caller's thread may have entered a host.
@@ -58,7 +49,29 @@ impl Hosts {
             networks(plan, set, network)
         })?;
         let switch = Switch::start(ports, Fabric::new(seed, plan, environment))?;
-        Ok(Self { names: names.to_vec(), plan, networks, switch })
+        Ok(Self { names: names.to_vec(), plan, networks, switch: Some(switch) })
+    }
+
+    /// Creates hosts without cables and without a switch, for a supervisor that carries all traffic itself. A member has its
+    /// address on `lo`; clients share the network of this program.
+    ///
+    /// Errors: as for [`Hosts::new`].
+    pub fn unwired(names: &[SmolStr], servers: usize) -> io::Result<Self> {
+        let (plan, network) = plan(names, servers)?;
+        let of = |host: NodeId| match host.index() < servers {
+            true => in_thread(|| new_network(|| cable::address_loopback(plan.address(host)))),
+            false => network.try_clone(),
+        };
+        Ok(Self {
+            names: names.to_vec(),
+            plan,
+            networks: plan.ids().map(of).collect::<io::Result<_>>()?,
+            switch: None,
+        })
+    }
+
+    fn switch(&self) -> &Switch {
+        self.switch.as_ref().expect("hosts with links have a switch")
     }
 
     /// The names of members, then of clients.
@@ -79,28 +92,28 @@ impl Hosts {
 
     /// Adds a link rule. It applies to every frame that is sent or due from now on.
     pub fn add_rule(&self, fault: FaultHandle, rule: LinkRule) -> RuleId {
-        self.switch.add_rule(fault, rule)
+        self.switch().add_rule(fault, rule)
     }
 
     /// Makes a rule that cuts links refuse connections instead of dropping frames silently: a host that sends on a cut
     /// connection receives a TCP reset. The other end notices nothing until it sends, too.
     pub fn refuse(&self, rule: RuleId) {
-        self.switch.refuse(rule);
+        self.switch().refuse(rule);
     }
 
     /// Removes a rule. The frames that it held back are sent on.
     pub fn remove_rule(&self, rule: RuleId) {
-        self.switch.remove_rule(rule);
+        self.switch().remove_rule(rule);
     }
 
     /// The number of frames that the fault has affected so far.
     pub fn touched(&self, fault: FaultHandle) -> u64 {
-        self.switch.touched(fault)
+        self.switch().touched(fault)
     }
 
     /// Frames, losses and delays of the switch so far.
     pub fn health(&self) -> Health {
-        self.switch.health()
+        self.switch().health()
     }
 
     /// The contents of `/etc/hosts` on every host.
@@ -112,6 +125,18 @@ impl Hosts {
             .chain(lines)
             .collect()
     }
+}
+
+/// The addresses of hosts, and the network of this program.
+fn plan(names: &[SmolStr], servers: usize) -> io::Result<(Plan, &'static File)> {
+    if servers.max(names.len().saturating_sub(servers)) > KIND_MAX {
+        return Err(io::Error::other(format!(
+            "at most {KIND_MAX} members and {KIND_MAX} clients are possible"
+        )));
+    }
+    let outside =
+        || io::Error::other("hosts can only be created inside `wrack_isolated_hosts::contain`");
+    Ok((Plan { hosts: names.len(), servers }, contain::network().ok_or_else(outside)?))
 }
 
 /// Runs `work` in a new thread, because it changes the namespaces of its thread.
@@ -131,7 +156,7 @@ fn networks(plan: Plan, set: u32, switch: &File) -> io::Result<(Vec<File>, Vec<P
     });
     let cables: Vec<_> = cables.collect();
     let networks = thread::scope(|scope| {
-        let threads = cables.iter().map(|cable| scope.spawn(|| new_network(cable)));
+        let threads = cables.iter().map(|cable| scope.spawn(|| new_network(|| cable::lay(cable))));
         let threads: Vec<_> = threads.collect();
         let joined = threads.into_iter().map(|thread| thread.join().expect("it does not panic"));
         joined.collect::<io::Result<Vec<_>>>()
@@ -143,9 +168,9 @@ fn networks(plan: Plan, set: u32, switch: &File) -> io::Result<(Vec<File>, Vec<P
     Ok((networks, ports.collect::<io::Result<_>>()?))
 }
 
-/// Creates a network namespace with a cable to the switch. This thread stays in the namespace, and must end afterwards.
-fn new_network(cable: &Cable) -> io::Result<File> {
+/// Creates a network namespace, and connects it. This thread stays in the namespace, and must end afterwards.
+fn new_network(connect: impl FnOnce() -> io::Result<()>) -> io::Result<File> {
     unshare(CloneFlags::CLONE_NEWNET)?;
-    cable::lay(cable)?;
+    connect()?;
     File::open("/proc/thread-self/ns/net")
 }

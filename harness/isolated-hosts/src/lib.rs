@@ -83,13 +83,13 @@ mod switch;
 mod user;
 
 #[cfg(not(target_os = "linux"))]
-pub use self::elsewhere::{Disk, Hosts, Process, begin, check_clocks, contain, is_inside};
+pub use self::elsewhere::{Disk, Hosts, Process, begin, check_clocks, contain, deputy, is_inside};
 pub use self::health::Health;
 pub use self::program::{Program, inherited};
 #[cfg(target_os = "linux")]
 pub use self::{
     clock::check_clocks,
-    contain::{begin, contain, is_inside},
+    contain::{begin, contain, deputy, is_inside},
     disk::Disk,
     hosts::Hosts,
     process::Process,

@@ -43,34 +43,33 @@ represents the users, who remember what they saw.",
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    let share = |name| settings.per_million(name).expect("it has a default");
-    Box::new(Crash {
-        target: settings.target("target").expect("`target` is required"),
-        tail: TailChance { lucky_per_million: share("lucky"), torn_per_million: share("torn") },
-        disk: None,
-        down: Down::default(),
-    })
+    Box::new(Crash::of(settings, None))
 }
 
 pub(crate) struct Crash {
-    pub target: Target,
-    pub tail: TailChance,
-    /// What replaces the disk while the node is down.
-    pub disk: Option<NewDisk>,
-    pub down: Down,
+    target: Target,
+    tail: TailChance,
+    loss: Option<Loss>,
+    down: Down,
 }
 
 impl Crash {
-    /// A crash of the `target`, which boots with another disk.
-    pub fn with_new_disk(settings: &Settings, disk: NewDisk) -> Self {
+    pub fn of(settings: &Settings, loss: Option<Loss>) -> Self {
         let target = settings.target("target").expect("`target` is required");
-        Self { target, tail: TailChance::default(), disk: Some(disk), down: Down::default() }
+        let share = |name| settings.per_million(name).unwrap_or(0);
+        let tail =
+            TailChance { lucky_per_million: share("lucky"), torn_per_million: share("torn") };
+        Self { target, tail, loss, down: Down::default() }
     }
 }
 
-pub(crate) enum NewDisk {
-    Empty,
-    Backup,
+/// What a node loses beside its memory.
+#[derive(PartialEq, Eq)]
+pub(crate) enum Loss {
+    Power,
+    Disk,
+    /// All that is not in its last backup.
+    SinceBackup,
 }
 
 /// The nodes that a fault keeps down until it is healed.
@@ -110,12 +109,15 @@ impl Down {
 impl FaultBehaviour for Crash {
     fn inject(&mut self, context: &mut FaultContext<'_>) -> Result<Injected, NoTarget> {
         let nodes = context.resolve_servers(&self.target)?;
+        for node in nodes.iter().filter(|_| self.loss == Some(Loss::Power)) {
+            context.world.cut_power(context.handle, *node, self.tail);
+        }
         let injected = self.down.crash(nodes, self.tail, context);
         for node in &injected.nodes {
-            match self.disk {
-                Some(NewDisk::Empty) => context.world.replace_disk(context.handle, *node),
-                Some(NewDisk::Backup) => context.world.restore(context.handle, *node),
-                None => {}
+            match self.loss {
+                Some(Loss::Disk) => context.world.replace_disk(context.handle, *node),
+                Some(Loss::SinceBackup) => context.world.restore(context.handle, *node),
+                Some(Loss::Power) | None => {}
             }
         }
         Ok(injected)

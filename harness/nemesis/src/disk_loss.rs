@@ -3,7 +3,7 @@
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
 
-use crate::crash::{Crash, NewDisk};
+use crate::crash::{Crash, Loss};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -33,7 +33,7 @@ designs do neither. A scenario that loses a disk must then say `beyond_model = t
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    Box::new(Crash::with_new_disk(settings, NewDisk::Empty))
+    Box::new(Crash::of(settings, Some(Loss::Disk)))
 }
 
 #[cfg(test)]

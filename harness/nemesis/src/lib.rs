@@ -37,6 +37,7 @@ mod migration_failure;
 mod offline;
 mod partition;
 mod pause;
+mod power_failure;
 mod rebalance;
 mod relay_down;
 mod relay_scale;
@@ -98,6 +99,7 @@ pub const ALL: &[FaultEntry] = &[
     offline::ENTRY,
     partition::ENTRY,
     pause::ENTRY,
+    power_failure::ENTRY,
     rebalance::ENTRY,
     relay_down::ENTRY,
     relay_scale::ENTRY,

@@ -3,7 +3,7 @@
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
 
-use crate::crash::{Crash, NewDisk};
+use crate::crash::{Crash, Loss};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -29,7 +29,7 @@ writes succeed again, and `lost-writes` the data that did not return.",
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    Box::new(Crash::with_new_disk(settings, NewDisk::Backup))
+    Box::new(Crash::of(settings, Some(Loss::SinceBackup)))
 }
 
 #[cfg(test)]

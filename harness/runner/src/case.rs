@@ -36,6 +36,11 @@ impl Case<'_> {
         run_case(self, seed, trace, Purpose::Result).0
     }
 
+    /// Like [`run`](Self::run), without the second run that shows whether an anomaly in virtual time repeats.
+    pub fn tried(self, seed: u64) -> Run {
+        run_case(self, seed, TraceLevel::Hash, Purpose::Trial).0
+    }
+
     /// Like [`run`](Self::run), and also measures objectives and alerts if the variant is broken.
     /// They then do not affect the result.
     pub fn observed(self, seed: u64) -> Run {

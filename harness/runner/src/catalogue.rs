@@ -141,11 +141,18 @@ impl Catalogue {
     #[must_use]
     pub fn system(mut self, system: &wrack_scenario::System) -> Self {
         let (engine, execute): (_, fn(&Order<'_>) -> Execution) = match system.programs {
+            _ if system.is_supervised => (crate::supervised::engine(), crate::supervised::execute),
             Some(_) => (crate::programs::engine(system), crate::programs::on_programs),
             None => (crate::system::engine(), crate::system::on_system),
         };
         self.enter(system.info(), (engine, true), execute);
         self
+    }
+
+    /// A catalogue with these additions, and no designs.
+    #[cfg(feature = "systems")]
+    pub(crate) fn only(own: &Own) -> Self {
+        Self { designs: Vec::new(), own: Arc::new(own.clone()) }
     }
 
     /// Adds an entry; it replaces one of the same name.

@@ -12,35 +12,46 @@ use wrack_plain_text::operation::process_invocation;
 use wrack_plain_text::text;
 use wrack_scenario::{Expectation, Scenario};
 
-use crate::{Case, parallel};
+use crate::{Case, VIRTUAL, parallel};
 
-/// The number of moments of the first curve.
-const MOMENTS: u64 = 20;
-/// The number of continuations for each of these moments.
-const FEW: u64 = 20;
-/// The number of continuations before and after an event.
-const MANY: u64 = 100;
-/// Smaller rises between two events are not followed, in millionths: chance alone explains them.
-const RISE_PER_MILLION: i64 = 150_000;
+/// How many continuations are run.
+#[derive(Clone, Copy)]
+struct Effort {
+    /// The number of moments of the first curve.
+    moments: u64,
+    /// The number of continuations for each of these moments.
+    few: u64,
+    /// The number of continuations before and after an event.
+    many: u64,
+    /// Smaller rises between two events are not followed, in millionths: chance alone explains them.
+    rise_per_million: i64,
+}
+
+const OF_DESIGNS: Effort = Effort { moments: 20, few: 20, many: 100, rise_per_million: 150_000 };
+/// A run of a system takes a thousand times as long.
+const OF_SYSTEMS: Effort = Effort { moments: 8, few: 4, many: 12, rise_per_million: 450_000 };
 
 /// Determines when an anomaly of a run became likely. The run is that of the case, with its trace in
 /// words. Its scenario has no swarm: it contains what the swarm drew.
 pub fn causes(case: Case<'_>, run: &Run, anomaly: &Anomaly) -> Causes {
     let end_ns = anomaly.at_ns.unwrap_or(run.phases.end_ns).max(1);
-    let mut search = Search { case, seed: run.seed, code: &anomaly.code, curve: Vec::new() };
-    for number in 0..=MOMENTS {
-        search.continued(end_ns / MOMENTS * number, FEW);
+    let effort = if case.design.engine.name == VIRTUAL { OF_SYSTEMS } else { OF_DESIGNS };
+    let Effort { moments, few, many, .. } = effort;
+    let mut search =
+        Search { case, effort, seed: run.seed, code: &anomaly.code, curve: Vec::new() };
+    for number in 0..=moments {
+        search.continued(end_ns / moments * number, few);
     }
     let events = events(run, anomaly, end_ns);
     let mut decisive = Vec::new();
     if let Some((last, _)) = events.last() {
-        let (from, to) = (search.continued(0, MANY), search.continued(last + 1, MANY));
+        let (from, to) = (search.continued(0, many), search.continued(last + 1, many));
         for event in search.rises(&events, from, to) {
             let earlier = events.iter().map(|(ns, _)| *ns).take_while(|ns| *ns < event.ns).last();
-            let before = search.continued(event.ns, MANY);
+            let before = search.continued(event.ns, many);
             let steps = steps(run, earlier.unwrap_or(0), event.ns);
             let steps = search.rises(&steps, event.before, before);
-            let is_sudden = rises(before, event.after);
+            let is_sudden = effort.rises(before, event.after);
             let event = if is_sudden { Decisive { before, ..event } } else { event };
             let is_named = is_sudden || steps.is_empty();
             decisive.extend(steps);
@@ -57,6 +68,7 @@ type Event = (u64, String);
 
 struct Search<'a> {
     case: Case<'a>,
+    effort: Effort,
     seed: u64,
     code: &'a SmolStr,
     curve: Vec<Continued>,
@@ -84,23 +96,25 @@ impl Search<'_> {
 
     /// Finds the events at which the share of continuations rises. It is known before the first and after the last.
     fn rises(&mut self, events: &[Event], before: Continued, after: Continued) -> Vec<Decisive> {
-        if events.is_empty() || !rises(before, after) {
+        if events.is_empty() || !self.effort.rises(before, after) {
             return Vec::new();
         }
         if let [(ns, what)] = events {
             return vec![Decisive { ns: *ns, what: what.clone(), before, after }];
         }
         let (first, rest) = events.split_at(events.len() / 2);
-        let between = self.continued(first[first.len() - 1].0 + 1, MANY);
+        let between = self.continued(first[first.len() - 1].0 + 1, self.effort.many);
         let mut found = self.rises(first, before, between);
         found.extend(self.rises(rest, between, after));
         found
     }
 }
 
-/// Whether the share rises by more than chance explains.
-fn rises(before: Continued, after: Continued) -> bool {
-    after.per_million() - before.per_million() >= RISE_PER_MILLION
+impl Effort {
+    /// Whether the share rises by more than chance explains.
+    fn rises(self, before: Continued, after: Continued) -> bool {
+        after.per_million() - before.per_million() >= self.rise_per_million
+    }
 }
 
 /// The events up to the anomaly that can have made a difference: faults, what nodes reported about

@@ -105,6 +105,11 @@ pub struct Samples {
     pub commits: Vec<Vec<(u64, i64)>>,
     /// The states of the cluster, if they were requested.
     pub states: Vec<Moment>,
+    /// What the supervisor saw, in virtual time.
+    #[cfg(feature = "systems")]
+    pub report: Option<wrack_virtual_time::Report>,
+    /// What the command of a visit wrote, and whether it succeeded.
+    pub visited: Option<(String, bool)>,
 }
 
 /// The result of an execution, before it is judged.
@@ -135,6 +140,28 @@ pub struct Execution {
     pub ended_early: bool,
     /// Set if this machine stalled, so that times of the run prove nothing about the system.
     pub stalled: Option<String>,
+}
+
+#[cfg(feature = "systems")]
+impl Execution {
+    /// The empty result of a system that did not start or cannot go on, with the reason.
+    pub(crate) fn nothing(names: Vec<SmolStr>, servers: usize, why: String) -> Self {
+        Self {
+            recording: wrack_sim::Recorder::default().finish(0),
+            faults: Vec::new(),
+            phases: Phases::default(),
+            clients: (names.len() - servers) as u32,
+            names,
+            invariants: Vec::new(),
+            samples: Samples::default(),
+            limit: None,
+            doubts: vec![why],
+            is_settled: false,
+            unsettled: Vec::new(),
+            ended_early: true,
+            stalled: None,
+        }
+    }
 }
 
 /// The maximum number of operations for which memory is reserved in advance.
@@ -260,7 +287,7 @@ impl Plan {
         let mut observer = Watch::over(order.codes, order.own);
         observer.samples = order.frame.map(|frame| {
             let none = vec![Vec::new(); servers];
-            (frame.step_ns, Samples { clocks: none.clone(), commits: none, states: Vec::new() })
+            (frame.step_ns, Samples { clocks: none.clone(), commits: none, ..Samples::default() })
         });
         observer.states = order.states.then(|| States::new(servers));
         let nemesis = Nemesis::new(&scenario.faults, order.seed, heal_ns, &scenario.stays_down);

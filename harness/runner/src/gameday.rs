@@ -2,6 +2,7 @@
 
 use wrack_history::Run;
 use wrack_history::gameday::{Sign, SignalSeen, Standing};
+use wrack_plain_text::text;
 use wrack_scenario::{Signal, Step, Stop};
 
 /// Whether a run shows a signal, and when, if the time is known.
@@ -68,8 +69,8 @@ pub fn stopped(stops: &[Stop], standing: Standing, runs: &[Run]) -> Option<Strin
     };
     let stop = stops.iter().find(ends)?;
     Some(match stop.because.as_str() {
-        "" => stop.sign.to_string(),
-        because => format!("{}: {because}", stop.sign),
+        "" => text::sign(&stop.sign),
+        because => format!("{}: {because}", text::sign(&stop.sign)),
     })
 }
 
@@ -149,6 +150,6 @@ mod tests {
         assert_eq!(ends(Standing::AsExpected, &[]), None);
         assert_eq!(ends(Standing::Unknown, &[]), None);
         assert_eq!(ends(Standing::NotAsExpected, &[run()]), Some("not as expected".into()));
-        assert_eq!(ends(Standing::AsExpected, &[run()]), Some("anomaly LIN: enough seen".into()));
+        assert_eq!(ends(Standing::AsExpected, &[run()]), Some("linearizable violated: enough seen".into()));
     }
 }

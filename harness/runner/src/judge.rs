@@ -12,6 +12,7 @@ use wrack_history::{Fact, FactRecord, Judgement, Settings, SmolStr, Verdict, she
 use wrack_plain_text::fact::is_remark;
 use wrack_scenario::{Expectation, Scenario, nearest};
 
+use crate::VIRTUAL;
 use crate::case::Case;
 use crate::catalogue::{DesignEntry, Own};
 use crate::clients::final_sessions;
@@ -31,6 +32,8 @@ pub(crate) enum Purpose {
     Result,
     /// The objectives and alerts of a broken variant, too.
     Observation,
+    /// The same, as one of many that a search tries.
+    Trial,
     /// Only whether it shows an anomaly.
     Finding,
     /// Also the states of the cluster.
@@ -46,7 +49,7 @@ pub(crate) fn run_case(
 ) -> (Run, Vec<Moment>) {
     let here = || run_here(case, seed, trace, purpose);
     match case.design.engine.name {
-        name if name == engines::SIM.name => here(),
+        name if name == engines::SIM.name || name == VIRTUAL => here(),
         _ => thread::alone(here),
     }
 }
@@ -69,7 +72,7 @@ fn run_here(case: Case<'_>, seed: u64, trace: TraceLevel, purpose: Purpose) -> (
     };
     let mut execution = (entry.execute)(&order);
     execution.doubts.extend(undeclared(entry.info, &execution.recording.sometimes));
-    if !scenario.branches.is_empty() && entry.engine.name != engines::SIM.name {
+    if !scenario.branches.is_empty() && ![engines::SIM.name, VIRTUAL].contains(&entry.engine.name) {
         let message = "only the simulator can branch: the first seed determined the whole run";
         execution.doubts.push(message.into());
     }
@@ -88,6 +91,14 @@ fn run_here(case: Case<'_>, seed: u64, trace: TraceLevel, purpose: Purpose) -> (
     let is_broken = judgements.iter().any(|judgement| judgement.verdict == Verdict::Invalid);
     if execution.ended_early && !is_broken {
         return run_here(case, seed, trace, Purpose::Result);
+    }
+    #[cfg(feature = "systems")]
+    if is_broken
+        && entry.engine.name == VIRTUAL
+        && trace == TraceLevel::Hash
+        && !matches!(purpose, Purpose::Trial | Purpose::Finding)
+    {
+        crate::supervised::witness::repeat(&order, &mut execution);
     }
     (describe(&order, execution, judgements), states)
 }
@@ -307,7 +318,12 @@ fn replay_command(Order { scenario, variant, seed, engine, .. }: &Order<'_>) -> 
             true => String::new(),
             false => format!(" --system {}", shell::word(subject.system.path.display())),
         };
-        return format!("{program} run {path}{system} --seed {seed}");
+        let time = if subject.system.is_supervised && subject.system.programs.is_none() {
+            " --time virtual"
+        } else {
+            ""
+        };
+        return format!("{program} run {path}{system}{time} --seed {seed}");
     }
     format!("{program} run {path} --variant {} --seed {seed}{engine}", variant.variant)
 }

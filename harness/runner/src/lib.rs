@@ -38,6 +38,8 @@ pub mod shrink;
 mod simulation;
 pub mod states;
 pub mod story;
+#[cfg(feature = "systems")]
+pub mod supervised;
 pub mod swarm;
 pub mod sweep;
 #[cfg(feature = "systems")]
@@ -58,3 +60,8 @@ pub use judge::STATES_MAX;
 pub use memory::lack_of_memory;
 pub use wrack_checkers::{ANOMALIES, is_transactional, level_names};
 pub use wrack_engines::engines;
+
+/// The engine of results of systems in virtual time.
+pub const VIRTUAL: &str = "virtual";
+/// The beginning of the reason why a run did not start on this machine.
+pub const NO_VIRTUAL_TIME: &str = "virtual time is not available";

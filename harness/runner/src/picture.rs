@@ -34,6 +34,9 @@ const BEFORE_NS: u64 = 60_000_000;
 /// scenario or the program has changed, or if there is no memory for it.
 pub(crate) fn of(run: &Run, case: Case<'_>) -> Picture {
     let Case { scenario, design: entry, variant } = case;
+    if run.engine == crate::VIRTUAL {
+        return of_hosts(run, case);
+    }
     if run.engine != SIM.name || entry.engine.name != SIM.name || memory::was_too_large(&run.doubts)
     {
         return Picture::default();
@@ -75,6 +78,17 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Picture {
         causes: None,
         why: why::of(run, Case { scenario, ..case }),
     }
+}
+
+/// What the hosts of a system in virtual time sent to each other around its first anomaly.
+fn of_hosts(run: &Run, case: Case<'_>) -> Picture {
+    let space_time = explained(run).first().and_then(|(_, first)| {
+        let again = run.trace.is_none().then(|| case.traced(run.seed, TraceLevel::Texts));
+        let traced = Some(again.as_ref().unwrap_or(run))
+            .filter(|traced| traced.trace_hash == run.trace_hash)?;
+        Some(space_time::of(traced.trace.as_ref()?, &run.facts, run, windows(run, first)))
+    });
+    Picture { space_time, ..Picture::default() }
 }
 
 /// The anomalies that get a story, with their positions: unexpected ones first, then the expected

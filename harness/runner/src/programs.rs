@@ -14,17 +14,15 @@ use wrack_scenario::system::Time;
 use wrack_scenario::{Subject, System};
 use wrack_sim::chance::Digest;
 use wrack_sim::client::ClientPlan;
-use wrack_sim::{LimitError, NodeId, Recorder, Recording};
+use wrack_sim::{LimitError, NodeId, Recording};
 
 use crate::ending::Ending;
-use crate::execute::{Execution, Order, Plan, Samples, Watch, cluster_of, phases};
+use crate::execute::{Execution, Order, Plan, Watch, cluster_of, phases};
 use crate::simulation::{AnyEngine, Simulated, simulate};
-use crate::system::{STALLED, engine as external};
+use crate::system::{STALLED, engine as external, members_folder};
 
 /// With events that were later than this, times of the run prove nothing about the programs.
 const LATE_NS_MAX: u64 = 500 * MILLISECOND;
-/// The folder with the files and logs of the programs, beside the result.
-const MEMBERS: &str = "members";
 
 /// The engine of these programs. With virtual time, it is the simulator, and runs can be repeated.
 pub(crate) fn engine(system: &System) -> &'static EngineInfo {
@@ -41,7 +39,7 @@ pub(crate) fn engine(system: &System) -> &'static EngineInfo {
 
 /// Executes the order on the programs of its scenario.
 pub(crate) fn on_programs(order: &Order<'_>) -> Execution {
-    let Subject { system, folder, .. } =
+    let Subject { system, .. } =
         order.scenario.subject.as_deref().expect("the scenario has these programs");
     let cluster = cluster_of(order);
     let entries: Vec<NodeId> = cluster.servers().collect();
@@ -55,14 +53,11 @@ pub(crate) fn on_programs(order: &Order<'_>) -> Execution {
     let described = system.programs.as_ref().expect("its members are programs");
     let clients = clients.map(|plan| adapted(at_its_node(plan, order), order.scenario, described));
     let clients = clients.collect();
-    let own = || folder.join(&order.scenario.name).join(order.variant.variant.as_str());
-    let folder = Some(folder).filter(|folder| !folder.as_os_str().is_empty());
-    let folder =
-        folder.map(|_| own().join(order.scenario.whole_seed(order.seed).file_name()).join(MEMBERS));
+    let folder = members_folder(order);
     let setup = Setup { system: system.clone(), config, clients, folder };
     let mut programs = match Programs::start(setup, &mut observer) {
         Ok(programs) => programs,
-        Err(why) => return nothing(names, servers, why),
+        Err(why) => return Execution::nothing(names, servers, why),
     };
     programs.engine().expect_operations(operations);
     programs.engine().allow_events(order.scenario.budget.events);
@@ -72,7 +67,7 @@ pub(crate) fn on_programs(order: &Order<'_>) -> Execution {
     let simulated = simulate(order, Box::new(running), (controller, observer), servers);
     let Simulated { delivered, ended_early, excess } = simulated;
     if let Some(LimitError::Outside(why)) = delivered.limit {
-        return nothing(names, servers, system.secrets.mask(&why));
+        return Execution::nothing(names, servers, system.secrets.mask(&why));
     }
     let Phases { heal_ns, quiet_end_ns, .. } = phases(order.scenario);
     let controller = delivered.controller;
@@ -103,25 +98,6 @@ fn at_its_node(mut plan: ClientPlan, order: &Order<'_>) -> ClientPlan {
         plan.entries = vec![plan.entries[plan.client as usize % plan.entries.len()]];
     }
     plan
-}
-
-/// The empty result of programs that did not start or cannot go on, with the reason.
-fn nothing(names: Vec<SmolStr>, servers: usize, why: String) -> Execution {
-    Execution {
-        recording: Recorder::default().finish(0),
-        faults: Vec::new(),
-        phases: Phases::default(),
-        clients: (names.len() - servers) as u32,
-        names,
-        invariants: Vec::new(),
-        samples: Samples::default(),
-        limit: None,
-        doubts: vec![why],
-        is_settled: false,
-        unsettled: Vec::new(),
-        ended_early: true,
-        stalled: None,
-    }
 }
 
 struct Running {

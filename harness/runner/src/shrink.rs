@@ -161,11 +161,14 @@ fn explicit(scenario: &Scenario, variant: &Expectation, run: &Run) -> Scenario {
 /// The scenario after writing it to a file and reading it again.
 fn as_file(scenario: &Scenario, catalogue: &Catalogue) -> Result<Scenario, Diagnostics> {
     let text = wrack_scenario::write(scenario, catalogue, &Remarks::default());
-    wrack_scenario::read(&scenario.path, &text, catalogue)
+    let read = wrack_scenario::read(&scenario.path, &text, catalogue)?;
+    // A file contains neither the secrets of a system, nor what fitting the scenario to it has added.
+    let is_fitted = scenario.subject.as_ref().is_some_and(|subject| subject.system.is_supervised);
+    Ok(if is_fitted { scenario.clone() } else { read })
 }
 
 fn codes(case: Case<'_>, seed: u64) -> BTreeSet<SmolStr> {
-    case.run(seed).anomalies().map(|anomaly| anomaly.code.clone()).collect()
+    case.tried(seed).anomalies().map(|anomaly| anomaly.code.clone()).collect()
 }
 
 fn without_faults(scenario: &Scenario) -> Scenario {
@@ -329,7 +332,7 @@ impl<'a> Shrinker<'a> {
     /// show the anomaly, or shows an additional unexpected one.
     fn attempt(&self, candidate: &Scenario) -> Option<(Scenario, Run)> {
         let read = as_file(candidate, self.catalogue).ok()?;
-        let run = self.case(&read).run(self.goal.seed);
+        let run = self.case(&read).tried(self.goal.seed);
         let shows = run.anomalies().any(|anomaly| anomaly.code == self.goal.code);
         let foreign = run.foreign.iter().any(|code| !self.foreign.contains(code));
         (shows && !foreign && self.has_same_causes(&read)).then_some((read, run))

@@ -1,11 +1,11 @@
-//! Executes a scenario on a running system: members on isolated hosts, in real time.
+//! Executes a scenario on a running system: members on isolated hosts.
 
 mod again;
 mod fit;
 mod observed;
 mod workload;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use wrack_history::catalogue::EngineInfo;
@@ -23,7 +23,7 @@ use wrack_sim::{NodeId, Observer, Recorder};
 use crate::clients::{client_plans, names_of};
 use crate::execute::{Execution, Order, Samples, Watch, cluster_of, phases};
 use crate::replay::View;
-use crate::{Case, swarm};
+use crate::{Case, VIRTUAL, supervised, swarm};
 
 pub use again::judge_again;
 pub use fit::{Unfit, fit};
@@ -40,6 +40,7 @@ const STALL_NS_MAX: u64 = 500 * MILLISECOND;
 const SERVES_WITHIN_NS: u64 = 15 * SECOND;
 
 const CLOCK_STEP: &str = "clock-step";
+const POWER_FAILURE: &str = "power-failure";
 const DISK_FULL: &str = "disk-full";
 /// The folder with the logs of the members, beside the result.
 const MEMBERS: &str = "members";
@@ -66,8 +67,21 @@ pub fn engine() -> &'static EngineInfo {
 /// Errors: why a run would not begin, as its doubt would say it.
 pub fn rehearse(Case { scenario, design, variant }: Case<'_>, seed: u64) -> Result<String, String> {
     let scenario = swarm::draw(scenario, design, seed);
-    wrack_running_systems::rehearse(&run_order(&Order::of(&scenario, design, variant, seed, &[])))
-        .map_err(told)
+    let order = Order::of(&scenario, design, variant, seed, &[]);
+    if design.engine.name == VIRTUAL { supervised::rehearse(&order) } else { rehearse_here(&order) }
+}
+
+pub(crate) fn rehearse_here(order: &Order<'_>) -> Result<String, String> {
+    wrack_running_systems::rehearse(&run_order(order)).map_err(told)
+}
+
+/// The folder for the logs of the members, beside the result; `None` if no results are stored.
+pub(crate) fn members_folder(order: &Order<'_>) -> Option<PathBuf> {
+    let Order { scenario, variant, seed, .. } = order;
+    let folder = &scenario.subject.as_ref()?.folder;
+    let own = folder.join(&scenario.name).join(variant.variant.as_str());
+    (!folder.as_os_str().is_empty())
+        .then(|| own.join(scenario.whole_seed(*seed).file_name()).join(MEMBERS))
 }
 
 fn told(stop: Stop) -> String {
@@ -80,7 +94,7 @@ fn told(stop: Stop) -> String {
 fn run_order(order: &Order<'_>) -> wrack_running_systems::Order {
     let scenario = order.scenario;
     let subject = scenario.subject.as_deref().expect("it was fitted to a system");
-    let Subject { system, folder, .. } = subject;
+    let Subject { system, .. } = subject;
     let entries: Vec<NodeId> = system.client.to.iter().map(|place| NodeId(*place as u16)).collect();
     let clients = client_plans(order, &entries, &[]);
     let workload = workload::of(order, system);
@@ -98,19 +112,22 @@ fn run_order(order: &Order<'_>) -> wrack_running_systems::Order {
         clients: clients.into_iter().map(|plan| ClientPlan { clients: sessions, ..plan }).collect(),
         last: reads.then_some(Last { first_session, sessions }),
         quiet_end_ns: phases(scenario).quiet_end_ns,
-        has_disks: has(DISK_FULL),
+        has_disks: has(DISK_FULL) || has(POWER_FAILURE),
         steps_clocks: has(CLOCK_STEP),
-        folder: folder
-            .join(&scenario.name)
-            .join(order.variant.variant.as_str())
-            .join(scenario.whole_seed(order.seed).file_name())
-            .join(MEMBERS),
+        visit: None,
+        folder: members_folder(order).expect("a system in real time has an output folder"),
     }
 }
 
 /// Executes a run on the system to which the scenario was [fitted](fit).
 pub fn on_system(order: &Order<'_>) -> Execution {
-    let (scenario, run_order) = (order.scenario, run_order(order));
+    visited(order, None)
+}
+
+/// The same; with a time and a command, the run ends there, after the command.
+pub(crate) fn visited(order: &Order<'_>, visit: Option<(u64, String)>) -> Execution {
+    let (scenario, run_order) =
+        (order.scenario, wrack_running_systems::Order { visit, ..run_order(order) });
     let Phases { heal_ns, quiet_end_ns, .. } = phases(scenario);
     let mut nemesis = Nemesis::new(&scenario.faults, order.seed, heal_ns, &scenario.stays_down);
     let delivered = run(&run_order, &mut nemesis);
@@ -139,7 +156,7 @@ pub fn on_system(order: &Order<'_>) -> Execution {
     let stall_ns = Some(delivered.health.stall_ns_max).filter(|stall| *stall > STALL_NS_MAX);
     let stalled = stall_ns.map(|stall| format!("{STALLED} {}", format(stall)));
     let doubts = doubts(&delivered);
-    let Delivered { recording, end_ns, unsettled, .. } = delivered;
+    let Delivered { recording, end_ns, unsettled, visited, .. } = delivered;
     let mut watch = Watch::over(order.codes, order.own);
     watch.facts(&recording.facts);
     let mut faults = nemesis.finish(&recording.effects);
@@ -147,8 +164,10 @@ pub fn on_system(order: &Order<'_>) -> Execution {
     for fault in &mut faults {
         match fault.kind.as_str() {
             DISK_FULL => fault.unit = "milliseconds without free space".into(),
-            CLOCK_STEP => fault.unit = "milliseconds with a wrong clock".into(),
-            kind if kind == "crash" || !FAULTS.contains(&kind) => {
+            CLOCK_STEP | "drift" => fault.unit = "milliseconds with a wrong clock".into(),
+            kind if matches!(kind, "crash" | POWER_FAILURE)
+                || !subject.system.injected().contains(&kind) =>
+            {
                 (fault.effect, fault.unit) = (fault.nodes.len() as u64, "members".into());
             }
             _ => {}
@@ -161,7 +180,7 @@ pub fn on_system(order: &Order<'_>) -> Execution {
         clients: (names.len() - subject.system.nodes.len()) as u32,
         names,
         invariants: watch.invariants,
-        samples: Samples::default(),
+        samples: Samples { visited, ..Samples::default() },
         limit: None,
         doubts,
         is_settled: unsettled.is_none(),
@@ -173,7 +192,7 @@ pub fn on_system(order: &Order<'_>) -> Execution {
 
 /// What the members logged around an anomaly, if the result in this folder is one of a running system.
 pub fn logged(run: &Run, anomaly: &Anomaly, folder: &Path) -> Vec<Mark> {
-    if run.engine != engine().name {
+    if run.engine != engine().name && run.engine != VIRTUAL {
         return Vec::new();
     }
     let end_ns = *View::around(run, Some(anomaly)).window.end();
@@ -189,6 +208,7 @@ fn nothing(why: String) -> Delivered {
         end_ns: 0,
         doubts: vec![why],
         unsettled: None,
+        visited: None,
         health: Default::default(),
     }
 }

@@ -17,7 +17,7 @@ use wrack_plain_text::{human, text};
 
 use crate::case::Case;
 use crate::execute::{Frame, Order, TraceLevel};
-use crate::judge;
+use crate::{VIRTUAL, judge};
 use needed::Needed;
 use record::Record;
 
@@ -27,7 +27,10 @@ const OPERATIONS_MAX: usize = 100_000;
 /// The causes of a run of this case, whose scenario contains what its swarm drew. Anomalies of one guarantee that the same
 /// rule explains have one cause.
 pub(crate) fn of(run: &Run, case: Case<'_>) -> Vec<Cause> {
-    if run.anomalies().next().is_none() || run.history.operations.len() > OPERATIONS_MAX {
+    if run.engine == VIRTUAL
+        || run.anomalies().next().is_none()
+        || run.history.operations.len() > OPERATIONS_MAX
+    {
         return Vec::new();
     }
     let Case { scenario, design, variant } = case;

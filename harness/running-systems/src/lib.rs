@@ -1,4 +1,4 @@
-//! Runs a real system, such as a service of your own, in real time.
+//! Runs a real system, such as a service of your own.
 //!
 //! Each member is a process on an isolated host of [`wrack_isolated_hosts`]. The clients are the simulator's clients, and their
 //! requests are translated into calls to the system. The nemesis acts through the same [`World`](wrack_sim::World) as
@@ -13,8 +13,10 @@
 //! Without isolated hosts, TCP proxies take the place of the switch.
 //!
 //! A client sends a change again only if the previous attempt certainly had no effect, or if the description
-//! calls it idempotent. Reads are retried after any failure. Time is real: a run takes as long as its
-//! scenario, and two runs with the same seed differ.
+//! calls it idempotent. Reads are retried after any failure.
+//!
+//! In real time, a run takes as long as its scenario, and two runs with the same seed differ. In virtual time, the same code
+//! runs as the director of [`wrack_virtual_time`], which takes the place of the switch and of the clocks.
 
 #![allow(clippy::disallowed_methods, reason = "time and threads are real here")]
 
@@ -41,6 +43,7 @@ mod run;
 mod shapes;
 mod shared;
 mod tally;
+mod traps;
 mod upgrade;
 mod values;
 mod world;

@@ -6,6 +6,7 @@ use std::{fs, io, thread};
 
 use wrack_isolated_hosts::{Disk, Program};
 use wrack_sim::NodeId;
+use wrack_virtual_time::{NO_CACHE, Request, SHARED, ask};
 
 use crate::log::Log;
 use crate::net::Net;
@@ -83,6 +84,9 @@ impl<'a> Members<'a> {
             members.disks = disks.map_err(|error| format!("cannot create a disk: {error}"))?;
         }
         for member in 0..places.names.len() {
+            if has_disks && net.is_virtual() {
+                ask::<()>(&Request::Mount(NodeId(member as u16), places.folder_of(member)));
+            }
             if places.is_given() {
                 members.processes.push(None);
                 continue;
@@ -161,15 +165,19 @@ impl<'a> Members<'a> {
         let environment: Vec<_> =
             environment.map(|(name, value)| (name.clone(), fill(value))).collect();
         let (log, output) = Log::open(log, places)?;
-        let Net::Isolated(hosts) = net else {
+        let (Net::Isolated(hosts) | Net::Virtual(hosts)) = net else {
             let plain = Plain::start(&argv, &environment, folder, output)?;
             return Ok(Process { running: Running::Plain(plain), log });
         };
-        let program = Program::new(&argv[0], &folder).args(&argv[1..]).sees(&places.here());
+        let mut program = Program::new(&argv[0], &folder).args(&argv[1..]).sees(&places.here());
+        if net.is_virtual() {
+            program = program.sees(SHARED.as_ref()).env(NO_CACHE.0, NO_CACHE.1);
+        }
         let add = |program: Program, (name, value): (String, String)| program.env(name, value);
-        let program = environment.into_iter().fold(program, add);
+        let (program, host) = (environment.into_iter().fold(program, add), NodeId(member as u16));
         let isolated =
-            wrack_isolated_hosts::Process::start(hosts, NodeId(member as u16), &program, output)?;
+            net.on(host, || wrack_isolated_hosts::Process::start(hosts, host, &program, output));
+        let isolated = isolated.map_err(io::Error::other)??;
         Ok(Process { running: Running::Isolated(isolated), log })
     }
 
@@ -190,6 +198,9 @@ impl<'a> Members<'a> {
     pub fn restart(&mut self, member: usize) -> io::Result<()> {
         if self.places.is_given() {
             return command(&self.places, member, "crash", false).map_err(io::Error::other);
+        }
+        if self.net.is_virtual() {
+            ask::<()>(&Request::Resume(NodeId(member as u16)));
         }
         let kind = self.places.system.kind_of(member);
         let upgrade = kind.upgrade.as_ref().filter(|_| self.upgraded[member]);
@@ -234,7 +245,16 @@ impl<'a> Members<'a> {
     }
 
     pub fn pause(&mut self, member: usize, is_paused: bool) -> io::Result<()> {
+        let host = NodeId(member as u16);
         match &mut self.processes[member] {
+            _ if self.net.is_virtual() => {
+                ask::<()>(&if is_paused {
+                    Request::Pause(host, false)
+                } else {
+                    Request::Resume(host)
+                });
+                Ok(())
+            }
             Some(process) => process.pause(is_paused),
             None if self.places.is_given() => match self.net {
                 Net::Proxied(proxies) if !self.places.system.faults.contains_key("pause") => {

@@ -4,9 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::{io, thread};
 
+use wrack_history::SmolStr;
 use wrack_isolated_hosts::{Health, Hosts};
+use wrack_scenario::System;
 use wrack_sim::NodeId;
 use wrack_sim::network::{FaultHandle, LinkAction, LinkRule, RuleId};
+use wrack_virtual_time::{Request, ask};
 
 use crate::members::command;
 use crate::places::Places;
@@ -16,6 +19,8 @@ use crate::proxies::Proxies;
 pub(crate) enum Net {
     /// Each member and client has its own host, connected to Wrack's switch.
     Isolated(Hosts),
+    /// The same in virtual time, where the supervisor carries the links.
+    Virtual(Hosts),
     /// All use the network of this machine, where only configured commands can cut links.
     Open(Open),
     /// The system already runs, and TCP proxies carry its links.
@@ -23,10 +28,24 @@ pub(crate) enum Net {
 }
 
 impl Net {
+    /// Creates hosts in virtual time. `names` are those of the members, and then of the clients.
+    pub fn supervised(system: &System, names: &[SmolStr]) -> io::Result<Self> {
+        let (servers, all) = (system.nodes.len(), Hosts::unwired(names, system.nodes.len())?);
+        let hosts =
+            (0..names.len()).map(|host| (all.address(NodeId(host as u16)), system.kind_name(host)));
+        ask::<()>(&Request::Hosts { hosts: hosts.collect(), servers });
+        Ok(Self::Virtual(all))
+    }
+
+    pub fn is_virtual(&self) -> bool {
+        matches!(self, Self::Virtual(_))
+    }
+
     /// Moves this thread to a host: sockets that it opens from now on belong to that host.
     pub fn enter(&self, host: NodeId) -> io::Result<()> {
         match self {
             Self::Isolated(hosts) => hosts.enter(host),
+            Self::Virtual(hosts) => hosts.enter(host).map(|()| ask(&Request::Enter(host))),
             Self::Open(_) | Self::Proxied(_) => Ok(()),
         }
     }
@@ -42,6 +61,7 @@ impl Net {
     pub fn add_rule(&self, places: &Places, fault: FaultHandle, rule: LinkRule) -> RuleId {
         match self {
             Self::Isolated(hosts) => hosts.add_rule(fault, rule),
+            Self::Virtual(_) => RuleId::new(ask(&Request::AddRule(fault, rule))),
             Self::Open(open) => open.add_rule(places, rule),
             Self::Proxied(proxies) => proxies.add_rule(fault, rule),
         }
@@ -51,6 +71,7 @@ impl Net {
     pub fn refuse(&self, rule: RuleId) {
         match self {
             Self::Isolated(hosts) => hosts.refuse(rule),
+            Self::Virtual(_) => ask(&Request::Refuse(rule.number())),
             Self::Open(_) => {}
             Self::Proxied(proxies) => proxies.refuse(rule),
         }
@@ -59,6 +80,7 @@ impl Net {
     pub fn remove_rule(&self, places: &Places, rule: RuleId) {
         match self {
             Self::Isolated(hosts) => hosts.remove_rule(rule),
+            Self::Virtual(_) => ask(&Request::RemoveRule(rule.number())),
             Self::Open(open) => open.remove_rule(places, rule),
             Self::Proxied(proxies) => proxies.remove_rule(rule),
         }
@@ -69,6 +91,7 @@ impl Net {
     pub fn touched(&self, fault: FaultHandle) -> u64 {
         match self {
             Self::Isolated(hosts) => hosts.touched(fault),
+            Self::Virtual(_) => ask(&Request::Touched(fault)),
             Self::Open(_) => 1,
             Self::Proxied(proxies) => proxies.touched(fault),
         }
@@ -77,7 +100,7 @@ impl Net {
     pub fn health(&self) -> Health {
         match self {
             Self::Isolated(hosts) => hosts.health(),
-            Self::Open(_) | Self::Proxied(_) => Health::default(),
+            Self::Virtual(_) | Self::Open(_) | Self::Proxied(_) => Health::default(),
         }
     }
 }

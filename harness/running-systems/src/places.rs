@@ -73,7 +73,9 @@ impl Places {
         let system = &subject.system;
         let address = |place: usize| match (system.addresses.get(place), net) {
             (Some(address), _) => address.clone(),
-            (None, Net::Isolated(hosts)) => hosts.address(NodeId(place as u16)).to_string(),
+            (None, Net::Isolated(hosts) | Net::Virtual(hosts)) => {
+                hosts.address(NodeId(place as u16)).to_string()
+            }
             (None, Net::Open(_) | Net::Proxied(_)) => loopback(0, place),
         };
         let members = 0..system.nodes.len();
@@ -207,7 +209,7 @@ impl Places {
     pub fn here(&self) -> PathBuf {
         let here = self.system.here();
         match self.system.helpers.is_empty() {
-            true => std::path::absolute(here).unwrap_or_else(|_| here.to_owned()),
+            true => std::path::absolute(&here).unwrap_or(here),
             false => self.work.join(HELPERS),
         }
     }

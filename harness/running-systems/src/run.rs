@@ -1,4 +1,4 @@
-//! One run: members, clients and the nemesis in real time, through all phases.
+//! One run: members, clients and the nemesis, through all phases.
 
 use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
@@ -11,6 +11,7 @@ use wrack_isolated_hosts::{Health, Hosts};
 use wrack_scenario::Subject;
 use wrack_sim::client::ClientPlan;
 use wrack_sim::{Controller, NodeId, Recorder, Recording, TraceLevel, Watched};
+use wrack_virtual_time::{Request, ask};
 
 use crate::client::Running;
 use crate::invariants::Sampler;
@@ -27,6 +28,10 @@ use crate::{last, protocol, ready};
 
 /// How often the nemesis checks for new facts and due faults.
 const LOOK_EVERY: Duration = Duration::from_millis(5);
+/// The same in virtual time, where it wakes exactly when a fault is due, unless a trap is set.
+const VIRTUAL_LOOK_EVERY: Duration = Duration::from_millis(100);
+/// The longest time for the command that looks into a run.
+const COMMAND_WITHIN: Duration = Duration::from_secs(30);
 /// After the quiet period, the run waits at least this long for late answers.
 const LATE_NS: u64 = 1_000_000_000;
 
@@ -49,10 +54,12 @@ pub struct Order {
     pub last: Option<Last>,
     /// When clients stop, in nanoseconds since the run began.
     pub quiet_end_ns: u64,
-    /// Whether each member gets its own disk, which faults can fill up.
+    /// Whether each member gets its own disk, which faults can fill up, and which can lose power.
     pub has_disks: bool,
     /// Whether faults step the clocks of members.
     pub steps_clocks: bool,
+    /// A time of the run, and a command for a shell. The run ends there, after the command.
+    pub visit: Option<(u64, String)>,
     /// Where members keep their data and logs.
     pub folder: PathBuf,
 }
@@ -99,6 +106,8 @@ pub struct Delivered {
     pub doubts: Vec<String>,
     /// Why the final state cannot be judged, for example because members still disagree.
     pub unsettled: Option<String>,
+    /// What the command of a visit wrote, and whether it succeeded.
+    pub visited: Option<(String, bool)>,
     /// Frames, losses and delays of the switch between the hosts.
     pub health: Health,
 }
@@ -150,11 +159,13 @@ fn with_system<T>(
     if let Some(missing) = protocol::missing(system, &protocol::OPTIONAL) {
         return Err(missing.to_owned().into());
     }
-    if order.steps_clocks {
+    if order.steps_clocks && !system.is_supervised {
         wrack_isolated_hosts::check_clocks().map_err(|error| error.to_string())?;
     }
     let count = system.nodes.len();
     let net = &match order.subject.is_isolated && system.addresses.is_empty() {
+        _ if system.is_supervised => Net::supervised(system, &order.names)
+            .map_err(|error| format!("cannot create the hosts: {error}"))?,
         true => Hosts::new(order.seed, &order.names, count, &order.environment)
             .map(Net::Isolated)
             .map_err(|error| format!("cannot create the isolated hosts: {error}"))?,
@@ -191,7 +202,11 @@ fn perform(
     let observer = NodeId(if order.last.is_some() { clients.end } else { 0 });
     let shared = &Shared::new(Recorder::new(TraceLevel::Hash, true));
     let _ = places.began.set(shared.began);
+    if net.is_virtual() {
+        ask::<()>(&Request::Begin);
+    }
     let enter = |host| net.enter(host).expect("the hosts exist until the run ends");
+    let mut visited = None;
     let (doubts, unsettled) = thread::scope(|scope| {
         let (mut controls, mut running) = (Vec::new(), Vec::new());
         for ((id, plan), line) in clients.map(NodeId).zip(&order.clients).zip(lines) {
@@ -216,10 +231,19 @@ fn perform(
         let samplers: Vec<_> = places.system.invariants.iter().map(sample).collect();
         let mut field =
             Field::new((net, places, members), (&order.names, order.seed), shared, controls);
-        act(&mut field, nemesis, &claims, &|| {
-            shared.now_ns() >= order.quiet_end_ns + LATE_NS
-                && running.iter().all(|client| client.is_finished())
-        });
+        if let Some((at_ns, command)) = &order.visit {
+            act(&mut field, nemesis, &claims, (*at_ns, &|| true));
+            visited = net.on(observer, || visit(places, command)).ok();
+            shared.quieten();
+            shared.end();
+            return Default::default();
+        }
+        act(
+            &mut field,
+            nemesis,
+            &claims,
+            (order.quiet_end_ns + LATE_NS, &|| running.iter().all(|client| client.is_finished())),
+        );
         let doubts = shared.tally().doubts(&places.names);
         shared.quieten();
         let unsettled = order.last.and_then(|last| last::read(net, (places, shared), last).err());
@@ -233,20 +257,42 @@ fn perform(
     let end_ns = shared.now_ns();
     let mut recording = std::mem::take(&mut *shared.lock()).finish(end_ns);
     recording.facts.extend(shared.tally().facts(end_ns));
-    Ok(Delivered { recording, end_ns, doubts, unsettled, health: net.health() })
+    Ok(Delivered { recording, end_ns, doubts, unsettled, visited, health: net.health() })
 }
 
-/// Drives the nemesis until `is_over` returns true, and no upgrade is under way.
+/// Runs a command in a shell, with the addresses of members in the place of `{n1}`.
+fn visit(places: &Places, command: &str) -> (String, bool) {
+    let members = places.names.iter().zip(&places.addresses);
+    let command = members.fold(command.to_owned(), |text, (name, address)| {
+        text.replace(&format!("{{{name}}}"), address)
+    });
+    let words = ["sh".into(), "-c".into(), places.fill(0, &command)];
+    match protocol::command::run(&words, Instant::now() + COMMAND_WITHIN) {
+        Ok(ended) => {
+            (places.mask(format!("{}\n{}", ended.out, ended.err).trim()), ended.status.success())
+        }
+        Err(error) => (error.to_string(), false),
+    }
+}
+
+/// Drives the nemesis until `end_ns`, and further until `is_over` returns true and no upgrade is under way.
 fn act(
     field: &mut Field<'_>,
     nemesis: &mut dyn Controller,
     claims: &Receiver<(usize, Claim)>,
-    is_over: &dyn Fn() -> bool,
+    (end_ns, is_over): (u64, &dyn Fn() -> bool),
 ) {
-    while !(is_over() && field.upgrades.is_done()) {
-        match claims.recv_timeout(LOOK_EVERY) {
+    while !(field.shared.now_ns() >= end_ns && is_over() && field.upgrades.is_done()) {
+        let now_ns = field.shared.now_ns();
+        let next_ns =
+            nemesis.next_ns().into_iter().chain(Some(end_ns).filter(|ns| *ns > now_ns)).min();
+        let is_rare = field.net.is_virtual() && field.traps.set.is_empty();
+        let wait = if is_rare { VIRTUAL_LOOK_EVERY } else { LOOK_EVERY };
+        let wait =
+            next_ns.map_or(wait, |ns| wait.min(Duration::from_nanos(ns.saturating_sub(now_ns))));
+        match claims.recv_timeout(wait) {
             Ok((member, claim)) => field.claim(member, claim),
-            Err(RecvTimeoutError::Disconnected) => thread::sleep(LOOK_EVERY),
+            Err(RecvTimeoutError::Disconnected) => thread::sleep(wait),
             Err(RecvTimeoutError::Timeout) => {}
         }
         field.look_after();

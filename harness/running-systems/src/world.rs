@@ -10,14 +10,16 @@ use wrack_isolated_hosts::Disk;
 use wrack_scenario::system::UPGRADE;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
 use wrack_sim::record::FaultEffect;
-use wrack_sim::world::{ClockUse, DiskFault, DiskTrouble, TailChance, World};
+use wrack_sim::world::{ClockUse, DiskFault, DiskTrouble, TailChance, Trap, World};
 use wrack_sim::{Control, NodeId};
+use wrack_virtual_time::{Request, ask};
 
 use crate::leaders::Claim;
 use crate::members::{Members, command};
 use crate::net::Net;
 use crate::places::Places;
 use crate::shared::Shared;
+use crate::traps::Traps;
 use crate::upgrade::Upgrades;
 
 /// The roles of a member that is not the leader, and of one that is.
@@ -39,7 +41,7 @@ pub(crate) struct Field<'a> {
     /// For each member, the active faults that keep it crashed (`down`) or paused (`paused`).
     pub down: Vec<BTreeSet<FaultHandle>>,
     pub paused: Vec<BTreeSet<FaultHandle>>,
-    /// Link faults, and for each the number of frames that were already counted.
+    /// Faults whose effects the network or the supervisor counts, and for each the number that was already taken from there.
     pub links: BTreeMap<FaultHandle, u64>,
     /// Active pauses, and for each the time up to which its milliseconds were counted.
     pub pauses: BTreeMap<FaultHandle, u64>,
@@ -52,6 +54,7 @@ pub(crate) struct Field<'a> {
     /// When the clocks of new processes were last set.
     pub clocks_ns: u64,
     pub upgrades: Upgrades,
+    pub traps: Traps,
     /// Controls that nodes have received and that are still active.
     pub given: BTreeMap<(FaultHandle, NodeId), Control>,
     pub boots: Vec<u32>,
@@ -86,6 +89,7 @@ impl<'a> Field<'a> {
             offsets_ns: vec![0; count],
             clocks_ns: 0,
             upgrades: Upgrades::default(),
+            traps: Traps::default(),
             given: BTreeMap::new(),
             boots: vec![0; count],
             fresh: Vec::new(),
@@ -137,6 +141,7 @@ impl<'a> Field<'a> {
     /// upgrades and clock steps.
     pub fn look_after(&mut self) {
         self.roll();
+        self.attend_traps();
         if self.now_ns() >= self.clocks_ns + CLOCKS_EVERY_NS {
             for (member, offset_ns) in
                 self.offsets_ns.iter().enumerate().filter(|(_, ns)| **ns != 0)
@@ -193,6 +198,14 @@ impl<'a> Field<'a> {
             self.doubts.extend(done.flatten().err());
         } else if places.system.kind_of(member).upgrade.is_some() {
             self.upgrades.add(member, is_injected);
+        }
+    }
+
+    /// Has the supervisor inject a fault into a member. The reader of scenarios has made sure that there is one.
+    fn supervise(&mut self, node: NodeId, request: &Request) {
+        match self.is_member(node) {
+            true => ask(request),
+            false => self.cannot("this fault of a client"),
         }
     }
 
@@ -278,7 +291,12 @@ impl World for Field<'_> {
         self.down[member].insert(fault);
     }
 
-    fn pause(&mut self, fault: FaultHandle, node: NodeId, _: bool) {
+    fn cut_power(&mut self, fault: FaultHandle, node: NodeId, tail: TailChance) {
+        self.links.entry(fault).or_default();
+        self.supervise(node, &Request::CutPower(fault, node, tail));
+    }
+
+    fn pause(&mut self, fault: FaultHandle, node: NodeId, clock_stops: bool) {
         if !self.is_member(node) {
             return self.cannot("pausing a client");
         }
@@ -288,6 +306,9 @@ impl World for Field<'_> {
                 Ok(()) => self.note(member, Fact::Paused),
                 Err(error) => self.failed(member, "paused", &error),
             }
+        }
+        if clock_stops && self.net.is_virtual() && self.is_up(node) {
+            self.supervise(node, &Request::Pause(node, true));
         }
         self.paused[member].insert(fault);
         self.pauses.insert(fault, self.now_ns());
@@ -316,6 +337,9 @@ impl World for Field<'_> {
         if !self.is_member(node) {
             return self.cannot("a clock step of a client");
         }
+        if self.net.is_virtual() {
+            return self.supervise(node, &Request::StepClock(node, offset_ns));
+        }
         self.offsets_ns[node.index()] += offset_ns;
         self.set_clock(node.index());
     }
@@ -329,7 +353,24 @@ impl World for Field<'_> {
         self.wrong.remove(&(fault, node.index()));
     }
 
+    fn set_drift(&mut self, fault: FaultHandle, node: NodeId, ppm: i32) {
+        self.supervise(node, &Request::Drift(fault, node, ppm));
+    }
+
+    fn set_trap(&mut self, fault: FaultHandle, trap: Trap) {
+        self.traps.set.insert(fault);
+        ask(&Request::SetTrap(fault, trap))
+    }
+
+    fn remove_traps(&mut self, fault: FaultHandle) {
+        self.clear_traps(fault);
+    }
+
     fn add_disk_fault(&mut self, fault: FaultHandle, node: NodeId, what: DiskFault) {
+        if !matches!(what.trouble, DiskTrouble::Full { .. }) {
+            self.links.entry(fault).or_default();
+            return self.supervise(node, &Request::Trouble(fault, node, Some(what)));
+        }
         let member = node.index();
         let (DiskTrouble::Full { spare_bytes }, Some(disk)) =
             (what.trouble, self.members.disk(member))
@@ -345,7 +386,9 @@ impl World for Field<'_> {
     fn remove_disk_fault(&mut self, fault: FaultHandle, node: NodeId) {
         self.count();
         let member = node.index();
-        self.full.remove(&(fault, member));
+        if self.full.remove(&(fault, member)).is_none() && self.net.is_virtual() {
+            return self.supervise(node, &Request::Trouble(fault, node, None));
+        }
         if self.full.keys().any(|(_, other)| *other == member) {
             return;
         }

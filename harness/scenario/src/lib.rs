@@ -57,7 +57,7 @@ pub use scenario::{
     Promise, Route, Scenario, Slices,
 };
 pub use schema::{schema, system_schema};
-pub use search::{SEARCH, search, settings_to_draw};
+pub use search::{SEARCH, search, search_of_system, settings_to_draw};
 pub use secret::Secrets;
 pub use suggestion::nearest;
 pub use system::{Subject, System, read_system};

@@ -12,6 +12,7 @@ use wrack_history::{SmolStr, shell};
 use crate::diagnostic::Span;
 use crate::mistake::Mistake;
 use crate::suggestion::unknown;
+use crate::system::VIRTUAL_FAULTS;
 
 /// Facts that every node can report, besides roles. The same names as in `Fact::kind`.
 pub(crate) const FACTS: &[&str] = &[
@@ -57,6 +58,8 @@ pub(crate) struct Scope<'a> {
     pub beyond_model: bool,
     /// The default timeout of clients, if the system has one of its own.
     pub answers_within_ns: Option<u64>,
+    /// Whether a running system in real time takes the place of the design.
+    pub is_in_real_time: bool,
     /// The faults that the description of the system defines.
     pub own_faults: Vec<&'static FaultInfo>,
 }
@@ -86,6 +89,7 @@ impl<'a> Scope<'a> {
             end_ns: None,
             beyond_model: false,
             answers_within_ns: None,
+            is_in_real_time: false,
             own_faults: Vec::new(),
         }
     }
@@ -197,6 +201,14 @@ impl<'a> Scope<'a> {
 
     /// Checks whether the engine supports the fault.
     pub fn injected(&self, fault: &FaultInfo, span: Span) -> Result<(), Mistake> {
+        if self.is_in_real_time && VIRTUAL_FAULTS.contains(&fault.name) {
+            let mistake = Mistake::new(
+                span,
+                format!("`{}` needs virtual time", fault.name),
+                "not possible in real time",
+            );
+            return Err(mistake.help("add `--time virtual`, or `time = \"virtual\"` to `[system]`"));
+        }
         match self.engine() {
             Some(engine) if engine.faults_refused.contains(&fault.name) => {
                 let title = format!("`{}` cannot be injected on {}", fault.name, engine.name);

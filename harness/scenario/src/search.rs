@@ -10,6 +10,7 @@ use wrack_history::limit::{Circumstances, Part, of_clients, of_workload};
 use wrack_history::load::{RetryPolicy, Workload};
 use wrack_history::{Setting, Settings, SmolStr};
 
+use crate::System;
 use crate::checks::limit::limits;
 use crate::scenario::{Load, Minimum, Patience, Scenario};
 use crate::writer::{Remarks, write};
@@ -95,6 +96,45 @@ pub fn search(design: &DesignInfo, catalogue: &Catalogue) -> Result<String, Stri
     scenario.minimum =
         Minimum { ok_operations: 20, reads: 0, overlapping_pairs: 0, ..scenario.minimum };
     Ok(write(&scenario, catalogue, &Remarks::default()))
+}
+
+/// The general search of a running system, as the text of a scenario file without it.
+///
+/// Errors: no workload fits its clients.
+pub fn search_of_system(system: &System, catalogue: &Catalogue) -> Result<String, String> {
+    let (name, functions) = (&system.name, system.functions());
+    let served = |info: &WorkloadInfo| {
+        info.functions
+            .iter()
+            .filter(|function| functions.iter().any(|one| one == *function))
+            .count()
+    };
+    let fits = |info: &&&WorkloadInfo| {
+        served(info) + usize::from(info.functions.contains(&"cas") && !system.has("cas"))
+            == info.functions.len()
+    };
+    let workload =
+        catalogue.workloads.iter().filter(fits).min_by_key(|info| std::cmp::Reverse(served(info)));
+    let workload = workload
+        .ok_or_else(|| format!("no workload calls only functions that `{name}` serves"))?
+        .name;
+    // Disks that fail or are full end most programs, which leaves the verdict unknown.
+    let drawn = system
+        .injected()
+        .into_iter()
+        .filter(|fault| !matches!(*fault, "disk-error" | "disk-full" | "lying-disk"));
+    let tolerated = system.info().tolerates;
+    let drawn: Vec<_> =
+        drawn.filter(|fault| tolerated.iter().any(|one| one.fault == *fault)).collect();
+    Ok(format!(
+        "title = \"General search of {name}\"\n\
+         story = \"Each seed draws faults, and an order of the threads.\"\n\
+         hypothesis = \"The system keeps its guarantees under all of these faults.\"\n\
+         [workload]\nname = \"{workload}\"\nclients = {}\nrate = \"50/s\"\n\
+         [phases]\nfaults = \"8s\"\nquiet = \"16s\"\n[swarm]\nfaults = {drawn:?}\nabsent = \"60%\"\ntimes = 2\n\
+         [minimum]\nok_operations = 20\nreads = 0\noverlapping_pairs = 0\n",
+        (2 * system.client.to.len()).max(6),
+    ))
 }
 
 /// The weights to draw from for each function that a workload calls.

@@ -2,6 +2,7 @@
 
 mod client;
 mod functions;
+mod portable;
 mod programs;
 mod reach;
 
@@ -9,7 +10,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use wrack_history::catalogue::{DesignInfo, Extent, Tolerance};
+use wrack_history::catalogue::{DesignInfo, Extent, NamedDoc, Tolerance};
+use wrack_history::fault::failpoints::{SENDING, SENT, SYNCED};
 use wrack_history::{Catalogue, SmolStr};
 
 use crate::diagnostic::Diagnostics;
@@ -46,6 +48,11 @@ pub const FAULTS: [&str; 11] = [
     "pause",
     "reorder",
 ];
+/// The further faults of a running system in virtual time.
+pub const VIRTUAL_FAULTS: [&str; 6] =
+    ["disk-error", "drift", "failpoint", "lying-disk", "power-failure", "slow-disk"];
+/// The value of `here` for the helpers of the built-in systems.
+pub const BUILT_IN: &str = "built-in";
 /// The fault that restarts members with their command `upgrade`, one after the other.
 pub const UPGRADE: &str = "upgrade";
 
@@ -93,6 +100,10 @@ pub struct System {
     pub expect: Option<SmolStr>,
     /// The path of its file, as the caller passed it.
     pub path: PathBuf,
+    /// The folder that `{here}` stands for, if that is not the folder of its file.
+    pub here: Option<PathBuf>,
+    /// Whether its programs run under a supervisor, in virtual time.
+    pub is_supervised: bool,
     /// The names of its members.
     pub nodes: Vec<SmolStr>,
     /// The members by the way in which they are started. Every member belongs to one kind.
@@ -186,12 +197,16 @@ impl System {
             let (name, title) = (self.name.to_string().leak(), self.title.clone().leak());
             return Box::leak(Box::new(DesignInfo { name, title, guarantees, ..info }));
         }
-        let faults = FAULTS.iter().chain(leak(&self.own_faults()));
+        // No system can be expected to survive a disk that lies.
+        let faults = self.injected().into_iter().filter(|fault| *fault != "lying-disk");
+        let faults = faults.chain(leak(&self.own_faults()).iter().copied());
+        let failpoints = leak(&self.failpoints()).iter().map(|name| NamedDoc::new(name, ""));
         let tolerates = faults.map(|fault| Tolerance { fault, nodes: Extent::Any });
         Box::leak(Box::new(DesignInfo {
             name: self.name.to_string().leak(),
             title: self.title.clone().leak(),
             roles: if self.tells_leader() { &["follower", "leader"] } else { &[] },
+            failpoints: failpoints.collect::<Vec<_>>().leak(),
             functions: leak(&self.functions()),
             guarantees: self.promises.as_ref().map_or(&PROMISED, leak),
             tolerates: tolerates.collect::<Vec<_>>().leak(),
@@ -199,10 +214,38 @@ impl System {
         }))
     }
 
-    /// The folder of its file, which is the value of `{here}`.
-    pub fn here(&self) -> &Path {
-        let folder = self.path.parent().filter(|folder| !folder.as_os_str().is_empty());
-        folder.unwrap_or(Path::new("."))
+    /// The faults of Wrack that can be injected into it.
+    pub fn injected(&self) -> Vec<&'static str> {
+        let further =
+            VIRTUAL_FAULTS.into_iter().filter(|_| self.is_supervised && self.programs.is_none());
+        FAULTS.into_iter().chain(further).collect()
+    }
+
+    /// The name by which failpoints refer to the members of a kind, or to clients.
+    pub fn kind_name(&self, member: usize) -> SmolStr {
+        let kind = self.kinds.iter().find(|kind| kind.members.contains(&member));
+        kind.map_or("clients".into(), |kind| {
+            if kind.name.is_empty() { "peers".into() } else { kind.name.clone() }
+        })
+    }
+
+    /// The failpoints that its members have in virtual time.
+    pub fn failpoints(&self) -> Vec<SmolStr> {
+        let firsts = self.kinds.iter().map(|kind| kind.members.start).chain([self.nodes.len()]);
+        let sends = firsts.flat_map(|member| {
+            [SENDING, SENT].map(|when| format!("{when}{}", self.kind_name(member)).into())
+        });
+        sends.chain([SYNCED.into()]).filter(|_| self.is_supervised).collect()
+    }
+
+    /// The value of `{here}`.
+    pub fn here(&self) -> PathBuf {
+        let folder = self
+            .path
+            .parent()
+            .filter(|folder| !folder.as_os_str().is_empty())
+            .unwrap_or(Path::new("."));
+        self.here.as_ref().map_or(folder.into(), |here| folder.join(here))
     }
 
     /// Whether TCP proxies carry its links if its members have no isolated hosts.
@@ -346,7 +389,7 @@ cas.steps = [
     #[test]
     fn ten_lines_describe_a_service() {
         let system = read(SHOP).unwrap();
-        assert_eq!((system.name.as_str(), system.here().to_str()), ("shop", Some("systems")));
+        assert_eq!((system.name.as_str(), system.here()), ("shop", "systems".into()));
         assert_eq!(system.nodes, ["n1", "n2", "n3"]);
         assert_eq!(system.functions(), ["read", "write"]);
         assert_eq!(call(&system, "read").absent.as_deref(), Some("404"));

@@ -15,7 +15,7 @@ use wrack_history::{ScheduledFault, SmolStr, Swarm, Value, When};
 use crate::scenario::{Alerting, Bound, Budget, Expectation, Load, Objective, Patience, Scenario};
 use crate::sections::keys_of;
 use crate::sections::slo::has_quantile;
-use crate::system::{Programs, System, TOPOLOGIES};
+use crate::system::{Programs, System, TOPOLOGIES, Time};
 use crate::{KeyDistribution, Pace};
 use values::{decimal, list, quoted, setting, target, value};
 
@@ -58,7 +58,10 @@ impl Writer<'_> {
     fn sections(&self) -> Vec<String> {
         let scenario = self.scenario;
         let mut sections = vec![self.heading(), self.operations(), self.design()];
-        sections.extend(scenario.variants.iter().map(variant));
+        // The description of a running system says what is expected of it.
+        let has_variants =
+            scenario.subject.as_ref().is_none_or(|subject| subject.system.programs.is_some());
+        sections.extend(scenario.variants.iter().filter(|_| has_variants).map(variant));
         sections.extend(environment(&scenario.environment));
         sections.extend(scenario.routes.iter().map(|route| {
             let [between, and] = route.ends.each_ref().map(target);
@@ -134,6 +137,13 @@ impl Writer<'_> {
         {
             return programs_of(system, programs);
         }
+        if let Some(system) = system {
+            return system.portable(if system.source.is_empty() {
+                &self.scenario.source
+            } else {
+                &system.source
+            });
+        }
         let name = &self.scenario.design;
         let info = self.catalogue.design(name);
         let usual = defaults(info.map_or(&[], |info| info.parameters));
@@ -193,9 +203,11 @@ impl Writer<'_> {
             lines.0 = format!("# {words}\n");
         }
         lines.0 += "[[fault]]\n";
-        let mut lines = lines
-            .key("kind", quoted(&fault.fault.kind))
-            .settings(&fault.fault.settings, &defaults(parameters));
+        let mut settings = fault.fault.settings.clone();
+        // A fault that a system describes has only a target.
+        settings.0.retain(|name, _| info.is_some() || name == "target");
+        let mut lines =
+            lines.key("kind", quoted(&fault.fault.kind)).settings(&settings, &defaults(parameters));
         lines = match &fault.when {
             When::At(ns) => lines.key("at", quoted(&time(*ns))),
             When::OnFact { fact, by, nth, delay_ns } => {
@@ -300,7 +312,11 @@ fn programs_of(system: &System, programs: &Programs) -> String {
         .optional("like_maelstrom", programs.like_maelstrom.then(|| "true".into()))
         .optional("in_order", (!programs.in_order).then(|| "false".into()))
         .optional("keys_at_once", programs.keys_at_once.map(|count| count.to_string()))
-        .key("time", quoted(programs.time.name()));
+        .key(
+            "time",
+            quoted(if system.is_supervised { Time::Virtual } else { programs.time }.name()),
+        )
+        .optional("timers", system.is_supervised.then(|| "true".into()));
     if programs.topology != TOPOLOGIES[0] {
         lines = lines.key("topology", quoted(programs.topology));
     }

@@ -2,6 +2,7 @@
 //!
 //! The nemesis decides which nodes a partition separates. This module drops the messages.
 
+use serde::{Deserialize, Serialize};
 use wrack_history::SmolStr;
 use wrack_history::setting::Delay;
 
@@ -29,7 +30,7 @@ impl RuleId {
 }
 
 /// A set of nodes as a bit set. The first 64 bits are stored inline.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeSet {
     first: u64,
     others: Vec<u64>,
@@ -70,7 +71,7 @@ impl FromIterator<NodeId> for NodeSet {
 }
 
 /// The effect of a fault on the links from one set of nodes to another.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct LinkRule {
     /// A stable identity, which keys the random draws of the rule.
     pub id: u64,
@@ -85,7 +86,7 @@ pub struct LinkRule {
 }
 
 /// The messages to which a rule applies.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Messages {
     /// Every message.
     All,
@@ -115,7 +116,7 @@ impl Messages {
 }
 
 /// The effect of a rule on a message.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LinkAction {
     /// The message is dropped. The rule applies when it is sent and again when it arrives.
     Cut,
@@ -216,6 +217,10 @@ impl Network {
             rules: Vec::new(),
             next_rule: 0,
         }
+    }
+
+    pub fn reseed(&mut self, noise: Noise) {
+        self.noise = noise;
     }
 
     pub fn add_rule(&mut self, fault: FaultHandle, rule: LinkRule) -> RuleId {

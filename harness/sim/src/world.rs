@@ -1,5 +1,6 @@
 //! The interface through which the nemesis acts on a run.
 
+use serde::{Deserialize, Serialize};
 use wrack_history::history::NemesisEvent;
 use wrack_history::setting::Delay;
 use wrack_history::{Fact, FactRecord, SmolStr};
@@ -11,7 +12,7 @@ use crate::node::{Control, NodeId};
 use crate::record::FaultEffect;
 
 /// What a triggered failpoint does.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum FailpointAction {
     /// The node crashes, and boots again after the given time.
     Crash {
@@ -28,7 +29,7 @@ pub enum FailpointAction {
 }
 
 /// A trap at a failpoint: makes a node crash or pause there.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Trap {
     /// A stable identity, which keys the random draws of the trap.
     pub id: u64,
@@ -47,7 +48,7 @@ pub struct Trap {
 }
 
 /// A fault of a disk.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiskFault {
     /// A stable identity, which keys the random draws of the fault.
     pub id: u64,
@@ -58,7 +59,7 @@ pub struct DiskFault {
 }
 
 /// The kinds of disk faults.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DiskTrouble {
     /// A sync takes longer by this delay.
     Slow(Delay),
@@ -83,7 +84,7 @@ pub enum ClockUse {
 }
 
 /// Probabilities for the survival of records that were not durable, in a crash.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TailChance {
     /// The probability that some unsynced records survive, in millionths.
     pub lucky_per_million: u32,
@@ -155,6 +156,9 @@ pub trait World {
     fn remove_rule(&mut self, rule: RuleId);
     /// Crashes a node, unless it is down already, and keeps it down until the fault releases it.
     fn crash(&mut self, fault: FaultHandle, node: NodeId, tail: TailChance);
+    /// Takes the power from a node that is about to [crash](Self::crash). A simulated node loses what it has not synced in
+    /// any crash: by default, this changes nothing.
+    fn cut_power(&mut self, fault: FaultHandle, node: NodeId, tail: TailChance) {}
     /// Pauses a node until the fault releases it. If the node is already paused, it only stays
     /// paused longer. A node that is down is not affected.
     fn pause(&mut self, fault: FaultHandle, node: NodeId, clock_stops: bool) {

@@ -285,11 +285,14 @@ impl Run {
 }
 
 /// A running system in the place of the design.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub struct Running {
     /// Running system in the place of the design: a file, or a name of `wrack list systems`
     #[arg(long, value_name = "SYSTEM", conflicts_with = "engine")]
     pub system: Option<PathBuf>,
+    /// How time passes for the system; by default as its file says, or real
+    #[arg(long, value_enum)]
+    pub time: Option<TimeKind>,
     /// Start the members of the system on this machine's network, where links fail only if the system has `ports`
     #[arg(long)]
     pub no_isolation: bool,
@@ -498,9 +501,12 @@ impl From<FailedCas> for wrack_importers::FailedCas {
 }
 
 #[derive(Debug, Args)]
+#[command(mut_arg("paths", |paths| paths.required(false).required_unless_present("system")))]
 pub struct Sweep {
     #[command(flatten)]
     pub scenarios: Scenarios,
+    #[command(flatten)]
+    pub running: Running,
     /// Range of seeds, without B; by default 0..1000, or unlimited with --time-limit
     #[arg(long, value_name = "A..B", value_parser = seeds)]
     pub seeds: Option<Range<u64>>,
@@ -627,6 +633,9 @@ pub struct Replay {
     /// Show the steps up to this virtual time: 12.5s
     #[arg(long, value_name = "T", value_parser = time)]
     pub until: Option<Duration>,
+    /// Run this command in the cluster as it was at --until, for a system in virtual time: 'redis-cli -h {n1} info'
+    #[arg(long, value_name = "COMMAND", requires = "until", conflicts_with_all = ["entity", "trace"])]
+    pub exec: Option<String>,
     /// Show the state of this key on every node, step by step
     #[arg(long, value_name = "KEY")]
     pub entity: Option<String>,

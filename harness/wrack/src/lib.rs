@@ -253,6 +253,9 @@ pub use trial::{Trial, scenario};
 #[cfg(feature = "cli")]
 pub fn main(catalogue: Catalogue) -> std::process::ExitCode {
     #[cfg(feature = "systems")]
-    wrack_isolated_hosts::begin();
+    {
+        wrack_isolated_hosts::begin();
+        wrack_runner::supervised::begin(&catalogue);
+    }
     exit::guarded(|| commands::dispatch(&catalogue))
 }

@@ -23,7 +23,7 @@ pub fn answers(run: &Run) -> Vec<String> {
                     .push(format!("{} {function}", text::count(count)));
             }
             Observed::Note(note) => notes.push(note.to_string()),
-            Observed::Answer { .. } | Observed::Level { .. } => {}
+            Observed::Answer { .. } | Observed::Level { .. } | Observed::Program { .. } => {}
         }
     }
     let line = |(member, counts): (u16, Vec<String>)| {

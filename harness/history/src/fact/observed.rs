@@ -27,6 +27,13 @@ pub enum Observed {
         /// `None` if that is not known.
         holds: Option<bool>,
     },
+    /// A run in virtual time executed this file.
+    Program {
+        /// Its path.
+        path: SmolStr,
+        /// A hash of its contents.
+        hash: SmolStr,
+    },
     /// A sentence about the run as a whole.
     Note(SmolStr),
 }
@@ -42,6 +49,9 @@ impl From<Observed> for Fact {
                 "wrack.level",
                 Value::pair(Value::Text(name), holds.map_or(Value::Nil, Value::Bool)),
             ),
+            Observed::Program { path, hash } => {
+                ("wrack.program", Value::pair(Value::Text(path), Value::Text(hash)))
+            }
             Observed::Note(text) => ("wrack.note", Value::Text(text)),
         };
         Self::Custom { name: SmolStr::new_static(name), value }
@@ -63,6 +73,9 @@ impl Observed {
                 name: name.clone(),
                 holds: (!holds.is_nil()).then(|| *holds == true.into()),
             },
+            ("wrack.program", _, Some((Value::Text(path), Value::Text(hash)))) => {
+                Self::Program { path: path.clone(), hash: hash.clone() }
+            }
             ("wrack.note", Value::Text(text), _) => Self::Note(text.clone()),
             _ => return None,
         })

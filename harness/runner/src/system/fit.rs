@@ -7,7 +7,7 @@ use std::sync::Arc;
 use wrack_history::catalogue::defaults;
 use wrack_history::{Fault, ScheduledFault, Setting, SmolStr, Target, When};
 use wrack_nemesis::DESCRIBED;
-use wrack_scenario::system::{ACKNOWLEDGE, FAULTS, Programs, Proxy, Requests, UPGRADE};
+use wrack_scenario::system::{ACKNOWLEDGE, Programs, Proxy, Requests, UPGRADE, VIRTUAL_FAULTS};
 use wrack_scenario::{Expectation, Follow, Scenario, Subject, System};
 use wrack_sim::chance::{Purpose, Stream};
 
@@ -193,7 +193,7 @@ impl Fitting<'_> {
         };
         let can = |kind: &SmolStr| {
             let fault = Fault { kind: kind.clone(), settings: Default::default() };
-            FAULTS.contains(&kind.as_str()) && self.out_of_reach(&fault).is_none()
+            self.system.injected().contains(&kind.as_str()) && self.out_of_reach(&fault).is_none()
         };
         let (kept, others): (Vec<_>, Vec<_>) =
             std::mem::take(&mut swarm.faults).into_iter().partition(can);
@@ -290,14 +290,16 @@ impl Fitting<'_> {
         }
     }
 
-    /// Replaces failpoints, which only designs have.
+    /// Replaces the failpoints of a design.
     fn failpoints(&mut self, fitted: &mut Scenario) {
         let within_ns = fitted.phases.faults_ns;
         let replaced = |entry: ScheduledFault| {
-            if entry.fault.kind != "failpoint" {
+            let point = entry.fault.settings.choice("point").unwrap_or_default();
+            if entry.fault.kind != "failpoint"
+                || self.system.programs.is_none() && self.system.failpoints().contains(&point)
+            {
                 return vec![entry];
             }
-            let point = entry.fault.settings.choice("point").unwrap_or_default();
             self.leave_out(format!(
                 "the failpoint {point}: the fault occurs at random times instead"
             ));
@@ -313,8 +315,14 @@ impl Fitting<'_> {
 
     fn fault(&mut self, entry: &mut ScheduledFault, faults_ns: u64) {
         let kind = entry.fault.kind.clone();
-        if engine().faults_refused.contains(&kind.as_str()) {
-            self.refused.push(format!("a running system does not support the fault {kind}"));
+        if engine().faults_refused.contains(&kind.as_str())
+            && !self.system.injected().contains(&kind.as_str())
+        {
+            let is_virtual =
+                VIRTUAL_FAULTS.contains(&kind.as_str()) && self.system.programs.is_none();
+            let unless = if is_virtual { ", unless you add `--time virtual`" } else { "" };
+            self.refused
+                .push(format!("a running system does not support the fault {kind}{unless}"));
             return;
         }
         if self.system.own_faults().contains(&kind) {

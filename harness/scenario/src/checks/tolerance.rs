@@ -30,7 +30,7 @@ pub(crate) fn judge(drafts: &[&Draft], scope: &Scope, findings: &Findings) {
         match model.alone(draft) {
             Some(mistake) => findings.report(mistake),
             None if draft.info.lasts == Lasting::Instant => {}
-            None => kinds.entry(draft.info.name).or_default().push(draft),
+            None => kinds.entry(counted_as(draft.info.name)).or_default().push(draft),
         }
     }
     let Some(faults_ns) = scope.faults_ns else {
@@ -40,6 +40,11 @@ pub(crate) fn judge(drafts: &[&Draft], scope: &Scope, findings: &Findings) {
         let together = model.together(kind, &drafts, faults_ns);
         together.into_iter().for_each(|mistake| findings.report(mistake));
     }
+}
+
+/// For a failure model, a power failure is a crash.
+fn counted_as(fault: &str) -> &str {
+    if fault == "power-failure" { "crash" } else { fault }
 }
 
 struct Model<'a> {
@@ -64,7 +69,7 @@ impl Model<'_> {
         if self.affects_only_clients(draft) {
             return None;
         }
-        let Some(allowed) = self.allowed(fault) else {
+        let Some(allowed) = self.allowed(counted_as(fault)) else {
             let title = format!("`{design}` does not tolerate `{fault}`");
             let mistake = Mistake::new(draft.kind.clone(), title, "beyond its failure model");
             return Some(mistake.help(survives(self.design)).help(BEYOND_MODEL_HELP));

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use serde::{Deserialize, Serialize};
 
 use super::is_searched;
 
@@ -11,7 +12,7 @@ use super::is_searched;
 const PART_MIN: usize = 12;
 
 /// The secrets of the description of a running system.
-#[derive(Clone, Default, PartialEq, Eq)]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Secrets {
     /// Those that are marked in the file, by their placeholders: `secret-1`.
     marked: BTreeMap<String, String>,
@@ -24,7 +25,7 @@ pub struct Secrets {
 }
 
 /// Where the text of a secret with a name comes from.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Source {
     /// The variable of the environment with this name.
     Variable(String),

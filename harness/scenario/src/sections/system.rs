@@ -22,7 +22,7 @@ use crate::scope::Scope;
 use crate::secret::{Secrets, Source};
 use crate::sections::design::Design;
 use crate::suggestion::{suggest, unknown};
-use crate::system::{ANSWERS_WITHIN_NS, Commands, Kind, Proxy, Subject, System, UPGRADE};
+use crate::system::{ANSWERS_WITHIN_NS, Commands, Kind, Proxy, Subject, System, Time, UPGRADE};
 use crate::value;
 
 use requests::{OF_OPERATIONS, client};
@@ -64,6 +64,7 @@ pub(crate) fn enter(
         programs::fit_workload(own, root);
         scope.answers_within_ns = Some(ANSWERS_WITHIN_NS);
     }
+    scope.is_in_real_time = system.programs.is_none() && !system.is_supervised;
     scope.design = Some(system.info());
     scope.nodes = Some(system.nodes.clone());
     scope.own_faults = system.own_faults().iter().map(|name| own_fault(name, &system)).collect();
@@ -104,13 +105,24 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
     let heading = Heading { name, title, package, expect };
     if programs::are_described(&mut fields) {
         let promises = fields.read("promises", |item| codes(item, catalogue));
+        let is_supervised = fields.read("timers", value::flag).unwrap_or(false);
         let described = programs::read(&mut fields);
         fields.finish();
-        let described = described.filter(|_| root.findings.count() == before)?;
-        return Some(System { promises, ..programs::system(heading, file, described) });
+        let mut described = described.filter(|_| root.findings.count() == before)?;
+        // Under a supervisor, the programs are run as in real time.
+        let is_supervised =
+            is_supervised && std::mem::replace(&mut described.1.time, Time::Real) == Time::Virtual;
+        return Some(System {
+            promises,
+            is_supervised,
+            ..programs::system(heading, file, described)
+        });
     }
     let Heading { name, title, package, expect } = heading;
     let members = members(&mut fields);
+    let here = fields.read("here", value::words).map(PathBuf::from);
+    let is_supervised =
+        fields.read("time", |item| is_virtual(item, members.is_empty())).unwrap_or(false);
     let mut names = names(&mut fields);
     let secrets = secrets(&mut fields, &mut names);
     let kinds = kinds(&mut fields, members.len(), &names);
@@ -136,6 +148,8 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
         package,
         expect,
         path: file.to_owned(),
+        here,
+        is_supervised,
         nodes,
         kinds,
         addresses: members.into_iter().map(|(_, address)| address).collect(),
@@ -152,6 +166,20 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
         helpers: &[],
         source: String::new(),
     })
+}
+
+/// Reads `time`.
+fn is_virtual(item: &Item, is_started: bool) -> Result<bool, Mistake> {
+    let is_virtual = value::choice(item, Time::NAMES)? == Time::Virtual.name();
+    if is_virtual && !is_started {
+        let mistake = Mistake::new(
+            item.span(),
+            "a system that runs already has no virtual time",
+            "Wrack must start its members",
+        );
+        return Err(mistake.help("replace `members` by `command`"));
+    }
+    Ok(is_virtual)
 }
 
 /// What every system has.

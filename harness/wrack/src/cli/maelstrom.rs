@@ -86,9 +86,12 @@ pub struct MaelstromTest {
     /// Print what the nodes write to standard error
     #[arg(long)]
     pub log_stderr: bool,
-    /// How time passes; by default virtual, if the nodes have no timers
+    /// How time passes; by default virtual, if that is possible
     #[arg(long, value_enum)]
     pub time: Option<TimeKind>,
+    /// Whether the nodes have turned out to have timers or threads.
+    #[arg(skip)]
+    pub has_timers: bool,
     /// Seed of operations, faults and latencies
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = seed)]
     pub seed: u64,
@@ -164,11 +167,18 @@ pub enum Nemesis {
     Reorder,
 }
 
+impl MaelstromTest {
+    /// Whether the nodes are taken to have timers.
+    pub fn waits(&self) -> bool {
+        self.has_timers || self.time == Some(TimeKind::Real)
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum TimeKind {
-    /// The clock stands still while a node works: the same seed gives the same run
+    /// The clock jumps when all programs wait: the same seed gives the same run
     Virtual,
-    /// For nodes with timers
+    /// As on a clock: no two runs are the same
     Real,
 }
 

@@ -210,8 +210,8 @@ fn day(designs: &Catalogue, run: &cli::GamedayRun) -> Result<Exit, Failure> {
     day.finish()
 }
 
-/// Replaces the designs of all checks and steps by running systems. Each of these runs once, because it takes as long as
-/// its scenario.
+/// Replaces the designs of all checks and steps by running systems. In real time each of these runs once, because it takes
+/// as long as its scenario.
 fn place(
     placement: &Placement<'_>,
     running: &cli::Running,
@@ -226,6 +226,8 @@ fn place(
     for (plan, scenario) in plans.into_iter().zip(placed) {
         if scenario.subject.is_some() {
             plan.variant = scenario.variants[0].clone();
+        }
+        if scenario.subject.as_ref().is_some_and(|subject| !subject.system.is_supervised) {
             plan.seeds.end = plan.seeds.start + 1;
         }
         plan.scenario = scenario;

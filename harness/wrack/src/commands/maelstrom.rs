@@ -14,6 +14,8 @@ use wrack_scenario::system::{NEEDS_N0, NEEDS_REAL_TIME};
 use super::files;
 use super::run::run;
 use super::system::{threads_max, with_programs};
+use wrack_runner::NO_VIRTUAL_TIME;
+
 use crate::Catalogue;
 use crate::cli::{self, Maelstrom, MaelstromTest, TimeKind};
 use crate::exit::{Exit, Failure};
@@ -53,8 +55,11 @@ fn fit_and_test(
         let outcome = test(designs, options, numbers.as_ref().unwrap_or(&flags::USUAL));
         let Err(Failure { message, .. }) = &outcome else { return outcome };
         let reason = |advice: &str| Some(message.split_once(&format!(": {advice}"))?.0);
-        if let (None, Some(why)) = (options.time, reason(NEEDS_REAL_TIME)) {
-            anstream::eprintln!("running in real time: {why}");
+        if let (false, Some(why)) = (options.has_timers, reason(NEEDS_REAL_TIME)) {
+            anstream::eprintln!("running one thread at a time: {why}");
+            options.has_timers = true;
+        } else if options.time.is_none() && message.starts_with(NO_VIRTUAL_TIME) {
+            anstream::eprintln!("running in real time: {message}");
             options.time = Some(TimeKind::Real);
         } else if let (None, Some(why)) = (&numbers, reason(NEEDS_N0)) {
             anstream::eprintln!("numbering the nodes from n0: {why}");
@@ -82,7 +87,7 @@ fn test(
     }
     let exit = outcome?;
     // A run without operations has no metrics that would show whether it repeats.
-    if options.time != Some(TimeKind::Real) && options.rate > 0.0 {
+    if !options.waits() && options.rate > 0.0 {
         verify_repeatable(designs, options, &path)?;
     }
     if exit == Exit::AsExpected { judge_availability(options) } else { Ok(exit) }
@@ -109,7 +114,7 @@ fn run_options(options: &MaelstromTest, path: &Path) -> cli::Run {
         seeds: None,
         variant: "reference".into(),
         on: cli::On { engine: &wrack_runner::engines::SIM },
-        running: cli::Running { system: None, no_isolation: false, allow: Vec::new() },
+        running: cli::Running::default(),
         repeat: None,
         rehearse: false,
         jobs: cli::Jobs::default(),

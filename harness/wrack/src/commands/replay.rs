@@ -6,19 +6,23 @@ use wrack_history::duration::seconds;
 use wrack_history::picture::Causes;
 use wrack_history::{Anomaly, Run, shell};
 use wrack_plain_text::{cause, summary};
+use wrack_runner::VIRTUAL;
 use wrack_runner::causes::causes;
 use wrack_runner::replay::{View, steps};
 use wrack_runner::{Case, TraceLevel, engines, swarm};
 use wrack_scenario::{Expectation, Scenario};
 
 use super::rerun::{self, Rerun};
-use super::system::{EXTERNAL, stored, with_programs};
+use super::system::{EXTERNAL, again, changed_programs, started, stored, visit};
 use super::{files, with_engine};
 use crate::Catalogue;
 use crate::cli;
 use crate::exit::{Exit, Failure};
 use crate::output::print_with;
 use crate::results;
+
+const EXEC_NEEDS: &str =
+    "--exec needs a system with `[system.client]` that ran with --time virtual";
 
 /// Repeats the run of a result or scenario, and prints its steps.
 pub fn replay(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Failure> {
@@ -34,13 +38,16 @@ pub fn replay(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Failur
     let path = source.path().display().to_string();
     let mut scenario = rerun::read_scenario(&path, &text, designs)?;
     let seed = scenario.start_with(options.seed.as_ref());
-    let designs = &with_programs(designs, std::slice::from_mut(&mut scenario));
+    let (designs, scenario) = &again(designs, scenario, None)?;
     let wanted = options.variant.as_deref().unwrap_or("reference");
-    let variant = rerun::variant(&scenario, wanted)?;
-    let design = designs.of(&scenario);
-    let drawn = swarm::draw(&scenario, design, seed);
-    let mut run = in_full(designs, &drawn, variant, seed);
+    let variant = rerun::variant(scenario, wanted)?;
+    let design = designs.of(scenario);
+    let drawn = swarm::draw(scenario, design, seed);
     let case = Case { scenario: &drawn, design, variant };
+    if let Some(exit) = execute(case, seed, options)? {
+        return Ok(exit);
+    }
+    let mut run = in_full(designs, &drawn, variant, seed);
     if options.causes {
         show_causes(&find_causes(case, &run)?)?;
     } else {
@@ -56,6 +63,9 @@ fn replay_result(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Fai
         return Err(Failure::usage(message));
     }
     let result = results::read(&options.path)?;
+    if options.exec.is_some() && result.engine != VIRTUAL {
+        return Err(Failure::usage(EXEC_NEEDS));
+    }
     if result.engine == EXTERNAL {
         return judge_again(designs, &result, options);
     }
@@ -65,10 +75,13 @@ fn replay_result(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Fai
     }
     let rerun = Rerun::of(result, &options.path, designs, options.force, options.on)?;
     let result = &rerun.result;
-    let mut run = in_full(&rerun.designs, &rerun.scenario, rerun.variant()?, result.seed);
-    let same = run.trace_hash == result.trace_hash;
     let case =
         Case { scenario: &rerun.scenario, design: rerun.design(), variant: rerun.variant()? };
+    if let Some(exit) = execute(case, result.seed, options)? {
+        return Ok(exit);
+    }
+    let mut run = started(in_full(&rerun.designs, &rerun.scenario, rerun.variant()?, result.seed))?;
+    let same = run.trace_hash == result.trace_hash;
     if options.causes && same {
         let causes = find_causes(case, &run)?;
         show_causes(&causes)?;
@@ -78,7 +91,7 @@ fn replay_result(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Fai
         return Ok(Exit::AsExpected);
     }
     run.picture = case.picture(&run);
-    let notes = match same {
+    let mut notes = match same {
         true => vec![],
         false => vec![
             format!(
@@ -88,8 +101,29 @@ fn replay_result(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Fai
             shell::named("`wrack diff` shows where two results differ"),
         ],
     };
+    notes.extend(
+        changed_programs(result, &run)
+            .into_iter()
+            .map(|path| format!("{path} is not the program that the result was made with")),
+    );
     show(&run, options, &notes)?;
     Ok(if same { Exit::AsExpected } else { Exit::NotAsExpected })
+}
+
+/// Runs the command of `--exec`, if there is one, and prints its output.
+fn execute(case: Case<'_>, seed: u64, options: &cli::Replay) -> Result<Option<Exit>, Failure> {
+    let Some((until, command)) = options.until.zip(options.exec.as_deref()) else {
+        return Ok(None);
+    };
+    let system = case.scenario.subject.as_ref().map(|subject| &subject.system);
+    if !system.is_some_and(|system| system.is_supervised && system.programs.is_none()) {
+        return Err(Failure::usage(EXEC_NEEDS));
+    }
+    let visited = visit(case, seed, until.as_nanos() as u64, command);
+    let (output, has_succeeded) =
+        visited.map_err(|message| Failure { exit: Exit::Unknown, message })?;
+    crate::output::print(output + "\n")?;
+    Ok(Some(if has_succeeded { Exit::AsExpected } else { Exit::NotAsExpected }))
 }
 
 /// Judges the stored history of a running system again, and shows it with the new verdict.
@@ -144,8 +178,10 @@ fn show(run: &Run, options: &cli::Replay, notes: &[String]) -> Result<(), Failur
 ///
 /// Errors: the run shows no anomaly, or another engine than the simulator would have to continue it.
 fn find_causes(case: Case<'_>, run: &Run) -> Result<Causes, Failure> {
-    if case.design.engine.name != engines::SIM.name {
-        return Err(Failure::usage("--causes needs the simulator: only it can continue a run"));
+    if ![engines::SIM.name, VIRTUAL].contains(&case.design.engine.name) {
+        return Err(Failure::usage(
+            "--causes needs the simulator or virtual time: only they can continue a run",
+        ));
     }
     let anomaly = expected(run).ok_or_else(|| {
         Failure::usage("the run shows no anomaly, so there is no cause to look for")

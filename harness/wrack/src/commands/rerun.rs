@@ -55,7 +55,10 @@ impl Rerun {
             let message = "the result contains no scenario, so its run cannot be repeated";
             return Err(Failure::input(format!("{}: {message}", folder.display())));
         }
-        let engine = on.engine.or_else(|| engines::find(&result.engine)).ok_or_else(|| {
+        // A system brings its engine with it.
+        let name =
+            if result.engine == wrack_runner::VIRTUAL { engines::SIM.name } else { &result.engine };
+        let engine = on.engine.or_else(|| engines::find(name)).ok_or_else(|| {
             let (folder, engine) = (folder.display(), &result.engine);
             Failure::input(format!("{folder}: unknown engine \"{engine}\""))
         })?;
@@ -66,7 +69,7 @@ impl Rerun {
             false => result.scenario_source.clone(),
         };
         let scenario = scenario_of(&result, &source, &designs)?;
-        let (designs, scenario) = again(&designs, scenario, &result)?;
+        let (designs, scenario) = again(&designs, scenario, Some(&result))?;
         if !current_file && has_changed(path, &result, &designs) {
             let path = path.display();
             anstream::eprintln!(
@@ -95,7 +98,7 @@ impl Rerun {
         without.faults.retain(|fault| fault.min_effect > 0);
         let case = Case { scenario: &without, design: rerun.design(), variant };
         if without.faults.len() < rerun.scenario.faults.len()
-            && case.run(rerun.result.seed).trace_hash == rerun.result.trace_hash
+            && case.tried(rerun.result.seed).trace_hash == rerun.result.trace_hash
         {
             rerun.scenario = without;
         }

@@ -95,7 +95,8 @@ pub(super) fn cases<'a>(
         let selected = known.filter(|variant| wanted == "all" || variant.variant == wanted);
         let is_placed = |entry: &&DesignEntry| entry.is_service;
         if scenario.subject.is_some() && designs.get(&scenario.design).filter(is_placed).is_none() {
-            let message = "only run, gate and gameday run support the running system in this file";
+            let message =
+                "only run, sweep, gate and gameday run support the running system in this file";
             return Err(Failure::usage(format!("{}: {message}", scenario.path)));
         }
         if let Some(why) = lack_of_memory(scenario) {

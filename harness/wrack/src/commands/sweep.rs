@@ -3,6 +3,7 @@
 mod advice;
 
 use std::io::{IsTerminal, Write as _};
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -13,13 +14,16 @@ use wrack_runner::sweep::{GroupReport, Record, Tally};
 use wrack_runner::{Case, parallel};
 use wrack_scenario::Scenario;
 
-use super::system::with_programs;
+use wrack_scenario::{SEARCH, search_of_system};
+
+use super::system::Placement;
 use super::{files, limit_jobs, now, run, with_engine};
 use crate::Catalogue;
 use crate::cli::{self, Format};
 use crate::exit::{Exit, Failure};
 use crate::output::print;
 use crate::results;
+use crate::source::Source;
 use crate::sweeps::{self, Log, Plan, PlannedGroup, SeedOrder, Shard};
 
 /// Initial and largest number of runs in a chunk. Time limit and interrupts are checked between chunks.
@@ -34,9 +38,8 @@ static INTERRUPTED: AtomicBool = AtomicBool::new(false);
 pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure> {
     limit_jobs(options.jobs)?;
     let designs = &with_engine(designs, options.on.engine)?;
-    let mut scenarios = files::scenarios(&options.scenarios.paths, &designs.names())?;
-    let designs = &with_programs(designs, &mut scenarios);
-    let cases = run::cases(designs, &scenarios, &options.variant)?;
+    let (designs, scenarios) = &scenarios(designs, options)?;
+    let cases = run::cases(designs, scenarios, &options.variant)?;
     files::print_fixed_seeds(cases.iter().map(|case| case.scenario));
     if options.guided {
         verify_guided(&cases)?;
@@ -94,6 +97,35 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
         print(format!("{why} after {runs}: continue with --resume\n"))?;
     }
     Ok(if is_interrupted() { Exit::Interrupted } else { exit })
+}
+
+/// The scenarios with their systems. Without any, the general search of the system on the command line.
+///
+/// Errors: a system runs in real time.
+fn scenarios(
+    designs: &Catalogue,
+    options: &cli::Sweep,
+) -> Result<(Catalogue, Vec<Scenario>), Failure> {
+    let (paths, names) = (&options.scenarios.paths, designs.names());
+    let placement = Placement::new(designs, &options.running, paths, Path::new(""))?;
+    let sources = match placement.system().filter(|_| paths.is_empty()) {
+        Some(system) => vec![Source::Search {
+            path: Path::new(SEARCH).join(system.name.as_str()),
+            text: search_of_system(system, &names),
+        }],
+        None => files::find_some(paths, &names)?,
+    };
+    let (designs, scenarios) = placement.place(designs, placement.scenarios(sources, designs)?)?;
+    match scenarios
+        .iter()
+        .find(|scenario| scenario.subject.is_some() && !designs.of(scenario).engine.deterministic)
+    {
+        Some(scenario) => Err(Failure::usage(format!(
+            "{}: a sweep of a running system needs --time virtual",
+            scenario.path
+        ))),
+        None => Ok((designs, scenarios)),
+    }
 }
 
 /// Checks that every scenario has a swarm, which draws the faults of branches.

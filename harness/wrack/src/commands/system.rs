@@ -10,11 +10,13 @@ use crate::source::Source;
 
 #[cfg(not(feature = "systems"))]
 pub use elsewhere::{
-    Placement, again, is_repeated, rehearse, stored, system_of, threads_max, with_programs,
+    Placement, again, changed_programs, is_repeated, rehearse, stored, system_of, threads_max,
+    visit, with_programs,
 };
 #[cfg(feature = "systems")]
 pub use here::{
-    Placement, again, all, is_repeated, rehearse, stored, system_of, threads_max, with_programs,
+    Placement, again, all, changed_programs, is_repeated, rehearse, stored, system_of, threads_max,
+    visit, with_programs,
 };
 
 /// The engine of results of running systems.
@@ -103,6 +105,14 @@ mod elsewhere {
         Ok(None)
     }
 
+    pub fn visit(_: Case<'_>, _: u64, _: u64, _: &str) -> Result<(String, bool), String> {
+        Err(MISSING.into())
+    }
+
+    pub fn changed_programs(_: &Run, _: &Run) -> Vec<String> {
+        Vec::new()
+    }
+
     pub fn is_repeated() -> bool {
         false
     }
@@ -118,7 +128,7 @@ mod elsewhere {
     pub fn again(
         designs: &Catalogue,
         scenario: Scenario,
-        _: &Run,
+        _: Option<&Run>,
     ) -> Result<(Catalogue, Scenario), Failure> {
         Ok((designs.clone(), scenario))
     }
@@ -137,7 +147,7 @@ mod here {
     use wrack_history::Run;
     use wrack_runner::Case;
     use wrack_runner::system::{Unfit, fit, judge_again};
-    use wrack_scenario::system::Time;
+    use wrack_scenario::system::{BUILT_IN, Time};
     use wrack_scenario::{Scenario, Subject, System, read_system};
 
     use crate::commands::rerun::scenario_of;
@@ -148,6 +158,7 @@ mod here {
 
     /// Whether this program repeats the beginning of an outer one, which has printed its messages already.
     pub use wrack_isolated_hosts::is_inside as is_repeated;
+    pub use wrack_runner::supervised::{changed_programs, visit};
     pub use wrack_runner::system::threads_max;
 
     /// Replaces the designs of scenarios by running systems.
@@ -176,6 +187,7 @@ mod here {
             out: &'a Path,
         ) -> Result<Self, Failure> {
             let system = running.system.as_deref().map(|path| read(path, designs)).transpose()?;
+            let system = system.map(|system| timed(system, running)).transpose()?;
             let placement = Self { system, running, paths, out };
             if placement.system.as_ref().is_some_and(|system| placement.is_isolated(system)) {
                 isolate(running.system.as_slice())?;
@@ -188,9 +200,13 @@ mod here {
             self.system.as_ref()
         }
 
-        /// Whether the system gets isolated hosts. One that runs already cannot be reached from them.
+        /// Whether this program must be isolated for the system. One that runs already could not be reached then, and in virtual
+        /// time each run isolates itself.
         fn is_isolated(&self, system: &System) -> bool {
-            !self.running.no_isolation && system.addresses.is_empty() && system.programs.is_none()
+            !self.running.no_isolation
+                && system.addresses.is_empty()
+                && system.programs.is_none()
+                && !system.is_supervised
         }
 
         /// Replaces the designs of scenarios by the system that the command line or the scenario names.
@@ -222,12 +238,16 @@ mod here {
 
         fn fit(&self, designs: &Catalogue, scenario: Scenario) -> Result<Scenario, Failure> {
             let own = scenario.subject.as_ref().map(|subject| &subject.system);
-            let Some(system) = self.system.as_ref().or(own) else { return Ok(scenario) };
-            let mut system = system.clone();
-            #[expect(clippy::disallowed_methods, reason = "only a running system receives secrets")]
-            let fetched = system.secrets.fetch(|name| std::env::var(name).ok());
-            fetched.map_err(|why| Failure::input(format!("{}: {why}", system.path.display())))?;
-            if !self.is_isolated(&system) {
+            let system = match (&self.system, own) {
+                (Some(system), _) => system.clone(),
+                (None, Some(system)) => timed(system.clone(), self.running)?,
+                (None, None) if self.running.time == Some(cli::TimeKind::Real) => {
+                    return Err(Failure::usage("--time real needs a running system: add --system"));
+                }
+                (None, None) => return Ok(scenario),
+            };
+            let system = equipped(system)?;
+            if !self.is_isolated(&system) && !system.is_supervised {
                 check_hosts(&system, self.running)?;
             }
             let (is_isolated, allowed) = (!self.running.no_isolation, self.running.allow.clone());
@@ -240,11 +260,48 @@ mod here {
         }
     }
 
+    /// The system with the time that the command line asks for.
+    ///
+    /// Errors: it cannot have virtual time.
+    fn timed(mut system: System, running: &cli::Running) -> Result<System, Failure> {
+        match (running.time, &mut system.programs) {
+            (None, _) => {}
+            (Some(time), None) => system.is_supervised = time == cli::TimeKind::Virtual,
+            (Some(_), Some(_)) => {
+                return Err(Failure::usage(
+                    "--time: for Maelstrom's protocol, set `time` in `[system]`",
+                ));
+            }
+        }
+        if system.is_supervised && (running.no_isolation || !system.addresses.is_empty()) {
+            let message = "virtual time needs members that Wrack starts on isolated hosts: use `command`, and leave out --no-isolation";
+            return Err(Failure::usage(message));
+        }
+        if system.is_supervised && system.programs.is_none() && !system.source.is_empty() {
+            // A result contains the description, and is repeated without the file.
+            system.source = system.portable(&system.source);
+        }
+        Ok(system)
+    }
+
+    /// The system with its secrets from the environment, and with the built-in helpers if it names them.
+    ///
+    /// Errors: a variable is not set.
+    fn equipped(mut system: System) -> Result<System, Failure> {
+        #[expect(clippy::disallowed_methods, reason = "only a running system receives secrets")]
+        let fetched = system.secrets.fetch(|name| std::env::var(name).ok());
+        fetched.map_err(|why| Failure::input(format!("{}: {why}", system.path.display())))?;
+        if system.here.as_deref() == Some(Path::new(BUILT_IN)) {
+            system.helpers = HELPERS;
+        }
+        Ok(system)
+    }
+
     /// Starts the system of a case, and returns the exchanges of its rehearsal.
     ///
     /// Errors: the case has no running system, it does not start, or its description does not fit it.
     pub fn rehearse(case: Case<'_>, seed: u64) -> Result<String, Failure> {
-        if case.design.engine.name != super::EXTERNAL {
+        if case.scenario.subject.as_ref().is_none_or(|subject| subject.system.programs.is_some()) {
             return Err(Failure::usage(
                 "--rehearse needs a running system with `[system.client]`: add --system",
             ));
@@ -258,7 +315,9 @@ mod here {
         let mut designs = designs.clone();
         for subject in scenarios.iter_mut().filter_map(|scenario| scenario.subject.as_mut()) {
             let system = &subject.system;
-            if system.programs.as_ref().is_some_and(|programs| programs.time == Time::Virtual) {
+            if system.is_supervised
+                || system.programs.as_ref().is_some_and(|programs| programs.time == Time::Virtual)
+            {
                 let path = std::path::absolute(&system.path).unwrap_or(system.path.clone());
                 let system = System { path, ..system.clone() };
                 designs = designs.system(&system);
@@ -333,16 +392,27 @@ mod here {
             .map_err(|Unfit(reasons)| Failure::input(reasons.join("\n")))
     }
 
-    /// The scenario of a result and the designs to repeat its run: with its programs, if they took the place of a design.
+    /// A scenario, or that of a result, and the designs to repeat its run: with its programs, if they took the place of a design.
     pub fn again(
         designs: &Catalogue,
         scenario: Scenario,
-        result: &Run,
+        result: Option<&Run>,
     ) -> Result<(Catalogue, Scenario), Failure> {
-        let mut scenario = match system_of(result, designs)? {
-            None => scenario,
-            Some(system) => fitted(&scenario, system, designs)?,
-        };
+        let was_virtual = result.is_some_and(|result| result.engine == wrack_runner::VIRTUAL);
+        let mut scenario =
+            match result.map(|result| system_of(result, designs)).transpose()?.flatten() {
+                Some(system) if system.is_supervised => {
+                    fitted(&scenario, equipped(system)?, designs)?
+                }
+                Some(system) => fitted(&scenario, system, designs)?,
+                None => match &scenario.subject {
+                    Some(subject) if was_virtual || subject.system.is_supervised => {
+                        let system = System { is_supervised: true, ..subject.system.clone() };
+                        fitted(&scenario, equipped(system)?, designs)?
+                    }
+                    _ => scenario,
+                },
+            };
         let designs = with_programs(designs, std::slice::from_mut(&mut scenario));
         Ok((designs, scenario))
     }

@@ -100,7 +100,7 @@ fn a_stop_condition_ends_the_day_and_skipped_steps_are_listed() {
     let path = day(folder.path(), &(lost + &step("calm", "") + stop));
     let ran = go("run", &path, &[]);
     assert_eq!(ran.code, 2, "{}{}", ran.out, ran.err);
-    assert!(ran.out.contains("stopped: anomaly LUPD: enough seen"), "{}", ran.out);
+    assert!(ran.out.contains("stopped: no-lost-updates violated: enough seen"), "{}", ran.out);
     assert_eq!(json(&path)["stopped"]["after_step"], 1);
     assert!(ran.out.contains("step 2  not run"), "{}", ran.out);
 }

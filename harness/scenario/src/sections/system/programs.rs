@@ -103,6 +103,8 @@ pub(super) fn system(
 ) -> System {
     let numbers = (programs.numbered_from..).take(kind.members.len());
     System {
+        here: None,
+        is_supervised: false,
         name,
         title,
         package,

@@ -53,7 +53,7 @@ pub(super) fn scenario(options: &MaelstromTest, numbers: &Range<u8>) -> Result<S
 
 /// After the faults, clients go on for as long as LIVE gives the nodes to serve again.
 fn quiet_ns(options: &MaelstromTest) -> u64 {
-    if options.time == Some(TimeKind::Real) { RECOVERS_WITHIN_NS } else { 5 * SECOND }
+    if options.waits() { RECOVERS_WITHIN_NS } else { 5 * SECOND }
 }
 
 /// How long clients wait for an answer, and LIVE with them, if that is not the default.
@@ -84,6 +84,9 @@ fn system(options: &MaelstromTest, numbers: &Range<u8>, load: &Load) -> Result<S
         numbers.start,
         if options.time == Some(TimeKind::Real) { "real" } else { "virtual" },
     );
+    if options.has_timers {
+        text += "timers = true\n";
+    }
     if options.latency > Some(0)
         && options.latency_dist.unwrap_or_default() != LatencyDist::Constant
     {

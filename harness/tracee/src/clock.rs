@@ -1,0 +1,172 @@
+//! The clock that traced programs read.
+//!
+//! Programs read the time through functions of the kernel's vDSO, without a system call. Those are patched to jump into a file
+//! that the supervisor shares with all programs. Only one thread runs at a time, so one clock serves all hosts: the supervisor
+//! sets it before it resumes a thread.
+//!
+//! | page | contents |
+//! |---|---|
+//! | 0 | the code below |
+//! | 1 | a [`Reading`] |
+//! | 2 | arguments that the supervisor puts into system calls |
+
+use std::ffi::CStr;
+use std::fs::File;
+use std::io;
+use std::os::fd::AsRawFd;
+
+use crate::Tid;
+
+const PAGE: usize = 4_096;
+const READING: u64 = Clock::ADDRESS + PAGE as u64;
+
+std::arch::global_asm!(
+    ".pushsection .rodata",
+    ".globl wrack_clock, wrack_clock_gettimeofday, wrack_clock_time, wrack_clock_getcpu, wrack_clock_absent, wrack_clock_end",
+    ".hidden wrack_clock, wrack_clock_gettimeofday, wrack_clock_time, wrack_clock_getcpu, wrack_clock_absent, wrack_clock_end",
+    // clock_gettime(edi, rsi). The clocks 0 and 5 are wall clocks.
+    "wrack_clock:",
+    "20: dec qword ptr [{reading} + 24]; js 23f; cmp edi, 7; ja 23f",
+    "    mov rax, [{reading} + 16]; add rax, [{reading}]; mov [{reading}], rax",
+    "    test edi, edi; jz 21f; cmp edi, 5; jne 22f",
+    "21: add rax, [{reading} + 8]",
+    "22: xor edx, edx; mov ecx, 1000000000; div rcx; mov [rsi], rax; mov [rsi + 8], rdx; xor eax, eax; ret",
+    "23: mov eax, 228; syscall; ret",
+    "wrack_clock_gettimeofday:",
+    "    test rdi, rdi; jz 24f; mov rsi, rdi; xor edi, edi; call 20b",
+    "    mov rax, [rsi + 8]; xor edx, edx; mov ecx, 1000; div rcx; mov [rsi + 8], rax",
+    "24: xor eax, eax; ret",
+    "wrack_clock_time:",
+    "    push rdi; sub rsp, 16; mov rsi, rsp; xor edi, edi; call 20b",
+    "    pop rax; pop rdi; pop rdi; test rdi, rdi; jz 25f; mov [rdi], rax",
+    "25: ret",
+    "wrack_clock_getcpu:",
+    "    test rdi, rdi; jz 26f; mov dword ptr [rdi], 0",
+    "26: test rsi, rsi; jz 24b; mov dword ptr [rsi], 0; jmp 24b",
+    "wrack_clock_absent:",
+    "    mov rax, -38; ret",
+    "wrack_clock_end:",
+    ".popsection",
+    reading = const READING,
+);
+
+unsafe extern "C" {
+    safe static wrack_clock: u8;
+    safe static wrack_clock_gettimeofday: u8;
+    safe static wrack_clock_time: u8;
+    safe static wrack_clock_getcpu: u8;
+    safe static wrack_clock_absent: u8;
+    safe static wrack_clock_end: u8;
+}
+
+fn offset_of(label: *const u8) -> usize {
+    label.addr() - (&raw const wrack_clock).addr()
+}
+
+/// The state of the clock. Each read adds the step, so that a loop that waits for a time ends.
+#[derive(Clone, Copy, Debug)]
+#[repr(C)]
+pub struct Reading {
+    /// The monotonic clock, in nanoseconds.
+    pub monotonic_ns: u64,
+    /// What the wall clock has more.
+    pub offset_ns: i64,
+    /// The step.
+    pub step_ns: u64,
+    /// The number of reads until one makes a system call, so that other threads get a turn.
+    pub reads_left: i64,
+}
+
+/// The shared file, as the supervisor has mapped it.
+pub struct Clock {
+    memory: *mut u8,
+    /// The offsets of the functions in the vDSO, and the addresses of their replacements.
+    jumps: Vec<(u64, u64)>,
+}
+
+impl Clock {
+    /// Where programs must map the file.
+    pub const ADDRESS: u64 = 0x10_0000;
+    /// The length of the file.
+    pub const LENGTH: usize = 3 * PAGE;
+
+    /// Writes the clock into an empty file.
+    pub fn create(file: &File) -> io::Result<Self> {
+        file.set_len(Self::LENGTH as u64)?;
+        let access = libc::PROT_READ | libc::PROT_WRITE;
+        // SAFETY: it creates a new mapping, which is never removed. The code is shorter than a page.
+        let memory = unsafe {
+            let memory = libc::mmap(
+                std::ptr::null_mut(),
+                Self::LENGTH,
+                access,
+                libc::MAP_SHARED,
+                file.as_raw_fd(),
+                0,
+            );
+            if memory == libc::MAP_FAILED {
+                return Err(io::Error::last_os_error());
+            }
+            memory
+                .cast::<u8>()
+                .copy_from(&raw const wrack_clock, offset_of(&raw const wrack_clock_end));
+            memory.cast()
+        };
+        let functions = [
+            (c"__vdso_clock_gettime", &raw const wrack_clock),
+            (c"__vdso_gettimeofday", &raw const wrack_clock_gettimeofday),
+            (c"__vdso_time", &raw const wrack_clock_time),
+            (c"__vdso_getcpu", &raw const wrack_clock_getcpu),
+            (c"__vdso_getrandom", &raw const wrack_clock_absent),
+        ];
+        let jump = |(name, label)| Some((in_vdso(name)?, Self::ADDRESS + offset_of(label) as u64));
+        let jumps: Vec<_> = functions.into_iter().filter_map(jump).collect();
+        if jumps.is_empty() {
+            return Err(io::Error::other("the C library does not find the clock of the kernel"));
+        }
+        Ok(Self { memory, jumps })
+    }
+
+    /// Makes a process that has mapped the file read this clock. `vdso` is the address of its vDSO.
+    pub fn install(&self, process: Tid, vdso: u64) -> io::Result<()> {
+        // mov eax, target; jmp rax; nop
+        self.jumps.iter().try_for_each(|(offset, target)| {
+            process.patch(vdso + offset, 0x90e0_ff00_0000_00b8 | target << 8)
+        })
+    }
+
+    /// Sets the clock.
+    pub fn set(&self, reading: Reading) {
+        // SAFETY: the page is mapped and aligned.
+        unsafe { self.memory.add(PAGE).cast::<Reading>().write_volatile(reading) }
+    }
+
+    /// Its state.
+    pub fn get(&self) -> Reading {
+        // SAFETY: the page is mapped and aligned, and any bits are valid.
+        unsafe { self.memory.add(PAGE).cast::<Reading>().read_volatile() }
+    }
+
+    /// Shows these bytes to all programs until the next call, and returns their address there.
+    ///
+    /// # Panics
+    /// If they are longer than a page.
+    pub fn lend(&self, bytes: &[u8]) -> u64 {
+        assert!(bytes.len() <= PAGE);
+        // SAFETY: the page is mapped, and no reference points into it.
+        unsafe { self.memory.add(2 * PAGE).copy_from(bytes.as_ptr(), bytes.len()) };
+        Self::ADDRESS + 2 * PAGE as u64
+    }
+}
+
+/// The offset of a function in the vDSO, which is the same in all processes.
+fn in_vdso(name: &CStr) -> Option<u64> {
+    // SAFETY: the names end with zero, and the library is loaded already.
+    unsafe {
+        let library =
+            libc::dlopen(c"linux-vdso.so.1".as_ptr(), libc::RTLD_LAZY | libc::RTLD_NOLOAD);
+        let function = libc::dlsym(library, name.as_ptr());
+        (!library.is_null() && !function.is_null())
+            .then(|| function.addr() as u64 - libc::getauxval(libc::AT_SYSINFO_EHDR))
+    }
+}

@@ -1,0 +1,163 @@
+//! A traced thread: its stops, registers and memory. Source: ptrace(2).
+
+use std::io;
+use std::mem::MaybeUninit;
+
+pub use libc::user_regs_struct as Registers;
+
+use crate::checked;
+
+/// The id of a traced thread, as the supervisor sees it. That of a process's first thread is the id of the process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Tid(pub i32);
+
+/// How far a thread runs.
+#[derive(Clone, Copy, Debug)]
+pub enum Resume {
+    /// To its next stop, after it has received this signal; 0 for none.
+    With(i32),
+    /// Also stops where a system call begins or returns.
+    ToEdgeOfCall,
+}
+
+/// What happened to a thread.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Status {
+    /// It stopped before a system call, because no rule permits that.
+    Call,
+    /// It stopped for [`Resume::ToEdgeOfCall`].
+    EdgeOfCall,
+    /// It has created the thread [`Tid::event`].
+    Cloned {
+        /// Whether it cannot continue until the new process has replaced its program, or ended.
+        waits: bool,
+    },
+    /// Its process has replaced its program. [`Tid::event`] is its id before that.
+    Executed,
+    /// It is about to receive this signal.
+    Signal(i32),
+    /// It has ended, with this exit code, or 128 plus the number of a signal.
+    Ended(i32),
+}
+
+/// Waits until any traced thread stops or ends. `None` if a [tick](crate::start_ticks) came first.
+pub fn wait() -> io::Result<Option<(Tid, Status)>> {
+    let mut word = 0;
+    // SAFETY: the call writes one number.
+    let tid = match checked(unsafe { libc::waitpid(-1, &mut word, libc::__WALL) }.into()) {
+        Err(error) if error.kind() == io::ErrorKind::Interrupted => return Ok(None),
+        result => Tid(result? as i32),
+    };
+    let status = match word >> 16 {
+        _ if libc::WIFEXITED(word) => Status::Ended(libc::WEXITSTATUS(word)),
+        _ if libc::WIFSIGNALED(word) => Status::Ended(128 + libc::WTERMSIG(word)),
+        libc::PTRACE_EVENT_SECCOMP => Status::Call,
+        libc::PTRACE_EVENT_EXEC => Status::Executed,
+        0 if libc::WSTOPSIG(word) == libc::SIGTRAP | 0x80 => Status::EdgeOfCall,
+        0 => Status::Signal(libc::WSTOPSIG(word)),
+        event => Status::Cloned { waits: event == libc::PTRACE_EVENT_VFORK },
+    };
+    Ok(Some((tid, status)))
+}
+
+impl Tid {
+    /// # Safety
+    /// `data` must be what the request takes.
+    unsafe fn request(self, request: libc::c_uint, address: u64, data: usize) -> io::Result<()> {
+        // SAFETY: the caller guarantees it.
+        checked(unsafe { libc::syscall(libc::SYS_ptrace, request, self.0, address, data) })
+            .map(drop)
+    }
+
+    pub(crate) fn follow_descendants(self) -> io::Result<()> {
+        let options = libc::PTRACE_O_TRACESECCOMP
+            | libc::PTRACE_O_TRACECLONE
+            | libc::PTRACE_O_TRACEFORK
+            | libc::PTRACE_O_TRACEVFORK
+            | libc::PTRACE_O_TRACEEXEC
+            | libc::PTRACE_O_TRACESYSGOOD
+            | libc::PTRACE_O_EXITKILL;
+        // SAFETY: the request takes a number.
+        unsafe { self.request(libc::PTRACE_SETOPTIONS, 0, options as usize) }
+    }
+
+    /// Lets a stopped thread run.
+    pub fn resume(self, how: Resume) -> io::Result<()> {
+        let (request, signal) = match how {
+            Resume::With(signal) => (libc::PTRACE_CONT, signal),
+            Resume::ToEdgeOfCall => (libc::PTRACE_SYSCALL, 0),
+        };
+        // SAFETY: the request takes a number.
+        unsafe { self.request(request, 0, signal as usize) }
+    }
+
+    /// The thread that its last [`Status`] is about.
+    ///
+    /// Errors: it is not stopped, or a signal is killing it.
+    pub fn event(self) -> io::Result<Self> {
+        let mut word = 0_u64;
+        // SAFETY: the request writes one word.
+        unsafe { self.request(libc::PTRACE_GETEVENTMSG, 0, &raw mut word as usize) }?;
+        Ok(Self(word as i32))
+    }
+
+    /// The registers of a stopped thread.
+    pub fn registers(self) -> io::Result<Registers> {
+        let mut registers = MaybeUninit::<Registers>::uninit();
+        // SAFETY: the request fills the whole structure if it succeeds.
+        unsafe {
+            self.request(libc::PTRACE_GETREGS, 0, registers.as_mut_ptr() as usize)?;
+            Ok(registers.assume_init())
+        }
+    }
+
+    /// Changes them.
+    pub fn set_registers(self, registers: &Registers) -> io::Result<()> {
+        // SAFETY: the request reads the structure.
+        unsafe { self.request(libc::PTRACE_SETREGS, 0, std::ptr::from_ref(registers) as usize) }
+    }
+
+    /// Writes a word of its code, which it cannot write itself.
+    pub(crate) fn patch(self, address: u64, word: u64) -> io::Result<()> {
+        // SAFETY: the request takes a number, and changes only the other process.
+        unsafe { self.request(libc::PTRACE_POKETEXT, address, word as usize) }
+    }
+
+    /// Reads its memory until the buffer is full or the mapping ends. Returns the number of bytes.
+    pub fn read(self, address: u64, bytes: &mut [u8]) -> io::Result<usize> {
+        let own = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };
+        let theirs = libc::iovec { iov_base: address as *mut _, ..own };
+        // SAFETY: the call writes only into the buffer.
+        checked(unsafe { libc::process_vm_readv(self.0, &own, 1, &theirs, 1, 0) } as _)
+            .map(|count| count as usize)
+    }
+
+    /// Writes its memory.
+    pub fn write(self, address: u64, bytes: &[u8]) -> io::Result<()> {
+        let own = libc::iovec { iov_base: bytes.as_ptr().cast_mut().cast(), iov_len: bytes.len() };
+        let theirs = libc::iovec { iov_base: address as *mut _, ..own };
+        // SAFETY: the call reads the buffer, and changes only the other process.
+        checked(unsafe { libc::process_vm_writev(self.0, &own, 1, &theirs, 1, 0) } as _).map(drop)
+    }
+
+    /// Sends this process, or one of its threads, a signal as if its timer with this id and value had expired.
+    pub fn signal_expiry(
+        self,
+        thread: Option<Self>,
+        signal: i32,
+        (id, value): (u64, u64),
+    ) -> io::Result<()> {
+        let mut info = [0_u64; 16];
+        info[..4].copy_from_slice(&[signal as u64, u64::from(libc::SI_TIMER as u32), id, value]);
+        // SAFETY: the calls read the 128 bytes of a `siginfo_t`.
+        checked(unsafe {
+            match thread {
+                Some(thread) => {
+                    libc::syscall(libc::SYS_rt_tgsigqueueinfo, self.0, thread.0, signal, &info)
+                }
+                None => libc::syscall(libc::SYS_rt_sigqueueinfo, self.0, signal, &info),
+            }
+        })
+        .map(drop)
+    }
+}

@@ -1,0 +1,22 @@
+//! What this crate does on machines without virtual time.
+
+#![expect(missing_docs, reason = "they are documented where they work")]
+
+use std::io;
+use std::process::Command;
+
+use crate::{Report, Request, Setup, UNAVAILABLE};
+
+pub fn supervise(_: &Setup, _: &mut Command, _: &[u8]) -> io::Result<Report> {
+    Err(io::Error::other(UNAVAILABLE.unwrap_or_default()))
+}
+
+pub fn ask<T>(_: &Request) -> T {
+    unreachable!("only a supervised program asks")
+}
+
+pub fn detach() {}
+
+pub fn share_cores() -> Option<impl Sized> {
+    None::<()>
+}

@@ -1,0 +1,66 @@
+//! Runs unmodified programs one thread at a time, in virtual time, so that a seed repeats a run.
+//!
+//! The *supervisor* starts one program, the *director*, and traces it with all its descendants. The director is Wrack itself:
+//! it starts members and runs clients and the nemesis as it does in real time, and [asks](ask) the supervisor for faults.
+//!
+//! ```text
+//!   supervisor: clock, scheduler, links, disks
+//!     └─ director ── clients, nemesis ──▶ ask(Request)
+//!          ├─ host n1: the member's processes
+//!          └─ host n2: …
+//! ```
+//! A thread runs until a system call that depends on time, chance or another thread. If the call would wait, the thread stays
+//! stopped and another one runs. When all wait, the clock jumps to the next deadline. The kernel does all that has no timers
+//! of its own: memory, files, pipes, signals and `epoll`.
+//!
+//! Wrack's own threads take no virtual time and draw from no stream that programs use. So a run does not depend on how Wrack
+//! was compiled.
+
+#![allow(clippy::disallowed_methods, reason = "the supervisor itself lives in real time")]
+
+mod protocol;
+
+pub use protocol::{Call, Input, Report, Request, Segment, Setup, Trapped};
+
+/// Declares items that exist only where programs can be supervised.
+macro_rules! on_x86_64_linux {
+    ($($item:item)*) => { $(#[cfg(all(target_os = "linux", target_arch = "x86_64"))] $item)* };
+}
+
+on_x86_64_linux! {
+    mod calls;
+    mod disk;
+    mod host;
+    mod life;
+    mod machine;
+    mod memory;
+    mod net;
+    mod place;
+    mod requests;
+    mod thread;
+    mod traps;
+
+    pub use machine::supervise;
+    pub use place::{detach, share_cores};
+    pub use requests::ask;
+}
+
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+mod elsewhere;
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+pub use elsewhere::{ask, detach, share_cores, supervise};
+
+/// Why this machine has no virtual time, if that is so.
+pub const UNAVAILABLE: Option<&str> = match cfg!(all(target_os = "linux", target_arch = "x86_64")) {
+    true => None,
+    false => {
+        Some("virtual time needs Linux on an x86-64 processor, whose system calls Wrack knows")
+    }
+};
+
+/// A folder in memory that exists during a run. Supervisor and director see all of it.
+pub const FOLDER: &str = "/dev/shm/wrack";
+/// The part of it that all programs must see.
+pub const SHARED: &str = "/dev/shm/wrack/shared";
+/// A variable for all programs. Without it, Python writes files beside its scripts, which the next run would find.
+pub const NO_CACHE: (&str, &str) = ("PYTHONDONTWRITEBYTECODE", "1");

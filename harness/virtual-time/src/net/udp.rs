@@ -1,0 +1,87 @@
+//! UDP. Datagrams wait in the supervisor; the Unix socket holds one byte while there are any, so that it is readable.
+
+use std::net::SocketAddr;
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixDatagram;
+
+use rustix::io::{Errno, Result};
+use rustix::net::RecvFlags;
+
+use super::{Event, Fate, Link, Net, SocketId};
+
+/// More datagrams than this do not fit into a socket.
+const INBOX_MAX: usize = 256;
+
+#[derive(Clone)]
+pub(super) struct Datagram {
+    link: Link,
+    sender: SocketId,
+    /// Those of the sender and of the receiver.
+    addresses: [SocketAddr; 2],
+    bytes: Vec<u8>,
+}
+
+impl Net {
+    fn take_any_port(&mut self, id: SocketId) -> Result<()> {
+        if self[id].local.is_some() { Ok(()) } else { self.take_address(id, self[id].name()) }
+    }
+
+    pub fn connect_datagrams(&mut self, id: SocketId, to: Option<SocketAddr>) -> Result<()> {
+        self[id].peer = None;
+        if let Some(to) = to {
+            self.host_at(self[id].host, to.ip())?;
+            self.take_any_port(id)?;
+            [self[id].local, self[id].peer] = self.addresses(id, to).map(Some);
+        }
+        Ok(())
+    }
+
+    pub fn send_datagram(&mut self, id: SocketId, to: SocketAddr, bytes: Vec<u8>, now: u64) -> Result<()> {
+        let link = (self[id].host, self.host_at(self[id].host, to.ip())?);
+        self.take_any_port(id)?;
+        let fate = self.route(link, (to.port(), &bytes), now);
+        self.meet(fate, Datagram { link, sender: id, addresses: self.addresses(id, to), bytes });
+        Ok(())
+    }
+
+    fn meet(&mut self, fate: Fate, datagram: Datagram) {
+        match fate {
+            Fate::Arrives(times) => times.into_iter().for_each(|ns| self.plan(ns, Event::Datagram(datagram.clone()))),
+            Fate::Held(rule) => self.held.push((rule, Event::Datagram(datagram))),
+            Fate::Lost | Fate::Refused => {}
+        }
+    }
+
+    pub(super) fn arrive_datagram(&mut self, datagram: Datagram) {
+        if let Some(fate) = self.obstacle(datagram.link) {
+            return self.meet(fate, datagram);
+        }
+        let Datagram { link: (_, host), sender, addresses: [from, to], bytes } = datagram;
+        match self.receiver(host, true, to) {
+            Some(id) if self[id].peer.is_none_or(|peer| peer == from) => self.post(id, Ok((from, bytes))),
+            None if self[sender].peer == Some(to) => self.post(sender, Err(Errno::CONNREFUSED)),
+            _ => {}
+        }
+    }
+
+    fn post(&mut self, id: SocketId, what: Result<(SocketAddr, Vec<u8>)>) {
+        let inbox = &mut self[id].inbox;
+        if inbox.is_empty() {
+            // This fails if the socket was closed.
+            let _ = UnixDatagram::unbound().and_then(|own| own.send_to(&[0], id.path()));
+        }
+        if inbox.len() < INBOX_MAX {
+            inbox.push_back(what);
+        }
+    }
+
+    /// The next datagram of a socket with its sender, or its next error.
+    pub fn receive_datagram(&mut self, id: SocketId, file: &OwnedFd, peeks: bool) -> Option<Result<(SocketAddr, Vec<u8>)>> {
+        let inbox = &mut self[id].inbox;
+        let first = if peeks { inbox.front().cloned() } else { inbox.pop_front() };
+        if inbox.is_empty() {
+            let _ = rustix::net::recv(file, &mut [0], RecvFlags::DONTWAIT);
+        }
+        first
+    }
+}

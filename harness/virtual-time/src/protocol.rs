@@ -1,0 +1,141 @@
+//! What the supervisor is told, and what it reports.
+
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+use wrack_history::SmolStr;
+use wrack_history::load::Environment;
+use wrack_sim::NodeId;
+use wrack_sim::network::{FaultHandle, LinkRule};
+use wrack_sim::world::{DiskFault, FailpointAction, TailChance, Trap};
+
+/// The input of a run.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Setup {
+    /// Decides the order of threads, all delays, and the random numbers of programs.
+    pub seed: u64,
+    /// Other seeds, each with the time of the run from which it decides.
+    pub branches: Vec<(u64, u64)>,
+    /// The latencies of links and disks.
+    pub environment: Environment,
+    /// Whether the report contains what hosts sent to each other.
+    pub is_traced: bool,
+}
+
+/// What the director wants. The answer is `()` unless the variant names another one.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Request {
+    /// Creates the hosts: first `servers` members, then the clients.
+    Hosts {
+        /// The address of each host, and the name of its kind in [`failpoints`](wrack_history::fault::failpoints).
+        hosts: Vec<(Ipv4Addr, SmolStr)>,
+        /// The number of members.
+        servers: usize,
+    },
+    /// Moves the asking thread to a host, with the threads and processes that it starts later.
+    Enter(NodeId),
+    /// The file system at this folder is the disk of a host, which can lose power.
+    Mount(NodeId, PathBuf),
+    /// The system has started, and the time of the run begins.
+    Begin,
+    /// Adds a rule to links. The answer is its number, a `u32`.
+    AddRule(FaultHandle, LinkRule),
+    /// Makes a rule that cuts links reset connections.
+    Refuse(u32),
+    /// Removes a rule.
+    RemoveRule(u32),
+    /// The answer is the number of effects that a fault has had, a `u64`.
+    Touched(FaultHandle),
+    /// Gives the programs of a host no more turns. With `true`, its clocks stop, too.
+    Pause(NodeId, bool),
+    /// Ends a pause, also that after a failpoint or a power failure.
+    Resume(NodeId),
+    /// Pauses a host, silences its connections, and takes back writes that were not synced.
+    CutPower(FaultHandle, NodeId, TailChance),
+    /// Moves the wall clock of a host.
+    StepClock(NodeId, i64),
+    /// Sets how much faster a fault makes the clocks of a host run, in parts per million.
+    Drift(FaultHandle, NodeId, i32),
+    /// Sets the trouble that a fault causes to the syncs of a host.
+    Trouble(FaultHandle, NodeId, Option<DiskFault>),
+    /// Sets a trap at one of the [`failpoints`](wrack_history::fault::failpoints).
+    SetTrap(FaultHandle, Trap),
+    /// Removes the traps of a fault.
+    RemoveTraps(FaultHandle),
+    /// The answer is a `Vec<Trapped>` of the hosts that traps have paused since the last such request.
+    Trapped,
+}
+
+/// A host that has reached a trap. It is paused, and the director does the rest.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Trapped {
+    /// The fault that set the trap.
+    pub fault: FaultHandle,
+    /// The host.
+    pub host: NodeId,
+    /// What is to be done.
+    pub action: FailpointAction,
+}
+
+/// What the supervisor saw.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Report {
+    /// What the director wrote to its standard output, or why it did not finish.
+    pub output: Option<Vec<u8>>,
+    /// Why the run was given up.
+    pub failure: Option<String>,
+    /// What programs did that the supervisor does not model, one line each.
+    pub unmodelled: Vec<String>,
+    /// The system calls at which programs stopped, in order.
+    pub calls: Vec<Call>,
+    /// The names of the programs and of the system calls, to which `calls` refer.
+    pub names: Vec<String>,
+    /// The files of this machine that programs executed or read.
+    pub inputs: Vec<Input>,
+    /// What hosts sent to each other since the run began, if that was asked for.
+    pub segments: Vec<Segment>,
+    /// The virtual time at which the run began, and that at which the director ended, in nanoseconds.
+    pub span_ns: (u64, u64),
+}
+
+/// A system call of a program.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Call {
+    /// The virtual time since the director started, in nanoseconds.
+    pub ns: u64,
+    /// The host.
+    pub host: u16,
+    /// The position of the program's name.
+    pub program: u16,
+    /// The position of the call's name.
+    pub name: u16,
+    /// A digest of all that the host had sent.
+    pub sent: u16,
+}
+
+/// A file of this machine on which a run depends.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Input {
+    /// Its path.
+    pub path: PathBuf,
+    /// Whether it was executed, or named on a command line.
+    pub is_program: bool,
+    /// Its length, and the time of its last change.
+    pub version: (i64, i64, u64),
+}
+
+/// Bytes that one host sent to another.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Segment {
+    /// Sender and receiver.
+    pub link: (NodeId, NodeId),
+    /// When it was sent, in nanoseconds of the run.
+    pub sent_ns: u64,
+    /// When it arrives; `None` if it is lost.
+    pub arrives_ns: Option<u64>,
+    /// `port 6379`, with the port of the server.
+    pub kind: SmolStr,
+    /// Its beginning.
+    pub text: String,
+}
