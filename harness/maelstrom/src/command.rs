@@ -42,7 +42,7 @@ impl Command {
     /// Errors: the command is empty, or a quotation mark is missing.
     pub fn of(system: &System, place: &Place<'_>) -> Result<Self, String> {
         let kind = system.kind_of(0);
-        let here = std::path::absolute(system.here()).unwrap_or_else(|_| system.here().into());
+        let here = std::path::absolute(system.here()).unwrap_or_else(|_| system.here());
         let fill = |text: &str| {
             let text = text.replace("{host}", place.host);
             let text = text.replace("{data}", &place.data.display().to_string());

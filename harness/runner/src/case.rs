@@ -1,13 +1,13 @@
 //! A case: a variant of a scenario, with its design.
 
-use wrack_history::Run;
 use wrack_history::picture::Picture;
+use wrack_history::{Run, Seed};
 use wrack_scenario::{Expectation, Scenario};
 
 use crate::catalogue::DesignEntry;
-use crate::execute::TraceLevel;
+use crate::execute::{Order, TraceLevel};
 use crate::group::Group;
-use crate::judge::{Purpose, run_case};
+use crate::judge::{Purpose, replay_command, run_case};
 use crate::picture;
 use crate::states::Moment;
 
@@ -61,6 +61,12 @@ impl Case<'_> {
     /// Like [`run`](Self::run), and also returns the states of the cluster that the run reached.
     pub fn explore(self, seed: u64) -> (Run, Vec<Moment>) {
         run_case(self, seed, TraceLevel::Hash, Purpose::Search)
+    }
+
+    /// The command that runs it with a seed.
+    pub fn command(self, seed: &Seed) -> String {
+        let scenario = Scenario { branches: seed.branches.clone(), ..self.scenario.clone() };
+        replay_command(&Order::of(&scenario, self.design, self.variant, seed.first, &[]))
     }
 
     /// The charts and stories for one of its runs.

@@ -150,6 +150,9 @@ mod tests {
         assert_eq!(ends(Standing::AsExpected, &[]), None);
         assert_eq!(ends(Standing::Unknown, &[]), None);
         assert_eq!(ends(Standing::NotAsExpected, &[run()]), Some("not as expected".into()));
-        assert_eq!(ends(Standing::AsExpected, &[run()]), Some("linearizable violated: enough seen".into()));
+        assert_eq!(
+            ends(Standing::AsExpected, &[run()]),
+            Some("linearizable violated: enough seen".into())
+        );
     }
 }

@@ -309,7 +309,7 @@ fn still_pending(unsettled: &[String]) -> Option<String> {
     Some(format!("work was still pending long after the clients stopped: {first}{others}"))
 }
 
-fn replay_command(Order { scenario, variant, seed, engine, .. }: &Order<'_>) -> String {
+pub(crate) fn replay_command(Order { scenario, variant, seed, engine, .. }: &Order<'_>) -> String {
     let engine = engines::flag(engine);
     let (program, path) = (shell::program(), shell::word(&scenario.path));
     let seed = scenario.whole_seed(*seed);

@@ -68,7 +68,6 @@ pub(crate) fn execute(order: &Order<'_>) -> Execution {
     if !report.segments.is_empty() {
         recording.trace = trace(&report.segments, names, &subject.system.secrets);
     }
-    doubts.retain(|doubt| !subject.missed.contains(doubt));
     doubts.extend(
         subject
             .missed
@@ -157,7 +156,6 @@ fn perform(order: &Order<'_>, task: Task) -> Result<(Done, Report), String> {
     Ok((done?, report))
 }
 
-#[expect(clippy::disallowed_methods, reason = "the supervisor is a process of this machine")]
 fn supervise(input: &(Setup, Job)) -> io::Result<Report> {
     let mut command = Command::new("/proc/self/exe");
     #[cfg(unix)]

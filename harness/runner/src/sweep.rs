@@ -296,6 +296,11 @@ impl Tally {
     pub fn failures(&self) -> usize {
         self.failures.len()
     }
+
+    /// The first seed that was not as expected.
+    pub fn first_failure(&self) -> Option<&Seed> {
+        self.failures.first()
+    }
 }
 
 /// The report on all tallies, in their order.

@@ -14,6 +14,7 @@ use std::ffi::CStr;
 use std::fs::File;
 use std::io;
 use std::os::fd::AsRawFd;
+use std::os::unix::fs::FileExt;
 
 use crate::Tid;
 
@@ -159,6 +160,31 @@ impl Clock {
     }
 }
 
+/// Forbids this thread the time stamp counter, as it is forbidden to traced ones. Otherwise each switch between them would
+/// write a register of the processor, which in a virtual machine takes longer than all the rest. Its own clocks then make
+/// system calls.
+pub(crate) fn forgo_counter() {
+    let replace = |(name, number): (&CStr, libc::c_long)| {
+        // mov eax, number; syscall; ret
+        let code = 0xc305_0f00_0000_00b8_u64 | number.cast_unsigned() << 8;
+        let memory = File::options().write(true).open("/proc/self/mem").ok()?;
+        memory.write_all_at(&code.to_ne_bytes(), own_vdso() + in_vdso(name)?).ok()
+    };
+    let functions = [
+        (c"__vdso_clock_gettime", libc::SYS_clock_gettime),
+        (c"__vdso_gettimeofday", libc::SYS_gettimeofday),
+    ];
+    if functions.into_iter().try_for_each(replace).is_some() {
+        // SAFETY: the call takes numbers, and nothing else in this process reads the counter.
+        unsafe { libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV) };
+    }
+}
+
+fn own_vdso() -> u64 {
+    // SAFETY: the call takes a number.
+    unsafe { libc::getauxval(libc::AT_SYSINFO_EHDR) }
+}
+
 /// The offset of a function in the vDSO, which is the same in all processes.
 fn in_vdso(name: &CStr) -> Option<u64> {
     // SAFETY: the names end with zero, and the library is loaded already.
@@ -166,7 +192,6 @@ fn in_vdso(name: &CStr) -> Option<u64> {
         let library =
             libc::dlopen(c"linux-vdso.so.1".as_ptr(), libc::RTLD_LAZY | libc::RTLD_NOLOAD);
         let function = libc::dlsym(library, name.as_ptr());
-        (!library.is_null() && !function.is_null())
-            .then(|| function.addr() as u64 - libc::getauxval(libc::AT_SYSINFO_EHDR))
+        (!library.is_null() && !function.is_null()).then(|| function.addr() as u64 - own_vdso())
     }
 }

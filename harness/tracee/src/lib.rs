@@ -37,7 +37,13 @@ pub fn spawn(command: &mut Command, rules: &[Rule]) -> io::Result<Tid> {
             checked(libc::personality(libc::ADDR_NO_RANDOMIZE as libc::c_ulong).into())?;
             checked(libc::ptrace(libc::PTRACE_TRACEME, 0, 0, 0))?;
             checked(libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV).into())?;
-            checked(libc::syscall(libc::SYS_seccomp, libc::SECCOMP_SET_MODE_FILTER, 0, &filter))?;
+            let flags = libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
+            checked(libc::syscall(
+                libc::SYS_seccomp,
+                libc::SECCOMP_SET_MODE_FILTER,
+                flags,
+                &filter,
+            ))?;
         }
         Ok(())
     };
@@ -46,6 +52,7 @@ pub fn spawn(command: &mut Command, rules: &[Rule]) -> io::Result<Tid> {
     let first = Tid(child.id().cast_signed());
     wait()?;
     first.follow_descendants()?;
+    clock::forgo_counter();
     Ok(first)
 }
 

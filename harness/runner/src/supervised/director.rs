@@ -1,11 +1,10 @@
 //! The two processes of a run in virtual time.
 
-#![expect(clippy::disallowed_methods, reason = "they are processes of this machine")]
-
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::io::{self, Read, Write};
 use std::path::Path;
+use std::sync::Arc;
 use std::{env, fs, process};
 
 use serde::{Deserialize, Serialize};
@@ -228,8 +227,11 @@ fn work(
         helpers,
         ..scenario.subject.as_ref().expect("it has one").system.clone()
     };
-    let scenario = fit(&scenario, Subject::new(system, Path::new(FOLDER).join("out")), catalogue)
-        .map_err(|Unfit(reasons)| reasons.join("\n"))?;
+    let mut scenario =
+        fit(&scenario, Subject::new(system, Path::new(FOLDER).join("out")), catalogue)
+            .map_err(|Unfit(reasons)| reasons.join("\n"))?;
+    // What is missed follows from the scenario as its file has it, without what its swarm drew.
+    Arc::make_mut(scenario.subject.as_mut().expect("it was fitted")).missed.clear();
     let system = &scenario.subject.as_ref().expect("it was fitted").system;
     let designs = catalogue.clone().system(system);
     let trace = if is_traced { TraceLevel::Texts } else { TraceLevel::Hash };

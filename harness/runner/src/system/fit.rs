@@ -335,7 +335,7 @@ impl Fitting<'_> {
         }
         if kind == "crash" && self.system.programs.is_none() {
             self.leave_out(
-                "the loss of data that was not synced: a crash only kills processes".into(),
+                "the loss of data that was not synced: a crash only kills processes, unlike a power-failure".into(),
             );
             if entry.fault.settings.per_million("torn").is_some_and(|share| share > 0) {
                 self.missed

@@ -49,8 +49,12 @@ pub(super) struct System {
     protocol: Option<Protocol>,
     /// The requests that such programs serve; if absent, the workload determines them.
     requests: Option<PlainWords>,
-    /// `virtual` for such programs without timers, which makes runs repeatable; otherwise `real`. `virtual` if absent.
+    /// `virtual` makes runs repeatable. If absent, `virtual` for such programs, and `real` for other systems.
     time: Option<Time>,
+    /// True if such programs have timers or threads, which must follow virtual time; false if absent.
+    timers: Option<bool>,
+    /// The folder that `{here}` stands for; that of this file if absent.
+    here: Option<PlainWords>,
     /// The neighbours that the request `topology` names; `grid` if absent.
     topology: Option<Topology>,
     /// 0 if the first of such programs is called `n0`; 1 if absent.

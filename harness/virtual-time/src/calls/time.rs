@@ -2,13 +2,16 @@
 
 use rustix::io::Errno;
 use syscalls::Sysno;
-use wrack_history::duration::{MICROSECOND, SECOND};
+use wrack_history::duration::{MICROSECOND, MILLISECOND, SECOND};
 
 use super::{Call, DONE, Outcome, Step};
 use crate::host::Clock;
 use crate::machine::Machine;
 use crate::memory::Memory;
 
+/// The shortest sleep of a program, as with a kernel that ticks 250 times a second. The runtime of Go looks after its threads
+/// every 20 µs, which would be half of all system calls.
+const SLEEP_NS_MIN: u64 = 4 * MILLISECOND;
 /// How long a thread waits that gives way to others.
 const YIELD_NS: u64 = 10 * MICROSECOND;
 
@@ -34,7 +37,8 @@ impl Machine {
         let is_absolute = flags & libc::TIMER_ABSTIME as u64 != 0;
         let left_ns = self.time_left(tid, |this| {
             let ns = tid.span_ns(request, 1)?.ok_or(Errno::FAULT)?;
-            Ok(Some(if is_absolute { (Clock::of(clock), ns) } else { this.after(tid, ns) }))
+            let is_exact = ns == 0 || this.threads[tid].is_wrack;
+            Ok(Some(if is_absolute { (Clock::of(clock), ns) } else { this.after(tid, if is_exact { ns } else { ns.max(SLEEP_NS_MIN) }) }))
         })?;
         if left_ns == 0 {
             return DONE;

@@ -30,6 +30,8 @@ pub struct Socket {
     pub is_datagram: bool,
     pub is_v6: bool,
     pub(super) local: Option<SocketAddr>,
+    /// The address that `bind` gave it.
+    pub(super) bound_ip: Option<IpAddr>,
     pub peer: Option<SocketAddr>,
     pub is_connecting: bool,
     /// Whether a `connect` has returned its success.
@@ -133,6 +135,7 @@ impl Net {
             return Err(Errno::ADDRNOTAVAIL);
         }
         self.take_address(id, address)?;
+        self[id].bound_ip = Some(address.ip());
         if self[id].is_datagram { Ok(()) } else { id.bind(file) }
     }
 

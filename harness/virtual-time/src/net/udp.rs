@@ -27,7 +27,10 @@ impl Net {
     }
 
     pub fn connect_datagrams(&mut self, id: SocketId, to: Option<SocketAddr>) -> Result<()> {
-        self[id].peer = None;
+        let socket = &mut self[id];
+        let port = socket.local.take().map(|local| local.port());
+        socket.local = port.map(|port| SocketAddr::new(socket.bound_ip.unwrap_or(socket.name().ip()), port));
+        socket.peer = None;
         if let Some(to) = to {
             self.host_at(self[id].host, to.ip())?;
             self.take_any_port(id)?;

@@ -43,9 +43,9 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     let mut groups = Vec::new();
     for case in run::cases(&designs, &scenarios, "all")? {
         let seeds = case.scenario.seeds(seeds.clone());
-        let twice = match case.scenario.subject {
-            Some(_) => 0,
-            None => policy.twice.min(seeds.end - seeds.start) as usize,
+        let twice = match &case.scenario.subject {
+            Some(subject) if !subject.system.is_supervised => 0,
+            _ => policy.twice.min(seeds.end - seeds.start) as usize,
         };
         groups.push(run_group(case, seeds, twice, options)?);
     }
@@ -160,13 +160,25 @@ fn verify_determinism(
     options: &cli::Gate,
     seeds: &Range<u64>,
 ) -> Result<(), Failure> {
+    let (mut systems, mut groups): (Vec<_>, Vec<_>) =
+        groups.iter_mut().partition(|one| one.case.scenario.subject.is_some());
+    // In virtual time, each run has processes of its own.
+    for GroupRun { case, tally, digests, .. } in &mut systems {
+        for (seed, digest) in digests.iter() {
+            let again = case.run(*seed);
+            let replay = again.replay.clone();
+            if determinism::digests(again) != *digest {
+                tally.differs(*seed, "the same seed gave two different runs".into(), replay);
+            }
+        }
+    }
     let twice = groups.iter().map(|one| one.digests.len()).max().unwrap_or(0);
     for (index, seed) in seeds.clone().take(twice).enumerate() {
         let words = [format!("--print={seed}")];
         let second =
             determinism::second_process(&options.scenarios.paths, &words, options.on.engine)?;
         let second: BTreeSet<&str> = second.lines().collect();
-        for GroupRun { case, tally, digests, .. } in &mut *groups {
+        for GroupRun { case, tally, digests, .. } in &mut groups {
             // If the scenario file specifies a seed, there is only one run.
             let Some((seed, digest)) = digests.get(index) else { continue };
             if second.contains(digest.trim_end()) {

@@ -150,8 +150,10 @@ impl Rerun {
 
 /// Whether the scenario file exists and differs from the copy in the result.
 fn has_changed(path: &Path, result: &Run, designs: &Catalogue) -> bool {
-    let names = designs.names();
-    let read = |text: String| wrack_scenario::read(&result.scenario_path, &text, &names).ok();
+    let (names, system) = (designs.names(), system_of(result, designs).ok().flatten());
+    let read = |text: String| {
+        wrack_scenario::read_for(&result.scenario_path, &text, &names, system.as_ref()).ok()
+    };
     let now = || files::scenario_text(&Source::File(path.into()), &names).ok().and_then(read);
     path.is_file() && now().is_none_or(|now| now.hash != result.scenario_hash)
 }

@@ -14,9 +14,7 @@ use wrack_runner::sweep::{GroupReport, Record, Tally};
 use wrack_runner::{Case, parallel};
 use wrack_scenario::Scenario;
 
-use wrack_scenario::{SEARCH, search_of_system};
-
-use super::system::Placement;
+use super::system::{Placement, search_path};
 use super::{files, limit_jobs, now, run, with_engine};
 use crate::Catalogue;
 use crate::cli::{self, Format};
@@ -91,6 +89,13 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
         Some(advice::advice(scenario, group, &names))
     };
     let exit = sweeps::finish(&options.out, &plan, &tallies, json, &advice)?;
+    for (case, tally) in
+        cases.iter().zip(&tallies).filter(|(case, _)| case.scenario.subject.is_some() && !json)
+    {
+        tally
+            .first_failure()
+            .map_or(Ok(()), |seed| print(format!("run it: {}\n", case.command(seed))))?;
+    }
     if is_cut && !json {
         let why = if is_interrupted() { "interrupted" } else { "time limit reached" };
         let runs = progress.runs(&tallies, plan.runs());
@@ -109,10 +114,7 @@ fn scenarios(
     let (paths, names) = (&options.scenarios.paths, designs.names());
     let placement = Placement::new(designs, &options.running, paths, Path::new(""))?;
     let sources = match placement.system().filter(|_| paths.is_empty()) {
-        Some(system) => vec![Source::Search {
-            path: Path::new(SEARCH).join(system.name.as_str()),
-            text: search_of_system(system, &names),
-        }],
+        Some(system) => vec![Source::File(search_path(system))],
         None => files::find_some(paths, &names)?,
     };
     let (designs, scenarios) = placement.place(designs, placement.scenarios(sources, designs)?)?;

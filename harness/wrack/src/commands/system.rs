@@ -1,7 +1,9 @@
 //! Runs real systems instead of designs: `--system`.
 
+use std::path::{Path, PathBuf};
+
 use wrack_history::Run;
-use wrack_scenario::Scenario;
+use wrack_scenario::{SEARCH, Scenario, System, search_of_system};
 
 use super::files;
 use crate::Catalogue;
@@ -41,6 +43,11 @@ fn not_started(message: String) -> Failure {
     Failure { exit: Exit::Unknown, message }
 }
 
+/// The name of the general search of a system.
+pub fn search_path(system: &System) -> PathBuf {
+    Path::new(SEARCH).join(system.name.as_str())
+}
+
 impl Placement<'_> {
     /// Reads scenario files. With a system on the command line, they need no design.
     pub fn scenarios(
@@ -48,7 +55,16 @@ impl Placement<'_> {
         sources: Vec<Source>,
         designs: &Catalogue,
     ) -> Result<Vec<Scenario>, Failure> {
-        files::read_for(sources, &designs.names(), self.system())
+        let names = designs.names();
+        let searched = |source: Source| match (source, self.system()) {
+            (Source::File(path) | Source::Search { path, .. }, Some(system))
+                if path == search_path(system) =>
+            {
+                Source::Search { path, text: search_of_system(system, &names) }
+            }
+            (source, _) => source,
+        };
+        files::read_for(sources.into_iter().map(searched).collect(), &names, self.system())
     }
 }
 
@@ -444,7 +460,7 @@ mod here {
             return Ok(System { helpers, ..system });
         }
         // A result contains the description, and is repeated without the file.
-        let here = std::path::absolute(system.here()).unwrap_or_else(|_| system.here().into());
+        let here = std::path::absolute(system.here()).unwrap_or_else(|_| system.here());
         let source = system.source.replace("{here}", &here.display().to_string());
         Ok(System { source, ..system })
     }

@@ -5,6 +5,8 @@
 
 mod described;
 mod needs;
+#[cfg(target_arch = "x86_64")]
+mod virtual_time;
 mod workloads;
 
 use std::io::ErrorKind;

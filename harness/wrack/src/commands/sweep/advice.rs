@@ -47,7 +47,7 @@ pub fn advice(scenario: &Scenario, group: &GroupReport, catalogue: &Catalogue) -
     let missed = missed.iter().map(String::as_str).chain(useless);
     let _ = writeln!(text, "  never reached or without effect: {}", named(missed));
     let hints = hints(design, swarm.parameters.iter().map(|(name, _)| name.as_str()).collect());
-    if !hints.is_empty() {
+    if !hints.is_empty() && scenario.subject.is_none() {
         text += "  the search becomes stronger if the design declares more:\n";
         hints.iter().for_each(|hint| text += &format!("    {hint}\n"));
     }

@@ -1,0 +1,313 @@
+//! Running systems in virtual time: the page `docs/virtual-time.md`, and what the supervisor promises.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use tempfile::TempDir;
+
+use super::needs::{Need, lacks};
+use super::{block, program, run};
+use crate::program::{Ran, ran, root};
+
+/// One member whose command is the argument, with the requests of the stores in `harness/benchmarks/virtual`.
+fn store(command: &str) -> String {
+    let client = "url = \"http://{address}:8080\"\nread = { request = \"GET /{key}\" }\nwrite = { request = \"PUT /{key}/{value}\" }";
+    format!(
+        "[system]\nnodes = 1\ntime = \"virtual\"\ncommand = \"{command}\"\n[system.client]\n{client}\n"
+    )
+}
+
+fn store_in_python() -> String {
+    fs::read_to_string(root().join("harness/benchmarks/virtual/store.py")).unwrap()
+}
+
+/// A folder with `system.toml`, a `store.py`, and `faults.toml` with these faults.
+fn project(system: &str, python: &str, faults: &str) -> TempDir {
+    let scenario = format!(
+        "title = \"t\"\nstory = \"s\"\nhypothesis = \"h\"\n[workload]\nname = \"register\"\nclients = 3\nkeys = 2\nrate = \"40/s\"\n\
+         [phases]\nfaults = \"3s\"\nquiet = \"2s\"\n[minimum]\nopen_in_fault = 0\noverlapping_pairs = 0\n{faults}"
+    );
+    let folder = tempfile::tempdir().unwrap();
+    for (name, text) in [("system.toml", system), ("store.py", python), ("faults.toml", &scenario)]
+    {
+        fs::write(folder.path().join(name), text).unwrap();
+    }
+    folder
+}
+
+fn of_python(python: &str, faults: &str) -> TempDir {
+    project(&store("python3 {here}/store.py"), python, faults)
+}
+
+fn fault(kind: &str, settings: &str) -> String {
+    format!(
+        "[[fault]]\nkind = \"{kind}\"\ntarget = \"n1\"\nat = \"1500ms\"\nfor = \"1s\"\n{settings}\n"
+    )
+}
+
+/// Runs a command as an ordinary user, and checks its exit code and a part of its output.
+#[track_caller]
+fn check(folder: &Path, words: &[&str], code: i32, part: &str) -> Ran {
+    let ran = run(program(folder, true), words);
+    assert!(
+        ran.code == code && (ran.out.contains(part) || ran.err.contains(part)),
+        "{words:?}: {}\n{}{}",
+        ran.code,
+        ran.out,
+        ran.err
+    );
+    ran
+}
+
+const RUN: [&str; 4] = ["run", "./faults.toml", "--system", "system.toml"];
+const RESULT: &str = "wrack-out/faults/reference/0";
+
+fn log(folder: &TempDir) -> String {
+    fs::read_to_string(folder.path().join(RESULT).join("members/n1.log")).unwrap()
+}
+
+#[test]
+fn the_page_leads_from_a_service_to_a_shrunk_failure() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let (folder, page) = (
+        tempfile::tempdir().unwrap(),
+        fs::read_to_string(root().join("docs/virtual-time.md")).unwrap(),
+    );
+    fs::write(folder.path().join("cut-off.toml"), block(&super::page(), "`cut-off.toml`:"))
+        .unwrap();
+    let steps = page
+        .split("```console\n")
+        .skip(1)
+        .flat_map(|rest| rest.split_once("```").unwrap().0.split("$ wrack ").skip(1));
+    let mut count = 0;
+    for (command, shown) in steps.map(|step| step.split_once('\n').unwrap()) {
+        let words = shlex::split(command).unwrap();
+        let ran = run(
+            program(folder.path(), true),
+            &words.iter().map(String::as_str).collect::<Vec<_>>(),
+        );
+        // Numbers depend on the version of Python.
+        for part in
+            shown.lines().flat_map(|line| line.split(|c: char| c == '…' || c.is_ascii_digit()))
+        {
+            assert!(
+                ran.out.contains(part.trim()),
+                "{command}: no {part:?} in\n{}{}",
+                ran.out,
+                ran.err
+            );
+        }
+        count += 1;
+    }
+    assert!(count >= 6, "{count}");
+}
+
+#[test]
+fn system_calls_behave_as_with_the_real_kernel() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let folder = of_python(&store_in_python(), "");
+    fs::write(folder.path().join("calls.py"), include_str!("calls.py")).unwrap();
+    check(folder.path(), &RUN, 0, "valid");
+    for family in ["clocks", "timers", "polls", "tcp", "udp", "files", "children", "signals"] {
+        let real = ran(Command::new("python3")
+            .arg(folder.path().join("calls.py"))
+            .arg(family)
+            .output()
+            .unwrap());
+        assert!(
+            real.code == 0 && real.out.lines().count() > 3,
+            "{family}: {}{}",
+            real.out,
+            real.err
+        );
+        let command = format!("python3 calls.py {family}");
+        let words = ["replay", RESULT, "--until", "0s", "--exec", &command];
+        assert_eq!(check(folder.path(), &words, 0, "").out, real.out, "{family}");
+    }
+}
+
+#[test]
+fn a_seed_gives_the_same_bytes_and_another_seed_gives_others() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let python = format!(
+        "import os, time\nprint(os.urandom(8), time.time(), id(os), flush=True)\n{}",
+        store_in_python()
+    );
+    let folder = of_python(
+        &python,
+        &(fault("loss", "share = \"20%\"").replace("target = \"n1\"\n", "") + &fault("crash", "")),
+    );
+    let stored = |out: &str, seed: &str| {
+        check(folder.path(), &[&RUN[..], &["--out", out, "--seed", seed]].concat(), 0, "valid");
+        ["history.jsonl", "members/n1.log"].map(|file| {
+            fs::read(folder.path().join(out).join("faults/reference").join(seed).join(file))
+                .unwrap()
+        })
+    };
+    let (first, other) = (stored("a", "1"), stored("a", "2"));
+    assert!(first == stored("somewhere/else", "1") && first[0] != other[0] && first[1] != other[1]);
+    check(folder.path(), &["replay", "a/faults/reference/1"], 0, "");
+    fs::write(folder.path().join("store.py"), python + "# changed\n").unwrap();
+    let ran = run(program(folder.path(), true), &["replay", "a/faults/reference/1"]);
+    assert!(
+        (ran.out + &ran.err).contains("store.py is not the program that the result was made with")
+    );
+}
+
+#[test]
+fn only_a_power_failure_loses_writes_and_only_those_that_were_not_synced() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let (synced, unsynced) =
+        (store_in_python(), store_in_python().replace("os.fsync(log)", "pass"));
+    let seeds = [&RUN[..], &["--seeds", "0..3"]].concat();
+    let cut = fault("power-failure", "lucky = \"0%\"");
+    check(of_python(&synced, &cut).path(), &seeds, 0, "valid in 3 of 3");
+    check(of_python(&unsynced, &fault("crash", "")).path(), &RUN, 0, "valid");
+    check(of_python(&unsynced, &cut).path(), &RUN, 1, "the run repeats");
+    let mapped = format!(
+        "import mmap\nfile = open('map', 'w+b')\nfile.truncate(9)\nmap = mmap.mmap(file.fileno(), 9)\n{synced}"
+    );
+    check(of_python(&mapped, &cut).path(), &RUN, 2, "stores through mmap");
+}
+
+#[test]
+fn a_trap_stops_a_member_before_or_after_its_answer() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    // One write for each answer, and a line in the log before and after it.
+    let python = store_in_python()
+        .replace("self.end_headers()\n        self.wfile.write(body)", "print('before', flush=True)\n        self.wfile.write(b''.join([*self._headers_buffer, b'\\r\\n', body]))\n        self._headers_buffer = []\n        print('after', flush=True)");
+    // The answers that were begun, and that no client has recorded.
+    let unrecorded = |point: &str| {
+        let folder = of_python(&python, &fault("failpoint", &format!("point = \"{point}\"")));
+        check(folder.path(), &RUN, 0, "1 of 1 fault had an effect");
+        let (log, history) = (
+            log(&folder),
+            fs::read_to_string(folder.path().join(RESULT).join("history.jsonl")).unwrap(),
+        );
+        let [before, after] = ["before", "after"].map(|word| log.matches(word).count());
+        assert_eq!(before - after, 1, "{point}");
+        before - history.matches("\"event\":\"ok\"").count()
+    };
+    assert_eq!(unrecorded("sending.clients"), unrecorded("sent.clients") + 1);
+    check(
+        of_python(&python, &fault("failpoint", "point = \"synced\"\naction = \"pause\"")).path(),
+        &RUN,
+        0,
+        "1 of 1 fault had an effect",
+    );
+}
+
+#[test]
+fn a_sleep_follows_a_drift_and_only_a_wait_for_a_time_of_day_follows_a_step() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let waits = "import ctypes, struct, threading, time\n\
+                 def until(): ctypes.CDLL(None).clock_nanosleep(0, 1, struct.pack('2q', int(time.time()) + 60, 0), None); print('noon', flush=True)\n\
+                 threading.Thread(target=until).start()\nthreading.Timer(4, lambda: print('slept', flush=True)).start()\n";
+    let seconds = |faults: &str, word: &str| {
+        let folder = of_python(&(waits.to_owned() + &store_in_python()), faults);
+        check(folder.path(), &RUN, 0, "valid");
+        log(&folder)
+            .lines()
+            .find(|line| line.ends_with(word))
+            .map(|line| line.split_whitespace().next().unwrap().parse::<f64>().unwrap())
+    };
+    let (step, drift) = (fault("clock-step", "offset = \"+100s\""), fault("drift", "ppm = 500000"));
+    let usual = seconds("", "slept").unwrap();
+    assert_eq!([seconds("", "noon"), seconds(&step, "noon")], [None, Some(1.5)]);
+    assert!((seconds(&step, "slept").unwrap() - usual).abs() < 0.05);
+    assert!((seconds(&drift, "slept").unwrap() - (usual - 0.5)).abs() < 0.05);
+}
+
+#[test]
+fn what_has_no_model_is_named_and_accuses_no_system() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let before = |lines: &str| of_python(&format!("{lines}\n{}", store_in_python()), "");
+    check(
+        before("import ctypes\nctypes.CDLL(None).msgget(0, 0o600)").path(),
+        &RUN,
+        2,
+        "calls msgget",
+    );
+    check(before("while True: pass").path(), &RUN, 2, "spins");
+}
+
+#[test]
+fn a_run_that_does_not_repeat_names_the_file_that_has_changed() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let counts = "import os, sys, time\npath = sys.path[0] + '/runs'\ntime.sleep(len(open(path).read()) / 100)\nopen(path, 'a').write('x')\n";
+    let folder = of_python(
+        &(counts.to_owned() + &store_in_python().replace("os.fsync(log)", "pass")),
+        &fault("power-failure", "lucky = \"0%\""),
+    );
+    fs::write(folder.path().join("runs"), "").unwrap();
+    fs::set_permissions(
+        folder.path().join("runs"),
+        std::os::unix::fs::PermissionsExt::from_mode(0o666),
+    )
+    .unwrap();
+    let ran = check(folder.path(), &RUN, 1, "the run does NOT repeat: system call");
+    assert!(ran.out.contains("/runs, which has changed"), "{}", ran.out);
+}
+
+#[test]
+fn nothing_is_left_when_wrack_is_killed() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let folder = of_python("while True: pass", "");
+    let script = folder.path().join("store.py").display().to_string();
+    let is_there = || {
+        let commands = fs::read_dir("/proc")
+            .unwrap()
+            .flatten()
+            .filter_map(|process| fs::read(process.path().join("cmdline")).ok());
+        commands.into_iter().any(|command| String::from_utf8_lossy(&command).contains(&script))
+    };
+    let within = |wanted: bool| {
+        (0..3_000).any(|_| {
+            is_there() == wanted
+                || (std::thread::sleep(std::time::Duration::from_millis(10)), false).1
+        })
+    };
+    let mut child = super::patiently(|| program(folder.path(), true).args(RUN).spawn());
+    assert!(within(true));
+    child.kill().and_then(|()| child.wait()).unwrap();
+    // The supervisor would give the run up after ten seconds by itself.
+    let killed = std::time::Instant::now();
+    assert!(within(false) && killed.elapsed().as_secs() < 8);
+}
+
+#[test]
+fn sentinel_loses_a_write_and_etcd_survives_power_failures() {
+    if lacks(&[Need::Etcd, Need::Sentinel, Need::Namespaces]) {
+        return;
+    }
+    let all = fault("power-failure", "").replace("\"n1\"", "{ some = \"all\" }");
+    let folder = project("", "", &all);
+    let words = |system| ["run", "./faults.toml", "--system", system, "--time", "virtual"];
+    let path = folder.path().join("faults.toml");
+    fs::write(&path, fs::read_to_string(&path).unwrap().replace("quiet = \"2s", "quiet = \"4s"))
+        .unwrap();
+    check(folder.path(), &words("etcd"), 0, "valid");
+    let cut = fault("partition", "clients_with_target = 1")
+        .replace("1500ms", "100ms")
+        .replace("\"1s\"", "\"2900ms\"");
+    check(project("", "", &cut).path(), &words("redis"), 0, "the run repeats");
+}
