@@ -164,7 +164,7 @@ def shards_and_merge():
         check(f"GitLab's shard {shard} finishes", code == 0, printed)
     (line,) = gitlab["wrack:merge"]["script"]
     code, printed = run(["bash", "-c", line], **given)
-    check("the merge of GitLab's shards fails", code == 1 and "LUPD" in printed, printed)
+    check("the merge of GitLab's shards fails", code == 1 and "no-lost-updates" in printed, printed)
     (line,) = gitlab["wrack:gate"]["script"]
     code, printed = run(["bash", "-c", line], SCENARIOS="good")
     check("GitLab's gate passes good scenarios", code == 0, printed)
@@ -176,7 +176,7 @@ def shards_and_merge():
         check(f"the pod with index {index} finishes", code == 0, printed)
     (container,) = yaml.safe_load((CI / "kubernetes/merge.yaml").read_text())["spec"]["template"]["spec"]["containers"]
     code, printed = run(container["command"], OUT="pods", MERGED="pods-merged")
-    check("the merge of the pods fails", code == 1 and "LUPD" in printed, printed)
+    check("the merge of the pods fails", code == 1 and "no-lost-updates" in printed, printed)
     merged = [(FOLDER / name / "runs.jsonl").read_bytes() for name in ["wrack-merged", "pods-merged"]]
     check("both merges have the same bytes", merged[0] == merged[1])
 

@@ -93,7 +93,7 @@ pub fn human(run: &Run, links: &Links<'_>) -> String {
     human::text(run, links)
 }
 
-/// Like [`human`], but a valid run takes only a few lines.
+/// Like [`human()`], but a valid run takes only a few lines.
 pub fn human_brief(run: &Run, links: &Links<'_>) -> String {
     human::brief(run, links)
 }

@@ -2,8 +2,9 @@
 
 usage: runtimes.py WRACK FOLDER SEEDS [SYSTEM...]
 
-The first run of each seed is alone, and gives the speed. The second one shares the machine with a run on every other core.
-FOLDER must contain the stores that need a compiler: Store.class, store-go and store-tokio.
+The first run of each seed is alone, and gives the speed. The second one shares the machine with a
+run on every other core. FOLDER must contain the stores that need a compiler: Store.class, store-go
+and store-tokio, which is the example `store` of wrack-running-systems.
 """
 
 import collections
@@ -36,9 +37,25 @@ def run(system: str, out: Path, jobs: int) -> list[Path]:
     shutil.rmtree(out, ignore_errors=True)
     scenario = folder / f"{out.parent.name}-faults.toml"
     text = (HERE / "faults.toml").read_text()
-    scenario.write_text(text.replace('"register"', '"transactions-lists"') if "mariadb" in system else text)
-    words = [wrack, "run", str(scenario), "--system", system, "--time", "virtual", "--seeds", f"0..{seeds}"]
-    done = subprocess.run([*words, "--jobs", str(jobs), "--keep", "all", "--out", out], capture_output=True, check=False)
+    scenario.write_text(
+        text.replace('"register"', '"transactions-lists"') if "mariadb" in system else text
+    )
+    words = [
+        wrack,
+        "run",
+        str(scenario),
+        "--system",
+        system,
+        "--time",
+        "virtual",
+        "--seeds",
+        f"0..{seeds}",
+    ]
+    done = subprocess.run(
+        [*words, "--jobs", str(jobs), "--keep", "all", "--out", out],
+        capture_output=True,
+        check=False,
+    )
     results = sorted(path.parent for path in out.rglob("result.json"))
     if len(results) != int(seeds):
         sys.exit(done.stderr.decode())
@@ -54,13 +71,21 @@ def row(name: str) -> str:
     alone = run(system, folder / name / "alone", 1)
     seconds = time.monotonic() - began
     beside = run(system, folder / name / "beside", os.cpu_count() or 1)
-    results = [[json.loads((one / "result.json").read_text()) for one in runs] for runs in (alone, beside)]
+    results = [
+        [json.loads((one / "result.json").read_text()) for one in runs] for runs in (alone, beside)
+    ]
     histories = [[(one / "history.jsonl").read_bytes() for one in runs] for runs in (alone, beside)]
     pairs = zip(*results, *histories, strict=True)
-    equal = sum(one["trace_hash"] == other["trace_hash"] and this == that for one, other, this, that in pairs)
+    equal = sum(
+        one["trace_hash"] == other["trace_hash"] and this == that
+        for one, other, this, that in pairs
+    )
     verdicts = collections.Counter(one["verdict"] for one in results[0])
     # A run with an anomaly is repeated, and once more for its report.
-    virtual = sum(one["phases"]["end_ns"] / 1e9 * (3 if one["verdict"] == "invalid" else 1) for one in results[0])
+    virtual = sum(
+        one["phases"]["end_ns"] / 1e9 * (3 if one["verdict"] == "invalid" else 1)
+        for one in results[0]
+    )
     counts = ", ".join(f"{count} {verdict}" for verdict, count in verdicts.most_common())
     return f"| {name} | {equal} of {seeds} | {counts} | {virtual / seconds:.1f} |"
 

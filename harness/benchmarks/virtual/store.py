@@ -1,4 +1,4 @@
-"""A store of registers over HTTP, with a thread for each connection. It syncs each write to a log."""
+"""A store of registers over HTTP, with a thread for each connection. It syncs each write."""
 
 import os
 import threading

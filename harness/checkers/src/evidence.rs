@@ -16,7 +16,7 @@ use crate::effects;
 pub struct Evidence<'a> {
     /// The operations that clients observed.
     pub history: &'a History,
-    /// The facts that nodes recorded, in order. Facts that only [`Invariant`]s read (`appended`,
+    /// The facts that nodes recorded, in order. Facts that only [`Invariant`](crate::Invariant)s read (`appended`,
     /// `committed`, `applied`) may be omitted.
     pub facts: &'a [FactRecord],
     /// Names of nodes, then of clients, by index; empty for a history recorded elsewhere.

@@ -242,7 +242,9 @@ impl Programs {
             let next_ns =
                 [self.engine.next_ns(), until_ns, controller.next_ns().unwrap_or(u64::MAX)];
             let next_ns = next_ns.into_iter().min().expect("there are three");
-            let left_ns = next_ns.saturating_sub(began.elapsed().as_nanos() as u64);
+            // The engine executes what is due before a time.
+            let left_ns =
+                next_ns.saturating_add(1).saturating_sub(began.elapsed().as_nanos() as u64);
             if left_ns > 0 {
                 wait(self.processes(), Duration::from_nanos(left_ns).min(WAIT_MAX));
             }

@@ -141,9 +141,7 @@ impl Program {
 
     fn refuse_timer(&self, what: &str) {
         let name = self.hub.name(self.id);
-        self.hub.give_up(format!(
-            "{name} has a timer: {what}; virtual time has none: {NEEDS_REAL_TIME}"
-        ));
+        self.hub.give_up(format!("{name} has a timer: {what}: {NEEDS_REAL_TIME}"));
     }
 
     /// Whether the run cannot go on, because this program does not wait for its next message, or for another reason.

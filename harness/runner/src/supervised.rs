@@ -1,7 +1,7 @@
 //! Executes a scenario on a system in virtual time.
 //!
 //! Each run takes two more processes of this program, in namespaces of their own: the supervisor of [`wrack_virtual_time`],
-//! and under it the [`director`], which executes the scenario as it would in real time. The director gets the scenario as
+//! and under it the director, which executes the scenario as it would in real time. The director gets the scenario as
 //! the text of a file. So a file that `wrack keep` writes gives the same run.
 
 mod director;

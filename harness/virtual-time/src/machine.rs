@@ -55,6 +55,8 @@ pub struct Machine {
     pub entropy: Stream,
     /// The chance that a thread stalls, once the run has begun.
     stalls_per_million: u32,
+    /// A time, and the number of system calls that Wrack itself has made at it.
+    instant: (u64, usize),
     /// Counts waits on futexes, which are woken in their order.
     pub tickets: u64,
     pub setup: Setup,
@@ -111,6 +113,7 @@ impl Machine {
             chance: scheduling(setup.seed),
             entropy: scheduling(0),
             stalls_per_million: 0,
+            instant: (0, 0),
             tickets: 0,
             setup: setup.clone(),
             began_ns: None,
@@ -233,7 +236,13 @@ impl Machine {
                 return Ok(());
             }
             match self.resume(tid, Resume::With(std::mem::take(&mut signal)))? {
-                Status::Call if self.threads[tid].is_wrack => self.enter_call(tid)?,
+                Status::Call if self.threads[tid].is_wrack => {
+                    self.enter_call(tid)?;
+                    self.instant = (self.now, if self.instant.0 == self.now { self.instant.1 + 1 } else { 0 });
+                    if self.instant.1 > BUSY_CALLS {
+                        return Err(io::Error::other("Wrack itself does not wait, so no time passes"));
+                    }
+                }
                 Status::Call => {
                     self.enter_call(tid)?;
                     self.account(tid)?;

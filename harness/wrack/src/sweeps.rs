@@ -457,7 +457,9 @@ fn human(report: &Report, advice: &dyn Fn(&GroupReport) -> Option<String>) -> St
                 "anomalies in 0 of {found} seeds; at most {:.2} % of all seeds fail (95 % confidence)",
                 100.0 * at_most
             ),
-            None => format!("{expected} in {found} of {seeds} seeds"),
+            None => {
+                format!("{} in {found} of {seeds} seeds", wrack_plain_text::text::shown(expected))
+            }
         };
         text += &format!("{standing}: {scenario} {variant}: {found}\n");
         if let Some(first) = group.failures.first() {

@@ -58,7 +58,7 @@ pub const TOPOLOGIES: &[&str] = &["grid", "line", "total", "tree2", "tree3", "tr
 pub const CONNECTED: &str = "nodes send each other messages";
 
 /// The end of the reason why a program does not keep to virtual time.
-pub const NEEDS_REAL_TIME: &str = "use real time";
+pub const NEEDS_REAL_TIME: &str = "set `timers = true`, or use real time";
 
 /// The end of the reason why programs cannot run without a node `n0`.
 pub const NEEDS_N0: &str = "use `numbered_from = 0`";

@@ -70,7 +70,7 @@ def answer(source, body):
     if kind == "init":
         me, nodes = body["node_id"], body["node_ids"]
         if defect == "has-a-timer":
-            threading.Timer(0.2, send, ["n1", {"type": "topology"}]).start()
+            threading.Timer(0.2, sys.stderr.flush).start()
         if defect == "has-a-timerfd":
             libc.timerfd_settime(libc.timerfd_create(1, 0), 0, (ctypes.c_long * 4)(1, 0, 1, 0), None)
         if defect == "has-an-alarm":

@@ -145,7 +145,11 @@ fn the_broken_variant_that_a_new_scenario_offers_shows_its_anomaly() {
     let block = block.replace("# ", "");
     std::fs::write(&path, format!("{before}{block}\n\n{after}")).unwrap();
     let words = ["run", file, "--variant", "all", "--seeds", "0..4", "--out"];
-    check(&[&words[..], &[out.to_str().unwrap()]].concat(), 0, "linearizable in 4 of 4 seeds");
+    check(
+        &[&words[..], &[out.to_str().unwrap()]].concat(),
+        0,
+        "linearizable violated in 4 of 4 seeds",
+    );
 }
 
 #[test]

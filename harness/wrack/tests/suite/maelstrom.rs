@@ -248,21 +248,30 @@ fn a_node_that_depends_on_more_than_its_messages_is_named() {
     let why = "the nodes do not repeat this run: they use random numbers or the time";
     assert!(random.err.contains(why), "{}", random.err);
     assert!(random.err.contains(" is the first that differs"), "{}", random.err);
-    let timer = test(folder.path(), "-w echo --node-count 1 --time virtual -- has-a-timer");
-    assert_eq!(timer.code, 2, "{}{}", timer.out, timer.err);
-    assert!(timer.err.contains("n0 has a timer: thread "), "{}", timer.err);
 }
 
-/// Virtual time would end the run before they fire, and blame a node that repeats lost messages.
+/// A clock that jumps to the next message would end the run before they fire, and blame a node that repeats lost messages.
 #[test]
-fn timers_that_no_known_thread_waits_for_are_found() {
-    let flags = "-w echo --node-count 1 --time virtual --";
-    check(&format!("{flags} has-a-timerfd"), 2, "n0 has a timer: a timerfd is armed");
-    check(&format!("{flags} has-an-alarm"), 2, "n0 has a timer: it handles SIGALRM");
-    check(&format!("{flags} replaces-a-thread"), 2, "n0 has a timer: thread ");
+fn timers_are_found_and_follow_virtual_time() {
+    let history = |kind: &str, why: &str| {
+        let folder = tempfile::tempdir().unwrap();
+        let ran = test(folder.path(), &format!("-w echo --node-count 1 --time virtual -- {kind}"));
+        assert!(
+            ran.code == 0
+                && ran.err.contains(&format!("one thread at a time: n0 has a timer: {why}")),
+            "{}{}",
+            ran.out,
+            ran.err
+        );
+        fs::read(folder.path().join("wrack-out/maelstrom/echo/reference/0/history.jsonl")).unwrap()
+    };
+    assert!(history("has-a-timer", "thread ") == history("has-a-timer", "thread "));
+    history("has-a-timerfd", "a timerfd is armed");
+    history("has-an-alarm", "it handles SIGALRM");
+    history("replaces-a-thread", "thread ");
     // Kernels can be built without this file.
     if Path::new("/proc/self/timers").exists() {
-        check(&format!("{flags} has-a-posix-timer"), 2, "n0 has a timer: it has called");
+        history("has-a-posix-timer", "it has called");
     }
 }
 

@@ -36,7 +36,7 @@ fn merged_shards_equal_the_whole_sweep() {
     assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
     let bound = "anomalies in 0 of 14 seeds; at most 19.26 % of all seeds fail (95 % confidence)";
     assert!(ran.out.contains(bound), "{}", ran.out);
-    assert!(ran.out.contains("LUPD in 14 of 14 seeds"), "{}", ran.out);
+    assert!(ran.out.contains("no-lost-updates violated in 14 of 14 seeds"), "{}", ran.out);
     let whole = bytes(&place("whole"));
     for of in [1, 2, 7, 64] {
         let shards: Vec<_> = (1..=of).map(|i| place(&format!("{i}-of-{of}"))).collect();

@@ -1,4 +1,4 @@
-"""Prints what system calls do, without exact times. The output must be the same with the real kernel and in virtual time."""
+"""Prints what system calls do. The output must be the same in real and in virtual time."""
 
 import ctypes
 import errno
@@ -53,7 +53,15 @@ def clocks():
     event = threading.Event()
     waits("wake", lambda: (later(event.set), event.wait(9)))
     show("clocks agree", lambda: abs(libc.time(0) - time.time()) < 2)
-    show("spin", lambda: next(True for end in [time.monotonic() + 0.001] for _ in iter(int, 1) if time.monotonic() > end))
+    show(
+        "spin",
+        lambda: next(
+            True
+            for end in [time.monotonic() + 0.001]
+            for _ in iter(int, 1)
+            if time.monotonic() > end
+        ),
+    )
 
 
 def timers():
@@ -63,9 +71,18 @@ def timers():
     show("alarm", lambda: (signal.alarm(9), signal.alarm(0)))
     timer = ctypes.c_void_p()
     libc.timer_create(time.CLOCK_MONOTONIC, None, ctypes.byref(timer))
-    waits("timer", lambda: (libc.timer_settime(timer, 0, setting(SHORT), None), libc.usleep(900_000), ctypes.get_errno()))
+    waits(
+        "timer",
+        lambda: (
+            libc.timer_settime(timer, 0, setting(SHORT), None),
+            libc.usleep(900_000),
+            ctypes.get_errno(),
+        ),
+    )
     file = libc.timerfd_create(time.CLOCK_MONOTONIC, 0)
-    waits("timerfd", lambda: (libc.timerfd_settime(file, 0, setting(SHORT), None), os.read(file, 8)))
+    waits(
+        "timerfd", lambda: (libc.timerfd_settime(file, 0, setting(SHORT), None), os.read(file, 8))
+    )
     libc.timerfd_settime(file, 0, setting(0.001, 0.01), None)
     show("ticks add up", lambda: (time.sleep(SHORT), struct.unpack("q", os.read(file, 8))[0] >= 5))
 
@@ -82,16 +99,32 @@ def polls():
     }
     for name, call in calls.items():
         waits(name, lambda call=call: call(SHORT))
-        waits(name, lambda call=call: (later(lambda: os.write(write, b"x")), len(call(9)), os.read(read, 9)))
+        waits(
+            name,
+            lambda call=call: (
+                later(lambda: os.write(write, b"x")),
+                len(call(9)),
+                os.read(read, 9),
+            ),
+        )
     threading.Thread(target=lambda: (os.write(write, bytes(1_000_000)), os.close(write))).start()
     show("large pipe", lambda: len(os.fdopen(read, "rb").read()))
 
 
 def tcp():
     client, server = connected()
-    threading.Thread(target=lambda: (client.sendall(bytes(range(250)) * 40_000), client.shutdown(socket.SHUT_WR))).start()
+    threading.Thread(
+        target=lambda: (client.sendall(bytes(range(250)) * 40_000), client.shutdown(socket.SHUT_WR))
+    ).start()
     show("order", lambda: server.makefile("rb").read() == bytes(range(250)) * 40_000)
-    show("half open", lambda: (server.send(b"ab"), later(lambda: server.send(b"cd")), client.recv(4, socket.MSG_WAITALL)))
+    show(
+        "half open",
+        lambda: (
+            server.send(b"ab"),
+            later(lambda: server.send(b"cd")),
+            client.recv(4, socket.MSG_WAITALL),
+        ),
+    )
     client, server = connected()
     client.settimeout(4 * SHORT)
     show("back-pressure", lambda: client.sendall(bytes(100_000_000)))
@@ -110,7 +143,13 @@ def tcp():
     client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("2q", 0, 50_000))
     show("timeout", lambda: client.recv(1))
     client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-    show("options", lambda: (client.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY), socket.socket(fileno=client.detach()).family))
+    show(
+        "options",
+        lambda: (
+            client.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY),
+            socket.socket(fileno=client.detach()).family,
+        ),
+    )
     with socket.create_server(("", 0)) as listener:
         address = ("127.0.0.1", listener.getsockname()[1])
         show("in use", lambda: socket.socket().bind(address))
@@ -128,7 +167,9 @@ def udp():
         other.sendto(word, one.getsockname())
     show("sender", lambda: one.recvfrom(9, socket.MSG_PEEK)[1][1] == other.getsockname()[1])
     show("datagrams", lambda: (one.recv(9), one.recv(9), one.recvmsg(2)[:3]))
-    show("empty", lambda: (select.select([one], [], [], SHORT)[0], one.recv(9, socket.MSG_DONTWAIT)))
+    show(
+        "empty", lambda: (select.select([one], [], [], SHORT)[0], one.recv(9, socket.MSG_DONTWAIT))
+    )
     other.connect(one.getsockname())
     one.close()
     show("refused", lambda: (other.send(b"x"), other.recv(9)))
@@ -142,30 +183,60 @@ def files():
         one.write("x")
         one.flush()
         os.fsync(one)
-        show("times", lambda: (before < os.stat("a").st_mtime, abs(os.stat("a").st_mtime - time.time()) < 9))
+        show(
+            "times",
+            lambda: (before < os.stat("a").st_mtime, abs(os.stat("a").st_mtime - time.time()) < 9),
+        )
         show("set time", lambda: (os.utime("a", (7, 1_000)), os.stat("a").st_mtime))
-        show("same file", lambda: (os.path.sameopenfile(one.fileno(), other.fileno()), os.path.samefile("a", ".")))
+        show(
+            "same file",
+            lambda: (
+                os.path.sameopenfile(one.fileno(), other.fileno()),
+                os.path.samefile("a", "."),
+            ),
+        )
         fcntl.flock(one, fcntl.LOCK_EX)
         show("locked", lambda: fcntl.flock(other, fcntl.LOCK_EX | fcntl.LOCK_NB))
-        waits("flock", lambda: (later(lambda: fcntl.flock(one, fcntl.LOCK_UN)), fcntl.flock(other, fcntl.LOCK_EX)))
+        waits(
+            "flock",
+            lambda: (
+                later(lambda: fcntl.flock(one, fcntl.LOCK_UN)),
+                fcntl.flock(other, fcntl.LOCK_EX),
+            ),
+        )
         fcntl.lockf(one, fcntl.LOCK_EX)
         if not (child := os.fork()):
             os._exit(fcntl.lockf(one, fcntl.LOCK_EX) or 5)
-        waits("lockf", lambda: (later(lambda: fcntl.lockf(one, fcntl.LOCK_UN)), os.waitpid(child, 0)[1]))
+        waits(
+            "lockf",
+            lambda: (later(lambda: fcntl.lockf(one, fcntl.LOCK_UN)), os.waitpid(child, 0)[1]),
+        )
     os.remove("a")
     os.rmdir(os.getcwd())
     show("random", lambda: os.urandom(16) != os.urandom(16))
 
 
 def children():
-    show("output", lambda: subprocess.run("echo a | tr a b; exit 3", shell=True, capture_output=True))
+    show(
+        "output", lambda: subprocess.run("echo a | tr a b; exit 3", shell=True, capture_output=True)
+    )
     for number in [signal.SIGTERM, signal.SIGKILL]:
         child = subprocess.Popen(["sleep", "9"])
-        waits("killed", lambda child=child, number=number: (later(lambda: child.send_signal(number)), child.wait()))
+        waits(
+            "killed",
+            lambda child=child, number=number: (
+                later(lambda: child.send_signal(number)),
+                child.wait(),
+            ),
+        )
     child = subprocess.Popen(["sleep", "0.2"])
     child.send_signal(signal.SIGSTOP)
-    show("stopped", lambda: (time.sleep(0.3), child.poll(), child.send_signal(signal.SIGCONT), child.wait()))
-    replace = "import os, threading; threading.Thread(target=os.execvp, args=('echo', ['echo', 'new'])).start()"
+    show(
+        "stopped",
+        lambda: (time.sleep(0.3), child.poll(), child.send_signal(signal.SIGCONT), child.wait()),
+    )
+    thread = "threading.Thread(target=os.execvp, args=('echo', ['echo', 'new']))"
+    replace = f"import os, threading; {thread}.start()"
     show("exec of a thread", lambda: subprocess.check_output([sys.executable, "-c", replace]))
 
 
@@ -177,7 +248,10 @@ def signals():
 
     waits("none", lambda: signal.sigtimedwait([signal.SIGUSR1], SHORT))
     waits("sigwait", lambda: (later(send), signal.sigwait([signal.SIGUSR1])))
-    file, epoll = libc.signalfd(-1, struct.pack("16q", 1 << signal.SIGUSR1 - 1, *[0] * 15), 0), select.epoll()
+    file, epoll = (
+        libc.signalfd(-1, struct.pack("16q", 1 << signal.SIGUSR1 - 1, *[0] * 15), 0),
+        select.epoll(),
+    )
     epoll.register(file, select.EPOLLIN)
     waits("signalfd", lambda: (later(send), len(epoll.poll(9)), os.read(file, 128)[0]))
     waits("signalfd", lambda: (later(send), os.read(file, 128)[0]))

@@ -25,7 +25,7 @@ fn store_in_python() -> String {
 /// A folder with `system.toml`, a `store.py`, and `faults.toml` with these faults.
 fn project(system: &str, python: &str, faults: &str) -> TempDir {
     let scenario = format!(
-        "title = \"t\"\nstory = \"s\"\nhypothesis = \"h\"\n[workload]\nname = \"register\"\nclients = 3\nkeys = 2\nrate = \"40/s\"\n\
+        "title = \"t\"\nstory = \"s\"\nhypothesis = \"h\"\n[workload]\nname = \"register\"\nclients = 3\nkeys = 8\nrate = \"40/s\"\n\
          [phases]\nfaults = \"3s\"\nquiet = \"2s\"\n[minimum]\nopen_in_fault = 0\noverlapping_pairs = 0\n{faults}"
     );
     let folder = tempfile::tempdir().unwrap();
