@@ -10,18 +10,17 @@ mod sleep;
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Write};
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::process::{Pid, Signal, kill_process_group};
+use rustix::process::{Pid, Signal};
 use wrack_scenario::Secrets;
 
 use crate::command::Command;
-use guard::Guard;
+use guard::Group;
 pub(crate) use idle::Rest;
 use idle::Watched;
 
@@ -35,7 +34,7 @@ const LOG_LINES: usize = 5;
 /// A running program. It is killed with all its children when this is dropped.
 pub(crate) struct Process {
     child: Child,
-    group: Pid,
+    group: Group,
     input: ChildStdin,
     output: ChildStdout,
     watched: Watched,
@@ -60,23 +59,20 @@ impl Process {
     pub fn start(command: &Command, folder: &Path, log: PathBuf) -> io::Result<Self> {
         fs::create_dir_all(folder)?;
         let errors = File::options().create(true).append(true).open(&log)?;
-        let guard = Guard::get()?;
-        let mut child = std::process::Command::new(&command.words[0])
-            .args(&command.words[1..])
-            .envs(command.environment.iter().map(|(name, value)| (name, value)))
-            .current_dir(folder)
-            .process_group(0)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(errors)
-            .spawn()?;
-        let group = Pid::from_child(&child);
-        guard.add(group);
+        let (group, mut child) = Group::spawn(
+            std::process::Command::new(&command.words[0])
+                .args(&command.words[1..])
+                .envs(command.environment.iter().map(|(name, value)| (name, value)))
+                .current_dir(folder)
+                .stdin(Stdio::piped())
+                .stdout(Stdio::piped())
+                .stderr(errors),
+        )?;
         let input = child.stdin.take().expect("it is piped");
         let output = child.stdout.take().expect("it is piped");
         rustix::io::ioctl_fionbio(&input, true)?;
         rustix::io::ioctl_fionbio(&output, true)?;
-        let watched = Watched::new(group);
+        let watched = Watched::new(Pid::from_child(&child));
         let (unsent, read, chunk) = (Vec::new(), Vec::new(), vec![0; CHUNK].into());
         let (line, searched) = (0, 0);
         Ok(Self {
@@ -210,23 +206,19 @@ impl Process {
     pub fn pause(&mut self, is_paused: bool) {
         if self.is_paused != is_paused {
             self.is_paused = is_paused;
-            let signal = if is_paused { Signal::STOP } else { Signal::CONT };
-            let _ = kill_process_group(self.group, signal);
+            self.group.signal(if is_paused { Signal::STOP } else { Signal::CONT });
         }
     }
 }
 
 impl Drop for Process {
     fn drop(&mut self) {
-        let _ = kill_process_group(self.group, Signal::KILL);
+        self.group.signal(Signal::KILL);
         let _ = self.child.wait();
         if !self.secrets.is_empty()
             && let Ok(log) = fs::read(&self.log)
         {
             let _ = fs::write(&self.log, self.secrets.mask(&String::from_utf8_lossy(&log)));
-        }
-        if let Ok(guard) = Guard::get() {
-            guard.remove(self.group);
         }
     }
 }

@@ -5,10 +5,10 @@
 
 use std::io::{self, Write};
 use std::os::unix::process::CommandExt;
-use std::process::{ChildStdin, Command, Stdio};
+use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
-use rustix::process::Pid;
+use rustix::process::{Pid, Signal, kill_process_group};
 
 const SCRIPT: &str = r#"
 trap '' INT TERM HUP
@@ -22,13 +22,50 @@ done
 for group in $groups; do kill -9 "-$group"; done 2>/dev/null
 "#;
 
-pub(super) struct Guard(Mutex<ChildStdin>);
+/// The processes of a program. The guard knows their group before the program starts, so no moment is unguarded.
+pub(super) struct Group {
+    /// It ends at once. Its group exists until it is waited for.
+    founder: Child,
+    /// That group, and the one that the program may create for itself.
+    ids: Vec<Pid>,
+    guard: &'static Guard,
+}
+
+impl Group {
+    /// Starts a program in a new group.
+    pub fn spawn(program: &mut Command) -> io::Result<(Self, Child)> {
+        let guard = Guard::get()?;
+        let founder = Command::new("/bin/sh").args(["-c", ""]).process_group(0).spawn()?;
+        let id = Pid::from_child(&founder);
+        let mut group = Self { founder, ids: Vec::new(), guard };
+        group.add(id);
+        let child = program.process_group(id.as_raw_pid()).spawn()?;
+        group.add(Pid::from_child(&child));
+        Ok((group, child))
+    }
+
+    fn add(&mut self, id: Pid) {
+        self.guard.tell("add", id);
+        self.ids.push(id);
+    }
+
+    pub fn signal(&self, signal: Signal) {
+        self.ids.iter().for_each(|id| _ = kill_process_group(*id, signal));
+    }
+}
+
+impl Drop for Group {
+    fn drop(&mut self) {
+        self.ids.iter().for_each(|id| self.guard.tell("remove", *id));
+        let _ = self.founder.wait();
+    }
+}
+
+struct Guard(Mutex<ChildStdin>);
 
 impl Guard {
     /// The guard of this process, which is started on the first call.
-    ///
-    /// Errors: there is no shell.
-    pub fn get() -> io::Result<&'static Self> {
+    fn get() -> io::Result<&'static Self> {
         static GUARD: OnceLock<Guard> = OnceLock::new();
         if let Some(guard) = GUARD.get() {
             return Ok(guard);
@@ -40,14 +77,6 @@ impl Guard {
         let input = shell.stdin.take().expect("it is piped");
         // Of two threads that start a guard at the same time, the second one closes its own.
         Ok(GUARD.get_or_init(|| Self(Mutex::new(input))))
-    }
-
-    pub fn add(&self, group: Pid) {
-        self.tell("add", group);
-    }
-
-    pub fn remove(&self, group: Pid) {
-        self.tell("remove", group);
     }
 
     fn tell(&self, what: &str, group: Pid) {
