@@ -14,7 +14,9 @@ use std::sync::LazyLock;
 use std::{env, fs};
 
 use wrack_history::catalogue::EngineInfo;
+use wrack_history::duration::seconds;
 use wrack_history::fact::Observed;
+use wrack_history::run::Phases;
 use wrack_history::{FactRecord, Trace, TraceEvent, TraceKind, TracedMessage};
 use wrack_scenario::system::{FAULTS, VIRTUAL_FAULTS};
 use wrack_scenario::{Remarks, Scenario, Secrets};
@@ -51,12 +53,11 @@ pub(crate) fn execute(order: &Order<'_>) -> Execution {
     let subject = order.scenario.subject.as_deref().expect("it was fitted to a system");
     let (done, report) = match perform(order, Task::Run) {
         Ok(both) => both,
-        Err(why) => {
-            return Execution::nothing(
-                order.scenario.nodes.clone(),
-                order.scenario.nodes.len(),
-                why,
-            );
+        Err(GivenUp { at_ns, why }) => {
+            let nodes = &order.scenario.nodes;
+            // A run that has begun is unknown by itself, and other seeds can follow.
+            let phases = Phases { end_ns: at_ns, ..Phases::default() };
+            return Execution { phases, ..Execution::nothing(nodes.clone(), nodes.len(), why) };
         }
     };
     let saved = system::members_folder(order).map_or(Ok(()), |folder| save(&folder, &done.logs));
@@ -88,7 +89,7 @@ pub(crate) fn execute(order: &Order<'_>) -> Execution {
 
 /// Starts the system of a case, and returns the exchanges of its rehearsal.
 pub(crate) fn rehearse(order: &Order<'_>) -> Result<String, String> {
-    perform(order, Task::Rehearse)?.0.answer().map(|(exchanges, _)| exchanges)
+    answer(order, Task::Rehearse).map(|(exchanges, _)| exchanges)
 }
 
 /// Runs a case up to a time, and then a command for a shell on the host of a client. Returns its output, and whether it succeeded.
@@ -101,14 +102,28 @@ pub fn visit(
     command: &str,
 ) -> Result<(String, bool), String> {
     let scenario = swarm::draw(scenario, design, seed);
-    perform(&Order::of(&scenario, design, variant, seed, &[]), Task::Visit(at_ns, command.into()))?
-        .0
-        .answer()
+    answer(&Order::of(&scenario, design, variant, seed, &[]), Task::Visit(at_ns, command.into()))
 }
 
-fn perform(order: &Order<'_>, task: Task) -> Result<(Done, Report), String> {
+/// Why a run has no outcome, and its time until then.
+struct GivenUp {
+    at_ns: u64,
+    why: String,
+}
+
+impl From<String> for GivenUp {
+    fn from(why: String) -> Self {
+        Self { at_ns: 0, why }
+    }
+}
+
+fn answer(order: &Order<'_>, task: Task) -> Result<(String, bool), String> {
+    perform(order, task).map_err(|given_up| given_up.why)?.0.answer()
+}
+
+fn perform(order: &Order<'_>, task: Task) -> Result<(Done, Report), GivenUp> {
     if let Some(why) = UNAVAILABLE {
-        return Err(format!("{NO_VIRTUAL_TIME}: {why}"));
+        return Err(format!("{NO_VIRTUAL_TIME}: {why}").into());
     }
     let scenario = order.scenario;
     let system = &scenario.subject.as_deref().expect("it was fitted to a system").system;
@@ -144,12 +159,9 @@ fn perform(order: &Order<'_>, task: Task) -> Result<(Done, Report), String> {
     let mut report =
         supervise(&(setup, job)).map_err(|error| format!("{NO_VIRTUAL_TIME}: {error}"))?;
     let output = report.output.take().ok_or_else(|| {
-        let (began_ns, end_ns) = report.span_ns;
+        let at_ns = report.span_ns.1 - report.span_ns.0;
         let why = system.secrets.mask(report.failure.as_deref().unwrap_or_default());
-        format!(
-            "the run was given up at {}: {why}",
-            wrack_history::duration::seconds(end_ns - began_ns)
-        )
+        GivenUp { at_ns, why: format!("the run was given up at {}: {why}", seconds(at_ns)) }
     })?;
     let done: Result<Done, String> =
         serde_json::from_slice(&output).map_err(|error| error.to_string())?;

@@ -15,10 +15,10 @@ const BOOTED_NS: u64 = 1_000 * SECOND;
 const MILLION: u128 = 1_000_000;
 
 /// A seed draws one of these chances, in millionths, that a thread stalls before a system call, as on a busy machine.
-const STALLS: [u32; 4] = [0, 0, 2_000, 20_000];
+const STALLS: [u32; 4] = [0, 0, 1_000, 10_000];
 /// A stall lasts this long, doubled up to [`DOUBLINGS_MAX`] times.
 const STALL_NS: u64 = 50 * MICROSECOND;
-const DOUBLINGS_MAX: u64 = 7;
+const DOUBLINGS_MAX: u64 = 10;
 
 /// The clocks of a host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

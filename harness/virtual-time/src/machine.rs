@@ -128,8 +128,9 @@ impl Machine {
         Ok(machine)
     }
 
-    /// The time of the run begins: threads can stall from now on.
+    /// The time of the run begins: what the setup has written is durable, and threads can stall from now on.
     pub fn begin(&mut self) {
+        self.hosts.iter_mut().for_each(|host| host.disk.sync_all());
         self.began_ns = Some(self.now);
         self.net.begin(self.now);
         self.stalls_per_million = stalls_per_million(&mut self.chance);

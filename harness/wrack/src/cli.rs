@@ -290,7 +290,7 @@ pub struct Running {
     /// Running system in the place of the design: a file, or a name of `wrack list systems`
     #[arg(long, value_name = "SYSTEM", conflicts_with = "engine")]
     pub system: Option<PathBuf>,
-    /// How time passes for the system; by default as its file says, or real. Virtual time is experimental
+    /// How time passes for the system; by default as its file says, or real
     #[arg(long, value_enum)]
     pub time: Option<TimeKind>,
     /// Start the members of the system on this machine's network, where links fail only if the system has `ports`
@@ -633,7 +633,7 @@ pub struct Replay {
     /// Show the steps up to this virtual time: 12.5s
     #[arg(long, value_name = "T", value_parser = time)]
     pub until: Option<Duration>,
-    /// Run this command in the cluster as it was at --until, for a system in virtual time (experimental): 'redis-cli -h {n1} info'
+    /// Run this command in the cluster as it was at --until, for a system in virtual time: 'redis-cli -h {n1} info'
     #[arg(long, value_name = "COMMAND", requires = "until", conflicts_with_all = ["entity", "trace"])]
     pub exec: Option<String>,
     /// Show the state of this key on every node, step by step

@@ -54,7 +54,7 @@ fn known(run: &Run, anomaly: &Anomaly) -> Option<String> {
     });
     let faults: Vec<_> = active.take(3).map(human::fault_in_time).collect();
     let faults =
-        (!faults.is_empty()).then(|| format!("it happened during the {}", text::list(&faults)));
+        (!faults.is_empty()).then(|| format!("meanwhile there was the {}", text::list(&faults)));
     let all: Vec<String> = answer.into_iter().chain(faults).collect();
     (!all.is_empty()).then(|| format!("Only this is known: {}.", all.join("; ")))
 }

@@ -41,6 +41,8 @@ pub fn rules() -> Vec<Rule> {
         rule(fcntl, is(1, libc::F_SETLKW), true),
         rule(fcntl, is(1, libc::F_OFD_SETLKW), true),
         rule(fcntl, None, false),
+        // `SO_RCVTIMEO` and `SO_SNDTIMEO`, which clients set before each request.
+        rule(setsockopt, Some((2, !1, libc::SO_RCVTIMEO as u32)), false),
     ];
     rules.extend(HARMLESS.iter().map(|call| rule(*call, None, false)));
     rules

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{FileType, Stat, fstat};
 use rustix::io::{Errno, Result};
 use syscalls::Sysno;
+use wrack_sim::chance::Digest;
 use wrack_tracee::Tid;
 
 use super::transfer::kind;
@@ -37,10 +38,11 @@ impl Machine {
         };
         let path = tid.path(call.arguments[place])?;
         if let Some(text) = self.text_about_machine(tid, &path) {
-            // A file that is open keeps its text.
-            let stand_in = Path::new(SHARED).join("text");
-            let _ = fs::remove_file(&stand_in);
-            fs::write(&stand_in, text?).map_err(|_| Errno::IO)?;
+            let text = text?;
+            let stand_in = Path::new(SHARED).join(format!("{:x}", Digest::of(&text)));
+            if !stand_in.exists() {
+                fs::write(&stand_in, text).map_err(|_| Errno::IO)?;
+            }
             let name = self.clock.lend(&[stand_in.as_os_str().as_bytes(), b"\0"].concat());
             return self.execute(call.with(place, name)).map(Step::Return);
         }

@@ -248,6 +248,9 @@ fn place(
 
 /// The results of a day before its first check.
 fn new_day(playlist: &Playlist, run: &cli::GamedayRun) -> GameDay {
+    let is_virtual = |step: &Step| {
+        step.plan.scenario.subject.as_ref().is_some_and(|subject| subject.system.is_supervised)
+    };
     let parts = playlist.roles.iter().map(|role| Part {
         role: role.name.clone(),
         task: role.task.clone(),
@@ -267,7 +270,12 @@ fn new_day(playlist: &Playlist, run: &cli::GamedayRun) -> GameDay {
         objective: playlist.objective.clone(),
         roles: parts.collect(),
         stops: stops.collect(),
-        engine: if system.is_some() { EXTERNAL } else { run.on.engine.name }.into(),
+        engine: match system {
+            Some(_) if playlist.steps.iter().any(is_virtual) => wrack_runner::VIRTUAL,
+            Some(_) => EXTERNAL,
+            None => run.on.engine.name,
+        }
+        .into(),
         replay: format!(
             "{} gameday run {}{}{}",
             shell::program(),

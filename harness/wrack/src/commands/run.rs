@@ -29,7 +29,7 @@ pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
     let designs = &with_engine(designs, options.on.engine)?;
     let paths = &options.scenarios.paths;
     let placement = Placement::new(designs, &options.running, paths, &options.out)?;
-    let mut scenarios = placement.scenarios(files::find_some(paths, &designs.names())?, designs)?;
+    let mut scenarios = placement.scenarios(placement.sources(paths, designs)?, designs)?;
     for scenario in &mut scenarios {
         scenario.start_with(options.seed.as_ref());
     }

@@ -14,14 +14,13 @@ use wrack_runner::sweep::{GroupReport, Record, Tally};
 use wrack_runner::{Case, parallel};
 use wrack_scenario::Scenario;
 
-use super::system::{Placement, search_path};
+use super::system::{Placement, rehearse};
 use super::{files, limit_jobs, now, run, with_engine};
 use crate::Catalogue;
 use crate::cli::{self, Format};
 use crate::exit::{Exit, Failure};
 use crate::output::print;
 use crate::results;
-use crate::source::Source;
 use crate::sweeps::{self, Log, Plan, PlannedGroup, SeedOrder, Shard};
 
 /// Initial and largest number of runs in a chunk. Time limit and interrupts are checked between chunks.
@@ -42,6 +41,11 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     if options.guided {
         verify_guided(&cases)?;
     }
+    // A system that does not start would fail in every seed, and slowly.
+    let has_requests = |case: &&Case<'_>| {
+        case.scenario.subject.as_ref().is_some_and(|subject| subject.system.programs.is_none())
+    };
+    cases.iter().filter(has_requests).try_for_each(|case| rehearse(*case, 0).map(drop))?;
     let plan = plan(&cases, options);
     let mut log = Log::open(&options.out, &plan, options.resume)?;
     let mut tallies = plan.tallies();
@@ -111,12 +115,9 @@ fn scenarios(
     designs: &Catalogue,
     options: &cli::Sweep,
 ) -> Result<(Catalogue, Vec<Scenario>), Failure> {
-    let (paths, names) = (&options.scenarios.paths, designs.names());
+    let paths = &options.scenarios.paths;
     let placement = Placement::new(designs, &options.running, paths, Path::new(""))?;
-    let sources = match placement.system().filter(|_| paths.is_empty()) {
-        Some(system) => vec![Source::File(search_path(system))],
-        None => files::find_some(paths, &names)?,
-    };
+    let sources = placement.sources(paths, designs)?;
     let (designs, scenarios) = placement.place(designs, placement.scenarios(sources, designs)?)?;
     match scenarios
         .iter()

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use wrack_history::Run;
-use wrack_scenario::{SEARCH, Scenario, System, search_of_system};
+use wrack_scenario::{SEARCH, Scenario, search_of_system};
 
 use super::files;
 use crate::Catalogue;
@@ -43,28 +43,26 @@ fn not_started(message: String) -> Failure {
     Failure { exit: Exit::Unknown, message }
 }
 
-/// The name of the general search of a system.
-pub fn search_path(system: &System) -> PathBuf {
-    Path::new(SEARCH).join(system.name.as_str())
-}
-
 impl Placement<'_> {
+    /// The scenarios with these paths and names. `search/NAME`, or no path at all, is the general search of the system.
+    pub fn sources(&self, paths: &[PathBuf], designs: &Catalogue) -> Result<Vec<Source>, Failure> {
+        let search =
+            self.system().map(|system| (Path::new(SEARCH).join(system.name.as_str()), system));
+        match search.filter(|(path, _)| paths.iter().all(|given| given == path)) {
+            Some((path, system)) => {
+                Ok(vec![Source::Search { path, text: search_of_system(system, &designs.names()) }])
+            }
+            None => files::find_some(paths, &designs.names()),
+        }
+    }
+
     /// Reads scenario files. With a system on the command line, they need no design.
     pub fn scenarios(
         &self,
         sources: Vec<Source>,
         designs: &Catalogue,
     ) -> Result<Vec<Scenario>, Failure> {
-        let names = designs.names();
-        let searched = |source: Source| match (source, self.system()) {
-            (Source::File(path) | Source::Search { path, .. }, Some(system))
-                if path == search_path(system) =>
-            {
-                Source::Search { path, text: search_of_system(system, &names) }
-            }
-            (source, _) => source,
-        };
-        files::read_for(sources.into_iter().map(searched).collect(), &names, self.system())
+        files::read_for(sources, &designs.names(), self.system())
     }
 }
 

@@ -180,6 +180,26 @@ fn only_a_power_failure_loses_writes_and_only_those_that_were_not_synced() {
 }
 
 #[test]
+fn some_seeds_find_a_race_across_one_system_call() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let system = store("python3 {here}/store.py").replace(
+        "write = { request = \"PUT /{key}/{value}\" }",
+        "increment = { request = \"PUT /{key}/{amount}\" }",
+    );
+    let folder = project(&system, include_str!("race.py"), "");
+    let path = folder.path().join("faults.toml");
+    let scenario = fs::read_to_string(&path).unwrap().replace("register", "counter");
+    let busy = scenario.replace("keys = 8", "keys = 1").replace("40/s", "400/s");
+    fs::write(path, busy.replace("3s", "500ms").replace("2s", "500ms")).unwrap();
+    let words = ["sweep", "./faults.toml", "--system", "system.toml", "--seeds", "0..24"];
+    let found = check(folder.path(), &words, 1, "linearizable");
+    let (_, command) = found.out.split_once("run it: wrack ").unwrap();
+    check(folder.path(), &command.split_whitespace().collect::<Vec<_>>(), 1, "the run repeats");
+}
+
+#[test]
 fn a_trap_stops_a_member_before_or_after_its_answer() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -243,7 +263,11 @@ fn what_has_no_model_is_named_and_accuses_no_system() {
         2,
         "calls msgget",
     );
-    check(before("while True: pass").path(), &RUN, 2, "spins");
+    let spins = before(
+        "import threading\ndef spin():\n    threading.Event().wait(2)\n    sum(range(1 << 62))\nthreading.Thread(target=spin).start()",
+    );
+    let ran = check(spins.path(), &[&RUN[..], &["--seeds", "0..2"]].concat(), 2, "spins");
+    assert!(ran.out.contains("2 unknown"), "{}", ran.out);
 }
 
 #[test]
