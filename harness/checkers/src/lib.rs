@@ -329,7 +329,9 @@ pub fn check(mut operations: Vec<Operation>, model: &str) -> Judgement {
 fn cases(all: u32) -> proptest::prelude::ProptestConfig {
     use proptest::prelude::ProptestConfig;
     let share = if std::env::var_os("WRACK_ALL_CASES").is_some() { 1 } else { 10 };
-    ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(all / share) }
+    // Some tests discard half of their cases.
+    let usual = ProptestConfig::with_cases(all / share);
+    ProptestConfig { failure_persistence: None, max_global_rejects: 1_024 + 10 * all, ..usual }
 }
 
 #[cfg(test)]
