@@ -36,7 +36,7 @@ pub struct Disk {
     device: Option<u64>,
     /// By their inodes.
     unsynced: BTreeMap<u64, Unsynced>,
-    /// The files that programs can write through `mmap`, with the names of the programs.
+    /// The files that programs can write through `mmap`, each with words for that: `mariadbd stores into tc.log`.
     mapped: BTreeMap<u64, String>,
     troubles: BTreeMap<FaultHandle, DiskFault>,
     pub chance: Stream,
@@ -106,14 +106,14 @@ impl Disk {
     }
 
     /// From now on, all changes of this file stay.
-    pub fn map(&mut self, stat: &Stat, program: String) {
+    pub fn map(&mut self, stat: &Stat, stores: String) {
         if self.holds(stat) {
             self.sync(stat);
-            self.mapped.insert(stat.st_ino, program);
+            self.mapped.insert(stat.st_ino, stores);
         }
     }
 
-    pub fn mappers(&self) -> impl Iterator<Item = &String> {
+    pub fn mapped(&self) -> impl Iterator<Item = &String> {
         self.mapped.values()
     }
 

@@ -60,8 +60,8 @@ impl Machine {
                 let host = &mut self.hosts[host_of(node)];
                 host.pause(false, now);
                 *self.net.touched.entry(fault).or_default() += host.disk.cut_power(tail, now).map_err(|_| Errno::IO)?;
-                let mappers = host.disk.mappers().map(|program| format!("{program} stores through mmap, which a power failure does not take back"));
-                self.unmodelled.extend(mappers);
+                let mapped = host.disk.mapped().map(|stores| format!("{stores} through mmap, which a power failure does not take back"));
+                self.unmodelled.extend(mapped);
                 self.net.power_off(host_of(node));
             }
             Request::StepClock(node, ns) => self.change_clock(node, |host| host.offset_ns += ns),

@@ -1,6 +1,7 @@
 //! Changes of the contents of files, their syncs, and locks.
 
-use std::os::fd::OwnedFd;
+use std::fs;
+use std::os::fd::{AsRawFd, OwnedFd};
 
 use rustix::fs::{FileType, OFlags, SeekFrom, Stat, fcntl_getfl, fstat, seek};
 use rustix::io::Errno;
@@ -86,9 +87,10 @@ impl Machine {
 
     pub(super) fn map_shared(&mut self, call: Call) -> Outcome {
         if call.int(2) & libc::PROT_WRITE != 0 && call.int(3) & libc::MAP_ANONYMOUS == 0 {
-            let stat = fstat(self.file(call.tid, call.int(4))?)?;
-            let program = self.program_of(call.tid).to_owned();
-            self.hosts[self.threads[call.tid].host].disk.map(&stat, program);
+            let file = self.file(call.tid, call.int(4))?;
+            let path = fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd())).unwrap_or_default();
+            let stores = format!("{} stores into {}", self.program_of(call.tid), path.file_name().unwrap_or_default().display());
+            self.hosts[self.threads[call.tid].host].disk.map(&fstat(file)?, stores);
         }
         Ok(Step::Kernel)
     }

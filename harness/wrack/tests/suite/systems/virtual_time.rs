@@ -176,7 +176,7 @@ fn only_a_power_failure_loses_writes_and_only_those_that_were_not_synced() {
     let mapped = format!(
         "import mmap\nfile = open('map', 'w+b')\nfile.truncate(9)\nmap = mmap.mmap(file.fileno(), 9)\n{synced}"
     );
-    check(of_python(&mapped, &cut).path(), &RUN, 2, "stores through mmap");
+    check(of_python(&mapped, &cut).path(), &RUN, 2, "stores into map through mmap");
 }
 
 #[test]
