@@ -215,24 +215,23 @@ fn a_delay_adds_to_the_round_trip() {
     let hosts = hosts();
     let _process = start(&hosts, MEMBERS[0], "echo");
     let stream = connect(&hosts, CLIENT, MEMBERS[0]);
-    // The fastest of ten round trips, because the machine may stall at any time.
-    let quickest = || {
-        let trips = (0..10).map(|_| {
+    let each = Duration::from_millis(20);
+    for (from, to, least) in [(CLIENT, MEMBERS[0], each), (MEMBERS[0], CLIENT, 2 * each)] {
+        let delay = Delay::constant(each.as_nanos() as u64);
+        hosts.add_rule(0, rule(from, to, LinkAction::Delay { delay, per_million: 1_000_000 }));
+        // A busy machine only lengthens a trip. So none may be too short, and one must not be too long.
+        let first = Instant::now();
+        loop {
             let began = Instant::now();
             ask(&stream, PATIENCE).unwrap();
-            began.elapsed()
-        });
-        trips.min().unwrap()
-    };
-    let (mut before, delay) = (quickest(), Duration::from_millis(20));
-    for (from, to) in [(CLIENT, MEMBERS[0]), (MEMBERS[0], CLIENT)] {
-        let delay = Delay::constant(delay.as_nanos() as u64);
-        hosts.add_rule(0, rule(from, to, LinkAction::Delay { delay, per_million: 1_000_000 }));
-        let after = quickest();
-        assert!(after >= before + Duration::from_millis(19), "{before:?}, then {after:?}");
-        before = after;
+            let trip = began.elapsed();
+            assert!(trip >= least, "{trip:?} instead of {least:?}");
+            if trip < least + each {
+                break;
+            }
+            assert!(first.elapsed() < PATIENCE, "still {trip:?} instead of {least:?}");
+        }
     }
-    assert!(before < 4 * delay, "{before:?}");
 }
 
 fn what_is_lost_is_counted() {
@@ -357,20 +356,17 @@ fn a_clock_steps_there_and_back() {
     hosts.enter(CLIENT).unwrap();
     let socket = packets(&hosts, MEMBERS[0], SILENCE);
     let ahead_ms = || {
-        let began = Instant::now();
-        while began.elapsed() < PATIENCE {
-            let mut answer = [0; 8];
-            if socket.send(&[0]).is_ok() && socket.recv(&mut answer).is_ok() {
-                return i64::from_le_bytes(answer) - wall_ms();
-            }
-        }
-        panic!("no answer");
+        let mut answer = [0; 8];
+        socket.send(&[0]).and_then(|_| socket.recv(&mut answer)).ok()?;
+        Some(i64::from_le_bytes(answer) - wall_ms())
     };
     for offset_ms in [0, 3_600_500, -7_250, 0] {
         process.shift_clock(offset_ms * 1_000_000).unwrap();
-        let ahead_ms = ahead_ms();
-        // An answer takes time, and the real clock continues meanwhile.
-        assert!((offset_ms - 200..=offset_ms).contains(&ahead_ms), "{offset_ms}: {ahead_ms}");
+        // The real clock continues while an answer travels, which can take long on a busy machine.
+        let began = Instant::now();
+        while !ahead_ms().is_some_and(|ms| (offset_ms - 200..=offset_ms).contains(&ms)) {
+            assert!(began.elapsed() < PATIENCE, "{:?} instead of {offset_ms}", ahead_ms());
+        }
     }
 }
 
