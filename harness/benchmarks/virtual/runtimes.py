@@ -13,6 +13,7 @@ import os
 import shutil
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
@@ -61,19 +62,15 @@ def run(system: str, out: Path, jobs: int) -> list[Path]:
     return results
 
 
-def processor_seconds() -> float:
-    times = os.times()
-    return times.children_user + times.children_system
-
-
 def row(name: str) -> str:
     system = name
     if name in STORES:
         system = str(folder / f"{name}.toml")
         Path(system).write_text(f'[system]\nnodes = 1\ncommand = "{STORES[name]}"\n{CLIENT}')
-    began = processor_seconds()
+    # One job uses one core. The CPU time of children would miss the programs that were killed.
+    began = time.monotonic()
     alone = run(system, folder / name / "alone", 1)
-    seconds = processor_seconds() - began
+    seconds = time.monotonic() - began
     beside = run(system, folder / name / "beside", os.cpu_count() or 1)
     results = [
         [json.loads((one / "result.json").read_text()) for one in runs] for runs in (alone, beside)
@@ -96,6 +93,6 @@ def row(name: str) -> str:
 
 wrack, place, seeds, *names = sys.argv[1:]
 folder = Path(place).resolve()
-print("| system | equal | verdicts | virtual seconds per CPU second |\n|---|---|---|---|")
+print("| system | equal | verdicts | virtual seconds per second |\n|---|---|---|---|")
 for name in names or [*BUILT_IN, *STORES]:
     print(row(name), flush=True)
