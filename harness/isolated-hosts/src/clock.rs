@@ -87,22 +87,23 @@ impl ClockFunctions {
         functions(&image).map(Self).ok_or_else(|| unsupported(why))
     }
 
-    /// Whether the functions of a process were replaced. If not, [`replace`](Self::replace) must come before
-    /// [`shift`](Self::shift).
-    pub fn are_replaced(&self, process: &str) -> io::Result<bool> {
-        let memory = Memory::of(process)?;
+    fn are_replaced(&self, memory: &Memory) -> io::Result<bool> {
         let is_replaced = |function: &Function| {
             Ok(memory.read(function.start, function.code.len())? == function.code)
         };
         self.0.iter().map(is_replaced).try_fold(true, |all, one: io::Result<bool>| Ok(all && one?))
     }
 
-    /// Replaces the functions of a process whose threads were stopped. Returns `false`, and changes nothing, if one of
-    /// them is inside such a function or has not stopped yet.
+    /// Replaces the functions of a process whose threads were stopped. Changes nothing if one of them is inside such a
+    /// function or has not stopped yet.
     ///
     /// Errors: the process has other functions, because it is a 32-bit program.
-    pub fn replace(&self, process: &str) -> io::Result<bool> {
-        let memory = Memory::of(process)?;
+    pub fn replace(&self, process: &str) -> io::Result<()> {
+        // A process has no vDSO after its end, and for a moment while it executes a program.
+        let Ok(memory) = Memory::of(process) else { return Ok(()) };
+        if self.are_replaced(&memory).unwrap_or(true) {
+            return Ok(());
+        }
         for function in &self.0 {
             if memory.read(function.start, function.original.len())? != function.original {
                 return Err(io::Error::other("the clock of a 32-bit program cannot be stepped"));
@@ -115,18 +116,23 @@ impl ClockFunctions {
             })
         };
         if !places(process)?.into_iter().all(|place| place.is_some_and(|place| !is_inside(place))) {
-            return Ok(false);
+            return Ok(());
         }
         for function in &self.0 {
             let offset = if function.unit_ns.is_some() { &[0; 16][..] } else { &[] };
             memory.write(function.start, &[&function.code, offset].concat())?;
         }
-        Ok(true)
+        Ok(())
     }
 
-    /// Sets how far the clock of a process is ahead of the real time.
-    pub fn shift(&self, process: &str, offset_ns: i64) -> io::Result<()> {
+    /// Sets how far the clock of a process is ahead of the real time. Returns `false`, and changes nothing, if
+    /// [`replace`](Self::replace) must come first.
+    pub fn shift(&self, process: &str, offset_ns: i64) -> io::Result<bool> {
+        // The open file stays with this memory, so the offset cannot land in a program that the process executes meanwhile.
         let memory = Memory::of(process)?;
+        if !self.are_replaced(&memory)? {
+            return Ok(false);
+        }
         for function in &self.0 {
             let Some(unit_ns) = function.unit_ns else { continue };
             let (seconds, rest) =
@@ -134,7 +140,7 @@ impl ClockFunctions {
             let offset = [seconds.to_le_bytes(), (rest / unit_ns).to_le_bytes()].concat();
             memory.write(function.start + function.code.len(), &offset)?;
         }
-        Ok(())
+        Ok(true)
     }
 }
 

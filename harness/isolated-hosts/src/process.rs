@@ -6,7 +6,8 @@ use std::io::{self, BufRead, BufReader};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
-use std::{env, path};
+use std::time::Duration;
+use std::{env, path, thread};
 
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::signal::{Signal, kill};
@@ -21,7 +22,7 @@ use crate::hosts::{Hosts, in_thread};
 use crate::program::{Program, inherited};
 
 /// How often the clocks of new processes are replaced before a step.
-const TRIES: usize = 100;
+const TRIES: u32 = 100;
 
 /// A program that was started on a host. It is killed when this is dropped.
 pub struct Process {
@@ -115,33 +116,24 @@ impl Process {
     /// Errors: those of [`check_clocks`](crate::check_clocks), or a process is a 32-bit program.
     pub fn shift_clock(&mut self, offset_ns: i64) -> io::Result<()> {
         let clock = ClockFunctions::of_this_machine()?;
-        // The memory of a new process still has the original functions.
-        for _ in 0..TRIES {
+        for tries in 0..TRIES {
             let processes = self.processes()?;
-            let are_replaced = processes.iter().map(|process| clock.are_replaced(process));
-            if are_replaced.filter_map(Result::ok).all(|is_replaced| is_replaced) {
-                // A process that has ended in the meantime has no clock.
-                processes.iter().for_each(|process| drop(clock.shift(process, offset_ns)));
+            // A process that has ended in the meantime has no clock.
+            if processes.iter().all(|process| clock.shift(process, offset_ns).unwrap_or(true)) {
                 return Ok(());
             }
+            // The memory of a new process still has the original functions.
             let was_paused = self.is_paused;
             self.pause()?;
-            let replaced = self.replace_clocks(&clock);
+            // A thread stops only when it gets a processor.
+            thread::sleep(tries * Duration::from_micros(100));
+            let replaced = self.processes()?.iter().try_for_each(|process| clock.replace(process));
             if !was_paused {
                 self.resume()?;
             }
             replaced?;
         }
         Err(io::Error::other("the program starts new processes all the time"))
-    }
-
-    fn replace_clocks(&self, clock: &ClockFunctions) -> io::Result<()> {
-        for process in self.processes()? {
-            if !clock.are_replaced(&process)? {
-                clock.replace(&process)?;
-            }
-        }
-        Ok(())
     }
 
     /// The ids of all processes of the program.

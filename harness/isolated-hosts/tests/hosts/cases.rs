@@ -360,6 +360,7 @@ fn a_clock_steps_there_and_back() {
         socket.send(&[0]).and_then(|_| socket.recv(&mut answer)).ok()?;
         Some(i64::from_le_bytes(answer) - wall_ms())
     };
+    // The first step can meet the program while it is loaded.
     for offset_ms in [0, 3_600_500, -7_250, 0] {
         process.shift_clock(offset_ms * 1_000_000).unwrap();
         // The real clock continues while an answer travels, which can take long on a busy machine.
