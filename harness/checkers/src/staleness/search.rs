@@ -17,6 +17,7 @@
 //! * A write that no operation observes stands directly before another write. So each write marks
 //!   the other open ones as *hidden*. When a hidden write sets the end, it may be dropped.
 //! * Any other write is appended only if it sets the end, or if a read or a cas waits for it.
+//!   One with unknown outcome must also change the value, or hide another write.
 //! * A refused cas changes nothing, so it stands at the first place where it is legal.
 //! * A state is skipped if one with the same horizon can do all that it can.
 //!
@@ -205,7 +206,8 @@ impl<'k, 'a> Search<'k, 'a> {
             }
         }
         for (place, (step, _)) in state.spare.iter().enumerate() {
-            let is_wanted = step.left() != Some(state.value) && self.helps(state, *step);
+            let changes = step.left() != Some(state.value) || self.hides(state, *step);
+            let is_wanted = changes && self.helps(state, *step);
             if is_wanted && is_legal(state, *step) && !tried.contains(step) {
                 let mut next = state.clone();
                 next.spare[place].1 -= 1;
@@ -216,6 +218,13 @@ impl<'k, 'a> Search<'k, 'a> {
         let is_due = |read: &&usize| key.reads[**read].complete == state.horizon;
         self.blamed.extend(state.owed.iter().filter(is_due));
         successors
+    }
+
+    /// Whether a step would hide an open write that is not hidden yet.
+    fn hides(&self, state: &State, step: Step) -> bool {
+        let is_write = |step| matches!(step, Step::Write(_));
+        let mut shown = state.open.iter().filter(|(_, is_hidden)| !is_hidden);
+        is_write(step) && shown.any(|(change, _)| is_write(self.key.changes[*change].step))
     }
 
     /// Whether a read or a cas waits for the value that a step leaves.

@@ -85,6 +85,24 @@ fn a_write_with_unknown_outcome_takes_effect_once() {
 }
 
 #[test]
+fn a_write_with_unknown_outcome_can_restore_the_value_for_a_cas() {
+    let late = "p0 write k 5 10..27\n p9 read k - 40..41 2";
+    check(&format!("p2 cas k [-,2] 7..16 true\n {late}"), [13, 13]);
+    for early in [
+        "p1 delete k - 0..?\n p2 cas k [-,2] 7..16 true",
+        "p1 write k 1 0..1\n p1 write k 1 2..?\n p2 cas k [1,2] 7..16 true",
+        "p1 delete k - 0..?\n p2 cas k [-,3] 7..12 true\n p2 cas k [3,2] 13..16 true",
+        "p1 delete k - 0..?\n p2 cas k [-,2] 7..16 true\n p3 write k 6 11..30",
+    ] {
+        let text = format!("{early}\n {late}");
+        check(&text, [0, 0]);
+        let history = history(&text);
+        let verdicts = crate::verdicts(&Evidence::of_history(&history, "kv"));
+        assert_eq!(verdicts[0].verdict, Verdict::Valid, "{text}");
+    }
+}
+
+#[test]
 fn concurrent_writes_have_one_order_for_all_reads() {
     let text = "p1 write k 1 0..100\n p2 write k 2 0..100
                 p3 read k - 400..410 1\n p4 read k - 700..710 2";
