@@ -206,8 +206,8 @@ impl<'k, 'a> Search<'k, 'a> {
             }
         }
         for (place, (step, _)) in state.spare.iter().enumerate() {
-            let changes = step.left() != Some(state.value) || self.hides(state, *step);
-            let is_wanted = changes && self.helps(state, *step);
+            let has_effect = step.left() != Some(state.value) || self.hides(state, *step);
+            let is_wanted = has_effect && self.helps(state, *step);
             if is_wanted && is_legal(state, *step) && !tried.contains(step) {
                 let mut next = state.clone();
                 next.spare[place].1 -= 1;
