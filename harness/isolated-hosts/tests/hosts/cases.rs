@@ -354,20 +354,24 @@ fn a_clock_steps_there_and_back() {
     let hosts = hosts();
     let mut process = start(&hosts, MEMBERS[0], "clock");
     hosts.enter(CLIENT).unwrap();
-    let socket = packets(&hosts, MEMBERS[0], SILENCE);
-    let ahead_ms = || {
-        let mut answer = [0; 8];
+    // Each question has its own socket, so that it cannot get a late answer to an earlier one.
+    let clock_ms = || {
+        let (socket, mut answer) = (packets(&hosts, MEMBERS[0], SILENCE), [0; 8]);
         socket.send(&[0]).and_then(|_| socket.recv(&mut answer)).ok()?;
-        Some(i64::from_le_bytes(answer) - wall_ms())
+        Some(i64::from_le_bytes(answer))
     };
     // The first step can meet the program while it is loaded.
     for offset_ms in [0, 3_600_500, -7_250, 0] {
         process.shift_clock(offset_ms * 1_000_000).unwrap();
-        // The real clock continues while an answer travels, which can take long on a busy machine.
-        let began = Instant::now();
-        while !ahead_ms().is_some_and(|ms| (offset_ms - 200..=offset_ms).contains(&ms)) {
-            assert!(began.elapsed() < PATIENCE, "{:?} instead of {offset_ms}", ahead_ms());
-        }
+        let (began, before_ms) = (Instant::now(), wall_ms());
+        let answer_ms = loop {
+            assert!(began.elapsed() < PATIENCE, "the program does not answer");
+            if let Some(ms) = clock_ms() {
+                break ms;
+            }
+        };
+        let (real_ms, asked) = (answer_ms - offset_ms, before_ms..=wall_ms());
+        assert!(asked.contains(&real_ms), "offset {offset_ms}: {real_ms} is not in {asked:?}");
     }
 }
 
