@@ -206,7 +206,14 @@ impl<'a> Fields<'a> {
         let place = if place.is_empty() { String::new() } else { format!(" in `{place}`") };
         let (title, label) =
             (format!("missing key `{key}`{place}"), format!("`{key}` is required"));
-        self.report(Mistake::new(self.span.clone(), title, label).of_absence());
+        let mistake = Mistake::new(self.span.clone(), title, label).of_absence();
+        // Without a name or kind, the other keys of a table are not known, so none of them is reported.
+        let others = self.table.into_iter().flatten().map(|(other, _)| &**other.get_ref());
+        let unread: Vec<&str> = others.filter(|other| !self.known.contains(other)).collect();
+        self.report(match nearest(key, &unread) {
+            Some(near) => mistake.help(format!("is `{near}` a misspelling of `{key}`?")),
+            None => mistake,
+        });
     }
 
     /// Records that a default was filled in.
@@ -273,6 +280,18 @@ mod tests {
             "unknown key `clinets` in `workload`\ndid you mean `clients`?\nvalid keys: `name`",
         );
         check("[[«faults»]]", "unknown key `faults` at the top level\ndid you mean `fault`?");
+    }
+
+    #[test]
+    fn the_help_for_a_missing_key_names_its_misspelling() {
+        check(
+            "«[workload]»\nnme = \"register\"",
+            "missing key `name` in `workload`\nis `nme` a misspelling of `name`?",
+        );
+        check(
+            "«[[fault]]»\nknid = \"crash\"",
+            "missing key `kind` in `fault`\nis `knid` a misspelling of `kind`?",
+        );
     }
 
     #[test]
