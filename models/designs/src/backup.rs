@@ -15,6 +15,8 @@
 //!
 //! # Limits
 //! The disk of the archive must not fail, and a pod finds damage only when it boots. Each read asks the archive, too.
+//! A backup is a prefix of one log. A position that is older than its data is `sparse_checkpoint` of `event-sourcing`, and an
+//! epoch that a restore forgets is `token_volatile` of `single-writer`.
 
 use std::sync::Arc;
 
