@@ -9,16 +9,18 @@
 //! | rule | without it |
 //! |---|---|
 //! | an API compares a token with the current secret | `no_revocation` |
+//! | a short life of tokens does not replace that check | `skewed_expiry` |
 //! | only the current secret counts | `old_secret_accepted` |
 //! | an API whose copy of the directory is old refuses everyone | `cached_acl` |
 //!
 //! # Limits
-//! Tokens do not expire within a run. The node `browser` stands for the devices of all principals.
+//! The node `browser` stands for the devices of all principals. The access that finds a token expired is refused.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
 use wrack_design_kit::database::{self, Commit, Read, Row, Transaction};
 use wrack_design_kit::{DONE, Mirror, Node, SECOND, calls, crash_recovery, design, join};
 use wrack_history::catalogue::NamedDoc;
@@ -32,11 +34,12 @@ design! {
         codes: &["P32", "P43"],
         title: "Access control: a revoked token stops working within two seconds",
         doc: "A directory has a secret for each principal, and replaces it when access is revoked. \
-              Principals log in once, and keep their token. Each API has a copy of the directory. It \
-              accepts a token that is signed with the current secret, if the copy was current a second \
-              ago, and refuses all others.\n\n\
+              Principals log in, and keep their token for an hour. Each API has a copy of the directory. \
+              It accepts a token that is signed with the current secret, if the copy was current a \
+              second ago, and refuses all others.\n\n\
               The guarantee: no access later than two seconds after a revocation. It holds through \
-              crashes, pauses, gaps in the watch and any network fault, as long as clocks go on.",
+              crashes, pauses, clock steps, gaps in the watch and any network fault, as long as clocks \
+              go on.",
         roles: &["api"],
         failpoints: &[database::COMMITTED],
         messages: &NamedDoc::all([("feed", "the watch of an API")]),
@@ -54,6 +57,8 @@ design! {
         NoRevocation = "no_revocation",
         /// An API also accepts the previous secret, so that a rotation disturbs no client. That grace never ends.
         OldSecretAccepted = "old_secret_accepted",
+        /// Tokens expire after a second, so an API checks no revocation. An API whose clock is behind accepts them for longer.
+        SkewedExpiry = "skewed_expiry",
     }
     parameters {
         /// number of APIs, named api-1, api-2 …
@@ -64,8 +69,15 @@ design! {
 }
 
 calls! {
-    /// Whether the access is allowed; `None` if the API cannot tell. A token is the number of its secret.
-    Use { request: Arc<Request>, token: i64 } -> Option<bool>;
+    /// Whether the access is allowed; `None` if the API cannot tell.
+    Use { request: Arc<Request>, token: Token } -> Option<bool>;
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+struct Token {
+    /// The number of the secret that signed it.
+    secret: i64,
+    issued_ns: u64,
 }
 
 fn principal(request: &Request) -> SmolStr {
@@ -86,11 +98,11 @@ async fn browser(node: &Node, _: Rules) {
         async |name: &SmolStr| node.call(DIRECTORY, Read { keys: vec![name.clone()] }).await?.pop();
     let access = async |request: Arc<Request>| {
         let name = principal(&request);
-        let known = tokens.borrow().get(&name).copied();
+        let (known, issued_ns) = (tokens.borrow().get(&name).copied(), node.wall());
         let token = match known {
             Some(token) => token,
             None => match entry(&look_up(&name).await?) {
-                (true, secret) => secret,
+                (true, secret) => Token { secret, issued_ns },
                 (false, _) => return Some(Reply::Ok(false.into())),
             },
         };
@@ -123,17 +135,19 @@ async fn browser(node: &Node, _: Rules) {
 async fn api(node: &Node, Rules { variant, .. }: Rules) {
     let directory = Mirror::default();
     let age_ns = if variant == Variant::CachedAcl { u64::MAX } else { SECOND };
+    let life_ns = if variant == Variant::SkewedExpiry { SECOND } else { 3_600 * SECOND };
     node.role("api", 0);
     join!(
         directory.replicate(node, DIRECTORY),
         node.on(async |Use { request, token }, _| {
             let (_, secret) = entry(&directory.row(&principal(&request)));
-            let is_allowed = match variant {
-                Variant::NoRevocation => true,
-                Variant::OldSecretAccepted => token + 1 >= secret,
-                _ => token >= secret,
+            let is_accepted = match variant {
+                Variant::NoRevocation | Variant::SkewedExpiry => true,
+                Variant::OldSecretAccepted => token.secret + 1 >= secret,
+                _ => token.secret >= secret,
             };
-            Some(directory.is_within(node, age_ns).then_some(is_allowed))
+            let is_alive = node.wall() < token.issued_ns + life_ns;
+            Some(directory.is_within(node, age_ns).then_some(is_accepted && is_alive))
         }),
     );
 }
