@@ -706,7 +706,7 @@ pub struct Scoreboard {
     /// Scenarios: files, folders or names; by default all of `wrack list scenarios`
     #[arg(long, value_name = SCENARIO)]
     pub scenarios: Vec<PathBuf>,
-    /// Range of seeds, without B
+    /// Range of seeds, without B. With `--unaided`, searches begin at A and use as many as they need
     #[arg(long, value_name = "A..B", default_value = "0..20", value_parser = seeds)]
     pub seeds: Range<u64>,
     /// Repeat each scenario with faults at random times instead of at chosen events, and show how many seeds
@@ -715,7 +715,7 @@ pub struct Scoreboard {
     pub undirected: bool,
     /// Measure the general search of each design instead, which no scenario helps: runs and processor time until it
     /// finds any anomaly
-    #[arg(long, conflicts_with_all = ["scenarios", "seeds", "undirected"])]
+    #[arg(long, conflicts_with_all = ["scenarios", "undirected"])]
     pub unaided: bool,
     /// Number of searches for each variant, with `--unaided`
     #[arg(long, value_name = "N", default_value_t = 3, requires = "unaided",

@@ -89,7 +89,7 @@ fn print_unaided(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit,
     let all = names.designs.iter().map(|info| info.name);
     let wanted = all.filter(|name| options.design.as_ref().is_none_or(|only| only == name));
     let wanted: Vec<&str> = wanted.collect();
-    let rows = unaided::unaided(designs, &wanted, options.searches, options.time_limit)?;
+    let rows = unaided::unaided(designs, &wanted, options)?;
     print(match options.format {
         TableFormat::Human => wrack_reports::unaided_human(&rows),
         TableFormat::Markdown => wrack_reports::unaided_markdown(&rows),

@@ -88,3 +88,27 @@ fn the_scoreboard_shows_which_broken_variants_are_detected() {
     assert_eq!(unknown.code, 64);
     assert!(unknown.err.contains("choose one of "), "{}", unknown.err);
 }
+
+#[test]
+fn unaided_searches_begin_at_the_first_seed() {
+    let json = json(&[
+        "scoreboard",
+        "sessions",
+        "--unaided",
+        "--searches",
+        "1",
+        "--seeds",
+        "7000..7001",
+        "--format",
+        "json",
+    ]);
+    let rows = json["variants"].as_array().unwrap();
+    assert_eq!(rows.len(), 2);
+    for row in rows {
+        assert_eq!(row["found"], 1, "{row}");
+        // The seed of a branch is a text that begins with its first seed.
+        let seed = row["seed"].to_string();
+        let first: u64 = seed.trim_matches('"').split('@').next().unwrap().parse().unwrap();
+        assert!((7_000..7_000 + row["runs"].as_u64().unwrap()).contains(&first), "{row}");
+    }
+}

@@ -14,9 +14,9 @@ use wrack_runner::guide::Guide;
 use wrack_runner::{Case, parallel};
 use wrack_scenario::{Expectation, SEARCH, Scenario, design_of};
 
-use crate::Catalogue;
 use crate::commands::files;
 use crate::exit::Failure;
+use crate::{Catalogue, cli};
 
 /// The distance between the first seeds of two searches. It is larger than the number of runs of a search.
 const APART: u64 = 100_000;
@@ -29,16 +29,16 @@ struct Search {
     found: Option<(Seed, BTreeSet<SmolStr>)>,
 }
 
-/// Searches each broken variant of these designs `searches` times, for at most this processor time each.
+/// Searches each broken variant of these designs as often and for as long as the options say.
 ///
 /// Variants whose anomaly only a scenario requires are listed, but not searched: the design does not promise its
 /// absence, so the general search does not look for it.
 pub fn unaided(
     designs: &Catalogue,
     wanted: &[&str],
-    searches: u64,
-    limit: Duration,
+    options: &cli::Scoreboard,
 ) -> Result<Vec<Unaided>, Failure> {
+    let (searches, limit) = (options.searches, options.time_limit);
     let names = designs.names();
     let scenarios = wanted.iter().map(|name| PathBuf::from(format!("{SEARCH}/{name}")));
     let scenarios = files::scenarios(&scenarios.collect::<Vec<_>>(), &names)?;
@@ -53,7 +53,9 @@ pub fn unaided(
         cases.map(|case| (case, not_promised(case, &directed))).collect();
     let searched = rows.iter().filter(|(_, not_promised)| not_promised.is_empty());
     let all: Vec<(Case<'_>, u64)> = searched
-        .flat_map(|(case, _)| (0..searches).map(|number| (*case, number * APART)))
+        .flat_map(|(case, _)| {
+            (0..searches).map(|number| (*case, options.seeds.start + number * APART))
+        })
         .collect();
     let found = parallel::map(&all, |(case, first)| search(*case, reference(*case), *first, limit));
     let mut found = found.chunks(searches as usize);
