@@ -211,7 +211,7 @@ impl<'a> Fields<'a> {
         let others = self.table.into_iter().flatten().map(|(other, _)| &**other.get_ref());
         let unread: Vec<&str> = others.filter(|other| !self.known.contains(other)).collect();
         self.report(match nearest(key, &unread) {
-            Some(near) => mistake.help(format!("is `{near}` a misspelling of `{key}`?")),
+            Some(near) => mistake.help(misspelling(near, key)),
             None => mistake,
         });
     }
@@ -242,6 +242,9 @@ impl<'a> Fields<'a> {
         let known = std::mem::take(&mut self.known);
         for (key, span, _) in self.entries() {
             if !known.contains(&key) {
+                if let Some(meant) = nearest(key, &known) {
+                    self.findings.withdraw_help(&misspelling(key, meant));
+                }
                 self.report(unknown_key(key, span, &self.path, &known));
             }
         }
@@ -252,6 +255,10 @@ impl<'a> Fields<'a> {
 pub(crate) fn key_path(path: &str) -> String {
     let words = path.split('.').filter(|part| part.parse::<usize>().is_err());
     words.collect::<Vec<_>>().join(".")
+}
+
+fn misspelling(written: &str, meant: &str) -> String {
+    format!("is `{written}` a misspelling of `{meant}`?")
 }
 
 fn unknown_key(key: &str, span: Span, path: &str, known: &[&str]) -> Mistake {
@@ -292,6 +299,19 @@ mod tests {
             "«[[fault]]»\nknid = \"crash\"",
             "missing key `kind` in `fault`\nis `knid` a misspelling of `kind`?",
         );
+    }
+
+    #[test]
+    fn a_misspelling_is_named_once() {
+        let said = crate::testing::read(
+            "[[fault]]\nkind = \"clock_step\"\ntarget = \"n1\"\nat = \"1s\"\nofset = \"1s\"",
+        );
+        let said = said.unwrap_err().to_string();
+        assert!(
+            said.contains("missing key `offset`") && said.contains("did you mean `offset`"),
+            "{said}"
+        );
+        assert!(!said.contains("misspelling"), "{said}");
     }
 
     #[test]
