@@ -18,7 +18,6 @@
 //! ```
 
 use std::cell::RefCell;
-use std::collections::VecDeque;
 use std::future::{Future, poll_fn};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::pin::{Pin, pin};
@@ -27,12 +26,14 @@ use std::task::{Poll, Waker};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use smallvec::SmallVec;
 use wrack_history::{Fact, Settings, SmolStr, Value};
 
 use crate::chance::{Purpose, Stream};
 use crate::clock::Reading;
 use crate::disk::{Disk, DiskError, Recovered};
 use crate::node::{Context, Control, Cx, Effects, LazyStream, Node, NodeId, Payload, Tag};
+use crate::short_queue::ShortQueue;
 
 struct Shared<M> {
     id: NodeId,
@@ -40,14 +41,14 @@ struct Shared<M> {
     stream: LazyStream,
     effects: Effects<M>,
     disk: Disk,
-    inbox: VecDeque<(NodeId, M)>,
+    inbox: ShortQueue<(NodeId, M)>,
     next_timer: u64,
-    fired: Vec<u64>,
+    fired: SmallVec<[u64; 2]>,
     next_sync: u64,
     /// Number of writes, and how many of them the last successful sync covered.
     written: u64,
     durable: u64,
-    synced: Vec<(u64, Result<(), DiskError>)>,
+    synced: SmallVec<[(u64, Result<(), DiskError>); 1]>,
     controls: Vec<Control>,
 }
 
@@ -59,13 +60,13 @@ impl<M> Default for Shared<M> {
             stream: LazyStream::new(0, Purpose::Node, 0, 0),
             effects: Effects::default(),
             disk: Disk::default(),
-            inbox: VecDeque::new(),
+            inbox: ShortQueue::default(),
             next_timer: 0,
-            fired: Vec::new(),
+            fired: SmallVec::new(),
             next_sync: 0,
             written: 0,
             durable: 0,
-            synced: Vec::new(),
+            synced: SmallVec::new(),
             controls: Vec::new(),
         }
     }
@@ -274,11 +275,8 @@ impl<M> FlowContext<M> {
 
     /// Receives all messages that have arrived, in order; waits for one if there are none.
     pub async fn recv_all(&self) -> Vec<(NodeId, M)> {
-        poll_fn(|_| match std::mem::take(&mut self.shared.borrow_mut().inbox) {
-            empty if empty.is_empty() => Poll::Pending,
-            messages => Poll::Ready(messages.into()),
-        })
-        .await
+        let first = self.recv().await;
+        std::iter::successors(Some(first), |_| self.try_recv()).collect()
     }
 
     /// Waits for this many nanoseconds on the node's monotonic clock.

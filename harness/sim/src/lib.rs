@@ -20,6 +20,7 @@ pub mod network;
 pub mod node;
 mod queue;
 pub mod record;
+mod short_queue;
 mod timers;
 pub mod wire;
 pub mod world;

@@ -2,6 +2,7 @@
 
 use std::future::poll_fn;
 use std::ops::Range;
+use std::pin::Pin;
 use std::task::Poll;
 
 pub use wrack_history::catalogue::{DesignInfo, ParameterInfo, Tolerance, VariantInfo};
@@ -108,9 +109,9 @@ macro_rules! design {
 /// Runs futures side by side until all have ended. The parts of a node usually never do.
 #[macro_export]
 macro_rules! join {
-    ($($part:expr),+ $(,)?) => {
-        $crate::declare::join_all(vec![$(Box::pin($part)),+]).await
-    };
+    ($($part:expr),+ $(,)?) => {{
+        $crate::declare::join_all(&mut [$(Some(::std::pin::pin!($part))),+]).await;
+    }};
 }
 
 /// The faults of the crash-recovery model, for `tolerates`. A design tolerates them if everything that matters is on a
@@ -147,10 +148,13 @@ macro_rules! crash_recovery {
     };
 }
 
-pub async fn join_all(mut tasks: Vec<Task<'_>>) {
+/// Polls the parts in their order, and empties the place of each that has ended.
+pub async fn join_all(parts: &mut [Option<Pin<&mut (dyn Future<Output = ()> + '_)>>]) {
     poll_fn(|waker| {
-        tasks.retain_mut(|task| task.as_mut().poll(waker).is_pending());
-        if tasks.is_empty() { Poll::Ready(()) } else { Poll::Pending }
+        for part in &mut *parts {
+            part.take_if(|part| part.as_mut().poll(waker).is_ready());
+        }
+        if parts.iter().all(Option::is_none) { Poll::Ready(()) } else { Poll::Pending }
     })
     .await;
 }
@@ -186,7 +190,7 @@ impl Layout {
         let groups = self.ids();
         let main = mains[groups.partition_point(|group| group.end <= id.0)];
         Flow::new(async move |cx| {
-            let node = Node::new(cx, groups);
+            let node = Node::new(cx, &groups);
             node.drive(main(&node, rules)).await;
         })
     }

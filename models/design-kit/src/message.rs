@@ -76,6 +76,10 @@ impl Message {
         Self { kind: SmolStr::new_static(kind), purpose, bytes, inspect: Some(inspect) }
     }
 
+    pub(crate) fn is_answer(&self) -> bool {
+        matches!(self.purpose, Purpose::Answer(_))
+    }
+
     pub(crate) fn content<T: DeserializeOwned>(&self) -> T {
         decode(&self.bytes)
     }

@@ -11,6 +11,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::Poll;
 
+use smallvec::SmallVec;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fact::{Incident, Reported};
 use wrack_history::{Fact, Settings, SmolStr};
@@ -51,12 +52,13 @@ impl Address for Group {
 /// A node's interface to the world. It also has the methods of [`FlowContext`], but must not use them to receive.
 pub struct Node {
     cx: FlowContext<Wire<Message>>,
-    groups: Vec<Range<u16>>,
+    groups: SmallVec<[Range<u16>; 4]>,
     requests: RefCell<VecDeque<Arc<Request>>>,
-    /// Calls that no handler has taken yet, by their kind.
+    /// The call or answer that has caused this callback, until a task takes it. Most messages get no further, which spares
+    /// thousands of nodes a cache miss for each queue.
+    latest: RefCell<Option<(NodeId, Message)>>,
+    /// Earlier calls that no handler has taken yet, by their kind.
     calls: RefCell<BTreeMap<SmolStr, VecDeque<(NodeId, Message)>>>,
-    /// Answers that have arrived in this callback, by the number of their call.
-    answers: RefCell<Vec<(u64, Message)>>,
     /// Whether a task waits for a condition, and whether such a wait has ended, in this pass over the tasks.
     has_waiters: Cell<bool>,
     has_woken: Cell<bool>,
@@ -71,15 +73,15 @@ impl Deref for Node {
 }
 
 impl Node {
-    pub(crate) fn new(cx: FlowContext<Wire<Message>>, groups: Vec<Range<u16>>) -> Self {
-        let (requests, calls, answers, has_waiters, has_woken) = Default::default();
-        Self { cx, groups, requests, calls, answers, has_waiters, has_woken }
+    pub(crate) fn new(cx: FlowContext<Wire<Message>>, groups: &[Range<u16>]) -> Self {
+        let (requests, latest, calls, has_waiters, has_woken) = Default::default();
+        Self { cx, groups: groups.into(), requests, latest, calls, has_waiters, has_woken }
     }
 
     /// Runs the function of the node. After each event, it goes on until no task can.
     pub(crate) async fn drive(&self, mut main: Task<'_>) {
         poll_fn(|waker| {
-            self.sort_messages();
+            self.receive();
             // In the first pass the event may have changed a condition, in later ones only a task that had waited.
             self.has_woken.set(true);
             loop {
@@ -93,24 +95,21 @@ impl Node {
         .await;
     }
 
-    fn sort_messages(&self) {
-        self.answers.borrow_mut().clear();
-        while let Some((from, message)) = self.try_recv() {
-            match message {
-                Wire::Request(request) => self.requests.borrow_mut().push_back(request),
-                Wire::Peer(message @ Message { purpose: Purpose::Answer(number), .. }) => {
-                    self.answers.borrow_mut().push((number, message));
-                }
-                Wire::Peer(message) => {
-                    self.calls
-                        .borrow_mut()
-                        .entry(message.kind.clone())
-                        .or_default()
-                        .push_back((from, message));
-                }
-                Wire::Response(_) => {}
-            }
+    /// Takes the message of this callback, if it has one. An answer that no task has taken came too late.
+    fn receive(&self) {
+        let left = self.latest.take();
+        if let Some((from, call)) = left.filter(|(_, left)| !left.is_answer()) {
+            self.calls.borrow_mut().entry(call.kind.clone()).or_default().push_back((from, call));
         }
+        match self.try_recv() {
+            Some((_, Wire::Request(request))) => self.requests.borrow_mut().push_back(request),
+            Some((from, Wire::Peer(message))) => *self.latest.borrow_mut() = Some((from, message)),
+            Some((_, Wire::Response(_))) | None => {}
+        }
+    }
+
+    fn take_latest(&self, is_wanted: impl Fn(&Message) -> bool) -> Option<(NodeId, Message)> {
+        self.latest.borrow_mut().take_if(|(_, message)| is_wanted(message))
     }
 
     /// The nodes of a group.
@@ -140,7 +139,9 @@ impl Node {
     pub async fn on<C: Call>(&self, handle: impl AsyncFn(C, NodeId) -> Option<C::Answer>) {
         let handle = &handle;
         spawning(&mut || {
-            let (from, call) = self.calls.borrow_mut().get_mut(C::KIND)?.pop_front()?;
+            let earlier = self.calls.borrow_mut().get_mut(C::KIND).and_then(VecDeque::pop_front);
+            let is_call = |message: &Message| !message.is_answer() && message.kind == C::KIND;
+            let (from, call) = earlier.or_else(|| self.take_latest(is_call))?;
             Some(Box::pin(async move {
                 if let (Some(answer), Purpose::Call(number)) =
                     (handle(call.content(), from).await, call.purpose)
@@ -195,7 +196,9 @@ impl Node {
                 }
             })
         };
-        join_all((0..workers).map(worker).collect()).await;
+        let mut workers: Vec<_> = (0..workers).map(worker).collect();
+        join_all(&mut workers.iter_mut().map(|worker| Some(worker.as_mut())).collect::<Vec<_>>())
+            .await;
     }
 
     /// Calls a node once. `None` after 300 ms without an answer: the call may have been executed, or may still be.
@@ -227,9 +230,8 @@ impl Node {
     async fn exchange(&self, to: NodeId, number: u64, message: Message) -> Option<Message> {
         self.send(to, Wire::Peer(message));
         let answer = poll_fn(|_| {
-            let answers = &mut *self.answers.borrow_mut();
-            let place = answers.iter().position(|(other, _)| *other == number);
-            place.map_or(Poll::Pending, |place| Poll::Ready(answers.swap_remove(place).1))
+            let answer = self.take_latest(|message| message.purpose == Purpose::Answer(number));
+            answer.map_or(Poll::Pending, |(_, answer)| Poll::Ready(answer))
         });
         self.within(ANSWER_NS, answer).await
     }
@@ -276,7 +278,7 @@ impl Node {
 
 /// Runs the tasks that `next` returns, side by side and for ever.
 async fn spawning<'a>(next: &mut dyn FnMut() -> Option<Task<'a>>) {
-    let mut tasks = Vec::new();
+    let mut tasks = SmallVec::<[Task<'a>; 2]>::new();
     poll_fn(|waker| {
         tasks.extend(std::iter::from_fn(&mut *next));
         tasks.retain_mut(|task| task.as_mut().poll(waker).is_pending());

@@ -140,10 +140,9 @@ async fn device(node: &Node, rules: Rules) {
     };
     let mut was_offline = false;
     let report = async || {
-        let Desired { version, rows } = stored.get().clone();
-        let answer = node
-            .call(HUB, Report { version, rows: if was_offline { rows } else { Rows::new() } })
-            .await;
+        let version = stored.get().version;
+        let rows = if was_offline { stored.get().rows.clone() } else { Rows::new() };
+        let answer = node.call(HUB, Report { version, rows }).await;
         was_offline = answer.is_none();
         apply(answer??).await
     };

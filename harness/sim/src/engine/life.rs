@@ -74,7 +74,7 @@ impl AnyDriver<'_> {
         state.turnover += 1;
         member.life += 1;
         member.timers.clear();
-        member.syncs.clear();
+        member.syncs = Default::default();
         member.sync_done_ns = state.now;
         member.role = None;
         let lost = member.disk.crash(tail);

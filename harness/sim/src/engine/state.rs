@@ -18,6 +18,7 @@ use crate::network::{FaultHandle, Network, RuleId};
 use crate::node::{AnyEffects, Control, LazyStream, Place, Rest};
 use crate::queue::{Due, Queue};
 use crate::record::{Recorder, traced};
+use crate::short_queue::ShortQueue;
 use crate::timers::{TimerRef, Timers, Wanted};
 use crate::world::{ClockUse, DiskFault, TailChance, Trap, Watched};
 
@@ -69,25 +70,26 @@ pub(super) struct Flight {
     pub cause: Cause,
 }
 
-/// One member of the cluster, without its node.
+/// One member of the cluster, without its node. The fields that each event reads come first, so that they share cache lines.
+#[repr(C, align(64))]
 pub(super) struct Member {
     pub is_up: bool,
     pub boots: u32,
     /// Increases with every boot, crash, pause and resume. A planned return with an older value is
     /// void.
     pub life: u32,
+    /// Boxed, because it is large and rarely present.
+    pub pause: Option<Box<Pause>>,
     pub clock: Clock,
+    pub stream: LazyStream,
+    pub timers: Timers<u64>,
     pub disk: Disk,
     /// The last backup of its disk.
     pub backup: Option<Box<Disk>>,
-    pub stream: LazyStream,
-    pub timers: Timers<u64>,
-    /// Boxed, because it is large and rarely present.
-    pub pause: Option<Box<Pause>>,
     /// The faults that keep it down.
     pub down: Vec<Hold>,
     pub role: Option<(SmolStr, u64)>,
-    pub syncs: VecDeque<Sync>,
+    pub syncs: ShortQueue<Sync>,
     pub sync_done_ns: u64,
     pub sync_index: (u64, u32),
     pub disk_faults: Vec<(FaultHandle, DiskFault)>,
@@ -112,7 +114,7 @@ impl Member {
             pause: None,
             down: Vec::new(),
             role: None,
-            syncs: VecDeque::new(),
+            syncs: ShortQueue::default(),
             sync_done_ns: 0,
             sync_index: (0, 0),
             disk_faults: Vec::new(),
