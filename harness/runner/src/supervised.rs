@@ -14,15 +14,16 @@ use std::sync::LazyLock;
 use std::{env, fs};
 
 use wrack_history::catalogue::EngineInfo;
-use wrack_history::duration::seconds;
+use wrack_history::duration::{format, seconds};
 use wrack_history::fact::Observed;
 use wrack_history::run::Phases;
-use wrack_history::{FactRecord, Trace, TraceEvent, TraceKind, TracedMessage};
+use wrack_history::{FactRecord, SmolStr, Trace, TraceEvent, TraceKind, TracedMessage};
+use wrack_running_systems::with_lines;
 use wrack_scenario::system::{FAULTS, VIRTUAL_FAULTS};
 use wrack_scenario::{Remarks, Scenario, Secrets};
 use wrack_sim::TraceLevel;
 use wrack_sim::chance::Digest;
-use wrack_virtual_time::{Report, Segment, Setup, UNAVAILABLE};
+use wrack_virtual_time::{Report, Segment, Setup, Stall, UNAVAILABLE};
 
 pub use director::begin;
 use director::{Done, Job, SUPERVISOR, Task};
@@ -51,7 +52,7 @@ pub fn engine() -> &'static EngineInfo {
 /// Executes a run on the system to which the scenario was fitted.
 pub(crate) fn execute(order: &Order<'_>) -> Execution {
     let subject = order.scenario.subject.as_deref().expect("it was fitted to a system");
-    let (done, report) = match perform(order, Task::Run) {
+    let (mut done, report) = match perform(order, Task::Run) {
         Ok(both) => both,
         Err(GivenUp { at_ns, why }) => {
             let nodes = &order.scenario.nodes;
@@ -60,9 +61,11 @@ pub(crate) fn execute(order: &Order<'_>) -> Execution {
             return Execution { phases, ..Execution::nothing(nodes.clone(), nodes.len(), why) };
         }
     };
-    let saved = system::members_folder(order).map_or(Ok(()), |folder| save(&folder, &done.logs));
+    let logs = std::mem::take(&mut done.logs);
     let mut execution = done.execution();
     let Execution { recording, phases, doubts, names, .. } = &mut execution;
+    let saved =
+        system::members_folder(order).map_or(Ok(()), |folder| save(&folder, &logs, &report, names));
     recording.trace_hash = Digest::of(&(recording.trace_hash, &report.calls));
     let programs = witness::programs(&report).into_iter().map(Observed::into);
     recording.facts.extend(programs.map(|fact| FactRecord { ns: phases.end_ns, node: 0, fact }));
@@ -189,13 +192,31 @@ fn supervise(input: &(Setup, Job)) -> io::Result<Report> {
     postcard::from_bytes(&output.stdout).map_err(|_| complaint())
 }
 
-fn save(folder: &Path, logs: &[(String, String)]) -> io::Result<()> {
+/// Writes the logs of the hosts, with a line for each stall of a thread.
+fn save(
+    folder: &Path,
+    logs: &[(String, String)],
+    report: &Report,
+    hosts: &[SmolStr],
+) -> io::Result<()> {
+    let line = |Stall { call, previous, ns }: &Stall| {
+        let [program, previous, next] =
+            [call.program, *previous, call.name].map(|name| &report.names[usize::from(name)]);
+        let span = format(*ns);
+        let text = format!("wrack: {program} stalls for {span} between {previous} and {next}");
+        (call.ns - report.span_ns.0, text)
+    };
     fs::create_dir_all(folder)?;
-    logs.iter().try_for_each(|(name, text)| fs::write(folder.join(name), text))
+    logs.iter().try_for_each(|(file, text)| {
+        let is_here = |host: &SmolStr| *file == format!("{host}.log");
+        let stalls =
+            report.stalls.iter().filter(|one| one.call.host_in(hosts).is_some_and(is_here));
+        fs::write(folder.join(file), with_lines(text, stalls.map(line)))
+    })
 }
 
 /// What hosts sent to each other, as messages.
-fn trace(segments: &[Segment], names: &[wrack_history::SmolStr], secrets: &Secrets) -> Trace {
+fn trace(segments: &[Segment], names: &[SmolStr], secrets: &Secrets) -> Trace {
     let mut trace = Trace::default();
     let mut events = Vec::new();
     for (number, Segment { link: (from, to), sent_ns, arrives_ns, kind, text }) in

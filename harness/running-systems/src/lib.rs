@@ -49,7 +49,7 @@ mod values;
 mod world;
 
 pub use last::Last;
-pub use log::logged;
+pub use log::{logged, with_lines};
 pub use run::{Delivered, Order, Stop, Workload, rehearse, run};
 
 #[cfg(test)]

@@ -74,14 +74,26 @@ fn copy(output: PipeReader, mut log: File, places: &Places) -> io::Result<()> {
     let mut output = BufReader::new(output);
     let mut line = Vec::new();
     while output.by_ref().take(LINE_MAX).read_until(b'\n', &mut line)? > 0 {
-        let time = places.began.get().map(|began| seconds(began.elapsed().as_nanos() as u64));
-        let time = time.unwrap_or_else(|| START.to_owned());
+        let ns = places.began.get().map(|began| began.elapsed().as_nanos() as u64);
         let text = places.mask(String::from_utf8_lossy(&line).trim_end());
         // Without a reader, the member would stop at its next line, so this continues if the disk is full.
-        let _ = log.write_all(format!("{time:>10}  {text}\n").as_bytes());
+        let _ = log.write_all(timed(ns, &text).as_bytes());
         line.clear();
     }
     Ok(())
+}
+
+fn timed(ns: Option<u64>, text: &str) -> String {
+    format!("{:>10}  {text}\n", ns.map_or(START.to_owned(), seconds))
+}
+
+/// A log with further lines, each at its time of the run.
+pub fn with_lines(log: &str, further: impl Iterator<Item = (u64, String)>) -> String {
+    let further: String = further.map(|(ns, text)| timed(Some(ns), &text)).collect();
+    let mut lines: Vec<_> =
+        log.split_inclusive('\n').chain(further.split_inclusive('\n')).collect();
+    lines.sort_by_cached_key(|line| split(line)?.0);
+    lines.concat()
 }
 
 /// The time of a line, and its text; `None` if it is not from [`Log`].
@@ -117,13 +129,20 @@ pub fn logged(folder: &Path, names: &[SmolStr], around_ns: u64) -> Vec<Mark> {
 mod tests {
     use wrack_history::duration::MILLISECOND;
 
-    use super::{SHOWN_MAX, logged, split};
+    use super::{SHOWN_MAX, logged, split, with_lines};
 
     #[test]
     fn a_line_has_its_time() {
         assert_eq!(split("     start  etcd 3.4"), Some((None, "etcd 3.4")));
         assert_eq!(split("   2.311 s  a  b"), Some((Some(2_311 * MILLISECOND), "a  b")));
         assert_eq!(split("hello"), None);
+    }
+
+    #[test]
+    fn further_lines_stand_at_their_times() {
+        let log = "     start  up\n   2.000 s  b\n   2.000 s  a\n  10.000 s  d\n";
+        let merged = with_lines(log, [(3_000 * MILLISECOND, "c".to_owned())].into_iter());
+        assert_eq!(merged, log.replace("a\n", "a\n   3.000 s  c\n"));
     }
 
     #[test]

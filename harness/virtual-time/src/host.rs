@@ -2,23 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use wrack_history::duration::{MICROSECOND, SECOND};
+use wrack_history::duration::SECOND;
 use wrack_sim::chance::{Purpose, Stream};
 use wrack_sim::network::FaultHandle;
 
 use crate::disk::Disk;
+use crate::stalls::Stalls;
 
 /// The wall clock when a run starts: 1 January 2025.
 pub const EPOCH_NS: u64 = 1_735_689_600 * SECOND;
 /// The monotonic clock at that time. Some programs take a small reading for "never".
 const BOOTED_NS: u64 = 1_000 * SECOND;
 const MILLION: u128 = 1_000_000;
-
-/// A seed draws one of these chances, in millionths, that a thread stalls before a system call, as on a busy machine.
-const STALLS: [u32; 4] = [0, 0, 1_000, 10_000];
-/// A stall lasts this long, doubled up to [`DOUBLINGS_MAX`] times.
-const STALL_NS: u64 = 50 * MICROSECOND;
-const DOUBLINGS_MAX: u64 = 10;
 
 /// The clocks of a host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,6 +50,7 @@ pub struct Host {
     pub entropy: Stream,
     /// For the lengths of turns, and for stalls.
     pub chance: Stream,
+    pub stalls: Stalls,
     pub disk: Disk,
     /// The wall clock when a name in a folder last changed.
     pub renamed_ns: u64,
@@ -72,6 +68,7 @@ impl Host {
             stopped_ns: None,
             entropy,
             chance,
+            stalls: Stalls::default(),
             disk: Disk::new(disk),
             renamed_ns: EPOCH_NS,
         }
@@ -121,20 +118,10 @@ impl Host {
             self.anchor = (now, self.read(Clock::Monotonic, stopped_ns));
         }
     }
-
-    /// Draws for how long a thread stalls, if it does.
-    pub fn stall_ns(&mut self, per_million: u32) -> Option<u64> {
-        (per_million > 0 && self.chance.chance(per_million)).then(|| STALL_NS << self.chance.between(0, DOUBLINGS_MAX))
-    }
 }
 
 fn streams(seed: u64, number: usize) -> [Stream; 3] {
     [0, 1, 2].map(|which| Stream::new(seed, Purpose::Node, number as u64, which))
-}
-
-/// Draws the chance of a stall for a whole run.
-pub fn stalls_per_million(chance: &mut Stream) -> u32 {
-    STALLS[chance.below(STALLS.len() as u64) as usize]
 }
 
 #[cfg(test)]

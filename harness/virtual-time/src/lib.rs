@@ -20,7 +20,7 @@
 
 mod protocol;
 
-pub use protocol::{Call, Input, Report, Request, Segment, Setup, Trapped};
+pub use protocol::{Call, Input, Report, Request, Segment, Setup, Stall, Trapped};
 
 /// Declares items that exist only where programs can be supervised.
 macro_rules! on_x86_64_linux {
@@ -37,6 +37,7 @@ on_x86_64_linux! {
     mod net;
     mod place;
     mod requests;
+    mod stalls;
     mod thread;
     mod traps;
 

@@ -14,12 +14,12 @@ use wrack_sim::chance::{Purpose, Stream};
 use wrack_tracee::{Clock as SharedClock, Resume, Status, Tid};
 
 use crate::calls::{self, FileTimes, Timer};
-use crate::host::{Host, stalls_per_million};
+use crate::host::Host;
 use crate::life::CLOCK_FILE;
 use crate::net::Net;
 use crate::thread::{NEVER, Process, State, Threads, Wait};
 use crate::traps::Traps;
-use crate::{Call, FOLDER, Report, Setup, place};
+use crate::{Call, FOLDER, Report, Setup, Stall, place};
 
 /// The host of the director, and of programs that it starts without entering another one. It has no links.
 pub const OUTSIDE: usize = 0;
@@ -53,8 +53,8 @@ pub struct Machine {
     chance: Stream,
     /// For Wrack's own random numbers.
     pub entropy: Stream,
-    /// The chance that a thread stalls, once the run has begun.
-    stalls_per_million: u32,
+    /// Whether threads stall. They do in half of the seeds, once the run has begun.
+    has_stalls: bool,
     /// A time, and the number of system calls that Wrack itself has made at it.
     instant: (u64, usize),
     /// Counts waits on futexes, which are woken in their order.
@@ -112,7 +112,7 @@ impl Machine {
             readiness,
             chance: scheduling(setup.seed),
             entropy: scheduling(0),
-            stalls_per_million: 0,
+            has_stalls: false,
             instant: (0, 0),
             tickets: 0,
             setup: setup.clone(),
@@ -133,7 +133,7 @@ impl Machine {
         self.hosts.iter_mut().for_each(|host| host.disk.sync_all());
         self.began_ns = Some(self.now);
         self.net.begin(self.now);
-        self.stalls_per_million = stalls_per_million(&mut self.chance);
+        self.has_stalls = self.chance.below(4) >= 2;
     }
 
     fn run(&mut self) -> io::Result<()> {
@@ -246,11 +246,9 @@ impl Machine {
                 }
                 Status::Call => {
                     self.enter_call(tid)?;
-                    self.account(tid)?;
+                    let call = self.account(tid)?;
+                    self.stall(tid, call);
                     calls_left = calls_left.saturating_sub(1);
-                    if let Some(stall_ns) = self.hosts[host].stall_ns(self.stalls_per_million) {
-                        self.threads[tid].state = State::Waiting(self.now + stall_ns);
-                    }
                     if self.after_call(tid) || calls_left == 0 {
                         return Ok(());
                     }
@@ -272,7 +270,7 @@ impl Machine {
     /// Lets the system call of a program take its time, and notes it.
     ///
     /// Errors: programs have been busy for so long that the run would not end.
-    fn account(&mut self, tid: Tid) -> io::Result<()> {
+    fn account(&mut self, tid: Tid) -> io::Result<Call> {
         self.now += CALL_NS;
         let thread = &self.threads[tid];
         let (host, program, number) = (thread.host, thread.program, thread.registers.orig_rax);
@@ -280,14 +278,28 @@ impl Machine {
             let name = self.name(calls::name_of(number));
             *self.call_names.entry(number).or_insert(name)
         });
+        let call = Call { ns: self.now, host: host as u16, program, name, sent: self.net.digest(host) };
         let calls = &mut self.report.calls;
-        calls.push(Call { ns: self.now, host: host as u16, program, name, sent: self.net.digest(host) });
+        calls.push(call);
         let earlier = calls.len().checked_sub(BUSY_CALLS * BUSY_SECONDS as usize).map(|place| calls[place].ns);
         if earlier.is_some_and(|ns| self.now - ns < BUSY_SECONDS * SECOND) {
             let call = &self.report.names[usize::from(name)];
             return Err(io::Error::other(format!("{} does not wait: it has called {call} and others for {BUSY_SECONDS} s without a break", self.program_of(tid))));
         }
-        Ok(())
+        Ok(call)
+    }
+
+    /// Holds a thread back before this system call, if its host wants that.
+    fn stall(&mut self, tid: Tid, call: Call) {
+        let thread = &mut self.threads[tid];
+        let previous = std::mem::replace(&mut thread.last_call, call.name);
+        let Host { stalls, chance, .. } = &mut self.hosts[thread.host];
+        if self.has_stalls
+            && let Some(ns) = stalls.at([call.program, previous, call.name], self.now, chance)
+        {
+            thread.state = State::Waiting(self.now + ns);
+            self.report.stalls.push(Stall { call, previous, ns });
+        }
     }
 
     /// The position of a name in the report.

@@ -89,6 +89,8 @@ pub struct Report {
     pub unmodelled: Vec<String>,
     /// The system calls at which programs stopped, in order.
     pub calls: Vec<Call>,
+    /// The stalls of threads.
+    pub stalls: Vec<Stall>,
     /// The names of the programs and of the system calls, to which `calls` refer.
     pub names: Vec<String>,
     /// The files of this machine that programs executed or read.
@@ -112,6 +114,24 @@ pub struct Call {
     pub name: u16,
     /// A digest of all that the host had sent.
     pub sent: u16,
+}
+
+impl Call {
+    /// The name of its host, among those of the members and clients.
+    pub fn host_in(self, names: &[SmolStr]) -> Option<&SmolStr> {
+        names.get(usize::from(self.host).checked_sub(1)?)
+    }
+}
+
+/// A thread was held back before a system call.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Stall {
+    /// That call.
+    pub call: Call,
+    /// The position of the name of the thread's previous call.
+    pub previous: u16,
+    /// Its length.
+    pub ns: u64,
 }
 
 /// A file of this machine on which a run depends.

@@ -36,6 +36,8 @@ pub struct Thread {
     pub is_stopped: bool,
     /// The position of its program's name in the report.
     pub program: u16,
+    /// That of its last system call.
+    pub last_call: u16,
     /// Its id as its program sees it, once that is known.
     pub own_id: Option<i32>,
     /// The registers at its last stop.
@@ -128,6 +130,7 @@ impl Thread {
             is_wrack: true,
             is_stopped: false,
             program: 0,
+            last_call: 0,
             own_id: None,
             registers,
             has_returned: false,
@@ -142,6 +145,6 @@ impl Thread {
 
     /// A thread that this one has created in the process `pid`.
     pub fn child(&self, pid: Tid) -> Self {
-        Self { is_wrack: self.is_wrack, program: self.program, ..Self::first(pid, self.host, self.registers) }
+        Self { is_wrack: self.is_wrack, program: self.program, last_call: self.last_call, ..Self::first(pid, self.host, self.registers) }
     }
 }

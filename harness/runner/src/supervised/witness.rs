@@ -76,10 +76,7 @@ pub(crate) fn repeat(order: &Order<'_>, first: &mut Execution) {
 fn difference(runs @ [one, other]: [&Report; 2], names: &[SmolStr]) -> String {
     let name = |report: &Report, place: u16| report.names[usize::from(place)].clone();
     let told = |report: &Report, call: &Call| {
-        let host = names
-            .get(usize::from(call.host).wrapping_sub(1))
-            .map(|host| format!(" on {host}"))
-            .unwrap_or_default();
+        let host = call.host_in(names).map(|host| format!(" on {host}")).unwrap_or_default();
         let when = call
             .ns
             .checked_sub(report.span_ns.0)

@@ -191,12 +191,15 @@ fn some_seeds_find_a_race_across_one_system_call() {
     let folder = project(&system, include_str!("race.py"), "");
     let path = folder.path().join("faults.toml");
     let scenario = fs::read_to_string(&path).unwrap().replace("register", "counter");
-    let busy = scenario.replace("keys = 8", "keys = 1").replace("40/s", "400/s");
-    fs::write(path, busy.replace("3s", "500ms").replace("2s", "500ms")).unwrap();
+    fs::write(path, scenario.replace("keys = 8", "keys = 1")).unwrap();
     let words = ["sweep", "./faults.toml", "--system", "system.toml", "--seeds", "0..24"];
     let found = check(folder.path(), &words, 1, "linearizable");
     let (_, command) = found.out.split_once("run it: wrack ").unwrap();
-    check(folder.path(), &command.split_whitespace().collect::<Vec<_>>(), 1, "the run repeats");
+    let words: Vec<_> = command.lines().next().unwrap().split_whitespace().collect();
+    check(folder.path(), &words, 1, "the run repeats");
+    let mut results = fs::read_dir(folder.path().join(RESULT).parent().unwrap()).unwrap();
+    let log = fs::read_to_string(results.next().unwrap().unwrap().path().join("members/n1.log"));
+    assert!(log.unwrap().contains("between read and pwrite64"));
 }
 
 #[test]
