@@ -3,7 +3,7 @@
 //! Pace, retries and late duplicates are those of that client. Only changes that the description calls idempotent are
 //! sent again after an attempt with an unknown outcome.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread;
@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use wrack_history::Value;
 use wrack_sim::client::{Action, ClientPlan, ClientTimer, Driver, Event};
+use wrack_sim::network::FaultHandle;
 use wrack_sim::node::Control;
 use wrack_sim::{NodeId, Reply, Request, Response};
 
@@ -31,6 +32,8 @@ pub(crate) struct Running<'a> {
     repeatable: BTreeMap<u64, (usize, String)>,
     /// Takes late duplicates to another thread, so that the client does not wait for their answers.
     duplicates: Option<Sender<Duplicate>>,
+    /// The faults whose controls are active.
+    faults: BTreeSet<FaultHandle>,
     shared: &'a Shared,
 }
 
@@ -44,7 +47,7 @@ impl<'a> Running<'a> {
         (id, seed): (NodeId, u64),
         line: Line,
         shared: &'a Shared,
-        controls: &Receiver<Control>,
+        controls: &Receiver<(FaultHandle, Control)>,
     ) {
         let (duplicates, due) = channel();
         let has_duplicates = plan.policy.late_duplicate_per_million > 0;
@@ -55,6 +58,7 @@ impl<'a> Running<'a> {
             open: 0,
             repeatable: BTreeMap::new(),
             duplicates: has_duplicates.then_some(duplicates),
+            faults: BTreeSet::new(),
             shared,
         };
         thread::scope(|scope| {
@@ -65,13 +69,19 @@ impl<'a> Running<'a> {
         });
     }
 
-    fn work(mut self, controls: &Receiver<Control>) {
+    fn work(mut self, controls: &Receiver<(FaultHandle, Control)>) {
         self.handle(Event::Start);
         while !self.driver.is_done() && !self.shared.is_over() {
             let wait = self.driver.wait_ns(self.shared.now_ns()).map(Duration::from_nanos);
             let wait = wait.unwrap_or(LOOK_EVERY).min(LOOK_EVERY);
             match controls.recv_timeout(wait) {
-                Ok(control) => self.handle(Event::Control(control)),
+                Ok((fault, control)) => {
+                    match control.is_over {
+                        true => self.faults.remove(&fault),
+                        false => self.faults.insert(fault),
+                    };
+                    self.handle(Event::Control(control));
+                }
                 Err(RecvTimeoutError::Disconnected) => thread::sleep(wait),
                 Err(RecvTimeoutError::Timeout) => {}
             }
@@ -126,6 +136,11 @@ impl<'a> Running<'a> {
                     self.open = operation.id;
                     self.shared.record(|recorder, now| recorder.invoke(operation, now));
                 }
+                Action::Touch(count) => self.shared.record(|recorder, now| {
+                    self.faults
+                        .iter()
+                        .for_each(|fault| recorder.touch_span(*fault, count, (now, now)));
+                }),
                 Action::Complete(completed) => {
                     self.shared.record(|recorder, now| recorder.complete(completed, now));
                 }

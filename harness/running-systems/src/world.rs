@@ -36,7 +36,7 @@ pub(crate) struct Field<'a> {
     pub names: &'a [SmolStr],
     pub seed: u64,
     /// A channel to each client.
-    pub controls: Vec<Sender<Control>>,
+    pub controls: Vec<Sender<(FaultHandle, Control)>>,
     pub claims: Vec<Claim>,
     /// For each member, the active faults that keep it crashed (`down`) or paused (`paused`).
     pub down: Vec<BTreeSet<FaultHandle>>,
@@ -68,7 +68,7 @@ impl<'a> Field<'a> {
         (net, places, members): (&'a Net, &'a Places, Members<'a>),
         (names, seed): (&'a [SmolStr], u64),
         shared: &'a Shared,
-        controls: Vec<Sender<Control>>,
+        controls: Vec<Sender<(FaultHandle, Control)>>,
     ) -> Self {
         let count = members.count();
         Self {
@@ -188,11 +188,11 @@ impl<'a> Field<'a> {
     }
 
     /// Passes a control on to a client, or applies a fault of the description to a member.
-    fn tell(&mut self, node: NodeId, control: Control) {
+    fn tell(&mut self, fault: FaultHandle, node: NodeId, control: Control) {
         let (member, places, is_injected) = (node.index(), self.places, !control.is_over);
         if !self.is_member(node) {
             // Sending fails if the client has finished. Then the control is not needed.
-            let _ = self.controls[member - self.claims.len()].send(control);
+            let _ = self.controls[member - self.claims.len()].send((fault, control));
         } else if control.name != UPGRADE {
             let done = self.net.on(node, || command(places, member, control.name, is_injected));
             self.doubts.extend(done.flatten().err());
@@ -398,14 +398,15 @@ impl World for Field<'_> {
     }
 
     fn control(&mut self, fault: FaultHandle, node: NodeId, control: Control) {
-        self.tell(node, control.clone());
+        self.tell(fault, node, control.clone());
         self.given.insert((fault, node), control);
-        self.touch(fault, 1);
+        // Clients count the effects themselves.
+        self.touch(fault, self.is_member(node).into());
     }
 
     fn end_control(&mut self, fault: FaultHandle, node: NodeId) {
         if let Some(control) = self.given.remove(&(fault, node)) {
-            self.tell(node, Control { is_over: true, ..control });
+            self.tell(fault, node, Control { is_over: true, ..control });
         }
     }
 }

@@ -60,6 +60,8 @@ impl ClientTask {
         for action in self.driver.react(now, event) {
             match action {
                 Action::Send(to, request) => self.send::<S>(to, request),
+                // These clients get no controls.
+                Action::Touch(_) => {}
                 Action::Invoke(operation) => {
                     let detail = Digest::of(&(operation.id, &operation.argument));
                     let state = &mut *self.state.borrow_mut();

@@ -42,6 +42,8 @@ pub enum Action {
     Invoke(Operation),
     /// Record the completion.
     Complete(Completed),
+    /// Count this many effects of the faults whose controls are active.
+    Touch(u64),
 }
 
 impl Driver {
@@ -101,6 +103,7 @@ impl Driver {
                 Effect::Complete(place) => {
                     actions.push(Action::Complete(effects.completions.take(place)));
                 }
+                Effect::Touch(_, count) => actions.push(Action::Touch(count)),
                 // Clients have no disk and record no facts.
                 _ => {}
             }

@@ -203,6 +203,21 @@ fn some_seeds_find_a_race_across_one_system_call() {
 }
 
 #[test]
+fn a_surge_counts_the_operations_that_it_covers() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let surge = fault("load-surge", "multiplier = 5").replace("target = \"n1\"\n", "");
+    let folder = of_python(&store_in_python(), &surge);
+    check(folder.path(), &RUN, 0, "1 of 1 fault had an effect");
+    let result = fs::read(folder.path().join(RESULT).join("result.json")).unwrap();
+    let result: serde_json::Value = serde_json::from_slice(&result).unwrap();
+    // Five times 40 operations a second, for one second.
+    let count = result["faults"][0]["effect"].as_u64().unwrap();
+    assert!((120..280).contains(&count), "{count}");
+}
+
+#[test]
 fn a_trap_stops_a_member_before_or_after_its_answer() {
     if lacks(&[Need::Namespaces]) {
         return;
