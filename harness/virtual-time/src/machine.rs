@@ -133,7 +133,7 @@ impl Machine {
         self.hosts.iter_mut().for_each(|host| host.disk.sync_all());
         self.began_ns = Some(self.now);
         self.net.begin(self.now);
-        self.has_stalls = self.chance.below(4) >= 2;
+        self.has_stalls = self.chance.chance(500_000);
     }
 
     fn run(&mut self) -> io::Result<()> {
@@ -181,6 +181,7 @@ impl Machine {
             }
             match thread.state {
                 State::Lending | State::Ended => {}
+                _ if thread.stalled_until_ns > self.now => next_ns = next_ns.min(thread.stalled_until_ns),
                 State::Waiting(ns) if ns > self.now => next_ns = next_ns.min(ns),
                 _ if thread.is_wrack => {
                     ready.clear();
@@ -247,9 +248,9 @@ impl Machine {
                 Status::Call => {
                     self.enter_call(tid)?;
                     let call = self.account(tid)?;
-                    self.stall(tid, call);
-                    calls_left = calls_left.saturating_sub(1);
-                    if self.after_call(tid) || calls_left == 0 {
+                    let stalls = self.stalls(tid, call);
+                    calls_left -= 1;
+                    if self.after_call(tid) || stalls || calls_left == 0 {
                         return Ok(());
                     }
                 }
@@ -289,17 +290,16 @@ impl Machine {
         Ok(call)
     }
 
-    /// Holds a thread back before this system call, if its host wants that.
-    fn stall(&mut self, tid: Tid, call: Call) {
+    /// Returns whether the host holds a thread back before this system call.
+    fn stalls(&mut self, tid: Tid, call: Call) -> bool {
         let thread = &mut self.threads[tid];
         let previous = std::mem::replace(&mut thread.last_call, call.name);
         let Host { stalls, chance, .. } = &mut self.hosts[thread.host];
-        if self.has_stalls
-            && let Some(ns) = stalls.at([call.program, previous, call.name], self.now, chance)
-        {
-            thread.state = State::Waiting(self.now + ns);
-            self.report.stalls.push(Stall { call, previous, ns });
-        }
+        let place = [call.program, previous, call.name];
+        let Some(ns) = self.has_stalls.then(|| stalls.at(place, self.now, chance)).flatten() else { return false };
+        thread.stalled_until_ns = self.now + ns;
+        self.report.stalls.push(Stall { call, previous, ns });
+        true
     }
 
     /// The position of a name in the report.

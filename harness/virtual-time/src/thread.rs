@@ -34,6 +34,8 @@ pub struct Thread {
     pub is_wrack: bool,
     /// Whether `SIGSTOP` has stopped its process.
     pub is_stopped: bool,
+    /// It gets no turn before this true time, whatever wakes it.
+    pub stalled_until_ns: u64,
     /// The position of its program's name in the report.
     pub program: u16,
     /// That of its last system call.
@@ -129,6 +131,7 @@ impl Thread {
             state: State::Ready,
             is_wrack: true,
             is_stopped: false,
+            stalled_until_ns: 0,
             program: 0,
             last_call: 0,
             own_id: None,

@@ -198,8 +198,27 @@ fn some_seeds_find_a_race_across_one_system_call() {
     let words: Vec<_> = command.lines().next().unwrap().split_whitespace().collect();
     check(folder.path(), &words, 1, "the run repeats");
     let mut results = fs::read_dir(folder.path().join(RESULT).parent().unwrap()).unwrap();
-    let log = fs::read_to_string(results.next().unwrap().unwrap().path().join("members/n1.log"));
-    assert!(log.unwrap().contains("between read and pwrite64"));
+    let result = results.next().unwrap().unwrap().path();
+    let read = |file: &str| fs::read_to_string(result.join(file)).unwrap();
+    assert!(read("members/n1.log").contains("between read and pwrite64"));
+    assert!(read("picture.json").contains("HTTP/1.1 200 OK"), "{}", read("picture.json"));
+}
+
+#[test]
+fn signals_do_not_shorten_a_stall() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let system = store("sh -c 'python3 {here}/held.py & python3 {here}/store.py'");
+    let folder = project(&system, &store_in_python(), "");
+    fs::write(folder.path().join("held.py"), include_str!("held.py")).unwrap();
+    check(folder.path(), &[&RUN[..], &["--seeds", "0..4", "--keep", "all"]].concat(), 0, "valid");
+    let results = fs::read_dir(folder.path().join(RESULT).parent().unwrap()).unwrap();
+    let logs = results.map(|one| fs::read_to_string(one.unwrap().path().join("members/n1.log")));
+    let logs: String = logs.map(Result::unwrap).collect();
+    let spans = logs.lines().filter_map(|line| line.split_once("held ")?.1.parse::<u32>().ok());
+    // No stall is shorter.
+    assert!(spans.min().is_some_and(|shortest| shortest >= 800), "{logs}");
 }
 
 #[test]
