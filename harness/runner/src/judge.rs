@@ -97,8 +97,11 @@ fn run_here(case: Case<'_>, seed: u64, trace: TraceLevel, purpose: Purpose) -> (
         && entry.engine.name == VIRTUAL
         && trace == TraceLevel::Hash
         && !matches!(purpose, Purpose::Trial | Purpose::Finding)
+        && let Some(trace) = crate::supervised::witness::repeat(&order, &mut execution)
     {
-        crate::supervised::witness::repeat(&order, &mut execution);
+        let mut run = describe(&order, execution, judgements);
+        run.picture = crate::picture::of_hosts(&run, &trace);
+        return (run, states);
     }
     (describe(&order, execution, judgements), states)
 }

@@ -11,7 +11,7 @@ pub(crate) mod story;
 
 use wrack_engines::engines::SIM;
 use wrack_history::picture::Picture;
-use wrack_history::{Anomaly, Operation, Run};
+use wrack_history::{Anomaly, Operation, Run, Trace};
 use wrack_scenario::{Alerting, Bound, Objective, Scenario};
 
 use crate::case::Case;
@@ -35,7 +35,14 @@ const BEFORE_NS: u64 = 60_000_000;
 pub(crate) fn of(run: &Run, case: Case<'_>) -> Picture {
     let Case { scenario, design: entry, variant } = case;
     if run.engine == crate::VIRTUAL {
-        return of_hosts(run, case);
+        // The repetition of a run has usually left its picture.
+        if run.picture.space_time.is_some() || explained(run).is_empty() {
+            return run.picture.clone();
+        }
+        let again = run.trace.is_none().then(|| case.traced(run.seed, TraceLevel::Texts));
+        let traced = again.as_ref().unwrap_or(run);
+        let trace = traced.trace.as_ref().filter(|_| traced.trace_hash == run.trace_hash);
+        return trace.map(|trace| of_hosts(run, trace)).unwrap_or_default();
     }
     if run.engine != SIM.name || entry.engine.name != SIM.name || memory::was_too_large(&run.doubts)
     {
@@ -81,13 +88,10 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Picture {
 }
 
 /// What the hosts of a system in virtual time sent to each other around its first anomaly.
-fn of_hosts(run: &Run, case: Case<'_>) -> Picture {
-    let space_time = explained(run).first().and_then(|(_, first)| {
-        let again = run.trace.is_none().then(|| case.traced(run.seed, TraceLevel::Texts));
-        let traced = Some(again.as_ref().unwrap_or(run))
-            .filter(|traced| traced.trace_hash == run.trace_hash)?;
-        Some(space_time::of(traced.trace.as_ref()?, &run.facts, run, windows(run, first)))
-    });
+pub(crate) fn of_hosts(run: &Run, trace: &Trace) -> Picture {
+    let first = explained(run).into_iter().next();
+    let space_time =
+        first.map(|(_, first)| space_time::of(trace, &run.facts, run, windows(run, first)));
     Picture { space_time, ..Picture::default() }
 }
 

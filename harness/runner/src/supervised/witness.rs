@@ -7,11 +7,11 @@ use std::sync::{Mutex, PoisonError};
 
 use wrack_history::duration::seconds;
 use wrack_history::fact::Observed;
-use wrack_history::{FactRecord, Run, SmolStr};
+use wrack_history::{FactRecord, Run, SmolStr, Trace};
 use wrack_plain_text::text::count;
 use wrack_virtual_time::{Call, Input, Report};
 
-use crate::execute::{Execution, Order};
+use crate::execute::{Execution, Order, TraceLevel};
 
 /// The files that a run has executed, with their hashes.
 pub(super) fn programs(report: &Report) -> Vec<Observed> {
@@ -49,12 +49,13 @@ pub fn changed_programs(one: &Run, other: &Run) -> BTreeSet<SmolStr> {
     one.symmetric_difference(&other).map(|(path, _)| path.clone()).collect()
 }
 
-/// Executes the order again, and notes in the first execution whether that repeats it.
-pub(crate) fn repeat(order: &Order<'_>, first: &mut Execution) {
-    let second = super::execute(order);
-    let Some(report) = &first.samples.report else { return };
+/// Executes the order again, and notes in the first execution whether that repeats it. If so, returns the trace.
+pub(crate) fn repeat(order: &Order<'_>, first: &mut Execution) -> Option<Trace> {
+    let report = first.samples.report.as_ref()?;
+    let second = super::execute(&Order { trace: TraceLevel::Texts, ..*order });
+    let repeats = second.recording.trace_hash == first.recording.trace_hash;
     let note = match &second.samples.report {
-        Some(_) if second.recording.trace_hash == first.recording.trace_hash => {
+        Some(_) if repeats => {
             format!(
                 "the run repeats: a second one made the same {} system calls",
                 count(report.calls.len() as u64)
@@ -70,6 +71,7 @@ pub(crate) fn repeat(order: &Order<'_>, first: &mut Execution) {
         node: 0,
         fact: Observed::Note(note.into()).into(),
     });
+    repeats.then_some(second.recording.trace)
 }
 
 /// The first call that differs between two runs, and the likely source.
