@@ -116,6 +116,7 @@ fn notes(run: &Run) -> Vec<String> {
     } else if run.as_expected && run.verdict == Verdict::Invalid {
         notes.push(format!("  as expected: the scenario says that {variant} breaks {expected}"));
     }
+    notes.extend(running::notes(run).iter().map(|note| format!("  {note}")));
     notes
 }
 

@@ -11,25 +11,27 @@ fn observed(run: &Run) -> impl Iterator<Item = (u16, Observed)> {
     run.facts.iter().filter_map(|record| Some((record.node, Observed::of(&record.fact)?)))
 }
 
-/// For each member, how many operations of each function it answered with ok; then the notes about the run.
+/// For each member, how many operations of each function it answered with ok.
 pub fn answers(run: &Run) -> Vec<String> {
-    let (mut members, mut notes) = (BTreeMap::<u16, Vec<String>>::new(), Vec::new());
+    let mut members = BTreeMap::<u16, Vec<String>>::new();
     for (member, observed) in observed(run) {
-        match observed {
-            Observed::Results { function, count } => {
-                members
-                    .entry(member)
-                    .or_default()
-                    .push(format!("{} {function}", text::count(count)));
-            }
-            Observed::Note(note) => notes.push(note.to_string()),
-            Observed::Answer { .. } | Observed::Level { .. } | Observed::Program { .. } => {}
+        if let Observed::Results { function, count } = observed {
+            members.entry(member).or_default().push(format!("{} {function}", text::count(count)));
         }
     }
     let line = |(member, counts): (u16, Vec<String>)| {
         format!("{}: {}", text::node(run, member), counts.join(", "))
     };
-    members.into_iter().map(line).chain(notes).collect()
+    members.into_iter().map(line).collect()
+}
+
+/// Sentences about the run as a whole, such as whether it repeats.
+pub fn notes(run: &Run) -> Vec<String> {
+    let note = |(_, observed)| match observed {
+        Observed::Note(note) => Some(note.to_string()),
+        _ => None,
+    };
+    observed(run).filter_map(note).collect()
 }
 
 /// The isolation levels from weak to strong, each with whether it holds.

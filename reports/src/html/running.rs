@@ -32,14 +32,19 @@ pub(crate) fn left_out(context: &RunContext<'_>) -> Option<Panel> {
 #[template(path = "answers.html")]
 struct Answers {
     answers: Vec<String>,
+    notes: Vec<String>,
     levels: Vec<String>,
 }
 
 /// How many operations each member answered, and which isolation levels hold.
 pub(crate) fn answers(context: &RunContext<'_>) -> Option<Panel> {
-    let body =
-        Answers { answers: running::answers(context.run), levels: running::levels(context.run) };
-    (!body.answers.is_empty())
+    let run = context.run;
+    let body = Answers {
+        answers: running::answers(run),
+        notes: running::notes(run).iter().map(|note| text::full_sentence(note)).collect(),
+        levels: running::levels(run),
+    };
+    (!body.answers.is_empty() || !body.notes.is_empty())
         .then(|| context.panel("answers", "Answers of the members", Audience::OnCall, body))
 }
 
