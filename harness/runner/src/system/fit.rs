@@ -2,6 +2,7 @@
 
 mod guarantees;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use wrack_history::catalogue::defaults;
@@ -66,8 +67,11 @@ pub fn fit(
         Some(programs) => fitting.programs(programs, &mut fitted),
         None => fitting.clients(&mut fitted, own),
     }
-    let Fitting { left_out, missed, refused, .. } = fitting;
+    let Fitting { left_out, missed, mut refused, .. } = fitting;
     if !refused.is_empty() {
+        // Several faults can have the same reason.
+        let mut seen = BTreeSet::new();
+        refused.retain(|reason| seen.insert(reason.clone()));
         return Err(Unfit(refused));
     }
     subject.system.promises = Some(promises);

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use wrack_plain_text::text::counted;
 use wrack_runner::regression::{self, Origin};
 use wrack_runner::shrink::{Budget, write_down};
 
@@ -47,9 +48,10 @@ pub fn keep(designs: &Catalogue, options: &cli::Regression) -> Result<Exit, Fail
             break path;
         }
     };
-    let (operations, faults) = (kept.after.operations, kept.after.faults);
+    let operations = counted(kept.after.operations as u64, "operations");
+    let faults = counted(kept.after.faults as u64, "faults");
     print(format!(
-        "wrote {}: {operations} operations, {faults} faults\nrun it: {}\n",
+        "wrote {}: {operations}, {faults}\nrun it: {}\n",
         path.display(),
         story.command(path.display())
     ))?;

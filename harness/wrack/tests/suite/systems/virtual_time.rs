@@ -196,7 +196,8 @@ fn some_seeds_find_a_race_across_one_system_call() {
     let found = check(folder.path(), &words, 1, "linearizable");
     let (_, command) = found.out.split_once("run it: wrack ").unwrap();
     let words: Vec<_> = command.lines().next().unwrap().split_whitespace().collect();
-    check(folder.path(), &words, 1, "the run repeats");
+    let ran = check(folder.path(), &words, 1, "the run repeats");
+    assert!(ran.out.find("the run repeats") < ran.out.find("\n\n"), "{}", ran.out);
     let mut results = fs::read_dir(folder.path().join(RESULT).parent().unwrap()).unwrap();
     let result = results.next().unwrap().unwrap().path();
     let read = |file: &str| fs::read_to_string(result.join(file)).unwrap();
@@ -234,6 +235,14 @@ fn a_surge_counts_the_operations_that_it_covers() {
     // Five times 40 operations a second, for one second.
     let count = result["faults"][0]["effect"].as_u64().unwrap();
     assert!((120..280).contains(&count), "{count}");
+}
+
+#[test]
+fn faults_of_a_missing_member_are_refused_in_one_line() {
+    let folder = of_python(&store_in_python(), "");
+    let words = ["run", "single-writer/lease-expires-in-a-pause", "--system", "system.toml"];
+    let ran = check(folder.path(), &words, 65, "a fault targets owner-1");
+    assert_eq!(ran.err.matches("owner-1").count(), 1, "{}", ran.err);
 }
 
 #[test]
