@@ -82,9 +82,9 @@ def row(name: str) -> str:
         for one, other, this, that in pairs
     )
     verdicts = collections.Counter(one["verdict"] for one in results[0])
-    # A run with an anomaly is repeated, and once more for its report.
+    # A run with an anomaly is repeated.
     virtual = sum(
-        one["phases"]["end_ns"] / 1e9 * (3 if one["verdict"] == "invalid" else 1)
+        one["phases"]["end_ns"] / 1e9 * (2 if one["verdict"] == "invalid" else 1)
         for one in results[0]
     )
     counts = ", ".join(f"{count} {verdict}" for verdict, count in verdicts.most_common())
