@@ -53,7 +53,7 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     let orders = (0..).zip(&cases).map(|(place, case)| plan.order(place, faults_ns(case)));
     let mut orders: Vec<SeedOrder> = orders.collect();
     log.resume(&plan, &mut tallies, &mut orders)?;
-    let progress = Progress::new(options);
+    let progress = Progress::new(options, runs(&tallies));
     ctrlc::set_handler(|| INTERRUPTED.store(true, Ordering::Relaxed))
         .map_err(|error| Failure::file("the handler of interrupts", error))?;
 
@@ -238,16 +238,15 @@ struct Progress {
     endless: bool,
     /// When the progress was last printed.
     printed: std::cell::Cell<Option<Instant>>,
-    /// The number of runs at the first call, which do not count for the rate.
-    runs_before: std::cell::Cell<Option<u64>>,
+    /// The runs of a resumed sweep that were already done, and do not count for the rate.
+    runs_before: u64,
 }
 
 impl Progress {
-    fn new(options: &cli::Sweep) -> Self {
-        let (printed, runs_before) = Default::default();
+    fn new(options: &cli::Sweep, runs_before: u64) -> Self {
         let limit = options.time_limit;
         let endless = limit.is_some() && options.seeds.is_none();
-        Self { began: now(), limit, endless, printed, runs_before }
+        Self { began: now(), limit, endless, printed: None.into(), runs_before }
     }
 
     fn is_over(&self) -> bool {
@@ -258,15 +257,13 @@ impl Progress {
     fn print(&self, scenario: &Scenario, tallies: &[Tally], all: u64) {
         let terminal = std::io::stderr().is_terminal();
         let pause = Duration::from_secs(if terminal { 1 } else { 10 });
-        let runs = runs(tallies);
-        let runs_before = self.runs_before.get().unwrap_or(runs);
-        self.runs_before.set(Some(runs_before));
         let printed = self.printed.get().unwrap_or(self.began);
         if printed.elapsed() < pause {
             return;
         }
         self.printed.set(Some(now()));
-        let rate = (runs - runs_before) as f64 / self.began.elapsed().as_secs_f64();
+        let runs = runs(tallies);
+        let rate = (runs - self.runs_before) as f64 / self.began.elapsed().as_secs_f64();
         let left = match self.limit {
             Some(limit) => limit.saturating_sub(self.began.elapsed()).as_secs(),
             None => ((all - runs) as f64 / rate.max(0.001)) as u64,
@@ -275,7 +272,8 @@ impl Progress {
         let failures = counted(failures as u64, "failures");
         let name = &scenario.name;
         let runs = self.runs(tallies, all);
-        let line = format!("{runs}, {rate:.0}/s, {left} s left, {failures}: {name}");
+        let decimals = usize::from(rate < 10.0);
+        let line = format!("{runs}, {rate:.decimals$}/s, {left} s left, {failures}: {name}");
         let _ = match terminal {
             true => write!(std::io::stderr(), "\r{line}\x1b[K"),
             false => writeln!(std::io::stderr(), "{line}"),
