@@ -659,6 +659,9 @@ fn the_first_line_is_the_verdict() {
         "valid: 1 seed, 3,012 operations (2,844 ok, 117 fail, 51 info); linearizable examined 1,506 reads \
          on 5 keys; 3 of 3 faults had an effect"
     );
+    let mut idle = sample::valid(3_012);
+    idle.faults[0].effect = 0;
+    assert!(first(&idle).ends_with("2 of 3 faults had an effect on open operations"));
     let invalid = sample::invalid(500);
     let start = "INVALID: not linearizable: process 3 read 4 at 12.031 s, but ";
     assert!(first(&invalid).starts_with(start), "{}", first(&invalid));

@@ -88,11 +88,13 @@ pub fn examined_counts(judgement: &Judgement) -> String {
 /// `3 of 3 faults had an effect`.
 pub fn faults(run: &Run) -> String {
     let effective = run.faults.iter().filter(|fault| fault.effect > 0).count();
+    // The others can still have caused an anomaly, such as by a failover before the first operation.
+    let scope = if effective < run.faults.len() { " on open operations" } else { "" };
     match run.faults.len() {
         0 => "no faults".into(),
         all => {
             format!(
-                "{} of {} had an effect",
+                "{} of {} had an effect{scope}",
                 text::count(effective as u64),
                 text::counted(all as u64, "faults")
             )
