@@ -652,6 +652,17 @@ fn signals(page: &str) -> Vec<(f64, &str)> {
 }
 
 #[test]
+fn the_requests_to_a_running_system_are_not_called_its_messages() {
+    let has_requests = |engine: &str, peer_messages| {
+        let run = Run { engine: engine.into(), messages: 9, peer_messages, ..sample::valid(50) };
+        html(&run).contains("Requests of clients")
+    };
+    assert!(has_requests("virtual", None) && has_requests("external", None));
+    // The messages of designs and of Maelstrom's nodes all pass through Wrack.
+    assert!(!has_requests("sim", None) && !has_requests("external", Some(3)));
+}
+
+#[test]
 fn the_first_line_is_the_verdict() {
     let first = |run: &Run| human(run, &Links::default()).lines().next().unwrap().to_owned();
     assert_eq!(

@@ -17,6 +17,10 @@ use crate::verdict::{Anomaly, Judgement, Verdict};
 
 /// The version of `result.json`.
 pub const RESULT_FORMAT: u32 = 1;
+/// The engine of results of running systems in real time.
+pub const EXTERNAL: &str = "external";
+/// The engine of results of running systems in virtual time.
+pub const VIRTUAL: &str = "virtual";
 
 /// The revision of results that were written before the field existed.
 fn first_revision() -> u32 {
@@ -100,7 +104,7 @@ pub struct Run {
     pub sometimes: BTreeMap<SmolStr, u64>,
     /// Facts that the report needs: roles, boots, crashes, pauses.
     pub facts: Vec<FactRecord>,
-    /// Messages sent.
+    /// Messages sent. Of a running system or a tokio service, only the requests of clients count.
     pub messages: u64,
     /// Messages between nodes, if the engine counts them.
     #[serde(default, skip_serializing_if = "Option::is_none")]

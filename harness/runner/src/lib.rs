@@ -60,8 +60,7 @@ pub use judge::STATES_MAX;
 pub use memory::lack_of_memory;
 pub use wrack_checkers::{ANOMALIES, is_transactional, level_names};
 pub use wrack_engines::engines;
+pub use wrack_history::run::{EXTERNAL, VIRTUAL};
 
-/// The engine of results of systems in virtual time.
-pub const VIRTUAL: &str = "virtual";
 /// The beginning of the reason why a run did not start on this machine.
 pub const NO_VIRTUAL_TIME: &str = "virtual time is not available";

@@ -23,7 +23,7 @@ use wrack_sim::{NodeId, Observer, Recorder};
 use crate::clients::{client_plans, names_of};
 use crate::execute::{Execution, Order, Samples, Watch, cluster_of, phases};
 use crate::replay::View;
-use crate::{Case, VIRTUAL, supervised, swarm};
+use crate::{Case, EXTERNAL, VIRTUAL, supervised, swarm};
 
 pub use again::judge_again;
 pub use fit::{Unfit, fit};
@@ -51,7 +51,7 @@ pub fn engine() -> &'static EngineInfo {
         let all = wrack_nemesis::ALL.iter().map(|entry| entry.info.name);
         let refused: Vec<_> = all.filter(|name| !FAULTS.contains(name)).collect();
         EngineInfo {
-            name: "external",
+            name: EXTERNAL,
             doc: "Processes on isolated hosts of this machine, in real time.",
             deterministic: false,
             nodes_max: Some(25),
@@ -192,7 +192,7 @@ pub(crate) fn visited(order: &Order<'_>, visit: Option<(u64, String)>) -> Execut
 
 /// What the members logged around an anomaly, if the result in this folder is one of a running system.
 pub fn logged(run: &Run, anomaly: &Anomaly, folder: &Path) -> Vec<Mark> {
-    if run.engine != engine().name && run.engine != VIRTUAL {
+    if run.engine != EXTERNAL && run.engine != VIRTUAL {
         return Vec::new();
     }
     let end_ns = *View::around(run, Some(anomaly)).window.end();

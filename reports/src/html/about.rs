@@ -2,6 +2,7 @@
 
 use askama::Template;
 use wrack_history::Run;
+use wrack_history::run::{EXTERNAL, VIRTUAL};
 
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
@@ -45,6 +46,12 @@ fn engine(run: &Run) -> String {
     }
 }
 
+/// What [`Run::messages`] counts.
+pub(super) fn messages(run: &Run) -> &'static str {
+    let is_of_system = [EXTERNAL, VIRTUAL].contains(&run.engine.as_str());
+    if is_of_system && run.peer_messages.is_none() { "Requests of clients" } else { "Messages" }
+}
+
 fn identity(run: &Run) -> Vec<(&'static str, String)> {
     let clients = u64::from(run.clients);
     let servers = (run.nodes.len() as u64).saturating_sub(clients);
@@ -62,7 +69,7 @@ fn identity(run: &Run) -> Vec<(&'static str, String)> {
         identity.push(("Cluster", cluster.join(", ")));
     }
     if run.messages > 0 {
-        identity.push(("Messages", text::count(run.messages)));
+        identity.push((messages(run), text::count(run.messages)));
     }
     if run.phases.end_ns > 0 {
         identity.push(("Duration", text::moment(run.phases.end_ns)));

@@ -10,6 +10,7 @@ use askama::Template;
 use wrack_history::gate::{Measured, Unit};
 use wrack_history::{Judgement, Run, Verdict, shell};
 
+use super::about;
 use super::charts::Charts;
 use super::context::RunContext;
 use super::mark::Mark;
@@ -186,7 +187,7 @@ fn measured(context: &RunContext<'_>, baseline: &Run, bins: &Bins) -> Vec<Row> {
             None,
             both(|run| run.faults.iter().filter(|fault| fault.effect > 0).count() as u64),
         ),
-        numbers("Messages", Unit::Count, None, both(|run| run.messages)),
+        numbers(about::messages(run), Unit::Count, None, both(|run| run.messages)),
         numbers("Disk writes", Unit::Count, None, both(|run| run.writes)),
     ];
     rows.extend(objectives(baseline, run));

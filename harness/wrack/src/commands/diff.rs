@@ -7,7 +7,6 @@ use wrack_runner::difference::{differences, first_event};
 
 use super::replay::in_full;
 use super::rerun;
-use super::system::EXTERNAL;
 use crate::Catalogue;
 use crate::exit::{Exit, Failure};
 use crate::output::print;
@@ -37,7 +36,7 @@ pub fn diff(designs: &Catalogue, a: &Path, b: &Path) -> Result<Exit, Failure> {
 
 /// Repeats the run of a result and returns its trace; `None` if that would give another run.
 fn trace(designs: &Catalogue, result: &Run) -> Result<Option<Trace>, Failure> {
-    let is_of_system = result.engine == EXTERNAL || !result.system_source.is_empty();
+    let is_of_system = result.engine == wrack_runner::EXTERNAL || !result.system_source.is_empty();
     if is_of_system || rerun::revision_change(result).is_some() {
         return Ok(None);
     }

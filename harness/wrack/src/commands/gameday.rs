@@ -12,7 +12,7 @@ use wrack_runner::gameday::{signals, stopped};
 use wrack_runner::{Case, Group, GroupSummary, engines};
 use wrack_scenario::{Plan, Playlist, Scenario, Step, System, read_playlist};
 
-use super::system::{EXTERNAL, Placement};
+use super::system::Placement;
 use super::{files, run, watch::watch, with_engine};
 use crate::Catalogue;
 use crate::cli::{self, Format, Gameday, GamedayPage};
@@ -272,7 +272,7 @@ fn new_day(playlist: &Playlist, run: &cli::GamedayRun) -> GameDay {
         stops: stops.collect(),
         engine: match system {
             Some(_) if playlist.steps.iter().any(is_virtual) => wrack_runner::VIRTUAL,
-            Some(_) => EXTERNAL,
+            Some(_) => wrack_runner::EXTERNAL,
             None => run.on.engine.name,
         }
         .into(),

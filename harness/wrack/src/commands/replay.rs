@@ -6,14 +6,13 @@ use wrack_history::duration::seconds;
 use wrack_history::picture::Causes;
 use wrack_history::{Anomaly, Run, shell};
 use wrack_plain_text::{cause, summary};
-use wrack_runner::VIRTUAL;
 use wrack_runner::causes::causes;
 use wrack_runner::replay::{View, steps};
-use wrack_runner::{Case, TraceLevel, engines, swarm};
+use wrack_runner::{Case, EXTERNAL, TraceLevel, VIRTUAL, engines, swarm};
 use wrack_scenario::{Expectation, Scenario};
 
 use super::rerun::{self, Rerun};
-use super::system::{EXTERNAL, again, changed_programs, started, stored, visit};
+use super::system::{again, changed_programs, started, stored, visit};
 use super::{files, with_engine};
 use crate::Catalogue;
 use crate::cli;

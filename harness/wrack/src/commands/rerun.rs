@@ -9,7 +9,7 @@ use wrack_runner::shrink::{Goal, NoStory};
 use wrack_runner::{Case, determinism, engines, swarm};
 use wrack_scenario::{Expectation, Scenario, System};
 
-use super::system::{EXTERNAL, again, system_of};
+use super::system::{again, system_of};
 use super::{files, with_engine};
 use crate::Catalogue;
 use crate::cli::OnAgain;
@@ -47,7 +47,7 @@ impl Rerun {
         current_file: bool,
         on: OnAgain,
     ) -> Result<Self, Failure> {
-        if result.engine == EXTERNAL {
+        if result.engine == wrack_runner::EXTERNAL {
             let message = "a running system cannot be repeated: `wrack replay` judges its stored history again";
             return Err(Failure::usage(shell::named(message)));
         }

@@ -21,9 +21,6 @@ pub use here::{
     visit, with_programs,
 };
 
-/// The engine of results of running systems.
-pub const EXTERNAL: &str = "external";
-
 /// Returns the run if the system started.
 ///
 /// Errors: the system did not start. If a member exited, the message contains its last log lines.
