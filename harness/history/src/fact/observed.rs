@@ -27,9 +27,9 @@ pub enum Observed {
         /// `None` if that is not known.
         holds: Option<bool>,
     },
-    /// A run in virtual time executed this file.
+    /// A run in virtual time executed this file, or its programs inherited this variable.
     Program {
-        /// Its path.
+        /// Its path, or `$` and its name.
         path: SmolStr,
         /// A hash of its contents.
         hash: SmolStr,

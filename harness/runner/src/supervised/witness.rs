@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::path::Path;
+use std::io::Read;
 use std::sync::{Mutex, PoisonError};
 
 use wrack_history::duration::seconds;
@@ -13,40 +13,46 @@ use wrack_virtual_time::{Call, Input, Report};
 
 use crate::execute::{Execution, Order, TraceLevel};
 
-/// The files that a run has executed, with their hashes.
+/// The files that a run has executed and the variables that they inherited, with their hashes.
 pub(super) fn programs(report: &Report) -> Vec<Observed> {
     // Each run of a sweep executes the same large files.
     static HASHES: Mutex<Vec<(Input, SmolStr)>> = Mutex::new(Vec::new());
     let mut hashes = HASHES.lock().unwrap_or_else(PoisonError::into_inner);
     let mut observed = |input: &Input| {
         if !hashes.iter().any(|(known, _)| known == input) {
-            hashes.push((input.clone(), hash(&input.path)?));
+            hashes.push((input.clone(), hash(File::open(&input.path).ok()?)?));
         }
         let (_, hash) = hashes.iter().find(|(known, _)| known == input)?;
-        Some(Observed::Program {
-            path: input.path.display().to_string().into(),
-            hash: hash.clone(),
-        })
+        Some((input.path.display().to_string().into(), hash.clone()))
     };
-    report.inputs.iter().filter(|input| input.is_program).filter_map(&mut observed).collect()
+    let files = report.inputs.iter().filter(|input| input.is_program).filter_map(&mut observed);
+    files.chain(variables()).map(|(path, hash)| Observed::Program { path, hash }).collect()
 }
 
-fn hash(path: &Path) -> Option<SmolStr> {
-    Some(
-        blake3::Hasher::new().update_reader(File::open(path).ok()?).ok()?.finalize().to_hex()[..16]
-            .into(),
-    )
+/// The variables that programs inherit now, such as `$PATH`, with the hashes of their values.
+fn variables() -> impl Iterator<Item = (SmolStr, SmolStr)> {
+    wrack_isolated_hosts::inherited().filter_map(|(name, value)| {
+        Some((format!("${name}").into(), hash(value.as_encoded_bytes())?))
+    })
 }
 
-/// The paths of the programs that two runs have executed in different versions, or only one of them.
-pub fn changed_programs(one: &Run, other: &Run) -> BTreeSet<SmolStr> {
+fn hash(content: impl Read) -> Option<SmolStr> {
+    Some(blake3::Hasher::new().update_reader(content).ok()?.finalize().to_hex()[..16].into())
+}
+
+/// The programs and variables that are no longer those of a run.
+pub fn changed_programs(run: &Run) -> BTreeSet<SmolStr> {
     let program = |record: &FactRecord| match Observed::of(&record.fact)? {
         Observed::Program { path, hash } => Some((path, hash)),
         _ => None,
     };
-    let [one, other] =
-        [one, other].map(|run| run.facts.iter().filter_map(program).collect::<BTreeSet<_>>());
-    one.symmetric_difference(&other).map(|(path, _)| path.clone()).collect()
+    let then: BTreeSet<_> = run.facts.iter().filter_map(program).collect();
+    if then.is_empty() {
+        return BTreeSet::new();
+    }
+    let file = |(path, _): &(SmolStr, _)| Some((path.clone(), hash(File::open(path).ok()?)?));
+    let now = then.iter().filter_map(file).chain(variables()).collect();
+    then.symmetric_difference(&now).map(|(path, _)| path.clone()).collect()
 }
 
 /// Executes the order again, and notes in the first execution whether that repeats it. If so, returns the trace.

@@ -12,7 +12,7 @@ use wrack_runner::{Case, EXTERNAL, TraceLevel, VIRTUAL, engines, swarm};
 use wrack_scenario::{Expectation, Scenario};
 
 use super::rerun::{self, Rerun};
-use super::system::{again, changed_programs, started, stored, visit};
+use super::system::{again, started, stored, visit};
 use super::{files, with_engine};
 use crate::Catalogue;
 use crate::cli;
@@ -90,7 +90,7 @@ fn replay_result(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Fai
         return Ok(Exit::AsExpected);
     }
     run.picture = case.picture(&run);
-    let mut notes = match same {
+    let notes = match same {
         true => vec![],
         false => vec![
             format!(
@@ -100,11 +100,6 @@ fn replay_result(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Fai
             shell::named("`wrack diff` shows where two results differ"),
         ],
     };
-    notes.extend(
-        changed_programs(result, &run)
-            .into_iter()
-            .map(|path| format!("{path} is not the program that the result was made with")),
-    );
     show(&run, options, &notes)?;
     Ok(if same { Exit::AsExpected } else { Exit::NotAsExpected })
 }

@@ -9,7 +9,7 @@ use wrack_runner::shrink::{Goal, NoStory};
 use wrack_runner::{Case, determinism, engines, swarm};
 use wrack_scenario::{Expectation, Scenario, System};
 
-use super::system::{again, system_of};
+use super::system::{again, changed_programs, system_of};
 use super::{files, with_engine};
 use crate::Catalogue;
 use crate::cli::OnAgain;
@@ -74,6 +74,11 @@ impl Rerun {
             let path = path.display();
             anstream::eprintln!(
                 "{path} has changed: using the copy in the result (--force uses the file)"
+            );
+        }
+        for name in changed_programs(&result) {
+            anstream::eprintln!(
+                "{name} is not what the result was made with, so the run can differ"
             );
         }
         let scenario = Scenario { branches: result.branches.clone(), ..scenario };

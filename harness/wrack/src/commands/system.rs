@@ -120,7 +120,7 @@ mod elsewhere {
         Err(MISSING.into())
     }
 
-    pub fn changed_programs(_: &Run, _: &Run) -> Vec<String> {
+    pub fn changed_programs(_: &Run) -> Vec<String> {
         Vec::new()
     }
 

@@ -153,12 +153,21 @@ fn a_seed_gives_the_same_bytes_and_another_seed_gives_others() {
     };
     let (first, other) = (stored("a", "1"), stored("a", "2"));
     assert!(first == stored("somewhere/else", "1") && first[0] != other[0] && first[1] != other[1]);
-    check(folder.path(), &["replay", "a/faults/reference/1"], 0, "");
+    let (replay, changed) =
+        (["replay", "a/faults/reference/1"], "is not what the result was made with");
+    assert!(!check(folder.path(), &replay, 0, "").err.contains(changed));
+    let visit = [&replay[..], &["--until", "1s", "--exec", "true"]].concat();
+    let path = format!("/nowhere:{}", std::env::var("PATH").unwrap());
+    for (name, value) in [("PATH", path.as_str()), ("LC_CTYPE", "POSIX.other")] {
+        let mut command = program(folder.path(), true);
+        command.env(name, value);
+        let said = run(command, &visit).err;
+        assert!(said.contains(&format!("${name} {changed}")), "{said}");
+        assert_eq!(said.matches(changed).count(), 1, "{said}");
+    }
     fs::write(folder.path().join("store.py"), python + "# changed\n").unwrap();
-    let ran = run(program(folder.path(), true), &["replay", "a/faults/reference/1"]);
-    assert!(
-        (ran.out + &ran.err).contains("store.py is not the program that the result was made with")
-    );
+    let said = run(program(folder.path(), true), &replay).err;
+    assert!(said.contains(&format!("store.py {changed}")), "{said}");
 }
 
 #[test]
