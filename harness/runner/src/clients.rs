@@ -1,6 +1,7 @@
 //! The clients of a run: those of the workload, and the final readers of every key.
 
-use std::collections::BTreeSet;
+pub(crate) mod keys;
+
 use std::ops::Range;
 
 use wrack_history::SmolStr;
@@ -55,14 +56,10 @@ pub(crate) fn client_plans(
         Some(operations) => {
             wrack_workloads::explicit(operations, scenario.workload.clients, &scenario.nodes)
         }
-        None => {
-            let (entry, workload) = (order.workload(), &scenario.workload);
-            let planned_ns = duration_ns.saturating_add(surplus_ns(scenario));
-            wrack_workloads::plan_of(entry, workload, order.seed, planned_ns)
-        }
+        None => keys::planner(order).plan(duration_ns.saturating_add(surplus_ns(scenario))),
     };
     let surges = scenario.operations.is_none() && surplus_ns(scenario) > 0;
-    let hot_key = surges.then(|| keys(scenario).into_iter().next()).flatten();
+    let hot_key = surges.then(|| keys::all(order).into_iter().next()).flatten();
     let first_reader = plans.len() as u32;
     let clients = first_reader + readers.len() as u32;
     let plan = |client, operations: Operations, pace, policy: &RetryPolicy| ClientPlan {
@@ -90,9 +87,7 @@ pub(crate) fn client_plans(
         .zip(plans)
         .map(|(client, operations)| plan(client, operations, pace, policy_of(client)))
         .collect();
-    let last_read = (order.workload().last_read)(&scenario.workload.settings);
-    let due_ns = duration_ns + final_reads_after_ns(scenario);
-    let reads = wrack_workloads::final_reads(last_read, keys(scenario), due_ns);
+    let reads = keys::final_reads(order, duration_ns + final_reads_after_ns(scenario));
     let policy = patient(&scenario.client);
     all.extend((first_reader..).zip(readers).map(|(client, entries)| ClientPlan {
         entries: entries.clone(),
@@ -112,19 +107,6 @@ fn surplus_ns(scenario: &Scenario) -> u64 {
         lasts_ns.saturating_mul(multiplier - 1).saturating_mul(u64::from(entry.times))
     });
     each.fold(0, u64::saturating_add)
-}
-
-/// Every key that operations use.
-pub(crate) fn keys(scenario: &Scenario) -> Vec<SmolStr> {
-    match &scenario.operations {
-        Some(operations) => {
-            // Sorted by length first, so that numbered keys are in the order of their numbers.
-            let place = |key: &SmolStr| (key.len(), key.clone());
-            let keys: BTreeSet<_> = operations.iter().map(|one| place(&one.key)).collect();
-            keys.into_iter().map(|(_, key)| key).collect()
-        }
-        None => wrack_workloads::keys(&scenario.workload),
-    }
 }
 
 /// The retry policy of final readers: they retry for long, because all faults are healed.

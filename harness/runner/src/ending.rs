@@ -15,6 +15,7 @@ use wrack_scenario::{Route, Scenario};
 use wrack_sim::network::FaultHandle;
 use wrack_sim::{Controller, NodeId, Watched, World};
 
+use crate::clients::keys;
 use crate::execute::phases;
 use crate::{routes, timing};
 
@@ -49,7 +50,8 @@ pub(crate) fn final_reads_after_ns(scenario: &Scenario) -> u64 {
 /// The time limit of the final reads. A reader reads one key after the other.
 pub(crate) fn final_reads_within_ns(scenario: &Scenario) -> u64 {
     let read_ns = timing::operation_ns(&scenario.environment);
-    FINAL_READS_WITHIN_NS.max(u64::from(scenario.workload.keys) * read_ns)
+    let keys = u64::from(scenario.workload.keys) * u64::from(keys::generations(scenario).count());
+    FINAL_READS_WITHIN_NS.max(keys.saturating_mul(read_ns))
 }
 
 /// The time at which the final reads time out, once they have started.

@@ -5,6 +5,7 @@ use wrack_history::catalogue::WorkloadInfo;
 use wrack_sim::Stream;
 use wrack_sim::client::Argument;
 
+use crate::generations::WRITES_PER_KEY;
 use crate::{Entry, Question, read_key, start_at_nil};
 
 /// The workload `append-set`.
@@ -14,11 +15,11 @@ pub const ENTRY: Entry = Entry {
         doc: "A growing set under each key. `add` adds an element that no other operation of the \
               run adds, and `read` returns all elements. Elements are never removed or overwritten: if \
               an acknowledged element is missing at the end, it was lost, and if it occurs twice, it \
-              was added twice. Each read returns the whole set, so use few reads or many keys: with \
-              ten thousand elements, a thousand reads return ten million values to store and check.",
+              was added twice. Each read returns the whole set, so a long run moves on to new keys \
+              (`writes_per_key`). Some reads still go to the old ones, and all are read at the end.",
         functions: &["add", "read"],
         model: "set",
-        parameters: &[],
+        parameters: &[WRITES_PER_KEY],
     },
     argument,
     initial: start_at_nil,

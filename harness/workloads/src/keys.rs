@@ -30,28 +30,35 @@ impl Keys {
             KeyDistribution::Uniform => Vec::new(),
             KeyDistribution::Zipf { exponent_milli } => zipf(count, exponent_milli),
         };
-        Self { names: (0..count).map(key_name).collect(), cumulative }
+        Self { names: (0..count as usize).map(key_name).collect(), cumulative }
     }
 
-    /// Draws a key. Each draw uses one word of the stream with any distribution.
-    pub fn draw(&self, stream: &mut Stream) -> SmolStr {
-        let place = match self.cumulative.last() {
+    /// Draws the place of a key in its generation. Each draw uses one word of the stream with any distribution.
+    pub fn draw(&self, stream: &mut Stream) -> usize {
+        match self.cumulative.last() {
             None => stream.below(self.names.len() as u64) as usize,
             Some(total) => {
                 let drawn = stream.below(*total);
                 self.cumulative.partition_point(|up_to| *up_to <= drawn)
             }
-        };
-        self.names[place].clone()
+        }
     }
 
-    /// All keys, in order of their number.
-    pub fn names(&self) -> &[SmolStr] {
-        &self.names
+    /// The key at a place of a [generation](crate::generations).
+    pub fn name(&self, generation: u32, place: usize) -> SmolStr {
+        match generation as usize {
+            0 => self.names[place].clone(),
+            generation => key_name(generation * self.names.len() + place),
+        }
+    }
+
+    /// All keys of this number of generations, in order of their number.
+    pub fn names(&self, generations: u32) -> Vec<SmolStr> {
+        (0..generations as usize * self.names.len()).map(key_name).collect()
     }
 }
 
-fn key_name(number: u32) -> SmolStr {
+fn key_name(number: usize) -> SmolStr {
     SmolStr::from(format!("k{number}"))
 }
 
@@ -80,8 +87,7 @@ mod tests {
         let mut stream = Stream::new(1, Purpose::Workload, 0, 0);
         let mut counts = vec![0; 4];
         for _ in 0..100_000 {
-            let key = keys.draw(&mut stream);
-            counts[keys.names().iter().position(|name| *name == key).unwrap()] += 1;
+            counts[keys.draw(&mut stream)] += 1;
         }
         counts
     }
@@ -104,6 +110,6 @@ mod tests {
     #[test]
     fn keys_are_numbered_from_zero() {
         let keys = Keys::new(3, KeyDistribution::Uniform);
-        assert_eq!(keys.names(), ["k0", "k1", "k2"]);
+        assert_eq!(keys.names(1), ["k0", "k1", "k2"]);
     }
 }

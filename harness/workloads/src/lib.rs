@@ -16,6 +16,7 @@ pub mod cart;
 pub mod counter;
 pub mod echo;
 pub mod generated;
+pub mod generations;
 pub mod keys;
 pub mod log;
 pub mod orders;
@@ -34,7 +35,8 @@ use wrack_history::{Settings, Value};
 use wrack_sim::Stream;
 use wrack_sim::client::Argument;
 
-pub use plan::{Planner, expected_operations, explicit, final_reads, keys, plan, plan_of};
+pub use generations::Generations;
+pub use plan::{Planner, expected_operations, explicit, final_reads, plan};
 
 /// A workload: its description and its arguments.
 #[derive(Debug)]

@@ -19,6 +19,7 @@ use wrack_sim::chance::Purpose;
 use wrack_sim::client::{Argument, Operations};
 use wrack_sim::{NodeId, PlannedOperation, Stream};
 
+use crate::generations::{Generations, later_element, read_from};
 use crate::keys::Keys;
 use crate::{Entry, Question, entry, transactions};
 
@@ -38,22 +39,7 @@ pub const OPERATIONS_PER_CLIENT_MAX: u32 = 10_000_000;
 /// [`OPERATIONS_PER_CLIENT_MAX`] operations.
 pub fn plan(workload: &Workload, seed: u64, duration_ns: u64) -> Vec<Operations> {
     let entry = entry(&workload.name).expect("the workload is built in");
-    plan_of(entry, workload, seed, duration_ns)
-}
-
-/// Does the same for any workload. `entry` must describe `workload`.
-pub fn plan_of(
-    entry: &'static Entry,
-    workload: &Workload,
-    seed: u64,
-    duration_ns: u64,
-) -> Vec<Operations> {
-    let planner = Arc::new(Planner::new(entry, workload, seed));
-    let of_client = |client| {
-        let planner = Arc::clone(&planner);
-        Operations::new(move || planner.client(client, duration_ns))
-    };
-    (0..workload.clients).map(of_client).collect()
+    Planner::new(entry, workload, seed).plan(duration_ns)
 }
 
 /// Expected number of operations in a plan, over all clients. The actual number is rarely higher.
@@ -63,32 +49,24 @@ pub fn expected_operations(workload: &Workload, duration_ns: u64) -> usize {
     planned.min(u128::from(workload.operations_max.unwrap_or(u64::MAX))) as usize
 }
 
-/// A final read of each key with this function and argument, one after the other from `due_ns` on.
+/// Final reads with this function, each of a key and with an argument, one after the other from `due_ns` on.
 pub fn final_reads(
-    (function, argument): (&'static str, Value),
-    keys: Vec<SmolStr>,
+    function: &'static str,
+    reads: Vec<(SmolStr, Value)>,
     due_ns: u64,
 ) -> Operations {
-    let keys = Arc::new(keys);
+    let reads = Arc::new(reads);
     Operations::new(move || {
-        let (keys, argument) = (Arc::clone(&keys), argument.clone());
-        (0..keys.len()).map(move |number| PlannedOperation {
+        let reads = Arc::clone(&reads);
+        (0..reads.len()).map(move |number| PlannedOperation {
             number: number as u32,
             due_ns,
-            key: keys[number].clone(),
+            key: reads[number].0.clone(),
             function: SmolStr::new_static(function),
-            argument: Argument::Value(argument.clone()),
+            argument: Argument::Value(reads[number].1.clone()),
             to: None,
         })
     })
-}
-
-/// All keys of a workload.
-pub fn keys(workload: &Workload) -> Vec<SmolStr> {
-    match entry(&workload.name) {
-        Some(entry) if transactions::is_model(entry.info.model) => vec![SmolStr::default()],
-        _ => Keys::new(workload.keys, workload.distribution).names().to_vec(),
-    }
 }
 
 /// The operations of each client that a scenario specifies explicitly, in order of time. `nodes`
@@ -122,6 +100,7 @@ pub struct Planner {
     entry: &'static Entry,
     seed: u64,
     keys: Keys,
+    generations: Generations,
     mix_total: u64,
 }
 
@@ -143,8 +122,49 @@ impl Planner {
             entry,
             seed,
             keys: Keys::new(workload.keys, workload.distribution),
+            generations: Generations::ONE,
             mix_total,
         }
+    }
+
+    /// The same, with keys that are retired.
+    #[must_use]
+    pub fn with(self, generations: Generations) -> Self {
+        Self { generations, ..self }
+    }
+
+    /// The operations of each client, as [`plan`] describes them.
+    pub fn plan(self, duration_ns: u64) -> Vec<Operations> {
+        let planner = Arc::new(self);
+        let of_client = |client| {
+            let planner = Arc::clone(&planner);
+            Operations::new(move || planner.client(client, duration_ns))
+        };
+        (0..planner.workload.clients).map(of_client).collect()
+    }
+
+    /// The keys of all generations. Transactions have the empty key.
+    pub fn keys(&self) -> Vec<SmolStr> {
+        match transactions::is_model(self.entry.info.model) {
+            true => vec![SmolStr::default()],
+            false => self.keys.names(self.generations.count()),
+        }
+    }
+
+    /// The final reads of all that the plan can write: one for each key, or a transaction for each generation.
+    pub fn final_reads(&self, due_ns: u64) -> Operations {
+        let settings = &self.workload.settings;
+        let (function, argument) = (self.entry.last_read)(settings);
+        let of_generation = |generation| {
+            (SmolStr::default(), transactions::moved(&argument, settings, |_| generation))
+        };
+        let reads = match self.generations.count() {
+            count @ 2.. if transactions::is_model(self.entry.info.model) => {
+                (0..count).map(of_generation).collect()
+            }
+            _ => self.keys().into_iter().map(|key| (key, argument.clone())).collect(),
+        };
+        final_reads(function, reads, due_ns)
     }
 
     /// All operations of one client.
@@ -187,19 +207,38 @@ impl Planner {
         let (first, second) = (u64::from(client), u64::from(number) << 16);
         let stream = &mut Stream::new(self.seed, Purpose::Operation, first, second);
         let due_ns = self.due_ns(number, stream);
-        // The argument of a transaction contains its objects.
-        let key = match self.keys.draw(stream) {
-            _ if transactions::is_model(self.entry.info.model) => SmolStr::default(),
-            key => key,
+        let place = self.keys.draw(stream);
+        let function = self.function(stream).clone();
+        let (settings, clients) = (&self.workload.settings, i64::from(self.workload.clients));
+        let unique = i64::from(number) * clients + i64::from(client) + 1;
+        let mut draw = |unique| {
+            (self.entry.argument)(&Question { function: &function, unique, settings }, stream)
         };
-        let function = self.function(stream);
-        let question = Question {
-            function,
-            unique: i64::from(number) * i64::from(self.workload.clients) + i64::from(client) + 1,
-            settings: &self.workload.settings,
+        let (current, first) = self.generations.of_operation(number);
+        let (key, argument) = if transactions::is_model(self.entry.info.model) {
+            // The argument of a transaction contains its objects.
+            let argument = match draw(unique) {
+                Argument::Value(txn) if current > 0 => {
+                    let generation =
+                        |is_read| if is_read { read_from(current, stream) } else { current };
+                    Argument::Value(transactions::moved(&txn, settings, generation))
+                }
+                argument => argument,
+            };
+            (SmolStr::default(), argument)
+        } else {
+            // A removal draws from the elements of its own generation.
+            let earlier = i64::from(first) * clients;
+            let argument = match draw(unique - earlier) {
+                Argument::Value(element) if current > 0 => {
+                    Argument::Value(later_element(&element, earlier))
+                }
+                argument => argument,
+            };
+            let generation = if function == "read" { read_from(current, stream) } else { current };
+            (self.keys.name(generation, place), argument)
         };
-        let argument = (self.entry.argument)(&question, stream);
-        PlannedOperation { number, due_ns, key, function: function.clone(), argument, to: None }
+        PlannedOperation { number, due_ns, key, function, argument, to: None }
     }
 
     /// Divides the limit of the workload evenly. The first clients get the remainder.
@@ -381,7 +420,7 @@ pub(crate) mod tests {
 
     #[test]
     fn every_key_is_read_at_the_end() {
-        let reads = final_reads(("read", Value::Nil), keys(&workload(Pace::Open)), 7);
+        let reads = Planner::new(&crate::register::ENTRY, &workload(Pace::Open), 1).final_reads(7);
         let keys: Vec<_> = reads.iter().map(|read| read.key).collect();
         assert_eq!(keys, ["k0", "k1", "k2"]);
         assert!(reads.iter().all(|read| read.due_ns == 7));

@@ -5,6 +5,7 @@ use wrack_history::catalogue::WorkloadInfo;
 use wrack_sim::Stream;
 use wrack_sim::client::Argument;
 
+use crate::generations::WRITES_PER_KEY;
 use crate::{Entry, Question, read_key, start_at_nil};
 
 /// The workload `text`.
@@ -19,7 +20,7 @@ pub const ENTRY: Entry = Entry {
               a word can occur twice, so use clients without retries.",
         functions: &["add", "remove", "read"],
         model: "set",
-        parameters: &[],
+        parameters: &[WRITES_PER_KEY],
     },
     argument,
     initial: start_at_nil,

@@ -5,6 +5,7 @@ use wrack_history::{Settings, Value};
 use wrack_sim::Stream;
 use wrack_sim::client::Argument;
 
+use crate::generations::WRITES_PER_KEY;
 use crate::{Entry, Question, start_at_nil};
 
 const OBJECTS_MAX: i64 = 10_000;
@@ -56,7 +57,7 @@ pub const LISTS: Entry = Entry {
               of its appends, so almost all anomalies are detected.",
         functions: &["txn"],
         model: "list-append",
-        parameters: PARAMETERS,
+        parameters: &[PARAMETERS[0], PARAMETERS[1], PARAMETERS[2], WRITES_PER_KEY],
     },
     argument: lists,
     initial: start_at_nil,
@@ -78,8 +79,8 @@ fn lists(question: &Question<'_>, stream: &mut Stream) -> Argument {
 
 fn transaction(write: &str, question: &Question<'_>, stream: &mut Stream) -> Argument {
     let settings = question.settings;
-    let length = 1 + stream.below(settings.integer("length").unwrap_or(4) as u64);
-    let writes = settings.per_million("writes").unwrap_or(500_000);
+    let length = 1 + stream.below(length_max(settings));
+    let writes = write_share(settings);
     let mut micros = Vec::new();
     for number in 0..length as i64 {
         let object = Value::from(stream.below(objects(settings) as u64) as i64);
@@ -98,6 +99,36 @@ fn transaction(write: &str, question: &Question<'_>, stream: &mut Stream) -> Arg
 
 fn objects(settings: &Settings) -> i64 {
     settings.integer("objects").unwrap_or(8)
+}
+
+fn length_max(settings: &Settings) -> u64 {
+    settings.integer("length").unwrap_or(4) as u64
+}
+
+fn write_share(settings: &Settings) -> u32 {
+    settings.per_million("writes").unwrap_or(500_000)
+}
+
+/// The writes that one object gets on average from a number of transactions, and that number.
+pub(crate) fn writes_per_object(settings: &Settings) -> (u128, u128) {
+    let writes = u128::from(1 + length_max(settings)) * u128::from(write_share(settings));
+    (writes, 2_000_000 * objects(settings) as u128)
+}
+
+/// The transaction on the objects of other generations. `generation` gets whether the micro-operation is a read.
+pub(crate) fn moved(
+    txn: &Value,
+    settings: &Settings,
+    mut generation: impl FnMut(bool) -> u32,
+) -> Value {
+    let one = |micro: &Value| match micro.as_list() {
+        Some([name, Value::Integer(object), value]) => {
+            let first = i64::from(generation(value.is_nil())) * objects(settings);
+            Value::list([name.clone(), (first + object).into(), value.clone()])
+        }
+        _ => unreachable!("a micro-operation has a name, an object and a value"),
+    };
+    Value::list(txn.as_list().unwrap_or_default().iter().map(one))
 }
 
 fn read(object: Value) -> Value {

@@ -15,6 +15,7 @@ use wrack_sim::chance::{Purpose, Stream};
 use super::engine;
 use crate::undirected::without_failpoint;
 use crate::{Catalogue, Own};
+use wrack_workloads::generations::WRITES_PER_KEY;
 
 /// Why a scenario cannot be run on a system, one line each.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -162,9 +163,15 @@ impl Fitting<'_> {
         }
         let model = own.workload(&workload.name).expect("the reader knows the workload").info.model;
         let keyless = used().find(|function| !client.has_keys(function)).map(SmolStr::new);
-        if let Some(function) =
-            keyless.filter(|_| workload.keys > 1 && !wrack_checkers::is_transactional(model))
+        let keyless = keyless.filter(|_| !wrack_checkers::is_transactional(model));
+        if let Some(function) = &keyless
+            && workload.settings.0.remove(WRITES_PER_KEY.name).is_some()
         {
+            self.leave_out(format!(
+                "`writes_per_key`: the requests of {function} have no `{{key}}`"
+            ));
+        }
+        if let Some(function) = keyless.filter(|_| workload.keys > 1) {
             let why = format!("the requests of {function} have no `{{key}}`");
             match fitted.operations {
                 Some(_) => {

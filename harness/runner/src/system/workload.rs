@@ -63,7 +63,7 @@ pub(super) fn of(order: &Order<'_>, system: &System) -> Workload {
     Workload {
         model: entry.info.model.into(),
         settings: settings.clone(),
-        keys: keys(scenario),
+        keys: keys::all(order),
         initial: (entry.initial)(settings),
         read,
         changes,

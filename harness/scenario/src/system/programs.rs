@@ -222,6 +222,10 @@ impl Programs {
         };
         if !requests.has_keys() {
             workload.keys = 1;
+            // Transactions name their objects themselves.
+            if workload.settings.integer("objects").is_none() {
+                workload.settings.0.remove("writes_per_key");
+            }
         }
         if requests == Requests::PnCounter {
             let settings = std::mem::take(&mut workload.settings);

@@ -1,0 +1,70 @@
+//! The keys of a run: which of them its clients use when, and which the final reads cover.
+
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+use wrack_history::SmolStr;
+use wrack_scenario::Scenario;
+use wrack_sim::client::Operations;
+use wrack_workloads::generations::WRITES_PER_KEY;
+use wrack_workloads::{Generations, Planner};
+
+use super::surplus_ns;
+use crate::Catalogue;
+use crate::execute::{Order, phases};
+
+/// The planner of a run that generates its operations.
+pub(crate) fn planner(order: &Order<'_>) -> Planner {
+    Planner::new(order.workload(), &order.scenario.workload, order.seed)
+        .with(generations(order.scenario))
+}
+
+/// Every key that operations use.
+pub(crate) fn all(order: &Order<'_>) -> Vec<SmolStr> {
+    let Some(operations) = &order.scenario.operations else {
+        return planner(order).keys();
+    };
+    // Sorted by length first, so that numbered keys are in the order of their numbers.
+    let place = |key: &SmolStr| (key.len(), key.clone());
+    let keys: BTreeSet<_> = operations.iter().map(|one| place(&one.key)).collect();
+    keys.into_iter().map(|(_, key)| key).collect()
+}
+
+/// The final reads of every key, from `due_ns` on.
+pub(crate) fn final_reads(order: &Order<'_>, due_ns: u64) -> Operations {
+    if order.scenario.operations.is_none() {
+        return planner(order).final_reads(due_ns);
+    }
+    let (function, argument) = (order.workload().last_read)(&order.scenario.workload.settings);
+    let reads = all(order).into_iter().map(|key| (key, argument.clone()));
+    wrack_workloads::final_reads(function, reads.collect(), due_ns)
+}
+
+/// When keys whose objects grow are retired.
+pub(crate) fn generations(scenario: &Scenario) -> Generations {
+    let workload = &scenario.workload;
+    let length_ns = u128::from(phases(scenario).quiet_end_ns).max(1);
+    let usual = u128::from(scenario.operations_expected().saturating_sub(workload.keys.into()));
+    let with_surges = usual + usual * u128::from(surplus_ns(scenario)) / length_ns;
+    let generations = Generations::of(workload, with_surges.try_into().unwrap_or(u64::MAX));
+    let is_asked = workload.settings.integer(WRITES_PER_KEY.name).is_some();
+    let retires = generations.count() > 1
+        && scenario.operations.is_none()
+        && (is_asked || takes_new_keys(scenario));
+    if retires { generations } else { Generations::ONE }
+}
+
+/// Whether the subject is known to keep new keys apart. With `keys = 1`, a user's design or system may be a single object,
+/// and the setup of a system may create exactly the objects of its transactions.
+fn takes_new_keys(scenario: &Scenario) -> bool {
+    static BUILT_IN: LazyLock<Vec<&str>> =
+        LazyLock::new(|| Catalogue::builtin().names().designs.iter().map(|one| one.name).collect());
+    let workload = &scenario.workload;
+    match (&scenario.subject, workload.settings.integer("objects")) {
+        (Some(_), objects) => objects.is_none() && workload.keys > 1,
+        (None, objects) => {
+            objects.unwrap_or(workload.keys.into()) > 1
+                || BUILT_IN.contains(&scenario.design.as_str())
+        }
+    }
+}
