@@ -28,7 +28,9 @@ pub fn text(check: &Check, explain: bool) -> String {
     }
     lines.extend(section("anomalies", anomalies(run)));
     if explain {
-        let found = run.anomalies().filter_map(|one| Some((one, one.counterexample.as_ref()?)));
+        let found = summary::anomalies(run)
+            .into_iter()
+            .filter_map(|one| Some((one, one.counterexample.as_ref()?)));
         lines.extend(found.flat_map(|(one, found)| section(&heading(one), counterexample(found))));
     }
     if check.has_times() {

@@ -4,14 +4,14 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::{Anomaly, Run};
 
 use crate::plot::band::label;
-use crate::text;
+use crate::{summary, text};
 
 /// Maximum number of faults that are listed.
 const FAULTS_MAX: usize = 40;
 
-/// Indices of the anomalies that have an operation open while `fault` is active.
+/// Indices, in order of time, of the anomalies that have an operation open while `fault` is active.
 pub fn anomalies(run: &Run, fault: &ResolvedFault) -> Vec<usize> {
-    let all = run.anomalies().enumerate();
+    let all = summary::anomalies(run).into_iter().enumerate();
     all.filter(|(_, anomaly)| is_under(run, anomaly, fault)).map(|(place, _)| place).collect()
 }
 

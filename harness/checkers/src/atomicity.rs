@@ -24,8 +24,9 @@ use wrack_sequential::may_change;
 
 use crate::profile::{Needs, Profile};
 use crate::promised::{Transaction, transactions};
+use crate::tally::KeepFirst;
 use crate::words::{done_at, noun};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -64,9 +65,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     let mut broken = 0;
     let mut tell = |judgement: &mut Judgement, anomaly: Option<Anomaly>| {
         broken += u64::from(anomaly.is_some());
-        if judgement.anomalies.len() < ANOMALIES_MAX {
-            anomaly.into_iter().for_each(|anomaly| judgement.contradict(anomaly));
-        }
+        anomaly.into_iter().for_each(|anomaly| judgement.keep_first(anomaly));
     };
     let mut of_operation = BTreeMap::<u64, Vec<&Transaction>>::new();
     for transaction in transactions.values() {

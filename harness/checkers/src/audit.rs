@@ -19,8 +19,9 @@ use wrack_history::fact::Reported;
 use wrack_history::{Anomaly, FactRecord, Judgement, Settings};
 
 use crate::profile::{End, Needs, Profile};
+use crate::tally::KeepFirst;
 use crate::words::{noun, of};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -115,15 +116,13 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
                 ("has an entry, but never took effect".into(), first.written_ns)
             }
         };
-        if judgement.anomalies.len() < ANOMALIES_MAX {
-            judgement.contradict(Anomaly {
-                explanation: format!("{}{} {wrong}", noun(operation), of(operation)),
-                operations: vec![operation.id],
-                key: Some(operation.key.clone()),
-                at_ns: Some(at_ns),
-                ..Anomaly::default()
-            });
-        }
+        judgement.keep_first(Anomaly {
+            explanation: format!("{}{} {wrong}", noun(operation), of(operation)),
+            operations: vec![operation.id],
+            key: Some(operation.key.clone()),
+            at_ns: Some(at_ns),
+            ..Anomaly::default()
+        });
     }
     judgement.examine(AUDITED[0], took_effect.len() as u64);
     if missing > 0 {

@@ -22,8 +22,9 @@ use wrack_history::{Anomaly, Judgement, NodeIndex, Settings, duration};
 
 use crate::profile::{Needs, Profile};
 use crate::promised::{Part, transactions};
+use crate::tally::KeepFirst;
 use crate::words::noun;
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -78,15 +79,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
                 early += u64::from(open && until < counted.saturating_add(within));
                 continue;
             }
-            if judgement.anomalies.len() < ANOMALIES_MAX {
-                let place = (*number, *node);
-                judgement.contradict(anomaly(
-                    evidence,
-                    place,
-                    transaction.operation,
-                    (from, until),
-                ));
-            }
+            let place = (*number, *node);
+            judgement.keep_first(anomaly(evidence, place, transaction.operation, (from, until)));
         }
     }
     judgement.observed = Some(format!("in doubt for {} at most", duration::seconds(longest)));

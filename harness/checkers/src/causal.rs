@@ -41,10 +41,10 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Judgement, Settings};
 
 use crate::profile::{Needs, Profile};
-use crate::tally::{Tally, some_ids};
+use crate::tally::{KeepFirst, Tally, some_ids};
 use crate::unique::Unique;
 use crate::words::{list, told};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge, doubted};
+use crate::{Evidence, Guarantee, Judge, doubted};
 use graph::{Graph, Unit};
 pub(crate) use patterns::{Pattern, contradiction};
 
@@ -110,9 +110,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         if let Some(last) = pattern.accesses.last() {
             tally.look(unique.accesses[*last as usize].operation, true);
         }
-        if judgement.anomalies.len() < ANOMALIES_MAX {
-            judgement.contradict(anomaly(&unique, pattern));
-        }
+        judgement.keep_first(anomaly(&unique, pattern));
     }
     judgement.observed = Some(format!("{} bad patterns", patterns.len()));
     judgement.algorithm = Some("bad patterns".to_owned());

@@ -26,9 +26,9 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, ParameterKind};
 use wrack_history::{Anomaly, Judgement, Operation, Settings};
 
 use crate::profile::{End, Profile};
-use crate::tally::Tally;
+use crate::tally::{KeepFirst, Tally};
 use crate::words::{done_at, list};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge};
 use expected::Expected;
 
 pub(crate) mod books;
@@ -98,16 +98,14 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
                 continue;
             };
             wrong += 1;
-            if judgement.anomalies.len() < ANOMALIES_MAX {
-                let (process, at) = (read.process, done_at(read));
-                judgement.contradict(Anomaly {
-                    explanation: format!("process {process} read {}{why} at {at}", of(read)),
-                    operations: vec![read.id],
-                    key: Some(key.clone()).filter(|key| !key.is_empty()),
-                    at_ns: Some(read.complete.ns),
-                    ..Anomaly::default()
-                });
-            }
+            let (process, at) = (read.process, done_at(read));
+            judgement.keep_first(Anomaly {
+                explanation: format!("process {process} read {}{why} at {at}", of(read)),
+                operations: vec![read.id],
+                key: Some(key.clone()).filter(|key| !key.is_empty()),
+                at_ns: Some(read.complete.ns),
+                ..Anomaly::default()
+            });
         }
         totals.extend(expected.total);
     }

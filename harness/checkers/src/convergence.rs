@@ -25,9 +25,9 @@ use wrack_sequential::may_change;
 
 use crate::final_reads::{changes_over, settled_reads};
 use crate::profile::{End, Profile};
-use crate::tally::{Sizes, Tally};
+use crate::tally::{KeepFirst, Sizes, Tally};
 use crate::words::{done_at, of, short};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -87,9 +87,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
             }
             Some(other) => {
                 diverged += 1;
-                if judgement.anomalies.len() < ANOMALIES_MAX {
-                    judgement.contradict(anomaly(first, other));
-                }
+                judgement.keep_first(anomaly(first, other));
             }
         }
     }

@@ -22,9 +22,9 @@ use wrack_sequential::counter::adds;
 
 use crate::final_reads::settled_reads;
 use crate::profile::Profile;
-use crate::tally::{Sizes, Tally};
+use crate::tally::{KeepFirst, Sizes, Tally};
 use crate::words::{done_at, noun, of};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -82,8 +82,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             tally.look(read, distance > 0);
             sizes.record(read, u64::try_from(distance).unwrap_or(u64::MAX));
             wrong += u64::from(distance > 0);
-            if distance > 0 && judgement.anomalies.len() < ANOMALIES_MAX {
-                judgement.contradict(anomaly(read, least, most));
+            if distance > 0 {
+                judgement.keep_first(anomaly(read, least, most));
             }
         }
     }

@@ -18,8 +18,9 @@ use wrack_sequential::may_change;
 
 use crate::effects::{Effect, by_operation};
 use crate::profile::{Needs, Profile};
+use crate::tally::KeepFirst;
 use crate::words::{list, noun, of};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -64,8 +65,8 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         let allowed = u64::from(operation.outcome != Outcome::Fail && may_change(operation));
         let surplus = (effects.len() as u64).saturating_sub(allowed);
         extra += surplus;
-        if surplus > 0 && judgement.anomalies.len() < ANOMALIES_MAX {
-            judgement.contradict(anomaly(operation, effects));
+        if surplus > 0 {
+            judgement.keep_first(anomaly(operation, effects));
         }
     }
     judgement.observed = Some(format!("{extra} duplicate effects in {lasting}"));

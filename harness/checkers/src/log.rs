@@ -110,6 +110,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     }
     let kinds = ["conflict", "duplicated", "phantom", "lost", "reordered", "skipped"];
     let mut counts = FxHashMap::<&str, usize>::default();
+    findings.sort_by_cached_key(|finding| finding.at_ns().unwrap_or(u64::MAX));
     for finding in findings {
         finding.operations.iter().for_each(|operation| tally.look(operation, true));
         let count = counts.entry(finding.kind).or_default();
@@ -138,12 +139,16 @@ pub(super) struct Finding<'a> {
 }
 
 impl Finding<'_> {
-    fn anomaly(self) -> Anomaly {
+    fn at_ns(&self) -> Option<u64> {
         let complete = self.operations.iter().map(|operation| operation.complete.ns);
+        complete.filter(|ns| *ns != u64::MAX).max()
+    }
+
+    fn anomaly(self) -> Anomaly {
         Anomaly {
             explanation: format!("{}: {}", self.kind, self.explanation),
             key: Some(SmolStr::from(self.key)).filter(|key| !key.is_empty()),
-            at_ns: complete.filter(|ns| *ns != u64::MAX).max(),
+            at_ns: self.at_ns(),
             operations: some_ids(self.operations),
             ..Anomaly::default()
         }

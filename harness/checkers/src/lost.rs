@@ -45,8 +45,9 @@ use crate::final_reads::final_reads;
 use crate::lost_update::Sum;
 use crate::profile::{End, Profile};
 use crate::register::left;
+use crate::tally::KeepFirst;
 use crate::words::{count, done_at, list, noun, of, short};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -187,9 +188,8 @@ fn judge_final_reads<'a>(
             Some(found.anomaly(key))
         });
         // Every read counts for the losses, and the first one is described.
-        let first = anomalies.reduce(|first, _| first);
-        if let Some(anomaly) = first.filter(|_| judgement.anomalies.len() < ANOMALIES_MAX) {
-            judgement.contradict(anomaly);
+        if let Some(anomaly) = anomalies.min_by_key(|anomaly| anomaly.at_ns) {
+            judgement.keep_first(anomaly);
         }
     }
 }
@@ -302,6 +302,14 @@ impl Lost<'_> {
         let first = writes[0];
         let what = match writes.as_slice() {
             [only] => format!("{}{} was", noun(only), of(only)),
+            writes
+                if writes
+                    .iter()
+                    .any(|one| one.function == "cas" || one.function != first.function) =>
+            {
+                let nouns: Vec<String> = writes.iter().map(|write| noun(write)).collect();
+                format!("{}{} ({}) were", count(writes.len(), "change"), of(first), list(&nouns))
+            }
             writes => {
                 let values: Vec<String> =
                     writes.iter().map(|write| short(&write.argument)).collect();

@@ -28,8 +28,9 @@ use crate::effects::by_operation;
 use crate::final_reads::final_reads;
 use crate::profile::Profile;
 use crate::register::{found, left};
+use crate::tally::KeepFirst;
 use crate::words::{count, done_at, noun, of, sentence};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -83,9 +84,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         }
         for mut anomaly in anomalies {
             anomaly.key = Some(key.clone()).filter(|key| !key.is_empty());
-            if judgement.anomalies.len() < ANOMALIES_MAX {
-                judgement.contradict(anomaly);
-            }
+            judgement.keep_first(anomaly);
         }
     }
     if judgement.examined.get("updates").is_none_or(|updates| *updates == 0) {

@@ -16,8 +16,9 @@ use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value};
 use wrack_sequential::is_acknowledged_change;
 
 use crate::profile::{End, Needs, Profile};
+use crate::tally::KeepFirst;
 use crate::words::{done_at, noun, of};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -64,9 +65,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
             continue;
         }
         missing += 1;
-        if judgement.anomalies.len() < ANOMALIES_MAX {
-            judgement.contradict(anomaly(operation));
-        }
+        judgement.keep_first(anomaly(operation));
     }
     judgement.examine("effects", effects.len() as u64);
     judgement.examine("operations", expected);

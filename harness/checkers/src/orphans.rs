@@ -21,7 +21,8 @@ use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, FactRecord, Judgement, NodeIndex, Settings, SmolStr};
 
 use crate::profile::{Needs, Profile};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::tally::KeepFirst;
+use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -133,10 +134,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         longest_ns = longest_ns.max(lasted_ns);
         if lasted_ns > within_ns {
             judgement.examine(ORPHANS, 1);
-            if judgement.anomalies.len() < ANOMALIES_MAX {
-                let resource = &resources[&orphan.resource];
-                judgement.contradict(anomaly(orphan, resource, since_ns + within_ns));
-            }
+            let resource = &resources[&orphan.resource];
+            judgement.keep_first(anomaly(orphan, resource, since_ns + within_ns));
         }
     }
     if resources.is_empty() {

@@ -25,8 +25,9 @@ use wrack_history::{Anomaly, Judgement, Operation, Settings, Value};
 
 use crate::effects::by_operation;
 use crate::profile::Profile;
+use crate::tally::KeepFirst;
 use crate::words::{noun, of};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge, doubted};
+use crate::{Evidence, Guarantee, Judge, doubted};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -81,8 +82,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         for ((ns, _), order) in confirmed {
             let before = sold;
             sold += pieces(order);
-            if before <= stock && sold > stock && judgement.anomalies.len() < ANOMALIES_MAX {
-                judgement.contradict(Anomaly {
+            if before <= stock && sold > stock {
+                judgement.keep_first(Anomaly {
                     explanation: format!(
                         "{}{} was confirmed at {}, when {before} of {stock} pieces were sold",
                         noun(order),

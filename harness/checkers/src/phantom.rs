@@ -18,8 +18,9 @@ use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value, dur
 
 use crate::profile::{Needs, Profile};
 use crate::register::{is_refused, left};
+use crate::tally::KeepFirst;
 use crate::words::{done_at, noun, of};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge, doubted};
+use crate::{Evidence, Guarantee, Judge, doubted};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -71,12 +72,12 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
             let known = explained.iter().zip(values).take_while(|(old, new)| old == new).count();
             let phantom = values[known..].iter().find(|value| !sources.explain(value, read));
             explained = if phantom.is_none() { values } else { &[] };
-            let Some(value) = phantom.filter(|_| judgement.anomalies.len() < ANOMALIES_MAX) else {
+            let Some(value) = phantom else {
                 continue;
             };
             let mut anomaly = sources.anomaly(value, read);
             anomaly.key = Some(key.clone()).filter(|key| !key.is_empty());
-            judgement.contradict(anomaly);
+            judgement.keep_first(anomaly);
         }
     }
     judgement

@@ -35,9 +35,9 @@ use wrack_sequential::is_acknowledged_change;
 use crate::deliveries::{Deliveries, Object};
 use crate::final_reads::final_reads;
 use crate::profile::{End, Needs, Profile};
-use crate::tally::Sizes;
+use crate::tally::{KeepFirst, Sizes};
 use crate::words::{done_at, list, noun, of, short};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge, doubted};
+use crate::{Evidence, Guarantee, Judge, doubted};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -104,8 +104,8 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
             Kind::Set => !holds(&read.result, &expected, object, &changes),
             _ => read.result != expected,
         });
-        if let Some(read) = wrong.filter(|_| judgement.anomalies.len() < ANOMALIES_MAX) {
-            judgement.contradict(wrong_value(read, &expected, key));
+        if let Some(read) = wrong {
+            judgement.keep_first(wrong_value(read, &expected, key));
         }
     }
     if judgement.examined.get("final reads").is_none_or(|reads| *reads == 0) {
@@ -129,7 +129,7 @@ fn judge_acknowledged(evidence: &Evidence<'_>, deliveries: &Deliveries, judgemen
     }
     if let Some(first) = missing.first() {
         let nouns: Vec<String> = missing.iter().map(|one| noun(one)).collect();
-        judgement.contradict(Anomaly {
+        judgement.keep_first(Anomaly {
             explanation: format!(
                 "{}{} was acknowledged by {}, but no replica recorded an update for it",
                 list(&nouns),

@@ -18,8 +18,9 @@ use wrack_history::value::short;
 use wrack_history::{Anomaly, History, Judgement, Operation, Outcome, Settings, Value};
 
 use crate::profile::Profile;
+use crate::tally::KeepFirst;
 use crate::words::{done_at, of};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -119,9 +120,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     for attempt in late {
         let Some(after_ns) = attempt.allowed_after_ns() else { continue };
         judgement.examine(UNAUTHORISED, 1);
-        if judgement.anomalies.len() < ANOMALIES_MAX {
-            judgement.contradict(anomaly(attempt, after_ns));
-        }
+        judgement.keep_first(anomaly(attempt, after_ns));
     }
     let longest_ns = attempts.iter().filter_map(Attempt::allowed_after_ns).max().unwrap_or(0);
     judgement.bound = Some(duration::format(bound_ns));

@@ -25,8 +25,9 @@ use wrack_history::{Anomaly, Fact, Judgement, Operation, Settings, SmolStr, Valu
 
 use crate::conservation::books::Books;
 use crate::profile::{Needs, Profile};
+use crate::tally::KeepFirst;
 use crate::words::{list, noun, of};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -104,8 +105,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         if is_open && why.is_none() {
             judgement.doubt("the run ended before the bound had passed");
         }
-        if let Some(why) = why.filter(|_| judgement.anomalies.len() < ANOMALIES_MAX) {
-            judgement.contradict(anomaly(operation, &steps, &why));
+        if let Some(why) = why {
+            judgement.keep_first(anomaly(operation, &steps, &why));
         }
     }
     judgement.observed = Some(format!("half done for {} at most", seconds(longest_ns)));

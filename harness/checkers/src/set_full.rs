@@ -24,9 +24,9 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Judgement, Moment, Operation, Outcome, Settings, Value, duration};
 
 use crate::profile::Profile;
-use crate::tally::{Sizes, Tally, some_ids};
+use crate::tally::{KeepFirst, Sizes, Tally, some_ids};
 use crate::words::{done_at, of, short};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -76,7 +76,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         }
         for (read, value, why) in &set.impossible {
             tally.look(read, true);
-            tell(&mut judgement, impossible(read, value, why));
+            judgement.keep_first(impossible(read, value, why));
         }
         for element in &set.elements {
             judgement.examine("elements", 1);
@@ -96,7 +96,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             };
             tally.look(element.add, stale);
             if stale {
-                tell(&mut judgement, element.anomaly(&fate));
+                judgement.keep_first(element.anomaly(&fate));
             }
         }
     }
@@ -115,12 +115,6 @@ fn conclude(judgement: &mut Judgement) {
         Some(format!("{stable} stable, {lost} lost, {never} never read; {stale} were stale"));
     if stable == 0 && lost == 0 {
         judgement.doubt("no read proves that an element is stable or lost");
-    }
-}
-
-fn tell(judgement: &mut Judgement, anomaly: Anomaly) {
-    if judgement.anomalies.len() < ANOMALIES_MAX {
-        judgement.contradict(anomaly);
     }
 }
 

@@ -1,12 +1,25 @@
-//! Statistics of a judgement: the affected keys, sessions and regions, and distributions for plots.
+//! What a judgement keeps: the first anomalies, the affected keys, sessions and regions, and distributions for plots.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use hdrhistogram::Histogram;
 use rustc_hash::FxHashMap;
-use wrack_history::{Distribution, Judgement, Operation, Share, SmolStr};
+use wrack_history::{Anomaly, Distribution, Judgement, Operation, Share, SmolStr};
 
+use crate::ANOMALIES_MAX;
 use crate::words::list;
+
+pub(crate) trait KeepFirst {
+    /// Adds an anomaly, and keeps the first [`ANOMALIES_MAX`] in time, in whatever order they are found.
+    fn keep_first(&mut self, anomaly: Anomaly);
+}
+
+impl KeepFirst for Judgement {
+    fn keep_first(&mut self, anomaly: Anomaly) {
+        self.contradict(anomaly);
+        self.anomalies.truncate(ANOMALIES_MAX);
+    }
+}
 
 /// Counts the examined keys, sessions and regions, and those with a violation.
 #[derive(Default)]

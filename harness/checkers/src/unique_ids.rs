@@ -14,9 +14,9 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value};
 
 use crate::profile::{Needs, Profile};
-use crate::tally::{Tally, some_ids};
+use crate::tally::{KeepFirst, Tally, some_ids};
 use crate::words::{count, done_at, list, of, short};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -62,8 +62,8 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     }
     let mut doubled: Vec<Vec<&Operation>> = doubled.into_values().collect();
     doubled.sort_unstable_by_key(|operations| operations[0].invoke.index);
-    for operations in doubled.iter().take(ANOMALIES_MAX) {
-        judgement.contradict(anomaly(operations));
+    for operations in &doubled {
+        judgement.keep_first(anomaly(operations));
     }
     judgement.observed = Some(format!("{} returned more than once", doubled.len()));
     tally.tell(&mut judgement);

@@ -17,10 +17,10 @@ use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Judgement, Operation, Settings};
 
 use crate::profile::{Needs, Profile};
-use crate::tally::{Sizes, Tally};
+use crate::tally::{KeepFirst, Sizes, Tally};
 use crate::versions::{Version, Versioned, versions};
 use crate::words::{count, done_at, list, noun, sentence};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge, doubted};
+use crate::{Evidence, Guarantee, Judge, doubted};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -70,14 +70,9 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             tally.look(read, *missed >= bound as usize);
             sizes.record(read, *missed as u64);
         }
-        let worst = missed
-            .into_iter()
-            .max_by_key(|(missed, read, _)| (*missed, std::cmp::Reverse(read.id)));
-        let Some((missed, read, version)) = worst else {
-            continue;
-        };
-        if missed >= bound as usize && judgement.anomalies.len() < ANOMALIES_MAX {
-            judgement.contradict(anomaly(key, read, version));
+        let behind = missed.into_iter().filter(|(missed, ..)| *missed >= bound as usize);
+        if let Some((_, read, version)) = behind.min_by_key(|(_, read, _)| read.complete.index) {
+            judgement.keep_first(anomaly(key, read, version));
         }
     }
     judgement.observed = Some(format!("{} would hold", count(sizes.max() as usize + 1, "version")));

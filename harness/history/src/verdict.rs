@@ -100,7 +100,7 @@ pub struct Judgement {
     pub code: SmolStr,
     /// The verdict.
     pub verdict: Verdict,
-    /// The anomalies; empty unless the verdict is invalid.
+    /// The anomalies in order of time, those without a time last; empty unless the verdict is invalid.
     pub anomalies: Vec<Anomaly>,
     /// Numbers of examined items: `reads`, `keys`, `facts` …; all 0 if there were none.
     pub examined: BTreeMap<SmolStr, u64>,
@@ -214,10 +214,12 @@ impl Judgement {
         *self.examined.entry(SmolStr::new_static(what)).or_default() += count;
     }
 
-    /// Adds an anomaly of this guarantee, and makes the verdict invalid.
+    /// Adds an anomaly of this guarantee at its place in time, and makes the verdict invalid.
     pub fn contradict(&mut self, mut anomaly: Anomaly) {
         anomaly.code = self.code.clone();
-        self.anomalies.push(anomaly);
+        let time = |one: &Anomaly| one.at_ns.unwrap_or(u64::MAX);
+        let place = self.anomalies.partition_point(|other| time(other) <= time(&anomaly));
+        self.anomalies.insert(place, anomaly);
         self.verdict = Verdict::Invalid;
     }
 

@@ -60,7 +60,7 @@ impl RunSummary {
             engine: run.engine.clone(),
             verdict: run.verdict,
             as_expected: run.as_expected,
-            anomalies: run.anomalies().cloned().collect(),
+            anomalies: summary::anomalies(run).into_iter().cloned().collect(),
             faults: faults
                 .map(|f| FaultSummary { kind: f.kind.clone(), effect: f.effect })
                 .collect(),

@@ -137,12 +137,15 @@ pub fn anomalies(run: &Run) -> Vec<String> {
         return Vec::new();
     }
     let groups = match run.picture.why.is_empty() {
-        true => run.anomalies().map(|anomaly| vec![anomaly]).collect(),
+        true => summary::anomalies(run).into_iter().map(|anomaly| vec![anomaly]).collect(),
         false => cause::grouped(run),
     };
     let line = |group: &Vec<&Anomaly>| match group.len() - 1 {
         0 => summary::finding(group[0]),
-        more => format!("{} (and {more} more with this cause)", summary::finding(group[0])),
+        more => {
+            let keys = summary::keys(group).map(|keys| format!("; {keys}")).unwrap_or_default();
+            format!("{} (and {more} more with this cause{keys})", summary::finding(group[0]))
+        }
     };
     groups
         .iter()

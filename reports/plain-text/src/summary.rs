@@ -1,5 +1,7 @@
 //! Short summaries of a run: evidence, verdict, confidence.
 
+use std::collections::BTreeSet;
+
 use wrack_history::history::Counts;
 use wrack_history::verdict::Counterexample;
 use wrack_history::{Anomaly, Judgement, Run, Verdict, shell};
@@ -110,12 +112,15 @@ fn missed_slos(run: &Run) -> Option<String> {
     })
 }
 
-/// The anomaly to report first: an unexpected one, else the expected one, else the first.
+/// The first anomaly in time, of any guarantee.
 pub fn first_anomaly(run: &Run) -> Option<&Anomaly> {
-    run.anomalies()
-        .find(|anomaly| run.foreign.contains(&anomaly.code))
-        .or_else(|| run.anomalies().find(|anomaly| anomaly.code == run.expected))
-        .or_else(|| run.anomalies().next())
+    run.anomalies().min_by_key(|anomaly| rank(run, anomaly))
+}
+
+/// The order of anomalies: by time, those without a time last. At one time, unexpected ones come first, then the expected one.
+fn rank(run: &Run, anomaly: &Anomaly) -> (u64, bool, bool) {
+    let Anomaly { at_ns, code, .. } = anomaly;
+    (at_ns.unwrap_or(u64::MAX), !run.foreign.contains(code), *code != run.expected)
 }
 
 /// An anomaly in plain words: `not linearizable: process 2 read …`.
@@ -134,11 +139,19 @@ pub fn clients(run: &Run) -> (u32, u32) {
     (run.clients - readers, readers)
 }
 
-/// All anomalies, beginning with [`first_anomaly`].
+/// All anomalies in order of time, beginning with [`first_anomaly`].
 pub fn anomalies(run: &Run) -> Vec<&Anomaly> {
-    let first = first_anomaly(run);
-    let is_first = |one: &&Anomaly| first.is_some_and(|first| std::ptr::eq(first, *one));
-    first.into_iter().chain(run.anomalies().filter(|one| !is_first(one))).collect()
+    let mut all: Vec<&Anomaly> = run.anomalies().collect();
+    all.sort_by_key(|anomaly| rank(run, anomaly));
+    all
+}
+
+/// The keys of these anomalies, each once and sorted: `key k0`, `keys k0, k1 and k4`.
+pub fn keys(anomalies: &[&Anomaly]) -> Option<String> {
+    let keys: BTreeSet<_> = anomalies.iter().filter_map(|one| one.key.as_ref()).collect();
+    let keys: Vec<String> = keys.into_iter().map(|key| text::label(key)).collect();
+    let noun = if keys.len() == 1 { "key" } else { "keys" };
+    (!keys.is_empty()).then(|| format!("{noun} {}", text::list(&keys)))
 }
 
 /// A checker keeps only the first anomalies, up to this number, so it may have found more.

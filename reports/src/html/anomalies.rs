@@ -1,5 +1,7 @@
 //! Anomalies: each as text, on a timeline, and as a table of its operations.
 
+use std::collections::BTreeSet;
+
 use askama::Template;
 use wrack_history::picture::{Step, StepKind};
 use wrack_history::verdict::Counterexample;
@@ -105,11 +107,7 @@ fn draw<'a>(context: &RunContext<'a>, number: usize, group: &[&'a Anomaly]) -> D
     let story = stories.iter().find(|story| place == Some(story.anomaly as usize));
     let title = format!("Operations of anomaly {number}, {heading}");
     Drawn {
-        about: (group.len() > 1)
-            .then(|| format!("{} times", group.len()))
-            .into_iter()
-            .chain(about(context, anomaly))
-            .collect(),
+        about: about(context, group),
         cause: cause::of(run, anomaly).map(|cause| cause.text.as_str()),
         explanation: text::full_sentence(&anomaly.explanation),
         timeline: timeline::draw(
@@ -160,19 +158,20 @@ fn proof<'a>(run: &Run, found: &'a Counterexample) -> Proof<'a> {
     }
 }
 
-/// The key, the nodes and the time of the anomaly.
-fn about(context: &RunContext<'_>, anomaly: &Anomaly) -> Vec<String> {
+/// The number, the keys, the nodes and the times of a group of anomalies.
+fn about(context: &RunContext<'_>, group: &[&Anomaly]) -> Vec<String> {
     const NODES_MAX: usize = 12;
-    let run = context.run;
     let mut about = Vec::new();
-    about.extend(anomaly.key.as_ref().map(|key| format!("key {}", text::label(key))));
-    let nodes = anomaly.nodes.iter().take(NODES_MAX);
-    let nodes: Vec<String> = nodes.map(|node| text::node(run, *node)).collect();
-    if !nodes.is_empty() {
-        about.push(format!("on {}", text::list(&nodes)));
-    }
-    let at_ns = anomaly.at_ns.filter(|_| context.timed);
-    about.extend(at_ns.map(|ns| format!("visible at {}", text::moment(ns))));
+    about.extend((group.len() > 1).then(|| format!("{} times", group.len())));
+    about.extend(summary::keys(group));
+    let nodes: BTreeSet<_> = group.iter().flat_map(|anomaly| &anomaly.nodes).collect();
+    let more = nodes.len().saturating_sub(NODES_MAX);
+    let named = nodes.into_iter().take(NODES_MAX).map(|node| text::node(context.run, *node));
+    let named: Vec<String> = named.chain((more > 0).then(|| format!("{more} more"))).collect();
+    about.extend((!named.is_empty()).then(|| format!("on {}", text::list(&named))));
+    let first = if group.len() > 1 { "first " } else { "" };
+    let at_ns = group[0].at_ns.filter(|_| context.timed);
+    about.extend(at_ns.map(|ns| format!("{first}visible at {}", text::moment(ns))));
     about
 }
 

@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use rustc_hash::FxHashMap;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, Operation, SmolStr};
 
-use super::ANOMALIES_MAX;
 use crate::Evidence;
+use crate::tally::KeepFirst;
 use crate::words::{list, noun, of};
 
 type Amounts<'a> = &'a [(SmolStr, i64)];
@@ -125,10 +125,8 @@ fn name(operations: &FxHashMap<u64, &Operation>, operation: u64) -> String {
 }
 
 fn contradict(judgement: &mut Judgement, operation: u64, explanation: String) {
-    if judgement.anomalies.len() < ANOMALIES_MAX {
-        let operations = vec![operation];
-        judgement.contradict(Anomaly { explanation, operations, ..Anomaly::default() });
-    }
+    let operations = vec![operation];
+    judgement.keep_first(Anomaly { explanation, operations, ..Anomaly::default() });
 }
 
 #[cfg(test)]

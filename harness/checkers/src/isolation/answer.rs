@@ -11,6 +11,7 @@ use super::finding::Finding;
 use super::level::Level;
 use super::observed::Observed;
 use super::transactions::Transactions;
+use crate::tally::KeepFirst;
 
 /// The result for each level: `Ok(holds)`, or why it is unknown.
 pub(crate) struct Answer {
@@ -183,8 +184,8 @@ impl Answer {
                         .map(|(place, _)| place)
                         .collect();
                     let new = breaking.iter().filter(|place| !reported.contains(place));
-                    for place in new.take(ANOMALIES_MAX) {
-                        judgement.contradict(anomaly(history, &self.findings[*place]));
+                    for place in new {
+                        judgement.keep_first(anomaly(history, &self.findings[*place]));
                     }
                     if judgement.verdict != Verdict::Invalid {
                         judgement.verdict = Verdict::Invalid;
@@ -205,9 +206,6 @@ impl Answer {
         judgements
     }
 }
-
-/// Largest number of described anomalies per level.
-const ANOMALIES_MAX: usize = 10;
 
 fn examine(judgement: &mut Judgement, history: &Transactions<'_>) {
     judgement.examine("transactions", history.len() as u64);

@@ -8,7 +8,7 @@ use wrack_history::verdict::{Counterexample, Step};
 use wrack_sequential::{AnyModel, Model, Specification};
 
 use super::call::{Call, calls};
-use crate::words::{Moments, sentence};
+use crate::words::{Moments, sentence, short};
 
 /// No order is searched for more operations than these: the result would be too long to follow.
 const OPERATIONS_MAX: usize = 40;
@@ -48,18 +48,24 @@ pub(super) fn counterexample(
     })
 }
 
-/// The text of one operation. A contradiction may not depend on the result of an ok operation.
-fn step(operation: &Operation, whole: &[&Operation], moments: Moments) -> Step {
-    let answered = whole.iter().find(|one| one.id == operation.id && one.is_ok());
-    let text = match answered.filter(|_| !operation.is_ok()) {
-        Some(one) => format!(
-            "{} {}, with a result that does not matter here",
-            sentence(one),
-            moments.span(one)
-        ),
-        None => format!("{} {}", sentence(operation), moments.span(operation)),
+/// The text of one operation. It is told as its client saw it, with the part that the contradiction needs.
+fn step(reduced: &Operation, whole: &[&Operation], moments: Moments) -> Step {
+    let recorded = whole.iter().copied().find(|one| one.id == reduced.id).unwrap_or(reduced);
+    let needed = if reduced.function != recorded.function {
+        format!(", of which only the new value {} matters here", short(&reduced.argument))
+    } else if reduced.outcome != recorded.outcome {
+        ", with an outcome that does not matter here".to_owned()
+    } else if reduced.argument != recorded.argument {
+        format!(", of which only {} matters here", short(&reduced.argument))
+    } else if reduced.result == recorded.result {
+        String::new()
+    } else if reduced.result.is_nil() {
+        ", with a result that does not matter here".to_owned()
+    } else {
+        format!(", of which only {} matters here", short(&reduced.result))
     };
-    Step { id: operation.id, text: text.into() }
+    let text = format!("{} {}{needed}", sentence(recorded), moments.span(recorded));
+    Step { id: reduced.id, text: text.into() }
 }
 
 struct Walk<'a> {

@@ -58,6 +58,7 @@
 //! * `call.rs` has the compact form of a key's operations; `configuration.rs` and `open.rs` have
 //!   the state of the search.
 //! * `keys.rs` checks keys in parallel.
+//! * `earliest.rs` finds the first contradiction of a key that has several.
 //! * `shrink.rs` reduces a contradiction to few operations, `explain/` describes it in words, and
 //!   `counterexample.rs` shows how far a legal order gets.
 //! * `witness.rs` finds an order that proves a valid verdict.
@@ -70,6 +71,7 @@ mod containers;
 mod counter;
 mod counterexample;
 mod depth;
+mod earliest;
 mod etcd;
 mod explain;
 mod keys;
@@ -170,11 +172,15 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     }
     if !broken.is_empty() {
         judgement.examine("broken keys", broken.len() as u64);
-        broken.truncate(ANOMALIES_MAX);
         let sum = broken.iter().map(|(operations, _)| operations.len()).sum();
         let initial = evidence.specification().settled(operations);
         let specification = Specification { initial: &initial, ..evidence.specification() };
-        let anomalies = keys::map(&broken, sum, |(operations, core)| {
+        let mut first = keys::map(&broken, sum, |(operations, core)| {
+            (earliest::earliest(specification, operations, core), *operations)
+        });
+        first.sort_by_key(|((index, _), _)| *index);
+        first.truncate(ANOMALIES_MAX);
+        let anomalies = keys::map(&first, sum, |((_, core), operations)| {
             let small = shrink::shrink(specification, operations, core);
             explain::explain(operations, &small)
         });

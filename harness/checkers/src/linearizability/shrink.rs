@@ -34,7 +34,7 @@ pub(super) use objects::in_doubt;
 use register::VisibleChanges;
 
 /// Configurations for one decision: a constant, and an amount per operation.
-const STATES_MAX: (u64, u64) = (100_000, 10);
+pub(super) const STATES_MAX: (u64, u64) = (100_000, 10);
 /// The same for registers, once a part of the history is known to be broken.
 const REGISTER_STATES_MAX: (u64, u64) = (5_000, 10);
 /// The number of operations in all decisions together.
@@ -119,7 +119,7 @@ impl<'a> Shrinker<'a> {
         let all: Vec<Operation> = operations.iter().copied().cloned().collect();
         match core {
             Core::Stuck(index) => {
-                let mut prefix = prefix(&all, *index);
+                let mut prefix = prefix(operations, *index);
                 if self.specification.model == "mutex" {
                     prefix = objects::since_quiet(prefix);
                 }
@@ -246,8 +246,8 @@ impl<'a> Shrinker<'a> {
 }
 
 /// The history up to and with the event of this index.
-fn prefix(all: &[Operation], index: u64) -> Vec<Operation> {
-    let invoked = all.iter().filter(|operation| operation.invoke.index <= index);
+pub(super) fn prefix(all: &[&Operation], index: u64) -> Vec<Operation> {
+    let invoked = all.iter().copied().filter(|operation| operation.invoke.index <= index);
     invoked
         .map(|operation| match operation.complete.index <= index {
             true => operation.clone(),

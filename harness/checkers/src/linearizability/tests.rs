@@ -63,6 +63,28 @@ fn a_cas_that_found_a_newer_value_shows_that_a_read_is_stale() {
 }
 
 #[test]
+fn a_counterexample_shows_operations_as_their_clients_invoked_them() {
+    let steps = |model, text| {
+        let judgement = Case::new(model, text).judge(&GUARANTEE);
+        let steps = &judgement.anomalies[0].counterexample.as_ref().unwrap().operations;
+        steps.iter().map(|step| step.text.to_string()).collect::<Vec<_>>()
+    };
+    let stale = "p1 write k 1 10..20
+                 p1 cas k [1,2] 30..40 true
+                 p1 write k 3 50..60
+                 p2 read k - 70..80 2";
+    let cas = "process 1 invoked cas 1 to 2 of k and received true (0.030 s to 0.040 s), of which \
+               only the new value 2 matters here";
+    assert_eq!(steps("cas-register", stale)[0], cas);
+    let missed = "p1 add k 1 10..20
+                  p1 add k 2 30..40
+                  p1 add k 3 50..60
+                  p2 read k - 70..80 [1,3]";
+    let read = "process 2 read [1, 3] of k (0.070 s to 0.080 s), of which only [] matters here";
+    assert_eq!(steps("g-set", missed)[1], read);
+}
+
+#[test]
 fn a_read_never_goes_back() {
     Case::new(
         "register",

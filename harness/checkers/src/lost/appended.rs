@@ -13,8 +13,9 @@ use std::collections::BTreeMap;
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::{Anomaly, Judgement, Operation, SmolStr, Value};
 
-use super::{ANOMALIES_MAX, LOST_WRITES, count_of};
+use super::{LOST_WRITES, count_of};
 use crate::Evidence;
+use crate::tally::KeepFirst;
 use crate::words::{done_at, short};
 
 /// An element of a list, and the transaction that appended it.
@@ -71,9 +72,7 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) {
             };
             lost += 1;
             transactions.insert(append.by.id);
-            if judgement.anomalies.len() < ANOMALIES_MAX {
-                judgement.contradict(list.anomaly(key, append, later));
-            }
+            judgement.keep_first(list.anomaly(key, append, later));
         }
     }
     if lost > 0 {

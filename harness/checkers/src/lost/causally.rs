@@ -7,10 +7,11 @@
 
 use wrack_history::{Judgement, Operation};
 
-use super::{ANOMALIES_MAX, Losses, Lost, lost_writes, replaced};
+use super::{Losses, Lost, lost_writes, replaced};
 use crate::Evidence;
 use crate::deliveries::{Deliveries, Object};
 use crate::final_reads::final_reads;
+use crate::tally::KeepFirst;
 
 /// Judges every key by its final reads.
 pub(super) fn judge<'a>(
@@ -35,8 +36,8 @@ pub(super) fn judge<'a>(
         }
         let causally = worst.as_ref().map_or(0, |found| found.writes.len());
         judgement.examine("silent drops", dropped.saturating_sub(causally) as u64);
-        if let Some(found) = worst.filter(|_| judgement.anomalies.len() < ANOMALIES_MAX) {
-            judgement.contradict(found.anomaly(key));
+        if let Some(found) = worst {
+            judgement.keep_first(found.anomaly(key));
         }
     }
     if deliveries.0.is_empty() {

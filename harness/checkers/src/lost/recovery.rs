@@ -13,8 +13,9 @@ use wrack_history::{
 };
 use wrack_sequential::may_change;
 
-use super::{ANOMALIES_MAX, Losses};
+use super::Losses;
 use crate::Evidence;
+use crate::tally::KeepFirst;
 use crate::words::{count, list, node, noun, of};
 
 /// Judges every recovery.
@@ -35,8 +36,8 @@ pub(super) fn judge<'a>(
                 judgement.examine("recoveries", 1);
                 let missing = recovery.missing(record.node, operations);
                 losses.add(&missing);
-                if !missing.is_empty() && judgement.anomalies.len() < ANOMALIES_MAX {
-                    judgement.contradict(anomaly(evidence, record, &missing));
+                if !missing.is_empty() {
+                    judgement.keep_first(anomaly(evidence, record, &missing));
                 }
             }
             _ => (),

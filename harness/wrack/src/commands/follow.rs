@@ -90,7 +90,9 @@ impl Repeated<'_> {
                 Ok(Checked { check, .. }) if self.is_certain(&check) => {
                     return self.tell(Checked { check, cut: Some(GOES_ON) });
                 }
-                Ok(Checked { check, .. }) => check.run.anomalies().next().map(summary::finding),
+                Ok(Checked { check, .. }) => {
+                    summary::first_anomaly(&check.run).map(summary::finding)
+                }
                 Err(failure) if failure.exit == Exit::Usage => return Err(failure),
                 Err(failure) => Some(failure.message).filter(|_| !input.lines().is_empty()),
             };

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use wrack_history::duration::seconds;
 use wrack_history::picture::Causes;
-use wrack_history::{Anomaly, Run, shell};
+use wrack_history::{Run, shell};
 use wrack_plain_text::{cause, summary};
 use wrack_runner::causes::causes;
 use wrack_runner::replay::{View, steps};
@@ -137,7 +137,7 @@ pub fn in_full(designs: &Catalogue, scenario: &Scenario, variant: &Expectation, 
 }
 
 fn show(run: &Run, options: &cli::Replay, notes: &[String]) -> Result<(), Failure> {
-    let anomaly = expected(run);
+    let anomaly = summary::first_anomaly(run);
     let mut view = View::around(run, anomaly);
     if let Some(key) = &options.entity {
         if !run.history.operations.iter().any(|operation| operation.key == *key) {
@@ -157,7 +157,7 @@ fn show(run: &Run, options: &cli::Replay, notes: &[String]) -> Result<(), Failur
         for line in notes {
             writeln!(to, "{line}")?;
         }
-        for anomaly in run.anomalies() {
+        for anomaly in summary::anomalies(run) {
             writeln!(to, "{}", summary::finding(anomaly))?;
         }
         if let Some(cause) = cause::cause(run) {
@@ -177,7 +177,7 @@ fn find_causes(case: Case<'_>, run: &Run) -> Result<Causes, Failure> {
             "--causes needs the simulator or virtual time: only they can continue a run",
         ));
     }
-    let anomaly = expected(run).ok_or_else(|| {
+    let anomaly = summary::first_anomaly(run).ok_or_else(|| {
         Failure::usage("the run shows no anomaly, so there is no cause to look for")
     })?;
     Ok(causes(case, run, anomaly))
@@ -202,10 +202,4 @@ fn show_causes(causes: &Causes) -> Result<(), Failure> {
             writeln!(to, "{}  {before} → {after}  {}", seconds(event.ns), event.what)
         })
     })
-}
-
-/// The anomaly whose steps are shown: the expected one, or otherwise the first.
-fn expected(run: &Run) -> Option<&Anomaly> {
-    let expected = run.anomalies().find(|anomaly| anomaly.code == run.expected);
-    expected.or_else(|| run.anomalies().next())
 }

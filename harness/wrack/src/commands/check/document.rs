@@ -4,6 +4,7 @@ use serde_json::{Map, Value as Json, json};
 use wrack_history::check::{Check, UNUSED};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{Judgement, Run, Value};
+use wrack_plain_text::summary;
 
 /// One checked history in the JSON format of `wrack check --format json`.
 pub fn document(check: &Check) -> Json {
@@ -17,7 +18,7 @@ pub fn document(check: &Check) -> Json {
     let mut document = json!({
         "history": check.path,
         "verdict": run.verdict,
-        "anomalies": run.anomalies().collect::<Vec<_>>(),
+        "anomalies": summary::anomalies(run),
         "keys": keys,
         "assumed": assumed.collect::<Map<_, _>>(),
         "unused": unused.collect::<Vec<_>>(),
