@@ -33,6 +33,19 @@ pub fn brief(run: &Run, links: &Links<'_>) -> String {
     report(run, links, run.verdict != Verdict::Valid)
 }
 
+/// One run of several, below the line of its group: its first anomaly with the cause, and what to do next.
+pub fn of_group(run: &Run, links: &Links<'_>) -> String {
+    let is_foreign = |anomaly: &&Anomaly| run.foreign.contains(&anomaly.code);
+    let mut lines = vec![format!("seed {}: {}", run.whole_seed(), first_line(run))];
+    lines.extend(cause::cause(run).map(|cause| format!("cause: {cause}")));
+    if !summary::first_anomaly(run).is_some_and(|first| is_foreign(&first)) {
+        let foreign = summary::anomalies(run).into_iter().find(is_foreign);
+        lines.extend(foreign.map(|one| format!("first unexpected: {}", summary::finding(one))));
+    }
+    lines.extend(next(links));
+    document(lines.iter().map(|line| format!("  {line}")).collect())
+}
+
 fn report(run: &Run, links: &Links<'_>, is_whole: bool) -> String {
     let mut lines = vec![first_line(run)];
     lines.extend(notes(run));

@@ -4,8 +4,9 @@ use std::fmt::Write as _;
 use std::ops::Range;
 use std::path::PathBuf;
 
-use wrack_history::Run;
 use wrack_history::gameday::Standing;
+use wrack_history::{Run, Verdict};
+use wrack_plain_text::human;
 use wrack_plain_text::text::shown;
 use wrack_reports::Links;
 use wrack_runner::catalogue::DesignEntry;
@@ -53,20 +54,20 @@ pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
         if options.verbose {
             anstream::eprintln!("{}", defaults(case.scenario));
         }
-        let mut store = ResultStore::new(options, case);
+        let mut store = ResultStore::new(options, case, single);
         let group = run_group(case, &mut store, &mut summary)?;
         store.finish(&mut summary)?;
         summary.groups.push(GroupSummary::from(&group));
         worst = worse(worst, group.standing);
-        if options.format == Format::Human && !single {
-            print(group_line(&group, case))?;
-        }
-        if options.format == Format::Human && single {
-            print(store.text.unwrap_or_default())?;
-            // The text of a run does not know in which share of the seeds its anomaly is required.
-            if group.share_standing() != Standing::AsExpected {
-                print(format!("\n{}", group_line(&group, case)))?;
-            }
+        if options.format == Format::Human {
+            let (line, text) = (group_line(&group, case), store.text.unwrap_or_default());
+            print(match (single, group.standing, group.share_standing()) {
+                (true, _, Standing::AsExpected) => text,
+                // The text of a run does not know in which share of the seeds its anomaly is required.
+                (true, ..) => format!("{text}\n{line}"),
+                (false, Standing::AsExpected, _) => line,
+                (false, ..) => line + &text,
+            })?;
         }
     }
     results::write_json(&to, &summary)?;
@@ -170,41 +171,54 @@ struct ResultStore<'a> {
     failures: usize,
     /// Folder, run and index in the summary.
     written: Vec<(PathBuf, Run, usize)>,
-    /// The description of the first run, which is printed if it is the only one.
+    /// Whether the command has only one run.
+    is_single: bool,
+    /// The worst result so far, and whether it has an anomaly.
+    worst: (Standing, bool),
+    /// The description of the only run, or else of the first run with the worst result that is not as expected.
     text: Option<String>,
 }
 
 impl<'a> ResultStore<'a> {
-    fn new(options: &'a cli::Run, case: Case<'a>) -> Self {
+    fn new(options: &'a cli::Run, case: Case<'a>, is_single: bool) -> Self {
         let (example, written, text) = (None, Vec::new(), None);
-        Self { options, case, example, found: false, failures: 0, written, text }
+        let worst = (Standing::AsExpected, true);
+        Self { options, case, example, found: false, failures: 0, written, is_single, worst, text }
     }
 
     /// Adds a run; `index` is its position in the summary.
-    fn add(&mut self, run: Run, standing: Standing, index: usize) -> Result<(), Failure> {
-        let failure = standing != Standing::AsExpected && self.failures < STORED_FAILURES_MAX;
+    fn add(&mut self, mut run: Run, standing: Standing, index: usize) -> Result<(), Failure> {
+        let result = (standing, run.verdict == Verdict::Invalid);
+        let is_worst = result > self.worst;
+        self.worst = self.worst.max(result);
+        let failure =
+            is_worst || standing != Standing::AsExpected && self.failures < STORED_FAILURES_MAX;
         self.failures += usize::from(failure);
-        match self.options.keep {
-            Some(Keep::All) => self.write(run, index),
-            Some(Keep::Failures) if failure => self.write(run, index),
-            None if failure => self.write(run, index),
-            None if self.example.is_none() || (run.found() && !self.found) => {
-                self.found = run.found();
-                self.example = Some((run, index));
-                Ok(())
-            }
-            _ => {
-                self.describe(&run, None);
-                Ok(())
-            }
+        let is_stored = match self.options.keep {
+            Some(Keep::All) => true,
+            Some(Keep::Failures) => failure,
+            None => failure || self.is_single,
+            Some(Keep::None) => false,
+        };
+        if is_stored || (self.is_single || is_worst) && run.verdict == Verdict::Invalid {
+            run.picture = self.case.picture(&run);
         }
+        if self.is_single || is_worst {
+            self.describe(&run, is_stored);
+        }
+        if is_stored {
+            return self.write(run, index);
+        }
+        if self.options.keep.is_none() && (self.example.is_none() || run.found() && !self.found) {
+            self.found = run.found();
+            self.example = Some((run, index));
+        }
+        Ok(())
     }
 
     fn write(&mut self, mut run: Run, index: usize) -> Result<(), Failure> {
-        run.picture = self.case.picture(&run);
         let folder = results::folder_of(&run);
         results::write(&mut run, &self.options.out.join(&folder))?;
-        self.describe(&run, Some(&folder));
         self.found |= run.found();
         self.written.push((
             folder,
@@ -214,18 +228,25 @@ impl<'a> ResultStore<'a> {
         Ok(())
     }
 
-    fn describe(&mut self, run: &Run, folder: Option<&PathBuf>) {
-        let report = folder.map(|folder| self.options.out.join(folder).join("report.html"));
-        let report = report.map(|path| path.display().to_string());
+    fn describe(&mut self, run: &Run, is_stored: bool) {
+        let report = self.options.out.join(results::folder_of(run)).join("report.html");
+        let report = is_stored.then(|| report.display().to_string());
         let links = Links { report: report.as_deref(), replay: Some(&run.replay) };
-        let human =
-            if self.options.verbose { wrack_reports::human } else { wrack_reports::human_brief };
-        self.text.get_or_insert_with(|| human(run, &links));
+        self.text = Some(match (self.is_single, self.options.verbose) {
+            (false, _) => human::of_group(run, &links),
+            (true, true) => human::text(run, &links),
+            (true, false) => human::brief(run, &links),
+        });
     }
 
     /// Writes the example, and adds the folders of all stored runs to the summary.
     fn finish(&mut self, summary: &mut Summary) -> Result<(), Failure> {
-        if let Some((run, index)) = self.example.take() {
+        if let Some((mut run, index)) = self.example.take() {
+            run.picture = self.case.picture(&run);
+            // A group can fail although each run is as expected, such as when too few show the anomaly.
+            if self.text.is_none() {
+                self.describe(&run, true);
+            }
             self.write(run, index)?;
         }
         for (folder, run, index) in &self.written {
