@@ -262,6 +262,18 @@ def keeps_notes(browser, brief, postmortem):
     check(browser.evaluate(value.format("said-1")) == "n2 takes over <b>", "the post-mortem does not take over the notes")
 
 
+def keeps_answers(browser, brief):
+    """Checks that the answer of a step is neither shown nor printed before a click."""
+    browser.open(brief)
+    for is_revealed in (False, True):
+        for media in ("screen", "print"):
+            browser.send("Emulation.setEmulatedMedia", media=media)
+            is_shown = browser.evaluate("document.querySelector('.answer h3').checkVisibility()")
+            check(is_shown == is_revealed, f"{media}: an answer is {'shown before' if is_shown else 'hidden after'} a click")
+        browser.evaluate("document.querySelector('.answer summary').click()")
+    browser.send("Emulation.setEmulatedMedia", media="")
+
+
 def main():
     chromium, axe, artifacts, *pages = sys.argv[1:]
     artifacts = pathlib.Path(artifacts)
@@ -275,6 +287,7 @@ def main():
                 look(browser, page.resolve(), axe, artifacts, page.stem)
             days = {page.stem: page for page in map(pathlib.Path, pages)}
             keeps_notes(browser, *(days[f"gameday-{name}"].resolve() for name in ("brief", "postmortem")))
+            keeps_answers(browser, days["gameday-brief"].resolve())
         finally:
             browser.process.terminate()
             browser.process.wait()

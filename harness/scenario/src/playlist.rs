@@ -95,7 +95,7 @@ pub struct Step {
     pub title: String,
     /// The runs.
     pub plan: Plan,
-    /// Whether the team learns only afterwards which variant it was.
+    /// Whether only the facilitator has the answer. Otherwise a click in the briefing reveals it.
     pub hidden: bool,
     /// A question for the team before it sees the results.
     pub question: String,

@@ -41,14 +41,14 @@ pub fn playlist_scenario_template(name: &str) -> String {
 }
 
 const PLAYLIST: &str = r#"# A game day: several scenarios that a team runs together.
-# Before the day: wrack gameday brief THIS_FILE          (writes a page to print for the facilitator)
+# Before the day: wrack gameday brief THIS_FILE          (writes pages for the team and for the facilitator)
 # On the day:     wrack gameday run THIS_FILE            (runs everything; writes a report and gameday.json)
 # After the day:  wrack gameday postmortem THIS_FILE     (writes a page that the team completes)
 # While you edit: wrack gameday run THIS_FILE --watch
-# Keys that are commented out are optional.
+# Keys that are commented out are optional. The team reads title, objective, roles and questions: keep answers out of them.
 
 title = TITLE
-objective = "What we want to learn: do we notice that the leader is cut off, and how soon?"
+objective = "What we want to learn: do we notice that users get wrong answers, and how soon?"
 
 [[role]]
 name = "facilitator"
@@ -57,7 +57,7 @@ task = "Starts each step, keeps the time, ends the day if a stop condition holds
 
 [[role]]
 name = "on call"
-task = "Finds out what is wrong, using only the report."
+task = "Finds out what is wrong, and asks the facilitator for evidence."
 
 # What must hold before the first fault is injected. The team checks it …
 [[check]]
@@ -74,8 +74,8 @@ title = "Something happens to the leader"
 scenario = SCENARIO
 variant = "stale_local_read"
 seeds = "0..2"
-hidden = true                        # the page before the day does not name the variant
-question = "What would you look at first?"
+hidden = true                        # only the facilitator has the answer; else a click reveals it
+question = "Some users see values that were overwritten. What would you look at first?"
 
 # What the team should see: anomaly, slo, alert (with within = "30s"), or people.
 [[step.signal]]

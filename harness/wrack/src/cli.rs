@@ -166,7 +166,7 @@ pub enum Command {
 
 #[derive(Debug, Subcommand)]
 pub enum Gameday {
-    /// Write the briefing: roles, schedule and expected observations
+    /// Write the briefing of the team, with symptoms only, and the page of the facilitator, with answers
     Brief(GamedayPage),
     /// Run the checks and every step, and write the report and gameday.json
     ///

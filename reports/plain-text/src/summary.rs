@@ -287,3 +287,34 @@ fn named(mut names: Vec<String>) -> String {
     }
     text::list(&names)
 }
+
+#[cfg(test)]
+mod tests {
+    use wrack_history::{Anomaly, Judgement, Run};
+
+    use super::{anomalies, first_anomaly, keys};
+
+    #[test]
+    fn anomalies_are_in_order_of_time_whatever_is_expected() {
+        let judgement = |code, found: &[(Option<u64>, &str)]| {
+            let mut judgement = Judgement::new(code);
+            for &(at_ns, key) in found {
+                judgement.contradict(Anomaly {
+                    at_ns,
+                    key: Some(key.into()),
+                    ..Anomaly::default()
+                });
+            }
+            judgement
+        };
+        let judgements = vec![
+            judgement("LIN", &[(None, "a"), (Some(9), "b"), (Some(5), "c")]),
+            judgement("STALE", &[(Some(7), "a"), (Some(2), "d")]),
+        ];
+        let run = Run { judgements, expected: "LIN".into(), ..Run::default() };
+        let times: Vec<_> = anomalies(&run).iter().map(|one| one.at_ns).collect();
+        assert_eq!(times, [Some(2), Some(5), Some(7), Some(9), None]);
+        assert_eq!(first_anomaly(&run).unwrap().code, "STALE");
+        assert_eq!(keys(&anomalies(&run)).unwrap(), "keys a, b, c and d");
+    }
+}

@@ -1,9 +1,9 @@
-//! The page for the facilitator before a game day.
+//! The pages before a game day: the briefing of the team, which gives symptoms only, and the facilitator's.
 
 use askama::Template;
 use wrack_history::gameday::Sign;
 use wrack_history::shell;
-use wrack_scenario::{Plan, Playlist, Role, Step, Stop};
+use wrack_scenario::{Check, Plan, Playlist, Role, Signal, Step, Stop};
 
 use crate::html::frame::{self, Group};
 use crate::html::notes;
@@ -35,13 +35,21 @@ struct Checks {
 #[template(path = "gameday-step.html")]
 struct StepBefore<'a> {
     number: usize,
-    step: &'a Step,
+    question: &'a str,
+    symptoms: Vec<String>,
+    /// Absent if only the facilitator has it.
+    answer: Option<Answer>,
+    is_revealed: bool,
+}
+
+/// Everything that tells what is broken in a step.
+#[derive(Template)]
+#[template(path = "gameday-answer.html")]
+struct Answer {
+    title: String,
     story: String,
-    hypothesis: String,
-    variant: String,
-    faults: Vec<String>,
+    about: Vec<(&'static str, String)>,
     signals: Vec<String>,
-    hidden_signals: usize,
 }
 
 #[derive(Template)]
@@ -56,13 +64,15 @@ struct Runbook<'a> {
     stages: &'a [(&'static str, Vec<String>)],
 }
 
-/// The page for the facilitator before a game day: roles, preconditions, steps, expected signals and stop
-/// conditions. The variant of a hidden step is not revealed.
-pub fn page(playlist: &Playlist) -> String {
-    let mut panels = vec![head(playlist)];
+/// A page before a game day: roles, preconditions, runbook, steps and stop conditions.
+///
+/// Only the facilitator's page `has_answers`. That of the team contains nothing of the scenarios, except for the answer of a
+/// step that is not hidden, which a click reveals.
+pub fn page(playlist: &Playlist, has_answers: bool) -> String {
+    let mut panels = vec![head(playlist, has_answers)];
     let roles = Roles { roles: &playlist.roles };
     panels.push(Panel::new("roles", "Roles", Audience::OnCall, roles));
-    panels.push(checks(playlist));
+    panels.push(checks(&playlist.checks, has_answers));
     if !playlist.runbook.is_empty() {
         panels.push(Panel::new(
             "runbook",
@@ -71,28 +81,35 @@ pub fn page(playlist: &Playlist) -> String {
             Runbook { stages: &playlist.runbook },
         ));
     }
-    panels.extend(playlist.steps.iter().zip(1..).map(|(step, number)| before(step, number)));
-    panels.push(stops(&playlist.stops));
+    panels.extend(
+        playlist.steps.iter().zip(1..).map(|(step, number)| before(step, number, has_answers)),
+    );
+    panels.push(stops(&playlist.stops, has_answers));
     panels.push(notes::panel(""));
+    let reader = if has_answers { "Facilitator" } else { "Briefing" };
     frame::page(
-        &format!("Before: {}", text::label(&playlist.title)),
+        &format!("{reader}: {}", text::label(&playlist.title)),
         "gameday",
         vec![Group::apart(panels)],
     )
 }
 
-fn head(playlist: &Playlist) -> Panel {
+fn head(playlist: &Playlist, has_answers: bool) -> Panel {
     let (program, path) = (shell::program(), shell::word(&playlist.path));
     let commands = vec![
         ("Run", format!("{program} gameday run {path}")),
         ("Afterwards", format!("{program} gameday postmortem {path}")),
     ];
     let Playlist { title, objective, .. } = playlist;
-    let head = Head { eyebrow: "Before the game day", title, objective, commands };
+    let (eyebrow, commands) = match has_answers {
+        true => ("For the facilitator only: with answers", commands),
+        false => ("Before the game day", Vec::new()),
+    };
+    let head = Head { eyebrow, title, objective, commands };
     Panel::new("head", "", Audience::OnCall, head)
 }
 
-fn checks(playlist: &Playlist) -> Panel {
+fn checks(checks: &[Check], has_answers: bool) -> Panel {
     let how = |plan: &Plan| {
         let Plan { scenario, variant, seeds } = plan;
         format!(
@@ -106,57 +123,53 @@ fn checks(playlist: &Playlist) -> Panel {
             }
         )
     };
-    let one = |check: &wrack_scenario::Check| {
-        let how = check.plan.as_ref().map_or_else(|| "checked by the participants".into(), how);
-        (check.title.clone(), how)
+    let one = |(check, number): (&Check, usize)| match &check.plan {
+        None => (check.title.clone(), "checked by the participants".into()),
+        Some(plan) if has_answers => (check.title.clone(), how(plan)),
+        // A check usually runs the scenario of a step, and its title names the fault.
+        Some(_) => (format!("Check {number}"), "run by the facilitator".into()),
     };
-    let checks = Checks { checks: playlist.checks.iter().map(one).collect() };
+    let checks = Checks { checks: checks.iter().zip(1..).map(one).collect() };
     Panel::new("checks", "Preconditions", Audience::OnCall, checks)
 }
 
-fn before(step: &Step, number: usize) -> Panel {
-    let Plan { scenario, variant, seeds } = &step.plan;
-    let known = |wanted: &Sign| !step.hidden || matches!(wanted, Sign::People(_));
-    let described = step.signals.iter().filter(|signal| known(&signal.sign));
-    let signals: Vec<String> = described
-        .map(|signal| match signal.within_ns {
-            None => text::sign(&signal.sign),
-            Some(ns) => {
-                format!("{}, within {}", text::sign(&signal.sign), text::short_duration(ns))
-            }
-        })
-        .collect();
-    let runs = text::counted(seeds.end - seeds.start, "seeds");
-    let variant = match step.hidden {
-        false => {
-            format!("{}, expected: {}; {runs}", variant.variant, expected_text(variant.expected()))
-        }
-        true => format!("revealed after the step. It is one of: {}; {runs}", possible(step)),
-    };
-    let faults = scenario.faults.iter().map(|fault| fault.fault.kind.to_string());
-    let mut faults: Vec<String> = faults.collect();
-    faults.dedup();
+fn before(step: &Step, number: usize, has_answers: bool) -> Panel {
+    let is_symptom = |signal: &&Signal| matches!(signal.sign, Sign::Alert(_) | Sign::Slo(_));
+    let (symptoms, signals): (Vec<_>, Vec<_>) = step.signals.iter().partition(is_symptom);
     let body = StepBefore {
         number,
-        step,
-        story: text::paragraph(&scenario.story),
-        hypothesis: text::paragraph(&scenario.hypothesis),
-        variant,
-        faults,
-        hidden_signals: step.signals.len() - signals.len(),
-        signals,
+        question: &step.question,
+        symptoms: symptoms.into_iter().map(signal).collect(),
+        answer: (has_answers || !step.hidden).then(|| answer(step, signals)),
+        is_revealed: has_answers,
     };
-    let title = format!("Step {number}: {}", text::clip(&step.title, 120));
-    Panel::new(format!("step-{number}"), title, Audience::OnCall, body)
+    Panel::new(format!("step-{number}"), format!("Step {number}"), Audience::OnCall, body)
 }
 
-/// All variants of the scenario with their expected results, in the order of the file.
-fn possible(step: &Step) -> String {
-    let variants = step.plan.scenario.variants.iter();
-    let one = |one: &wrack_scenario::Expectation| {
-        format!("{} ({})", one.variant, expected_text(one.expected()))
-    };
-    variants.map(one).collect::<Vec<_>>().join(", ")
+fn signal(Signal { sign, within_ns }: &Signal) -> String {
+    let within = within_ns.map(|ns| format!(", within {}", text::short_duration(ns)));
+    text::sign(sign) + &within.unwrap_or_default()
+}
+
+fn answer(step: &Step, signals: Vec<&Signal>) -> Answer {
+    let Plan { scenario, variant, seeds } = &step.plan;
+    let runs = text::counted(seeds.end - seeds.start, "seeds");
+    let expected = expected_text(variant.expected());
+    let mut faults: Vec<&str> = scenario.faults.iter().map(|one| &*one.fault.kind).collect();
+    faults.dedup();
+    let about = [
+        ("Hypothesis", text::paragraph(&scenario.hypothesis)),
+        ("Scenario", scenario.path.clone()),
+        ("Design", scenario.design.to_string()),
+        ("Variant", format!("{}, expected: {expected}; {runs}", variant.variant)),
+        ("Faults", faults.join(", ")),
+    ];
+    Answer {
+        title: text::clip(&step.title, 120),
+        story: text::paragraph(&scenario.story),
+        about: about.into_iter().filter(|(_, words)| !words.is_empty()).collect(),
+        signals: signals.into_iter().map(signal).collect(),
+    }
 }
 
 fn expected_text(expected: &str) -> String {
@@ -166,8 +179,13 @@ fn expected_text(expected: &str) -> String {
     }
 }
 
-fn stops(stops: &[Stop]) -> Panel {
-    let one = |stop: &Stop| (text::sign(&stop.sign), stop.because.clone());
+fn stops(stops: &[Stop], has_answers: bool) -> Panel {
+    let one = |stop: &Stop| match stop.sign {
+        Sign::Anomaly(_) if !has_answers => {
+            ("an anomaly that the facilitator knows".into(), String::new())
+        }
+        _ => (text::sign(&stop.sign), stop.because.clone()),
+    };
     let body = Stops { stops: stops.iter().map(one).collect() };
     Panel::new("stops", "Stop conditions", Audience::OnCall, body)
 }

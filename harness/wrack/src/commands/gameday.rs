@@ -74,7 +74,8 @@ fn sources(
 
 fn brief(designs: &Catalogue, page: &GamedayPage) -> Result<Exit, Failure> {
     let playlist = read(designs, &files::one(&page.playlist, &designs.names())?)?;
-    write_page(page, "brief.html", wrack_reports::gameday_brief(&playlist))?;
+    write_page(page, "brief.html", wrack_reports::gameday_brief(&playlist, false))?;
+    write_page(page, "facilitator.html", wrack_reports::gameday_brief(&playlist, true))?;
     Ok(Exit::AsExpected)
 }
 
@@ -305,6 +306,7 @@ impl DayRun<'_> {
     }
 
     fn run_checks(&mut self, playlist: &Playlist) -> Result<(), Failure> {
+        let has_hidden_steps = playlist.steps.iter().any(|step| step.hidden);
         for check in &playlist.checks {
             let (standing, found) = match &check.plan {
                 None => (Standing::Open, "the team checks this".into()),
@@ -314,7 +316,11 @@ impl DayRun<'_> {
                 }
             };
             let word = if check.plan.is_none() { "manual".into() } else { standing.to_string() };
-            self.print(format!("check   {word}: {} ({found})", check.title))?;
+            // A check usually runs the scenario of a step.
+            self.print(match has_hidden_steps && standing == Standing::AsExpected {
+                true => format!("check   {word}"),
+                false => format!("check   {word}: {} ({found})", check.title),
+            })?;
             self.day.checks.push(CheckDone { title: check.title.clone(), standing, found });
             if matches!(standing, Standing::NotAsExpected | Standing::Unknown) {
                 let because = format!("the check \"{}\" is {}", check.title, word.to_lowercase());
@@ -335,7 +341,8 @@ impl DayRun<'_> {
     fn run_steps(&mut self, playlist: &Playlist) -> Result<(), Failure> {
         for (index, step) in playlist.steps.iter().enumerate() {
             if self.day.stopped.is_some() {
-                self.print(format!("step {}  not run: {}", index + 1, step.title))?;
+                let title = if step.hidden { "hidden" } else { &step.title };
+                self.print(format!("step {}  not run: {title}", index + 1))?;
                 self.day.steps.push(not_run(step));
                 continue;
             }
@@ -367,8 +374,13 @@ impl DayRun<'_> {
         Ok(())
     }
 
+    /// The team may see the terminal, so a hidden step is described only if it is not as expected.
     fn print_step(&self, number: usize, done: &StepDone, group: &Group) -> Result<(), Failure> {
-        let StepDone { title, standing, .. } = done;
+        let StepDone { title, standing, hidden, .. } = done;
+        if *hidden && *standing == Standing::AsExpected {
+            return self
+                .print(format!("step {number}  {standing}: hidden; the report has the answer"));
+        }
         self.print(format!("step {number}  {}: {title} ({})", standing, group_line(group)))?;
         for signal in &done.signals {
             let within = signal.within_ns.map(wrack_history::duration::format);

@@ -234,8 +234,8 @@ impl<'a> ResultStore<'a> {
         let links = Links { report: report.as_deref(), replay: Some(&run.replay) };
         self.text = Some(match (self.is_single, self.options.verbose) {
             (false, _) => human::of_group(run, &links),
-            (true, true) => human::text(run, &links),
-            (true, false) => human::brief(run, &links),
+            (true, true) => wrack_reports::human(run, &links),
+            (true, false) => wrack_reports::human_brief(run, &links),
         });
     }
 

@@ -47,15 +47,15 @@ fn the_example_day_is_planned_run_and_written_up() {
     let (first, second) = (out("first"), out("second"));
     let before = go("brief", &first);
     assert_eq!(before.code, 0, "{}", before.err);
-    let brief = std::fs::read_to_string(format!("{first}/brief.html")).unwrap();
-    assert!(brief.contains("revealed after the step. It is one of: reference"), "{brief}");
-    assert!(!brief.contains("linearizable violated") && brief.contains("fencing violated"));
     let early = go("postmortem", &first);
     assert_eq!(early.code, 74, "{}", early.err);
     assert!(early.err.contains("run the day first: wrack gameday run"), "{}", early.err);
     let day = go("run", &first);
     assert_eq!(day.code, 0, "{}{}", day.out, day.err);
-    assert!(day.out.contains("seen: linearizable violated, in 3 of 3 seeds"), "{}", day.out);
+    assert!(day.out.contains("seen: fencing violated, in 3 of 3 seeds"), "{}", day.out);
+    for hidden in ["cut off", "leader-isolated", "stale_local_read", "linearizable"] {
+        assert!(!day.out.contains(hidden), "{hidden} is in {}", day.out);
+    }
     let next = format!("next    wrack gameday postmortem {example} --out {first}\n");
     assert!(day.out.ends_with(&next), "{}", day.out);
     let report = std::fs::read_to_string(format!("{first}/report.html")).unwrap();
@@ -71,6 +71,69 @@ fn the_example_day_is_planned_run_and_written_up() {
     for name in ["report.html", "gameday.json", "postmortem.html"] {
         let read = |out: &str| std::fs::read(format!("{out}/{name}")).unwrap();
         assert_eq!(read(&first), read(&second), "{name} differs");
+    }
+}
+
+/// The text of a page that is visible without a click.
+fn visible(page: &str) -> String {
+    let main = page.split_once("<main").unwrap().1.split_once("</main>").unwrap().0;
+    let mut parts = main.split("<details class=\"answer\">");
+    let first = parts.next().unwrap().to_owned();
+    parts.fold(first, |text, part| text + part.split_once("</details>").unwrap().1)
+}
+
+#[test]
+fn a_briefing_gives_symptoms_and_the_facilitator_has_the_answers() {
+    let folder = tempfile::tempdir().unwrap();
+    let check = "[[check]]\ntitle = \"Counters keep all updates\"\nscenario = \"two.toml\"\n";
+    let signals = "[[step.signal]]\nanomaly = \"LUPD\"\n[[step.signal]]\npeople = \"Someone asks for locks.\"";
+    let hidden = format!(
+        "variant = \"blind_rmw\"\nhidden = true\nquestion = \"Why is it too low?\"\n{signals}"
+    );
+    let stop = "[[stop]]\nanomaly = \"LUPD\"\nbecause = \"an update is lost\"\n";
+    let path =
+        day(folder.path(), &[check, &step("two", &hidden), &step("calm", ""), stop].concat());
+    assert_eq!(go("brief", &path, &[]).code, 0);
+    let (brief, facilitator) =
+        (left(&path, "brief.html"), visible(&left(&path, "facilitator.html")));
+    assert!(visible(&brief).contains("Why is it too low?"));
+    let hidden =
+        ["Run two", "two.toml", "day.toml", "blind_rmw", "lost", "asks for locks", "Counters keep"];
+    for answer in hidden {
+        assert!(!brief.contains(answer) && facilitator.contains(answer), "{answer}");
+    }
+    for answer in
+        ["Run calm", "calm.toml", "Messages are late", "Nothing is wrong", "latency", "raft"]
+    {
+        assert!(!visible(&brief).contains(answer), "{answer}");
+        assert!(brief.contains(answer) && facilitator.contains(answer), "{answer}");
+    }
+}
+
+#[test]
+fn no_built_in_briefing_names_a_scenario_a_variant_or_a_fault() {
+    let folder = tempfile::tempdir().unwrap();
+    let read = |path: PathBuf| std::fs::read_to_string(path).unwrap();
+    for entry in std::fs::read_dir(root().join("scenarios/gamedays")).unwrap() {
+        let path = entry.unwrap().path();
+        run(&[
+            "gameday",
+            "brief",
+            path.to_str().unwrap(),
+            "--out",
+            folder.path().to_str().unwrap(),
+        ]);
+        let brief = visible(&read(folder.path().join("brief.html")));
+        let day: serde_json::Value = toml::from_str(&read(path)).unwrap();
+        for step in day["step"].as_array().unwrap() {
+            assert!(brief.contains(step["question"].as_str().unwrap()), "{step}");
+            let file = format!("scenarios/{}.toml", step["scenario"].as_str().unwrap());
+            let scenario: serde_json::Value = toml::from_str(&read(root().join(file))).unwrap();
+            let faults = scenario["fault"].as_array().into_iter().flatten().map(|one| &one["kind"]);
+            for answer in faults.chain([&step["scenario"], &step["variant"], &scenario["title"]]) {
+                assert!(!brief.contains(answer.as_str().unwrap()), "{answer}");
+            }
+        }
     }
 }
 

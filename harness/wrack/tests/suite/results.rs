@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Stdio;
 
-use crate::program::{run, short_scenario, wrack};
+use crate::program::{TWO_SERVICES, run, short_scenario, wrack};
 
 /// Every file below a folder, by its path.
 fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
@@ -22,6 +22,31 @@ fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
         }
     }
     found
+}
+
+#[test]
+fn a_failed_run_of_several_seeds_tells_its_first_anomaly_its_report_and_its_command() {
+    let folder = tempfile::tempdir().unwrap();
+    let (path, out) = (folder.path().join("blind.toml"), folder.path().join("out"));
+    std::fs::write(&path, TWO_SERVICES.replace("variants.reference", "variants.blind_rmw"))
+        .unwrap();
+    let words =
+        ["run", path.to_str().unwrap(), "--variant", "blind_rmw", "--out", out.to_str().unwrap()];
+    let go = |more: &[&str]| run(&[&words[..], &["--seeds", "4..6"], more].concat()).out;
+    let told = go(&[]);
+    let line = |begin: &str| told.lines().find_map(|line| line.strip_prefix(begin)).expect(&told);
+    let report = Path::new(line("  report  "));
+    assert!(
+        report.is_file() && line("  replay  ").ends_with("--variant blind_rmw --seed 4"),
+        "{told}"
+    );
+    let result = std::fs::read_to_string(report.with_file_name("result.json")).unwrap();
+    let result: wrack::Run = serde_json::from_str(&result).unwrap();
+    let first_ns = result.anomalies().filter_map(|anomaly| anomaly.at_ns).min();
+    let mut first = result.anomalies().filter(|anomaly| anomaly.at_ns == first_ns);
+    assert!(first.any(|one| line("  seed 4: INVALID: ").ends_with(&one.explanation)), "{told}");
+    let without_report = told.replace(&format!("  report  {}\n", report.display()), "");
+    assert_eq!(go(&["--keep", "none"]), without_report);
 }
 
 #[test]
