@@ -18,17 +18,27 @@ fn heading(finding: &Finding) -> String {
     let (class, name) = (finding.class.word(), text::code_and_name(&finding.name));
     match finding.class {
         Class::Unknown | Class::Nondeterminism => class.into(),
+        _ if finding.name == "baseline" => name,
         _ => format!("{class} {name}"),
     }
 }
 
-/// A finding's text with the number of its seeds and the first of them.
-fn sentence(finding: &Finding) -> String {
-    let mut words = text::sentence(&finding.text);
+/// A finding's text with the number of its seeds and the first of them, and the rows of its figures.
+fn lines(finding: &Finding) -> (String, Vec<&str>) {
+    let table = finding.text.split_once('\n').filter(|_| finding.class == Class::Metric);
+    let (head, rows) = table.unwrap_or((&finding.text, ""));
+    let mut words = text::sentence(head);
     if let Some(first) = finding.first_seed {
         words += &format!(" [{}, first {first}]", text::counted(finding.seeds, "seeds"));
     }
-    words
+    (words, rows.lines().collect())
+}
+
+/// The same in one line.
+fn sentence(finding: &Finding) -> String {
+    let (words, rows) = lines(finding);
+    let rows = rows.iter().map(|row| row.split_whitespace().collect::<Vec<_>>().join(" "));
+    format!("{words} {}", rows.collect::<Vec<_>>().join("; ")).trim_end().into()
 }
 
 /// `raft/leader-isolated reference`; `gate` for findings about the whole gate.

@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 use wrack_history::gate::Measured;
 use wrack_history::metric;
 
+use crate::corrected::{self, Correction};
+use crate::meaning::Meaning;
 use crate::observed::Observed;
 
 const FORMAT: u32 = 1;
@@ -18,6 +20,9 @@ const FORMAT: u32 = 1;
 #[serde(deny_unknown_fields)]
 pub struct Baseline {
     format: u32,
+    /// The revision of the definitions of its metrics; 0 in files of releases that did not write it.
+    #[serde(default)]
+    pub(crate) definitions: u32,
     /// The first seed, and the end of the range, which is excluded.
     pub seeds: (u64, u64),
     /// All groups, sorted by scenario and variant.
@@ -32,6 +37,9 @@ pub struct BaselineGroup {
     pub scenario: String,
     /// A digest of the scenario file.
     pub scenario_hash: String,
+    /// What the file means for runs and figures; absent in files of releases that did not write it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub meaning: Option<Meaning>,
     /// The variant's name.
     pub variant: String,
     /// Number of seeds that ran.
@@ -58,6 +66,11 @@ pub enum BaselineError {
     /// The file has another version.
     #[error("1:1: format {0} is not known: this version reads {FORMAT}")]
     Format(u64),
+    /// The metrics have definitions that this version does not know.
+    #[error(
+        "1:1: a newer version of Wrack wrote this baseline: use that version, or write it again"
+    )]
+    Newer,
     /// A group is listed twice, or counts do not match its seeds.
     #[error("1:1: {0}")]
     Group(String),
@@ -92,6 +105,7 @@ impl Baseline {
                 BaselineGroup {
                     scenario: group.scenario.clone(),
                     scenario_hash: group.scenario_hash.clone(),
+                    meaning: Some(group.meaning.clone()),
                     variant: group.variant.clone(),
                     seeds: group.seeds,
                     findings,
@@ -100,7 +114,7 @@ impl Baseline {
             })
             .collect();
         groups.sort_by(|a, b| (&a.scenario, &a.variant).cmp(&(&b.scenario, &b.variant)));
-        Self { format: FORMAT, seeds, groups }
+        Self { format: FORMAT, definitions: corrected::revision(), seeds, groups }
     }
 
     /// Reads a baseline.
@@ -113,6 +127,9 @@ impl Baseline {
             return Err(BaselineError::Format(format));
         }
         let mut baseline: Self = serde_json::from_str(text)?;
+        if baseline.definitions > corrected::revision() {
+            return Err(BaselineError::Newer);
+        }
         baseline.groups.iter_mut().for_each(BaselineGroup::name_metrics);
         for (index, group) in baseline.groups.iter().enumerate() {
             let BaselineGroup { scenario, variant, seeds, .. } = group;
@@ -141,9 +158,25 @@ impl Baseline {
     pub fn group(&self, scenario: &str, variant: &str) -> Option<&BaselineGroup> {
         self.groups.iter().find(|group| group.scenario == scenario && group.variant == variant)
     }
+
+    /// How the definition of a metric has changed since the baseline was written, if it has.
+    pub(crate) fn correction(&self, name: &str) -> Option<&'static Correction> {
+        corrected::since(self.definitions, name)
+    }
+
+    /// Whether a finding is a missed objective whose metric had another definition in this baseline.
+    pub(crate) fn is_outdated(&self, finding: &str) -> bool {
+        finding.strip_prefix("slo ").is_some_and(|name| self.correction(name).is_some())
+    }
 }
 
 impl BaselineGroup {
+    /// Whether the scenario is known to determine the same runs as that of these results.
+    pub(crate) fn has_runs_of(&self, now: &Observed) -> bool {
+        self.scenario_hash == now.scenario_hash
+            || self.meaning.as_ref().is_some_and(|meaning| meaning.runs == now.meaning.runs)
+    }
+
     /// Replaces codes of metrics, which earlier releases wrote, by names.
     fn name_metrics(&mut self) {
         let metrics = std::mem::take(&mut self.metrics).into_iter();
@@ -232,6 +265,7 @@ mod tests {
         check("{\"format\": 2, \"what\": true}", "format 2 is not known");
         check(&text.replace("\"seeds\": 20", "\"seeds\": 1"), "impossible number of seeds");
         check(&text.replace("metrics", "metric"), "unknown field `metric`");
+        check(&text.replace("\"definitions\": ", "\"definitions\": 9"), "a newer version");
         check("{", "1:1: not a baseline");
         check("[]", "not a baseline");
         let twice = Baseline::new(

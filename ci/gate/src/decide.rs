@@ -1,6 +1,7 @@
 //! The decision: compares results with policy and baseline.
 
 mod metrics;
+mod moved;
 #[cfg(test)]
 mod tests;
 
@@ -14,6 +15,10 @@ use crate::observed::{Observed, Seen};
 
 /// A finding that is absent with a smaller probability than this counts as resolved.
 const CHANCE: f64 = 0.05;
+
+/// Why an objective does not fail the gate yet.
+const CORRECTED: &str = " (the definition of this metric was corrected after the baseline was written; with a new \
+                         baseline, the objective counts again)";
 
 /// The inputs of the decision besides the results.
 #[derive(Clone, Copy, Debug)]
@@ -40,14 +45,18 @@ pub struct Known<'a> {
 /// | | yes | not allowed | rare | unknown |
 /// | two different runs of one seed | any | any | nondeterminism | failure |
 /// | metric worse than the baseline beyond ratio and floor | yes | any | metric | regression |
-/// | metric missing, or measured with other seeds or another scenario version | yes | any | metric | unknown |
+/// | metric missing, measured with other seeds, or different after a change of the runs | yes | any | metric | unknown |
+/// | metric with another definition or other terms, or its objective was removed | yes | any | metric | warning |
+/// | missed objective, or one without enough data, whose metric was corrected since the baseline | no | any | new, unknown | warning |
 /// | unknown run, objective without enough data, too few seeds, no seed run twice | any | any | unknown | unknown |
 /// | running system: missed objective, worse metric, or only LIVE is unknown | any | any | as above | warning |
 /// | no group at all, or a group of the baseline is missing | any | any | unknown | unknown |
 /// | an allowed finding does not exist | any | allowed | policy | warning |
 pub fn decide(known: &Known<'_>, observed: &[Observed]) -> Gate {
+    let (policy, baseline, mut findings) = moved::follow(known, observed);
+    let known = &Known { policy: &policy, baseline: baseline.as_ref(), ..*known };
     let cases: Vec<Case> = observed.iter().map(|group| case(known, group)).collect();
-    let mut findings = whole(known, observed);
+    findings.extend(whole(known, observed));
     findings.sort_by_key(|finding| Reverse(finding.level));
     let levels = cases.iter().map(|case| case.level).chain(findings.iter().map(|one| one.level));
     Gate {
@@ -62,6 +71,7 @@ pub fn decide(known: &Known<'_>, observed: &[Observed]) -> Gate {
 fn case(known: &Known<'_>, group: &Observed) -> Case {
     let baseline = known.baseline.and_then(|base| base.group(&group.scenario, &group.variant));
     let mut findings = doubts(known.policy, group);
+    findings.extend(undecided(known, group));
     findings.extend(group.different.as_ref().map(|seen| Finding {
         result: None,
         ..finding(Level::Failure, Class::Nondeterminism, "nondeterminism", seen, group)
@@ -123,10 +133,6 @@ fn doubts(policy: &Policy, group: &Observed) -> Vec<Finding> {
             "{seeds} seeds are too few to expect {expected}, which none of them showed"
         ));
     }
-    let undecided = group.undecided.iter().filter(|_| !group.excuses_times);
-    texts.extend(
-        undecided.map(|(name, why)| format!("no seed has enough data for slo {name}: {why}")),
-    );
     let unknown = |text: String| plain(Level::Unknown, Class::Unknown, "unknown", &text);
     let runs = group.unknown.as_ref();
     let runs = runs.map(|seen| finding(Level::Unknown, Class::Unknown, "unknown", seen, group));
@@ -136,12 +142,34 @@ fn doubts(policy: &Policy, group: &Observed) -> Vec<Finding> {
     texts.into_iter().map(unknown).chain(runs).chain(stalled).collect()
 }
 
-/// Unexpected findings of a group.
+/// Objectives without enough data.
+fn undecided(known: &Known<'_>, group: &Observed) -> Vec<Finding> {
+    let one = |(name, why): (&String, &String)| {
+        let text = format!("no seed has enough data for slo {name}: {why}");
+        match is_corrected(known, group, &format!("slo {name}")) {
+            true => plain(Level::Warning, Class::Unknown, "unknown", &(text + CORRECTED)),
+            false => plain(Level::Unknown, Class::Unknown, "unknown", &text),
+        }
+    };
+    group.undecided.iter().filter(|_| !group.excuses_times).map(one).collect()
+}
+
+/// Whether the baseline judged this objective of the group by a definition that was corrected since.
+fn is_corrected(known: &Known<'_>, group: &Observed, finding: &str) -> bool {
+    known.baseline.is_some_and(|base| {
+        base.is_outdated(finding) && base.group(&group.scenario, &group.variant).is_some()
+    })
+}
+
+/// Unexpected findings of a group, in the order of their first seeds, and of time within a seed.
 fn problems(known: &Known<'_>, group: &Observed, baseline: Option<&BaselineGroup>) -> Vec<Finding> {
     let problem = |(name, count): (String, u64)| {
         let is_known = baseline.is_some_and(|base| base.findings.contains_key(&name));
         let allowance = allowance(known.policy, group, &name);
         let (level, class, more) = match (is_known, allowance) {
+            (false, _) if is_corrected(known, group, &name) => {
+                (Level::Warning, Class::New, CORRECTED.into())
+            }
             (false, None) => (Level::Failure, Class::New, consequence(group, &name)),
             (false, Some(_)) => {
                 let more = "the policy allows only findings that are in the baseline";
@@ -167,7 +195,14 @@ fn problems(known: &Known<'_>, group: &Observed, baseline: Option<&BaselineGroup
         let finding = finding(level, class, &name, seen, group);
         Finding { text: finding.text.clone() + &more, seeds: count, ..finding }
     };
-    group.findings().into_iter().map(problem).collect()
+    let mut findings = Vec::from_iter(group.findings());
+    findings.sort_by_key(|(name, _)| {
+        let seen = group.seen.get(name);
+        let first =
+            [seen.and_then(|seen| seen.seeds.first().copied()), seen.and_then(|seen| seen.at_ns)];
+        first.map(|number| number.unwrap_or(u64::MAX))
+    });
+    findings.into_iter().map(problem).collect()
 }
 
 /// How to declare an anomaly as a consequence of the expected one, if that one was found.
@@ -197,7 +232,7 @@ fn unseen(known: &Known<'_>, group: &Observed, baseline: &BaselineGroup) -> Vec<
                 "was found in {count} of {} seeds of the baseline, and in none of {} now",
                 baseline.seeds, group.seeds
             );
-            if !is_rare(*count, baseline.seeds, group.seeds) {
+            if is_corrected(known, group, name) || !is_rare(*count, baseline.seeds, group.seeds) {
                 return plain(Level::Note, Class::Resolved, name, &was);
             }
             let allowed = allowance(known.policy, group, name);
@@ -288,12 +323,14 @@ fn finding(level: Level, class: Class, name: &str, seen: &Seen, group: &Observed
 impl Baseline {
     /// The baseline for the next run: these results, and earlier findings that may be absent by chance.
     pub fn after(known: &Known<'_>, observed: &[Observed]) -> Self {
+        let (_, baseline, _) = moved::follow(known, observed);
+        let known = &Known { baseline: baseline.as_ref(), ..*known };
         let rare = |group: &Observed, name: &str| {
             let before =
                 known.baseline.and_then(|base| base.group(&group.scenario, &group.variant));
             before.is_some_and(|before| {
                 let count = before.findings.get(name).copied().unwrap_or(0);
-                is_rare(count, before.seeds, group.seeds)
+                !is_corrected(known, group, name) && is_rare(count, before.seeds, group.seeds)
             })
         };
         Self::new(known.seeds, observed, rare, known.baseline)

@@ -5,9 +5,12 @@
 //! passes: too few seeds, a missing group, or no result at all are `unknown`.
 
 mod baseline;
+mod corrected;
 mod decide;
+mod meaning;
 mod observed;
 
 pub use baseline::{Baseline, BaselineError, BaselineGroup};
 pub use decide::{Known, decide};
+pub use meaning::Meaning;
 pub use observed::{METRICS, Observed, Seen, Tally};

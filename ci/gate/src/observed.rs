@@ -7,8 +7,10 @@ use wrack_history::alert::Alert;
 use wrack_history::catalogue::{MetricInfo, ParameterKind};
 use wrack_history::gate::{Level, Measured, Unit};
 use wrack_history::run::Pooled;
-use wrack_history::{Outcome, Run, Verdict};
+use wrack_history::{Anomaly, Catalogue, Outcome, Run, Verdict};
 use wrack_scenario::{Expectation, Scenario};
+
+use crate::meaning::Meaning;
 
 /// Metrics of all groups that are expected to be valid beside the declared objectives.
 pub const METRICS: &[&MetricInfo] = &[
@@ -59,6 +61,8 @@ pub struct Seen {
     pub text: String,
     /// The command that replays the first of them.
     pub replay: Option<String>,
+    /// For an anomaly: when it first became visible in the first of them.
+    pub at_ns: Option<u64>,
 }
 
 /// The results of a group: one scenario with one variant.
@@ -68,6 +72,8 @@ pub struct Observed {
     pub scenario: String,
     /// A digest of the scenario file.
     pub scenario_hash: String,
+    /// What the file means for runs and figures.
+    pub meaning: Meaning,
     /// The path of the scenario file, as it was given.
     pub path: String,
     /// The line in the scenario file with the expected result of the variant.
@@ -125,7 +131,7 @@ pub struct Tally {
 
 impl Tally {
     /// Starts without runs.
-    pub fn new(scenario: &Scenario, variant: &Expectation) -> Self {
+    pub fn new(scenario: &Scenario, variant: &Expectation, catalogue: &Catalogue) -> Self {
         let in_real_time =
             scenario.subject.as_ref().is_some_and(|subject| !subject.system.is_supervised);
         Self::of(Observed {
@@ -133,6 +139,7 @@ impl Tally {
             names_operations: scenario.operations.is_some(),
             pins_seed: scenario.seed.is_some(),
             scenario_hash: scenario.hash.clone(),
+            meaning: Meaning::of(scenario, variant, catalogue),
             path: scenario.path.clone(),
             line: scenario.line_of(&variant.variant),
             variant: variant.variant.to_string(),
@@ -167,7 +174,11 @@ impl Tally {
         self.observed.ok_operations += run.counts.ok;
         let mut first = false;
         for (name, text) in problems(run) {
-            first |= note(self.observed.seen.entry(name).or_default(), run, text);
+            let at_ns = first_of(run, &name).and_then(|anomaly| anomaly.at_ns);
+            let seen = self.observed.seen.entry(name).or_default();
+            if note(seen, run, text) {
+                (first, seen.at_ns) = (true, at_ns);
+            }
         }
         let must_be_valid = run.expected == "valid";
         if must_be_valid && run.verdict == Verdict::Unknown {
@@ -192,7 +203,7 @@ impl Tally {
     pub fn differs(&mut self, seed: u64, text: String, replay: String) {
         let seen = self.observed.different.get_or_insert_default();
         if seen.seeds.is_empty() {
-            *seen = Seen { seeds: Vec::new(), text, replay: Some(replay) };
+            *seen = Seen { text, replay: Some(replay), ..Seen::default() };
         }
         seen.seeds.push(seed);
     }
@@ -287,10 +298,8 @@ impl Tally {
 
 /// The unexpected findings of a run, each with its explanation.
 fn problems(run: &Run) -> Vec<(String, String)> {
-    let explain = |code: &str| {
-        let anomaly = run.anomalies().find(|anomaly| anomaly.code == code);
-        anomaly.map_or_else(String::new, |anomaly| anomaly.explanation.clone())
-    };
+    let explain =
+        |code: &str| first_of(run, code).map(|one| one.explanation.clone()).unwrap_or_default();
     let mut problems: Vec<_> =
         run.foreign.iter().map(|code| (code.to_string(), explain(code))).collect();
     let missed = run.slos.iter().filter(|slo| slo.met == Some(false));
@@ -308,11 +317,16 @@ fn problems(run: &Run) -> Vec<(String, String)> {
     problems
 }
 
+/// The first anomaly of a guarantee.
+fn first_of<'a>(run: &'a Run, code: &str) -> Option<&'a Anomaly> {
+    run.anomalies().find(|anomaly| anomaly.code == code)
+}
+
 /// Adds the run to a finding. Returns whether it is the first one.
 fn note(seen: &mut Seen, run: &Run, text: String) -> bool {
     let first = seen.seeds.is_empty();
     if first {
-        *seen = Seen { seeds: Vec::new(), text, replay: Some(run.replay.clone()) };
+        *seen = Seen { text, replay: Some(run.replay.clone()), ..Seen::default() };
     }
     seen.seeds.push(run.seed);
     first

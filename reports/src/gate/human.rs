@@ -2,22 +2,18 @@
 
 use wrack_history::gate::{Finding, Gate, Level};
 
-use super::{heading, place, sentence, total};
+use super::{heading, lines, place, total};
 use crate::human::document;
 
 /// A gate's decision as plain text for a terminal: findings, the most severe first, then a summary line.
 pub fn text(gate: &Gate) -> String {
     let findings = gate.all().into_iter().flat_map(|(case, finding)| {
         let at = case.map(|case| format!("  at {}:{}", case.path, case.line));
-        let line = format!(
-            "{}: {}: {}: {}",
-            word(finding),
-            place(case),
-            heading(finding),
-            sentence(finding)
-        );
+        let (words, rows) = lines(finding);
+        let line = format!("{}: {}: {}: {words}", word(finding), place(case), heading(finding));
+        let rows = rows.into_iter().map(|row| format!("    {row}"));
         let replay = finding.replay.as_ref().map(|command| format!("  replay: {command}"));
-        [Some(line), at, replay].into_iter().flatten()
+        [line].into_iter().chain(rows).chain(at).chain(replay)
     });
     document(findings.chain([total(gate)]).collect())
 }

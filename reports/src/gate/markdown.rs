@@ -2,7 +2,7 @@
 
 use wrack_history::gate::{Case, Finding, Gate, Level};
 
-use super::{heading, place, sentence, total};
+use super::{heading, lines, place, total};
 use crate::plain::{markdown as escaped, markdown_code};
 use crate::text;
 
@@ -47,12 +47,14 @@ fn append(page: &mut String, rows: impl Iterator<Item = String>, what: &str) {
 
 fn finding_row(case: Option<&Case>, finding: &Finding) -> String {
     let replay = finding.replay.as_ref().map_or_else(String::new, |command| markdown_code(command));
+    let (words, rows) = lines(finding);
+    let rows: String = rows.iter().map(|row| format!("<br>{}", markdown_code(row))).collect();
     format!(
-        "| {} | {} | **{}**: {} | {} | {replay} |\n",
+        "| {} | {} | **{}**: {}{rows} | {} | {replay} |\n",
         level(finding.level),
         escaped(&place(case)),
         escaped(&heading(finding)),
-        escaped(&sentence(finding)),
+        escaped(&words),
         finding.seeds,
     )
 }

@@ -7,6 +7,7 @@ use wrack_scenario::{Allowance, Date, Policy, Tolerance};
 
 use super::{Known, decide};
 use crate::baseline::Baseline;
+use crate::meaning::Meaning;
 use crate::observed::{Observed, Seen};
 
 const TODAY: Date = Date { year: 2026, month: 11, day: 20 };
@@ -33,7 +34,8 @@ fn good() -> Observed {
 }
 
 fn seen(seeds: &[u64]) -> Seen {
-    Seen { seeds: seeds.to_vec(), text: "n1 read 4".into(), replay: Some("wrack run".into()) }
+    let (text, replay) = ("n1 read 4".into(), Some("wrack run".into()));
+    Seen { seeds: seeds.to_vec(), text, replay, at_ns: None }
 }
 
 /// A group in which these seeds show an unexpected LIN.
@@ -141,6 +143,15 @@ fn another_anomaly_beside_an_allowed_one_is_new() {
 }
 
 #[test]
+fn anomalies_are_listed_in_the_order_in_which_they_happened() {
+    let at = |seed, ns| Seen { at_ns: Some(ns), ..seen(&[seed]) };
+    let seen = [("DUP", at(4, 1)), ("LIN", at(3, 9)), ("STALE", at(3, 5))];
+    let now = Observed { seen: seen.map(|(code, seen)| (code.into(), seen)).into(), ..good() };
+    let findings = &gate(&default(), None, &[now]).cases[0].findings;
+    assert_eq!(Vec::from_iter(findings.iter().map(|one| &one.name)), ["STALE", "LIN", "DUP"]);
+}
+
+#[test]
 fn an_absent_finding_that_enough_seeds_would_show_is_resolved() {
     let often: Vec<u64> = (0..10).collect();
     let gate = gate(&default(), Some(&baseline(&[bad(&often)])), &[good()]);
@@ -229,12 +240,95 @@ fn a_metric_that_cannot_be_compared_is_unknown() {
     gone.metrics.remove("ok-share");
     let now = gate(&default(), Some(&before), &[gone]);
     check(&now, Level::Unknown, Class::Metric, "is no longer measured");
-    let other = Observed { scenario_hash: "4567".into(), ..good() };
-    let now = gate(&default(), Some(&before), &[other]);
-    check(&now, Level::Unknown, Class::Metric, "another version of this scenario");
     let known =
         Known { policy: &default(), baseline: Some(&before), seeds: (20, 40), today: TODAY };
     check(&decide(&known, &[good()]), Level::Unknown, Class::Metric, "has other seeds");
+}
+
+/// The group with another text of its scenario, and with these figures in nanoseconds.
+fn edited(figures: &[(&str, u64)]) -> Observed {
+    let mut group = Observed { scenario_hash: "4567".into(), ..good() };
+    let time = |number| Measured { number, unit: Unit::Ns, higher_is_better: false, events: 100 };
+    group.metrics.extend(figures.iter().map(|(name, ns)| ((*name).into(), time(*ns))));
+    group
+}
+
+#[test]
+fn after_an_edit_figures_are_judged_if_the_runs_are_the_same_and_else_shown_side_by_side() {
+    let before = baseline(&[good()]);
+    let gate = |now| gate(&default(), Some(&before), &[now]);
+    let slower = edited(&[("latency-p99", 2_000)]);
+    check(&gate(slower.clone()), Level::Regression, Class::Metric, "was 1us, is 2us");
+    let meaning = Meaning { runs: "89ab".into(), ..Meaning::default() };
+    let table = "\nlatency-p99  was 1us  is 2us  worse\nok-share     was 99%  is 99%";
+    check(
+        &gate(Observed { meaning: meaning.clone(), ..slower }),
+        Level::Unknown,
+        Class::Metric,
+        table,
+    );
+    assert_eq!(gate(Observed { meaning, ..edited(&[]) }).all().len(), 0);
+}
+
+#[test]
+fn a_figure_without_its_objective_or_with_other_terms_is_left_out() {
+    let before = Observed { scenario_hash: "0123".into(), ..edited(&[("reconciliation", 5)]) };
+    let gate = |now| gate(&default(), Some(&baseline(std::slice::from_ref(&before))), &[now]);
+    check(
+        &gate(edited(&[])),
+        Level::Warning,
+        Class::Metric,
+        "no longer has their objective: reconciliation;",
+    );
+    let mut stricter = edited(&[("reconciliation", 9)]);
+    stricter.meaning.terms.insert("reconciliation".into(), "deadline 1s".into());
+    check(&gate(stricter), Level::Warning, Class::Metric, "with other settings: reconciliation;");
+}
+
+#[test]
+fn an_earlier_baseline_is_compared_only_with_figures_of_the_same_definition() {
+    let old = edited(&[("latency p99 of read", 10), ("recovery p99", 10)]);
+    let mut before = baseline(&[old]);
+    before.definitions = 0;
+    let now = |service_ns| {
+        let corrected = [("latency p99 of read", 900), ("recovery p99", 900)];
+        let mut group =
+            edited(&[&corrected[..], &[("service-time p99 of read", service_ns)]].concat());
+        group.seen.insert("slo recovery p99".into(), seen(&[3]));
+        group.undecided.insert("event-lag p99".into(), "no events".into());
+        [group]
+    };
+    let passed = gate(&default(), Some(&before), &now(10));
+    assert_eq!((passed.level, passed.all().len()), (Level::Warning, 3), "{passed:?}");
+    assert!(passed.all()[2].1.text.contains("written: recovery p99; write"), "{passed:?}");
+    check(
+        &gate(&default(), Some(&before), &now(11)),
+        Level::Regression,
+        Class::Metric,
+        "was 10ns, is 11ns",
+    );
+    let tolerances = vec![Tolerance { metric: "latency".into(), ratio_per_million: 0, floor: 1 }];
+    assert_eq!(
+        gate(&Policy { tolerances, ..default() }, Some(&before), &now(11)).level,
+        Level::Warning
+    );
+    check(
+        &gate(&default(), Some(&baseline(&[good()])), &now(10)),
+        Level::Failure,
+        Class::New,
+        "n1 read 4",
+    );
+}
+
+#[test]
+fn a_moved_scenario_keeps_its_findings_and_allowances() {
+    let before = baseline(&[bad(&[3])]);
+    let moved = Observed { scenario: "ci/b".into(), scenario_hash: "4567".into(), ..bad(&[3]) };
+    let now = gate(&allowing(), Some(&before), std::slice::from_ref(&moved));
+    check(&now, Level::Warning, Class::Ongoing, "allowed until");
+    assert_eq!(now.findings[0].text, "the scenario raft/a of the baseline is now ci/b");
+    let copied = gate(&allowing(), Some(&before), &[moved, bad(&[3])]);
+    check(&copied, Level::Failure, Class::New, "n1 read 4");
 }
 
 #[test]

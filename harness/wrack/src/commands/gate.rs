@@ -40,14 +40,15 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     let seeds = options.seeds.clone().unwrap_or(policy.seeds.clone());
     files::print_fixed_seeds(&scenarios);
     verify_writable(&options.out.join("gate.json"))?;
-    let mut groups = Vec::new();
+    let (names, mut groups) = (designs.names(), Vec::new());
     for case in run::cases(&designs, &scenarios, "all")? {
         let seeds = case.scenario.seeds(seeds.clone());
         let twice = match &case.scenario.subject {
             Some(subject) if !subject.system.is_supervised => 0,
             _ => policy.twice.min(seeds.end - seeds.start) as usize,
         };
-        groups.push(run_group(case, seeds, twice, options)?);
+        let tally = Tally::new(case.scenario, case.variant, &names);
+        groups.push(run_group(case, tally, (seeds, twice), options)?);
     }
     verify_determinism(&mut groups, options, &seeds)?;
     let observed: Vec<_> = groups.into_iter().map(GroupRun::finish).collect();
@@ -129,12 +130,11 @@ impl GroupRun<'_> {
 
 fn run_group<'a>(
     case: Case<'a>,
-    seeds: Range<u64>,
-    twice: usize,
+    mut tally: Tally,
+    (seeds, twice): (Range<u64>, usize),
     options: &cli::Gate,
 ) -> Result<GroupRun<'a>, Failure> {
     let mut group = case.group();
-    let mut tally = Tally::new(case.scenario, case.variant);
     if options.judge_times {
         tally.judge_times();
     }

@@ -145,6 +145,57 @@ fn a_metric_that_is_worse_than_the_baseline_exits_3() {
 }
 
 #[test]
+fn a_baseline_survives_what_does_not_change_the_runs() {
+    let gated = Gated::good();
+    gated.gate(&WRITE);
+    // With a figure that differs, only the meaning of the file shows that the runs are the same.
+    let mut baseline: serde_json::Value =
+        serde_json::from_str(&gated.read("baseline.json")).unwrap();
+    baseline["groups"][0]["metrics"]["attempts"]["number"] = 5_000.into();
+    gated.write("baseline.json", &baseline.to_string());
+    let edits = [
+        ("title = \"A short one\"", "# A comment.\ntitle    = 'Another'"),
+        ("Messages are late", "Messages are slow"),
+        ("Nothing is wrong", "All is well"),
+        ("read = 1, write = 1", "write = 1, read = 1"),
+        ("at = \"1s\"\nfor = \"1s\"", "for = \"1000ms\"\nat = \"1s\"\ntimes = 1"),
+        (
+            "open_in_fault = 5",
+            "open_in_fault = 4\n[[slo]]\nmetric = \"availability\"\nat_least = \"5%\"",
+        ),
+        ("\n", "\r\n"),
+    ];
+    let gated = Gated { scenario: short_scenario(gated.folder.path(), "moved", &edits), ..gated };
+    check(&gated.gate(&BASELINE), 0, "metric attempts: Was 5000, is ");
+    short_scenario(gated.folder.path(), "short", &[("100/s", "120/s")]);
+    let gated = Gated { scenario: gated.path("short.toml"), ..gated };
+    let changed = gated.gate(&BASELINE);
+    check(&changed, 2, "The scenario has changed since the baseline");
+    let row = changed.out.lines().find(|line| line.starts_with("    attempts ")).unwrap();
+    assert!(row.contains("was 5000 ") && row.ends_with("better"), "{row}");
+}
+
+#[test]
+fn a_baseline_of_an_earlier_release_passes_and_the_gate_says_what_it_left_out() {
+    let gated = Gated::good();
+    let with_objective = |share: &str| {
+        let slo = format!("[[slo]]\nmetric = \"availability\"\nat_least = \"{share}\"\n[minimum]");
+        short_scenario(gated.folder.path(), "short", &[("[minimum]", &slo)]);
+    };
+    with_objective("5%");
+    gated.gate(&WRITE);
+    let mut old: serde_json::Value = serde_json::from_str(&gated.read("baseline.json")).unwrap();
+    old.as_object_mut().unwrap().remove("definitions").unwrap();
+    old["groups"][0].as_object_mut().unwrap().remove("meaning").unwrap();
+    old["groups"][0]["metrics"]["availability"]["number"] = 1_000_001.into();
+    gated.write("baseline.json", &old.to_string());
+    let left_out = "corrected after the baseline was written: availability";
+    check(&gated.gate(&BASELINE), 0, left_out);
+    with_objective("6%");
+    check(&gated.gate(&BASELINE), 0, left_out);
+}
+
+#[test]
 fn an_unknown_result_exits_2_and_is_an_error_in_junit() {
     let gated = Gated::good();
     gated.write("gate.toml", "minimum = { ok_operations = 1000000 }\n");
