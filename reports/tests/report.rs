@@ -676,7 +676,9 @@ fn the_first_line_is_the_verdict() {
     let invalid = sample::invalid(500);
     let start = "INVALID: not linearizable: process 3 read 4 at 12.031 s, but ";
     assert!(first(&invalid).starts_with(start), "{}", first(&invalid));
-    let foreign = Run { as_expected: false, foreign: vec!["RAFT".into()], ..invalid };
+    let mut foreign = Run { as_expected: false, foreign: vec!["RAFT".into()], ..invalid };
+    assert!(first(&foreign).starts_with(start), "{}", first(&foreign));
+    foreign.judgements[1].anomalies[0].at_ns = Some(1);
     let start = "INVALID: Raft is unsafe: n1 and n3 both acted";
     assert!(first(&foreign).starts_with(start), "{}", first(&foreign));
     let text = human(&foreign, &Links::default());

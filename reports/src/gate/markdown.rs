@@ -48,7 +48,7 @@ fn append(page: &mut String, rows: impl Iterator<Item = String>, what: &str) {
 fn finding_row(case: Option<&Case>, finding: &Finding) -> String {
     let replay = finding.replay.as_ref().map_or_else(String::new, |command| markdown_code(command));
     let (words, rows) = lines(finding);
-    let rows: String = rows.iter().map(|row| format!("<br>{}", markdown_code(row))).collect();
+    let rows: String = rows.iter().map(|row| format!("<br>{}", escaped(row))).collect();
     format!(
         "| {} | {} | **{}**: {}{rows} | {} | {replay} |\n",
         level(finding.level),

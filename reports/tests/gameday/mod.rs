@@ -100,10 +100,7 @@ fn a_post_mortem_lists_events_in_order_of_time() {
     let anomaly = html.find("linearizable: process 3 read 4");
     let over = html.find("partition ends").unwrap();
     assert!(begins < anomaly.unwrap() && anomaly.unwrap() < over);
-    let first = "<dd>11.900 s, 1.90 s after the first fault</dd>";
-    assert!(
-        html.contains(first),
-        "the first anomaly is of another guarantee than the expected one"
-    );
+    let first = "<dd>12.031 s, 2.03 s after the first fault</dd>";
+    assert!(html.contains(first));
     assert!(html.contains("Re-test on") && html.contains("Contributing factors"));
 }

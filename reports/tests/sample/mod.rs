@@ -82,9 +82,9 @@ pub fn invalid(operations: u64) -> Run {
         ..Anomaly::default()
     });
     run.judgements[1].contradict(Anomaly {
-        explanation: "n1 and n3 both acted as leader from 11.900 s to 18.200 s".into(),
+        explanation: "n1 and n3 both acted as leader from 12.900 s to 18.200 s".into(),
         nodes: vec![0, 2],
-        at_ns: Some(11_900_000_000),
+        at_ns: Some(12_900_000_000),
         ..Anomaly::default()
     });
     run.counts = run.history.counts();

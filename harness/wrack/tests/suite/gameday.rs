@@ -97,8 +97,16 @@ fn a_briefing_gives_symptoms_and_the_facilitator_has_the_answers() {
     let (brief, facilitator) =
         (left(&path, "brief.html"), visible(&left(&path, "facilitator.html")));
     assert!(visible(&brief).contains("Why is it too low?"));
-    let hidden =
-        ["Run two", "two.toml", "day.toml", "blind_rmw", "lost", "asks for locks", "Counters keep"];
+    let hidden = [
+        "Run two",
+        "two.toml",
+        "day.toml",
+        "blind_rmw",
+        "update is lost",
+        "no-lost-updates",
+        "asks for locks",
+        "Counters keep",
+    ];
     for answer in hidden {
         assert!(!brief.contains(answer) && facilitator.contains(answer), "{answer}");
     }

@@ -41,7 +41,7 @@ fn a_failed_run_of_several_seeds_tells_its_first_anomaly_its_report_and_its_comm
         "{told}"
     );
     let result = std::fs::read_to_string(report.with_file_name("result.json")).unwrap();
-    let result: wrack::Run = serde_json::from_str(&result).unwrap();
+    let result: wrack::history::Run = serde_json::from_str(&result).unwrap();
     let first_ns = result.anomalies().filter_map(|anomaly| anomaly.at_ns).min();
     let mut first = result.anomalies().filter(|anomaly| anomaly.at_ns == first_ns);
     assert!(first.any(|one| line("  seed 4: INVALID: ").ends_with(&one.explanation)), "{told}");
