@@ -14,7 +14,7 @@
 //! # Limits
 //! The log is never truncated, so there is no first snapshot. The broker has one partition.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -97,20 +97,26 @@ async fn source(node: &Node, rules: Rules) {
     let database = Database::recover(node, Commits::AreQueued);
     // The sequence skips numbers after a restart, so that none is used twice.
     let sequence = Cell::new(database.version().cast_signed() << 20);
+    // An index of the committed changes by their numbers, and the version up to which it is complete.
+    let (rows, indexed) = (RefCell::new(BTreeMap::new()), Cell::new(0));
     let poll = async |Poll { above }, _| {
-        let (mut rows, mut after) = (BTreeMap::new(), 0);
-        while after < database.version() {
-            let batch = database.feed(after).await;
+        while indexed.get() < database.version() {
+            let batch = database.feed(indexed.get()).await;
             let numbered = batch.changes.windows(2).filter_map(|pair| {
                 Some((
                     pair[1].row.value.as_integer()?.cast_unsigned(),
                     pair[0].request.clone().filter(|_| pair[0].key != NUMBER)?,
                 ))
             });
-            rows.extend(numbered.filter(|(number, _)| *number > above));
-            after = batch.version;
+            rows.borrow_mut().extend(numbered);
+            indexed.set(batch.version);
         }
-        Some(rows)
+        Some(
+            rows.borrow()
+                .range(above + 1..)
+                .map(|(number, row)| (*number, Arc::clone(row)))
+                .collect(),
+        )
     };
     join!(
         database.answer_calls(),

@@ -18,11 +18,12 @@
 //! # Limits
 //! An object has one machine, and its specification never changes. The cloud remembers tokens for ever.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use wrack_design_kit::database::{self, Commit, Commits, Database, Read, Row, Transaction};
+use wrack_design_kit::database::{self, Batch, Commit, Commits, Database, Read, Row, Transaction};
 use wrack_design_kit::external::{self, Front};
 use wrack_design_kit::lease::{self, Lease};
 use wrack_design_kit::{
@@ -30,7 +31,7 @@ use wrack_design_kit::{
 };
 use wrack_history::catalogue::NamedDoc;
 use wrack_history::fact::Reported;
-use wrack_history::{SmolStr, Value};
+use wrack_history::{Fact, SmolStr, Value};
 use wrack_sim::{NodeId, Reply, Request};
 
 design! {
@@ -184,12 +185,13 @@ async fn operator(node: &Node, rules: Rules) {
         node,
         variant: rules.variant,
         cache: &cache,
+        queue: RefCell::default(),
         boot: node.random(|stream| stream.word()),
     };
     let is_active = || lease.is_held(node) || rules.variant == Variant::TwoOperators;
     join!(
         lease.keep(node, LEASE, "operator", SECOND),
-        cache.replicate(node, API),
+        cache.follow(node, API, |batch| this.watch(batch)),
         node.every(50 * MILLISECOND, async || {
             let identities = if is_active() { this.unreconciled() } else { BTreeSet::new() };
             node.share(identities, WORKERS, async |identity| this.reconcile(identity).await).await;
@@ -206,6 +208,8 @@ struct Controller<'a> {
     node: &'a Node,
     variant: Variant,
     cache: &'a Mirror,
+    /// The objects that have changed, and were not found reconciled since.
+    queue: RefCell<BTreeSet<SmolStr>>,
     /// Identifies the running process.
     boot: u64,
 }
@@ -215,19 +219,25 @@ impl Controller<'_> {
         !self.cache.row(&row(part, identity)).value.is_nil()
     }
 
+    /// Queues the objects of a step of the watch. A step without changes has read all rows.
+    fn watch(&self, batch: &Batch) {
+        self.node.note(Fact::Replicated { position: batch.version });
+        let identity = |key: &SmolStr| Some(SmolStr::new(key.split_once('/')?.1));
+        let queue = &mut *self.queue.borrow_mut();
+        match &batch.changes[..] {
+            [] => queue.extend(self.cache.rows().keys().filter_map(identity)),
+            changes => queue.extend(changes.iter().filter_map(|change| identity(&change.key))),
+        }
+    }
+
     /// Objects without a status, and finalizers without an object.
     fn unreconciled(&self) -> BTreeSet<SmolStr> {
-        let rows = self.cache.rows();
-        let parts = rows
-            .iter()
-            .filter(|(_, row)| !row.value.is_nil())
-            .filter_map(|(key, _)| key.split_once('/'));
-        let is_open = |(part, identity): &(&str, &str)| match *part {
-            "object" => !self.has("status", identity),
-            "finalizer" => !self.has("object", identity),
-            _ => false,
-        };
-        parts.filter(is_open).map(|(_, identity)| identity.into()).collect()
+        let queue = &mut *self.queue.borrow_mut();
+        queue.retain(|identity| match self.has("object", identity) {
+            true => !self.has("status", identity),
+            false => self.has("finalizer", identity),
+        });
+        queue.clone()
     }
 
     async fn reconcile(&self, identity: SmolStr) -> Option<()> {
@@ -310,6 +320,8 @@ struct Machines {
     tokens: BTreeMap<SmolStr, u64>,
     /// The machines that run, each with its label.
     running: BTreeMap<u64, Option<SmolStr>>,
+    /// The objects for which they were created. Only the facts use them.
+    owners: BTreeMap<u64, SmolStr>,
 }
 
 impl State for Machines {
@@ -323,6 +335,7 @@ impl State for Machines {
                 let machine = self.tokens.len() as u64 + 1;
                 *self.tokens.entry(token).or_insert_with(|| {
                     self.running.insert(machine, None);
+                    self.owners.insert(machine, owner.clone());
                     node.note(
                         Reported::Created { resource: name(machine), owner, by: by.0 }.into(),
                     );
@@ -335,6 +348,7 @@ impl State for Machines {
             }
             Order::Destroy(Destroy { machine }) => {
                 self.running.remove(&machine);
+                self.owners.remove(&machine);
                 node.note(Reported::Destroyed(name(machine)).into());
                 machine
             }
@@ -346,6 +360,10 @@ async fn cloud(node: &Node, _: Rules) {
     let (machines, front) = (Durable::recover(node, Machines::default()), Front::default());
     let execute = async |order| front.admit(node, machines.write(order)).await;
     join!(
+        node.every(500 * MILLISECOND, async || {
+            let owners = machines.get().owners.values().cloned().collect();
+            report_gone(node, owners).await
+        }),
         node.on(async |create, by| execute(Order::Create(create, by)).await),
         node.on(async |label, _| execute(Order::Label(label)).await.map(drop)),
         node.on(async |destroy, _| execute(Order::Destroy(destroy)).await.map(drop)),
@@ -360,4 +378,14 @@ async fn cloud(node: &Node, _: Rules) {
             )
         }),
     );
+}
+
+/// Reports the owners of machines that the API does not have. The API reports removals itself, but it can crash before it does,
+/// and it does not know of objects that it has lost.
+async fn report_gone(node: &Node, owners: Vec<SmolStr>) -> Option<()> {
+    let keys = owners.iter().map(|owner| row("object", owner)).collect();
+    let objects = node.call(API, Read { keys }).await?;
+    let gone = owners.into_iter().zip(objects).filter(|(_, object)| object.value.is_nil());
+    gone.for_each(|(owner, _)| node.note(Reported::Released(owner).into()));
+    Some(())
 }

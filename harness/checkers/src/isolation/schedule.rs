@@ -352,7 +352,12 @@ impl Schedule<'_> {
             self.overwritten.push(self.current[write.key as usize]);
             self.current[write.key as usize] = write.version;
             self.locked[write.key as usize] = NONE;
-            self.rivals[write.key as usize].retain(|rival| *rival != write.version);
+            let rivals = &mut self.rivals[write.key as usize];
+            if rivals::has(history, write)
+                && let Some(place) = rivals.iter().position(|rival| *rival == write.version)
+            {
+                rivals.remove(place);
+            }
             self.release(write.key);
         }
     }

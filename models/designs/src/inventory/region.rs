@@ -7,7 +7,7 @@
 //! Each order is a record on the disk before its payment is requested. So after a crash the region finds its open orders,
 //! and repeats the last question about them until it is answered.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -49,6 +49,8 @@ struct Region {
     cx: FlowContext<Message>,
     rules: Rules,
     orders: BTreeMap<Idempotency, Order>,
+    /// The orders that are reserved and not paid.
+    open: BTreeSet<Idempotency>,
     /// The pieces of each item that are reserved or sold here.
     taken: BTreeMap<SmolStr, i64>,
     /// The same of the other region, as it was a moment ago.
@@ -63,6 +65,7 @@ pub async fn region(cx: FlowContext<Message>, rules: Rules) {
         cx,
         rules,
         orders: BTreeMap::new(),
+        open: BTreeSet::new(),
         taken: BTreeMap::new(),
         taken_there: BTreeMap::new(),
         sales: 0,
@@ -203,7 +206,7 @@ impl Region {
         let there = REGIONS[usize::from(self.cx.id() == REGIONS[0])];
         self.cx.send(there, Wire::Peer(Peer::Stock(self.taken.clone())));
         let now_ns = self.cx.now();
-        let open = self.orders.values().filter(|order| order.state == State::Reserved);
+        let open = self.open.iter().map(|identity| &self.orders[identity]);
         let open: Vec<(Arc<Request>, bool)> = open
             .map(|order| {
                 (Arc::clone(&order.request), now_ns >= order.since_ns + self.rules.hold_ns)
@@ -249,6 +252,10 @@ impl Region {
             _ if had => self.cx.note(Fact::Taken { queue: QUEUE, operation }),
             _ => {}
         }
+        match state {
+            State::Reserved => self.open.insert(identity),
+            _ => self.open.remove(&identity),
+        };
         if *state == State::Sold {
             // Both regions write into one book, so each has its own numbers.
             let entry = 2 * self.sales + u64::from(self.cx.id().0);

@@ -8,7 +8,7 @@
 //! The log has the direction of a trip, and not its steps. They can be repeated, so after a restart a trip starts again from
 //! the first step, or cancels from the last one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -60,12 +60,17 @@ struct Orchestrator {
     cx: FlowContext<Message>,
     rules: Rules,
     trips: BTreeMap<Idempotency, Trip>,
+    /// The trips that are being booked or cancelled.
+    open: BTreeSet<Idempotency>,
+    /// The pieces of each item in booked trips.
+    pieces: BTreeMap<SmolStr, i64>,
     booked: u64,
 }
 
 /// The orchestrator as a flow, which handles one message after the other.
 pub async fn orchestrator(cx: FlowContext<Message>, rules: Rules) {
-    let mut this = Orchestrator { cx, rules, trips: BTreeMap::new(), booked: 0 };
+    let (trips, open, pieces) = Default::default();
+    let mut this = Orchestrator { cx, rules, trips, open, pieces, booked: 0 };
     this.recover();
     let mut next_ns = this.cx.now();
     loop {
@@ -97,10 +102,7 @@ impl Orchestrator {
     async fn receive(&mut self, from: NodeId, message: Message) {
         match message {
             Wire::Request(request) if is_read(&request.function) => {
-                let trips = self.trips.values().filter(|trip| trip.request.key == request.key);
-                let booked = trips.filter(|trip| trip.state == State::Booked);
-                let pieces = booked.filter_map(|trip| trip.request.argument.as_integer());
-                let left = self.rules.cars - pieces.sum::<i64>();
+                let left = self.rules.cars - self.pieces.get(&request.key).unwrap_or(&0);
                 self.cx.respond(&request, Reply::Ok(left.into()));
             }
             Wire::Request(request) => self.begin(request).await,
@@ -190,8 +192,7 @@ impl Orchestrator {
 
     /// Repeats the last message of all open trips, and cancels those that take too long.
     async fn repeat(&mut self) {
-        let is_open = |trip: &&Trip| matches!(trip.state, State::Booking | State::Undoing);
-        let open = self.trips.values().filter(is_open);
+        let open = self.open.iter().map(|identity| &self.trips[identity]);
         let late = |trip: &Trip| {
             trip.state == State::Booking && self.cx.now() >= trip.since_ns + self.rules.patience_ns
         };
@@ -224,15 +225,21 @@ impl Orchestrator {
         let trip = self.trips.entry(identity).or_insert(new);
         trip.state = *state;
         match state {
-            State::Booking => self.cx.note(Fact::Queued { queue: QUEUE, operation }),
+            State::Booking => {
+                self.open.insert(identity);
+                self.cx.note(Fact::Queued { queue: QUEUE, operation });
+            }
             // After a restart it is not known how far the trip had come, so all steps are cancelled.
             State::Undoing => trip.step = SERVICES.len() - 1,
             State::Booked | State::Cancelled => {
+                self.open.remove(&identity);
                 self.cx.note(Fact::Taken { queue: QUEUE, operation });
             }
         }
         if *state == State::Booked {
             self.booked += 1;
+            *self.pieces.entry(order.key.clone()).or_default() +=
+                order.argument.as_integer().unwrap_or(0);
             self.cx.effect(order.tag, &order.key, &order.argument, self.booked);
         }
     }

@@ -9,6 +9,8 @@ use crate::isolation::zones::Zones;
 
 /// Largest number of examined rivals per writer.
 const RIVALS_MAX: usize = 16;
+/// The number of next versions among which rivals are sought. Real time orders almost all later ones.
+const NEXT_MAX: usize = 128;
 /// Largest number of visited nodes per rival.
 const LOOKED_MAX: usize = 2_000;
 
@@ -72,7 +74,7 @@ impl Schedule<'_> {
             {
                 continue;
             }
-            let rivals = self.rivals[write.key as usize].iter().copied();
+            let rivals = self.rivals[write.key as usize].iter().copied().take(NEXT_MAX);
             let rivals: SmallVec<[u32; RIVALS_MAX]> = rivals
                 .filter(|rival| self.is_open(write.version, *rival))
                 .filter(|rival| !self.reads(history.writer(*rival), write.version))
