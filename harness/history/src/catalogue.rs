@@ -345,6 +345,8 @@ impl VariantInfo {
 ///     "crash",
 ///     "duplicate",
 ///     "pause",
+///     // Of the nodes whose names begin with `replica-`, f of 3f + 1 may lie.
+///     "byzantine on less than 1/3 of replica-*",
 ///     // Leases depend on elapsed time.
 ///     "not pause.clock=stops",
 ///     // A client that retries must send the same key again.
@@ -356,9 +358,9 @@ impl VariantInfo {
 /// such a scenario.
 #[derive(Clone, Copy, Debug)]
 pub struct Tolerance {
-    /// The name of the fault. A limit starts with `not` and lists parts that the design does not
-    /// survive together. A part is a fault, or a key of `client`, `design` or a fault with its
-    /// value, as in a scenario file.
+    /// The name of the fault, perhaps with a share of a group that replaces `nodes`. A limit starts
+    /// with `not` and lists parts that the design does not survive together. A part is a fault,
+    /// or a key of `client`, `design` or a fault with its value, as in a scenario file.
     pub fault: &'static str,
     /// Number of nodes that can be affected at once; ignored in a limit.
     pub nodes: Extent,

@@ -6,6 +6,7 @@
 //! "not pause.clock=stops"                        pauses, but not with a stopped clock
 //! "not client.key=none and client.attempts>1"    clients that retry must send a key
 //! "not design.reads=lease and clock-step"        no clock steps if reads use leases
+//! "not drift.ppm<-400000"                        clocks may be slow, but not that slow
 //! "not workload.name=text and design.objects!=text"    the objects must fit the workload
 //! ```
 //! If all parts of a limit hold in a scenario, the scenario is beyond the design's model. A limit that
@@ -13,12 +14,13 @@
 
 use smol_str::SmolStr;
 
-use crate::catalogue::Tolerance;
+use crate::catalogue::{Extent, Tolerance};
 use crate::fault::Fault;
 use crate::load::{RetryKey, RetryPolicy};
 use crate::setting::{Setting, Settings};
 
 const NOT: &str = "not ";
+const ON: &str = " on ";
 
 /// One part of a limit: a setting, or a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,7 +34,7 @@ pub struct Part {
 /// A test of a setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Test {
-    /// Equal to this text of a scenario file.
+    /// Equal to this text of a scenario file. The text `<5` stands for every whole number below 5.
     Is(&'static str),
     /// Not equal to it.
     IsNot(&'static str),
@@ -45,12 +47,49 @@ impl Tolerance {
     pub fn limit(&self) -> Option<Vec<Part>> {
         Some(self.fault.strip_prefix(NOT)?.split(" and ").map(Part::read).collect())
     }
+
+    /// The name of the tolerated fault.
+    pub fn name(&self) -> &'static str {
+        self.fault.split_once(ON).map_or(self.fault, |(name, _)| name)
+    }
+
+    /// The share of a group of nodes that the fault must stay below: `less than 1/3 of replica-*`.
+    pub fn share(&self) -> Option<&'static str> {
+        self.fault.split_once(ON).map(|(_, share)| share)
+    }
+
+    /// The nodes that count: those of the group, or all.
+    pub fn among(&self, nodes: &[SmolStr]) -> Vec<SmolStr> {
+        let prefix = self.group().map_or("", |(_, prefix)| prefix);
+        nodes.iter().filter(|name| name.starts_with(prefix)).cloned().collect()
+    }
+
+    /// How many of these nodes the fault may affect at once; `None` if there is no bound.
+    pub fn most(&self, nodes: &[SmolStr]) -> Option<usize> {
+        let below = |parts: usize| self.among(nodes).len().saturating_sub(1) / parts;
+        match (self.group(), self.nodes) {
+            (Some((parts, _)), _) => Some(below(parts)),
+            (None, Extent::Any) if self.share().is_some() => Some(0),
+            (None, Extent::Any) => None,
+            (None, Extent::Minority) => Some(below(2)),
+            (None, Extent::AtMost(count)) => Some(count as usize),
+        }
+    }
+
+    /// The denominator of the share, and the beginning of the names in the group.
+    fn group(&self) -> Option<(usize, &'static str)> {
+        let (parts, names) = self.share()?.strip_prefix("less than 1/")?.split_once(" of ")?;
+        Some((parts.parse().ok().filter(|parts| *parts > 0)?, names.strip_suffix('*')?))
+    }
 }
 
 impl Part {
     fn read(text: &'static str) -> Self {
         let (name, test) = match text.split_once(['=', '>']) {
-            None => return Self { section: text, key: None },
+            None => match text.find('<') {
+                Some(place) => (&text[..place], Test::Is(&text[place..])),
+                None => return Self { section: text, key: None },
+            },
             Some((name, value)) if text.contains('=') => match name.strip_suffix('!') {
                 Some(name) => (name, Test::IsNot(value)),
                 None => (name, Test::Is(value)),
@@ -64,6 +103,9 @@ impl Part {
     /// Whether the settings of its section pass the test.
     pub fn fits(&self, settings: &Settings) -> bool {
         self.key.is_none_or(|(key, test)| match (test, settings.0.get(key)) {
+            (Test::Is(value), Some(Setting::Integer(number))) if value.starts_with('<') => {
+                value[1..].parse().is_ok_and(|bound: i64| *number < bound)
+            }
             (Test::Is(value), Some(setting)) => setting.to_string() == value,
             (Test::IsNot(value), Some(setting)) => setting.to_string() != value,
             (Test::Above(least), Some(Setting::Integer(number))) => *number > least,
@@ -126,10 +168,19 @@ pub fn late_copies(policy: &RetryPolicy) -> Option<Fault> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::catalogue::Extent;
 
     fn limit(fault: &'static str) -> Option<Vec<Part>> {
         Tolerance { fault, nodes: Extent::Any }.limit()
+    }
+
+    #[test]
+    fn a_share_counts_the_nodes_of_its_group() {
+        let liars = Tolerance { fault: "byzantine on less than 1/3 of r-*", nodes: Extent::Any };
+        for (replicas, most) in [(3, 0), (4, 1), (6, 1), (7, 2), (31, 10)] {
+            let names = (0..replicas).map(|number| format!("r-{number}").into());
+            let nodes: Vec<SmolStr> = names.chain(["proxy".into()]).collect();
+            assert_eq!((liars.name(), liars.most(&nodes)), ("byzantine", Some(most)));
+        }
     }
 
     #[test]
@@ -151,6 +202,8 @@ mod tests {
         check("not pause.clock=stops and design.reads=index", false);
         check("not client.attempts>1", true);
         check("not client.attempts>2", false);
+        check("not client.attempts<3", true);
+        check("not client.attempts<-3", false);
         check("not crash and pause", false);
         check("not workload.name=text and design.reads!=index", true);
         check("not workload.name=text and design.reads!=lease", false);

@@ -11,11 +11,14 @@ pub const INFO: FaultInfo = FaultInfo {
     code: "X38",
     doc: "\
 A node deviates from its protocol. With `equivocate`, it tells different peers different things: \
-as primary, it proposes and supports two values for one position. With `mute`, it receives \
-everything and sends nothing. It cannot forge the messages of other nodes.
+as primary, it proposes two values for one position, and in any role it votes for the one that its \
+peer was offered. All such nodes divide their peers in the same way, and give clients the same wrong \
+answers. With `mute`, a node receives everything and sends nothing. It cannot forge the messages of \
+other nodes.
 
 The fault needs a design with the control `byzantine`, which decides what a lie is in its \
-protocol. After healing, the node follows the protocol again.",
+protocol. After healing, the node follows the protocol again. Its lies remain, so a node that \
+equivocated counts towards what the design tolerates for the whole run.",
     parameters: &[
         ParameterInfo::choice(
             "behaviour",

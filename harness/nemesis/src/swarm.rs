@@ -7,7 +7,7 @@
 mod incident;
 
 use wrack_history::catalogue::{
-    DefaultSetting, DesignInfo, Extent, FaultInfo, Lasting, MESSAGES, ParameterInfo, ParameterKind,
+    DefaultSetting, DesignInfo, FaultInfo, Lasting, MESSAGES, ParameterInfo, ParameterKind,
     SENT_UNSYNCED, Tolerance, defaults,
 };
 use wrack_history::duration::{MICROSECOND, MILLISECOND, SECOND};
@@ -50,8 +50,8 @@ pub struct Conditions<'a> {
     pub client: &'a RetryPolicy,
     /// Faults that the scenario specifies itself.
     pub fixed: &'a [ScheduledFault],
-    /// Number of nodes in the cluster.
-    pub nodes: usize,
+    /// The names of the nodes in the cluster.
+    pub nodes: &'a [SmolStr],
     /// The beginning of the time for which faults are drawn. It is 0, or where the run branches.
     pub from_ns: u64,
     /// The end of the fault phase.
@@ -117,6 +117,9 @@ struct Kind<'a> {
     conditions: &'a Conditions<'a>,
     /// Maximum number of nodes that it may affect at once.
     nodes_max: usize,
+    /// The nodes of all occurrences, if the design tolerates it on a share of a group. A liar counts
+    /// towards that share for the whole run.
+    always: Option<Vec<SmolStr>>,
     times: u64,
 }
 
@@ -125,22 +128,27 @@ impl<'a> Kind<'a> {
         let mut stream = stream(conditions.seed, info.name, 0);
         let absent = stream.chance(swarm.absent_per_million);
         let times = stream.between(1, u64::from(swarm.times_max));
-        let extents = conditions.design.tolerates.iter().filter(|one| one.fault == info.name);
-        let nodes_max = extents.map(|one| match one.nodes {
-            Extent::Any => conditions.nodes,
-            Extent::Minority => conditions.nodes.saturating_sub(1) / 2,
-            Extent::AtMost(count) => conditions.nodes.min(count as usize),
+        let names = conditions.nodes;
+        let tolerances = conditions.design.tolerates.iter().filter(|one| one.name() == info.name);
+        let most = |one: &Tolerance| one.most(names).unwrap_or(usize::MAX).min(names.len());
+        let widest = tolerances.max_by_key(|one| most(one));
+        let mut nodes_max = widest.map_or(0, most);
+        let always = widest.filter(|one| one.share().is_some()).map(|one| {
+            let mut group = one.among(names);
+            stream.shuffle(&mut group);
+            group.truncate(nodes_max);
+            group
         });
-        let mut nodes_max = nodes_max.max().unwrap_or(0);
         // Where a run branches, earlier faults may still be active.
         let occurred = conditions.fixed.iter().any(|fixed| fixed.fault.kind == info.name);
-        if occurred && nodes_max < conditions.nodes {
+        if occurred && nodes_max < names.len() {
             nodes_max = 0;
         }
         Self {
             info,
             conditions,
             nodes_max,
+            always,
             times: if absent || nodes_max == 0 { 0 } else { times },
         }
     }
@@ -187,7 +195,7 @@ impl<'a> Kind<'a> {
         let (wanted, nth) = (stream.chance(333_333), between(stream, 1, 100));
         let delay_ns = stream.chance(500_000).then(|| between(stream, 10_000, SECOND));
         let fact = stream.pick(&facts)?.clone();
-        let alone = self.times == 1 || self.nodes_max == self.conditions.nodes;
+        let alone = self.times == 1 || self.nodes_max == self.conditions.nodes.len();
         // Such a fault would also be triggered before the run branches.
         (wanted && alone && self.conditions.from_ns == 0).then(|| When::OnFact {
             fact,
@@ -226,7 +234,8 @@ impl<'a> Kind<'a> {
     fn setting(&self, info: &ParameterInfo, stream: &mut Stream) -> Option<Setting> {
         let design = self.conditions.design;
         let required = info.default.is_none() && !info.optional;
-        let limited = info.kind == ParameterKind::Target && self.nodes_max < self.conditions.nodes;
+        let limited =
+            info.kind == ParameterKind::Target && self.nodes_max < self.conditions.nodes.len();
         let wanted = required || limited || stream.chance(500_000);
         let setting = match info.kind {
             ParameterKind::Target => Setting::Target(self.target(stream)),
@@ -275,6 +284,9 @@ impl<'a> Kind<'a> {
 
     /// Draws a target: a node with some role, or a number of nodes.
     fn target(&self, stream: &mut Stream) -> Target {
+        if let Some(names) = &self.always {
+            return Target::Nodes(names.clone());
+        }
         let count = whole((1, self.nodes_max as i64), stream) as u32;
         let (by_role, at_random) = (stream.chance(500_000), stream.chance(500_000));
         match stream.pick(self.conditions.design.roles) {

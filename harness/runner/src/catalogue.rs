@@ -288,7 +288,7 @@ pub fn mistakes(catalogue: &Catalogue) -> Vec<String> {
         let of = format!("the design `{}`", design.name);
         // A limit names faults, and sections of the scenario file.
         let tolerated = design.tolerates.iter().flat_map(|tolerance| match tolerance.limit() {
-            None => vec![tolerance.fault],
+            None => vec![tolerance.name()],
             Some(parts) => parts.into_iter().map(|part| part.section).collect(),
         });
         let tolerated = tolerated.filter(|name| !["client", "design", "workload"].contains(name));

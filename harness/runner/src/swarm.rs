@@ -85,7 +85,7 @@ pub fn draw<'a>(scenario: &'a Scenario, entry: &DesignEntry, seed: u64) -> Cow<'
             workload: &drawn.workload,
             client: &drawn.client,
             fixed: &drawn.faults,
-            nodes: drawn.nodes.len(),
+            nodes: &drawn.nodes,
             from_ns: branch.at_ns,
             faults_ns: drawn.phases.faults_ns,
             seed: branch.seed,

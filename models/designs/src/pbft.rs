@@ -12,7 +12,9 @@
 //!
 //! # Limits
 //! Replicas agree on one batch at a time, and views count from the primary of the batch before, as in IBFT. There are no
-//! checkpoints. Signatures are assumed: a liar contradicts itself or is silent, but forges no certificate.
+//! checkpoints. Signatures are assumed: a liar forges no certificate. What it does instead is in `pbft/lies.rs`.
+
+mod lies;
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +27,7 @@ use wrack_design_kit::{
 use wrack_history::catalogue::NamedDoc;
 use wrack_sim::{Idempotency, NodeId, Reply, Request};
 
-const BYZANTINE: &str = "byzantine";
+use self::lies::{BYZANTINE, Conduct};
 
 design! {
     /// Byzantine agreement as a design.
@@ -38,10 +40,11 @@ design! {
               change the view and tell the next primary what they have prepared. A proxy believes an \
               answer that f + 1 replicas give.\n\n\
               The guarantees: all replicas execute the same log, and clients see a single state \
-              machine. They hold while a primary tells replicas different things or is silent, and \
-              through crashes, pauses and any network fault.",
+              machine. They hold through crashes, pauses and any network fault, while at most f of \
+              3f + 1 replicas lie or are silent: one of four, two of seven. A replica that has lied \
+              counts for the whole run. More liars get two batches executed at one position.",
         failpoints: &NamedDoc::all([("replica.promised", "a vote is durable, and not yet sent")]),
-        controls: &NamedDoc::all([(BYZANTINE, "a replica lies as primary, or is silent")]),
+        controls: &NamedDoc::all([(BYZANTINE, "a replica lies to its peers and to the proxy, or is silent")]),
         messages: &NamedDoc::all([
             ("prepare", "votes for the batch of the primary"),
             ("commit", "votes for a prepared batch"),
@@ -51,7 +54,7 @@ design! {
         situations: &NamedDoc::all([("a prepared batch is proposed again", "The view changed before it was executed.")]),
         functions: &["read", "write", "cas"],
         guarantees: &["AGREE", "ASSERT", "LIN", "LIVE", "PHANTOM"],
-        tolerates: crash_recovery!("byzantine"),
+        tolerates: crash_recovery!("byzantine on less than 1/3 of replica-*"),
         sources: &[
             "Castro, Liskov: Practical Byzantine Fault Tolerance, OSDI 1999",
             "Moniz: The Istanbul BFT Consensus Algorithm, 2020",
@@ -142,15 +145,6 @@ impl Word {
             Self::Commit(_) => COMMIT,
             Self::Decided(_) => DECIDED,
         }
-    }
-
-    /// What a liar says instead: the same commands in the opposite order.
-    fn contradiction(mut self) -> Self {
-        if let Self::PrePrepare(batch, _) | Self::Prepare(batch) | Self::Commit(batch) = &mut self {
-            batch.digest ^= 1;
-            batch.requests = batch.requests.iter().rev().cloned().collect();
-        }
-        self
     }
 }
 
@@ -303,8 +297,9 @@ impl Replica<'_> {
         let latest = certificates.max_by_key(|(view, _)| *view);
         let own = || {
             let author = self.all.iter().position(|id| *id == self.node.id())?;
+            let least = Conduct::of(self.node).batch_min();
             let requests =
-                Arc::from(Some(&self.pending.borrow()[..]).filter(|all| !all.is_empty())?);
+                Arc::from(Some(&self.pending.borrow()[..]).filter(|all| all.len() >= least)?);
             Some(Batch { digest: self.node.random(|stream| stream.word()), author, requests })
         };
         Some(Word::PrePrepare(latest.clone().map(|(_, batch)| batch).or_else(own)?, latest))
@@ -357,17 +352,10 @@ impl Replica<'_> {
     }
 
     fn send(&self, to: NodeId, mut say: Say) {
-        let behaviour =
-            self.node.control(BYZANTINE).and_then(|settings| settings.choice("behaviour"));
-        match behaviour.as_deref() {
-            Some("mute") => return self.node.touched(BYZANTINE, 1),
-            Some(_) if self.primary() == self.node.id() && to.0.is_multiple_of(2) => {
-                self.node.touched(BYZANTINE, 1);
-                say.word = say.word.contradiction();
-            }
-            _ => {}
-        }
+        let Some(word) = lies::word(self.node, to, say.word) else { return };
+        say.word = word;
         match say.word {
+            _ if to == self.node.id() => self.hear(say, to),
             Word::ViewChange(_) => self.node.tell(to, &ViewChange { say }),
             Word::PrePrepare(..) => self.node.tell(to, &PrePrepare { say }),
             Word::Prepare(_) => self.node.tell(to, &Prepare { say }),
@@ -379,8 +367,13 @@ impl Replica<'_> {
     fn broadcast(&self, word: &Word) {
         let Promises { log, view, .. } = &*self.promises.get();
         for &to in &self.all {
-            let say = Say { slot: log.len(), view: *view, word: word.clone() };
-            if to == self.node.id() { self.hear(say, to) } else { self.send(to, say) }
+            self.send(to, Say { slot: log.len(), view: *view, word: word.clone() });
+        }
+    }
+
+    fn answer(&self, Executed { command, reply }: Executed) {
+        if let Some(reply) = lies::reply(self.node, reply) {
+            self.node.tell(PROXY, &Executed { command, reply });
         }
     }
 
@@ -402,7 +395,7 @@ impl Replica<'_> {
             self.broadcast(&word);
             return Some(());
         }
-        answers.iter().for_each(|answer| node.tell(PROXY, answer));
+        answers.into_iter().for_each(|answer| self.answer(answer));
         let Promises { log, machine, .. } = &*self.promises.get();
         self.pending
             .borrow_mut()
@@ -414,9 +407,7 @@ impl Replica<'_> {
     fn submit(&self, request: Arc<Request>) {
         let (command, pending) = (request.idempotency, &mut *self.pending.borrow_mut());
         match self.promises.get().machine.sessions.recall(command) {
-            Recall::Answered(reply) => {
-                self.node.tell(PROXY, &Executed { command, reply: reply.clone() })
-            }
+            Recall::Answered(reply) => self.answer(Executed { command, reply: reply.clone() }),
             Recall::New if pending.iter().all(|other| other.idempotency != command) => {
                 pending.push(request)
             }

@@ -110,7 +110,7 @@ fn first(swarm: &Swarm, conditions: &Conditions<'_>) -> Option<ScheduledFault> {
         }
         _ => ("crash", vec![("target", Setting::Target(Target::All))]),
     };
-    let affected = if story == 3 { conditions.nodes } else { 1 };
+    let affected = if story == 3 { conditions.nodes.len() } else { 1 };
     let when = When::At(conditions.from_ns + at_ns);
     is_drawn(swarm, conditions, kind, affected).then(|| ScheduledFault {
         every_ns,
@@ -211,7 +211,7 @@ mod tests {
                 workload: &workload,
                 client: &client,
                 fixed: &[],
-                nodes: 3,
+                nodes: &["n1", "n2", "n3"].map(SmolStr::new),
                 from_ns: 0,
                 faults_ns: 6_000_000_000,
                 seed,

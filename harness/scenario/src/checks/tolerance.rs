@@ -1,11 +1,11 @@
-//! Faults that the design does not tolerate, at all or on this many nodes at once.
+//! Faults that the design does not tolerate, at all or on this many nodes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use wrack_history::SmolStr;
 use wrack_history::catalogue::{DesignInfo, Extent, Lasting, Tolerance};
 use wrack_history::duration::seconds;
 use wrack_history::setting::Setting;
+use wrack_history::{SmolStr, Target};
 
 use crate::checks::window::windows;
 use crate::findings::Findings;
@@ -37,7 +37,10 @@ pub(crate) fn judge(drafts: &[&Draft], scope: &Scope, findings: &Findings) {
         return;
     };
     for (kind, drafts) in kinds {
-        let together = model.together(kind, &drafts, faults_ns);
+        let mut together = model.together(kind, &drafts, faults_ns);
+        if together.is_empty() {
+            together.extend(model.liars(&drafts));
+        }
         together.into_iter().for_each(|mistake| findings.report(mistake));
     }
 }
@@ -53,15 +56,40 @@ struct Model<'a> {
 }
 
 impl Model<'_> {
+    /// The entry for this fault that allows the most nodes.
+    fn tolerance(&self, fault: &str) -> Option<&Tolerance> {
+        let of_fault = self.design.tolerates.iter().filter(|tolerance| tolerance.name() == fault);
+        of_fault.max_by_key(|tolerance| tolerance.most(self.nodes).unwrap_or(usize::MAX))
+    }
+
     /// The number of nodes on which the design tolerates this fault at once, if it does.
     fn allowed(&self, fault: &str) -> Option<usize> {
-        let of_fault = self.design.tolerates.iter().filter(|tolerance| tolerance.fault == fault);
-        let count = |tolerance: &Tolerance| match tolerance.nodes {
-            Extent::Any => usize::MAX,
-            Extent::Minority => self.nodes.len().saturating_sub(1) / 2,
-            Extent::AtMost(count) => count as usize,
+        Some(self.tolerance(fault)?.most(self.nodes).unwrap_or(usize::MAX))
+    }
+
+    /// The nodes that count for this fault.
+    fn among(&self, draft: &Draft) -> Vec<SmolStr> {
+        let tolerance = self.tolerance(counted_as(draft.info.name));
+        tolerance.map_or_else(|| self.nodes.to_vec(), |tolerance| tolerance.among(self.nodes))
+    }
+
+    /// How many of these the fault can affect. Of several targets the largest counts; of the groups
+    /// of a partition all but the largest count.
+    fn touched(&self, draft: &Draft) -> usize {
+        let among = self.among(draft);
+        let size = |target: &Target| match target {
+            Target::Node(_) | Target::Nodes(_) => extent(target, &among),
+            _ => extent(target, self.nodes).min(among.len()),
         };
-        of_fault.map(count).max()
+        let of_setting = |setting: &Setting| match setting {
+            Setting::Target(target) => size(target),
+            Setting::Groups(groups) => {
+                let sizes = groups.iter().map(|group| group.iter().map(size).sum::<usize>());
+                sizes.clone().sum::<usize>() - sizes.max().unwrap_or(0)
+            }
+            _ => 0,
+        };
+        draft.scheduled.fault.settings.0.values().map(of_setting).max().unwrap_or(0)
     }
 
     fn alone(&self, draft: &Draft) -> Option<Mistake> {
@@ -74,7 +102,7 @@ impl Model<'_> {
             let mistake = Mistake::new(draft.kind.clone(), title, "beyond its failure model");
             return Some(mistake.help(survives(self.design)).help(BEYOND_MODEL_HELP));
         };
-        let (touched, nodes) = (touched(draft, self.nodes), self.nodes.len());
+        let (touched, nodes) = (self.touched(draft), self.among(draft).len());
         (touched > allowed).then(|| {
             let title =
                 format!("`{fault}` on {touched} of {nodes} nodes exceeds the failure model");
@@ -92,6 +120,8 @@ impl Model<'_> {
     /// Overlapping faults of one kind that exceed the failure model together, each reported once.
     fn together(&self, kind: &str, drafts: &[&Draft], faults_ns: u64) -> Vec<Mistake> {
         let allowed = self.allowed(kind).unwrap_or(usize::MAX);
+        let touched: Vec<usize> = drafts.iter().map(|draft| self.touched(draft)).collect();
+        let nodes = self.among(drafts[0]).len();
         let mut mistakes = BTreeMap::new();
         let mut on = Vec::new();
         for Change { at_ns, starts, position } in changes(drafts, faults_ns) {
@@ -99,15 +129,64 @@ impl Model<'_> {
                 on.retain(|other| *other != position);
                 continue;
             }
-            let sum = on.iter().chain([&position]).map(|i| touched(drafts[*i], self.nodes)).sum();
-            if usize::min(sum, self.nodes.len()) > allowed {
+            let sum = on.iter().chain([&position]).map(|i| touched[*i]).sum();
+            if usize::min(sum, nodes) > allowed {
                 let others = on.iter().map(|other| drafts[*other]);
                 let mistake = || self.too_many(drafts[position], others, sum, at_ns);
                 mistakes.entry(position).or_insert_with(mistake);
+            } else if let Some(mistake) =
+                on.iter().find_map(|other| self.on_one_clock(drafts[position], drafts[*other]))
+            {
+                mistakes.entry(position).or_insert(mistake);
             }
             on.push(position);
         }
         mistakes.into_values().collect()
+    }
+
+    /// The errors of two uncertain times on one clock add up to more than either states.
+    fn on_one_clock(&self, draft: &Draft, other: &Draft) -> Option<Mistake> {
+        let are_apart = || Some(named(draft)?.is_disjoint(&named(other)?));
+        (draft.info.name == "clock-uncertainty" && are_apart() != Some(true)).then(|| {
+            let title = "two `clock-uncertainty` faults on one clock exceed the failure model";
+            Mistake::new(draft.place(), title, "their errors add up to more than either states")
+                .related(other.place(), "active at the same time")
+                .help("name different nodes, or let the first fault end before the second starts")
+                .help(BEYOND_MODEL_HELP)
+        })
+    }
+
+    /// Too many nodes that equivocate in the whole run. Their messages outlast the fault, so that
+    /// liars at different times can still vote on the same decision.
+    fn liars(&self, drafts: &[&Draft]) -> Option<Mistake> {
+        let lies = |draft: &&Draft| {
+            let behaviour = draft.scheduled.fault.settings.choice("behaviour");
+            draft.info.name == "byzantine" && behaviour.as_deref() != Some("mute")
+        };
+        let liars: Vec<&Draft> = drafts.iter().copied().filter(lies).collect();
+        let (last, earlier) = liars.split_last()?;
+        let (among, allowed) = (self.among(last), self.allowed(last.info.name)?);
+        let mut names = BTreeSet::new();
+        let mut drawn = 0;
+        for draft in &liars {
+            match named(draft) {
+                Some(more) => names.extend(more.into_iter().filter(|name| among.contains(name))),
+                None => drawn += self.touched(draft) * draft.scheduled.times as usize,
+            }
+        }
+        let (count, nodes) = ((names.len() + drawn).min(among.len()), among.len());
+        (count > allowed).then(|| {
+            let title = format!(
+                "`byzantine` on up to {count} of {nodes} nodes in one run exceeds the failure model"
+            );
+            let label = format!("`{}` tolerates {allowed} that equivocate", self.design.name);
+            let mistake = Mistake::new(last.place(), title, label)
+                .help("a lie outlasts its fault: name the same nodes each time")
+                .help(BEYOND_MODEL_HELP);
+            earlier
+                .iter()
+                .fold(mistake, |all, other| all.related(other.place(), "also equivocates"))
+        })
     }
 
     fn too_many<'a>(
@@ -117,7 +196,7 @@ impl Model<'_> {
         sum: usize,
         at_ns: u64,
     ) -> Mistake {
-        let (kind, nodes, at) = (draft.info.name, self.nodes.len(), seconds(at_ns));
+        let (kind, nodes, at) = (draft.info.name, self.among(draft).len(), seconds(at_ns));
         let sum = sum.min(nodes);
         let title =
             format!("`{kind}` on up to {sum} of {nodes} nodes at {at} exceeds the failure model");
@@ -131,10 +210,11 @@ impl Model<'_> {
 }
 
 fn survives(design: &DesignInfo) -> String {
-    let one = |tolerance: &Tolerance| match tolerance.nodes {
-        Extent::Any => format!("`{}`", tolerance.fault),
-        Extent::Minority => format!("`{}` on less than half of the nodes", tolerance.fault),
-        Extent::AtMost(count) => format!("`{}` on at most {count}", tolerance.fault),
+    let one = |tolerance: &Tolerance| match (tolerance.share(), tolerance.nodes) {
+        (Some(share), _) => format!("`{}` on {share}", tolerance.name()),
+        (_, Extent::Any) => format!("`{}`", tolerance.fault),
+        (_, Extent::Minority) => format!("`{}` on less than half of the nodes", tolerance.fault),
+        (_, Extent::AtMost(count)) => format!("`{}` on at most {count}", tolerance.fault),
     };
     let faults = design.tolerates.iter().filter(|tolerance| tolerance.limit().is_none());
     match faults.map(one).collect::<Vec<_>>()[..] {
@@ -143,20 +223,13 @@ fn survives(design: &DesignInfo) -> String {
     }
 }
 
-/// The number of nodes that the fault affects. Of several targets the largest counts; of the groups
-/// of a partition all but the largest count.
-fn touched(draft: &Draft, nodes: &[SmolStr]) -> usize {
-    let of_setting = |setting: &Setting| match setting {
-        Setting::Target(target) => extent(target, nodes),
-        Setting::Groups(groups) => {
-            let size = |group: &Vec<_>| group.iter().map(|target| extent(target, nodes)).sum();
-            let sizes = groups.iter().map(size).collect::<Vec<usize>>();
-            sizes.iter().sum::<usize>() - sizes.iter().max().unwrap_or(&0)
-        }
-        _ => 0,
-    };
-    let settings = draft.scheduled.fault.settings.0.values();
-    settings.map(of_setting).max().unwrap_or(0)
+/// The nodes of a fault, if it names them.
+fn named(draft: &Draft) -> Option<BTreeSet<&SmolStr>> {
+    match draft.targets().next()? {
+        Target::Node(name) => Some([name].into()),
+        Target::Nodes(names) => Some(names.iter().collect()),
+        _ => None,
+    }
 }
 
 /// The start or end of an occurrence. The order of the fields sorts by time, ends first.

@@ -101,7 +101,7 @@ fn faults(fields: &mut Fields, fixed: &[ScheduledFault], scope: &Scope) -> Vec<S
     let Some(design) = scope.design else {
         return Vec::new();
     };
-    let tolerated = |info: &FaultInfo| design.tolerates.iter().any(|one| one.fault == info.name);
+    let tolerated = |info: &FaultInfo| design.tolerates.iter().any(|one| one.name() == info.name);
     let is_fixed = |name: &str| fixed.iter().any(|fault| fault.fault.kind == name);
     let possible = |info: &&&FaultInfo| {
         tolerated(info) && !is_fixed(info.name) && scope.fault(info, 0..0).is_ok()

@@ -173,7 +173,7 @@ fn design(info: &DesignInfo) -> String {
     section("Guarantees", guarantees.collect());
     let (limits, faults): (Vec<&Tolerance>, _) =
         info.tolerates.iter().partition(|tolerance| tolerance.limit().is_some());
-    let tolerated = faults.into_iter().map(|t| (t.fault.into(), extent(t.nodes)));
+    let tolerated = faults.into_iter().map(|t| (t.name().into(), extent(t)));
     section("Tolerated faults, and on how many nodes at once", tolerated.collect());
     let limits = limits.into_iter().filter_map(|limit| limit.fault.strip_prefix("not "));
     section("Does not survive", limits.map(|limit| (limit.into(), String::new())).collect());
@@ -190,9 +190,9 @@ fn design(info: &DesignInfo) -> String {
     page
 }
 
-fn extent(nodes: Extent) -> String {
-    match nodes {
-        Extent::Any => "any number".into(),
+fn extent(tolerance: &Tolerance) -> String {
+    match tolerance.nodes {
+        Extent::Any => tolerance.share().unwrap_or("any number").into(),
         Extent::Minority => "less than half".into(),
         Extent::AtMost(most) => format!("at most {most}"),
     }
