@@ -28,16 +28,24 @@ calls! {
 }
 
 #[derive(Default)]
-struct Performed(BTreeSet<SmolStr>);
+struct Performed {
+    keys: BTreeSet<SmolStr>,
+    /// The position of the last effect.
+    position: Option<u64>,
+}
 
 impl State for Performed {
-    type Record = Vec<(SmolStr, Arc<Request>)>;
+    /// Commands, and when the node booted. The positions on a new disk begin at that number, so that work which is
+    /// repeated after a loss of the disk is a second effect.
+    type Record = (Vec<(SmolStr, Arc<Request>)>, u64);
     type Outcome = ();
 
-    fn apply(&mut self, commands: Self::Record, node: &Node) {
+    fn apply(&mut self, (commands, booted_ns): Self::Record, node: &Node) {
+        let position = self.position.get_or_insert(booted_ns);
         for (key, request) in commands {
-            if self.0.insert(key) {
-                node.effect(request.tag, &request.key, &request.argument, self.0.len() as u64);
+            if self.keys.insert(key) {
+                *position += 1;
+                node.effect(request.tag, &request.key, &request.argument, *position);
                 database::taken(node, request.tag);
             }
         }
@@ -47,8 +55,9 @@ impl State for Performed {
 /// The node.
 pub async fn run(node: &Node, _rules: impl Sized) {
     let (performed, front) = (Durable::recover(node, Performed::default()), Front::default());
-    node.on(async |Perform { commands }, _| front.admit(node, performed.write(commands)).await)
-        .await;
+    let booted_ns = node.now();
+    let perform = async |commands| front.admit(node, performed.write((commands, booted_ns))).await;
+    node.on(async |Perform { commands }, _| perform(commands).await).await;
 }
 
 /// What callers meet of an API under the fault `external-api`.

@@ -39,14 +39,16 @@ design! {
               second ago, and refuses all others.\n\n\
               The guarantee: no access later than two seconds after a revocation. It holds through \
               crashes, pauses, clock steps, gaps in the watch and any network fault, as long as clocks \
-              go on.",
+              go on and are at most 40% slow.",
         roles: &["api"],
         failpoints: &[database::COMMITTED],
         messages: &NamedDoc::all([("feed", "the watch of an API")]),
         controls: &[database::WATCH_GAP],
         functions: &["add", "remove", "contains"],
         guarantees: &["ASSERT", "AUTHZ", "LIVE"],
-        tolerates: crash_recovery!("watch-gap", "not pause.clock=stops", "not failpoint.clock=stops"),
+        tolerates: crash_recovery!(
+            "watch-gap", "not pause.clock=stops", "not failpoint.clock=stops", "not drift.ppm<-400000",
+        ),
         sources: &["RFC 7009: OAuth 2.0 Token Revocation, section 3"],
         ..DesignInfo::BLANK
     };

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use wrack_design_kit::database::{self, Commits, Database, Feed};
 use wrack_design_kit::{
-    Durable, MILLISECOND, Node, State, calls, crash_recovery, design, is_read, join,
+    Durable, MILLISECOND, Node, SECOND, State, calls, crash_recovery, design, is_read, join,
 };
 use wrack_history::catalogue::NamedDoc;
 use wrack_history::fact::Reported;
@@ -30,10 +30,11 @@ design! {
         codes: &["P39"],
         title: "Audit trail: an entry for every change, kept against a shorter retention",
         doc: "A store commits each change together with its entry. The trail fetches the entries from \
-              the store, and keeps them with its position in one record. All entries are under a hold, \
-              so the trail ignores a shorter retention.\n\n\
+              the store, and keeps them with its position in one record. If its retention is cut, the \
+              trail deletes only entries that are also older than `hold`.\n\n\
               The guarantee: each change has exactly one entry, which is kept. It holds through \
-              crashes, pauses, any network fault and cuts of the retention.",
+              crashes, pauses, any network fault and cuts of the retention, if `hold` is at least \
+              the retention of the guarantee.",
         failpoints: &[database::COMMITTED, NamedDoc::new("trail.appended", "entries are durable")],
         messages: &NamedDoc::all([("feed", "entries that the trail fetches"), ("log", "entries that the store sends")]),
         controls: &NamedDoc::all([("retention-cut", "the trail is told to delete old entries")]),
@@ -48,6 +49,10 @@ design! {
         AsyncAudit = "async_audit",
         /// The trail deletes what its setting of retention says, without regard to a hold.
         EarlyRotation = "early_rotation",
+    }
+    parameters {
+        /// time for which an entry must not be deleted, whatever the retention is
+        hold: u64 = duration(30 * 24 * 3_600 * SECOND),
     }
     nodes { STORE = "store" => store, TRAIL = "trail" => trail }
     clients = STORE;
@@ -130,8 +135,10 @@ async fn trail(node: &Node, rules: Rules) {
     };
     let rotate = async || {
         let retention_ns = node.fault("retention-cut")?.duration("retention")?;
-        let old = trail.get().written_ns.partition_point(|ns| ns + retention_ns <= node.now());
-        (rules.variant == Variant::EarlyRotation && old > trail.get().purged).then_some(())?;
+        let hold_ns = if rules.variant == Variant::EarlyRotation { 0 } else { rules.hold };
+        let is_old = |ns: &u64| ns.saturating_add(retention_ns.max(hold_ns)) <= node.now();
+        let old = trail.get().written_ns.partition_point(is_old);
+        (old > trail.get().purged).then_some(())?;
         trail.write(Step::Purge(old)).await
     };
     join!(

@@ -67,8 +67,8 @@ design! {
         ClockInHandler = "clock_in_handler",
         /// The view answers reads while it is being rebuilt, from the events that it has so far.
         EarlyServe = "early_serve",
-        /// Mails are sent by a handler of the view, so a rebuild sends them again. The mail service has forgotten their keys by
-        /// then.
+        /// Mails are sent by a handler of the view, so a rebuild sends them again. Their keys contain the number of the
+        /// rebuild, so the mail service takes them for new ones.
         EffectsOnReplay = "effects_on_replay",
         /// The balances are stored at once, and the position only now and then. After a crash, the view adds events twice.
         SparseCheckpoint = "sparse_checkpoint",

@@ -35,15 +35,17 @@ design! {
               behind, it reads all flags again.\n\n\
               The guarantees: a read is at most five seconds behind, and all instances agree in the \
               end. They hold through gaps in the stream, crashes, pauses and any network fault, as \
-              long as clocks go on. The metric `propagation` is the time until all instances have a \
-              change.",
+              long as clocks go on and are at most 40% slow. The metric `propagation` is the time \
+              until all instances have a change.",
         failpoints: &[database::COMMITTED],
         messages: &NamedDoc::all([("changed", "the stream of changes")]),
         controls: &[database::WATCH_GAP],
         situations: &NamedDoc::all([("a copy is read again", "It had missed a change.")]),
         functions: &["read", "write", "cas"],
         guarantees: &["ASSERT", "CONV", "LIVE", "PHANTOM", "STALE"],
-        tolerates: crash_recovery!("bandwidth", "watch-gap", "not pause.clock=stops", "not failpoint.clock=stops"),
+        tolerates: crash_recovery!(
+            "bandwidth", "watch-gap", "not pause.clock=stops", "not failpoint.clock=stops", "not drift.ppm<-400000",
+        ),
         sources: &["Kubernetes: API concepts (efficient detection of changes, 410 Gone)"],
         ..DesignInfo::BLANK
     };

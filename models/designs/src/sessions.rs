@@ -17,6 +17,7 @@ use std::sync::Arc;
 
 use wrack_design_kit::database::{self, Commit, Transaction};
 use wrack_design_kit::{Machine, Node, calls, crash_recovery, design, is_read};
+use wrack_history::catalogue::NamedDoc;
 use wrack_sim::{Reply, Request};
 
 design! {
@@ -28,8 +29,9 @@ design! {
         doc: "A balancer sends all requests of a session to the same web server, and to the next one \
               while that does not answer. The servers keep nothing, and use a store.\n\n\
               The guarantee: a session sees its last change (linearizability). It holds through \
-              crashes, pauses and any network fault.",
+              crashes, rolling deploys, pauses and any network fault.",
         failpoints: &[database::COMMITTED],
+        controls: &NamedDoc::all([("deploy", "a server runs a new version, which treats sessions alike")]),
         functions: &["read", "write"],
         guarantees: &["ASSERT", "LIN", "LIVE", "PHANTOM"],
         tolerates: crash_recovery!("deploy"),
@@ -72,6 +74,7 @@ async fn balancer(node: &Node, _: Rules) {
 async fn web(node: &Node, rules: Rules) {
     let (memory, copies) = (RefCell::new(Machine::default()), RefCell::new(BTreeMap::new()));
     node.on(async |Handle { request }, _| {
+        node.fault("deploy");
         let copy =
             copies.borrow().get(&request.key).cloned().filter(|_| is_read(&request.function));
         match (rules.variant, copy) {

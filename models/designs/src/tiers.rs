@@ -37,7 +37,7 @@ design! {
               replica.\n\n\
               The guarantee: strong reads are linearizable, bounded ones at most five seconds behind, \
               and cached ones at most a minute. It holds through crashes, pauses, evictions and any \
-              network fault, as long as clocks go on.",
+              network fault, as long as clocks go on and are at most 40% slow.",
         roles: &["replica"],
         failpoints: &[database::COMMITTED],
         messages: &NamedDoc::all([("feed", "the replication")]),
@@ -45,7 +45,8 @@ design! {
         functions: &["read", "read-bounded", "read-cached", "write"],
         guarantees: &["ASSERT", "LIVE", "TIER"],
         tolerates: crash_recovery!(
-            "eviction", "watch-gap", "not pause.clock=stops", "not failpoint.clock=stops", "not workload.name=register",
+            "eviction", "watch-gap", "not pause.clock=stops", "not failpoint.clock=stops", "not drift.ppm<-400000",
+            "not workload.name=register",
         ),
         sources: &["Terry: Replicated Data Consistency Explained Through Baseball, CACM 2013"],
         ..DesignInfo::BLANK

@@ -1,5 +1,8 @@
 //! `wrack references`: reference designs with other clients and networks, and settings that they do not support.
 
+mod length;
+mod limits;
+
 use serde_json::Value;
 
 use crate::program::run;
