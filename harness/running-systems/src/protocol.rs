@@ -42,8 +42,19 @@ pub(crate) trait Protocol: Send {
         None
     }
 
-    /// Discards what earlier requests have begun and not finished, such as a transaction.
-    fn abandon(&mut self) {}
+    /// Ends an operation: discards what its requests have begun and not finished, such as a transaction.
+    fn finish(&mut self) -> Remains {
+        Remains::default()
+    }
+}
+
+/// What the requests of an operation have left, beyond what their responses say.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Remains {
+    /// A transaction with changes was still open.
+    pub was_open: bool,
+    /// Data may have changed for good, whatever the last answer means.
+    pub has_effect: bool,
 }
 
 /// A request on its way.
@@ -55,10 +66,18 @@ pub(crate) struct Sending<'a> {
     pub transcript: &'a mut Transcript,
 }
 
+impl Sending<'_> {
+    /// Whether the step gives this error a meaning of its own, as the author of a script or procedure can.
+    #[allow(dead_code, reason = "a build can lack the protocols that have scripts")]
+    fn explains(&self, code: &str) -> bool {
+        [&self.call.absent, &self.call.mismatch].into_iter().flatten().any(|named| named == code)
+    }
+}
+
 /// Why a request has no result.
 #[derive(Debug)]
 pub(crate) enum Trouble {
-    /// The request was not sent.
+    /// The request was not sent, or its transaction can never commit.
     NotSent(String),
     /// The server answered with this status or error code. The text contains it, too.
     Code(SmolStr, String, Class),
@@ -78,6 +97,16 @@ pub(crate) enum Class {
 }
 
 impl Trouble {
+    /// The same trouble in a transaction that will never commit.
+    #[allow(dead_code, reason = "a build can lack the protocols that have transactions")]
+    fn undone(self) -> Self {
+        match self {
+            Self::Code(code, why, Class::Passing) => Self::Code(code, why, Class::Undone),
+            Self::Doubt(why) => Self::NotSent(why),
+            other => other,
+        }
+    }
+
     pub fn text(self) -> String {
         match self {
             Self::NotSent(why) | Self::Code(_, why, _) | Self::Doubt(why) => why,
@@ -155,9 +184,13 @@ impl Connections {
         answer
     }
 
-    /// Discards all that earlier requests have begun and not finished.
-    pub fn abandon(&mut self) {
-        self.0.values_mut().for_each(|connection| connection.abandon());
+    /// Ends an operation on all connections.
+    pub fn finish(&mut self) -> Remains {
+        let each = self.0.values_mut().map(|connection| connection.finish());
+        each.fold(Remains::default(), |all, one| Remains {
+            was_open: all.was_open || one.was_open,
+            has_effect: all.has_effect || one.has_effect,
+        })
     }
 
     /// Checks that the server of a URL answers.

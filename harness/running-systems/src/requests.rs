@@ -1,7 +1,7 @@
 //! Sends an operation as the requests that the file describes, and derives its outcome from the responses.
 //!
 //! An outcome is definite only if the description or a specification says so. An operation that ends after one of its
-//! steps may have changed data has an unknown outcome, unless the steps are a transaction that is then rolled back.
+//! steps may have changed data has an unknown outcome, unless the protocol knows that the change is undone.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -15,7 +15,7 @@ use wrack_scenario::system::{
 
 use crate::ask::{Answer, Ask, Gap, Question, Transcript};
 use crate::places::Places;
-use crate::protocol::{Class, Connections, Sending, Trouble};
+use crate::protocol::{Class, Connections, Remains, Sending, Trouble};
 use crate::response::Response;
 use crate::shapes::{json, whole};
 use crate::values::{Data, Values, parsed, text};
@@ -76,7 +76,8 @@ impl Ask for Requests {
         attempt.data =
             if question.function == ACKNOWLEDGE { std::mem::take(last) } else { Data::new() };
         attempt.data.extend(logins.get(&member).cloned().unwrap_or_default());
-        let answer = match attempt.operation(question) {
+        let done = attempt.operation(question);
+        let answer = match attempt.finish(done) {
             Ok(result) => Answer::Ok(result, attempt.by),
             Err(End::Trouble(_, Trouble::Code(code, why, _)))
                 if code == UNAUTHORIZED
@@ -120,7 +121,8 @@ impl<'a> Attempt<'a> {
     /// Returns what the requests keep. Those values are secrets.
     fn log_in(&mut self, login: &'a Procedure, question: Question<'_>) -> Result<Data, Answer> {
         let question = Question { function: LOGIN, ..question };
-        self.steps(login, question).map_err(|end| self.ended(end, question))?;
+        let done = self.steps(login, question);
+        self.finish(done).map_err(|end| self.ended(end, question))?;
         self.data.iter().for_each(|(name, json)| self.places.hide(&text(json), name));
         self.has_effect = false;
         Ok(std::mem::take(&mut self.data))
@@ -141,6 +143,19 @@ impl<'a> Attempt<'a> {
             self.control(&commit)?;
         }
         Ok(result)
+    }
+
+    /// Discards what the requests have left unfinished. Changes that no request has committed are no success.
+    fn finish(&mut self, done: Result<Value, End<'a>>) -> Result<Value, End<'a>> {
+        let Remains { was_open, has_effect } = self.connections.finish();
+        self.has_effect |= has_effect;
+        match done {
+            Ok(_) if was_open => Err(gap(
+                "the last request leaves a transaction open",
+                "end it with `commit` or `EXEC`",
+            )),
+            done => done,
+        }
     }
 
     /// Sets the placeholders of an operation.
@@ -240,7 +255,6 @@ impl<'a> Attempt<'a> {
                 .as_ref()
                 .and_then(|host| self.places.member_at(host))
                 .unwrap_or(self.member);
-            let is_lasting = response.has_effect && self.commit.is_none();
             let judged = self.judge(call, &response).and_then(|()| match at == giving {
                 true => self.result(call, &response, question),
                 false => Ok(result),
@@ -248,7 +262,7 @@ impl<'a> Attempt<'a> {
             // A step that declines the operation has changed nothing.
             let declines = matches!(judged, Err(End::Condition(_)))
                 && question.reading(self.places).0 == Shape::Success;
-            self.has_effect |= is_lasting && !declines;
+            self.has_effect |= response.has_effect && !declines;
             result = judged?;
             if !result.is_nil() || question.function != "receive" || at < giving {
                 self.keep(call, &response)?;
@@ -296,7 +310,14 @@ impl<'a> Attempt<'a> {
     ) -> Result<Value, End<'a>> {
         let (shape, reading) = question.reading(self.places);
         let has_path = !call.value.is_empty() && call.condition.is_none();
+        let is_skipped = response.is_skipped && call.condition.is_none() && !self.has_effect;
         let json = match shape {
+            Shape::Nothing | Shape::NumberIfGiven if is_skipped => {
+                return Err(gap(
+                    "the server has changed nothing",
+                    "correct `request`, or say with `is` or `at_least` which answer is a success",
+                ));
+            }
             Shape::Nothing | Shape::NumberIfGiven if !has_path => return Ok(Value::Nil),
             Shape::Any if !has_path && question.function != "read" => return Ok(Value::Nil),
             Shape::Success if call.condition.is_some() => json!(true),
@@ -338,9 +359,7 @@ impl<'a> Attempt<'a> {
     }
 
     /// The outcome of an operation that has ended early.
-    fn ended(&mut self, end: End<'_>, question: Question<'_>) -> Answer {
-        self.connections.abandon();
-        let is_undone = self.commit.take().is_some();
+    fn ended(&self, end: End<'_>, question: Question<'_>) -> Answer {
         let Carrier::Requests { refused, .. } = &self.places.system.client.by else {
             unreachable!("the client sends requests")
         };
@@ -369,10 +388,9 @@ impl<'a> Attempt<'a> {
                     why: why.into(),
                     may_pass: true,
                 }),
-                _ if class == Class::Undone || is_undone => Answer::Refused(why.into()),
+                _ if class == Class::Undone => Answer::Refused(why.into()),
                 _ => Answer::Doubt(why.into()),
             },
-            End::Trouble(_, Trouble::Doubt(why)) if is_undone => Answer::NotSent(why.into()),
             End::Trouble(_, Trouble::Doubt(why)) => Answer::Doubt(why.into()),
         };
         match answer {
@@ -458,5 +476,13 @@ fn advice(code: &str, shape: Shape) -> String {
     format!("correct `request` or `body`, or name {code} in {meaning}")
 }
 
+#[cfg(all(
+    test,
+    target_os = "linux",
+    feature = "mysql",
+    feature = "postgresql",
+    feature = "redis"
+))]
+mod servers;
 #[cfg(test)]
 mod tests;

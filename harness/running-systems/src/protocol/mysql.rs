@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use mysql_async::consts::StatusFlags;
 use mysql_async::prelude::Queryable;
 use mysql_async::{Conn, Error, Opts, OptsBuilder, Row, Value};
 use serde_json::Value as Json;
@@ -12,11 +13,19 @@ use super::sql::{self, Dialect, Driver, Statement, Table};
 use super::{Class, Trouble, authority, runtime};
 use crate::values::{parsed, text};
 
+/// The warning that a rollback has left the changes of a table without transactions.
+const INCOMPLETE_ROLLBACK: u16 = 1_196;
+/// Finds such tables. The server gives no warning for them outside of a transaction.
+const WITHOUT_TRANSACTIONS: &str = "select 1 from information_schema.tables join information_schema.engines using (engine) \
+     where transactions <> 'YES' and table_schema not in ('information_schema', 'mysql', 'performance_schema', 'sys') limit 1";
+
 pub(super) struct MySql {
     options: Opts,
     host: String,
     /// The connection is dropped outside of its runtime, which closes it without a further word.
     session: Option<(Conn, Runtime)>,
+    /// Whether all tables have transactions, once the server has said so.
+    is_atomic: Option<bool>,
 }
 
 impl MySql {
@@ -26,7 +35,13 @@ impl MySql {
         let options = OptsBuilder::from_opts(options.map_err(|error| error.to_string())?);
         // The socket that a server names is on its host. A row that keeps its value counts as changed, as elsewhere.
         let options = options.prefer_socket(false).client_found_rows(true).into();
-        Ok(Self { options, host: authority(url).1.to_owned(), session: None })
+        Ok(Self { options, host: authority(url).1.to_owned(), session: None, is_atomic: None })
+    }
+
+    /// The rows of a query that the description does not contain. Without them, the connection is closed.
+    fn ask(&mut self, query: &str, until: Instant) -> Option<Vec<Vec<Json>>> {
+        let table = self.execute(&Statement::plain(query), until);
+        table.inspect_err(|_| self.close()).ok().map(|table| table.rows)
     }
 }
 
@@ -59,7 +74,10 @@ impl Driver for MySql {
     }
 
     fn execute(&mut self, statement: &Statement, until: Instant) -> Result<Table, Trouble> {
-        let (connection, runtime) = self.session.as_mut().expect("it is open");
+        let (connection, runtime) = self
+            .session
+            .as_mut()
+            .ok_or_else(|| Trouble::NotSent("the connection has closed".into()))?;
         let parameters: Vec<Value> = statement.parameters.iter().map(parameter).collect();
         let rows = async {
             match parameters.is_empty() {
@@ -74,7 +92,24 @@ impl Driver for MySql {
         let columns = columns.map(|column| column.name_str().into_owned()).collect();
         let count = connection.affected_rows().max(rows.len() as u64);
         let cells = |row: Row| row.unwrap().into_iter().map(cell).collect();
-        Ok(Table { columns, rows: rows.into_iter().map(cells).collect(), count })
+        let status = connection.last_ok_packet().map(|packet| packet.status_flags());
+        let in_transaction =
+            status.map(|flags| flags.contains(StatusFlags::SERVER_STATUS_IN_TRANS));
+        Ok(Table { columns, rows: rows.into_iter().map(cells).collect(), count, in_transaction })
+    }
+
+    fn is_atomic(&mut self, until: Instant) -> bool {
+        if self.is_atomic.is_none() {
+            self.is_atomic = self.ask(WITHOUT_TRANSACTIONS, until).map(|rows| rows.is_empty());
+        }
+        self.is_atomic == Some(true)
+    }
+
+    fn confirms_rollback(&mut self, until: Instant) -> bool {
+        let last = self.session.as_ref().and_then(|(connection, _)| connection.last_ok_packet());
+        let is_incomplete = |row: &Vec<Json>| row.contains(&INCOMPLETE_ROLLBACK.into());
+        last.is_some_and(|packet| packet.warnings() == 0)
+            || self.ask("show warnings", until).is_some_and(|rows| !rows.iter().any(is_incomplete))
     }
 }
 

@@ -76,6 +76,8 @@ impl Driver for PostgreSql {
             while let Some(Ok(message)) = poll_fn(|cx| connection.poll_message(cx)).await {
                 if let AsyncMessage::Notice(notice) = message
                     && notice.parsed_severity() == Some(Severity::Warning)
+                    // A second `begin` or `rollback` does nothing.
+                    && !matches!(notice.code().code(), "25001" | "25P01")
                 {
                     let text = notice.message().to_owned();
                     *last.lock().unwrap_or_else(PoisonError::into_inner) = Some(text);

@@ -1,14 +1,21 @@
 //! Commands of Redis, to a server or to the primary that a Sentinel names.
 //!
 //! No command is sent twice: if a connection breaks, the outcome of its command is unknown.
-//! Source: redis.io, "Sentinel client spec".
+//!
+//! | answer | outcome |
+//! |---|---|
+//! | none, or an error, between `MULTI` and `EXEC`; nil or `EXECABORT` to `EXEC` | nothing was executed |
+//! | an error inside the reply to `EXEC`, or of a running script | other commands were executed: Redis has no rollback |
+//! | fewer replicas than `WAIT` asks for | a failover can take the change back |
+//!
+//! Source: redis.io, "Transactions", "Sentinel client spec", and the commands EXEC, SET and WAIT.
 
 use std::time::{Duration, Instant};
 
 use redis::{Client, Cmd, Connection, ConnectionLike, ErrorKind, RedisError, Value};
 use serde_json::Value as Json;
 
-use super::{Class, Protocol, Sending, Trouble, authority};
+use super::{Class, Protocol, Remains, Sending, Trouble, authority};
 use crate::response::Response;
 use crate::values::{parsed, text};
 
@@ -17,13 +24,25 @@ const SENTINEL: &str = "redis-sentinel://";
 /// Commands that change no data, and that procedures send before a change.
 const READS: [&str; 9] =
     ["EXISTS", "GET", "HGET", "HGETALL", "LLEN", "MGET", "MULTI", "SISMEMBER", "WATCH"];
+/// The error of a transaction that was not executed.
+const ABORTED: &str = "EXECABORT";
+const SCRIPTS: [&str; 3] = ["EVAL", "EVALSHA", "FCALL"];
+/// Errors about the state of the server. It raises them before the first change of a script, or not at all.
+const GATES: [&str; 8] =
+    ["BUSY", "LOADING", "MASTERDOWN", "MISCONF", "NOREPLICAS", "NOSCRIPT", "OOM", "READONLY"];
+/// Commands that wait for the earlier changes of their own connection.
+const WAITS: [&str; 2] = ["WAIT", "WAITAOF"];
 
 pub(super) struct Redis {
     server: Server,
     /// The Sentinel that names the server, and the name of the primary.
     sentinel: Option<(Server, String)>,
-    /// Whether the connection is between `WATCH` or `MULTI` and their end.
-    in_transaction: bool,
+    /// Whether the connection watches keys.
+    is_watching: bool,
+    /// The verbs of the commands since `MULTI`.
+    queued: Option<Vec<String>>,
+    /// See [`Remains::has_effect`].
+    has_effect: bool,
 }
 
 struct Server {
@@ -38,7 +57,8 @@ impl Redis {
             let (sentinel, primary) = rest.split_once('/').unwrap_or((rest, ""));
             (server(format!("redis://{sentinel}")), primary.to_owned())
         });
-        Self { server: server(url.to_owned()), sentinel, in_transaction: false }
+        let (is_watching, queued, has_effect) = Default::default();
+        Self { server: server(url.to_owned()), sentinel, is_watching, queued, has_effect }
     }
 
     /// Asks the Sentinel for the primary, and connects to it with the same password.
@@ -64,36 +84,116 @@ impl Redis {
         }
         Ok(())
     }
+
+    /// Sends a command that the server only queues, or that ends the queue.
+    fn in_multi(&mut self, command: &Command, sending: &Sending<'_>) -> Result<Json, Trouble> {
+        let reply = self.server.command(&command.words, sending);
+        let queued = self.queued.as_mut().expect("MULTI was sent");
+        match (command.verb.as_str(), reply) {
+            ("EXEC", Ok(Json::Null)) => {
+                let why = "EXEC was aborted, because a watched key had changed";
+                Err(Trouble::Code(ABORTED.into(), why.into(), Class::Undone))
+            }
+            ("EXEC", Err(Trouble::Code(code, why, _))) if code == ABORTED => {
+                Err(Trouble::Code(code, why, Class::Undone))
+            }
+            ("EXEC", reply) => {
+                self.has_effect |= queued.iter().any(|verb| !READS.contains(&verb.as_str()));
+                reply
+            }
+            (verb, reply) => {
+                queued.push(verb.to_owned());
+                reply.map_err(Trouble::undone)
+            }
+        }
+    }
+
+    /// Sends a command that the server executes at once.
+    fn at_once(&mut self, command: &Command, sending: &Sending<'_>) -> Result<Json, Trouble> {
+        let reply = self.server.command(&command.words, sending);
+        match &reply {
+            Err(Trouble::Code(code, ..)) if SCRIPTS.contains(&command.verb.as_str()) => {
+                self.has_effect |= !GATES.contains(&code.as_str()) && !sending.explains(code);
+            }
+            Ok(counts) if sending.call.condition.is_none() && command.lacks_copies(counts) => {
+                return Err(Trouble::Doubt(format!("{} returned {counts}", command.verb)));
+            }
+            _ => {}
+        }
+        reply
+    }
+}
+
+/// The words of a command, and the first one in upper case.
+struct Command {
+    words: Vec<String>,
+    verb: String,
+}
+
+impl Command {
+    /// Whether it waited for more copies than the reply counts.
+    fn lacks_copies(&self, reply: &Json) -> bool {
+        let counts = reply.as_array().map_or(std::slice::from_ref(reply), Vec::as_slice);
+        WAITS.contains(&self.verb.as_str())
+            && counts
+                .iter()
+                .zip(&self.words[1..])
+                .any(|(got, asked)| got.as_u64() < asked.parse().ok())
+    }
+
+    /// Whether it sets a key under a condition, and the reply says that this did not hold.
+    fn is_skipped(&self, reply: &Json) -> bool {
+        let returns_old = || self.words.iter().skip(3).any(|word| word.eq_ignore_ascii_case("GET"));
+        match self.verb.as_str() {
+            "SET" => reply.is_null() && !returns_old(),
+            "MSETNX" | "SETNX" => *reply == 0,
+            _ => false,
+        }
+    }
 }
 
 impl Protocol for Redis {
     fn send(&mut self, sending: &mut Sending<'_>) -> Result<Response, Trouble> {
-        if !self.in_transaction {
+        let words = sending.values.words(&sending.call.request);
+        let verb = words.first().map(|verb| verb.to_uppercase()).unwrap_or_default();
+        let is_queued = self.queued.is_some();
+        if !(is_queued || self.is_watching || WAITS.contains(&verb.as_str())) {
             self.follow(sending).map_err(Trouble::NotSent)?;
         }
-        let words = sending.values.words(&sending.call.request);
         let host = authority(&self.server.url).1.to_owned();
         sending.transcript.note("sent", || format!("{} to {host}", words.join(" ")));
-        let verb = words.first().map(|verb| verb.to_uppercase()).unwrap_or_default();
-        match verb.as_str() {
-            "MULTI" | "WATCH" => self.in_transaction = true,
-            "DISCARD" | "EXEC" | "UNWATCH" => self.in_transaction = false,
+        let command = &Command { words, verb };
+        let reply = match is_queued {
+            true => self.in_multi(command, sending),
+            false => self.at_once(command, sending),
+        };
+        match (command.verb.as_str(), &reply) {
+            ("MULTI", Ok(_)) => self.queued = Some(Vec::new()),
+            ("WATCH", Ok(_)) => self.is_watching = true,
+            ("UNWATCH", Ok(_)) if !is_queued => self.is_watching = false,
+            ("DISCARD", Ok(_)) | ("EXEC", Ok(_) | Err(Trouble::Code(_, _, Class::Undone))) => {
+                (self.queued, self.is_watching) = (None, false);
+            }
             _ => {}
         }
-        let body = self.server.command(&words, sending)?;
-        let is_idle = body == "QUEUED" || verb == "EXEC" && body.is_null();
-        let has_effect = !is_idle && !READS.contains(&verb.as_str());
-        Ok(Response { body: Some(body), host: Some(host), has_effect, ..Response::default() })
+        let body = reply?;
+        let is_skipped = command.is_skipped(&body);
+        let has_effect = !(is_queued || is_skipped || READS.contains(&command.verb.as_str()));
+        let (body, host) = (Some(body), Some(host));
+        Ok(Response { body, host, has_effect, is_skipped, ..Response::default() })
     }
 
     fn probe(&self) -> &'static str {
         "PING"
     }
 
-    fn abandon(&mut self) {
-        if std::mem::take(&mut self.in_transaction) {
+    fn finish(&mut self) -> Remains {
+        let (queued, was_watching) = (self.queued.take(), std::mem::take(&mut self.is_watching));
+        if queued.is_some() || was_watching {
             self.server.connection = None;
         }
+        let was_open = queued.is_some_and(|verbs| !verbs.is_empty());
+        Remains { was_open, has_effect: std::mem::take(&mut self.has_effect) }
     }
 }
 

@@ -50,7 +50,7 @@ fn ask(
     })
 }
 
-fn kind(answer: &Answer) -> String {
+pub(super) fn kind(answer: &Answer) -> String {
     match answer {
         Answer::Ok(result, _) => result.to_string(),
         Answer::Refused(_) | Answer::NotSent(_) => "fail".into(),

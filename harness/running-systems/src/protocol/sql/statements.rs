@@ -25,47 +25,15 @@ pub(crate) struct Statement {
     pub text: String,
     pub parameters: Vec<Json>,
     /// Its words outside of quotes and comments, in lower case.
-    words: Vec<String>,
+    pub(super) words: Vec<String>,
+    /// Those of them that stand before a parenthesis; an empty one for a name in quotes.
+    pub(super) calls: Vec<String>,
 }
-
-const CHANGES: [&str; 5] = ["delete", "insert", "merge", "replace", "update"];
-const QUERIES: [&str; 6] = ["", "select", "show", "table", "values", "with"];
 
 impl Statement {
     /// A statement of one word.
     pub fn plain(word: &str) -> Self {
-        Self { text: word.into(), parameters: Vec::new(), words: vec![word.into()] }
-    }
-
-    fn verb(&self) -> &str {
-        self.words.first().map_or("", String::as_str)
-    }
-
-    fn has(&self, word: &str) -> bool {
-        self.words.iter().any(|known| known == word)
-    }
-
-    pub fn begins(&self) -> bool {
-        matches!(self.verb(), "begin" | "start")
-    }
-
-    pub fn ends(&self) -> bool {
-        matches!(self.verb(), "abort" | "commit" | "end" | "rollback") && !self.has("to")
-    }
-
-    /// Whether it reports the number of rows that it changed.
-    pub fn changes(&self) -> bool {
-        CHANGES.contains(&self.verb())
-    }
-
-    /// A `select` without a table calls a function, which may change data.
-    pub fn may_change(&self) -> bool {
-        let reads = self.verb() == "select" && self.has("from");
-        !(reads || self.begins() || self.ends() || matches!(self.verb(), "set" | "show"))
-    }
-
-    pub fn returns_rows(&self) -> bool {
-        QUERIES.contains(&self.verb()) || self.has("returning")
+        Self { text: word.into(), words: vec![word.into()], ..Self::default() }
     }
 }
 
@@ -153,6 +121,16 @@ impl Lexer {
                 self.inside = Inside::Quotes(first, is_extended || is_mysql && first != '`');
             }
             (Inside::Code, _) if rest.starts_with("--") => self.inside = Inside::Comment("\n"),
+            (Inside::Code, '#') if is_mysql => self.inside = Inside::Comment("\n"),
+            (Inside::Code, '(') => {
+                let name = match self.open.text.trim_end().chars().next_back() {
+                    Some('"' | '`') => Some(String::new()),
+                    last => {
+                        self.open.words.last().filter(|_| last.is_some_and(is_of_word)).cloned()
+                    }
+                };
+                self.open.calls.extend(name);
+            }
             (Inside::Code, _) if rest.starts_with("/*") => self.inside = Inside::Comment("*/"),
             (Inside::Code, '$') if !is_mysql && !was_in_word && self.body.is_none() => {
                 let end = rest[1..].find(|c| !is_of_word(c)).map_or(rest.len(), |at| at + 1);
