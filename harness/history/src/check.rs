@@ -57,6 +57,9 @@ pub const DOUBT: &str = "doubt";
 /// a name.
 #[doc(hidden)]
 pub const CLIENTS: &str = "clients";
+/// The name of the assumption that a queue is that of a broker, which may deliver a message again.
+#[doc(hidden)]
+pub const DELIVERIES: &str = "deliveries";
 
 impl Assumption {
     /// Whether this says that only the order within each process is known.

@@ -9,8 +9,10 @@ use super::vocabulary::{Function, Gives, Takes};
 
 /// Converts argument and result to the form that the model expects.
 pub fn canonical(operation: &mut Operation, function: &Function) -> Result<(), String> {
+    let abandons = super::broker::abandons(operation);
     let (argument, result) = (&mut operation.argument, &mut operation.result);
     match function.takes {
+        Takes::Nothing if abandons => {}
         Takes::Nothing => *argument = Value::Nil,
         Takes::Value => {}
         Takes::Amount(times) => *argument = amount(argument, times)?,

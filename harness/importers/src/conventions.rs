@@ -30,6 +30,7 @@ pub fn apply(
             successors(operations),
         ],
         "mutex" => vec![truths(operations, false), tokens(operations), refusals(operations)],
+        "queue" | "unordered-queue" => vec![super::broker::empties(operations)],
         "semaphore" => vec![refusals(operations)],
         _ => Vec::new(),
     };

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use wrack_history::operation::Operation;
 use wrack_history::value::Value;
 
+use super::broker;
 use super::vocabulary::{Vocabulary, token};
 
 /// The model that supports the recorded functions of these operations.
@@ -24,6 +25,9 @@ pub fn model(operations: &[Operation]) -> Option<&'static str> {
         found.peek().is_some() && found.all(|found| found.as_list().is_some())
     };
     Some(match () {
+        () if names.iter().any(|name| broker::has(name)) && fits("queue", operations) => {
+            "unordered-queue"
+        }
         () if has(&["send", "poll"]) || does(&["send", "poll"]) => "log",
         () if has(&["range"]) => "etcd",
         () if does(&["append", "a"]) => "list-append",
@@ -51,6 +55,15 @@ pub fn model(operations: &[Operation]) -> Option<&'static str> {
         () if has(&["write"]) => "register",
         () => return None,
     })
+}
+
+/// Whether a built-in model has the functions of all operations.
+pub fn fits(model: &str, operations: &[Operation]) -> bool {
+    let names: BTreeSet<&str> = operations.iter().map(|one| one.function.as_str()).collect();
+    let has = |vocabulary: &Vocabulary, name: &str| {
+        vocabulary.function(name).is_some() || name == "drain" && model.contains("queue")
+    };
+    Vocabulary::of(model).is_some_and(|vocabulary| names.iter().all(|name| has(vocabulary, name)))
 }
 
 /// The function of a lock that has this name.
@@ -133,6 +146,8 @@ mod tests {
         check(&[("add", "1"), ("read", "[1]")], "g-set");
         check(&[("add", "1"), ("read", "1")], "counter");
         check(&[("enqueue", "1"), ("dequeue", "1")], "queue");
+        check(&[("publish", "1"), ("receive", "1")], "unordered-queue");
+        check(&[("send", "1"), ("poll", "1"), ("ack", "1")], "unordered-queue");
         check(&[("tryLock", "false"), ("lock", "7"), ("unlock", "7")], "mutex");
         check(&[("lock", "{:fence 1}"), ("unlock", "nil")], "lock");
         check(&[("acquire", "nil"), ("keep_alive", "nil")], "lock");

@@ -102,6 +102,7 @@ pub fn interpret(
     let operations = &mut history.operations;
     assumed.extend(nil_reads.or_else(|| nil_micros(operations, &functions, &initial)));
     assumed.extend(conventions);
+    assumed.extend(super::broker::deliveries(&functions));
     assumed.extend(kept);
     assumed.extend(match recorder.sessions_only || completed_only {
         true => Some(sessions::times(completed_only)),

@@ -10,6 +10,7 @@
 //! of one operation and the operations read so far. This crate opens no files.
 
 mod awdit;
+mod broker;
 mod canonical;
 mod clock;
 mod columns;
@@ -32,6 +33,7 @@ mod jepsen_json;
 mod jepsen_log;
 mod kafka;
 mod layout;
+mod merge;
 mod order;
 mod parts;
 mod plume;

@@ -149,48 +149,6 @@ fn keep_order_of_one(tick: &mut [End]) {
     }
 }
 
-/// Appends the operations of another file. If both files contain the same process, it is the same
-/// client, unless its operations in the two files overlap in time. In that case, the process of the
-/// second file gets a new number.
-pub fn join(all: &mut History, mut more: History) {
-    let known = spans(&all.operations);
-    let processes = all.operations.iter().chain(&more.operations).map(|one| one.process);
-    let mut free = processes.max().map_or(0, |last| last.saturating_add(1));
-    let mut renamed = FxHashMap::default();
-    for (process, (from, until)) in spans(&more.operations) {
-        let overlaps = known.get(&process).is_some_and(|known| from < known.1 && known.0 < until);
-        if overlaps {
-            renamed.insert(process, free);
-            free = free.saturating_add(1);
-        }
-    }
-    let ids = all.operations.iter().map(|one| one.id + 1).max().unwrap_or(0);
-    for operation in &mut more.operations {
-        operation.id += ids;
-        if let Some(process) = renamed.get(&operation.process) {
-            if operation.session == operation.process {
-                operation.session = *process;
-            }
-            operation.process = *process;
-        }
-    }
-    let faults = all.nemesis.iter().map(|act| act.fault + 1).max().unwrap_or(0);
-    more.nemesis.iter_mut().for_each(|act| act.fault += faults);
-    all.operations.append(&mut more.operations);
-    all.nemesis.append(&mut more.nemesis);
-}
-
-/// The first and last time of each process.
-fn spans(operations: &[Operation]) -> std::collections::BTreeMap<u32, (u64, u64)> {
-    let mut spans = std::collections::BTreeMap::new();
-    for Operation { process, invoke, complete, .. } in operations {
-        let until = if *complete == Moment::NEVER { invoke.ns } else { complete.ns };
-        let span = spans.entry(*process).or_insert((invoke.ns, until));
-        *span = (span.0.min(invoke.ns), span.1.max(until));
-    }
-    spans
-}
-
 /// Gives an operation a new process if the previous operation of its client may still be open. The
 /// session does not change. Returns the number of such operations.
 pub fn one_at_a_time(operations: &mut [Operation]) -> u64 {

@@ -2,11 +2,14 @@
 
 use std::io::BufRead;
 
+use wrack_history::history::History;
+
+use super::merge::{self, File};
 use super::recorder::Recorder;
 use super::source::{Place, Source};
 use super::{
-    Assumption, Format, ImportError, Imported, Layout, Plain, Read, Reading, Stop, finish, guess,
-    order, plain_imported, read_source,
+    Assumption, Format, ImportError, Imported, Layout, Plain, Reading, Stop, finish, guess,
+    plain_imported, read_source,
 };
 
 /// Reads a history that was recorded in several files, such as one per client.
@@ -89,42 +92,22 @@ impl Recorded {
         reading: &Reading<'_>,
         layout: &Layout,
     ) -> Result<Self, ImportError> {
-        let (mut names, mut whole) = (Vec::<String>::new(), None::<(&'static Format, Part)>);
+        let mut parts: Vec<(String, R)> = parts.into_iter().collect();
+        parts.sort_by(|(one, _), (other, _)| one.cmp(other));
+        let (mut names, mut files) = (Vec::new(), Vec::new());
         for (number, (name, mut part)) in (0..).zip(parts) {
-            let known = whole.as_ref().map(|(format, _)| *format);
-            let read = read_part((&mut part, number), known, reading, layout);
-            let read = read.and_then(|(format, mut part)| {
-                has_times(&part, format)?;
-                if let (Some((_, Part::Recorded(all))), Part::Recorded(more)) =
-                    (&mut whole, &mut part)
-                {
-                    all.align(more).map_err(|reason| Stop::at(Place::START, reason))?;
-                }
-                Ok((format, part))
-            });
-            let (format, part) = read.map_err(|stop| stop.in_file(&name))?;
-            whole = Some(match whole {
-                None => (format, part),
-                Some((first, all)) => {
-                    let all = all.join(part).ok_or_else(|| {
-                        let reason = format!(
-                            "this file has the format {}, but the others have the format {}",
-                            format.name, first.name
-                        );
-                        Stop::at(Place::START, reason).in_file(&name)
-                    })?;
-                    (first, all)
-                }
-            });
+            let file = read_part((&mut part, number), reading, layout);
+            files.extend(file.map_err(|stop| stop.in_file(&name))?);
             names.push(name);
         }
-        let nothing = || Stop::at(Place::START, "the history has no files");
-        let (format, mut part) = whole.ok_or_else(|| nothing().in_file(path))?;
-        if let Part::Plain(plain) = &mut part
-            && names.len() > 1
-        {
-            order::by_time(&mut plain.history, 0);
+        if files.is_empty() {
+            let reason =
+                if names.is_empty() { "the history has no files" } else { "all files are empty" };
+            return Err(Stop::at(Place::START, reason).in_file(path));
         }
+        let File { format, part, .. } = merge::all(files).map_err(|(number, reason)| {
+            Stop::at(Place::START, reason).in_file(&names[number as usize])
+        })?;
         Ok(Self { path: path.to_owned(), names, format, part })
     }
 
@@ -132,15 +115,17 @@ impl Recorded {
     ///
     /// Errors: the functions match no model.
     pub fn model(&self) -> Result<&'static str, ImportError> {
-        let operations = match &self.part {
-            Part::Plain(plain) => &plain.history.operations,
-            Part::Recorded(recorder) => &recorder.history.operations,
-        };
         let of_format = (self.format.name == super::etcd::FORMAT.name).then_some("etcd");
-        of_format.or_else(|| guess::model(operations)).ok_or_else(|| {
+        of_format.or_else(|| guess::model(&self.part.history().operations)).ok_or_else(|| {
             let reason = "cannot derive the model of this history from its functions";
             Stop::at(Place::START, reason).suggest("set it with --model").in_file(&self.path)
         })
+    }
+
+    /// Whether a built-in model has all functions of the history.
+    #[doc(hidden)]
+    pub fn fits(&self, model: &str) -> bool {
+        guess::fits(model, &self.part.history().operations)
     }
 
     /// Interprets the history for the model that `reading` names.
@@ -174,21 +159,10 @@ pub(super) enum Part {
 }
 
 impl Part {
-    /// Combines both; `None` if only one of the formats defines the meaning of its values.
-    fn join(self, other: Self) -> Option<Self> {
-        match (self, other) {
-            (Self::Plain(mut all), Self::Plain(more)) => {
-                order::join(&mut all.history, more.history);
-                let mut more = more.assumed;
-                more.retain(|said| all.assumed.iter().all(|known| known.name != said.name));
-                all.assumed.extend(more);
-                Some(Self::Plain(all))
-            }
-            (Self::Recorded(mut all), Self::Recorded(more)) => {
-                all.join(*more);
-                Some(Self::Recorded(all))
-            }
-            _ => None,
+    pub fn history(&self) -> &History {
+        match self {
+            Self::Plain(plain) => &plain.history,
+            Self::Recorded(recorder) => &recorder.history,
         }
     }
 
@@ -205,22 +179,20 @@ impl Part {
     }
 }
 
-/// Reads one file of several.
+/// Reads one file of several; `None` if it is empty, as that of a client without operations is.
 fn read_part(
     (from, number): (&mut dyn BufRead, u32),
-    known: Option<&'static Format>,
     reading: &Reading<'_>,
     layout: &Layout,
-) -> Result<(&'static Format, Part), Stop> {
+) -> Result<Option<File>, Stop> {
     let mut source = Source::open(from)?;
     source.number(number);
-    // The file of a client without operations is empty.
-    let is_empty = source.head()?.is_empty();
-    let format = reading.from.or(known.filter(|_| is_empty));
-    match format.filter(|format| is_empty && matches!(format.read, Read::Plain(_))) {
-        Some(format) => Ok((format, Part::Plain(Plain::default()))),
-        None => read_source(&mut source, format, reading, layout),
+    if source.head()?.trim_ascii().is_empty() {
+        return Ok(None);
     }
+    let (format, part) = read_source(&mut source, reading.from, reading, layout)?;
+    has_times(&part, format)?;
+    Ok(Some(File { number, format, part }))
 }
 
 /// Errors: the file has no times, so its events cannot be merged with those of other files.

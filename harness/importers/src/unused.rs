@@ -86,7 +86,11 @@ impl Account {
         tally.first_ok.get_or_insert(place);
         if function.takes == Takes::Nothing && learns(function) {
             let is_key = || short(argument).trim_matches('"') == operation.key;
-            if !is_zero(argument) && argument != result && !is_key() {
+            if !is_zero(argument)
+                && argument != result
+                && !is_key()
+                && !super::broker::abandons(operation)
+            {
                 tally.dropped[0].get_or_insert_with(|| (place, argument.clone()));
             }
             return convert(operation);

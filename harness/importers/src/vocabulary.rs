@@ -147,9 +147,16 @@ const READ_ALL: Function = function("read", &["r", "get"], Takes::Nothing, Gives
 const WRITE: Function = function("write", &["w", "put", "set"], Takes::Value, Gives::Nothing);
 const APPEND: Function = function("append", &["app"], Takes::Value, Gives::Nothing);
 
+/// Names of `enqueue` at a broker, which may deliver a message again.
+pub const PUBLISH: &[&str] = &["publish", "produce"];
+const DEQUEUE: &[&str] = &["deq", "pop", "take", "get", "poll", "receive", "recv", "consume"];
+
 const QUEUE: &[Function] = &[
     function("enqueue", &["enq", "push", "put", "send"], Takes::Value, Gives::Nothing),
-    function("dequeue", &["deq", "pop", "take", "receive"], Takes::Nothing, Gives::Value),
+    function("enqueue", PUBLISH, Takes::Value, Gives::Nothing),
+    function("dequeue", DEQUEUE, Takes::Nothing, Gives::Value),
+    function("acknowledge", &["ack"], Takes::Value, Gives::Truth),
+    function("reject", &["nack", "nak", "requeue", "abandon"], Takes::Value, Gives::Truth),
 ];
 
 /// Names of `acquire`, `extend` and `release` in libraries of locks.

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use wrack_checkers::{Evidence, Guarantee, Levels, Timing};
 use wrack_history::catalogue::ParameterKind;
 use wrack_history::certificate::Linearization;
-use wrack_history::check::{Assumption, Check, Recording};
+use wrack_history::check::{Assumption, Check, DELIVERIES, Recording};
 use wrack_history::run::Phases;
 use wrack_history::{
     Judgement, Moment, Operation, Run, Setting, Settings, Value, Verdict, duration, shell,
@@ -119,7 +119,9 @@ fn check_as_read(
     let functions = functions.into_iter().collect();
     let model_measures = properties::measures(question.model, &initial);
     let properties = Properties { model: question.model, functions, no_times, model_measures };
-    let guarantees = guarantees(question, &initial);
+    let is_broker = properties.functions.contains(&"publish")
+        || assumed.iter().any(|said| said.name == DELIVERIES);
+    let guarantees = guarantees(question, &initial, is_broker);
     let evidence = Evidence {
         initial: &initial,
         states_max: question.states_max,
@@ -191,7 +193,7 @@ fn judge(
     beside: &CheckOptions<'_>,
 ) -> Vec<Judgement> {
     let missing: Vec<Option<String>> =
-        guarantees.iter().map(|(guarantee, _)| properties.missing(guarantee)).collect();
+        guarantees.iter().map(|asked| properties.missing(asked)).collect();
     let judged = guarantees.iter().zip(&missing).filter(|(_, missing)| missing.is_none());
     let judged: Vec<(&Guarantee, Settings)> =
         judged.map(|((guarantee, settings), _)| (*guarantee, settings.clone())).collect();
@@ -301,8 +303,9 @@ fn holds(verdict: Verdict) -> Option<bool> {
 }
 
 /// The guarantees that were named, or those of the model. A bank must keep its total and
-/// identifiers must be unique, whichever functions the history contains.
-fn guarantees(question: &Question<'_>, initial: &Value) -> Vec<Asked> {
+/// identifiers must be unique, whichever functions the history contains. A broker may deliver a message
+/// again, which no sequential queue does.
+fn guarantees(question: &Question<'_>, initial: &Value, is_broker: bool) -> Vec<Asked> {
     let level = wrack_checkers::level_names()
         .find(|(name, _)| question.consistency == Some(*name))
         .and_then(|(_, code)| wrack_checkers::by_code(code));
@@ -316,13 +319,14 @@ fn guarantees(question: &Question<'_>, initial: &Value) -> Vec<Asked> {
     let codes: &[&str] = match question.model {
         "bank" if !initial.is_nil() => &["CONS", "LIN"],
         "bank" => &["CONS"],
+        "queue" if is_broker => &["QUEUE:order=key"],
+        "unordered-queue" if is_broker => &["QUEUE"],
         // A poll can omit entries, which no order of single operations expresses.
         "log" => &["LOG"],
         "unique-ids" => &["UNIQ"],
         _ => &["LIN"],
     };
-    let known = |code: &&str| Some((wrack_checkers::by_code(code)?, Settings::default()));
-    codes.iter().filter_map(known).collect()
+    codes.iter().map(|code| asked(code, question.own).expect("it is built in")).collect()
 }
 
 /// Parses a guarantee of the command line: `linearizable`, or with settings `bounded-staleness:bound=500ms`.

@@ -6,7 +6,8 @@ use wrack_history::check::CLIENTS;
 use wrack_history::value::Value;
 
 use super::Recorder;
-use crate::{Assumption, clock, faults, order, some_of};
+use crate::records::Notes;
+use crate::{Assumption, clock, faults, merge, order, some_of};
 
 impl Recorder {
     /// Prepares another file of the same history: a name gets the number that it has here.
@@ -23,17 +24,21 @@ impl Recorder {
         if other.names.is_empty() {
             return Ok(());
         }
-        let mut free = self.history.operations.iter().map(|one| one.process + 1).max().unwrap_or(0);
         let mut numbers = Vec::new();
         for (_, name) in other.named() {
-            numbers.push(*self.names.entry(name).or_insert(free));
-            free += u32::from(numbers.last() == Some(&free));
+            let next = self.names.len() as u32;
+            numbers.push(*self.names.entry(name).or_insert(next));
         }
         for operation in &mut other.history.operations {
             operation.process = numbers[operation.process as usize];
             operation.session = operation.process;
         }
         Ok(())
+    }
+
+    /// Whether each operation has got a process of its own, because the file names none.
+    pub fn lacks_processes(&self) -> bool {
+        self.unnamed > 0
     }
 
     /// The clients with names, sorted by their numbers.
@@ -46,23 +51,26 @@ impl Recorder {
     /// Adds the content of another file of the same history, which was [aligned](Self::align).
     pub fn join(&mut self, other: Self) {
         self.columns.join(other.columns);
-        self.notes.answered.extend(other.notes.answered);
-        self.notes.copied.extend(other.notes.copied);
+        self.notes.join(other.notes);
         let known = self.history.operations.len();
         if !self.keys.is_empty() || !other.keys.is_empty() {
             self.keys.resize(known, Value::Nil);
             self.keys.extend(other.keys);
             self.keys.resize(known + other.history.operations.len(), Value::Nil);
         }
-        order::join(&mut self.history, other.history);
+        merge::append(&mut self.history, other.history);
         self.places.extend(other.places);
         (self.timed, self.untimed) = (self.timed + other.timed, self.untimed + other.untimed);
         self.goes_on |= other.goes_on;
+        self.unnamed += other.unnamed;
+        self.completed_only = self.completed_only.or(other.completed_only);
         self.without_function = self.without_function.or(other.without_function);
         self.by_time = true;
         let new = |said: &Assumption| self.assumed.iter().all(|known| known.name != said.name);
         let new: Vec<_> = other.assumed.into_iter().filter(new).collect();
         self.assumed.extend(new);
+        self.assumed.retain(|said| said.name != Notes::ERRORS);
+        self.assumed.extend(self.notes.assumption(&self.columns));
     }
 
     /// Derives what the files do not contain: a common order, processes and faults.

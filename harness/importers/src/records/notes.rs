@@ -43,6 +43,20 @@ pub struct Notes {
 }
 
 impl Notes {
+    /// The name of the assumption about errors.
+    pub const ERRORS: &str = "errors";
+
+    /// Adds what another file of the same history has shown.
+    pub fn join(&mut self, other: Self) {
+        self.answered.extend(other.answered);
+        self.copied.extend(other.copied);
+        self.are_events = [self.are_events, other.are_events].into_iter().flatten().min();
+        self.absent = self.absent.take().or(other.absent);
+        if let Some((first, count)) = other.errors {
+            self.errors.get_or_insert((first, 0)).1 += count;
+        }
+    }
+
     /// Notes the comma in a number.
     pub fn comma(&mut self, cell: &Cell<'_>) {
         let word = cell.word();
@@ -95,7 +109,8 @@ impl Notes {
         Ok(self.assumption(columns))
     }
 
-    fn assumption(&self, columns: &Columns) -> Option<Assumption> {
+    /// Says how errors were read.
+    pub fn assumption(&self, columns: &Columns) -> Option<Assumption> {
         let errors = match &self.errors {
             Some((first, count)) => Some(format!(
                 "operations with an error, such as {}, may have taken effect: {count}",
@@ -108,7 +123,8 @@ impl Notes {
         let absent = self.absent.as_ref().map(|text| format!("a read with {text} found no value"));
         let words: Vec<String> = errors.into_iter().chain(absent).collect();
         let count = self.errors.as_ref().map_or(0, |(_, count)| *count as i64);
-        let said = || Assumption { name: "errors", value: count.into(), words: words.join("; ") };
+        let said =
+            || Assumption { name: Self::ERRORS, value: count.into(), words: words.join("; ") };
         (!words.is_empty()).then(said)
     }
 }

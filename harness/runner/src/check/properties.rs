@@ -1,9 +1,10 @@
 //! Whether a history contains what a guarantee needs. If not, the guarantee is not judged.
 
-use wrack_checkers::Guarantee;
 use wrack_history::catalogue::ParameterKind;
 use wrack_history::check::{Assumption, Recording};
 use wrack_history::{History, Judgement, Operation, Value, Verdict};
+
+use super::Asked;
 
 /// Whether objects of this model with this initial value depend on time.
 pub(super) fn measures(model: &str, initial: &Value) -> bool {
@@ -12,8 +13,11 @@ pub(super) fn measures(model: &str, initial: &Value) -> bool {
 }
 
 /// Whether a guarantee has a bound in time.
-pub(super) fn has_duration(guarantee: &Guarantee) -> bool {
-    guarantee.info.parameters.iter().any(|one| matches!(one.kind, ParameterKind::Duration))
+pub(super) fn has_duration((guarantee, settings): &Asked) -> bool {
+    let mut durations =
+        guarantee.info.parameters.iter().filter(|one| matches!(one.kind, ParameterKind::Duration));
+    // Other guarantees measure a duration even if it has no bound.
+    durations.any(|one| guarantee.info.code != "QUEUE" || settings.duration(one.name).is_some())
 }
 
 /// The properties of a history on which guarantees depend.
@@ -38,7 +42,7 @@ pub(super) fn no_times(recording: &Recording) -> Option<String> {
 
 impl Properties<'_> {
     /// Why a guarantee cannot be judged in this history; `None` if it can.
-    pub fn missing(&self, guarantee: &Guarantee) -> Option<String> {
+    pub fn missing(&self, asked @ (guarantee, _): &Asked) -> Option<String> {
         if !guarantee.applies(self.model, &self.functions) {
             return Some(format!(
                 "it does not apply to these functions of the model {}: {}",
@@ -46,8 +50,7 @@ impl Properties<'_> {
                 self.functions.join(", ")
             ));
         }
-        let measures =
-            has_duration(guarantee) || self.model_measures && guarantee.info.code == "LIN";
+        let measures = has_duration(asked) || self.model_measures && guarantee.info.code == "LIN";
         self.no_times.clone().filter(|_| measures)
     }
 }

@@ -20,7 +20,7 @@ pub(super) fn in_other_unit(recording: &Recording, question: &Question<'_>) -> O
     let has_clock_error = find(&recording.assumed, "clocks").is_some_and(|said| {
         matches!(&said.value, Value::Text(error) if duration::parse(error).is_ok_and(|ns| ns >= MICROSECOND))
     });
-    let has_bound = question.guarantees.iter().any(|(guarantee, _)| has_duration(guarantee));
+    let has_bound = question.guarantees.iter().any(has_duration);
     if !(has_bound || has_clock_error || measures(question.model, &recording.initial)) {
         return None;
     }
@@ -55,7 +55,8 @@ pub(super) fn doubt_coarse(check: &mut Check, question: &Question<'_>, model_mea
     let Some(doubt) = find(&check.assumed, DOUBT) else { return };
     for judgement in check.run.judgements.iter_mut().filter(|one| one.verdict != Verdict::Unknown) {
         let code = judgement.code.as_str();
-        let has_bound = question.own.guarantee(code).is_some_and(has_duration);
+        let has_bound =
+            question.guarantees.iter().any(|one| one.0.info.code == code && has_duration(one));
         let needs_order = wrack_checkers::profile(code).needs != Needs::Sessions;
         if has_bound || model_measures && code == "LIN" {
             *judgement = Judgement::new(code);

@@ -6,7 +6,6 @@ mod outcome;
 mod watch;
 
 use std::path::Path;
-use std::sync::Mutex;
 
 use clap::ValueEnum;
 use wrack_history::check::Check;
@@ -32,8 +31,8 @@ pub fn check(designs: &Catalogue, options: &cli::Check) -> Result<Exit, Failure>
     }
     let sources = parts::sources(&options.histories, options.parts)?;
     let watch = Watch::start(options, sources.len());
-    check_each(designs, options, (&sources, &watch), |checked, options| match checked {
-        Ok(check) => watch.outcome(|outcome| outcome.add(&check, options)),
+    check_each(designs, options, (&sources, &watch), |checked| match checked {
+        Ok((check, options)) => watch.outcome(|outcome| outcome.add(&check, &options)),
         Err(failure) => {
             watch.outcome(|outcome| outcome.refuse(failure));
             Ok(())
@@ -49,22 +48,19 @@ pub fn check_one(
     source: Source,
 ) -> Result<Check, Failure> {
     let mut last = None;
-    check_each(designs, options, (&[source], &Watch::default()), |checked, _| {
-        checked.map(|check| last = Some(check))
+    check_each(designs, options, (&[source], &Watch::default()), |checked| {
+        checked.map(|(check, _)| last = Some(check))
     })?;
     Ok(last.expect("one source is one history"))
 }
 
-/// Passes the outcome of each history to `tell`, with options that name the model.
+/// Passes the outcome of each history to `tell`.
 fn check_each(
     designs: &Catalogue,
     options: &cli::Check,
     (sources, watch): (&[Source], &Watch),
-    mut tell: impl FnMut(Result<Check, Failure>, &cli::Check) -> Result<(), Failure>,
+    mut tell: impl FnMut(Result<Checked, Failure>) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    let guess = Guess::of(sources, options, watch)?;
-    let named = guess.as_ref().map_or(options.model.as_str(), |guess| guess.model);
-    let options = &cli::Check { model: named.to_owned(), ..options.clone() };
     if options.report.is_some() && sources.len() > 1 {
         return Err(Failure::usage(
             "--report covers one history: name one history, or omit --report",
@@ -80,43 +76,74 @@ fn check_each(
         let path = path.display();
         return Err(Failure::usage(format!("{path} is the history itself: write to another file")));
     }
-    let (initial, guarantees) = asked(designs, options)?;
-    let model = model(options)?.0;
-    let consistency = options.consistency.as_deref();
-    if consistency.is_some() && !wrack_runner::is_transactional(model) {
-        return Err(Failure::usage(format!(
-            "--consistency applies to transactions, and the model {model} has none: add --model \
-             list-append or rw-register"
-        )));
+    // Mistakes in the options are reported once, before any history is read.
+    match options.model == cli::BY_FUNCTIONS {
+        true => drop((initial(options.initial.as_deref())?, guarantees(designs, options)?)),
+        false => drop(Plan::of(designs, options)?),
     }
-    let ignored = ignored(model, options)?;
-    let states_max = options.max_states;
-    let certify = options.certificate.is_some();
-    let (guarantees, own) = (guarantees.as_slice(), designs.own());
-    let question = Question { model, guarantees, consistency, states_max, certify, own };
-    let again = again(options);
-    let (known, first) = guess.map(|guess| (guess.known, guess.first)).unzip();
-    let first = Mutex::new(first.flatten());
-    let check_at = |at: u64| {
-        let source = &sources[at as usize];
-        watch.begin(&source.name);
-        let recorded = (at == 0).then(|| first.lock().ok()?.take()).flatten();
-        let imported = read(source, recorded, initial.clone(), options, known)?;
-        watch.has_read(&imported);
-        let report = |progress: wrack_runner::Progress<'_>| watch.update(&progress);
-        let clock_error_ns = options.clock_error;
-        let beside = CheckOptions { ignored: &ignored, clock_error_ns, watch: Some(&report) };
-        let mut check =
-            wrack_runner::check_beside(&source.name, imported.into(), &question, &beside);
-        check.run.replay.clone_from(&again);
-        Ok(check)
-    };
+    let check_at = |at: u64| check_source(designs, options, &sources[at as usize], watch);
     let mut all = 0..sources.len() as u64;
     // A time limit reports the one history that it interrupts, and large ones need the memory.
     if sources.len() > 1 && options.time_limit.is_none() && sources.iter().all(Source::is_small) {
-        return parallel::try_each(all, check_at, |checked| tell(checked, options));
+        return parallel::try_each(all, check_at, tell);
     }
-    all.try_for_each(|at| tell(check_at(at), options))
+    all.try_for_each(|at| tell(check_at(at)))
+}
+
+/// A judged history, and the options with its model.
+type Checked = (Check, cli::Check);
+
+/// Judges one history, as if the command line named no other.
+fn check_source(
+    designs: &Catalogue,
+    options: &cli::Check,
+    source: &Source,
+    watch: &Watch,
+) -> Result<Checked, Failure> {
+    watch.begin(&source.name);
+    let guess = Guess::of(source, options)?;
+    let named = guess.as_ref().map_or(options.model.as_str(), |guess| guess.model);
+    let options = cli::Check { model: named.to_owned(), ..options.clone() };
+    let Plan { initial, guarantees, ignored } = Plan::of(designs, &options)?;
+    let (known, recorded) = guess.map(|guess| (guess.known, guess.recorded)).unzip();
+    let imported = read(source, recorded.flatten(), initial, &options, known)?;
+    watch.has_read(&imported);
+    let question = Question {
+        model: model(&options)?.0,
+        guarantees: &guarantees,
+        consistency: options.consistency.as_deref(),
+        states_max: options.max_states,
+        certify: options.certificate.is_some(),
+        own: designs.own(),
+    };
+    let report = |progress: wrack_runner::Progress<'_>| watch.update(&progress);
+    let clock_error_ns = options.clock_error;
+    let beside = CheckOptions { ignored: &ignored, clock_error_ns, watch: Some(&report) };
+    let mut check = wrack_runner::check_beside(&source.name, imported.into(), &question, &beside);
+    check.run.replay = again(&options, source);
+    Ok((check, options))
+}
+
+/// What the options ask of a history with their model.
+struct Plan<'a> {
+    initial: Option<Value>,
+    guarantees: Vec<Asked>,
+    ignored: Vec<&'a str>,
+}
+
+impl<'a> Plan<'a> {
+    /// Errors: an option does not fit the model.
+    fn of(designs: &Catalogue, options: &'a cli::Check) -> Result<Self, Failure> {
+        let (initial, guarantees) = asked(designs, options)?;
+        let model = model(options)?.0;
+        if options.consistency.is_some() && !wrack_runner::is_transactional(model) {
+            return Err(Failure::usage(format!(
+                "--consistency applies to transactions, and the model {model} has none: add --model \
+                 list-append or rw-register"
+            )));
+        }
+        Ok(Self { initial, guarantees, ignored: ignored(model, options)? })
+    }
 }
 
 /// The name of the model, and the initial value of its objects if the model has settings:
@@ -170,10 +197,10 @@ fn is_read(written: &Path, options: &cli::Check) -> bool {
     written.is_some() && options.histories.iter().any(|read| place(read) == written)
 }
 
-/// The command that checks the same histories again and explains each anomaly.
-fn again(options: &cli::Check) -> String {
+/// The command that checks a history again and explains each anomaly.
+fn again(options: &cli::Check, source: &Source) -> String {
     let mut words = vec![format!("{} check", shell::program())];
-    words.extend(options.histories.iter().map(|path| shell::word(path.display())));
+    words.extend(source.paths.iter().map(|path| shell::word(path.display())));
     words.extend(options.parts.then(|| "--parts".to_owned()));
     let mut say = |flag: &str, value: &str| words.push(format!("--{flag} {}", shell::word(value)));
     say("model", &options.model);
@@ -209,13 +236,18 @@ pub fn asked(
     let (initial, own) = (initial(options.initial.as_deref())?.or(settings), designs.own());
     wrack_runner::verify_model(model, initial.as_ref(), own)
         .map_err(|error| Failure::usage(error.to_string()))?;
-    let guarantees = options.guarantees.iter().map(|text| wrack_runner::asked(text, own));
+    Ok((initial, guarantees(designs, options)?))
+}
+
+/// Errors: unknown guarantee or setting.
+fn guarantees(designs: &Catalogue, options: &cli::Check) -> Result<Vec<Asked>, Failure> {
+    let guarantees = options.guarantees.iter().map(|text| wrack_runner::asked(text, designs.own()));
     let guarantees: Result<Vec<Asked>, _> = guarantees.collect();
     let mut guarantees = guarantees.map_err(Failure::usage)?;
     if options.order == Some(VersionOrder::Acknowledged) {
         acknowledged(&mut guarantees)?;
     }
-    Ok((initial, guarantees))
+    Ok(guarantees)
 }
 
 /// Makes the session guarantees use the order of acknowledgements as the order of versions.
@@ -247,29 +279,32 @@ struct Guess {
     model: &'static str,
     /// How the model was derived, as the end of a sentence.
     known: &'static str,
-    /// The first history, if it had to be read to derive the model.
-    first: Option<Recorded>,
+    /// The history, if it had to be read to derive the model.
+    recorded: Option<Recorded>,
 }
 
 impl Guess {
-    /// Derives the model from the first history: the model of Jepsen's `results.edn`, else the one
-    /// that matches the functions of the operations.
-    fn of(
-        sources: &[Source],
-        options: &cli::Check,
-        watch: &Watch,
-    ) -> Result<Option<Self>, Failure> {
-        let Some(source) = sources.first().filter(|_| options.model == cli::BY_FUNCTIONS) else {
+    /// The model of Jepsen's `results.edn`, else the one that matches the functions of the operations.
+    fn of(source: &Source, options: &cli::Check) -> Result<Option<Self>, Failure> {
+        const QUEUE: &str = "unordered-queue";
+        if options.model != cli::BY_FUNCTIONS {
             return Ok(None);
-        };
-        if let Some(model) = source.model_of_results() {
-            return Ok(Some(Self { model, known: BY_RESULTS, first: None }));
         }
-        watch.begin(&source.name);
+        if let Some(model) = source.model_of_results() {
+            return Ok(Some(Self { model, known: BY_RESULTS, recorded: None }));
+        }
         let from = options.from.as_deref().map(format).transpose()?;
-        let first = source.read(&Reading { from, ..Reading::default() }, &options.layout)?;
-        let model = first.model().map_err(parts::failure)?;
-        Ok(Some(Self { model, known: "according to its functions", first: Some(first) }))
+        let recorded = source.read(&Reading { from, ..Reading::default() }, &options.layout)?;
+        // Names such as send, push and put belong to other models, too.
+        let mut codes = options.guarantees.iter().filter_map(|text| text.split(':').next());
+        let is_queue =
+            codes.any(|name| wrack_checkers::code_of(name) == "QUEUE") && recorded.fits(QUEUE);
+        let model = match recorded.model() {
+            Ok(model @ "queue") => model,
+            _ if is_queue => QUEUE,
+            derived => derived.map_err(parts::failure)?,
+        };
+        Ok(Some(Self { model, known: "according to its functions", recorded: Some(recorded) }))
     }
 }
 

@@ -26,6 +26,8 @@ const SMALL_BYTES_MAX: u64 = 1 << 17;
 pub struct Source {
     /// The name in output and errors.
     pub name: String,
+    /// The words of the command line that name it.
+    pub paths: Vec<PathBuf>,
     files: Vec<PathBuf>,
     /// The other files and folders in the folder that was named.
     others: Vec<PathBuf>,
@@ -42,32 +44,34 @@ pub struct Source {
 pub fn sources(paths: &[PathBuf], joined: bool) -> Result<Vec<Source>, Failure> {
     let mut sources = paths.iter().map(|path| source(path)).collect::<Result<Vec<_>, _>>()?;
     if joined && sources.len() > 1 {
+        sources.sort_by(|one, other| one.name.cmp(&other.name));
         let name = format!("{} and {} more", sources[0].name, sources.len() - 1);
         let others = sources.iter().flat_map(|source| source.others.clone()).collect();
+        let paths = sources.iter().flat_map(|source| source.paths.clone()).collect();
         let files = sources.into_iter().flat_map(|source| source.files).collect();
-        sources = vec![Source { name, files, others, has_parts: true, text: None }];
+        sources = vec![Source { name, paths, files, others, has_parts: true, text: None }];
     }
     Ok(sources)
 }
 
 fn source(path: &Path) -> Result<Source, Failure> {
-    let name = path.display().to_string();
+    let (name, paths) = (path.display().to_string(), vec![path.to_owned()]);
     if !path.is_dir() {
         let files = vec![path.to_owned()];
-        return Ok(Source { name, files, others: Vec::new(), has_parts: false, text: None });
+        return Ok(Source { name, paths, files, others: Vec::new(), has_parts: false, text: None });
     }
     let inside = |file: PathBuf| file.strip_prefix(path).map_or(file.clone(), Path::to_owned);
     if let Some(file) = of_jepsen(path) {
         let others =
             entries(path)?.into_iter().filter(|other| *other != file).map(inside).collect();
         let name = file.display().to_string();
-        return Ok(Source { name, files: vec![file], others, has_parts: false, text: None });
+        return Ok(Source { name, paths, files: vec![file], others, has_parts: false, text: None });
     }
     let (mut files, mut others) = (Vec::new(), Vec::new());
     find(path, &mut files, &mut others)?;
     if !files.is_empty() {
         let others = others.into_iter().map(inside).collect();
-        return Ok(Source { name, files, others, has_parts: true, text: None });
+        return Ok(Source { name, paths, files, others, has_parts: true, text: None });
     }
     Err(Failure::input(match runs(path).as_slice() {
         [] => format!(
@@ -153,7 +157,14 @@ impl Source {
     /// The history in a file whose content has been read already.
     pub fn of_text(path: &Path, text: Arc<[u8]>) -> Self {
         let (name, files) = (path.display().to_string(), vec![path.to_owned()]);
-        Self { name, files, others: Vec::new(), has_parts: false, text: Some(text) }
+        Self {
+            name,
+            paths: files.clone(),
+            files,
+            others: Vec::new(),
+            has_parts: false,
+            text: Some(text),
+        }
     }
 
     /// Reads the events as recorded. `reading` does not need to name a model.

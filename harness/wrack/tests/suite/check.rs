@@ -374,3 +374,118 @@ fn a_history_without_its_end_is_invalid_or_unknown() {
     assert_eq!(empty.code, 2, "{}", empty.out);
     assert!(empty.out.contains("no operation ended ok"), "{}", empty.out);
 }
+
+/// Writes records, each as `process function value call`, and returns the path. Each takes 5 ms.
+fn records(folder: &Path, name: &str, records: &[&str]) -> String {
+    let record = |record: &&str| {
+        let [process, function, value, call] = record.split(' ').collect::<Vec<_>>()[..] else {
+            panic!("{record}")
+        };
+        let end = call.parse::<u64>().unwrap() + 5;
+        format!(
+            r#"{{"process":{process},"f":"{function}","value":{value},"call_ms":{call},"return_ms":{end}}}"#
+        ) + "\n"
+    };
+    let path = folder.join(name);
+    std::fs::write(&path, records.iter().map(record).collect::<String>()).unwrap();
+    path.display().to_string()
+}
+
+#[test]
+fn a_queue_is_judged_under_the_names_of_its_clients() {
+    let folder = tempfile::tempdir().unwrap();
+    let judge = |functions: &str, options: &str| {
+        let words: Vec<_> =
+            functions.split(", ").zip(1..).map(|(one, at)| format!("0 {one} {at}0")).collect();
+        let path =
+            records(folder.path(), "q.jsonl", &Vec::from_iter(words.iter().map(String::as_str)));
+        let ran = run(&[vec!["check", &path], options.split_whitespace().collect()].concat());
+        (ran.code, ran.out + &ran.err)
+    };
+    let (queue, once) = ("--guarantee QUEUE", "--guarantee QUEUE:delivery=exactly-once");
+    let (again, swapped) =
+        ("publish 1, receive 1, receive 1", "publish 1, publish 2, receive 2, receive 1");
+    let held = "produce 1, produce 2, consume 1, ack 1, consume 2, consume null";
+    for (functions, options, code, text) in [
+        (again, "", 0, "queue-delivery"),
+        (again, "--model unordered-queue", 0, "at-least-once"),
+        (again, once, 1, "duplicated: 1"),
+        (again, "--guarantee LIN", 1, "not linearizable"),
+        (swapped, "--model queue", 1, "reordered: 1"),
+        (swapped, "--model queue --guarantee QUEUE", 0, "valid"),
+        ("enqueue 1, dequeue 1, dequeue 1", "", 1, "not linearizable"),
+        ("enqueue 1, dequeue 1, dequeue 1", queue, 0, "valid"),
+        ("enqueue 1, dequeue 1, nack 1, dequeue 1, ack 1", once, 0, "valid"),
+        ("send 1, send 2, receive 1, receive false", queue, 1, "lost: the publish of 2"),
+        ("push 1, push 2, pop 1", queue, 2, "was not drained"),
+        (r#"publish 1, receive "1""#, "", 2, "in one form"),
+        (held, "", 2, "may still hold it"),
+        (held, "--guarantee QUEUE:redelivery=5ms", 1, "lost: the publish of 2"),
+        (held, "--guarantee QUEUE:redelivery=6ms", 2, "may still hold it"),
+    ] {
+        let (exit, said) = judge(functions, options);
+        assert!(exit == code && said.contains(text), "{functions} {options}: {exit}\n{said}");
+    }
+}
+
+/// All orders of three things.
+const ORDERS: [[usize; 3]; 6] = [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]];
+
+#[test]
+fn each_of_several_histories_has_its_own_model() {
+    let folder = tempfile::tempdir().unwrap();
+    let paths = [
+        records(folder.path(), "a", &["0 write 1 0", "0 read 1 10"]),
+        records(folder.path(), "b", &["0 write 1 0", "0 cas [1,2] 10", "0 read 1 20"]),
+        records(folder.path(), "c", &["0 enqueue 1 0", "0 dequeue 1 10"]),
+    ];
+    for [one, two, three] in ORDERS.map(|order| order.map(|at| paths[at].as_str())) {
+        let ran = run(&["check", one, two, three]);
+        let has = |at: usize, verdict| ran.out.contains(&format!("{}: {verdict}", paths[at]));
+        assert!(
+            ran.code == 1 && has(0, "valid") && has(1, "INVALID") && has(2, "valid"),
+            "{}{}",
+            ran.out,
+            ran.err
+        );
+    }
+}
+
+#[test]
+fn neither_the_order_nor_the_names_of_parts_matter() {
+    let cases: [([&[&str]; 3], i32); 4] = [
+        // One client, whose log was rotated twice, misses its own write.
+        ([&["0 write 1 0"], &["0 write 2 10"], &["0 read null 20"]], 1),
+        // Each of three clients calls itself 0.
+        (
+            [
+                &["0 write 1 0", "0 read 1 20"],
+                &["0 read null 10", "0 read 1 30"],
+                &["0 read null 40"],
+            ],
+            0,
+        ),
+        // The new number of a second client 0 is not that of another client.
+        (
+            [
+                &["0 read null 0", "0 read null 20"],
+                &["0 write 1 10"],
+                &["1 read null 30", "2 write 2 40", "2 read 2 50"],
+            ],
+            0,
+        ),
+        ([&[], &[r#""a" write 1 0"#, r#""b" read 1 5"#], &[r#""a" read null 5"#]], 1),
+    ];
+    let folder = tempfile::tempdir().unwrap();
+    for (parts, code) in cases {
+        let outputs = ORDERS.map(|order| {
+            let paths =
+                [0, 1, 2].map(|at| records(folder.path(), &at.to_string(), parts[order[at]]));
+            let [one, two, three] = order.map(|at| paths[at].as_str());
+            let ran = run(&["check", "--parts", one, two, three, "--guarantee", "RYW"]);
+            assert_eq!(ran.code, code, "{parts:?} {order:?}\n{}{}", ran.out, ran.err);
+            ran.out
+        });
+        assert!(outputs.iter().all(|one| *one == outputs[0]), "{outputs:#?}");
+    }
+}

@@ -48,10 +48,8 @@ impl Outcome {
     /// Prints the error of an unreadable history. The command continues with the other ones.
     pub fn refuse(&mut self, failure: Failure) {
         anstream::eprintln!("error: {}", failure.message);
-        let outranks = self.refused.is_none() || failure.exit == Exit::File;
-        if outranks {
-            self.refused = Some(failure.exit);
-        }
+        self.refused =
+            self.refused.into_iter().chain([failure.exit]).max_by_key(|exit| *exit as u8);
     }
 
     /// Prints the JSON document if requested, and returns the exit code for all histories.

@@ -1,0 +1,63 @@
+//! How clients of a message broker record their operations, beyond those of a plain queue.
+
+use wrack_history::operation::Operation;
+use wrack_history::value::Value;
+
+use super::Assumption;
+use super::vocabulary::{Function, PUBLISH, Vocabulary};
+
+/// The argument of a receive whose consumer does not keep the message.
+const ABANDON: &str = "abandon";
+
+/// Whether only the clients of a broker call a function like this.
+pub fn has(name: &str) -> bool {
+    let function = Vocabulary::of("queue").and_then(|queue| queue.function(name));
+    function.is_some_and(is_of_broker)
+}
+
+fn is_of_broker(function: &Function) -> bool {
+    function.foreign == PUBLISH || matches!(function.name, "acknowledge" | "reject")
+}
+
+/// Whether a dequeue says that it abandons its message.
+pub fn abandons(Operation { function, argument, result, .. }: &Operation) -> bool {
+    function == "dequeue" && *argument == ABANDON.into() && argument != result
+}
+
+/// Says what counts as a delivery, if the operations are those of a broker.
+pub fn deliveries(functions: &[&Function]) -> Option<Assumption> {
+    let (value, words) = match functions.iter().any(|function| function.name == "acknowledge") {
+        true => ("acknowledged", "a message is delivered when a consumer acknowledges it"),
+        false => (
+            "received",
+            "the history has no acknowledge, so a message is delivered when a consumer receives it",
+        ),
+    };
+    let said = Assumption {
+        name: wrack_history::check::DELIVERIES,
+        value: value.into(),
+        words: words.into(),
+    };
+    functions.iter().any(|function| is_of_broker(function)).then_some(said)
+}
+
+/// Reads results such as `false` and `"empty"` as nil, unless a client has enqueued them.
+pub fn empties(operations: &mut [Operation]) -> Option<Assumption> {
+    let mut blanks = vec![false.into(), "".into(), "empty".into(), Value::list([])];
+    blanks.retain(|blank| {
+        !operations.iter().any(|one| one.function == "enqueue" && one.argument == *blank)
+    });
+    let mut first = None;
+    for one in operations
+        .iter_mut()
+        .filter(|one| one.function == "dequeue" && blanks.contains(&one.result))
+    {
+        // A single field for the value makes the result the argument, too.
+        if one.argument == one.result {
+            one.argument = Value::Nil;
+        }
+        first.get_or_insert(std::mem::take(&mut one.result));
+    }
+    let words = format!("a result of {} means that the queue was empty", first.as_ref()?);
+    Some(Assumption { name: "empty", value: first?, words })
+}
