@@ -51,7 +51,7 @@ pub use playlist::{
     Check, PLAYLIST_SCHEMA, Plan, Playlist, Role, Signal, Step, Stop, is_playlist, read_playlist,
 };
 pub use policy::{Allowance, Date, POLICY_SCHEMA, Policy, Tolerance, read_policy};
-pub use reader::{design_of, read, read_for};
+pub use reader::{Given, design_of, read, read_for};
 pub use scenario::{
     Alerting, Bound, Expectation, Follow, Load, Minimum, Objective, Patience, PhaseLengths,
     Promise, Route, Scenario, Slices,

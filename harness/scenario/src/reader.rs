@@ -17,28 +17,45 @@ use crate::sections::{
     alert, client, design, environment, fault, guarantee, heading, phases, route, slo, swarm,
     system, variants, workload,
 };
-use crate::system::System;
+use crate::system::{System, Time};
 use crate::{openslo, secret, syntax};
 
 /// Reads the scenario file `text` at `path`, and checks it against `catalogue`.
 ///
 /// Errors: all mistakes of the file. Checks that depend on a wrong value are skipped.
 pub fn read(path: &str, text: &str, catalogue: &Catalogue) -> Result<Scenario, Diagnostics> {
-    read_with(path, text, catalogue, None)
+    read_with(path, text, catalogue, Given::default())
 }
 
-/// Reads a scenario that will be run on this system. One that does not fit its design, or has none, is checked against
+/// What a command line or a result says about the system of a scenario.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Given<'a> {
+    /// The system in the place of the design.
+    pub system: Option<&'a System>,
+    /// The time of a `[system]` inside the scenario, in the place of its own.
+    pub time: Option<Time>,
+}
+
+impl<'a> From<Option<&'a System>> for Given<'a> {
+    fn from(system: Option<&'a System>) -> Self {
+        Self { system, time: None }
+    }
+}
+
+/// Reads a scenario that will be run on the given system. One that does not fit its design, or has none, is checked against
 /// the system.
 ///
 /// Errors: all mistakes of the file.
-pub fn read_for(
+pub fn read_for<'a>(
     path: &str,
     text: &str,
     catalogue: &Catalogue,
-    system: Option<&System>,
+    given: impl Into<Given<'a>>,
 ) -> Result<Scenario, Diagnostics> {
-    read(path, text, catalogue).or_else(|mistakes| match system {
-        Some(_) => read_with(path, text, catalogue, system),
+    let given = given.into();
+    let alone = read_with(path, text, catalogue, Given { system: None, ..given });
+    alone.or_else(|mistakes| match given.system {
+        Some(_) => read_with(path, text, catalogue, given),
         None => Err(mistakes),
     })
 }
@@ -47,7 +64,7 @@ fn read_with(
     path: &str,
     text: &str,
     catalogue: &Catalogue,
-    system: Option<&System>,
+    given: Given<'_>,
 ) -> Result<Scenario, Diagnostics> {
     let redacted = secret::redact(text);
     let text = redacted.text.as_str();
@@ -55,7 +72,7 @@ fn read_with(
     let findings = Findings::default();
     redacted.mistakes.into_iter().for_each(|mistake| findings.report(mistake));
     let root = Fields::root(&findings, &document);
-    let scenario = sections(root, Scope::new(catalogue), path, system);
+    let scenario = sections(root, Scope::new(catalogue), path, given);
     let (meaning, defaults) = findings.into_parts();
     let mistakes = syntax.join(meaning);
     match scenario {
@@ -81,19 +98,14 @@ fn read_with(
 /// Sections are read in the order of their dependencies: `phases` sets whether faults may exceed
 /// the failure model, guarantees determine which anomalies a variant can expect, and the workload
 /// sets how many clients a fault can name.
-fn sections(
-    mut root: Fields,
-    mut scope: Scope,
-    path: &str,
-    given: Option<&System>,
-) -> Option<Scenario> {
+fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) -> Option<Scenario> {
     let heading = heading::read(&mut root);
-    let (design, system) = match (root.get("system"), given) {
+    let (design, system) = match (root.get("system"), given.system) {
         (_, Some(given)) => {
             root.forget(&["design", "variants"]);
             system::enter(given.clone(), &mut root, &mut scope)
         }
-        (Some(_), None) => system::in_place(&mut root, &mut scope, path),
+        (Some(_), None) => system::in_place(&mut root, &mut scope, path, given.time),
         (None, None) => (design::read(&mut root, &mut scope), None),
     };
     let phases = phases::read(&mut root, &mut scope);

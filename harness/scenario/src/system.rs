@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 use wrack_history::catalogue::{DesignInfo, Extent, NamedDoc, Tolerance};
 use wrack_history::fault::failpoints::{SENDING, SENT, SYNCED};
-use wrack_history::{Catalogue, SmolStr};
+use wrack_history::{Catalogue, SmolStr, shell};
 
 use crate::diagnostic::Diagnostics;
 use crate::fields::Fields;
@@ -63,6 +63,8 @@ pub struct Subject {
     pub system: System,
     /// Whether each member gets an isolated host, if Wrack starts them.
     pub is_isolated: bool,
+    /// Whether the command line asks for real time, whatever the description says.
+    pub is_kept_real: bool,
     /// The public hosts to which clients may send requests.
     pub allowed: Vec<String>,
     /// The folder for the data and the logs of its members.
@@ -79,11 +81,27 @@ impl Subject {
         Self {
             system,
             is_isolated: true,
+            is_kept_real: false,
             allowed: Vec::new(),
             folder,
             left_out: Vec::new(),
             missed: Vec::new(),
         }
+    }
+
+    /// The options that run a scenario on this system again, each after a space.
+    pub fn flags(&self) -> String {
+        let Self { system, .. } = self;
+        let file = format!(" --system {}", shell::word(system.path.display()));
+        let flags = [
+            (!system.source.is_empty(), file.as_str()),
+            (system.is_supervised && system.programs.is_none(), " --time virtual"),
+            (self.is_kept_real, " --time real"),
+            (!self.is_isolated, " --no-isolation"),
+        ];
+        let allowed = self.allowed.iter().map(|host| format!(" --allow {}", shell::word(host)));
+        let flags = flags.into_iter().filter(|(is_set, _)| *is_set);
+        flags.map(|(_, flag)| flag.to_owned()).chain(allowed).collect()
     }
 }
 

@@ -43,14 +43,19 @@ pub(crate) fn in_place(
     root: &mut Fields,
     scope: &mut Scope,
     path: &str,
+    time: Option<Time>,
 ) -> (Design, Option<Subject>) {
     if let Some(design) = root.get("design") {
         let title = "`design` and `system` exclude each other";
         root.report(Mistake::new(design.span(), title, "give only one of them"));
     }
-    let Some(system) = read(root, path, scope.catalogue) else {
+    let Some(mut system) = read(root, path, scope.catalogue) else {
         return (Design::default(), None);
     };
+    // The time decides which faults and failpoints the rest of the file may name.
+    if let Some(time) = time.filter(|_| system.programs.is_none()) {
+        system.is_supervised = time == Time::Virtual;
+    }
     enter(system, root, scope)
 }
 

@@ -36,7 +36,9 @@ pub fn diff(designs: &Catalogue, a: &Path, b: &Path) -> Result<Exit, Failure> {
 
 /// Repeats the run of a result and returns its trace; `None` if that would give another run.
 fn trace(designs: &Catalogue, result: &Run) -> Result<Option<Trace>, Failure> {
-    let is_of_system = result.engine == wrack_runner::EXTERNAL || !result.system_source.is_empty();
+    let is_of_system = [wrack_runner::EXTERNAL, wrack_runner::VIRTUAL]
+        .contains(&result.engine.as_str())
+        || !result.system_source.is_empty();
     if is_of_system || rerun::revision_change(result).is_some() {
         return Ok(None);
     }

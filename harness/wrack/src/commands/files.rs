@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use wrack_history::{Catalogue as Names, shell};
-use wrack_scenario::{Scenario, System, bring_in_openslo, design_of, is_playlist, read_openslo};
+use wrack_scenario::{Given, Scenario, bring_in_openslo, design_of, is_playlist, read_openslo};
 
 use super::system::is_repeated;
 use crate::Catalogue;
@@ -93,14 +93,14 @@ pub fn text(source: &Source) -> Result<String, Failure> {
 /// Errors: a file has errors, which are printed for all files first. Or two scenarios have the same name, so that their
 /// results would be written to the same folder.
 pub fn read(sources: Vec<Source>, catalogue: &Names) -> Result<Vec<Scenario>, Failure> {
-    read_for(sources, catalogue, None)
+    read_for(sources, catalogue, Given::default())
 }
 
-/// Reads scenario files that will be run on this system, if there is one.
+/// Reads scenario files that will be run on the given system, or in the given time.
 pub fn read_for(
     sources: Vec<Source>,
     catalogue: &Names,
-    system: Option<&System>,
+    given: Given<'_>,
 ) -> Result<Vec<Scenario>, Failure> {
     let (mut scenarios, mut errors) = (Vec::new(), 0);
     let mut skipped = Vec::new();
@@ -118,7 +118,7 @@ pub fn read_for(
             &source.path().display().to_string(),
             &text,
             catalogue,
-            system,
+            given,
         ) {
             Ok(scenario) => scenarios.push(scenario),
             Err(diagnostics) => {

@@ -7,7 +7,8 @@ use wrack_history::{Anomaly, Run, ScheduledFault, shell};
 use wrack_runner::catalogue::DesignEntry;
 use wrack_runner::shrink::{Goal, NoStory};
 use wrack_runner::{Case, determinism, engines, swarm};
-use wrack_scenario::{Expectation, Scenario, System};
+use wrack_scenario::system::Time;
+use wrack_scenario::{Expectation, Given, Scenario, System};
 
 use super::system::{again, changed_programs, system_of};
 use super::{files, with_engine};
@@ -157,7 +158,13 @@ impl Rerun {
 fn has_changed(path: &Path, result: &Run, designs: &Catalogue) -> bool {
     let (names, system) = (designs.names(), system_of(result, designs).ok().flatten());
     let read = |text: String| {
-        wrack_scenario::read_for(&result.scenario_path, &text, &names, system.as_ref()).ok()
+        wrack_scenario::read_for(
+            &result.scenario_path,
+            &text,
+            &names,
+            given(result, system.as_ref()),
+        )
+        .ok()
     };
     let now = || files::scenario_text(&Source::File(path.into()), &names).ok().and_then(read);
     path.is_file() && now().is_none_or(|now| now.hash != result.scenario_hash)
@@ -185,21 +192,28 @@ pub fn variant<'a>(scenario: &'a Scenario, name: &str) -> Result<&'a Expectation
 
 /// Reads a scenario, and prints all errors in it.
 pub fn read_scenario(path: &str, text: &str, designs: &Catalogue) -> Result<Scenario, Failure> {
-    read_for(path, text, designs, None)
+    read_for(path, text, designs, Given::default())
 }
 
 /// Reads the scenario of a result, or a newer text of it, for the system that the result has.
 pub fn scenario_of(result: &Run, text: &str, designs: &Catalogue) -> Result<Scenario, Failure> {
-    read_for(&result.scenario_path, text, designs, system_of(result, designs)?.as_ref())
+    let system = system_of(result, designs)?;
+    read_for(&result.scenario_path, text, designs, given(result, system.as_ref()))
+}
+
+/// The system of a result with the time in which it ran, which the command line may have chosen.
+fn given<'a>(result: &Run, system: Option<&'a System>) -> Given<'a> {
+    let is_virtual = result.engine == wrack_runner::VIRTUAL;
+    Given { system, time: Some(if is_virtual { Time::Virtual } else { Time::Real }) }
 }
 
 fn read_for(
     path: &str,
     text: &str,
     designs: &Catalogue,
-    system: Option<&System>,
+    given: Given<'_>,
 ) -> Result<Scenario, Failure> {
-    wrack_scenario::read_for(path, text, &designs.names(), system).map_err(|diagnostics| {
+    wrack_scenario::read_for(path, text, &designs.names(), given).map_err(|diagnostics| {
         anstream::eprintln!("{}", diagnostics.render(true));
         Failure::input(format!("{path}: the scenario has errors"))
     })

@@ -3,12 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use wrack_history::Run;
-use wrack_scenario::{SEARCH, Scenario, search_of_system};
+use wrack_scenario::system::Time;
+use wrack_scenario::{Given, SEARCH, Scenario, search_of_system};
 
 use super::files;
-use crate::Catalogue;
 use crate::exit::{Exit, Failure};
 use crate::source::Source;
+use crate::{Catalogue, cli};
 
 #[cfg(not(feature = "systems"))]
 pub use elsewhere::{
@@ -59,14 +60,22 @@ impl Placement<'_> {
         sources: Vec<Source>,
         designs: &Catalogue,
     ) -> Result<Vec<Scenario>, Failure> {
-        files::read_for(sources, &designs.names(), self.system())
+        files::read_for(sources, &designs.names(), self.given())
+    }
+
+    /// What the command line says about the systems of scenarios.
+    pub fn given(&self) -> Given<'_> {
+        let time = self.running.time.map(|time| match time {
+            cli::TimeKind::Real => Time::Real,
+            cli::TimeKind::Virtual => Time::Virtual,
+        });
+        Given { system: self.system(), time }
     }
 }
 
 /// What a program without support for systems does instead.
 #[cfg(not(feature = "systems"))]
 mod elsewhere {
-    use std::marker::PhantomData;
     use std::path::{Path, PathBuf};
 
     use wrack_history::Run;
@@ -78,19 +87,21 @@ mod elsewhere {
 
     const MISSING: &str = wrack_history::built_without!("systems");
 
-    pub struct Placement<'a>(PhantomData<&'a ()>);
+    pub struct Placement<'a> {
+        pub(super) running: &'a cli::Running,
+    }
 
-    impl Placement<'_> {
+    impl<'a> Placement<'a> {
         /// Errors: the command line names a system.
         pub fn new(
             _: &Catalogue,
-            running: &cli::Running,
+            running: &'a cli::Running,
             _: &[PathBuf],
             _: &Path,
         ) -> Result<Self, Failure> {
             match running.system {
                 Some(_) => Err(Failure::usage(format!("--system: {MISSING}"))),
-                None => Ok(Self(PhantomData)),
+                None => Ok(Self { running }),
             }
         }
 
@@ -179,7 +190,7 @@ mod here {
     pub struct Placement<'a> {
         /// The system that the command line names.
         system: Option<System>,
-        running: &'a cli::Running,
+        pub(super) running: &'a cli::Running,
         /// The files that the command reads.
         paths: &'a [PathBuf],
         /// The output folder.
@@ -262,8 +273,13 @@ mod here {
                 check_hosts(&system, self.running)?;
             }
             let (is_isolated, allowed) = (!self.running.no_isolation, self.running.allow.clone());
-            let subject =
-                Subject { is_isolated, allowed, ..Subject::new(system, self.out.to_owned()) };
+            let is_kept_real = self.running.time == Some(cli::TimeKind::Real);
+            let subject = Subject {
+                is_isolated,
+                is_kept_real,
+                allowed,
+                ..Subject::new(system, self.out.to_owned())
+            };
             fit(&scenario, subject, designs).map_err(|Unfit(reasons)| {
                 let lines = reasons.iter().map(|reason| format!("{}: {reason}", scenario.path));
                 Failure::input(lines.collect::<Vec<_>>().join("\n"))
@@ -409,7 +425,6 @@ mod here {
         scenario: Scenario,
         result: Option<&Run>,
     ) -> Result<(Catalogue, Scenario), Failure> {
-        let was_virtual = result.is_some_and(|result| result.engine == wrack_runner::VIRTUAL);
         let mut scenario =
             match result.map(|result| system_of(result, designs)).transpose()?.flatten() {
                 Some(system) if system.is_supervised => {
@@ -417,9 +432,8 @@ mod here {
                 }
                 Some(system) => fitted(&scenario, system, designs)?,
                 None => match &scenario.subject {
-                    Some(subject) if was_virtual || subject.system.is_supervised => {
-                        let system = System { is_supervised: true, ..subject.system.clone() };
-                        fitted(&scenario, equipped(system)?, designs)?
+                    Some(subject) if subject.system.is_supervised => {
+                        fitted(&scenario, equipped(subject.system.clone())?, designs)?
                     }
                     _ => scenario,
                 },

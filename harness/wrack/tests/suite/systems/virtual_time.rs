@@ -373,6 +373,74 @@ fn nothing_is_left_when_wrack_is_killed() {
     assert!(within(false) && killed.elapsed().as_secs() < 8);
 }
 
+/// A scenario with a Redis inside that keeps nothing on its disk, and whose adds watch their key.
+fn with_redis(time: &str, faults: &str) -> TempDir {
+    let system = format!(
+        "[system]\nnodes = 1\n{time}\ncommand = \"redis-server --bind {{address}} --protected-mode no --save ''\"\n\
+         [system.client]\nurl = 'redis://{{address}}'\nread.request = 'SMEMBERS {{key}}'\n\
+         add.steps = [{{ request = 'WATCH {{key}}' }}, {{ request = 'MULTI' }}, {{ request = 'SADD {{key}} {{value}}' }}, {{ request = 'EXEC' }}]\n"
+    );
+    let folder = project("", "", &(system + faults));
+    let path = folder.path().join("faults.toml");
+    let scenario = fs::read_to_string(&path).unwrap().replace("register", "append-set");
+    fs::write(path, scenario.replace("keys = 8", "keys = 1").replace("40/s", "100/s")).unwrap();
+    folder
+}
+
+#[test]
+fn an_aborted_transaction_of_redis_has_failed() {
+    if lacks(&[Need::Namespaces, Need::Redis]) {
+        return;
+    }
+    let folder = with_redis("time = 'virtual'", "[network]\nclient_latency = '3ms..9ms'");
+    let ran = check(folder.path(), &["run", "./faults.toml"], 0, " fail, 0 info)");
+    assert!(!ran.out.contains(" 0 fail"), "{}", ran.out);
+}
+
+#[test]
+fn the_command_line_sets_the_time_of_a_system_inside_a_scenario() {
+    if lacks(&[Need::Namespaces, Need::Redis]) {
+        return;
+    }
+    let cut = fault("power-failure", "");
+    let folder = with_redis("", &cut);
+    check(folder.path(), &["run", "./faults.toml"], 65, "needs virtual time");
+    let ran = check(folder.path(), &["run", "./faults.toml", "--time", "virtual"], 1, "INVALID");
+    let (_, command) = ran.out.split_once("replay  wrack ").unwrap();
+    let words: Vec<_> = command.lines().next().unwrap().split(' ').collect();
+    assert_eq!(check(folder.path(), &words, 1, "").out, ran.out);
+    check(
+        folder.path(),
+        &["replay", RESULT, "--until", "1s", "--exec", "echo inside"],
+        0,
+        "inside",
+    );
+    let folder = with_redis("time = 'virtual'", &cut);
+    check(folder.path(), &["run", "./faults.toml", "--time", "real"], 65, "needs virtual time");
+}
+
+/// Nearly every seed shows the bug. Which ones do depends on the programs of the machine.
+#[test]
+fn mariadb_takes_back_what_was_read_unless_it_has_a_binary_log() {
+    if lacks(&[Need::Namespaces, Need::MariaDb]) {
+        return;
+    }
+    super::described::together(&["mariadb-without-binlog", "mariadb-read-committed"], |system| {
+        let folder = tempfile::tempdir().unwrap();
+        let words =
+            ["run", "systems/slow-syncs", "--system", system, "--time", "virtual", "--seed"];
+        let mut runs = ["0", "1", "2", "3"]
+            .into_iter()
+            .map(|seed| run(program(folder.path(), true), &[&words[..], &[seed]].concat()));
+        match system.ends_with("binlog") {
+            true => {
+                assert!(runs.any(|ran| ran.code == 0 && ran.out.contains("incompatible-order")))
+            }
+            false => assert_eq!(runs.find(|ran| ran.code != 2).map(|ran| ran.code), Some(0)),
+        }
+    });
+}
+
 #[test]
 fn sentinel_loses_a_write_and_etcd_survives_power_failures() {
     if lacks(&[Need::Etcd, Need::Sentinel, Need::Namespaces]) {
