@@ -317,16 +317,7 @@ pub(crate) fn replay_command(Order { scenario, variant, seed, engine, .. }: &Ord
     let (program, path) = (shell::program(), shell::word(&scenario.path));
     let seed = scenario.whole_seed(*seed);
     if let Some(subject) = &scenario.subject {
-        let system = match subject.system.source.is_empty() {
-            true => String::new(),
-            false => format!(" --system {}", shell::word(subject.system.path.display())),
-        };
-        let time = if subject.system.is_supervised && subject.system.programs.is_none() {
-            " --time virtual"
-        } else {
-            ""
-        };
-        return format!("{program} run {path}{system}{time} --seed {seed}");
+        return format!("{program} run {path}{} --seed {seed}", subject.flags());
     }
     format!("{program} run {path} --variant {} --seed {seed}{engine}", variant.variant)
 }

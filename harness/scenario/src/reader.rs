@@ -36,23 +36,16 @@ pub struct Given<'a> {
     pub time: Option<Time>,
 }
 
-impl<'a> From<Option<&'a System>> for Given<'a> {
-    fn from(system: Option<&'a System>) -> Self {
-        Self { system, time: None }
-    }
-}
-
 /// Reads a scenario that will be run on the given system. One that does not fit its design, or has none, is checked against
 /// the system.
 ///
 /// Errors: all mistakes of the file.
-pub fn read_for<'a>(
+pub fn read_for(
     path: &str,
     text: &str,
     catalogue: &Catalogue,
-    given: impl Into<Given<'a>>,
+    given: Given<'_>,
 ) -> Result<Scenario, Diagnostics> {
-    let given = given.into();
     let alone = read_with(path, text, catalogue, Given { system: None, ..given });
     alone.or_else(|mistakes| match given.system {
         Some(_) => read_with(path, text, catalogue, given),

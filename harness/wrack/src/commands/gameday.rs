@@ -10,9 +10,9 @@ use wrack_history::gameday::{
 use wrack_history::{Run, shell};
 use wrack_runner::gameday::{signals, stopped};
 use wrack_runner::{Case, Group, GroupSummary, engines};
-use wrack_scenario::{Plan, Playlist, Scenario, Step, System, read_playlist};
+use wrack_scenario::{Given, Plan, Playlist, Scenario, Step, read_playlist};
 
-use super::system::Placement;
+use super::system::{Placement, flags};
 use super::{files, run, watch::watch, with_engine};
 use crate::Catalogue;
 use crate::cli::{self, Format, Gameday, GamedayPage};
@@ -132,22 +132,18 @@ fn write_html(page: &GamedayPage, path: &Path, html: String) -> Result<(), Failu
 
 /// Reads a playlist and its scenarios. A scenario that occurs several times is read once.
 pub fn read(designs: &Catalogue, playlist: &Source) -> Result<Playlist, Failure> {
-    read_for(designs, playlist, None)
+    read_for(designs, playlist, Given::default())
 }
 
-/// Reads a game day that will be run on this system, if there is one.
-fn read_for(
-    designs: &Catalogue,
-    playlist: &Source,
-    system: Option<&System>,
-) -> Result<Playlist, Failure> {
+/// Reads a game day that will be run on the given system, or in the given time.
+fn read_for(designs: &Catalogue, playlist: &Source, given: Given<'_>) -> Result<Playlist, Failure> {
     let text = files::text(playlist)?;
     let shown = playlist.path().display().to_string();
     let known = RefCell::new(BTreeMap::<Source, Result<Scenario, String>>::new());
     let open = |file: &str| {
         let source = scenario_source(playlist, file)?;
         let mut known = known.borrow_mut();
-        known.entry(source.clone()).or_insert_with(|| scenario(designs, &source, system)).clone()
+        known.entry(source.clone()).or_insert_with(|| scenario(designs, &source, given)).clone()
     };
     read_playlist(&shown, &text, &designs.names(), open).map_err(|diagnostics| {
         anstream::eprintln!("{}", diagnostics.render(true));
@@ -155,15 +151,11 @@ fn read_for(
     })
 }
 
-fn scenario(
-    designs: &Catalogue,
-    source: &Source,
-    system: Option<&System>,
-) -> Result<Scenario, String> {
+fn scenario(designs: &Catalogue, source: &Source, given: Given<'_>) -> Result<Scenario, String> {
     let names = designs.names();
     let text = files::scenario_text(source, &names).map_err(|failure| failure.message)?;
     let shown = source.path().display().to_string();
-    wrack_scenario::read_for(&shown, &text, &names, system).map_err(|diagnostics| {
+    wrack_scenario::read_for(&shown, &text, &names, given).map_err(|diagnostics| {
         anstream::eprintln!("{}", diagnostics.render(true));
         format!("{shown} has errors, which are printed separately")
     })
@@ -199,7 +191,7 @@ fn day(designs: &Catalogue, run: &cli::GamedayRun) -> Result<Exit, Failure> {
     let paths = std::slice::from_ref(&page.playlist);
     let placement = Placement::new(designs, &run.running, paths, &page.out)?;
     let mut playlist =
-        read_for(designs, &files::one(&page.playlist, &designs.names())?, placement.system())?;
+        read_for(designs, &files::one(&page.playlist, &designs.names())?, placement.given())?;
     let designs = &place(&placement, &run.running, designs, &mut playlist)?;
     let day = new_day(&playlist, run);
     let mut day = DayRun { designs, page, format, day, runs: Vec::new() };
@@ -282,9 +274,7 @@ fn new_day(playlist: &Playlist, run: &cli::GamedayRun) -> GameDay {
             shell::program(),
             shell::word(run.page.playlist.display()),
             engines::flag(run.on.engine),
-            system
-                .map(|path| format!(" --system {}", shell::word(path.display())))
-                .unwrap_or_default()
+            flags(&run.running)
         ),
         ..GameDay::default()
     }

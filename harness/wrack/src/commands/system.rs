@@ -2,7 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use wrack_history::Run;
+use clap::ValueEnum;
+use wrack_history::{Run, shell};
 use wrack_scenario::system::Time;
 use wrack_scenario::{Given, SEARCH, Scenario, search_of_system};
 
@@ -30,6 +31,19 @@ pub fn started(run: Run) -> Result<Run, Failure> {
         0 => Err(not_started(run.doubts.join("\n"))),
         _ => Ok(run),
     }
+}
+
+/// These options as a command line has them, each after a space.
+pub fn flags(cli::Running { system, time, no_isolation, allow }: &cli::Running) -> String {
+    let system = system.iter().map(|path| format!(" --system {}", shell::word(path.display())));
+    let time =
+        time.and_then(|time| Some(format!(" --time {}", time.to_possible_value()?.get_name())));
+    let allowed = allow.iter().map(|host| format!(" --allow {}", shell::word(host)));
+    system
+        .chain(time)
+        .chain(no_isolation.then(|| " --no-isolation".into()))
+        .chain(allowed)
+        .collect()
 }
 
 /// A description that does not fit its system is a mistake in the input.
