@@ -186,7 +186,7 @@ impl Clock {
         {
             let (unit, one) = (name(unit), name(one));
             return Err(format!(
-                "the times look like {unit} here, but like {one} before: {DECIDE}"
+                "the times look like {unit} here, but like {one} in another file: {DECIDE}"
             ));
         }
         if self.has_zones.zip(other.has_zones).is_some_and(|(one, other)| one != other) {

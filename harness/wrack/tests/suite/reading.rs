@@ -222,7 +222,7 @@ fn all_times_of_a_history_have_one_reading() {
     says(held, "--model lock", 1, "INVALID");
     says(held, "--model lock:ttl=1s", 2, "a finer clock");
     let ran = check_all(&[&table("0.5,0.6", "0.7,0.8"), &table("1,2", "3,4")], "");
-    assert!(ran.err.contains("like seconds before"), "{}{}", ran.out, ran.err);
+    assert!(ran.err.contains("but like nanoseconds in another file"), "{}{}", ran.out, ran.err);
 }
 
 #[test]
