@@ -1,15 +1,15 @@
 //! The blast radius: the share of operations, clients and keys that were affected, over time.
 //!
-//! An operation is affected if it did not end ok or was slow. It counts in each bin of time in which it is
-//! open, so an operation of ten seconds affects ten seconds.
+//! An operation is affected if it was not served in time, or slowly. It counts in each bin of time from when it
+//! was due until it ended, so an operation of ten seconds affects ten seconds.
 //! Source: the fault-isolation boundaries of the AWS Builders' Library; the threshold for slow operations
 //! is ours.
 
 use std::collections::BTreeSet;
 
-use wrack_history::{Moment, Operation, Outcome, Run, SmolStr};
+use wrack_history::served::{Due, Outage, due, outages};
+use wrack_history::{Run, SmolStr};
 
-use crate::outage::{Outage, outages};
 use crate::plot::bins::Bins;
 use crate::summary;
 
@@ -37,7 +37,7 @@ pub(crate) struct Blast {
 /// Counts of affected operations, clients and keys, each with its total.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Affected {
-    /// Operations that did not end ok.
+    /// Operations that did not end ok in time.
     pub(crate) failed: u64,
     /// Operations that ended ok but were slow.
     pub(crate) slow: u64,
@@ -68,14 +68,24 @@ impl Blast {
         let last = affected.len();
         let (workload_clients, readers) = summary::clients(run);
         let in_workload = |client: u32| readers == 0 || client < workload_clients;
-        for operation in &run.history.operations {
-            let kind = Kind::of(operation, slow_ns);
-            for place in open(operation, bins.width_ns).take_while(|place| *place < last) {
-                affected[place].count(kind);
-                seen[place].count(operation, kind, in_workload(operation.session));
+        for one in due(run) {
+            let kind = Kind::of(&one, slow_ns);
+            let place = |ns: u64| (ns / bins.width_ns) as usize;
+            for affected in affected.iter_mut().take(place(one.until_ns) + 1).skip(place(one.at_ns))
+            {
+                affected.count(kind, one.count);
             }
-            whole.count(kind);
-            seen[last].count(operation, kind, in_workload(operation.session));
+            whole.count(kind, one.count);
+            // While an operation waits to start, the one before it shows that its client is affected.
+            let Some(operation) = one.operation else { continue };
+            let open = place(operation.invoke.ns)..last.min(place(one.until_ns) + 1);
+            for place in open.chain([last]) {
+                seen[place].count(
+                    in_workload(one.client).then_some(one.client),
+                    &operation.key,
+                    kind,
+                );
+            }
         }
         for (affected, seen) in affected.iter_mut().chain([&mut whole]).zip(&seen) {
             [affected.clients_all, affected.clients] = [0, 1].map(|i| seen.clients[i].len() as u64);
@@ -102,20 +112,21 @@ impl Affected {
         self.affected() * 1_000 / self.operations.max(1)
     }
 
-    fn count(&mut self, kind: Kind) {
-        self.operations += 1;
-        self.failed += u64::from(kind == Kind::Failed);
-        self.slow += u64::from(kind == Kind::Slow);
+    fn count(&mut self, kind: Kind, count: u64) {
+        self.operations += count;
+        match kind {
+            Kind::Fine => {}
+            Kind::Slow => self.slow += count,
+            Kind::Failed => self.failed += count,
+        }
     }
 }
 
 impl<'a> Seen<'a> {
-    fn count(&mut self, operation: &'a Operation, kind: Kind, in_workload: bool) {
+    fn count(&mut self, client: Option<u32>, key: &'a SmolStr, kind: Kind) {
         for set in 0..=usize::from(kind != Kind::Fine) {
-            if in_workload {
-                self.clients[set].insert(operation.session);
-            }
-            self.keys[set].insert(&operation.key);
+            self.clients[set].extend(client);
+            self.keys[set].insert(key);
         }
     }
 }
@@ -128,24 +139,13 @@ enum Kind {
 }
 
 impl Kind {
-    fn of(operation: &Operation, slow_ns: Option<u64>) -> Self {
-        let took = || operation.complete.ns.saturating_sub(operation.invoke.ns);
-        match operation.outcome {
-            Outcome::Ok if operation.complete == Moment::NEVER => Self::Failed,
-            Outcome::Ok if slow_ns.is_some_and(|slow| took() > slow) => Self::Slow,
-            Outcome::Ok => Self::Fine,
-            Outcome::Fail | Outcome::Info => Self::Failed,
+    fn of(due: &Due<'_>, slow_ns: Option<u64>) -> Self {
+        match due.is_served {
+            true if slow_ns.is_some() && due.latency_ns > slow_ns => Self::Slow,
+            true => Self::Fine,
+            false => Self::Failed,
         }
     }
-}
-
-/// The bins in which an operation is open. An operation that never completes counts only in its first bin.
-fn open(operation: &Operation, width_ns: u64) -> std::ops::RangeInclusive<usize> {
-    let end_ns = match operation.complete {
-        Moment::NEVER => operation.invoke.ns,
-        complete => complete.ns,
-    };
-    (operation.invoke.ns / width_ns) as usize..=(end_ns / width_ns) as usize
 }
 
 /// The latency threshold, and how it was chosen in words.
@@ -161,15 +161,10 @@ fn slow(run: &Run) -> Option<(u64, &'static str)> {
     })
 }
 
-/// A percentile of the latency of operations that ended ok before a moment; `None` if there are too few.
+/// A percentile of the latency of operations that were served before a moment; `None` if there are too few.
 fn quantile(run: &Run, before_ns: u64, percent: usize) -> Option<u64> {
-    let ended = run.history.operations.iter().filter(|operation| {
-        operation.is_ok()
-            && operation.complete != Moment::NEVER
-            && operation.complete.ns < before_ns
-    });
-    let mut took: Vec<u64> =
-        ended.map(|operation| operation.complete.ns - operation.invoke.ns).collect();
+    let ended = due(run).filter(|one| one.is_served && one.until_ns < before_ns);
+    let mut took: Vec<u64> = ended.filter_map(|one| one.latency_ns).collect();
     let rank = took.len() * percent / 100;
     (took.len() >= USUAL_MIN).then(|| *took.select_nth_unstable(rank).1)
 }

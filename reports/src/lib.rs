@@ -17,7 +17,6 @@ mod gate;
 mod html;
 mod margin;
 mod matrix;
-mod outage;
 mod plain;
 mod plot;
 mod scoreboard;

@@ -19,17 +19,17 @@ pub struct Side {
     pub runs: u64,
     /// Number of runs with each verdict. An invalid run counts for each code of its anomalies.
     pub verdicts: BTreeMap<String, u64>,
-    /// Number of operations.
+    /// Number of operations that were due, as availability counts them.
     pub operations: u64,
-    /// Number of operations that ended ok.
+    /// Number of operations that ended ok in time.
     pub ok: u64,
-    /// Number of operations that began during a fault.
+    /// Number of operations that were due during a fault.
     pub operations_in_faults: u64,
-    /// Number of those that ended ok.
+    /// Number of those that ended ok in time.
     pub ok_in_faults: u64,
     /// The 99th percentile of their latency.
     pub latency_in_faults_ns: Option<u64>,
-    /// The longest time from the begin of a fault until a later change was acknowledged.
+    /// The longest time from the heal of a fault until clients were served again.
     pub recovery_ns: Option<u64>,
 }
 

@@ -36,11 +36,13 @@ use std::ops::Range;
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::gate::Unit;
+use wrack_history::served::{Recovery, longest_recovery};
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, duration};
 
 use crate::profile::Profile;
+use crate::tally::KeepFirst;
 use crate::words::{count, of};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge, doubted};
+use crate::{Evidence, Guarantee, Judge, doubted};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -87,12 +89,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     if after.is_empty() {
         return doubted(judgement, "no operation was invoked after the heal");
     }
-    let first = after.iter().filter(|one| one.is_ok()).map(|one| one.complete.ns).min();
-    judgement.observed = Some(match first {
-        Some(first_ns) => format!("{} after the heal", duration::seconds(first_ns - heal_ns)),
-        None => "nothing completed after the heal".to_owned(),
-    });
-    first.into_iter().for_each(|ns| judgement.compare(within_ns, ns - heal_ns, Unit::Ns));
+    let is_served = after.iter().any(|one| one.is_ok());
     let mut periods = fault_free.periods.clone();
     periods.retain(|period| period.end - period.start >= within_ns);
     let too_short = periods.is_empty() && !fault_free.has_phases;
@@ -100,11 +97,24 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         let check = ResponseCheck { period, within_ns, has_phases: fault_free.has_phases };
         judge_period(&mut judgement, evidence, &operations, &check);
     }
-    if judgement.anomalies.is_empty() && (first.is_none() || too_short) {
+    if judgement.anomalies.is_empty() && (!is_served || too_short) {
         judgement.doubt("the run ended before the bound had passed");
     }
     judge_last(&mut judgement, &fault_free, after, within_ns);
+    if let Some(recovery) = longest_recovery(evidence.history) {
+        tell(&mut judgement, recovery, within_ns);
+    }
     judgement
+}
+
+/// The bound counts from the first invocation after a heal. Clients that wait longer before it delay the recovery without
+/// breaking the bound, so there is no margin then.
+fn tell(judgement: &mut Judgement, Recovery { took_ns, is_over, .. }: Recovery, within_ns: u64) {
+    let how = if is_over { "recovery" } else { "no recovery" };
+    judgement.observed = Some(format!("{how} {} after the heal", duration::seconds(took_ns)));
+    if is_over && (took_ns <= within_ns) == judgement.anomalies.is_empty() {
+        judgement.compare(within_ns, took_ns, Unit::Ns);
+    }
 }
 
 /// The periods without faults.
@@ -228,14 +238,11 @@ fn judge_period(
 }
 
 fn contradict(judgement: &mut Judgement, check: &ResponseCheck, asked: &[&Operation], whose: &str) {
-    if judgement.anomalies.len() >= ANOMALIES_MAX {
-        return;
-    }
     let (begins, heal) = (asked[0].invoke.ns, check.period.start);
     let in_time = begins.saturating_add(check.within_ns);
     let is_refusal = |one: &&Operation| one.outcome == Outcome::Fail && one.complete.ns <= in_time;
     let missing = if asked.iter().any(is_refusal) { "succeeded" } else { "was answered" };
-    judgement.contradict(Anomaly {
+    judgement.keep_first(Anomaly {
         explanation: format!(
             "of {}{whose} invoked from {} on, after the heal at {}, none {missing} within {}{}",
             count(asked.len(), "operation"),

@@ -22,6 +22,8 @@ pub mod operation;
 pub mod picture;
 pub mod run;
 pub mod seed;
+#[doc(hidden)]
+pub mod served;
 pub mod setting;
 #[doc(hidden)]
 pub mod shared;

@@ -14,7 +14,7 @@ A node loses its disk, and gets the copy from its last `backup`; without one, an
 data looks sound, but is old: the node has forgotten the writes, the answers to retries and the \
 epochs since then. It must fetch them from elsewhere before it serves.
 
-`for` is the downtime. Healing boots the node. The metric `recovery` measures the time until \
+`for` is the downtime. Healing boots the node. The metric `failover-time` measures the time until \
 writes succeed again, and `lost-writes` the data that did not return.",
     parameters: &[ParameterInfo::required(
         "target",

@@ -8,6 +8,7 @@ use wrack_engines::{engines, thread};
 use wrack_history::catalogue::{DesignInfo, defaults};
 use wrack_history::fact::Observed;
 use wrack_history::run::{RESULT_FORMAT, Run};
+use wrack_history::served::Demand;
 use wrack_history::{Fact, FactRecord, Judgement, Settings, SmolStr, Verdict, shell};
 use wrack_plain_text::fact::is_remark;
 use wrack_scenario::{Expectation, Scenario, nearest};
@@ -18,7 +19,7 @@ use crate::catalogue::{DesignEntry, Own};
 use crate::clients::final_sessions;
 use crate::execute::{Execution, Order, TraceLevel};
 use crate::states::Moment;
-use crate::{determinism, early, memory, metrics, swarm, timing, vacuity};
+use crate::{demand, determinism, early, memory, metrics, swarm, timing, vacuity};
 
 /// The default limit of checkers, in configurations per key.
 pub const STATES_MAX: u64 = 1_000_000;
@@ -280,25 +281,51 @@ pub(crate) fn describe(order: &Order<'_>, execution: Execution, judgements: Vec<
         trace: (order.trace > TraceLevel::Hash).then_some(recording.trace),
         ..Run::default()
     };
-    if is_whole && (variant.anomaly.is_none() || order.observed) {
-        run.slos = metrics::judge(scenario, order.design, &run, &recording.facts);
-        let (budget, alerts) = metrics::alerts::judge(scenario, &run);
-        run.slos.extend(budget);
-        run.alerts = alerts;
-    }
     run.facts = recording.facts;
+    if is_whole {
+        measure(order, &mut run);
+    }
     if order.trace < TraceLevel::Texts {
         let facts = std::mem::take(&mut run.facts).into_iter();
         run.facts = facts.filter(|one| is_for_the_report(one) || is_remark(one, &run)).collect();
         run.facts.shrink_to_fit();
     }
     compare(&mut run, variant);
-    if scenario.subject.as_ref().is_some_and(|subject| subject.system.programs.is_none()) {
-        // In real time an objective also measures the machine: only broken promises count.
+    if only_promises_count(scenario) {
         run.as_expected =
             run.foreign.is_empty() && (variant.anomaly.is_some() || run.verdict == Verdict::Valid);
     }
     run
+}
+
+/// Adds the demand, the objectives and the alerts to a run that still has all its facts.
+fn measure(order: &Order<'_>, run: &mut Run) {
+    // A result that is judged again has its demand.
+    if Demand::pacing_of(run).is_none() {
+        let fact = demand::of(order, run).into();
+        run.facts.push(FactRecord { ns: run.phases.end_ns, node: 0, fact });
+    }
+    if order.variant.anomaly.is_some() && !order.observed {
+        return;
+    }
+    run.slos = metrics::judge(order.scenario, order.design, run, &run.facts);
+    let (budget, alerts) = metrics::alerts::judge(order.scenario, run);
+    run.slos.extend(budget);
+    run.alerts = alerts;
+    if !only_promises_count(order.scenario)
+        && let Some(doubt) = metrics::doubt(order.scenario, run)
+    {
+        run.doubts.push(doubt);
+        run.verdict = run.verdict.max(Verdict::Unknown);
+    }
+}
+
+/// In real time an objective also measures the machine, so it does not decide whether a run is as expected.
+fn only_promises_count(scenario: &Scenario) -> bool {
+    scenario
+        .subject
+        .as_ref()
+        .is_some_and(|subject| subject.system.programs.is_none() && !subject.system.is_supervised)
 }
 
 /// The doubt about work that was still pending at the timeout, with the first three items.
@@ -349,4 +376,5 @@ fn is_for_the_report(record: &FactRecord) -> bool {
             | Fact::Role { .. }
             | Fact::AssertionFailed { .. }
     ) || Observed::of(&record.fact).is_some()
+        || Demand::is_in(&record.fact)
 }

@@ -13,6 +13,7 @@ pub mod causes;
 pub mod certificate;
 pub mod check;
 mod clients;
+mod demand;
 pub mod determinism;
 pub mod difference;
 mod early;

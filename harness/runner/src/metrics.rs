@@ -2,42 +2,40 @@
 
 use std::cell::OnceCell;
 
-use hdrhistogram::Histogram;
 use wrack_checkers::LOST_WRITES;
 use wrack_history::catalogue::{DesignInfo, NamedDoc};
-use wrack_history::duration::{MICROSECOND, MILLISECOND, format as duration};
-use wrack_history::gate::{Measured, Unit};
+use wrack_history::duration::format as duration;
 use wrack_history::picture::Metric;
 use wrack_history::run::{Pooled, Slo};
 use wrack_history::setting::percent;
-use wrack_history::{FactRecord, Operation, Outcome, Run, Value};
+use wrack_history::{FactRecord, Operation, Run, Value};
 use wrack_scenario::{Bound, Objective, Scenario, Slices};
 use wrack_sequential::only_observes;
 
 pub use self::catalogue::ALL;
+pub(crate) use self::clients::doubt;
 pub use self::recovery::recovery_ns;
 
 use self::caches::Caches;
 use self::copies::Copies;
 use self::leaders::Leaders;
+use self::observed::{Observed, Wait};
 use self::queue::Queues;
 
 pub mod alerts;
-mod availability;
 mod caches;
 mod catalogue;
+mod clients;
 mod conflicts;
 mod copies;
 mod counts;
 mod leaders;
+mod observed;
 mod propagation;
 mod queue;
 mod recovery;
 #[cfg(all(test, feature = "designs"))]
 mod twins;
-
-/// The minimum number of events for judging a share or a quantile.
-const EVENTS_MIN: u64 = 100;
 
 /// Judges every objective of the scenario.
 ///
@@ -49,7 +47,8 @@ pub fn judge(
     facts: &[FactRecord],
 ) -> Vec<Slo> {
     let counted = Counted { declared: design.facts, ..Counted::new(run, facts) };
-    scenario.slos.iter().map(|objective| slo(objective, run, &counted)).collect()
+    let judged = |one: &Objective| clients::qualified(slo(one, run, &counted), &one.metric, run);
+    scenario.slos.iter().map(judged).collect()
 }
 
 /// The metrics without an objective, if they have data; quantiles are p99.
@@ -58,14 +57,17 @@ pub fn others(run: &Run, facts: &[FactRecord]) -> Vec<Metric> {
     let is_judged = |name: &str| {
         run.slos.iter().any(|slo| slo.name.split(' ').next().is_some_and(|first| first == name))
     };
-    let others = ALL.iter().filter(|info| !is_judged(info.name)).map(|info| Objective {
-        metric: info.name.into(),
-        function: None,
-        deadline_ns: None,
-        quantile_per_million: 990_000,
-        bound: Bound::AtMostCount(0),
-        slices: None,
-    });
+    let others = ALL
+        .iter()
+        .filter(|info| !is_judged(info.name) && !clients::is_unknown(info.name, run))
+        .map(|info| Objective {
+            metric: info.name.into(),
+            function: None,
+            deadline_ns: None,
+            quantile_per_million: 990_000,
+            bound: Bound::AtMostCount(0),
+            slices: None,
+        });
     others
         .filter_map(|objective| {
             let observed = observe(&objective, run, &counted);
@@ -114,7 +116,7 @@ impl<'a> Counted<'a> {
 fn observe(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Observed {
     let quantile = f64::from(objective.quantile_per_million) / 1_000_000.0;
     match objective.metric.as_str() {
-        "write-success" => write_success(run),
+        "write-success" => clients::write_success(run),
         "staleness" => staleness(objective, run),
         "reconciliation" => completion(objective, counted),
         "event-lag" if counted.copies().is_empty() => counted.queues().lag(quantile),
@@ -122,7 +124,7 @@ fn observe(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Observed 
         "event-lag-as-seen" => counted.queues().lag_as_seen(quantile),
         "duplicate-effects" => counted.queues().duplicates(),
         "cache-hits" => hit_ratio(counted.caches()),
-        "replica-lag" if counted.copies().is_empty() => replica_lag(objective, counted.caches()),
+        "replica-lag" if counted.copies().is_empty() => replica_lag(counted.caches(), quantile),
         "replica-lag" => counted.copies().age(quantile),
         "replica-lag-positions" if counted.copies().is_empty() => {
             positions(&counted.caches().missing, objective.quantile_per_million)
@@ -131,8 +133,8 @@ fn observe(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Observed 
         "reconciler-backlog" => counted.copies().backlog(),
         "audit-completeness" => counts::audited(run),
         "availability" => match objective.slices {
-            None => availability::of_operations(run),
-            Some(slices) => availability::of_time(run, slices),
+            None => clients::availability(run),
+            Some(slices) => clients::good_time(run, slices),
         },
         "backlog" => counted.queues().backlog(),
         "backlog-age" => counted.queues().age(quantile),
@@ -140,7 +142,8 @@ fn observe(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Observed 
         "convergence" => convergence(objective, run),
         "db-reads" => database_reads(counted.caches()),
         "dual-belief" => counted.leaders().dual_belief(),
-        "latency" => latency(objective, run, quantile),
+        "failover-time" => recovery::failover(run, objective.quantile_per_million),
+        "latency" => clients::latency(run, objective.function.as_deref(), quantile),
         "leader-churn" => counted.leaders().churn(),
         "leaderless" => counted.leaders().leaderless(),
         "lost-writes" => counts::examined(run, "LOST", LOST_WRITES),
@@ -148,6 +151,7 @@ fn observe(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Observed 
         "propagation" => propagation::to_all(counted.facts, run.phases.end_ns, quantile),
         "recovery" => recovery::recovery(run, objective.quantile_per_million),
         "retry-amplification" => attempts(run),
+        "service-time" => clients::service_time(run, objective.function.as_deref(), quantile),
         "siblings" => siblings(run),
         "silent-drops" => silent_drops(run),
         "stale-hits" => stale_hits(counted.caches()),
@@ -159,6 +163,7 @@ fn observe(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Observed 
 
 fn slo(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Slo {
     let observed = observe(objective, run, counted);
+    let pooled = pooled(objective, &observed);
     Slo {
         name: name(objective),
         objective: match objective.bound {
@@ -167,14 +172,14 @@ fn slo(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Slo {
             Bound::AtMostShare(share) => format!("at most {}", percent(share)),
             Bound::AtMostCount(count) => format!("at most {count}"),
         },
-        met: met(objective, &observed),
+        met: pooled.map_or_else(|| observed.meets(objective.bound), |pooled| pooled.met()),
         observed: observed.to_string(),
         measured: observed.measured(matches!(objective.bound, Bound::AtLeast(_))),
         limit: Some(match objective.bound {
             Bound::AtLeast(share) | Bound::AtMostShare(share) => share.into(),
             Bound::AtMost(limit) | Bound::AtMostCount(limit) => limit,
         }),
-        pooled: pooled(objective, &observed),
+        pooled,
     }
 }
 
@@ -183,40 +188,6 @@ fn pooled(objective: &Objective, observed: &Observed) -> Option<Pooled> {
     match (objective.metric.as_str(), objective.bound, observed) {
         (Pooled::METRIC, Bound::AtMostShare(most), Observed::Share { part, whole }) => {
             Some(Pooled { duplicates: *part, effects: *whole, at_most_per_million: most })
-        }
-        _ => None,
-    }
-}
-
-/// Whether the objective is met; `None` if there are too few events.
-fn met(objective: &Objective, observed: &Observed) -> Option<bool> {
-    if let Some(pooled) = pooled(objective, observed) {
-        return pooled.met();
-    }
-    match (objective.bound, observed) {
-        (Bound::AtLeast(least), Observed::Share { part, whole }) if *whole >= EVENTS_MIN => {
-            Some(part * 1_000_000 >= whole * u64::from(least))
-        }
-        (Bound::AtMostShare(most), Observed::Share { part, whole }) if *whole >= EVENTS_MIN => {
-            Some(part * 1_000_000 <= whole * u64::from(most))
-        }
-        (Bound::AtLeast(least), Observed::GoodTime { good_ms, whole_ms }) if *whole_ms > 0 => {
-            Some(good_ms * 1_000_000 >= whole_ms * u64::from(least))
-        }
-        (Bound::AtMost(most), Observed::Time { ns, events }) if *events >= EVENTS_MIN => {
-            Some(*ns <= most)
-        }
-        (Bound::AtMost(most), Observed::Span { ns, .. }) => Some(*ns <= most),
-        (Bound::AtMostCount(most), Observed::Number(count)) => Some(*count <= most),
-        (Bound::AtMostCount(most), Observed::Count { count, events, .. })
-            if *events >= EVENTS_MIN =>
-        {
-            Some(*count <= most)
-        }
-        (Bound::AtMostCount(most), Observed::Backlog { pending, rise, samples })
-            if *samples >= EVENTS_MIN =>
-        {
-            Some(*pending <= most && *rise <= (most / 10).max(1) as i64)
         }
         _ => None,
     }
@@ -232,6 +203,7 @@ fn name(objective: &Objective) -> String {
             | "replica-lag"
             | "replica-lag-positions"
             | "recovery"
+            | "failover-time"
     ) {
         let of = objective.function.as_ref().map(|function| format!(" of {function}"));
         return format!("{} p{quantile}{}", objective.metric, of.unwrap_or_default());
@@ -241,104 +213,11 @@ fn name(objective: &Objective) -> String {
         let (metric, length) = (&objective.metric, duration(length_ns));
         return format!("{metric} in slices of {length}{}", good.unwrap_or_default());
     }
-    if objective.metric != "latency" {
+    if !matches!(objective.metric.as_str(), "latency" | "service-time") {
         return objective.metric.to_string();
     }
     let function = objective.function.as_deref().unwrap_or("all");
-    format!("latency p{quantile} of {function}")
-}
-
-/// The value of a metric, and the number of events that it is based on.
-enum Observed {
-    Share {
-        part: u64,
-        whole: u64,
-    },
-    /// The time in which the service was good, and the time with operations.
-    GoodTime {
-        good_ms: u64,
-        whole_ms: u64,
-    },
-    Time {
-        ns: u64,
-        events: u64,
-    },
-    /// A duration that is judged with any number of events.
-    Span {
-        ns: u64,
-        beside: String,
-    },
-    Number(u64),
-    Count {
-        count: u64,
-        beside: String,
-        events: u64,
-    },
-    Backlog {
-        pending: u64,
-        rise: i64,
-        samples: u64,
-    },
-    Nothing(&'static str),
-}
-
-impl Observed {
-    /// The number that is compared with the limit.
-    fn measured(&self, higher_is_better: bool) -> Option<Measured> {
-        let (number, unit, events) = match self {
-            Self::Share { part, whole } if *whole > 0 => {
-                (part * 1_000_000 / whole, Unit::PerMillion, *whole)
-            }
-            Self::GoodTime { good_ms, whole_ms } if *whole_ms > 0 => {
-                (good_ms * 1_000_000 / whole_ms, Unit::PerMillion, *whole_ms)
-            }
-            Self::Time { ns, events } => (*ns, Unit::Ns, *events),
-            Self::Span { ns, .. } => (*ns, Unit::Ns, 1),
-            Self::Number(count) => (*count, Unit::Count, 1),
-            Self::Count { count, events, .. } => (*count, Unit::Count, *events),
-            Self::Backlog { pending, samples, .. } => (*pending, Unit::Count, *samples),
-            Self::Share { .. } | Self::GoodTime { .. } | Self::Nothing(_) => return None,
-        };
-        Some(Measured { number, unit, higher_is_better, events })
-    }
-}
-
-impl std::fmt::Display for Observed {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Share { part, whole } => {
-                let share = part * 1_000_000 / (*whole).max(1);
-                write!(f, "{} ({part} of {whole})", percent(share as u32))
-            }
-            Self::GoodTime { good_ms, whole_ms } => {
-                let share = percent((good_ms * 1_000_000 / (*whole_ms).max(1)) as u32);
-                let [good, whole] = [good_ms, whole_ms].map(|ms| duration(ms * MILLISECOND));
-                write!(f, "{share} ({good} of {whole})")
-            }
-            Self::Time { ns, events } => {
-                let rounded = ns / MICROSECOND * MICROSECOND;
-                write!(f, "{} ({events} events)", duration(rounded))
-            }
-            Self::Span { ns, beside } => {
-                let rounded = ns / MICROSECOND * MICROSECOND;
-                write!(f, "{} ({beside})", duration(rounded))
-            }
-            Self::Number(count) => write!(f, "{count}"),
-            Self::Count { count, beside, .. } => write!(f, "{count} ({beside})"),
-            Self::Backlog { pending, rise, samples } => {
-                write!(f, "{pending} pending, {rise:+} in the last quarter ({samples} samples)")
-            }
-            Self::Nothing(why) => f.write_str(why),
-        }
-    }
-}
-
-fn write_success(run: &Run) -> Observed {
-    let lost = run.judgements.iter().filter_map(|judgement| judgement.examined.get(LOST_WRITES));
-    let is_refused = |write: &Operation| write.is_ok() && write.result == Value::Bool(false);
-    let writes = run.history.operations.iter().filter(|one| is_write(one) && !is_refused(one));
-    let ok = writes.clone().filter(|write| write.is_ok()).count() as u64;
-    Observed::Share { part: ok.saturating_sub(lost.sum()), whole: writes.count() as u64 }
+    format!("{} p{quantile} of {function}", objective.metric)
 }
 
 /// Whether the operation asks for a change. A transaction that only reads does not.
@@ -396,10 +275,10 @@ fn database_reads(caches: &Caches) -> Observed {
     }
 }
 
-fn replica_lag(objective: &Objective, caches: &Caches) -> Observed {
-    match at_quantile(&caches.lags_ns, objective.quantile_per_million) {
-        Some(ns) => Observed::Time { ns, events: caches.lags_ns.len() as u64 },
-        None => Observed::Nothing("no replica reported its position"),
+fn replica_lag(caches: &Caches, quantile: f64) -> Observed {
+    match caches.lags.is_empty() {
+        true => Observed::Nothing("no replica reported its position"),
+        false => Observed::of_waits(caches.lags.iter().copied(), quantile),
     }
 }
 
@@ -413,7 +292,7 @@ fn positions(missing: &[u64], quantile_per_million: u32) -> Observed {
 }
 
 /// The value at a quantile by nearest rank, of ascending values; `None` without values.
-fn at_quantile(rising: &[u64], quantile_per_million: u32) -> Option<u64> {
+fn at_quantile<T: Copy>(rising: &[T], quantile_per_million: u32) -> Option<T> {
     let rank = (rising.len() as u64 * u64::from(quantile_per_million)).div_ceil(1_000_000);
     rising.get(rank.max(1) as usize - 1).copied()
 }
@@ -445,21 +324,6 @@ fn silent_drops(run: &Run) -> Observed {
     }
 }
 
-fn latency(objective: &Objective, run: &Run, quantile: f64) -> Observed {
-    let wanted = |function: &str| objective.function.as_ref().is_none_or(|only| only == function);
-    let ok = run.history.operations.iter().filter(|one| one.outcome == Outcome::Ok);
-    let ok = ok.filter(|one| wanted(&one.function));
-    times(ok.map(|one| one.complete.ns - one.invoke.ns), quantile)
-}
-
-fn times(times: impl Iterator<Item = u64>, quantile: f64) -> Observed {
-    let mut histogram = Histogram::<u64>::new(3).expect("three digits are allowed");
-    for ns in times {
-        histogram.record(ns.max(1)).expect("the histogram grows");
-    }
-    Observed::Time { ns: histogram.value_at_quantile(quantile), events: histogram.len() }
-}
-
 fn attempts(run: &Run) -> Observed {
     let operations = &run.history.operations;
     let attempts = |one: &Operation| {
@@ -473,7 +337,10 @@ fn attempts(run: &Run) -> Observed {
 fn writes(run: &Run) -> Observed {
     let changes = |one: &&Operation| one.is_ok() && is_write(one);
     let ok = run.history.operations.iter().filter(changes);
-    per_hundred((run.writes, "records"), (ok.count(), "writes"))
+    match run.writes {
+        0 => Observed::Nothing("no write to a disk was counted"),
+        records => per_hundred((records, "records"), (ok.count(), "writes")),
+    }
 }
 
 /// The number of parts per hundred wholes, rounded up. Each number has its unit.
@@ -501,11 +368,11 @@ mod tests {
                 bound: Bound::AtMostShare(1_000),
                 slices: None,
             };
-            met(&objective, &Observed::Share { part: 0, whole })
+            pooled(&objective, &Observed::Share { part: 0, whole }).map(|pooled| pooled.met())
         };
-        assert_eq!(at_most("duplicate-effects", Pooled::EFFECTS_MIN - 1), None);
-        assert_eq!(at_most("duplicate-effects", Pooled::EFFECTS_MIN), Some(true));
-        assert_eq!(at_most("stale-hits", 100), Some(true));
+        assert_eq!(at_most("duplicate-effects", Pooled::EFFECTS_MIN - 1), Some(None));
+        assert_eq!(at_most("duplicate-effects", Pooled::EFFECTS_MIN), Some(Some(true)));
+        assert_eq!(at_most("stale-hits", 100), None);
     }
 
     #[test]
@@ -513,6 +380,6 @@ mod tests {
         assert_eq!(at_quantile(&[15, 30, 35, 45], 500_000), Some(30));
         assert_eq!(at_quantile(&[15, 30, 35, 45], 500_001), Some(35));
         assert_eq!(at_quantile(&[15, 30, 35, 45], 1_000_000), Some(45));
-        assert_eq!(at_quantile(&[], 500_000), None);
+        assert_eq!(at_quantile::<u64>(&[], 500_000), None);
     }
 }

@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 
 use wrack_history::duration::seconds;
 use wrack_history::fact::place;
+use wrack_history::served::Demand;
 use wrack_history::{Anomaly, Fact, FactRecord, Operation, Run, SmolStr, Trace, TraceKind};
 use wrack_plain_text::fact::clause;
 use wrack_plain_text::operation::{outcome, process_invocation};
@@ -219,6 +220,7 @@ fn is_shown(fact: &Fact, view: &View, keys: &BTreeMap<u64, &SmolStr>) -> bool {
         }
         Fact::Durable { resource, .. } | Fact::Accepted { resource, .. } => wanted(resource),
         Fact::Recovered { operations } => operations.iter().any(of),
+        other if Demand::is_in(other) => false,
         other => other.operation().map_or(view.keys.is_empty(), |operation| of(&operation)),
     }
 }

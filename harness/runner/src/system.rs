@@ -133,18 +133,10 @@ pub(crate) fn visited(order: &Order<'_>, visit: Option<(u64, String)>) -> Execut
     let delivered = run(&run_order, &mut nemesis);
     let has_started = delivered.is_ok();
     let mut delivered = delivered.unwrap_or_else(|stop| nothing(told(stop)));
-    let wrack_running_systems::Order { subject, names, clients, workload, .. } = run_order;
+    let wrack_running_systems::Order { subject, names, workload, .. } = run_order;
     if has_started {
         let Delivered { recording, end_ns, doubts, .. } = &mut delivered;
-        let due = |plan: &ClientPlan| {
-            plan.operations.iter().take_while(|one| one.due_ns < quiet_end_ns).count()
-        };
-        let behind = observed::behind(
-            scenario,
-            &recording.history,
-            (clients.iter().map(due).sum(), clients.len() as u32),
-        );
-        let all = behind.into_iter().chain(observed::levels(&recording.history, &workload.model));
+        let all = observed::levels(&recording.history, &workload.model).into_iter();
         recording.facts.extend(all.map(|one| FactRecord {
             ns: *end_ns,
             node: 0,

@@ -21,7 +21,7 @@ use wrack_design_kit::{
     Durable, MILLISECOND, Node, State, calls, crash_recovery, design, is_read, join,
 };
 use wrack_history::catalogue::NamedDoc;
-use wrack_history::{SmolStr, Value};
+use wrack_history::{Fact, SmolStr, Value};
 use wrack_sim::Reply;
 
 design! {
@@ -37,7 +37,8 @@ design! {
               The guarantees: reads return only values that were written, never go back in time, and \
               show every acknowledged write in the end. They hold through crashes, pauses, any network \
               fault, slow workers, and a job that is run twice. A write counts as queued until a round \
-              has verified it, so `reconciliation` and `backlog` measure the job.",
+              has verified it, so `reconciliation` and `backlog` measure the job; `event-lag` ends \
+              when the index has the write.",
         failpoints: &[database::COMMITTED, NamedDoc::new("reconciler.compared", "the differences are known; none is repaired")],
         messages: &NamedDoc::all([("put", "changes and repairs for the index"), ("adjust", "repairs by a difference")]),
         controls: &NamedDoc::all([("replay", "the last repairs are made again"), ("slow-worker", "repairs take longer")]),
@@ -96,7 +97,8 @@ impl State for Index {
     type Record = (SmolStr, Row);
     type Outcome = ();
 
-    fn apply(&mut self, (key, row): Self::Record, _: &Node) {
+    fn apply(&mut self, (key, row): Self::Record, node: &Node) {
+        node.note(Fact::Durable { resource: key.clone(), version: row.version });
         self.0.insert(key, row);
     }
 }

@@ -1,6 +1,7 @@
 //! Facts that nodes reported, as clauses: `n1 restarts`.
 
 use wrack_history::fact::{Reported, place};
+use wrack_history::served::Demand;
 use wrack_history::{Fact, FactRecord, Run, Value};
 
 use crate::{operation, text};
@@ -23,7 +24,9 @@ pub fn is_change(fact: &Fact) -> bool {
 /// Whether a fact is a finding about a message of a program that breaks no guarantee. Only runs of programs count
 /// messages between nodes, and programs define no facts of their own.
 pub fn is_remark(record: &FactRecord, run: &Run) -> bool {
-    run.peer_messages.is_some() && matches!(record.fact, Fact::Custom { .. })
+    run.peer_messages.is_some()
+        && matches!(record.fact, Fact::Custom { .. })
+        && !Demand::is_in(&record.fact)
 }
 
 /// A fact without its node: `restarts`.

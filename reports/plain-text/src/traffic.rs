@@ -1,16 +1,62 @@
-//! What the operations of a run cost: messages between nodes, failures and time.
+//! How the operations of a run fared: their pace, messages between nodes, failures, times and the recovery.
 
 use wrack_history::Run;
+use wrack_history::served::{
+    self, Demand, Latencies, Pacing, due, longest_recovery, time_without_service,
+};
 
 use crate::text;
 
-/// Messages, availability and latencies, one line each; empty if the engine does not count messages between nodes.
+/// One line each for what needs attention. With programs as nodes, also messages, availability and latencies.
 pub fn lines(run: &Run) -> Vec<String> {
-    let Some(peers) = run.peer_messages else { return Vec::new() };
-    let total = run.counts.total();
-    if total == 0 {
-        return Vec::new();
+    let recovery = longest_recovery(&run.history).filter(|one| one.clients > 0);
+    let pace = pace(run).map(|(pace, words)| format!("pace          {pace}: {words}"));
+    let recovery = recovery.map(|recovery| format!("recovery      {recovery}"));
+    of_programs(run).into_iter().flatten().chain(pace).chain(recovery).collect()
+}
+
+/// The pace of the workload and what it keeps the figures from showing, if anything.
+pub fn pace(run: &Run) -> Option<(&'static str, String)> {
+    match Demand::pacing_of(run)? {
+        Pacing::Open => None,
+        Pacing::TooFast => {
+            let started = due(run).filter(|one| one.operation.is_some()).count() as u64;
+            let all = started + Demand::of(run)?.unstarted.iter().map(|one| one.count).sum::<u64>();
+            Some((
+                "too fast",
+                format!(
+                    "the clients cannot keep the rate, even without faults: they started {} of {}, because each waits \
+                 for its last one; add `clients`, or lower the `rate`",
+                    text::count(started),
+                    text::counted(all, "operations"),
+                ),
+            ))
+        }
+        Pacing::Closed => Some((
+            "closed",
+            format!(
+                "a client that waits sends nothing, so shares and latencies of operations cannot show an outage; {}",
+                without_service(run)
+            ),
+        )),
     }
+}
+
+/// `50.1% of the time without service`.
+pub fn without_service(run: &Run) -> String {
+    let ns: u64 = time_without_service(run).iter().map(|one| one.to_ns - one.from_ns).sum();
+    format!("{} of the time without service", share(ns, run.phases.quiet_end_ns))
+}
+
+fn share(part: u64, whole: u64) -> String {
+    let per_mille = u128::from(part) * 1_000 / u128::from(whole.max(1));
+    format!("{}.{}%", per_mille / 10, per_mille % 10)
+}
+
+/// Messages, availability and latencies, if the engine counts messages between nodes.
+fn of_programs(run: &Run) -> [Option<String>; 4] {
+    let total = run.counts.total();
+    let Some(peers) = run.peer_messages.filter(|_| total > 0) else { return Default::default() };
     let hundredths = peers * 100 / total;
     let messages = format!(
         "messages      {}.{:02} between nodes per operation, {} in all",
@@ -18,19 +64,15 @@ pub fn lines(run: &Run) -> Vec<String> {
         hundredths % 100,
         text::count(peers),
     );
-    let per_mille = run.counts.ok * 1_000 / total;
-    let availability =
-        format!("availability  {}.{}% of operations ended ok", per_mille / 10, per_mille % 10);
-    [Some(messages), Some(availability), latency(run), stable(run)].into_iter().flatten().collect()
+    let (served, all) = served::availability(due(run));
+    let availability = (all > 0)
+        .then(|| format!("availability  {} of operations ended ok in time", share(served, all)));
+    [Some(messages), availability, latency(run), stable(run)]
 }
 
-/// Quantiles of the operations that ended ok.
 fn latency(run: &Run) -> Option<String> {
-    let ok = run.history.operations.iter().filter(|operation| operation.is_ok());
-    let mut took: Vec<u64> = ok.map(|one| one.complete.ns - one.invoke.ns).collect();
-    took.sort_unstable();
-    let last = took.len().checked_sub(1)?;
-    Some(format!("latency       {}", quantiles(|percent| took[last * percent as usize / 100])))
+    let all = Latencies::of(due(run))?;
+    Some(format!("latency       {}", quantiles(|percent| all.at(percent.into()))))
 }
 
 /// Quantiles of the time for which reads omitted an acknowledged element of a set: Maelstrom's stable latencies.

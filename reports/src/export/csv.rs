@@ -1,5 +1,6 @@
 //! The operations of a run as CSV, one a line.
 
+use wrack_history::served::Demand;
 use wrack_history::{Moment, Operation, Run, Value};
 
 use crate::plain::cell;
@@ -7,7 +8,7 @@ use crate::text;
 
 /// The columns. A text that a spreadsheet would evaluate as a formula begins with an apostrophe. Times are virtual
 /// nanoseconds since the run began; arguments and results are JSON.
-const COLUMNS: [&str; 15] = [
+const COLUMNS: [&str; 16] = [
     "operation",
     "process",
     "session",
@@ -23,6 +24,7 @@ const COLUMNS: [&str; 15] = [
     "region",
     "error",
     "anomalies",
+    "due_ns",
 ];
 
 /// The operations of a run as CSV with a header line.
@@ -35,11 +37,13 @@ pub fn table(run: &Run) -> Vec<u8> {
         .collect();
     named.sort_unstable();
     named.dedup();
+    let late = Demand::of(run).map(|demand| demand.late).unwrap_or_default();
     for operation in &run.history.operations {
         let first = named.partition_point(|(id, _)| *id < operation.id);
         let codes = named[first..].iter().take_while(|(id, _)| *id == operation.id);
         let codes: Vec<&str> = codes.map(|(_, code)| *code).collect();
-        let row = row(operation, &codes.join(" "));
+        let due_ns = late.get(&operation.id).copied().unwrap_or(operation.invoke.ns);
+        let row = row(operation, due_ns, &codes.join(" "));
         to.write_record(row.iter().map(|text| cell(text))).expect(TO_MEMORY);
     }
     to.into_inner().expect(TO_MEMORY)
@@ -47,7 +51,7 @@ pub fn table(run: &Run) -> Vec<u8> {
 
 const TO_MEMORY: &str = "writing to memory succeeds";
 
-fn row(operation: &Operation, anomalies: &str) -> [String; 15] {
+fn row(operation: &Operation, due_ns: u64, anomalies: &str) -> [String; 16] {
     let details = operation.details.as_deref();
     let completed = (operation.complete != Moment::NEVER).then_some(operation.complete.ns);
     let took = completed.map(|ns| ns.saturating_sub(operation.invoke.ns));
@@ -69,6 +73,7 @@ fn row(operation: &Operation, anomalies: &str) -> [String; 15] {
         detail(details.and_then(|details| details.region.as_ref())).unwrap_or_default(),
         detail(details.and_then(|details| details.error.as_ref())).unwrap_or_default(),
         anomalies.into(),
+        due_ns.to_string(),
     ]
 }
 

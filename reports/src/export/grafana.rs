@@ -116,11 +116,20 @@ fn panels(window: &str) -> Vec<Value> {
         ),
         panel(
             "timeseries",
-            "Latency of successful operations",
+            "Latency",
             [12, 4, 12, 8],
             &[(quantile("0.5"), "p50"), (quantile("0.95"), "p95"), (quantile("0.99"), "p99")],
         ),
-        panel("timeseries", "Open operations", [0, 12, 12, 8], &[(of(&metric::OPEN), "open")]),
+        panel(
+            "timeseries",
+            "Due operations per second, by whether they were served",
+            [0, 12, 6, 8],
+            &[(
+                format!("sum by (served) (rate({}_total{{{CHOSEN}}}[{window}]))", metric::DUE.name),
+                "{{served}}",
+            )],
+        ),
+        panel("timeseries", "Open operations", [6, 12, 6, 8], &[(of(&metric::OPEN), "open")]),
         panel(
             "timeseries",
             "Anomalies",

@@ -28,13 +28,24 @@ pub(crate) const ANOMALIES: Metric =
     metric("wrack_anomalies", "counter", "Anomalies, counted when they become visible.");
 pub(crate) const OPERATIONS: Metric =
     metric("wrack_operations", "counter", "Completed operations, counted at completion.");
+pub(crate) const DUE: Metric = metric(
+    "wrack_operations_due",
+    "counter",
+    "Operations that availability counts, when they were due, by whether they ended ok in time.",
+);
 pub(crate) const OPEN: Metric =
     metric("wrack_operations_open", "gauge", "Operations that are invoked but not completed.");
 pub(crate) const DURATION: Metric = Metric {
     name: "wrack_operation_duration_seconds",
     kind: "histogram",
     unit: "seconds",
-    help: "Latency of operations that ended ok.",
+    help: "Latency of operations, from when they were due. Quick failures are left out.",
+};
+pub(crate) const SERVICE: Metric = Metric {
+    name: "wrack_operation_service_seconds",
+    kind: "histogram",
+    unit: "seconds",
+    help: "Time from invocation to completion of operations that ended ok.",
 };
 pub(crate) const FAULT: Metric =
     metric("wrack_fault_active", "gauge", "Whether a fault is active.");

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::fmt::{Display, Write as _};
 
 use wrack_history::gate::Unit;
+use wrack_history::served::due;
 use wrack_history::{Fact, FactRecord, Outcome, Run, SmolStr, Verdict};
 
 use super::metric::{self, Metric};
@@ -17,7 +18,7 @@ use super::ticks::Ticks;
 use crate::{plain, text};
 
 /// Upper bounds of the histogram's buckets, in nanoseconds.
-const BUCKETS_NS: [u64; 13] = [
+const BUCKETS_NS: [u64; 16] = [
     1_000_000,
     2_500_000,
     5_000_000,
@@ -31,6 +32,9 @@ const BUCKETS_NS: [u64; 13] = [
     2_500_000_000,
     5_000_000_000,
     10_000_000_000,
+    30_000_000_000,
+    60_000_000_000,
+    300_000_000_000,
 ];
 
 /// A run as OpenMetrics text, sampled over virtual time that starts at the Unix epoch.
@@ -42,6 +46,7 @@ pub fn text(run: &Run) -> String {
     page.identity(run);
     page.anomalies(run);
     page.operations(run);
+    page.demand(run);
     page.durations(run);
     page.faults(run);
     page.nodes(run);
@@ -53,7 +58,7 @@ pub fn text(run: &Run) -> String {
 /// The times at which the series are sampled.
 pub(super) fn ticks(run: &Run) -> Ticks {
     let functions = by_function(run).len() as u64;
-    let series = 20 * functions + run.faults.len() as u64 + 6 * run.nodes.len() as u64 + 20;
+    let series = 44 * functions + run.faults.len() as u64 + 6 * run.nodes.len() as u64 + 20;
     Ticks::of(run, series)
 }
 
@@ -164,35 +169,59 @@ impl Page {
         self.series(metric::OPEN.name, &[], |tick, _| invoked[tick].saturating_sub(done[tick]));
     }
 
-    fn durations(&mut self, run: &Run) {
-        let name = metric::DURATION.name;
-        let (bucket, count, sum) =
-            (format!("{name}_bucket"), format!("{name}_count"), format!("{name}_sum"));
-        self.family(&metric::DURATION);
-        for (function, operations) in by_function(run) {
-            let done = operations.iter().filter(|one| one.is_ok());
-            let done = done.map(|one| (one.complete.ns, one.complete.ns - one.invoke.ns));
-            let mut done: Vec<(u64, u64)> = done.collect();
-            done.sort_unstable();
-            let (mut next, mut counts, mut sum_ns) = (0, [0u64; BUCKETS_NS.len()], 0u64);
-            let moments: Vec<_> = self.ticks.moments().collect();
-            for (tick, ns) in moments {
-                while next < done.len() && self.ticks.after(done[next].0) <= tick {
-                    let took = done[next].1;
-                    let holds =
-                        BUCKETS_NS.iter().zip(&mut counts).filter(|(upto, _)| took <= **upto);
-                    holds.for_each(|(_, count)| *count += 1);
-                    (sum_ns, next) = (sum_ns + took, next + 1);
-                }
-                for (upto, held) in BUCKETS_NS.iter().zip(counts) {
-                    let upto = seconds(*upto);
-                    self.sample(&bucket, &[("function", function), ("le", &upto)], held, ns);
-                }
-                let function = ("function", function);
-                self.sample(&bucket, &[function, ("le", "+Inf")], next, ns);
-                self.sample(&count, &[function], next, ns);
-                self.sample(&sum, &[function], seconds(sum_ns), ns);
+    fn demand(&mut self, run: &Run) {
+        self.family(&metric::DUE);
+        for function in by_function(run).into_keys() {
+            for is_served in [true, false] {
+                let of = due(run).filter(|one| {
+                    one.function == function && one.is_counted && one.is_served == is_served
+                });
+                let counts = self.ticks.sum(of.map(|one| (one.at_ns, one.count)));
+                let labels = [("function", function), ("served", &is_served.to_string())];
+                self.series("wrack_operations_due_total", &labels, |tick, _| counts[tick]);
             }
+        }
+    }
+
+    fn durations(&mut self, run: &Run) {
+        let functions = by_function(run);
+        self.family(&metric::DURATION);
+        for function in functions.keys() {
+            let of = due(run).filter(|one| one.function == *function);
+            let ended = of.filter_map(|one| Some((one.until_ns, one.latency_ns?, one.count)));
+            self.histogram(&metric::DURATION, function, ended.collect());
+        }
+        self.family(&metric::SERVICE);
+        for (function, operations) in functions {
+            let ok = operations.iter().filter(|one| one.is_ok());
+            let ended = ok.map(|one| (one.complete.ns, one.complete.ns - one.invoke.ns, 1));
+            self.histogram(&metric::SERVICE, function, ended.collect());
+        }
+    }
+
+    /// Writes the histogram of a function from the end, the duration and the number of operations.
+    fn histogram(&mut self, metric: &Metric, function: &str, mut ended: Vec<(u64, u64, u64)>) {
+        let [bucket, count, sum] =
+            ["bucket", "count", "sum"].map(|end| format!("{}_{end}", metric.name));
+        ended.sort_unstable();
+        let mut ended = ended.into_iter().peekable();
+        let (mut all, mut counts, mut sum_ns) = (0, [0u64; BUCKETS_NS.len()], 0u64);
+        let function = ("function", function);
+        for (tick, ns) in self.ticks.moments().collect::<Vec<_>>() {
+            while let Some((_, took_ns, many)) =
+                ended.next_if(|(at, ..)| self.ticks.after(*at) <= tick)
+            {
+                let holds =
+                    BUCKETS_NS.iter().zip(&mut counts).filter(|(upto, _)| took_ns <= **upto);
+                holds.for_each(|(_, count)| *count += many);
+                (sum_ns, all) = (sum_ns.saturating_add(took_ns.saturating_mul(many)), all + many);
+            }
+            for (upto, held) in BUCKETS_NS.iter().zip(counts) {
+                self.sample(&bucket, &[function, ("le", &seconds(*upto))], held, ns);
+            }
+            self.sample(&bucket, &[function, ("le", "+Inf")], all, ns);
+            self.sample(&count, &[function], all, ns);
+            self.sample(&sum, &[function], seconds(sum_ns), ns);
         }
     }
 

@@ -129,15 +129,16 @@ fn indicator(run: &Run, objective: &Objective) -> Value {
     let function = function.map(|name| format!(",{}", label("function", name))).unwrap_or_default();
     match (objective.metric.as_str(), objective.bound) {
         ("availability", _) => {
-            let of = |outcome: &str| {
-                source(format!("sum({}_total{{{chosen}{outcome}}})", metric::OPERATIONS.name))
+            let of = |served: &str| {
+                source(format!("sum({}_total{{{chosen}{served}}})", metric::DUE.name))
             };
-            let (good, total) = (of(",outcome=\"ok\""), of(""));
+            let (good, total) = (of(",served=\"true\""), of(""));
             json!({ "ratioMetric": { "counter": true, "good": good, "total": total } })
         }
-        ("latency", _) => {
+        (name @ ("latency" | "service-time"), _) => {
+            let histogram = if name == "latency" { metric::DURATION } else { metric::SERVICE };
             let quantile = f64::from(objective.quantile_per_million) / 1e6;
-            let buckets = format!("{}_bucket{{{chosen}{function}}}", metric::DURATION.name);
+            let buckets = format!("{}_bucket{{{chosen}{function}}}", histogram.name);
             let query = format!("histogram_quantile({quantile}, sum by (le) ({buckets}))");
             json!({ "thresholdMetric": source(query) })
         }

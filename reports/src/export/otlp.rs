@@ -12,6 +12,7 @@ mod traces;
 use std::collections::BTreeMap;
 
 use wrack_history::fault::ResolvedFault;
+use wrack_history::served::Demand;
 use wrack_history::{Anomaly, Moment, NodeIndex, Operation, Outcome, Run};
 
 use self::traces::{
@@ -58,6 +59,8 @@ struct Tracing<'a> {
     end_ns: u64,
     /// Anomalies by the ids of their operations.
     anomalies: BTreeMap<u64, Vec<&'a Anomaly>>,
+    /// When operations were due that started later, by their ids.
+    late: BTreeMap<u64, u64>,
 }
 
 /// The first byte of a span's id is its kind.
@@ -76,7 +79,8 @@ impl<'a> Tracing<'a> {
         let prefix = u64::from_str_radix(&run.trace_hash, 16).unwrap_or(0) | 1;
         let completed = run.history.operations.iter().map(|one| one.complete.ns);
         let last = completed.filter(|ns| *ns < u64::MAX).max().unwrap_or(0);
-        Self { run, messages, prefix, end_ns: run.phases.end_ns.max(last), anomalies }
+        let late = Demand::of(run).map(|demand| demand.late).unwrap_or_default();
+        Self { run, messages, prefix, end_ns: run.phases.end_ns.max(last), anomalies, late }
     }
 
     /// Writes the spans of one resource in lines of at most [`SPANS_MAX`].
@@ -163,7 +167,7 @@ impl<'a> Tracing<'a> {
             kind: span_kind::CLIENT,
             start_time_unix_nano: operation.invoke.ns,
             end_time_unix_nano: end_ns,
-            attributes: operation_words(operation),
+            attributes: operation_words(operation, self.late.get(&operation.id).copied()),
             events: faults
                 .map(|(_, event)| event)
                 .chain(shown.map(|one| anomaly_event(one)))
@@ -246,7 +250,7 @@ fn event(ns: u64, name: &str, attributes: Vec<KeyValue>) -> Event {
     Event { time_unix_nano: ns, name: name.into(), attributes, ..Default::default() }
 }
 
-fn operation_words(operation: &Operation) -> Vec<KeyValue> {
+fn operation_words(operation: &Operation, due_ns: Option<u64>) -> Vec<KeyValue> {
     let mut words = vec![
         number("wrack.operation", operation.id),
         number("wrack.process", u64::from(operation.process)),
@@ -259,6 +263,8 @@ fn operation_words(operation: &Operation) -> Vec<KeyValue> {
     if operation.is_ok() {
         words.push(word("wrack.result", &operation.result.to_string()));
     }
+    words
+        .extend(due_ns.map(|ns| number("wrack.waited_ns", operation.invoke.ns.saturating_sub(ns))));
     let details = operation.details.as_deref();
     words.extend(details.and_then(|d| d.attempts).map(|n| number("wrack.attempts", n.into())));
     words.extend(details.and_then(|d| d.region.as_ref()).map(|name| word("wrack.region", name)));

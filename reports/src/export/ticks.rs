@@ -52,8 +52,13 @@ impl Ticks {
 
     /// Cumulative counts: the number of `times` up to each sampling time.
     pub fn cumulate(&self, times: impl Iterator<Item = u64>) -> Vec<u64> {
+        self.sum(times.map(|ns| (ns, 1)))
+    }
+
+    /// The same for times that each count several times.
+    pub fn sum(&self, times: impl Iterator<Item = (u64, u64)>) -> Vec<u64> {
         let mut counts = vec![0; self.count()];
-        times.for_each(|ns| counts[self.after(ns)] += 1);
+        times.for_each(|(ns, count)| counts[self.after(ns)] += count);
         for tick in 1..counts.len() {
             counts[tick] += counts[tick - 1];
         }

@@ -1,8 +1,9 @@
 //! The post-mortem of a game day, filled in with everything that the results contain.
 
 use askama::Template;
+use wrack_history::Run;
 use wrack_history::gameday::{GameDay, StepDone};
-use wrack_history::{Anomaly, Run, Verdict};
+use wrack_history::served::longest_recovery;
 
 use super::{brief, overview};
 use crate::html::context::RunContext;
@@ -111,21 +112,13 @@ fn described(step: &StepDone, run: &Run) -> Vec<(&'static str, String)> {
     described
 }
 
-/// When the first reported anomaly became visible, and which other one was visible before it.
+/// When the first anomaly became visible.
 fn diverged(run: &Run, after: impl Fn(u64) -> String) -> String {
-    let Some(described) = summary::first_anomaly(run) else { return "none was found".into() };
-    let at = described.at_ns.map_or_else(|| "visible only in the complete history".into(), &after);
-    let before = |one: &&Anomaly| one.at_ns < Some(described.at_ns.unwrap_or(u64::MAX));
-    let others = run.anomalies().filter(|one| one.at_ns.is_some()).filter(before);
-    match others.min_by_key(|one| one.at_ns) {
-        Some(Anomaly { code, at_ns: Some(ns), .. }) => {
-            format!("{at}; {} earlier, at {}", text::label(code), after(*ns))
-        }
-        _ => at,
-    }
+    let Some(first) = summary::first_anomaly(run) else { return "none was found".into() };
+    first.at_ns.map_or_else(|| "visible only in the complete history".into(), after)
 }
 
-/// When all alerts are resolved, and whether operations made progress after the heal.
+/// The longest recovery from a fault, and when all alerts are resolved.
 fn recovered(step: &StepDone, run: &Run) -> String {
     let fired = step.alerts.iter().filter_map(|alert| Some((alert.fired_ns?, alert)));
     let fired: Vec<_> = fired.collect();
@@ -137,15 +130,11 @@ fn recovered(step: &StepDone, run: &Run) -> String {
         }
         None => Some("an alert is not resolved by the end of its windows".into()),
     };
-    let live = run.judgements.iter().find(|judgement| judgement.code == "LIVE");
-    let live = live.map(|judgement| match (judgement.verdict, &judgement.observed) {
-        (Verdict::Valid, Some(observed)) => format!("progress after the heal: {observed}"),
-        (Verdict::Valid, None) => "progress after the heal".into(),
-        (Verdict::Invalid, _) => "no progress after the heal".into(),
-        (Verdict::Unknown, _) => "whether there is progress after the heal is unknown".into(),
-    });
-    let parts: Vec<String> = alerts.into_iter().chain(live).collect();
-    if parts.is_empty() { "not measured by this scenario".into() } else { parts.join("; ") }
+    let recovery = longest_recovery(&run.history).map(|recovery| recovery.to_string());
+    let is_stuck = run.anomalies().any(|anomaly| anomaly.code == "LIVE");
+    let stuck = is_stuck.then(|| "liveness is violated".to_owned());
+    let parts: Vec<String> = recovery.into_iter().chain(stuck).chain(alerts).collect();
+    if parts.is_empty() { "no fault was healed".into() } else { parts.join("; ") }
 }
 
 fn pages(step: &StepDone) -> Vec<[String; 4]> {

@@ -48,7 +48,7 @@ struct Row {
 pub(crate) fn panel(context: &RunContext<'_>, baseline: Option<&Run>) -> Option<Panel> {
     let baseline = baseline?;
     let axis = TimeAxis::of(baseline);
-    let bins = Bins::gather(&axis, &baseline.history.operations);
+    let bins = Bins::gather(&axis, baseline);
     let identity = identity(baseline, context.run);
     let promises = promises(baseline, context.run);
     let measured = measured(context, baseline, &bins);
@@ -262,7 +262,7 @@ fn changed(before: u64, now: u64, unit: Unit) -> String {
 /// Charts of both runs over the time axis of the new one.
 fn charts(context: &RunContext<'_>, baseline: &Run) -> Vec<Chart> {
     let width_ns = context.bins.width_ns;
-    let before = Bins::within(&context.axis, width_ns, &baseline.history.operations);
+    let before = Bins::within(&context.axis, width_ns, baseline);
     let line = |name: &str, bins: &Bins, of: fn(&Bin) -> u64| Line {
         name: name.into(),
         points: Cow::Owned(bins.iter().map(|(ns, bin)| (ns, of(bin) as i64)).collect()),
@@ -287,8 +287,8 @@ fn charts(context: &RunContext<'_>, baseline: &Run) -> Vec<Chart> {
         Lines {
             id: "baseline-latency",
             title: "99th percentile of latency",
-            caption: "Latency of operations that ended ok in this run and in the baseline, by time of invocation; 0 \
-                      if there are none. Shaded faults are those of this run.",
+            caption: "Latency in this run and in the baseline, by the time at which operations were due; 0 if there \
+                      are none. Shaded faults are those of this run.",
             unit: Unit::Ns,
             limit: None,
             lines: both(|bin| bin.latency.map_or(0, |latency| latency.p99)),

@@ -57,7 +57,7 @@ fn lead(budget: &Budget) -> String {
         }
     };
     format!(
-        "{objective} of operations must end ok, as defined by {source}. The budget covers this run only. Alert \
+        "{objective} of operations must end ok in time, as defined by {source}. The budget covers this run only. Alert \
          windows are longer than a run and assume the declared traffic before it.{quiet}"
     )
 }

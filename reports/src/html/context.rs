@@ -27,7 +27,7 @@ impl<'a> RunContext<'a> {
     /// Computes the measurements of a run; all ids begin with `prefix`.
     pub(crate) fn of(run: &'a Run, prefix: &str) -> Self {
         let axis = TimeAxis::of(run);
-        let bins = Bins::gather(&axis, &run.history.operations);
+        let bins = Bins::gather(&axis, run);
         let blast = Blast::measure(run, &bins);
         Self { run, prefix: prefix.into(), axis, bands: bands(run), bins, blast, timed: true }
     }

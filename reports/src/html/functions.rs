@@ -4,7 +4,8 @@ use std::borrow::Cow;
 
 use askama::Template;
 use wrack_history::gate::Unit;
-use wrack_history::{Moment, Operation, Outcome, SmolStr};
+use wrack_history::served::due;
+use wrack_history::{Operation, Outcome, SmolStr};
 
 use super::charts::Charts;
 use super::context::RunContext;
@@ -31,8 +32,8 @@ struct Function {
     name: SmolStr,
     /// Counts by outcome and bin of time.
     bins: [Vec<u64>; 3],
-    /// Of operations that ended `ok`.
-    latencies: Vec<u64>,
+    /// Each with its number of operations.
+    latencies: Vec<(u64, u64)>,
 }
 
 pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
@@ -64,6 +65,12 @@ fn gather(context: &RunContext<'_>) -> Vec<Function> {
         });
         functions[place].count(operation, context.bins.width_ns);
     }
+    for one in due(context.run) {
+        let place = functions.iter().position(|function| function.name == one.function);
+        if let Some(function) = functions.get_mut(place.unwrap_or(FUNCTIONS_MAX)) {
+            function.latencies.extend(one.latency_ns.map(|ns| (ns, one.count)));
+        }
+    }
     functions.sort_by_key(|one| std::cmp::Reverse(one.total()));
     functions
 }
@@ -79,9 +86,6 @@ impl Function {
         if let Some(bin) = bins.get_mut((operation.invoke.ns / width_ns) as usize) {
             *bin += 1;
         }
-        if operation.is_ok() && operation.complete != Moment::NEVER {
-            self.latencies.push(operation.complete.ns.saturating_sub(operation.invoke.ns));
-        }
     }
 
     fn sum(&self, outcome: Outcome) -> u64 {
@@ -92,7 +96,7 @@ impl Function {
         OUTCOMES.iter().map(|outcome| self.sum(*outcome)).sum()
     }
 
-    /// Name, total, ok, fail and info; with times also the rate and latencies of successful operations.
+    /// Name, total, ok, fail and info; with times also the rate of successful operations, and latencies.
     fn row(&self, context: &RunContext<'_>) -> Vec<String> {
         let [ok, fail, info] = OUTCOMES.map(|outcome| self.sum(outcome));
         let mut row = vec![text::label(&self.name), text::count(self.total())];

@@ -1,7 +1,9 @@
 //! The impact on clients in a few numbers.
 
 use askama::Template;
+use wrack_history::served::{Recovery, availability, due, longest_recovery};
 use wrack_history::{Run, Verdict};
+use wrack_plain_text::traffic;
 
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
@@ -26,12 +28,13 @@ struct Tile {
 pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
     let tiles = [
         Some(wrong(context.run)),
-        Some(served(context)),
+        served(context.run),
+        pace(context.run),
         silent(context),
         worst(context),
         Some(faults(context.run)),
         detected(context.run),
-        served_again(context.run).or_else(|| recovered(context)),
+        recovered(context.run),
     ];
     let body = Impact { tiles: tiles.into_iter().flatten().collect() };
     context.panel("impact", "Impact", Audience::Executive, body)
@@ -50,19 +53,26 @@ fn wrong(run: &Run) -> Tile {
     }
 }
 
-fn served(context: &RunContext<'_>) -> Tile {
-    let whole = &context.blast.whole;
-    let share = whole.failed * 10_000 / whole.operations.max(1);
-    Tile {
+/// What the objective `availability` lacks; `None` if no operation counts.
+fn served(run: &Run) -> Option<Tile> {
+    let (served, all) = availability(due(run));
+    let (failed, share) = (all - served, ((all - served) * 10_000).checked_div(all)?);
+    Some(Tile {
         name: "Unsuccessful operations",
         value: format!("{}.{:02}%", share / 100, share % 100),
         words: format!(
-            "{} of {} did not end ok",
-            text::count(whole.failed),
-            text::counted(whole.operations, "operations")
+            "{} of {} did not end ok in time",
+            text::count(failed),
+            text::counted(all, "operations")
         ),
-        status: if whole.failed > 0 { "doubt" } else { "calm" },
-    }
+        status: if failed > 0 { "doubt" } else { "calm" },
+    })
+}
+
+/// What the pace of the workload keeps the other figures from showing.
+fn pace(run: &Run) -> Option<Tile> {
+    let (value, words) = traffic::pace(run)?;
+    Some(Tile { name: "Pace of the clients", value: value.into(), words, status: "doubt" })
 }
 
 /// The longest outage, if there is one.
@@ -138,40 +148,13 @@ fn detected(run: &Run) -> Option<Tile> {
     })
 }
 
-/// The time that LIVE measured from the last heal until all clients were served again.
-fn served_again(run: &Run) -> Option<Tile> {
-    let live = run.judgements.iter().find(|one| one.code == "LIVE")?.margin?;
-    let (value, words) = (
-        format!("after {}", text::short_duration(live.observed)),
-        "from the last heal until clients were served again".into(),
-    );
-    Some(Tile {
-        name: "Recovery",
-        value,
-        words,
-        status: if live.observed > live.bound { "bad" } else { "calm" },
-    })
-}
-
-/// When the last affected operation ended, relative to the last heal.
-fn recovered(context: &RunContext<'_>) -> Option<Tile> {
-    let healed = context.bands.iter().map(|band| band.to_ns).max()?;
-    let bins = context.blast.bins.iter().enumerate();
-    let last = bins.rev().find(|(_, affected)| affected.affected() > 0).map(|(place, _)| place);
-    let until = last.map(|place| (place as u64 + 1) * context.bins.width_ns);
-    let (value, words, status) = match until {
-        None => ("not needed".into(), "no operation was affected".into(), "calm"),
-        Some(ns) if ns > healed + context.bins.width_ns => {
-            let words = format!(
-                "from the last heal at {} until the last operation that failed or was slow",
-                text::moment(healed)
-            );
-            (format!("after {}", text::short_duration(ns - healed)), words, "doubt")
-        }
-        Some(ns) => {
-            let words = format!("the last heal was at {}", text::moment(healed));
-            (format!("by {}", tick_label(ns)), words, "calm")
-        }
+/// The longest recovery from a fault.
+fn recovered(run: &Run) -> Option<Tile> {
+    let recovery = longest_recovery(&run.history)?;
+    let (value, status) = match recovery {
+        Recovery { clients: 0, .. } => ("not needed".into(), "calm"),
+        Recovery { is_over: false, .. } => ("none".into(), "bad"),
+        Recovery { took_ns, .. } => (format!("after {}", text::short_duration(took_ns)), "doubt"),
     };
-    Some(Tile { name: "Back to normal", value, words, status })
+    Some(Tile { name: "Recovery", value, words: recovery.to_string(), status })
 }

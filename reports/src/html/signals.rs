@@ -2,11 +2,11 @@
 //!
 //! An operation counts when it completes, as on a dashboard, so no signal comes before its cause.
 
-use wrack_history::{Moment, Operation, Outcome, Run};
+use wrack_history::served::{Due, Outage, due};
+use wrack_history::{Moment, Operation, Run};
 
 use super::context::RunContext;
 use super::events::{Event, saw};
-use crate::outage::Outage;
 use crate::{alerts, text};
 
 /// The operations that completed in one bin of time.
@@ -47,10 +47,11 @@ pub(super) fn seen(context: &RunContext<'_>) -> Vec<Event> {
 
 fn gather(context: &RunContext<'_>, slow_ns: u64) -> Vec<Ended> {
     let mut ended = vec![Ended::default(); context.bins.bins.len() + 1];
-    for operation in &context.run.history.operations {
-        let place = (operation.complete.ns / context.bins.width_ns) as usize;
-        let of = ended.get_mut(place).filter(|_| operation.complete != Moment::NEVER);
-        of.into_iter().for_each(|ended| ended.count(operation, slow_ns));
+    for one in due(context.run) {
+        let place = (one.until_ns / context.bins.width_ns) as usize;
+        let has_ended = one.operation.is_some_and(|operation| operation.complete != Moment::NEVER);
+        let of = ended.get_mut(place).filter(|_| has_ended);
+        of.into_iter().for_each(|ended| ended.count(&one, slow_ns));
     }
     for ended in &mut ended {
         ended.failed.sort_unstable();
@@ -60,11 +61,10 @@ fn gather(context: &RunContext<'_>, slow_ns: u64) -> Vec<Ended> {
 }
 
 impl Ended {
-    fn count(&mut self, operation: &Operation, slow_ns: u64) {
-        let at_ns = operation.complete.ns;
-        let took_ns = at_ns.saturating_sub(operation.invoke.ns);
+    fn count(&mut self, due: &Due<'_>, slow_ns: u64) {
+        let (at_ns, took_ns) = (due.until_ns, due.until_ns.saturating_sub(due.at_ns));
         self.all += 1;
-        if operation.outcome != Outcome::Ok {
+        if !due.operation.is_some_and(Operation::is_ok) {
             self.failed.push(at_ns);
             return;
         }

@@ -42,6 +42,6 @@ pub(crate) fn mark(slo: &Slo) -> Mark {
     match slo.met {
         Some(true) => Mark::good("met"),
         Some(false) => Mark::bad("missed"),
-        None => Mark::doubt("too little data"),
+        None => Mark::doubt("unknown"),
     }
 }

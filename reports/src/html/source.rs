@@ -103,7 +103,7 @@ fn why(run: &Run, section: &Section) -> Option<String> {
         Section::Fault(number) => fault(run, *number),
         Section::Slo(number) => {
             let slo = run.slos.get(*number).filter(|slo| slo.met != Some(true))?;
-            let said = if slo.met.is_some() { "missed" } else { "too little data" };
+            let said = if slo.met.is_some() { "missed" } else { "unknown" };
             Some(format!("{}: {said}", text::label(&slo.name)))
         }
         Section::Variant(name) => (*name == run.variant)

@@ -1,6 +1,7 @@
 //! Operations in bins of time, so that the size of a plot does not depend on the run.
 
-use wrack_history::{Moment, Operation, Outcome};
+use wrack_history::served::{Latencies, due};
+use wrack_history::{Outcome, Run};
 
 use super::round_step;
 use super::time::TimeAxis;
@@ -14,17 +15,18 @@ const OPERATIONS_PER_BIN: u64 = 20;
 pub(crate) struct Bins {
     pub(crate) width_ns: u64,
     pub(crate) bins: Vec<Bin>,
-    /// Latency of all operations that ended `ok`.
+    /// Latency over the whole run.
     pub(crate) overall: Option<Quantiles>,
 }
 
-/// The operations that were invoked in one bin, by outcome.
+/// The operations that were invoked in one bin, by outcome, and those that were due in it.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Bin {
     pub(crate) ok: u64,
     pub(crate) fail: u64,
     pub(crate) info: u64,
-    /// Latency of the operations that ended `ok`.
+    pub(crate) due: u64,
+    /// Latency of the operations that were due.
     pub(crate) latency: Option<Quantiles>,
 }
 
@@ -38,26 +40,32 @@ pub(crate) struct Quantiles {
 }
 
 impl Bins {
-    /// Groups operations by time of invocation and chooses the width of bins.
-    pub(crate) fn gather(axis: &TimeAxis, operations: &[Operation]) -> Self {
-        let wanted = (operations.len() as u64 / OPERATIONS_PER_BIN).clamp(BINS_MIN, BINS_MAX);
-        Self::within(axis, round_step(axis.end_ns, wanted), operations)
+    /// Groups the operations of a run by time, and chooses the width of bins.
+    pub(crate) fn gather(axis: &TimeAxis, run: &Run) -> Self {
+        let operations = run.history.operations.len() as u64;
+        let wanted = (operations / OPERATIONS_PER_BIN).clamp(BINS_MIN, BINS_MAX);
+        Self::within(axis, round_step(axis.end_ns, wanted), run)
     }
 
     /// As [`Bins::gather`], with a given width above 0. Operations after the end of the axis are ignored.
-    pub(crate) fn within(axis: &TimeAxis, width_ns: u64, operations: &[Operation]) -> Self {
+    pub(crate) fn within(axis: &TimeAxis, width_ns: u64, run: &Run) -> Self {
         let count = axis.end_ns / width_ns + 1;
         let mut bins = vec![Bin::default(); count as usize];
-        let mut latencies: Vec<Vec<u64>> = vec![Vec::new(); count as usize];
-        for operation in operations {
-            let index = (operation.invoke.ns / width_ns) as usize;
-            let Some(bin) = bins.get_mut(index) else { continue };
+        for operation in &run.history.operations {
+            let Some(bin) = bins.get_mut((operation.invoke.ns / width_ns) as usize) else {
+                continue;
+            };
             match operation.outcome {
                 Outcome::Ok => bin.ok += 1,
                 Outcome::Fail => bin.fail += 1,
                 Outcome::Info => bin.info += 1,
             }
-            latencies[index].extend(latency(operation));
+        }
+        let mut latencies = vec![Vec::new(); count as usize];
+        for one in due(run).filter(|one| one.at_ns / width_ns < count) {
+            let index = (one.at_ns / width_ns) as usize;
+            bins[index].due += one.count;
+            latencies[index].extend(one.latency_ns.map(|ns| (ns, one.count)));
         }
         let overall = quantiles(latencies.concat());
         for (bin, latencies) in bins.iter_mut().zip(latencies) {
@@ -83,17 +91,10 @@ impl Bin {
     }
 }
 
-fn latency(operation: &Operation) -> Option<u64> {
-    let known = operation.outcome == Outcome::Ok && operation.complete != Moment::NEVER;
-    known.then(|| operation.complete.ns.saturating_sub(operation.invoke.ns))
-}
-
-/// The quantiles of these latencies; `None` if there are none.
-pub(crate) fn quantiles(mut latencies: Vec<u64>) -> Option<Quantiles> {
-    latencies.sort_unstable();
-    let max = *latencies.last()?;
-    let at = |percent: usize| latencies[(latencies.len() * percent).div_ceil(100) - 1];
-    Some(Quantiles { p50: at(50), p95: at(95), p99: at(99), max })
+/// The quantiles of these latencies, each with its number of operations; `None` if there are none.
+pub(crate) fn quantiles(latencies: Vec<(u64, u64)>) -> Option<Quantiles> {
+    let all = Latencies::counted(latencies)?;
+    Some(Quantiles { p50: all.at(50), p95: all.at(95), p99: all.at(99), max: all.at(100) })
 }
 
 #[cfg(test)]
@@ -104,15 +105,15 @@ mod tests {
 
     #[test]
     fn quantiles_are_latencies_that_occurred() {
-        let found = quantiles((1..=200).rev().collect());
+        let found = quantiles((1..=200).rev().map(|ns| (ns, 1)).collect());
         assert_eq!(found, Some(Quantiles { p50: 100, p95: 190, p99: 198, max: 200 }));
-        assert_eq!(quantiles(vec![7]), Some(Quantiles { p50: 7, p95: 7, p99: 7, max: 7 }));
+        assert_eq!(quantiles(vec![(7, 1)]), Some(Quantiles { p50: 7, p95: 7, p99: 7, max: 7 }));
         assert_eq!(quantiles(Vec::new()), None);
     }
 
     #[test]
     fn a_run_without_operations_has_empty_bins() {
-        let bins = Bins::gather(&TimeAxis::of(&Run::default()), &[]);
+        let bins = Bins::gather(&TimeAxis::of(&Run::default()), &Run::default());
         assert!(bins.bins.iter().all(|bin| bin.total() == 0));
         assert_eq!(bins.overall, None);
     }

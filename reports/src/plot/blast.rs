@@ -37,7 +37,10 @@ pub(crate) fn chart(canvas: &Canvas<'_>, bins: &Bins, blast: &Blast) -> Option<C
         title: "Share of affected operations, clients and keys".into(),
         caption,
         legend: vec![
-            Key::surface("fail", format!("{} operations not ok", text::count(whole.failed))),
+            Key::surface(
+                "fail",
+                format!("{} operations not ok in time", text::count(whole.failed)),
+            ),
             Key::surface("info", format!("{} slow", text::count(whole.slow))),
             Key::line("p50", format!("clients: {} of {}", whole.clients, whole.clients_all)),
             Key::line("p95", format!("keys: {} of {}", whole.keys, whole.keys_all)),
@@ -56,8 +59,8 @@ fn caption(bins: &Bins, blast: &Blast) -> String {
         None => "There were too few operations to define a slow one.".into(),
     };
     format!(
-        "Areas show the share of open operations in each {} that did not end ok, and above it the share \
-         that was slow. Lines show the share of clients and keys with such operations. {slow}",
+        "Areas show the share of waiting operations in each {} that did not end ok in time, and above it \
+         the share that was slow. Lines show the share of clients and keys with such operations. {slow}",
         tick_label(bins.width_ns)
     )
 }

@@ -23,14 +23,14 @@ const CURVES: [Curve; 4] = [
     Curve { class: "max", words: "maximum", of: |q| q.max },
 ];
 
-/// The chart; `None` if no operation ended `ok`.
+/// The chart; `None` if no operation has a latency.
 pub(crate) fn chart(canvas: &Canvas<'_>, bins: &Bins) -> Option<Chart> {
     let overall = bins.overall?;
     let legend = legend(&overall);
     let numbers: Vec<&str> = legend.iter().map(|key| key.text.as_str()).collect();
     let caption = format!(
-        "Operations that ended ok, by time of invocation, in bins of {}. Over the whole \
-         run: {}. Logarithmic scale.",
+        "The time from when an operation was due until it ended, by the time at which it was due, in bins \
+         of {}. Quick failures are left out. Over the whole run: {}. Logarithmic scale.",
         tick_label(bins.width_ns),
         numbers.join(", "),
     );
@@ -45,14 +45,7 @@ pub(crate) fn chart(canvas: &Canvas<'_>, bins: &Bins) -> Option<Chart> {
             plane.draw_series(paths).expect(NEVER_FAILS);
         }
     });
-    Some(Chart {
-        id,
-        title: "Latency of successful operations".into(),
-        caption,
-        legend,
-        svg,
-        table: table(bins),
-    })
+    Some(Chart { id, title: "Latency".into(), caption, legend, svg, table: table(bins) })
 }
 
 /// Each curve with its value over the whole run.
@@ -121,11 +114,11 @@ fn table(bins: &Bins) -> Table {
     let rows = bins.iter().filter_map(|(from, bin)| {
         let q = bin.latency?;
         let times = [q.p50, q.p95, q.p99, q.max].map(text::short_duration);
-        let mut row = vec![tick_label(from), text::count(bin.ok)];
+        let mut row = vec![tick_label(from), text::count(bin.due)];
         row.extend(times);
         Some(row)
     });
-    Table::new(vec!["from", "ok", "p50", "p95", "p99", "max"], rows, 200)
+    Table::new(vec!["from", "due", "p50", "p95", "p99", "max"], rows, 200)
 }
 
 #[cfg(test)]

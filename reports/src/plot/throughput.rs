@@ -1,12 +1,13 @@
 //! The chart of operations per second over time, stacked by outcome.
 
-use plotters::prelude::Polygon;
+use plotters::prelude::{PathElement, Polygon};
+use plotters::style::Color;
 
 use super::bins::{Bin, Bins};
 use super::table::Table;
 use super::time::tick_label;
 use super::{
-    Canvas, Chart, Key, NEVER_FAILS, Name, ValueAxis, color, draw, rate_label, round_step,
+    Canvas, Chart, FINE, Key, NEVER_FAILS, Name, ValueAxis, color, draw, rate_label, round_step,
 };
 use crate::text;
 
@@ -23,7 +24,7 @@ pub(crate) fn chart(canvas: &Canvas<'_>, bins: &Bins) -> Option<Chart> {
     }
     let caption = format!(
         "Operations per second by time of invocation, stacked by outcome, in \
-         bins of {}. Unsuccessful operations are at the bottom.",
+         bins of {}. Unsuccessful operations are at the bottom. The line shows when operations were due.",
         tick_label(bins.width_ns),
     );
     let id = canvas.id("throughput");
@@ -35,6 +36,11 @@ pub(crate) fn chart(canvas: &Canvas<'_>, bins: &Bins) -> Option<Chart> {
             let outline = Polygon::new(layer(bins, depth, end_ns), color(class));
             plane.draw_series([outline]).expect(NEVER_FAILS);
         }
+        let line = PathElement::new(
+            steps(bins, |bin| bin.due, end_ns),
+            color("p50").stroke_width(2 * FINE),
+        );
+        plane.draw_series([line]).expect(NEVER_FAILS);
     });
     Some(Chart {
         id,
@@ -44,6 +50,7 @@ pub(crate) fn chart(canvas: &Canvas<'_>, bins: &Bins) -> Option<Chart> {
             Key::surface("ok", format!("{} ok", sum(|bin| bin.ok))),
             Key::surface("fail", format!("{} fail: did not take effect", sum(|bin| bin.fail))),
             Key::surface("info", format!("{} info: unknown outcome", sum(|bin| bin.info))),
+            Key::line("p50", format!("{} due", sum(|bin| bin.due))),
         ],
         svg,
         table: table(bins),
@@ -57,7 +64,7 @@ fn rate(bins: &Bins, operations: u64) -> u64 {
 }
 
 fn value_axis(bins: &Bins) -> ValueAxis<'static> {
-    let highest = bins.bins.iter().map(Bin::total).max().unwrap_or(1);
+    let highest = bins.bins.iter().map(|bin| bin.total().max(bin.due)).max().unwrap_or(1);
     let highest = rate(bins, highest).max(1);
     let step = round_step(highest, 5);
     let to = highest.saturating_add(highest / 20).max(step);
@@ -78,20 +85,24 @@ fn layer(bins: &Bins, depth: usize, end_ns: u64) -> Vec<(u64, u64)> {
 
 /// The upper edge of the lowest `layers` layers.
 fn edge(bins: &Bins, layers: usize, end_ns: u64) -> Vec<(u64, u64)> {
-    let level = |bin: &Bin| rate(bins, LAYERS[..layers].iter().map(|(_, of)| of(bin)).sum());
+    steps(bins, |bin| LAYERS[..layers].iter().map(|(_, of)| of(bin)).sum(), end_ns)
+}
+
+/// The rate of some operations, with one level for each bin.
+fn steps(bins: &Bins, of: impl Fn(&Bin) -> u64, end_ns: u64) -> Vec<(u64, u64)> {
     let ends = |(from, bin): (u64, &Bin)| {
-        [from, from + bins.width_ns].map(|ns| (ns.min(end_ns), level(bin)))
+        [from, from + bins.width_ns].map(|ns| (ns.min(end_ns), rate(bins, of(bin))))
     };
     bins.iter().flat_map(ends).collect()
 }
 
 fn table(bins: &Bins) -> Table {
     let rows = bins.iter().map(|(from, bin)| {
-        let counts = [bin.ok, bin.fail, bin.info].map(text::count);
+        let counts = [bin.due, bin.ok, bin.fail, bin.info].map(text::count);
         let mut row = vec![tick_label(from)];
         row.extend(counts);
         row.push(rate_label(rate(bins, bin.total()) / 10 * 10));
         row
     });
-    Table::new(vec!["from", "ok", "fail", "info", "per second"], rows, 200)
+    Table::new(vec!["from", "due", "ok", "fail", "info", "per second"], rows, 200)
 }

@@ -97,7 +97,8 @@ fn counts_of_operations_end_at_what_the_run_counted() {
     assert_eq!(total("fail"), run.counts.fail as f64);
     assert_eq!(total("info"), run.counts.info as f64);
     let held = last.iter().filter(|(series, _)| series.ends_with("le=\"+Inf\""));
-    assert_eq!(held.map(|(_, value)| value).sum::<f64>(), run.counts.ok as f64);
+    // Latency and time of service.
+    assert_eq!(held.map(|(_, value)| value).sum::<f64>(), 2.0 * run.counts.ok as f64);
 }
 
 #[test]

@@ -7,15 +7,19 @@
 //!
 //! Source: Beyer and others, "The Site Reliability Workbook", 2018, chapter 5.
 
+use wrack_history::Run;
 use wrack_history::alert::Alert;
 use wrack_history::duration::SECOND;
 use wrack_history::gate::{Measured, Unit};
 use wrack_history::picture::{Budget, Burn};
 use wrack_history::run::Slo;
+use wrack_history::served::due;
 use wrack_history::setting::percent;
-use wrack_history::{Outcome, Run};
 use wrack_scenario::{Alerting, Scenario};
 
+use super::clients;
+
+const NAME: &str = "error-budget";
 /// The interval at which the windows are evaluated, unless a run would have more than [`STEPS_MAX`].
 const STEP_NS: u64 = 10_000_000;
 const STEPS_MAX: u64 = 1_000_000;
@@ -70,7 +74,7 @@ const PAIRS: [Pair; 4] = [
 pub fn judge(scenario: &Scenario, run: &Run) -> (Option<Slo>, Vec<Alert>) {
     let Some(alerting) = &scenario.alert else { return (None, Vec::new()) };
     let traffic = Traffic::of(run, alerting);
-    let slo = traffic.budget();
+    let slo = clients::qualified(traffic.budget(), NAME, run);
     let alerts = match slo.met {
         Some(_) => PAIRS.iter().map(|pair| traffic.alert(pair, run)).collect(),
         None => Vec::new(),
@@ -81,7 +85,7 @@ pub fn judge(scenario: &Scenario, run: &Run) -> (Option<Slo>, Vec<Alert>) {
 /// The budget over time, sampled every `step_ns`, for a report.
 pub fn budget(alerting: &Alerting, declared: bool, run: &Run, step_ns: u64) -> Option<Budget> {
     let traffic = Traffic::of(run, alerting);
-    if traffic.total() < alerting.events_min {
+    if traffic.total() < alerting.events_min || clients::is_unknown(NAME, run) {
         return None;
     }
     let step_ns = step_ns.div_ceil(traffic.step_ns).max(1) * traffic.step_ns;
@@ -109,37 +113,32 @@ pub fn budget(alerting: &Alerting, declared: bool, run: &Run, step_ns: u64) -> O
     })
 }
 
-/// The operations of a run, by the time of their invocation.
+/// The operations of a run, by the time at which they were due.
 struct Traffic<'a> {
     alerting: &'a Alerting,
-    /// The time during which clients run operations.
+    /// The time in which the operations that count were due.
     length_ns: u64,
     step_ns: u64,
     /// The number of operations before each step, and before the end.
     events: Vec<u64>,
-    /// The number of those that did not end ok.
+    /// The number of those that were not served.
     errors: Vec<u64>,
     first_error_ns: Option<u64>,
 }
 
 impl<'a> Traffic<'a> {
     fn of(run: &Run, alerting: &'a Alerting) -> Self {
-        let step_ns = STEP_NS.max(run.phases.quiet_end_ns / STEPS_MAX);
-        let steps = run.phases.quiet_end_ns.div_ceil(step_ns).max(1) as usize;
+        let end_ns = run.phases.quiet_end_ns;
+        let counted = || due(run).filter(|one| one.is_counted && one.at_ns < end_ns);
+        let step_ns = STEP_NS.max(end_ns / STEPS_MAX);
+        let steps = (counted().map(|one| one.at_ns).max().unwrap_or(0) / step_ns) as usize + 1;
         let length_ns = steps as u64 * step_ns;
         let (mut events, mut errors) = (vec![0; steps + 1], vec![0; steps + 1]);
-        let mut first_error_ns: Option<u64> = None;
-        for operation in &run.history.operations {
-            let ns = operation.invoke.ns;
-            if ns >= run.phases.quiet_end_ns {
-                continue;
-            }
-            let step = (ns / step_ns) as usize + 1;
-            events[step] += 1;
-            if operation.outcome != Outcome::Ok {
-                errors[step] += 1;
-                first_error_ns = Some(first_error_ns.map_or(ns, |first| first.min(ns)));
-            }
+        let first_error_ns = counted().filter(|one| !one.is_served).map(|one| one.at_ns).min();
+        for one in counted() {
+            let step = (one.at_ns / step_ns) as usize + 1;
+            events[step] += one.count;
+            errors[step] += if one.is_served { 0 } else { one.count };
         }
         for step in 1..=steps {
             events[step] += events[step - 1];
@@ -171,7 +170,7 @@ impl<'a> Traffic<'a> {
         let enough = total >= self.alerting.events_min;
         let objective = percent(self.alerting.objective_per_million);
         Slo {
-            name: "error-budget".into(),
+            name: NAME.into(),
             objective: format!("at most 100% spent (objective {objective})"),
             observed: format!("{spent_text} ({failed} of {total} failed)"),
             met: enough.then_some(spent <= 1_000_000),
@@ -256,7 +255,7 @@ impl<'a> Traffic<'a> {
 mod tests {
     use wrack_history::fault::ResolvedFault;
     use wrack_history::run::Phases;
-    use wrack_history::{History, Moment, Operation, Value};
+    use wrack_history::{History, Moment, Operation, Outcome, Value};
 
     use super::*;
 

@@ -5,17 +5,19 @@ use std::collections::btree_map::Entry;
 
 use wrack_history::{Fact, FactRecord, History, NodeIndex, Operation, SmolStr, Value};
 
+use super::Wait;
+
 /// The measurements of the caches and replicas of a run.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Caches {
+#[derive(Default)]
+pub(super) struct Caches {
     /// Read attempts that reached a cache.
     pub cache_reads: u64,
     /// Read attempts that the cache answered itself.
     pub hits: u64,
     /// Hits that returned a value other than the newest one in effect.
     pub stale_hits: u64,
-    /// The times until each replica had each effect, in nanoseconds, ascending.
-    pub lags_ns: Vec<u64>,
+    /// The times until each replica had each effect, or else until the end.
+    pub lags: Vec<Wait>,
     /// For each effect and each replica that is known by then, the number of earlier effects that
     /// the replica did not have, in ascending order.
     pub missing: Vec<u64>,
@@ -29,10 +31,9 @@ impl Caches {
         for record in facts {
             sweep.evaluate(record);
         }
-        for node in Vec::from_iter(sweep.reached.keys().copied()) {
-            sweep.replicated(node, u64::MAX, end_ns);
-        }
-        sweep.caches.lags_ns.sort_unstable();
+        let lacking =
+            sweep.reached.values().flat_map(|reached| sweep.effects_ns.range(reached + 1..));
+        sweep.caches.lags.extend(lacking.map(|(_, ns)| Wait::between(*ns, None, end_ns)));
         sweep.caches.missing.sort_unstable();
         sweep.caches
     }
@@ -87,7 +88,12 @@ impl<'a> Sweep<'a> {
         self.caches.hits += 1;
         let read = self.operations.get(&operation).filter(|read| read.is_ok());
         let is_stale = |read: &&Operation| {
-            self.newest.get(&read.key).is_some_and(|(_, value)| **value != read.result)
+            // The effect on a set is the element that was added.
+            let shows = |value: &Value| {
+                read.result == *value
+                    || read.result.as_list().is_some_and(|set| set.contains(value))
+            };
+            self.newest.get(&read.key).is_some_and(|(_, value)| !shows(value))
         };
         self.caches.stale_hits += u64::from(read.is_some_and(is_stale));
     }
@@ -98,7 +104,7 @@ impl<'a> Sweep<'a> {
             return;
         }
         for (_, effect_ns) in self.effects_ns.range(*reached + 1..=position) {
-            self.caches.lags_ns.push(ns.saturating_sub(*effect_ns));
+            self.caches.lags.push(Wait::over(ns.saturating_sub(*effect_ns)));
         }
         *reached = position;
     }
@@ -166,7 +172,12 @@ mod tests {
             (96, 0, effect(4)),
         ];
         let caches = measure(&facts);
-        assert_eq!(caches.lags_ns, [15, 30, 35, 45, 104, 104, 105, 105]);
+        let lags = |is_over| {
+            Vec::from_iter(
+                caches.lags.iter().filter(|one| one.is_over == is_over).map(|one| one.ns),
+            )
+        };
+        assert_eq!([lags(true), lags(false)], [[15, 30, 45, 35], [105, 104, 105, 104]]);
         // Both have the first two when the third and the fourth come.
         assert_eq!(caches.missing, [0, 0, 1, 1]);
     }

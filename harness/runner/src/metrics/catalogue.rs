@@ -6,9 +6,9 @@ use wrack_history::catalogue::{MetricInfo, ParameterKind};
 pub const ALL: &[&MetricInfo] = &[
     &MetricInfo {
         name: "write-success",
-        doc: "Authoritative write success: the share of writes that were acknowledged and not lost. Writes that a \
-              rule refused, such as a failed cas, are not counted. Losses are those that the guarantee LOST finds; for a \
-              counter, the fewest adds that explain its sum.",
+        doc: "Authoritative write success: the share of writes that were served, as `availability` counts it, and not \
+              lost. Writes that a rule refused, such as a failed cas, are not counted. Losses are those that the \
+              guarantee LOST finds; for a counter, the fewest adds that explain its sum.",
         higher_is_better: true,
         kind: ParameterKind::PerMillion,
     },
@@ -32,10 +32,9 @@ pub const ALL: &[&MetricInfo] = &[
     },
     &MetricInfo {
         name: "event-lag",
-        doc: "Event lag, at a quantile. With queues: the time from queuing an event (the commit that it reports) \
-              until it takes effect at its consumer. With copies of a base: the time from a change of the base \
-              until a copy has applied it. An event without a later effect counts until it leaves its queue, or \
-              else until the end of the run.",
+        doc: "Event lag, at a quantile. With queues: the time from queuing an event (the commit that it reports) until \
+              it takes effect at its consumer, or, if no other node reports effects, until it leaves the queue. With \
+              copies of a base: the time from a change of the base until a copy has applied it.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },
@@ -63,9 +62,9 @@ pub const ALL: &[&MetricInfo] = &[
     },
     &MetricInfo {
         name: "replica-lag",
-        doc: "Replica lag in true time, at a quantile. With copies of a base: the age of the oldest change that a \
-              copy has not applied, sampled at every change. With read replicas: the time from when a write took \
-              effect until a replica has it, or else until the end of the run.",
+        doc: "Replica lag in true time, at a quantile. With copies of a base: the age of the oldest change that a copy \
+              has not applied, sampled at every change. With read replicas: the time from when a write took effect \
+              until a replica has it.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },
@@ -93,20 +92,23 @@ pub const ALL: &[&MetricInfo] = &[
     },
     &MetricInfo {
         name: "availability",
-        doc: "The share of operations that ended ok.",
+        doc: "The share of operations that ended ok within the deadline of their client, counted from when they were \
+              due. One that never started has failed. The deadline is the time of all attempts with the pauses between \
+              them; operations that are due within one deadline of the end do not count. With a closed pace: the share \
+              of operations that ended ok.",
         higher_is_better: true,
         kind: ParameterKind::PerMillion,
     },
     &MetricInfo {
         name: "backlog",
-        doc: "Events that are still queued at the end of the run. The largest queue length is shown beside it.",
+        doc: "Events that are not consumed at the end of the run. The largest number during the run is shown beside \
+              it.",
         higher_is_better: false,
         kind: COUNT,
     },
     &MetricInfo {
         name: "backlog-age",
-        doc: "The time that events wait in a queue, at a quantile. An event that is never consumed waits until the \
-              end of the run.",
+        doc: "The time until an event has left its queue and its consumer has applied it, at a quantile.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },
@@ -154,9 +156,17 @@ pub const ALL: &[&MetricInfo] = &[
         kind: COUNT,
     },
     &MetricInfo {
+        name: "failover-time",
+        doc: "The time from the start of a fault until the first write that was invoked after it ends ok, at a \
+              quantile over all faults. If the fault stops the service, this includes its duration.",
+        higher_is_better: false,
+        kind: ParameterKind::Duration,
+    },
+    &MetricInfo {
         name: "latency",
-        doc: "The time from invocation to completion of operations that ended ok, at a quantile, of one function \
-              or of all.",
+        doc: "The time from when an operation was due until it ended, at a quantile, of one function or of all. It \
+              includes the wait for the previous operation of the client. An operation that did not end ok, or never \
+              started, counts if it waited for one timeout or a second.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },
@@ -192,16 +202,15 @@ pub const ALL: &[&MetricInfo] = &[
     &MetricInfo {
         name: "propagation",
         doc: "The time from a change until the last node that follows its source has it, at a quantile over all \
-              changes: the delay of a flag, or the convergence of a fleet. A change that some node never gets counts \
-              until the end of the run.",
+              changes: the delay of a flag, or the convergence of a fleet.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },
     &MetricInfo {
         name: "recovery",
-        doc: "The time from the start of a fault until the first write that was invoked after it is acknowledged, \
-              at a quantile over all faults, in true time. A fault without such a write counts until the end of \
-              the run.",
+        doc: "The time from the heal of a fault until the first client that it left without service gets an ok, at a \
+              quantile over all faults; 0 if it left none. A client is without service if its first operation after \
+              the heal fails or takes five times the median, and as long as one of its functions goes on failing.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },
@@ -217,6 +226,14 @@ pub const ALL: &[&MetricInfo] = &[
         doc: "Client attempts per hundred operations: 100 means no retries.",
         higher_is_better: false,
         kind: COUNT,
+    },
+    &MetricInfo {
+        name: "service-time",
+        doc: "The time from invocation to completion of operations that ended ok, at a quantile, of one function or of \
+              all. Unlike `latency`, it does not show how long an operation waited to start, so an outage hardly \
+              changes it.",
+        higher_is_better: false,
+        kind: ParameterKind::Duration,
     },
     &MetricInfo {
         name: "siblings",

@@ -6,7 +6,7 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::run::Phases;
 use wrack_history::{Fact, FactRecord, NodeIndex};
 
-use super::{Observed, positions, times};
+use super::{Observed, Wait, positions};
 
 /// The time between two samples of the backlog, unless a run would have more than [`SAMPLES_MAX`].
 const SAMPLE_NS: u64 = 100 * MILLISECOND;
@@ -70,8 +70,7 @@ impl Copies {
 
     /// The time until each change reached each copy.
     pub fn lag(&self, quantile: f64) -> Observed {
-        let lag =
-            |(ns, at): (u64, Option<u64>)| at.unwrap_or(self.phases.end_ns).saturating_sub(ns);
+        let lag = |(ns, at)| Wait::between(ns, at, self.phases.end_ns);
         self.observed(self.arrivals().into_iter().map(lag).collect(), quantile)
     }
 
@@ -94,7 +93,7 @@ impl Copies {
         for steps in self.copies.values() {
             for (_, ns) in &self.changes {
                 let (_, oldest) = self.changes[applied(steps, *ns).min(self.changes.len() - 1)];
-                ages.push(ns.saturating_sub(oldest));
+                ages.push(Wait::over(ns.saturating_sub(oldest)));
             }
         }
         self.observed(ages, quantile)
@@ -140,8 +139,8 @@ impl Copies {
         self.copies.values().map(missing).sum()
     }
 
-    fn observed(&self, all: Vec<u64>, quantile: f64) -> Observed {
-        if all.is_empty() { NO_COPY } else { times(all.into_iter(), quantile) }
+    fn observed(&self, all: Vec<Wait>, quantile: f64) -> Observed {
+        if all.is_empty() { NO_COPY } else { Observed::of_waits(all.into_iter(), quantile) }
     }
 }
 

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use hdrhistogram::Histogram;
 use wrack_history::{Fact, FactRecord, NodeIndex};
 
-use super::Observed;
+use super::{Observed, Wait};
 
 /// At a quantile over all changes. A change that some node never gets counts until the end.
 pub(super) fn to_all(facts: &[FactRecord], end_ns: u64, quantile: f64) -> Observed {
@@ -26,17 +25,19 @@ pub(super) fn to_all(facts: &[FactRecord], end_ns: u64, quantile: f64) -> Observ
     if changes.is_empty() || followers.is_empty() {
         return Observed::Nothing("no node reported which changes it has");
     }
-    let mut times = Histogram::<u64>::new(3).expect("three digits are allowed");
-    for (position, changed_ns) in &changes {
-        let arrived_ns = |reached: &Vec<(u64, u64)>| {
-            let first = reached.partition_point(|(had, _)| had < position);
-            reached.get(first).map_or(end_ns, |(_, ns)| *ns)
-        };
-        let last_ns = followers.values().map(arrived_ns).max().unwrap_or(end_ns);
-        times.record(last_ns.saturating_sub(*changed_ns).max(1)).expect("the histogram grows");
+    let waits = changes.iter().map(|(position, changed_ns)| {
+        let last_ns = followers.values().try_fold(0, |last_ns, reached| {
+            let (_, ns) = reached.get(reached.partition_point(|(had, _)| had < position))?;
+            Some(last_ns.max(*ns))
+        });
+        Wait::between(*changed_ns, last_ns, end_ns)
+    });
+    match Observed::of_waits(waits, quantile) {
+        Observed::Time { ns, events } => {
+            Observed::Span { ns, beside: format!("{events} changes, {} nodes", followers.len()) }
+        }
+        unfinished => unfinished,
     }
-    let beside = format!("{} changes, {} nodes", changes.len(), followers.len());
-    Observed::Span { ns: times.value_at_quantile(quantile), beside }
 }
 
 #[cfg(test)]

@@ -2,15 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use wrack_history::{Fact, FactRecord};
+use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
 
-use super::{Observed, times};
+use super::{Observed, Wait};
 
 /// An event in a queue. Times are true times since the run began.
 struct Item {
     queued_ns: u64,
-    taken_ns: Option<u64>,
-    effect_ns: Option<u64>,
+    /// When it had left its queue, and its consumer had applied it.
+    consumed_ns: Option<u64>,
+    /// When it took effect behind the queue.
+    arrived_ns: Option<u64>,
 }
 
 /// All events of all queues, and all effects.
@@ -23,89 +25,126 @@ pub(super) struct Queues {
     end_ns: u64,
 }
 
+/// What nodes reported about one operation. Only the first of repeated facts counts.
+#[derive(Default)]
+struct Reports<'a> {
+    /// By queue.
+    queued: BTreeMap<&'a SmolStr, &'a FactRecord>,
+    taken_ns: BTreeMap<&'a SmolStr, u64>,
+    /// By position, with their keys.
+    effects: BTreeMap<u64, (&'a SmolStr, &'a FactRecord)>,
+}
+
+/// For each key, the times at which nodes stored a version of it.
+type Stored<'a> = BTreeMap<&'a SmolStr, Vec<(u64, NodeIndex, u64)>>;
+
+impl Reports<'_> {
+    /// When another node applied the event.
+    fn applied_ns(&self, queued: &FactRecord) -> Option<u64> {
+        let later =
+            self.effects.values().filter(|(_, one)| one.node != queued.node && one.ns >= queued.ns);
+        later.map(|(_, one)| one.ns).min()
+    }
+
+    /// When another node stored its effect, or a newer version of the key.
+    fn copied_ns(&self, queued: &FactRecord, stored: &Stored<'_>) -> Option<u64> {
+        let (position, (key, _)) = self.effects.first_key_value()?;
+        let all = stored.get(key)?;
+        let later = &all[all.partition_point(|(ns, ..)| *ns < queued.ns)..];
+        let copy =
+            later.iter().find(|(_, node, version)| *node != queued.node && version >= position);
+        copy.map(|(ns, ..)| *ns)
+    }
+}
+
 impl Queues {
-    /// Evaluates the facts of a run. Only the first of repeated facts counts.
+    /// Evaluates the facts of a run.
     pub fn of(facts: &[FactRecord], end_ns: u64) -> Self {
         let mut queues = Self { end_ns, ..Self::default() };
-        let mut places = BTreeMap::new();
-        let mut effects = BTreeMap::<u64, Vec<(u64, u64)>>::new();
+        let (mut all, mut stored) = (BTreeMap::<u64, Reports>::new(), Stored::new());
         for record in facts {
             match &record.fact {
                 Fact::Queued { queue, operation } => {
-                    places.entry((*operation, queue)).or_insert_with(|| {
-                        let queued_ns = record.ns;
-                        queues.items.push(Item { queued_ns, taken_ns: None, effect_ns: None });
-                        queues.items.len() - 1
-                    });
+                    all.entry(*operation).or_default().queued.entry(queue).or_insert(record);
                 }
                 Fact::Taken { queue, operation } => {
-                    if let Some(place) = places.get(&(*operation, queue)) {
-                        queues.items[*place].taken_ns.get_or_insert(record.ns);
-                    }
+                    all.entry(*operation).or_default().taken_ns.entry(queue).or_insert(record.ns);
                 }
-                Fact::Processed { lag_ns, .. } => {
-                    queues.lags_as_seen.push((*lag_ns).max(0) as u64);
+                Fact::Effect { operation, position, key, .. } => {
+                    all.entry(*operation)
+                        .or_default()
+                        .effects
+                        .entry(*position)
+                        .or_insert((key, record));
                 }
-                Fact::Effect { operation, position, .. } => {
-                    let effects = effects.entry(*operation).or_default();
-                    if effects.iter().all(|(other, _)| other != position) {
-                        effects.push((*position, record.ns));
-                    }
+                Fact::Durable { resource, version } => {
+                    stored.entry(resource).or_default().push((record.ns, record.node, *version));
                 }
+                Fact::Processed { lag_ns, .. } => queues.lags_as_seen.push((*lag_ns).max(0) as u64),
                 _ => {}
             }
         }
-        for ((operation, _), place) in places {
-            let first = effects.get(&operation).and_then(|effects| effects.first());
-            queues.items[place].effect_ns = first.map(|(_, ns)| *ns);
-        }
-        let counts = effects.values().map(|effects| effects.len() as u64);
+        let events =
+            || all.values().flat_map(|one| one.queued.iter().map(move |queued| (one, queued)));
+        // Where other nodes report the arrival of events, one that merely left its queue has not arrived.
+        let has_consumers = events().any(|(one, (_, queued))| one.applied_ns(queued).is_some());
+        let has_copies =
+            events().any(|(one, (_, queued))| one.copied_ns(queued, &stored).is_some());
+        queues.items.extend(events().map(|(one, (queue, queued))| {
+            let taken_ns = one.taken_ns.get(queue).copied();
+            let (consumed_ns, arrived_ns) = match one.applied_ns(queued) {
+                applied_ns if has_consumers => {
+                    (taken_ns.zip(applied_ns).map(|(a, b)| a.max(b)), applied_ns)
+                }
+                _ if has_copies => (taken_ns, one.copied_ns(queued, &stored)),
+                _ => (taken_ns, taken_ns),
+            };
+            Item { queued_ns: queued.ns, consumed_ns, arrived_ns }
+        }));
+        let counts = all.values().map(|one| one.effects.len() as u64);
         queues.effects = counts.clone().sum();
-        queues.duplicates = counts.map(|count| count - 1).sum();
+        queues.duplicates = counts.map(|count| count.saturating_sub(1)).sum();
         queues
     }
 
-    /// The time from queuing an event until it took effect. If the effect was before the event, the
-    /// time until it was taken counts.
+    /// The time from queuing an event until it took effect behind the queue.
     pub fn lag(&self, quantile: f64) -> Observed {
-        let later = |item: &Item| item.effect_ns.filter(|ns| *ns >= item.queued_ns);
-        self.waited(quantile, |item| later(item).or(item.taken_ns))
+        self.waited(quantile, |item| item.arrived_ns)
     }
 
     /// The lag as the consumers measured it.
     pub fn lag_as_seen(&self, quantile: f64) -> Observed {
         match self.lags_as_seen.as_slice() {
             [] => Observed::Nothing("no node reported the lag of its events"),
-            lags => times(lags.iter().copied(), quantile),
+            lags => Observed::of_times(lags.iter().copied(), quantile),
         }
     }
 
-    /// The share of events that were taken in time; deadlines after the end do not count.
+    /// The share of events that were consumed in time; deadlines after the end do not count.
     pub fn within(&self, deadline_ns: u64) -> Observed {
         if self.items.is_empty() {
             return Observed::Nothing("nothing was queued");
         }
         let due = self.items.iter().filter(|item| item.queued_ns + deadline_ns <= self.end_ns);
         let in_time =
-            |item: &&Item| item.taken_ns.is_some_and(|ns| ns <= item.queued_ns + deadline_ns);
+            |item: &&Item| item.consumed_ns.is_some_and(|ns| ns <= item.queued_ns + deadline_ns);
         Observed::Share {
             part: due.clone().filter(in_time).count() as u64,
             whole: due.count() as u64,
         }
     }
 
-    /// The time from queuing an event until it was taken.
+    /// The time from queuing an event until it was consumed.
     pub fn age(&self, quantile: f64) -> Observed {
-        self.waited(quantile, |item| item.taken_ns)
+        self.waited(quantile, |item| item.consumed_ns)
     }
 
     fn waited(&self, quantile: f64, until_ns: impl Fn(&Item) -> Option<u64>) -> Observed {
         if self.items.is_empty() {
             return Observed::Nothing("nothing was queued");
         }
-        let waited =
-            |item: &Item| until_ns(item).unwrap_or(self.end_ns).saturating_sub(item.queued_ns);
-        times(self.items.iter().map(waited), quantile)
+        let waited = |item: &Item| Wait::between(item.queued_ns, until_ns(item), self.end_ns);
+        Observed::of_waits(self.items.iter().map(waited), quantile)
     }
 
     /// The number of events that are still queued at the end, and the maximum queue length.
@@ -115,7 +154,7 @@ impl Queues {
         }
         // Events that are taken count first, so that the queue is not overestimated.
         let queued = self.items.iter().map(|item| (item.queued_ns, 1));
-        let taken = self.items.iter().filter_map(|item| item.taken_ns.map(|ns| (ns, -1)));
+        let taken = self.items.iter().filter_map(|item| item.consumed_ns.map(|ns| (ns, -1)));
         let mut changes: Vec<(u64, i64)> = queued.chain(taken).collect();
         changes.sort_unstable();
         let (mut waiting, mut most) = (0, 0);
@@ -157,8 +196,10 @@ mod tests {
     }
 
     fn queues(facts: &[(u64, Fact)]) -> Queues {
-        let record =
-            |(ms, fact): &(u64, Fact)| FactRecord { ns: ms * MS, node: 0, fact: fact.clone() };
+        let record = |(ms, fact): &(u64, Fact)| {
+            let node = matches!(fact, Fact::Effect { .. }).into();
+            FactRecord { ns: ms * MS, node, fact: fact.clone() }
+        };
         let facts: Vec<FactRecord> = facts.iter().map(record).collect();
         Queues::of(&facts, 100 * MS)
     }
@@ -175,7 +216,9 @@ mod tests {
         check(queues.backlog(), "1 (2 at most)");
         // 20, 80 and 10 ms.
         assert!(matches!(queues.age(0.5), Observed::Time { ns, .. } if ns.abs_diff(20 * MS) < MS));
-        assert!(matches!(queues.age(1.0), Observed::Time { ns, .. } if ns.abs_diff(80 * MS) < MS));
+        assert!(
+            matches!(queues.age(1.0), Observed::Unfinished { ns, .. } if ns.abs_diff(80 * MS) < MS)
+        );
     }
 
     #[test]

@@ -1,32 +1,43 @@
-//! The time until the service works again after each fault.
+//! The time until the service works again: from the heal of each fault, and from its start.
 
 use wrack_history::Run;
-use wrack_sequential::is_acknowledged_change;
+use wrack_history::served::{longest_recovery, recoveries};
+use wrack_plain_text::text::counted;
 
-use super::{Observed, at_quantile, is_write};
+use super::{Observed, Wait, at_quantile, is_write};
 
-/// The quantile of [`times`] over all faults of a run.
+/// The time from each heal until clients are served, at a quantile.
 pub(super) fn recovery(run: &Run, quantile_per_million: u32) -> Observed {
-    let mut times = of_run(run);
-    times.sort_unstable();
-    let Some(ns) = at_quantile(&times, quantile_per_million) else {
-        return Observed::Nothing("no fault was injected");
-    };
-    let noun = if times.len() == 1 { "fault" } else { "faults" };
-    Observed::Span { ns, beside: format!("{} {noun}", times.len()) }
+    let all = recoveries(&run.history).into_iter();
+    let waits = all.map(|one| Wait { ns: one.took_ns, is_over: one.is_over, count: 1 }).collect();
+    of_faults(waits, quantile_per_million).unwrap_or(Observed::Nothing("no fault was healed"))
 }
 
-/// The longest of these times; `None` if no fault was injected.
+/// The longest of these times; `None` if no fault was healed.
 pub fn recovery_ns(run: &Run) -> Option<u64> {
-    of_run(run).into_iter().max()
+    longest_recovery(&run.history).map(|recovery| recovery.took_ns)
 }
 
-fn of_run(run: &Run) -> Vec<u64> {
-    let changes =
-        run.history.operations.iter().filter(|one| is_write(one) && is_acknowledged_change(one));
+/// The time from each injection until a later write ends ok, at a quantile.
+pub(super) fn failover(run: &Run, quantile_per_million: u32) -> Observed {
+    let changes = run.history.operations.iter().filter(|one| is_write(one) && one.is_ok());
     let changes = changes.map(|one| (one.invoke.ns, one.complete.ns)).collect();
     let injected = run.faults.iter().filter_map(|fault| fault.injected_ns);
-    times(changes, injected, run.phases.end_ns)
+    let waits = times(changes, injected, run.phases.end_ns);
+    of_faults(waits, quantile_per_million).unwrap_or(Observed::Nothing("no fault was injected"))
+}
+
+/// The exact quantile of one wait for each fault; `None` without faults.
+fn of_faults(mut waits: Vec<Wait>, quantile_per_million: u32) -> Option<Observed> {
+    waits.sort_by_key(|wait| (!wait.is_over, wait.ns));
+    let Wait { ns, is_over, .. } = at_quantile(&waits, quantile_per_million)?;
+    let events = waits.len() as u64;
+    let beside = counted(events, "faults");
+    Some(if is_over {
+        Observed::Span { ns, beside }
+    } else {
+        Observed::Unfinished { ns, beside, events }
+    })
 }
 
 /// For each fault, the time until a change that was invoked after it is acknowledged. A fault
@@ -37,7 +48,7 @@ fn times(
     mut changes: Vec<(u64, u64)>,
     injected: impl Iterator<Item = u64>,
     end_ns: u64,
-) -> Vec<u64> {
+) -> Vec<Wait> {
     changes.sort_unstable();
     // Replaces each acknowledgement by the earliest one among this change and all later ones.
     let mut earliest_ns = end_ns;
@@ -47,8 +58,7 @@ fn times(
     }
     let recovered = |injected_ns: u64| {
         let later = changes.partition_point(|(asked_ns, _)| *asked_ns < injected_ns);
-        let until_ns = changes.get(later).map_or(end_ns, |(_, earliest_ns)| *earliest_ns);
-        until_ns.saturating_sub(injected_ns)
+        Wait::between(injected_ns, changes.get(later).map(|(_, earliest_ns)| *earliest_ns), end_ns)
     };
     injected.map(recovered).collect()
 }
@@ -58,10 +68,11 @@ mod tests {
     use super::times;
 
     #[test]
-    fn a_service_has_recovered_when_a_later_operation_is_acknowledged() {
+    fn a_failover_is_over_when_a_later_operation_is_acknowledged() {
         // The operation from 9 to 30 does not count for the fault at 10.
         let changes = vec![(1, 2), (9, 30), (12, 40), (20, 25), (50, 55)];
         let injected = [0, 10, 21, 60].into_iter();
-        assert_eq!(times(changes, injected, 100), [2, 15, 34, 40]);
+        let waits = times(changes, injected, 100).into_iter().map(|wait| (wait.ns, wait.is_over));
+        assert_eq!(Vec::from_iter(waits), [(2, true), (15, true), (34, true), (40, false)]);
     }
 }

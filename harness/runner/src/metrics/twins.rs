@@ -9,7 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::duration::MILLISECOND;
 use wrack_history::{Fact, FactRecord, NodeIndex, Operation, Outcome, Run, SmolStr, Value};
+use wrack_sim::client::ClientPlan;
 
+/// The default `timeout` of clients.
+const TIMEOUT_NS: u64 = 500 * MILLISECOND;
 const DEADLINE_NS: u64 = 60 * MILLISECOND;
 
 /// A run with all of its facts, and the quantile to compute, in millionths.
@@ -17,6 +20,8 @@ struct Twin<'a> {
     run: &'a Run,
     facts: &'a [FactRecord],
     quantile: u32,
+    /// The plans of the workload's clients.
+    plans: &'a [ClientPlan],
 }
 
 /// The facts that match a pattern, each as a value.
@@ -65,11 +70,9 @@ impl Twin<'_> {
         let reads = facts!(self, _one @ Fact::CacheRead { hit, .. } => *hit);
         let hits = reads.iter().filter(|hit| **hit).count();
         match metric {
-            "availability" => share(ok().count(), all.len()),
+            "availability" => self.served(|_, _| true, 0),
             "backlog" => self.backlog(),
-            "backlog-age" => {
-                self.at(self.queued().iter().map(|(_, ns, taken)| self.or_end(*taken) - ns))
-            }
+            "backlog-age" => self.waited(self.queued().into_iter().map(|(_, ns, done)| (ns, done))),
             "cache-hits" => share(hits, reads.len()),
             "conflicts" => self.conflicts(),
             "convergence" => self.convergence(),
@@ -79,12 +82,13 @@ impl Twin<'_> {
             "event-lag" => self.event_lag(),
             "event-lag-as-seen" => self
                 .at(facts!(self, _one @ Fact::Processed { lag_ns, .. } => (*lag_ns).max(0) as u64)),
-            "latency" => self.at(ok().map(|one| one.complete.ns - one.invoke.ns)),
+            "failover-time" => self.failover(),
+            "latency" => self.latency(),
+            "service-time" => self.at(ok().map(|one| one.complete.ns - one.invoke.ns)),
             "leader-churn" => (self.terms().len() as u64).checked_sub(1),
             "leaderless" => self.time_with_leaders(|count| count == 0),
             "reconciler-backlog" => self.reconciler_backlog(),
             "reconciliation" => self.reconciliation(),
-            "recovery" => self.recovery(),
             "replica-lag" => self.replica_lag(),
             "replica-lag-positions" => self.replica_lag_positions(),
             "retry-amplification" => {
@@ -101,6 +105,7 @@ impl Twin<'_> {
             "staleness" => self.staleness(),
             "write-amplification" => {
                 per_hundred(self.run.writes, ok().filter(|one| changes(one)).count())
+                    .filter(|_| self.run.writes > 0)
             }
             "write-success" => self.write_success(),
             "audit-completeness" => self.audit_completeness(),
@@ -119,6 +124,61 @@ impl Twin<'_> {
         values.sort_unstable();
         let is_enough = |count: usize| count * 1_000_000 >= values.len() * self.quantile as usize;
         (1..=values.len()).find(|count| is_enough(*count)).map(|count| values[count - 1])
+    }
+
+    /// The same for waits from a time to another, of which those without an end are the longest.
+    fn waited(&self, waits: impl IntoIterator<Item = (u64, Option<u64>)>) -> Option<u64> {
+        let waits = Vec::from_iter(waits);
+        let ended =
+            waits.iter().map(|(from, to)| to.map_or(u64::MAX, |to| to.saturating_sub(*from)));
+        let least = waits.iter().map(|(from, to)| self.or_end(*to).saturating_sub(*from));
+        self.at(ended).filter(|ns| *ns < u64::MAX).or(self.at(least))
+    }
+
+    /// Each planned operation: its plan, when it was due, its function, and what became of it.
+    fn planned(&self) -> impl Iterator<Item = (&ClientPlan, u64, SmolStr, Option<&Operation>)> {
+        self.plans.iter().flat_map(move |plan| {
+            let mut started =
+                self.run.history.operations.iter().filter(|one| one.session == plan.client);
+            plan.operations.iter().map(move |one| (plan, one.due_ns, one.function, started.next()))
+        })
+    }
+
+    /// The share of the wanted operations that ended ok in time, less some that are lost.
+    fn served(
+        &self,
+        wanted: impl Fn(&str, Option<&Operation>) -> bool,
+        lost: usize,
+    ) -> Option<u64> {
+        let (mut part, mut whole) = (0usize, 0);
+        for (plan, due_ns, function, operation) in self.planned() {
+            // Three attempts have pauses of 50 and 100 ms, each a fifth longer at most.
+            let deadline_ns = due_ns
+                + if plan.policy.attempts_max == 1 {
+                    TIMEOUT_NS
+                } else {
+                    3 * TIMEOUT_NS + 180 * MILLISECOND
+                };
+            if deadline_ns <= self.run.phases.quiet_end_ns && wanted(&function, operation) {
+                whole += 1;
+                part += usize::from(
+                    operation.is_some_and(|one| one.is_ok() && one.complete.ns <= deadline_ns),
+                );
+            }
+        }
+        share(part.saturating_sub(lost), whole)
+    }
+
+    fn latency(&self) -> Option<u64> {
+        let end_ns = self.run.phases.quiet_end_ns;
+        let waits = self.planned().filter_map(|(_, due_ns, _, operation)| {
+            let ns = operation.map_or(end_ns, |one| one.complete.ns) - due_ns;
+            (ns >= TIMEOUT_NS || operation.is_some_and(Operation::is_ok))
+                .then_some((ns, operation.is_some()))
+        });
+        let waits = Vec::from_iter(waits);
+        let ended = waits.iter().map(|(ns, has_ended)| if *has_ended { *ns } else { u64::MAX });
+        self.at(ended).filter(|ns| *ns < u64::MAX).or(self.at(waits.iter().map(|(ns, _)| *ns)))
     }
 
     fn or_end(&self, ns: Option<u64>) -> u64 {
@@ -186,10 +246,10 @@ impl Twin<'_> {
     }
 
     fn write_success(&self) -> Option<u64> {
-        let all = self.run.history.operations.iter();
-        let writes = Vec::from_iter(all.filter(|one| changes(one) && !is_refused(one)));
-        let ok = writes.iter().filter(|one| one.is_ok()).count();
-        share(ok - if self.promises("LOST") { self.lost_writes() } else { 0 }, writes.len())
+        let is_write = |function: &str, operation: Option<&Operation>| {
+            operation.map_or(function != "read", |one| changes(one) && !is_refused(one))
+        };
+        self.served(is_write, if self.promises("LOST") { self.lost_writes() } else { 0 })
     }
 
     fn siblings(&self) -> Option<u64> {
@@ -243,7 +303,14 @@ impl Twin<'_> {
             let before = Twin { facts: &self.facts[..*place], ..*self };
             let effects = facts!(before, _one @ Fact::Effect { key, value, position, .. } => (key, position, value));
             let newest = effects.into_iter().filter(|(key, ..)| **key == read.key).max();
-            read.outcome == Outcome::Ok && newest.is_some_and(|(.., value)| *value != read.result)
+            read.outcome == Outcome::Ok
+                && newest.is_some_and(|(.., value)| {
+                    !read
+                        .result
+                        .as_list()
+                        .unwrap_or(std::slice::from_ref(&read.result))
+                        .contains(value)
+                })
         };
         self.facts.iter().enumerate().filter(is_stale).count()
     }
@@ -262,11 +329,11 @@ impl Twin<'_> {
         share(effects.len() - operations.len(), effects.len())
     }
 
-    fn recovery(&self) -> Option<u64> {
-        self.at(self.run.faults.iter().filter_map(|fault| fault.injected_ns).map(|from_ns| {
+    fn failover(&self) -> Option<u64> {
+        self.waited(self.run.faults.iter().filter_map(|fault| fault.injected_ns).map(|from_ns| {
             let later = self.run.history.operations.iter().filter(|one| one.invoke.ns >= from_ns);
-            let writes = later.filter(|one| one.is_ok() && changes(one) && !is_refused(one));
-            self.or_end(writes.map(|one| one.complete.ns).min()) - from_ns
+            let writes = later.filter(|one| one.is_ok() && changes(one));
+            (from_ns, writes.map(|one| one.complete.ns).min())
         }))
     }
 
@@ -311,7 +378,7 @@ impl Twin<'_> {
         (!terms.is_empty()).then(|| spans.map(|span| span[1] - span[0]).sum())
     }
 
-    /// Each event of a queue: its operation, when it was queued, and when it was taken.
+    /// Each event of a queue: its operation, when it was queued, and when it was taken and applied.
     fn queued(&self) -> Vec<(u64, u64, Option<u64>)> {
         let queued =
             facts!(self, one @ Fact::Queued { queue, operation } => ((queue, *operation), one.ns));
@@ -319,7 +386,20 @@ impl Twin<'_> {
             facts!(self, one @ Fact::Taken { queue, operation } => ((queue, *operation), one.ns));
         let taken = BTreeMap::from_iter(taken.into_iter().rev());
         let first = BTreeMap::from_iter(queued.into_iter().rev());
-        first.into_iter().map(|(event, ns)| (event.1, ns, taken.get(&event).copied())).collect()
+        let has_consumers = first.keys().any(|(_, operation)| self.applied(*operation).is_some());
+        let done = |event: &(_, u64)| match taken.get(event) {
+            Some(ns) if has_consumers => self.applied(event.1).map(|applied| applied.max(*ns)),
+            taken => taken.copied(),
+        };
+        first.iter().map(|(event, ns)| (event.1, *ns, done(event))).collect()
+    }
+
+    /// When a queued operation first took effect at another node.
+    fn applied(&self, id: u64) -> Option<u64> {
+        let mut own = self.facts.iter().filter(|one| one.fact.operation() == Some(id));
+        let queued = own.find(|one| matches!(one.fact, Fact::Queued { .. }))?;
+        own.find(|one| matches!(one.fact, Fact::Effect { .. }) && one.node != queued.node)
+            .map(|one| one.ns)
     }
 
     fn backlog(&self) -> Option<u64> {
@@ -364,14 +444,15 @@ impl Twin<'_> {
     fn event_lag(&self) -> Option<u64> {
         let copies = self.copies().concat();
         if !copies.is_empty() {
-            return self
-                .at(copies.iter().map(|(ns, applied)| self.or_end(*applied).saturating_sub(*ns)));
+            return self.waited(copies);
         }
-        let effects = facts!(self, one @ Fact::Effect { operation, .. } => (*operation, one.ns));
-        self.at(self.queued().into_iter().map(|(operation, ns, taken)| {
-            let effect = effects.iter().find(|(of, _)| *of == operation).map(|(_, at)| *at);
-            self.or_end(effect.filter(|at| *at >= ns).or(taken)) - ns
-        }))
+        let events = self.queued();
+        let has_consumers = events.iter().any(|(id, ..)| self.applied(*id).is_some());
+        self.waited(
+            events.iter().map(|(id, ns, taken)| {
+                (*ns, if has_consumers { self.applied(*id) } else { *taken })
+            }),
+        )
     }
 
     fn reconciliation(&self) -> Option<u64> {
@@ -413,9 +494,7 @@ impl Twin<'_> {
         let ages = Self::lacking(&self.copies())
             .into_iter()
             .map(|(ns, lacking)| lacking.first().map_or(0, |oldest| ns - oldest));
-        let lags =
-            self.replicas().concat().into_iter().map(|(ns, at)| self.or_end(at).saturating_sub(ns));
-        self.at(ages).or(self.at(lags))
+        self.at(ages).or(self.waited(self.replicas().concat()))
     }
 
     fn replica_lag_positions(&self) -> Option<u64> {

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use wrack_history::picture::{Mark, Message, SpaceTime};
+use wrack_history::served::Demand;
 use wrack_history::{FactRecord, Run, Trace, TraceEvent, TraceKind};
 use wrack_plain_text::fact::predicate;
 use wrack_plain_text::text;
@@ -49,6 +50,7 @@ pub(super) fn of(
 /// Whether a fact helps a reader of the diagram.
 fn is_mark(record: &FactRecord) -> bool {
     !matches!(record.fact.kind(), "appended" | "committed" | "applied" | "sometimes" | "durable")
+        && !Demand::is_in(&record.fact)
 }
 
 fn message(event: &TraceEvent, words: &str, trace: &Trace) -> Message {

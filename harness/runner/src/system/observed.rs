@@ -4,16 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_checkers::Evidence;
 use wrack_history::fact::Observed;
-use wrack_history::load::Pace;
 use wrack_history::{FactRecord, History, Judgement, Operation, SmolStr, Verdict};
-use wrack_scenario::Scenario;
 
 use crate::execute::Execution;
 
 /// The number of operations of an anomaly for which its explanation names the member.
 const NAMED_MAX: usize = 3;
-/// Clients that invoke less than this share of their operations, in percent, have not kept the rate.
-const KEPT_MIN: usize = 90;
 
 /// Names the functions that clients invoked, and that the system never executed.
 pub(super) fn never_executed(history: &History) -> Vec<String> {
@@ -29,22 +25,6 @@ pub(super) fn never_executed(history: &History) -> Vec<String> {
         format!("none of {} operations {function} succeeded; the last one: {last}", all.len())
     };
     functions.into_iter().filter(|(_, (is_executed, _))| !is_executed).map(doubt).collect()
-}
-
-/// Says so if the clients invoked clearly fewer operations than were due.
-pub(super) fn behind(
-    scenario: &Scenario,
-    history: &History,
-    (due, clients): (usize, u32),
-) -> Option<Observed> {
-    let invoked = history.operations.iter().filter(|operation| operation.session < clients).count();
-    (scenario.workload.pace == Pace::Open && invoked * 100 < due * KEPT_MIN).then(|| {
-        let note = format!(
-            "the clients could not keep the rate: they invoked {invoked} of {due} operations, because each waits for \
-             its last one; add clients"
-        );
-        Observed::Note(note.into())
-    })
 }
 
 /// Whether each isolation level holds.

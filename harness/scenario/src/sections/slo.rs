@@ -109,7 +109,7 @@ fn function(fields: &mut Fields, info: &MetricInfo, scope: &Scope) -> Option<Smo
         fields.report(misplaced(
             item.span(),
             "function",
-            "is only valid for `latency` and `staleness`",
+            "is only valid for `latency`, `service-time` and `staleness`",
         ));
     }
     match scope.workload {
@@ -124,7 +124,7 @@ fn function(fields: &mut Fields, info: &MetricInfo, scope: &Scope) -> Option<Smo
 
 /// Whether a metric can be limited to one function.
 pub(crate) fn has_function(metric: &str) -> bool {
-    matches!(metric, "latency" | "staleness")
+    matches!(metric, "latency" | "service-time" | "staleness")
 }
 
 /// Metrics that are a duration with one value per run.
@@ -223,7 +223,7 @@ mod tests {
         );
         slo(
             "metric = \"duplicate-effects\"\nfunction = «\"read\"»\nat_most = \"1%\"",
-            "`function` is only valid for `latency` and `staleness`",
+            "`function` is only valid for `latency`, `service-time` and `staleness`",
         );
         check(
             "«[[slo]]»\nmetric = \"reconciliation\"\nat_least = \"95%\"",

@@ -5,9 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_history::catalogue::ParameterKind;
 use wrack_history::{FactRecord, Run};
 use wrack_scenario::{Bound, Objective};
+use wrack_sim::NodeId;
+use wrack_sim::client::ClientPlan;
 
 use super::{DEADLINE_NS, Twin};
 use crate::Catalogue;
+use crate::clients::client_plans;
 use crate::execute::Order;
 use crate::judge::{describe, judge, promises};
 use crate::metrics::{ALL, Counted, observe};
@@ -105,11 +108,11 @@ const RUNS: &[[&str; 4]] = &[
     ],
 ];
 
-/// A run of two and a half seconds, and all of its facts.
+/// A run of two and a half seconds, all of its facts, and the plans of its clients.
 fn run(
     [design, variant, workload, fault]: &[&str; 4],
     catalogue: &Catalogue,
-) -> (Run, Vec<FactRecord>) {
+) -> (Run, Vec<FactRecord>, Vec<ClientPlan>) {
     let text = format!(
         "title = 't'\nstory = 's'\nhypothesis = 'h'\n[design]\n{design}\n[variants.{variant}]\nexpect = 'valid'\n\
          [workload]\n{workload}\nrate = '80/s'\n[[fault]]\n{fault}\n\
@@ -123,16 +126,18 @@ fn run(
     let mut execution = (entry.execute)(&order);
     let facts = execution.recording.facts.clone();
     let judgements = judge(&order, &promises, &mut execution);
-    (describe(&order, execution, judgements), facts)
+    (describe(&order, execution, judgements), facts, client_plans(&order, &[NodeId(0)], &[]))
 }
 
 #[test]
 fn every_metric_agrees_with_its_twin() {
     let catalogue = Catalogue::builtin();
     let (mut differences, mut numbers) = (Vec::new(), BTreeMap::<&str, BTreeSet<u64>>::new());
-    for (run, facts) in RUNS.iter().map(|parts| run(parts, &catalogue)) {
+    for (run, facts, plans) in RUNS.iter().map(|parts| run(parts, &catalogue)) {
         let counted = Counted::new(&run, &facts);
-        for (info, quantile) in ALL.iter().flat_map(|info| [(info, 500_000), (info, 950_000)]) {
+        // A recovery is tested with histories that are written by hand.
+        let all = ALL.iter().filter(|info| info.name != "recovery");
+        for (info, quantile) in all.flat_map(|info| [(info, 500_000), (info, 950_000)]) {
             // The log of an operator also has its own changes, which are no effects, so the twin cannot count them.
             if run.design == "operator" && info.name == "replica-lag-positions" {
                 continue;
@@ -147,7 +152,7 @@ fn every_metric_agrees_with_its_twin() {
             };
             let measured = observe(&objective, &run, &counted).measured(false);
             let measured = measured.filter(|one| one.events > 0).map(|one| one.number);
-            let twin = Twin { run: &run, facts: &facts, quantile }.number(info.name);
+            let twin = Twin { run: &run, facts: &facts, quantile, plans: &plans }.number(info.name);
             // Histograms round a time up, by at most a hundredth.
             let slack = if matches!(info.kind, ParameterKind::Duration) {
                 twin.unwrap_or(0) / 100 + 1

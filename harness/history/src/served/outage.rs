@@ -1,25 +1,25 @@
 //! Outages: stretches of time in which clients wait and no operation completes.
 //!
 //! During an outage all operations may still end ok, because waiting clients neither fail nor send new
-//! requests. A `fail` counts as a response; a timeout (`info`) does not.
+//! requests.
 
-use wrack_history::duration::SECOND;
-use wrack_history::{Moment, Outcome, Run};
+use crate::duration::SECOND;
+use crate::{Moment, Outcome, Run};
 
 /// Minimum duration of an outage, however low the usual latency is.
 const LEAST_NS: u64 = SECOND;
 
 /// A stretch of time in which operations are open and none gets a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Outage {
+pub struct Outage {
     /// The last response before the outage, or the first invocation that waits.
-    pub(crate) from_ns: u64,
+    pub from_ns: u64,
     /// When the outage exceeds the minimum duration and so becomes detectable.
-    pub(crate) noticed_ns: u64,
+    pub noticed_ns: u64,
     /// The first response after the outage, or the end of the workload.
-    pub(crate) to_ns: u64,
+    pub to_ns: u64,
     /// Operations that were waiting.
-    pub(crate) operations: u64,
+    pub operations: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -40,9 +40,24 @@ struct Waiting {
 }
 
 /// The outages of a run in order of time. None is shorter than the threshold for slow operations.
-pub(crate) fn outages(run: &Run, slow_ns: Option<u64>) -> Vec<Outage> {
-    let least_ns = slow_ns.unwrap_or(0).max(LEAST_NS);
-    let changes = changes(run);
+///
+/// A `fail` counts as a response; a timeout (`info`) does not.
+pub fn outages(run: &Run, slow_ns: Option<u64>) -> Vec<Outage> {
+    without(&[Outcome::Ok, Outcome::Fail], run, slow_ns.unwrap_or(0))
+}
+
+/// The stretches in which clients ask and no operation ends ok, for a second and for longer than three usual operations.
+pub fn time_without_service(run: &Run) -> Vec<Outage> {
+    let ok = run.history.operations.iter().filter(|one| one.is_ok());
+    let mut times: Vec<u64> = ok.map(|one| one.complete.ns.saturating_sub(one.invoke.ns)).collect();
+    times.sort_unstable();
+    let usual_ns = times.get(times.len() / 2).copied().unwrap_or(0);
+    without(&[Outcome::Ok], run, usual_ns.saturating_mul(3))
+}
+
+fn without(responses: &[Outcome], run: &Run, least_ns: u64) -> Vec<Outage> {
+    let least_ns = least_ns.max(LEAST_NS);
+    let changes = changes(run, responses);
     let last_ns = changes.last().map_or(0, |(moment, _)| moment.ns);
     let mut waiting = Waiting::default();
     let mut outages = Vec::new();
@@ -57,13 +72,13 @@ pub(crate) fn outages(run: &Run, slow_ns: Option<u64>) -> Vec<Outage> {
 }
 
 /// All invocations and completions until the workload ends, in order.
-fn changes(run: &Run) -> Vec<(Moment, Change)> {
+fn changes(run: &Run, responses: &[Outcome]) -> Vec<(Moment, Change)> {
     let end_ns = Some(run.phases.quiet_end_ns).filter(|ns| *ns > 0).unwrap_or(u64::MAX);
     let changes = run.history.operations.iter().flat_map(|operation| {
         let ends = operation.complete != Moment::NEVER;
-        let end = match operation.outcome {
-            Outcome::Ok | Outcome::Fail => Change::Answered,
-            Outcome::Info => Change::GivenUp,
+        let end = match responses.contains(&operation.outcome) {
+            true => Change::Answered,
+            false => Change::GivenUp,
         };
         [(operation.invoke, Change::Invoked { ends }), (operation.complete, end)]
     });
@@ -99,9 +114,8 @@ impl Waiting {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{History, Operation, SmolStr, Value};
-
     use super::*;
+    use crate::{History, Operation, SmolStr, Value};
 
     /// Operations as start, end and outcome, in tenths of a second; outages as start, end and count.
     fn check(operations: &[(u64, Option<u64>, Outcome)], expected: &[(u64, u64, u64)]) {

@@ -1,0 +1,43 @@
+//! How well clients were served, as a person outside the system would have seen it.
+//!
+//! Objectives, alerts, reports, exports and the gate take their figures from here, so they agree.
+
+mod demand;
+mod due;
+mod outage;
+mod recovery;
+
+pub use demand::{Demand, Pacing, Patience, Unstarted};
+pub use due::{Due, Latencies, availability, due};
+pub use outage::{Outage, outages, time_without_service};
+pub use recovery::{Recovery, longest_recovery, recoveries};
+
+#[cfg(test)]
+mod testing {
+    use crate::duration::MILLISECOND;
+    use crate::{History, Moment, Operation, Outcome, Value};
+
+    /// An operation as its client, function, invocation and completion in milliseconds, and outcome.
+    pub type Row = (u32, &'static str, u64, u64, Outcome);
+
+    /// The history of these operations. The id of each is the number of its row.
+    pub fn history(rows: impl IntoIterator<Item = Row>) -> History {
+        let at = |ms: u64| Moment { index: ms, ns: ms * MILLISECOND };
+        let operation = |(id, (client, function, from, to, outcome)): (u64, Row)| Operation {
+            id,
+            process: client,
+            session: client,
+            key: "k".into(),
+            function: function.into(),
+            argument: Value::Nil,
+            result: Value::Nil,
+            outcome,
+            invoke: at(from),
+            complete: at(to),
+            details: None,
+        };
+        let mut operations: Vec<_> = (0..).zip(rows).map(operation).collect();
+        operations.sort_by_key(|operation| operation.invoke);
+        History { operations, nemesis: Vec::new() }
+    }
+}

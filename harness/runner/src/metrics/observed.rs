@@ -1,0 +1,207 @@
+//! What a metric measured, and whether that meets an objective.
+
+use hdrhistogram::Histogram;
+use wrack_history::duration::{MICROSECOND, MILLISECOND, format as duration};
+use wrack_history::gate::{Measured, Unit};
+use wrack_history::setting::percent;
+use wrack_scenario::Bound;
+
+/// The minimum number of events for judging a share or a quantile.
+const EVENTS_MIN: u64 = 100;
+
+/// The value of a metric, and the number of events that it is based on.
+pub(super) enum Observed {
+    Share {
+        part: u64,
+        whole: u64,
+    },
+    /// The time in which the service was good, and the time with operations.
+    GoodTime {
+        good_ms: u64,
+        whole_ms: u64,
+    },
+    Time {
+        ns: u64,
+        events: u64,
+    },
+    /// A duration that is judged with any number of events.
+    Span {
+        ns: u64,
+        beside: String,
+    },
+    /// A duration that was still growing when the run ended.
+    Unfinished {
+        ns: u64,
+        beside: String,
+        events: u64,
+    },
+    Number(u64),
+    Count {
+        count: u64,
+        beside: String,
+        events: u64,
+    },
+    Backlog {
+        pending: u64,
+        rise: i64,
+        samples: u64,
+    },
+    Nothing(&'static str),
+}
+
+impl Observed {
+    /// A quantile of durations.
+    pub fn of_times(times: impl Iterator<Item = u64>, quantile: f64) -> Self {
+        Self::of_waits(times.map(Wait::over), quantile)
+    }
+
+    /// A quantile of waits. Those that were not over rank above all others; if the quantile is among them, only a lower
+    /// bound is known.
+    pub fn of_waits(waits: impl Iterator<Item = Wait>, quantile: f64) -> Self {
+        let new = || Histogram::<u64>::new(3).expect("three digits are allowed");
+        let (mut over, mut open) = (new(), new());
+        for Wait { ns, is_over, count } in waits {
+            let histogram = if is_over { &mut over } else { &mut open };
+            histogram.record_n(ns.max(1), count).expect("the histogram grows");
+        }
+        let (never, events) = (open.len(), over.len() + open.len());
+        let rank = (quantile * events as f64).ceil();
+        if never == 0 {
+            return Self::Time { ns: over.value_at_quantile(quantile), events };
+        }
+        if rank <= over.len() as f64 {
+            return Self::Time {
+                ns: over.value_at_quantile((rank - 0.5) / over.len() as f64),
+                events,
+            };
+        }
+        over.add(open).expect("the histogram grows");
+        let beside = format!("{never} of {events} still waited at the end");
+        Self::Unfinished { ns: over.value_at_quantile(quantile), beside, events }
+    }
+
+    /// Whether it is within the bound; `None` if there are too few events, or if the run ended too soon to tell.
+    pub fn meets(&self, bound: Bound) -> Option<bool> {
+        match (bound, self) {
+            (Bound::AtLeast(least), Self::Share { part, whole }) if *whole >= EVENTS_MIN => {
+                Some(part * 1_000_000 >= whole * u64::from(least))
+            }
+            (Bound::AtMostShare(most), Self::Share { part, whole }) if *whole >= EVENTS_MIN => {
+                Some(part * 1_000_000 <= whole * u64::from(most))
+            }
+            (Bound::AtLeast(least), Self::GoodTime { good_ms, whole_ms }) if *whole_ms > 0 => {
+                Some(good_ms * 1_000_000 >= whole_ms * u64::from(least))
+            }
+            (Bound::AtMost(most), Self::Time { ns, events }) if *events >= EVENTS_MIN => {
+                Some(*ns <= most)
+            }
+            (Bound::AtMost(most), Self::Span { ns, .. }) => Some(*ns <= most),
+            (Bound::AtMost(most), Self::Unfinished { ns, .. }) if *ns > most => Some(false),
+            (Bound::AtMostCount(most), Self::Number(count)) => Some(*count <= most),
+            (Bound::AtMostCount(most), Self::Count { count, events, .. })
+                if *events >= EVENTS_MIN =>
+            {
+                Some(*count <= most)
+            }
+            (Bound::AtMostCount(most), Self::Backlog { pending, rise, samples })
+                if *samples >= EVENTS_MIN =>
+            {
+                Some(*pending <= most && *rise <= (most / 10).max(1) as i64)
+            }
+            _ => None,
+        }
+    }
+
+    /// The number that is compared with the limit.
+    pub fn measured(&self, higher_is_better: bool) -> Option<Measured> {
+        let (number, unit, events) = match self {
+            Self::Share { part, whole } if *whole > 0 => {
+                (part * 1_000_000 / whole, Unit::PerMillion, *whole)
+            }
+            Self::GoodTime { good_ms, whole_ms } if *whole_ms > 0 => {
+                (good_ms * 1_000_000 / whole_ms, Unit::PerMillion, *whole_ms)
+            }
+            Self::Time { ns, events } | Self::Unfinished { ns, events, .. } => {
+                (*ns, Unit::Ns, *events)
+            }
+            Self::Span { ns, .. } => (*ns, Unit::Ns, 1),
+            Self::Number(count) => (*count, Unit::Count, 1),
+            Self::Count { count, events, .. } => (*count, Unit::Count, *events),
+            Self::Backlog { pending, samples, .. } => (*pending, Unit::Count, *samples),
+            Self::Share { .. } | Self::GoodTime { .. } | Self::Nothing(_) => return None,
+        };
+        Some(Measured { number, unit, higher_is_better, events })
+    }
+}
+
+impl std::fmt::Display for Observed {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Share { part, whole } => {
+                let share = part * 1_000_000 / (*whole).max(1);
+                write!(f, "{} ({part} of {whole})", percent(share as u32))
+            }
+            Self::GoodTime { good_ms, whole_ms } => {
+                let share = percent((good_ms * 1_000_000 / (*whole_ms).max(1)) as u32);
+                let [good, whole] = [good_ms, whole_ms].map(|ms| duration(ms * MILLISECOND));
+                write!(f, "{share} ({good} of {whole})")
+            }
+            Self::Time { ns, events } => {
+                let rounded = ns / MICROSECOND * MICROSECOND;
+                write!(f, "{} ({events} events)", duration(rounded))
+            }
+            Self::Span { ns, beside } => {
+                let rounded = ns / MICROSECOND * MICROSECOND;
+                write!(f, "{} ({beside})", duration(rounded))
+            }
+            Self::Unfinished { ns, beside, .. } => {
+                write!(f, "at least {} ({beside})", duration(ns / MICROSECOND * MICROSECOND))
+            }
+            Self::Number(count) => write!(f, "{count}"),
+            Self::Count { count, beside, .. } => write!(f, "{count} ({beside})"),
+            Self::Backlog { pending, rise, samples } => {
+                write!(f, "{pending} pending, {rise:+} in the last quarter ({samples} samples)")
+            }
+            Self::Nothing(why) => f.write_str(why),
+        }
+    }
+}
+
+/// The time that `count` events waited for something.
+#[derive(Clone, Copy)]
+pub(super) struct Wait {
+    pub ns: u64,
+    /// Whether it came before the end of the run.
+    pub is_over: bool,
+    pub count: u64,
+}
+
+impl Wait {
+    /// The wait from one time to another, or else to the end of the run.
+    pub fn between(from_ns: u64, to_ns: Option<u64>, end_ns: u64) -> Self {
+        Self {
+            ns: to_ns.unwrap_or(end_ns).saturating_sub(from_ns),
+            is_over: to_ns.is_some(),
+            count: 1,
+        }
+    }
+
+    pub fn over(ns: u64) -> Self {
+        Self { ns, is_over: true, count: 1 }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Bound, Observed, Wait};
+
+    #[test]
+    fn a_wait_that_is_not_over_can_miss_an_objective_but_not_meet_it() {
+        let waits =
+            || (1..=190).map(Wait::over).chain([Wait { ns: 500, is_over: false, count: 10 }]);
+        let meets =
+            |quantile, most| Observed::of_waits(waits(), quantile).meets(Bound::AtMost(most));
+        assert_eq!([meets(0.95, 189), meets(0.95, 190)], [Some(false), Some(true)]);
+        assert_eq!([meets(0.96, 499), meets(0.96, 9_999)], [Some(false), None]);
+    }
+}
