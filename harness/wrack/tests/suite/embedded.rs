@@ -42,7 +42,7 @@ fn every_command_that_takes_scenarios_takes_names_in_an_empty_folder() {
     check(
         &["gameday", "run", "leaders-go-away"],
         0,
-        "seen: linearizable violated, in 3 of 3 seeds",
+        "seen: fencing violated, in 3 of 3 seeds",
     );
     check(&["gameday", "postmortem", "leaders-go-away"], 0, "wrote wrack-gameday/postmortem.html");
     check(&["gameday", "run", "leaders-go-away", "--watch"], 64, "wrack new --copy gamedays/");
