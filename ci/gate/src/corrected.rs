@@ -13,12 +13,21 @@ pub(crate) struct Correction {
 /// All corrections. When a definition changes, add a row with the new number of `harness/runner/REVISION`.
 const CORRECTIONS: &[Correction] = &[
     Correction { revision: 12, metric: "availability", kept_as: None },
+    Correction { revision: 12, metric: "backlog", kept_as: None },
+    Correction { revision: 12, metric: "backlog-age", kept_as: None },
     Correction { revision: 12, metric: "error-budget", kept_as: None },
     Correction { revision: 12, metric: "event-lag", kept_as: None },
     Correction { revision: 12, metric: "latency", kept_as: Some("service-time") },
+    Correction { revision: 12, metric: "latency-p50", kept_as: Some("service-time-p50") },
+    Correction { revision: 12, metric: "latency-p99", kept_as: Some("service-time-p99") },
+    Correction { revision: 12, metric: "ok-share", kept_as: Some("invoked-ok-share") },
     Correction { revision: 12, metric: "pages", kept_as: None },
-    Correction { revision: 12, metric: "recovery", kept_as: None },
+    Correction { revision: 12, metric: "propagation", kept_as: None },
+    Correction { revision: 12, metric: "reconciliation", kept_as: None },
+    Correction { revision: 12, metric: "recovery", kept_as: Some("failover-time") },
+    Correction { revision: 12, metric: "replica-lag", kept_as: None },
     Correction { revision: 12, metric: "staleness", kept_as: None },
+    Correction { revision: 12, metric: "write-amplification", kept_as: None },
     Correction { revision: 12, metric: "write-success", kept_as: None },
 ];
 

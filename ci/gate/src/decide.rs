@@ -72,6 +72,11 @@ fn case(known: &Known<'_>, group: &Observed) -> Case {
     let baseline = known.baseline.and_then(|base| base.group(&group.scenario, &group.variant));
     let mut findings = doubts(known.policy, group);
     findings.extend(undecided(known, group));
+    if group.is_too_fast {
+        let text = "is not measured, and neither are latency-p50 and latency-p99: the clients cannot keep the rate \
+                    even without faults";
+        findings.push(plain(Level::Note, Class::Metric, "ok-share", text));
+    }
     findings.extend(group.different.as_ref().map(|seen| Finding {
         result: None,
         ..finding(Level::Failure, Class::Nondeterminism, "nondeterminism", seen, group)

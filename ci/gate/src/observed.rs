@@ -7,6 +7,7 @@ use wrack_history::alert::Alert;
 use wrack_history::catalogue::{MetricInfo, ParameterKind};
 use wrack_history::gate::{Level, Measured, Unit};
 use wrack_history::run::Pooled;
+use wrack_history::served::{Demand, Pacing, availability, due};
 use wrack_history::{Anomaly, Catalogue, Outcome, Run, Verdict};
 use wrack_scenario::{Expectation, Scenario};
 
@@ -21,14 +22,20 @@ pub const METRICS: &[&MetricInfo] = &[
         kind: ParameterKind::Integer { min: 0, max: i64::MAX },
     },
     &MetricInfo {
+        name: "invoked-ok-share",
+        doc: "Share of the operations that clients invoked that ended ok, however late, over all seeds.",
+        higher_is_better: true,
+        kind: ParameterKind::PerMillion,
+    },
+    &MetricInfo {
         name: "latency-p50",
-        doc: "Median latency of operations that ended ok, over all seeds.",
+        doc: "Median latency of operations from when they were due, over all seeds.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },
     &MetricInfo {
         name: "latency-p99",
-        doc: "99th percentile of the latency of operations that ended ok, over all seeds.",
+        doc: "99th percentile of the latency of operations from when they were due, over all seeds.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },
@@ -40,7 +47,7 @@ pub const METRICS: &[&MetricInfo] = &[
     },
     &MetricInfo {
         name: "ok-share",
-        doc: "Share of operations that ended ok, over all seeds.",
+        doc: "Share of the operations that were due that ended ok within their deadline, over all seeds.",
         higher_is_better: true,
         kind: ParameterKind::PerMillion,
     },
@@ -49,6 +56,18 @@ pub const METRICS: &[&MetricInfo] = &[
         doc: "Seeds in which an alert would have paged the on-call engineer, if the scenario has alerts.",
         higher_is_better: false,
         kind: ParameterKind::Integer { min: 0, max: i64::MAX },
+    },
+    &MetricInfo {
+        name: "service-time-p50",
+        doc: "Median time from invocation to completion of operations that ended ok, over all seeds.",
+        higher_is_better: false,
+        kind: ParameterKind::Duration,
+    },
+    &MetricInfo {
+        name: "service-time-p99",
+        doc: "99th percentile of the time from invocation to completion of operations that ended ok, over all seeds.",
+        higher_is_better: false,
+        kind: ParameterKind::Duration,
     },
 ];
 
@@ -107,6 +126,8 @@ pub struct Observed {
     pub excuses_times: bool,
     /// Runs in which only LIVE is unknown, because the machine stalled, with the reason of the first one.
     pub stalled: Option<Seen>,
+    /// Whether the clients cannot keep the rate even without faults, so that nothing is measured from due times.
+    pub is_too_fast: bool,
     /// How many seeds ran twice.
     pub twice: u64,
     /// Seeds with two different runs, with the first difference.
@@ -122,6 +143,9 @@ pub struct Tally {
     messages: u64,
     attempts: u64,
     latency_ns: Histogram<u64>,
+    service_ns: Histogram<u64>,
+    /// Operations that were served in time, and all that were due.
+    served: (u64, u64),
     /// Runs of scenarios with alerts, and those in which an alert would have paged.
     alerted: (u64, u64),
     decided: BTreeSet<String>,
@@ -162,6 +186,8 @@ impl Tally {
             messages: 0,
             attempts: 0,
             latency_ns: Histogram::new(3).expect("three digits are allowed"),
+            service_ns: Histogram::new(3).expect("three digits are allowed"),
+            served: (0, 0),
             alerted: (0, 0),
             decided: BTreeSet::new(),
             duplicating: Seen::default(),
@@ -194,7 +220,8 @@ impl Tally {
             first |= note(seen.get_or_insert_default(), run, doubt.into());
         }
         if must_be_valid {
-            self.measure(run);
+            self.measure_operations(run);
+            self.measure_objectives(run);
         }
         first
     }
@@ -223,6 +250,7 @@ impl Tally {
         }
         let decided = &self.decided;
         self.observed.undecided.retain(|name, _| !decided.contains(name));
+        let is_too_fast = self.observed.is_too_fast;
         let mut metric = |name: &str, number: u64, unit: Unit, events: u64| {
             let higher_is_better = unit == Unit::PerMillion;
             let measured = Measured { number, unit, higher_is_better, events };
@@ -232,14 +260,21 @@ impl Tally {
         };
         let operations = self.operations;
         let for_every_thousand = |count: u64| (count * 1_000).div_ceil(operations.max(1));
-        let ok = self.latency_ns.len();
+        let share = |part: u64, whole: u64| part * 1_000_000 / whole.max(1);
+        let (ok, (served, due)) = (self.service_ns.len(), self.served);
         metric("attempts", for_every_thousand(self.attempts), Unit::Count, operations);
-        metric("latency-p50", self.latency_ns.value_at_quantile(0.5), Unit::Ns, ok);
-        metric("latency-p99", self.latency_ns.value_at_quantile(0.99), Unit::Ns, ok);
+        metric("invoked-ok-share", share(ok, operations), Unit::PerMillion, operations);
         metric("messages", for_every_thousand(self.messages), Unit::Count, operations);
         let (judged, paged) = self.alerted;
         metric("pages", paged, Unit::Count, judged);
-        metric("ok-share", ok * 1_000_000 / operations.max(1), Unit::PerMillion, operations);
+        metric("service-time-p50", self.service_ns.value_at_quantile(0.5), Unit::Ns, ok);
+        metric("service-time-p99", self.service_ns.value_at_quantile(0.99), Unit::Ns, ok);
+        if !is_too_fast {
+            let latency = &self.latency_ns;
+            metric("latency-p50", latency.value_at_quantile(0.5), Unit::Ns, latency.len());
+            metric("latency-p99", latency.value_at_quantile(0.99), Unit::Ns, latency.len());
+            metric("ok-share", share(served, due), Unit::PerMillion, due);
+        }
         self.observed
     }
 
@@ -258,7 +293,7 @@ impl Tally {
         self.decided.insert(name);
     }
 
-    fn measure(&mut self, run: &Run) {
+    fn measure_operations(&mut self, run: &Run) {
         self.operations += run.counts.total();
         self.messages += run.messages;
         for operation in &run.history.operations {
@@ -266,9 +301,18 @@ impl Tally {
             self.attempts += u64::from(tried.unwrap_or(1));
             if operation.outcome == Outcome::Ok {
                 let ns = operation.complete.ns - operation.invoke.ns;
-                self.latency_ns.record(ns.max(1)).expect("the histogram grows");
+                self.service_ns.record(ns.max(1)).expect("the histogram grows");
             }
         }
+        for (ns, count) in due(run).filter_map(|one| Some((one.latency_ns?, one.count))) {
+            self.latency_ns.record_n(ns.max(1), count).expect("the histogram grows");
+        }
+        let (served, all) = availability(due(run));
+        self.served = (self.served.0 + served, self.served.1 + all);
+        self.observed.is_too_fast |= Demand::pacing_of(run) == Some(Pacing::TooFast);
+    }
+
+    fn measure_objectives(&mut self, run: &Run) {
         let pages = |alert: &Alert| alert.severity == "page" && alert.fired_ns.is_some();
         self.alerted.0 += u64::from(!run.alerts.is_empty());
         self.alerted.1 += u64::from(run.alerts.iter().any(pages));

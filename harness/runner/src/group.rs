@@ -28,13 +28,17 @@ pub struct Outcome {
     pub doubt: Option<String>,
     /// The first objective that it missed, with its value.
     pub missed: Option<String>,
+    /// The objectives that it cannot judge, each with the reason.
+    pub undecided: BTreeMap<String, String>,
 }
 
 impl From<&Run> for Outcome {
     fn from(run: &Run) -> Self {
         let missed = run.slos.iter().find(|slo| slo.met == Some(false));
+        let undecided = run.slos.iter().filter(|slo| slo.met.is_none() && slo.pooled.is_none());
         Self {
             seed: run.whole_seed(),
+            undecided: undecided.map(|slo| (slo.name.clone(), slo.observed.clone())).collect(),
             doubt: run.doubts.first().cloned(),
             missed: missed.map(|slo| {
                 format!("{} is {}, and must be {}", slo.name, slo.observed, slo.objective)
@@ -71,6 +75,8 @@ pub struct Group {
     worst: Standing,
     unknown: Seeds,
     missed: Seeds,
+    /// The objectives that no seed could judge, each with the reason of the first.
+    undecided: BTreeMap<String, String>,
 }
 
 /// Seeds that fall short in the same way.
@@ -117,6 +123,7 @@ impl Group {
             worst: Standing::AsExpected,
             unknown: Seeds::default(),
             missed: Seeds::default(),
+            undecided: BTreeMap::new(),
         }
     }
 
@@ -128,6 +135,10 @@ impl Group {
             true => run.verdict == Verdict::Valid && run.as_expected,
             false => run.found,
         };
+        match self.seeds {
+            0 => self.undecided = run.undecided,
+            _ => self.undecided.retain(|name, _| run.undecided.contains_key(name)),
+        }
         self.seeds += 1;
         self.found += u64::from(found);
         let standing = match run.verdict {
@@ -204,7 +215,10 @@ impl Group {
             pooled.map(|pooled| format!("all seeds together missed an objective: {pooled}"));
         let lines =
             [self.unknown.line("unknown"), self.missed.line("missed an objective"), share, pooled];
-        lines.into_iter().flatten().collect()
+        let undecided = self.undecided.iter();
+        let undecided =
+            undecided.map(|(name, why)| format!("no seed could judge the objective {name}: {why}"));
+        lines.into_iter().flatten().chain(undecided).collect()
     }
 
     /// The number of seeds that had to be valid, and whose verdict is unknown.
@@ -269,6 +283,16 @@ mod tests {
     use wrack_history::run::Pooled;
 
     use super::{Group, Outcome, Standing};
+
+    #[test]
+    fn a_group_names_the_objectives_that_no_seed_could_judge() {
+        let mut group = Group::of("s", "reference", "valid", 1_000_000);
+        for names in [&["latency", "recovery"][..], &["recovery"]] {
+            let undecided = names.iter().map(|name| ((*name).into(), "no fault".into())).collect();
+            group.add(Outcome { as_expected: true, undecided, ..Outcome::default() });
+        }
+        assert_eq!(group.reasons(), ["no seed could judge the objective recovery: no fault"]);
+    }
 
     #[test]
     fn an_expected_anomaly_counts_as_found_beside_an_unexpected_one() {

@@ -104,6 +104,7 @@ impl Record {
             as_expected: self.as_expected,
             foreign: self.foreign.clone(),
             pooled: self.pooled,
+            ..Outcome::default()
         }
     }
 }

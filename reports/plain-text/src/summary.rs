@@ -13,7 +13,7 @@ pub fn evidence(run: &Run) -> String {
     let mut parts = vec![operations(&run.counts)];
     parts.extend(leading(run).map(examined));
     parts.push(faults(run));
-    parts.extend(missed_slos(run));
+    parts.extend(unmet_slos(run));
     parts.join("; ")
 }
 
@@ -104,12 +104,15 @@ pub fn faults(run: &Run) -> String {
     }
 }
 
-/// `1 of 3 objectives missed`, if one was.
-fn missed_slos(run: &Run) -> Option<String> {
+/// `1 of 3 objectives missed`, and how many are unknown. Only several runs together can judge a pooled objective.
+fn unmet_slos(run: &Run) -> impl Iterator<Item = String> {
     let missed = run.slos.iter().filter(|slo| slo.met == Some(false)).count();
-    (missed > 0).then(|| {
-        format!("{missed} of {} missed", text::counted(run.slos.len() as u64, "objectives"))
-    })
+    let unknown = run.slos.iter().filter(|slo| slo.met.is_none() && slo.pooled.is_none()).count();
+    let all = text::counted(run.slos.len() as u64, "objectives");
+    let unmet = [(missed, "missed"), (unknown, "unknown")].into_iter();
+    unmet
+        .filter(|(count, _)| *count > 0)
+        .map(move |(count, word)| format!("{count} of {all} {word}"))
 }
 
 /// The first anomaly in time, of any guarantee.

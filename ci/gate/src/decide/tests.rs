@@ -290,6 +290,7 @@ fn an_earlier_baseline_is_compared_only_with_figures_of_the_same_definition() {
     let old = edited(&[("latency p99 of read", 10), ("recovery p99", 10)]);
     let mut before = baseline(&[old]);
     before.definitions = 0;
+    before.groups[0].metrics.retain(|name, _| name.contains(' '));
     let now = |service_ns| {
         let corrected = [("latency p99 of read", 900), ("recovery p99", 900)];
         let mut group =

@@ -241,15 +241,12 @@ fn place(
 
 /// The results of a day before its first check.
 fn new_day(playlist: &Playlist, run: &cli::GamedayRun) -> GameDay {
-    let is_virtual = |step: &Step| {
-        step.plan.scenario.subject.as_ref().is_some_and(|subject| subject.system.is_supervised)
-    };
     let parts = playlist.roles.iter().map(|role| Part {
         role: role.name.clone(),
         task: role.task.clone(),
         person: role.person.clone(),
     });
-    let system = run.running.system.as_ref();
+    let subject = playlist.steps.iter().find_map(|step| step.plan.scenario.subject.as_ref());
     let stops = playlist.stops.iter();
     let stops =
         stops.map(|stop| StopWatched { sign: stop.sign.clone(), because: stop.because.clone() });
@@ -263,10 +260,10 @@ fn new_day(playlist: &Playlist, run: &cli::GamedayRun) -> GameDay {
         objective: playlist.objective.clone(),
         roles: parts.collect(),
         stops: stops.collect(),
-        engine: match system {
-            Some(_) if playlist.steps.iter().any(is_virtual) => wrack_runner::VIRTUAL,
-            Some(_) => wrack_runner::EXTERNAL,
-            None => run.on.engine.name,
+        engine: match subject.map(|subject| &subject.system) {
+            Some(system) if system.is_supervised => wrack_runner::VIRTUAL,
+            Some(system) if system.programs.is_none() => wrack_runner::EXTERNAL,
+            _ => run.on.engine.name,
         }
         .into(),
         replay: format!(

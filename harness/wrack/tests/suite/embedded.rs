@@ -39,11 +39,7 @@ fn every_command_that_takes_scenarios_takes_names_in_an_empty_folder() {
     check(&strict, 2, "1 seeds ran: at least 20 are needed");
     check(&["scoreboard", "paxos", "--seeds", "0..1"], 0, "paxos/duelling-proposers");
     check(&["gameday", "brief", "leaders-go-away"], 0, "wrote wrack-gameday/brief.html");
-    check(
-        &["gameday", "run", "leaders-go-away"],
-        0,
-        "seen: fencing violated, in 3 of 3 seeds",
-    );
+    check(&["gameday", "run", "leaders-go-away"], 0, "seen: fencing violated, in 3 of 3 seeds");
     check(&["gameday", "postmortem", "leaders-go-away"], 0, "wrote wrack-gameday/postmortem.html");
     check(&["gameday", "run", "leaders-go-away", "--watch"], 64, "wrack new --copy gamedays/");
     check(&["list", "gamedays"], 0, "gamedays/leaders-go-away");

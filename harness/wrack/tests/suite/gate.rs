@@ -187,12 +187,35 @@ fn a_baseline_of_an_earlier_release_passes_and_the_gate_says_what_it_left_out() 
     let mut old: serde_json::Value = serde_json::from_str(&gated.read("baseline.json")).unwrap();
     old.as_object_mut().unwrap().remove("definitions").unwrap();
     old["groups"][0].as_object_mut().unwrap().remove("meaning").unwrap();
-    old["groups"][0]["metrics"]["availability"]["number"] = 1_000_001.into();
+    let metrics = old["groups"][0]["metrics"].as_object_mut().unwrap();
+    metrics["availability"]["number"] = 1_000_001.into();
+    let kept = ["service-time-p50", "service-time-p99", "invoked-ok-share"];
+    for (name, kept) in ["latency-p50", "latency-p99", "ok-share"].into_iter().zip(kept) {
+        metrics[name] = metrics.remove(kept).unwrap();
+    }
     gated.write("baseline.json", &old.to_string());
-    let left_out = "corrected after the baseline was written: availability";
+    let left_out = "corrected after the baseline was written: availability;";
     check(&gated.gate(&BASELINE), 0, left_out);
     with_objective("6%");
     check(&gated.gate(&BASELINE), 0, left_out);
+}
+
+#[test]
+fn the_figures_of_the_gate_show_a_store_that_is_frozen_for_half_of_the_run() {
+    let gated = Gated::good();
+    let edits = [
+        ("kind = \"latency\"", "kind = \"pause\""),
+        ("target = { some = \"all\" }", "target = [\"n1\", \"n2\", \"n3\"]"),
+        ("for = \"1s\"", "for = \"5s\""),
+        ("faults = \"3s\"", "faults = \"9s\"\nbeyond_model = true"),
+        ("[minimum]", "[client]\ntimeout = \"200ms\"\nattempts = 1\n[minimum]"),
+    ];
+    short_scenario(gated.folder.path(), "short", &edits);
+    let ran = gated.gate(&["--format", "json"]);
+    let gate: serde_json::Value = serde_json::from_str(&ran.out).expect(&ran.err);
+    let figure = |name: &str| gate["cases"][0]["metrics"][name]["number"].as_u64().unwrap();
+    assert!(figure("ok-share") < 520_000 && figure("invoked-ok-share") > 600_000, "{}", ran.out);
+    assert!(figure("latency-p99") > 1_000_000_000 && figure("service-time-p99") < 201_000_000);
 }
 
 #[test]
