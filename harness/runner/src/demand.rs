@@ -51,7 +51,9 @@ pub(crate) fn of(order: &Order<'_>, run: &Run) -> Demand {
             let due_ns = due(number).map(|(ns, _)| ns).filter(|ns| *ns < operation.invoke.ns);
             demand.late.extend(due_ns.map(|ns| (operation.id, ns)));
         }
-        let until_ns = run.phases.quiet_end_ns.min(run.phases.end_ns);
+        // A client stops by its own clock.
+        let stops_ns = LoadClock::of(&run.faults, name, false).true_ns(run.phases.quiet_end_ns);
+        let until_ns = stops_ns.min(run.phases.quiet_end_ns).min(run.phases.end_ns);
         let first = started.len() as u64;
         let end = first_not(first, |number| due(number).is_some_and(|(ns, _)| ns < until_ns));
         let step = (end - first).div_ceil(samples.max(1)).max(1);

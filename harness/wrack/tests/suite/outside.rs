@@ -1,0 +1,539 @@
+//! Each metric in runs whose true value follows from the scenario alone, as a person outside the system would work it out.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+use serde_json::Value;
+
+use crate::manual::scenarios;
+use crate::program::{ran, run, wrack};
+
+/// A metric, and the range of its true value: in seconds, percent or as a count. Quantiles are p100.
+type Truth = (&'static str, RangeInclusive<f64>);
+
+/// The figures of a run by metric; those that it does not measure are absent.
+type Figures = BTreeMap<String, f64>;
+
+/// The length of a run is 14 s, and faults last from 2 s to 8 s.
+const PHASES: &str = "[phases]\nfaults = '8s'\nquiet = '6s'\nbeyond_model = true\n";
+const LAGS: [&str; 6] =
+    ["backlog-age", "convergence", "event-lag", "event-lag-as-seen", "propagation", "replica-lag"];
+
+/// For each design that measures a lag, the nodes without which changes do not arrive, and the share of the copies that
+/// they hold.
+const CONSUMERS: &[(&str, &str, f64)] = &[
+    ("access", "'api-1'", 1.0),
+    ("audit", "'trail'", 1.0),
+    ("cdc", "'consumer'", 1.0),
+    ("crdt", "'region-2'", 1.0),
+    ("crdts", "'region-2'", 1.0),
+    ("event-sourcing", "'mail'", 1.0),
+    ("failover", "'db-1'", 1.0),
+    ("flags", "'app-1'", 1.0),
+    ("fleet", "'device-1'", 1.0),
+    ("inventory", "'payments'", 0.0),
+    ("last-writer-wins", "'region-2'", 1.0),
+    ("operator", "'operator-2'", 1.0),
+    ("outbox", "'consumer'", 1.0),
+    ("partitioned-log", "['consumer-1', 'consumer-2']", 1.0),
+    ("payments", "'ledger'", 1.0),
+    ("projection", "'projection-1'", 1.0 / 3.0),
+    ("reconciler", "['index', 'reconciler']", 0.0),
+    ("replicas", "'replica-1'", 1.0),
+    ("saga", "'hotel'", 0.0),
+    ("tiers", "'replica'", 1.0),
+    ("yrs", "'region-2'", 1.0),
+];
+
+fn fault(kind: &str, keys: &str) -> String {
+    format!("[[fault]]\nkind = '{kind}'\n{keys}\nat = '2s'\nfor = '6s'\nmin_effect = 0\n")
+}
+
+/// An objective for every metric, so wide that no figure misses it.
+fn objectives() -> String {
+    use wrack::history::catalogue::ParameterKind::{Duration, PerMillion};
+    let objective = |info: &&wrack::history::catalogue::MetricInfo| {
+        let keys = match (info.name, info.kind) {
+            ("reconciliation", _) => "at_least = '0%'\ndeadline = '1s'",
+            (_, PerMillion) if info.higher_is_better => "at_least = '0%'",
+            (_, PerMillion) => "at_most = '100%'",
+            ("dual-belief" | "leaderless", _) => "at_most = '1h'",
+            (_, Duration) => "at_most = '1h'\nquantile = 'p100'",
+            _ => "at_most = 1000000",
+        };
+        format!("[[slo]]\nmetric = '{}'\n{keys}\n", info.name)
+    };
+    wrack::Catalogue::builtin().names().metrics.iter().map(objective).collect()
+}
+
+/// Runs scenarios, each a name and its sections, with the last variant that they list.
+fn measure(all: impl IntoIterator<Item = (String, String)>) -> BTreeMap<String, Figures> {
+    let (folder, objectives) = (tempfile::tempdir().unwrap(), objectives());
+    for (name, sections) in all {
+        let text = format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{sections}\n{objectives}");
+        std::fs::write(folder.path().join(format!("{name}.toml")), text).unwrap();
+    }
+    let out = tempfile::tempdir().unwrap();
+    let [folder, out] = [&folder, &out].map(|one| one.path().to_str().unwrap());
+    let ran = run(&[
+        "run",
+        folder,
+        "--variant",
+        "all",
+        "--keep",
+        "none",
+        "--format",
+        "json",
+        "--out",
+        out,
+    ]);
+    let json: Value = serde_json::from_str(&ran.out).unwrap_or_else(|_| panic!("{}", ran.err));
+    let figure = |slo: &Value| {
+        let number = slo["measured"]["number"].as_f64().filter(|_| slo["measured"]["events"] != 0);
+        assert!(number.is_some() || slo["met"].is_null(), "judged without a figure: {slo}");
+        let scale = match slo["measured"]["unit"].as_str()? {
+            "ns" => 1e9,
+            "count" => 1.0,
+            _ => 1e4,
+        };
+        Some((slo["name"].as_str()?.split(' ').next()?.to_owned(), number? / scale))
+    };
+    let figures = |one: &Value| {
+        let name = one["scenario"].as_str().unwrap().rsplit('/').next().unwrap().to_owned();
+        (name, one["slos"].as_array().unwrap().iter().filter_map(figure).collect())
+    };
+    json["runs"].as_array().unwrap().iter().map(figures).collect()
+}
+
+/// Each design with the workload of one of its scenarios, for 20 clients and 40 operations a second.
+fn designs() -> BTreeMap<String, String> {
+    let mut designs = BTreeMap::new();
+    for scenario in scenarios(&wrack::Catalogue::builtin().names()) {
+        let file: toml::Table = scenario.source.parse().unwrap();
+        let (Some(design), None) = (file.get("design"), &scenario.operations) else { continue };
+        let mut workload = file["workload"].as_table().unwrap().clone();
+        workload.retain(|key, _| !["operations", "pace", "mix"].contains(&key));
+        workload.extend([("clients".into(), 20.into()), ("rate".into(), "40/s".into())]);
+        let design = if scenario.design == "fleet" {
+            "{ name = 'fleet' }".into()
+        } else {
+            design.to_string()
+        };
+        let sections = format!("design = {design}\nworkload = {}\n", toml::Value::from(workload));
+        designs.entry(scenario.design.to_string()).or_insert(sections);
+    }
+    designs
+}
+
+/// The truths that the figures of a run contradict.
+fn errors(name: &str, figures: &Figures, truths: &[Truth]) -> Vec<String> {
+    let error = |(metric, range): &Truth| {
+        let found = figures.get(*metric);
+        (!found.is_some_and(|found| range.contains(found)))
+            .then(|| format!("{name}: {metric} is {found:?}, not {range:?}"))
+    };
+    truths.iter().filter_map(error).collect()
+}
+
+#[track_caller]
+fn assert_none(errors: impl IntoIterator<Item = String>) {
+    let errors = Vec::from_iter(errors);
+    assert!(errors.is_empty(), "{}", errors.join("\n"));
+}
+
+#[test]
+fn an_outage_of_every_design_shows_in_full() {
+    let frozen = fault("pause", "target = { some = 'all' }");
+    let client = "[client]\ntimeout = '2s'\nattempts = 1\n";
+    let all = measure(
+        designs()
+            .into_iter()
+            .map(|(name, design)| (name, format!("{design}{client}{PHASES}{frozen}"))),
+    );
+    // What is due in the first 12 s counts. All that is due from 2 s to 6 s fails, and at most all until one timeout after
+    // the heal. A client gives up one operation in 2 s, so the one that is due at 3 s waits for about five seconds.
+    let truths = [
+        ("availability", 33.3..=67.5),
+        ("latency", 4.5..=7.0),
+        ("service-time", 0.0..=2.1),
+        ("recovery", 0.000_1..=2.1),
+        ("failover-time", 6.0..=8.1),
+        ("write-success", 25.0..=72.0),
+    ];
+    let with_lag =
+        all.iter().filter(|(_, figures)| LAGS.iter().any(|lag| figures.contains_key(*lag)));
+    assert_eq!(
+        Vec::from_iter(with_lag.map(|(name, _)| name.as_str())),
+        Vec::from_iter(CONSUMERS.iter().map(|(name, ..)| *name))
+    );
+    assert_none(all.iter().flat_map(|(name, figures)| errors(name, figures, &truths)));
+}
+
+#[test]
+fn a_consumer_that_stops_shows_in_every_lag_of_its_design() {
+    let designs = designs();
+    let stopped = |(name, nodes, _): &(&str, &str, f64)| {
+        let stop = fault("pause", &format!("target = {nodes}"));
+        (name.to_string(), format!("{}{PHASES}{stop}", designs[*name]))
+    };
+    let all = measure(CONSUMERS.iter().map(stopped));
+    assert_none(CONSUMERS.iter().flat_map(|(name, _, share)| {
+        let mut truths = Vec::from_iter(LAGS.map(|lag| (lag, 5.5..=7.5)));
+        // Changes of five of the 14 seconds are more than a second late, unless the stop keeps clients from making them.
+        let in_time = 100.0 - share * 100.0 * 5.0 / 14.0;
+        truths.push((
+            "reconciliation",
+            if *share > 0.0 { in_time - 9.0..=in_time + 5.0 } else { 50.0..=95.0 },
+        ));
+        truths.retain(|(metric, _)| all[*name].contains_key(*metric));
+        errors(name, &all[*name], &truths)
+    }));
+}
+
+/// Operations of client-1, each as its second, function, key, value, and further keys.
+fn operations(all: &[(f64, &str, &str, &str)]) -> String {
+    let one = |(at, function, key, rest): &(f64, &str, &str, &str)| {
+        format!(
+            "{{ at = '{at}s', client = 'client-1', function = '{function}', key = '{key}'{rest} }},\n"
+        )
+    };
+    format!("operation = [\n{}]\n", all.iter().map(one).collect::<String>())
+}
+
+/// The sections of a scenario, without its phases.
+fn of(design: &str, variant: &str, workload: &str, rest: &str) -> String {
+    format!(
+        "[design]\nname = {design}\n[variants.{variant}]\nexpect = 'valid'\n[workload]\nname = {workload}\n{rest}\n"
+    )
+}
+
+fn other_cases() -> Vec<(String, Vec<Truth>)> {
+    let writes = "'register'\nmix = { write = 1 }";
+    let both = "'register'\nmix = { read = 1, write = 1 }";
+    let split = fault("loss", "messages = 'peers'\nshare = '100%'");
+    let at_both = |function| {
+        let [one, other] = [", value = 1, to = 'region-1'", ", value = 2, to = 'region-2'"];
+        operations(&[(3.0, function, "k0", one), (5.0, function, "k0", other)])
+    };
+    let crash = |node: &str| {
+        format!("stays_down = ['{node}']\n{}", fault("crash", &format!("target = '{node}'")))
+    };
+    let three = |function, key| [3.0, 4.0, 5.0].map(|at| (at, function, key, ", value = 1"));
+    let unread = "'register'\nfinal_reads = false";
+    let mut cached =
+        Vec::from([1.0, 1.05, 1.5, 2.0, 2.9, 4.0].map(|at| (at, "read", "k0", ", to = 'app-1'")));
+    cached.insert(2, (1.1, "write", "k0", ", value = 1, to = 'app-2'"));
+    let deploy = "[[fault]]\nkind = 'deploy'\ntarget = 'app-1'\nat = '2s'\n";
+    let migration = |rest: &str| {
+        of("'schema-migration'\napps = 1", "reference", &format!("{both}\nkeys = 100"), PHASES)
+            + deploy
+            + rest
+    };
+    let case = |design: &str, variant: &str, workload: &str, rest: &str| {
+        of(design, variant, workload, PHASES) + rest
+    };
+    vec![
+        // Without all nodes there is no leader until the next election.
+        (
+            case("'raft'", "reference", both, &fault("crash", "target = { some = 'all' }")),
+            vec![
+                ("leaderless", 6.0..=6.8),
+                ("leader-churn", 1.0..=1.0),
+                ("dual-belief", 0.0..=0.0),
+            ],
+        ),
+        (
+            case(
+                "'raft'\ncheck_quorum = false",
+                "reference",
+                both,
+                &fault("partition", "target = { role = 'leader' }"),
+            ),
+            vec![
+                ("dual-belief", 5.3..=6.1),
+                ("leaderless", 0.0..=0.0),
+                ("failover-time", 0.1..=1.0),
+            ],
+        ),
+        // Clients wait four seconds for their first attempt and for the second, and then succeed.
+        (
+            case(
+                "'raft'",
+                "reference",
+                both,
+                &(fault("loss", "messages = 'requests'\nshare = '100%'")
+                    + "[client]\ntimeout = '4s'"),
+            ),
+            vec![("recovery", 2.1..=2.3)],
+        ),
+        // Three disks store each write, and the few votes.
+        (
+            case("'raft'\nnodes = 3", "reference", writes, ""),
+            vec![("write-amplification", 300.0..=310.0)],
+        ),
+        // Each operation makes three attempts in the six seconds, and one otherwise.
+        (
+            case(
+                "'sessions'",
+                "reference",
+                both,
+                &(fault("loss", "messages = 'requests'\nshare = '100%'")
+                    + "[client]\ntimeout = '25ms'\nbackoff = '1ms'"),
+            ),
+            vec![("retry-amplification", 183.0..=205.0)],
+        ),
+        // Twelve seconds of 50 changes never arrive. A hundredth of the samples of three copies lie above the p99.
+        (
+            case("'outbox'", "reference", "'append-set'\nmix = { add = 1 }", &crash("consumer")),
+            vec![("backlog", 595.0..=605.0)],
+        ),
+        (
+            case("'projection'", "reference", writes, &crash("projection-3")),
+            vec![("reconciler-backlog", 595.0..=605.0), ("replica-lag-positions", 570.0..=585.0)],
+        ),
+        // Only the first of 700 reads of each of five keys misses.
+        (
+            case("'write-through'", "reference", "'register'\nmix = { read = 1 }", ""),
+            vec![("cache-hits", 98.5..=99.3), ("db-reads", 1.0..=2.0), ("stale-hits", 0.0..=0.0)],
+        ),
+        (case("'write-through'", "reference", "'append-set'", ""), vec![("stale-hits", 0.0..=5.0)]),
+        // An app keeps the row that it read at 1 s for two seconds, and another one overwrites it at 1.1 s.
+        (
+            operations(&cached)
+                + &case(
+                    "'cache'\nttl = '2s'",
+                    "no_invalidation",
+                    unread,
+                    "[[guarantee]]\ncode = 'STALE'\nbound = '9s'",
+                ),
+            vec![("staleness", 1.75..=1.8), ("stale-hits", 75.0..=75.0)],
+        ),
+        (
+            case("'optimistic-lock'", "reference", "'counter'\nkeys = 1", ""),
+            vec![("conflicts", 100.0..=100.0)],
+        ),
+        (
+            case("'optimistic-lock'", "blind_rmw", "'counter'\nkeys = 1", ""),
+            vec![("conflicts", 0.0..=0.0)],
+        ),
+        // Every request arrives twice, and has no key by which to tell.
+        (
+            case(
+                "'raft'",
+                "reference",
+                writes,
+                "[client]\nkey = 'none'\nlate_duplicates = '100%'\nlate_after = '100ms'",
+            ),
+            vec![("duplicate-effects", 48.0..=50.5)],
+        ),
+        // The entries of six of 14 seconds are sent once, and lost.
+        (
+            case(
+                "'audit'",
+                "async_audit",
+                writes,
+                &fault("partition", "groups = [['store'], ['trail']]"),
+            ),
+            vec![("audit-completeness", 56.0..=58.0)],
+        ),
+        (
+            at_both("write")
+                + &case("'crdt'\nobjects = 'register'", "reference", "'register'", &split),
+            vec![("siblings", 2.0..=2.0)],
+        ),
+        (
+            at_both("increment")
+                + &case(
+                    "'regions'\nregions = 2",
+                    "two_homes",
+                    "'counter'",
+                    &(split.clone() + "[client]\ntimeout = '2s'"),
+                ),
+            vec![("region-conflicts", 1.0..=1.0)],
+        ),
+        // The later write loses, because the clock of the earlier one is ahead.
+        (
+            at_both("write")
+                + &case("'last-writer-wins'", "reference", "'register'", &split)
+                + &fault("clock-step", "target = 'region-1'\noffset = '20s'")
+                + "[[guarantee]]\ncode = 'LOST'\norder = 'causal'",
+            vec![("silent-drops", 1.0..=1.0)],
+        ),
+        (
+            operations(&[
+                (0.5, "write", "k0", ", value = 1"),
+                (3.0, "write", "k1", ", value = 2"),
+                (4.0, "write", "k2", ", value = 3"),
+            ]) + &case("'backup'\npods = 1", "no_log_replay", "'register'", "")
+                + "[[fault]]\nkind = 'backup'\ntarget = 'pod-1'\nat = '2s'\n[[fault]]\nkind = 'restore'\ntarget = 'pod-1'\nat = '6s'\nfor = '1s'",
+            vec![("lost-writes", 2.0..=2.0)],
+        ),
+        (
+            operations(&[3.0, 3.5, 6.0, 9.0].map(|at| (at, "read", "k0", "")))
+                + &case(
+                    "'serverless'\ninstances = 1",
+                    "reference",
+                    "'counter'\nfinal_reads = false",
+                    "",
+                ),
+            vec![("cold-starts", 3.0..=3.0)],
+        ),
+        // The principal logs in, is revoked, and comes back three times after the bound of two seconds.
+        (
+            operations(
+                &[
+                    &[
+                        (0.1, "add", "k0", ", value = 1"),
+                        (0.5, "contains", "k0", ", value = 1"),
+                        (0.8, "remove", "k0", ", value = 1"),
+                    ],
+                    &three("contains", "k0")[..],
+                ]
+                .concat(),
+            ) + &case("'access'", "no_revocation", "'access'\nfinal_reads = false", ""),
+            vec![("unauthorised-access", 3.0..=3.0)],
+        ),
+        // Each of two operators makes a machine for each of two objects.
+        (
+            operations(&[(1.0, "add", "k0", ", value = 1"), (2.0, "add", "k0", ", value = 2")])
+                + &case("'operator'", "two_operators", "'cart'", ""),
+            vec![("orphans", 2.0..=2.0)],
+        ),
+        // Half a second after the deploy, the migrator begins to try a step about every 100 ms.
+        (migration(""), vec![("failed-migrations", 0.0..=0.0)]),
+        (
+            migration(&fault("migration-failure", "share = '100%'")),
+            vec![("failed-migrations", 40.0..=55.0)],
+        ),
+    ]
+}
+
+#[test]
+fn every_other_metric_has_the_value_that_its_scenario_implies() {
+    let cases = other_cases();
+    let all = measure(
+        cases
+            .iter()
+            .enumerate()
+            .map(|(place, (sections, _))| (format!("case-{place}"), sections.clone())),
+    );
+    let of_case = |(place, (_, truths)): (usize, &(String, Vec<Truth>))| {
+        let name = format!("case-{place}");
+        errors(&name, &all[&name], truths)
+    };
+    assert_none(cases.iter().enumerate().flat_map(of_case));
+    let mut tested =
+        BTreeSet::from_iter(cases.iter().flat_map(|(_, truths)| truths).map(|(metric, _)| *metric));
+    tested.extend(LAGS.into_iter().chain([
+        "availability",
+        "latency",
+        "reconciliation",
+        "service-time",
+        "write-success",
+    ]));
+    let metrics = wrack::Catalogue::builtin().names().metrics;
+    assert_eq!(tested, metrics.iter().map(|info| info.name).collect());
+}
+
+/// Runs one scenario with these sections as a user would. Returns the exit code, the output, and the folder of the result.
+fn shown(sections: &str) -> (i32, String, tempfile::TempDir) {
+    let folder = tempfile::tempdir().unwrap();
+    let text = format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{sections}");
+    std::fs::write(folder.path().join("case.toml"), text).unwrap();
+    let ran =
+        ran(wrack().current_dir(&folder).args(["run", "./case.toml", "-v"]).output().unwrap());
+    (ran.code, ran.out, folder)
+}
+
+const RESULT: &str = "wrack-out/case/reference/0";
+const AVAILABLE: &str = "[[slo]]\nmetric = 'availability'\nat_least = '90%'\n";
+
+fn raft(workload: &str, rest: &str) -> String {
+    of("'raft'\nnodes = 3", "reference", &format!("'register'\n{workload}"), PHASES) + rest
+}
+
+/// The number behind the first occurrence of some words.
+#[track_caller]
+fn behind(text: &str, words: &str) -> f64 {
+    let (_, rest) = text.split_once(words).unwrap_or_else(|| panic!("no `{words}` in {text}"));
+    let end = rest.find(|letter: char| !letter.is_ascii_digit() && letter != '.').unwrap();
+    rest[..end].parse().unwrap()
+}
+
+#[test]
+fn terminal_report_and_exports_have_the_same_figures() {
+    let lost = fault("loss", "messages = 'requests'\nshare = '100%'");
+    let (code, out, folder) =
+        shown(&raft("", &format!("{lost}{AVAILABLE}[alert]\nobjective = '90%'")));
+    let (share, recovery) = (behind(&out, "at least 90%: "), behind(&out, "recovery      "));
+    assert!(code == 1 && (55.0..=65.0).contains(&share) && recovery < 0.7, "{out}");
+    assert_eq!(behind(&out, "observed recovery "), recovery);
+    assert!((behind(&out, "(objective 90%): ") - (100.0 - share) * 10.0).abs() <= 1.0, "{out}");
+    let page = std::fs::read_to_string(folder.path().join(RESULT).join("report.html")).unwrap();
+    assert!((behind(&page, "Unsuccessful operations</dt><dd><b>") + share - 100.0).abs() < 0.011);
+    assert!(page.contains(&format!("{recovery:.3} s from the heal at 8.000 s")));
+    let exported =
+        ran(wrack().current_dir(&folder).args(["export", "openmetrics", RESULT]).output().unwrap());
+    let total = |served: &str| -> f64 {
+        let of = exported
+            .out
+            .lines()
+            .filter(|line| line.starts_with("wrack_operations_due") && line.contains(served));
+        let last = BTreeMap::from_iter(of.filter_map(|line| line.split_once(' ')));
+        last.values().map(|sample| behind(sample, "")).sum()
+    };
+    let [served, all] = ["served=\"true\"", "served="].map(total);
+    assert!((100.0 * served / all - share).abs() < 0.001, "{served} of {all}");
+}
+
+#[test]
+fn surges_and_the_clocks_of_clients_move_the_times_at_which_operations_are_due() {
+    let cases = [
+        ("load-surge", "multiplier = 3"),
+        ("drift", "target = { some = 'clients' }\nppm = -300000"),
+        ("drift", "target = 'client-2'\nppm = 400000"),
+        ("pause", "target = 'client-2'\nclock = 'stops'"),
+    ];
+    let names = (0..).map(|place| format!("case-{place}"));
+    let all =
+        measure(names.zip(cases.map(|(kind, keys)| raft("rate = '20/s'", &fault(kind, keys)))));
+    let truths = [("availability", 100.0..=100.0), ("latency", 0.005..=0.5)];
+    assert_none(all.iter().flat_map(|(name, figures)| errors(name, figures, &truths)));
+    // Of 14 + 2 × 6 seconds' worth of operations, those of the first four seconds of the surge fail.
+    let frozen =
+        fault("load-surge", "multiplier = 3") + &fault("pause", "target = { some = 'all' }");
+    let all = measure([("surge".into(), raft("clients = 20\nrate = '20/s'", &frozen))]);
+    assert_none(errors("surge", &all["surge"], &[("availability", 40.0..=47.5)]));
+}
+
+#[test]
+fn an_outage_that_lasts_to_the_end_meets_no_objective() {
+    let slos = format!("{AVAILABLE}[[slo]]\nmetric = 'latency'\nat_most = '100ms'\n");
+    let frozen = "[[fault]]\nkind = 'pause'\ntarget = { some = 'all' }\nat = '5s'\nfor = '5s'\n";
+    let phases =
+        "[client]\ntimeout = '6s'\nattempts = 1\n[phases]\nfaults = '10s'\nquiet = '1ms'\n";
+    let (_, out, _) = shown(&(of("'raft'", "reference", "'register'", phases) + frozen + &slos));
+    assert!(out.contains("unknown availability") && out.contains("MISSED  latency"), "{out}");
+}
+
+#[test]
+fn a_closed_pace_tells_the_time_without_service() {
+    let frozen = fault("pause", "target = { some = 'all' }");
+    let sliced = format!("{AVAILABLE}slice = '1s'\n");
+    let (_, out, _) =
+        shown(&raft("pace = 'closed'", &format!("{frozen}{sliced}[client]\ntimeout = '9s'")));
+    assert!(out.contains("cannot show an outage"), "{out}");
+    assert!((41.0..=46.0).contains(&behind(&out, "closed pace, ")), "six of 14 seconds: {out}");
+    assert!((57.0..=65.0).contains(&behind(&out, "at least 90%: ")), "{out}");
+}
+
+#[test]
+fn clients_that_cannot_keep_the_rate_leave_the_objective_unknown() {
+    let slow = "[network]\nclient_latency = '50ms'\n";
+    let (code, out, _) = shown(&raft("rate = '100000/s'", &format!("{slow}{AVAILABLE}")));
+    assert!(code == 2 && out.contains("unknown availability"), "{out}");
+    assert!(out.contains("of 1,400,000 operations"), "{out}");
+    // An operation takes a little more than 100 ms.
+    let is_kept = |rate| !shown(&raft(&format!("rate = '{rate}/s'"), slow)).1.contains("too fast");
+    assert_eq!([40, 50].map(is_kept), [true, false]);
+}
