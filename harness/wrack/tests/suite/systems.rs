@@ -18,6 +18,7 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use crate::program::{Ran, ran, root, wrack};
+use described::decided;
 use needs::{Need, lacks, run_with_bit_rot};
 
 /// The user `nobody`, as an example of an ordinary one.
@@ -117,7 +118,8 @@ fn run_service(path: &Path, is_mended: bool) -> Ran {
         fs::write(path.join("shop.toml"), description.replace("[system]", file)).unwrap();
     }
     fs::write(path.join("cut-off.toml"), scenario).unwrap();
-    run(program(path, is_mended), &["run", "./cut-off.toml", "--system", "shop.toml", "-v"])
+    let words = ["run", "./cut-off.toml", "--system", "shop.toml", "-v"];
+    decided(|| run(program(path, is_mended), &words))
 }
 
 /// Checks the logs in the report of the broken service, and that `replay` judges its stored history again.
@@ -232,7 +234,7 @@ fn without_isolated_hosts_proxies_cut_off_a_member() {
     let system = fs::read_to_string(path.join("shop.toml")).unwrap();
     let system = system.replace("nodes = 3", "nodes = 3\nports = [8080]");
     fs::write(path.join("shop.toml"), system).unwrap();
-    check_found(&run(program(path, false), &words));
+    check_found(&decided(|| run(program(path, false), &words)));
 }
 
 /// Cuts the leader of a system that comes with Wrack off, as an ordinary user.
@@ -244,7 +246,7 @@ fn cut_leader_off(system: &str, options: &[&str]) -> Ran {
     let scenario = scenario + DESIGN + "\n[minimum]\nopen_in_fault = 1\n";
     fs::write(folder.path().join("cut-off.toml"), scenario).unwrap();
     let words = [&["run", "./cut-off.toml", "--system", system], options].concat();
-    run(program(folder.path(), true), &words)
+    decided(|| run(program(folder.path(), true), &words))
 }
 
 #[test]
