@@ -3,7 +3,8 @@
 use std::ops::Range;
 
 use serde_json::json;
-use wrack_history::{Operation, Run, Verdict};
+use wrack_history::served::{self, Demand, Latencies, Pacing};
+use wrack_history::{Run, Verdict};
 use wrack_reports::Side;
 use wrack_runner::{Case, metrics};
 
@@ -47,30 +48,39 @@ fn side(case: Case<'_>, seeds: Range<u64>, worst: &mut Exit) -> Result<Side, Fai
     let design = case.design;
     let (name, engine) = (design.info.name.into(), design.engine.name.into());
     let mut side = Side { name, engine, ..Side::default() };
-    let (mut group, mut latencies_ns) = (case.group(), Vec::new());
+    let (mut group, mut latencies) = (case.group(), Vec::new());
     run::each(case, seeds, Case::run, |run| {
         group.add(&run);
         side.runs += 1;
         for verdict in verdicts(&run) {
             *side.verdicts.entry(verdict).or_default() += 1;
         }
-        side.operations += run.counts.total();
-        side.ok += run.counts.ok;
-        for operation in run.history.operations.iter().filter(|one| is_in_fault(one, &run)) {
-            side.operations_in_faults += 1;
-            if operation.is_ok() {
-                latencies_ns.push(operation.complete.ns - operation.invoke.ns);
-            }
-        }
         side.recovery_ns = side.recovery_ns.max(metrics::recovery_ns(&run));
+        match Demand::pacing_of(&run) {
+            Some(Pacing::TooFast) => anstream::eprintln!(
+                "left out: the shares and latencies of {} in seed {}, because its clients cannot keep the rate",
+                side.name,
+                run.seed
+            ),
+            _ => latencies.extend(count(&mut side, &run)),
+        }
         Ok(())
     })?;
     run::explain(&group);
     *worst = run::worse(*worst, group.standing);
-    latencies_ns.sort_unstable();
-    side.ok_in_faults = latencies_ns.len() as u64;
-    side.latency_in_faults_ns = latencies_ns.get(latencies_ns.len() * 99 / 100).copied();
+    side.latency_in_faults_ns = Latencies::counted(latencies).map(|all| all.at(99));
     Ok(side)
+}
+
+/// Adds the operations that were due in a run. Returns the latencies of those during faults, each with its count.
+fn count(side: &mut Side, run: &Run) -> Vec<(u64, u64)> {
+    let in_faults = || served::due(run).filter(|one| is_in_fault(one.at_ns, run));
+    let (all, during) = (served::availability(served::due(run)), served::availability(in_faults()));
+    side.ok += all.0;
+    side.operations += all.1;
+    side.ok_in_faults += during.0;
+    side.operations_in_faults += during.1;
+    in_faults().filter_map(|one| Some((one.latency_ns?, one.count))).collect()
 }
 
 /// The verdict of a run, or the codes of its anomalies.
@@ -84,10 +94,10 @@ fn verdicts(run: &Run) -> Vec<String> {
     }
 }
 
-/// Whether the operation began while a fault was active.
-fn is_in_fault(operation: &Operation, run: &Run) -> bool {
+/// Whether a fault was active at this time.
+fn is_in_fault(ns: u64, run: &Run) -> bool {
     run.faults.iter().any(|fault| {
         let until_ns = fault.healed_ns.unwrap_or(run.phases.heal_ns);
-        fault.injected_ns.is_some_and(|from_ns| (from_ns..until_ns).contains(&operation.invoke.ns))
+        fault.injected_ns.is_some_and(|from_ns| (from_ns..until_ns).contains(&ns))
     })
 }
