@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use crate::program::{Ran, ran, root, wrack};
-use described::decided;
+use described::{MINIMUM, decided};
 use needs::{Need, lacks, run_with_bit_rot};
 
 /// The user `nobody`, as an example of an ordinary one.
@@ -117,7 +117,7 @@ fn run_service(path: &Path, is_mended: bool) -> Ran {
         let file = "[system]\nfiles = { note = \"some data\" }";
         fs::write(path.join("shop.toml"), description.replace("[system]", file)).unwrap();
     }
-    fs::write(path.join("cut-off.toml"), scenario).unwrap();
+    fs::write(path.join("cut-off.toml"), scenario + MINIMUM).unwrap();
     let words = ["run", "./cut-off.toml", "--system", "shop.toml", "-v"];
     decided(|| run(program(path, is_mended), &words))
 }
@@ -243,7 +243,7 @@ fn cut_leader_off(system: &str, options: &[&str]) -> Ran {
         .replace(r#""n2""#, r#"{ role = "leader" }"#)
         .replace(r#"quiet = "1s""#, r#"quiet = "3s""#);
     let folder = tempfile::tempdir().unwrap();
-    let scenario = scenario + DESIGN + "\n[minimum]\nopen_in_fault = 1\n";
+    let scenario = scenario + DESIGN + MINIMUM;
     fs::write(folder.path().join("cut-off.toml"), scenario).unwrap();
     let words = [&["run", "./cut-off.toml", "--system", system], options].concat();
     decided(|| run(program(folder.path(), true), &words))

@@ -13,6 +13,10 @@ pub const CHANGE: &str = r#"{ request = "POST /last/{key}", body = '{"value": {v
 const REGISTER: &str = r#"write = { request = "POST /last/{key}", body = '{"value": {value}}' }
 read = { request = "GET /last/{key}", value = "value", absent = 404 }"#;
 
+/// On a busy machine, clients execute only a part of their operations.
+pub const MINIMUM: &str =
+    "\n[minimum]\nok_operations = 20\nreads = 5\noverlapping_pairs = 0\nopen_in_fault = 0\n";
+
 /// A scenario of two seconds with its system.
 pub struct Case<'a> {
     /// The arguments of the service.
@@ -57,7 +61,7 @@ impl Case<'_> {
              [system]\nnodes = 1\ncommand = 'python3 {{here}}/service.py {{address}} {mode}'\n{system}\n\
              [system.client]\nurl = '{url}'\n{client}\n\
              [phases]\nfaults = '1500ms'\nquiet = '500ms'\n\
-             [minimum]\noverlapping_pairs = 0\nopen_in_fault = 0\n\
+             {MINIMUM}\
              [workload]\nname = '{workload}'\nkeys = 2\nrate = '100/s'\n{more}"
         );
         fs::write(folder.path().join("case.toml"), text).unwrap();

@@ -1,4 +1,4 @@
-"""A service for each workload. `broken` forgets each tenth change, and `stale` reads a second late.
+"""A service for each workload. `broken` forgets each other change after the rehearsal, and `stale` reads a second late.
 
 usage: service.py ADDRESS correct|broken|stale [CERTIFICATE]
 """
@@ -19,7 +19,8 @@ logs, taken, sessions = defaultdict(list), defaultdict(int), set()
 
 
 def change(key, value):
-    if MODE != "broken" or next(changes) % 10:
+    count = next(changes)
+    if MODE != "broken" or count < 10 or count % 2:
         logs[key].append((time.monotonic(), value))
 
 
