@@ -39,8 +39,8 @@ pub(super) struct Redis {
     sentinel: Option<(Server, String)>,
     /// Whether the connection watches keys.
     is_watching: bool,
-    /// The verbs of the commands since `MULTI`.
-    queued: Option<Vec<String>>,
+    /// The commands since `MULTI`.
+    queued: Option<Vec<Command>>,
     /// See [`Remains::has_effect`].
     has_effect: bool,
 }
@@ -98,14 +98,23 @@ impl Redis {
                 Err(Trouble::Code(code, why, Class::Undone))
             }
             ("EXEC", reply) => {
-                self.has_effect |= queued.iter().any(|verb| !READS.contains(&verb.as_str()));
+                self.has_effect |= queued.iter().any(Command::may_change);
                 reply
             }
-            (verb, reply) => {
-                queued.push(verb.to_owned());
+            (_, reply) => {
+                queued.push(command.clone());
                 reply.map_err(Trouble::undone)
             }
         }
+    }
+
+    /// Whether the server has skipped this change, or all changes that this `EXEC` has executed.
+    fn is_skipped(&self, command: &Command, reply: &Json) -> bool {
+        let Some((queued, replies)) = self.queued.as_ref().zip(reply.as_array()) else {
+            return command.is_skipped(reply);
+        };
+        let mut changes = queued.iter().zip(replies).filter(|(one, _)| one.may_change()).peekable();
+        changes.peek().is_some() && changes.all(|(one, reply)| one.is_skipped(reply))
     }
 
     /// Sends a command that the server executes at once.
@@ -125,12 +134,17 @@ impl Redis {
 }
 
 /// The words of a command, and the first one in upper case.
+#[derive(Clone)]
 struct Command {
     words: Vec<String>,
     verb: String,
 }
 
 impl Command {
+    fn may_change(&self) -> bool {
+        !READS.contains(&self.verb.as_str())
+    }
+
     /// Whether it waited for more copies than the reply counts.
     fn lacks_copies(&self, reply: &Json) -> bool {
         let counts = reply.as_array().map_or(std::slice::from_ref(reply), Vec::as_slice);
@@ -167,6 +181,7 @@ impl Protocol for Redis {
             true => self.in_multi(command, sending),
             false => self.at_once(command, sending),
         };
+        let is_skipped = reply.as_ref().is_ok_and(|reply| self.is_skipped(command, reply));
         match (command.verb.as_str(), &reply) {
             ("MULTI", Ok(_)) => self.queued = Some(Vec::new()),
             ("WATCH", Ok(_)) => self.is_watching = true,
@@ -177,8 +192,7 @@ impl Protocol for Redis {
             _ => {}
         }
         let body = reply?;
-        let is_skipped = command.is_skipped(&body);
-        let has_effect = !(is_queued || is_skipped || READS.contains(&command.verb.as_str()));
+        let has_effect = command.may_change() && !is_queued && !is_skipped;
         let (body, host) = (Some(body), Some(host));
         Ok(Response { body, host, has_effect, is_skipped, ..Response::default() })
     }
@@ -192,7 +206,7 @@ impl Protocol for Redis {
         if queued.is_some() || was_watching {
             self.server.connection = None;
         }
-        let was_open = queued.is_some_and(|verbs| !verbs.is_empty());
+        let was_open = queued.is_some_and(|commands| !commands.is_empty());
         Remains { was_open, has_effect: std::mem::take(&mut self.has_effect) }
     }
 }

@@ -1,7 +1,8 @@
 //! What all SQL databases have in common: statements, transactions and tables.
 //!
 //! Several statements of one request are one transaction. After an error, an open transaction is rolled back, and after
-//! a timeout the connection is closed. No statement is sent twice.
+//! a timeout the connection is closed. So no commit follows an error, which PostgreSQL would answer with a rollback.
+//! No statement is sent twice.
 //!
 //! | a statement fails | outcome |
 //! |---|---|

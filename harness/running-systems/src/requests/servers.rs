@@ -121,6 +121,7 @@ fn redis_has_executed_what_is_ok_and_nothing_of_what_has_failed() {
             ("", "SADD s {value} | WAIT 1 1", "info", true),
             ("", "SADD s {value} | WAIT 1 1 ,, at_least = 1", "info", true),
             ("", "SET text {value} NX", "info", false),
+            ("", "MULTI | SET text {value} NX | EXEC", "info", false),
             ("", "SET text {value} NX ,, is = 'OK'", "fail", false),
         ],
     );
