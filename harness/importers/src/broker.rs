@@ -4,6 +4,7 @@ use wrack_history::operation::Operation;
 use wrack_history::value::Value;
 
 use super::Assumption;
+use super::records::is_success;
 use super::vocabulary::{Function, PUBLISH, Vocabulary};
 
 /// The argument of a receive whose consumer does not keep the message.
@@ -60,4 +61,46 @@ pub fn empties(operations: &mut [Operation]) -> Option<Assumption> {
     }
     let words = format!("a result of {} means that the queue was empty", first.as_ref()?);
     Some(Assumption { name: "empty", value: first?, words })
+}
+
+/// Reads the results of acknowledgements and rejections: 1 and 0 say whether they succeeded, if no other number occurs. Any
+/// other result names the message, unless the argument does.
+pub fn answers(operations: &mut [Operation]) -> Option<Assumption> {
+    let has_result = |one: &&mut Operation| {
+        matches!(one.function.as_str(), "acknowledge" | "reject")
+            && !matches!(one.result, Value::Nil | Value::Bool(_))
+            && !matches!(&one.result, Value::Text(text) if is_success(text))
+    };
+    let answers: Vec<_> = operations.iter_mut().filter(has_result).collect();
+    let are_counts = answers.iter().all(|one| matches!(one.result, Value::Integer(0 | 1)))
+        && answers.iter().any(|one| one.result != one.argument);
+    for one in answers {
+        if are_counts {
+            one.result = (one.result == 1.into()).into();
+        } else if one.argument.is_nil() {
+            one.argument = one.result.clone();
+        }
+    }
+    let words = "the results 1 and 0 say whether an acknowledge or a reject succeeded".into();
+    are_counts.then(|| Assumption { name: "truths", value: "numbers".into(), words })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::check;
+
+    #[test]
+    fn the_completion_of_an_acknowledgement_has_a_count_or_the_message() {
+        let ack = |argument, result, expected| {
+            let text = format!(
+                "{{:type :invoke :process 0 :f :ack :value {argument}}}
+                 {{:type :ok :process 0 :f :ack :value {result}}}"
+            );
+            check("queue", &text, &[&format!("0 acknowledge{expected} [0, 1]")]);
+        };
+        ack("7", "1", "(7) ok true");
+        ack("7", "0", "(7) ok false");
+        ack("0", "0", "(0) ok nil");
+        ack("nil", "7", "(7) ok nil");
+    }
 }

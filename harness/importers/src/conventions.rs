@@ -7,7 +7,7 @@ use wrack_history::value::Value;
 
 use super::source::Place;
 use super::vocabulary::{part, token};
-use super::{Assumption, Reading, Stop};
+use super::{Assumption, Reading, Stop, broker};
 
 /// Converts results to the form that the model expects, and states each reading that it chose.
 /// The operations have the model's names, and their recorded values.
@@ -30,7 +30,9 @@ pub fn apply(
             successors(operations),
         ],
         "mutex" => vec![truths(operations, false), tokens(operations), refusals(operations)],
-        "queue" | "unordered-queue" => vec![super::broker::empties(operations)],
+        "queue" | "unordered-queue" => {
+            vec![broker::empties(operations), broker::answers(operations)]
+        }
         "semaphore" => vec![refusals(operations)],
         _ => Vec::new(),
     };

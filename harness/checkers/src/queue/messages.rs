@@ -1,6 +1,6 @@
 //! Collects what happened to each message of a queue.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
 
 use wrack_history::{Operation, Outcome, Value};
@@ -58,6 +58,19 @@ impl<'a> Conventions<'a> {
             forms.extend((!forms.contains(&form)).then_some(form));
         }
         let received = || all(Role::Receive).flat_map(|one| conventions.messages(&one.result));
+        let lists: BTreeSet<&Value> = published().filter(|value| is_list(value)).collect();
+        let elements: BTreeSet<&Value> =
+            lists.iter().filter_map(|list| list.as_list()).flatten().collect();
+        let is_regrouped = |value: &&Value| {
+            let list = value.as_list().filter(|_| !lists.contains(value));
+            list.is_some_and(|list| list.iter().all(|element| elements.contains(element)))
+        };
+        if let Some(batch) = received().find(is_regrouped) {
+            return Err(format!(
+                "{} contains parts of published lists: record a publish for each message",
+                short(batch)
+            ));
+        }
         match published().next().zip(received().next()) {
             Some((one, other)) if !received().any(|value| forms.contains(&discriminant(value))) => {
                 let (one, other) = (short(one), short(other));

@@ -103,6 +103,8 @@ fn each_promise_has_its_violations() {
         ("p1 r1 n r1 r", ["valid", "valid", "valid"]),
         ("p1 r1 k1 k7 r", ["unknown", "unknown", "unknown"]),
         // Batches.
+        ("p1,2 r1,2 r", ["valid", "valid", "valid"]),
+        ("p1,2 r1, r2, r", ["unknown", "unknown", "unknown"]),
         ("p1 p2 r1,2 k1 k2 r", ["valid", "valid", "valid"]),
         ("p1 p2 p3 r1,2 r2, r", ["lost", "duplicated", "duplicated lost"]),
         ("p1 p2 p3 r1, r? r", ["unknown", "valid", "unknown"]),

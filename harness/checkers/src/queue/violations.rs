@@ -154,9 +154,12 @@ fn loss(missing: &[(&Operation, &Message<'_>)], takers: usize, drain: &Operation
         ),
     };
     let (message, key, at) = (short(&first.argument), of(first), done_at(first));
+    let empty = done_at(drain);
     let others = missing[1..].iter().map(|(publish, _)| *publish);
     Finding::anomaly(
-        format!("lost: the publish of {message}{key} was acknowledged at {at}, but {how}; {all}"),
+        format!(
+            "lost: the publish of {message}{key} was acknowledged at {at}, but {how}, and the queue was empty at {empty}; {all}"
+        ),
         &[first, drain].into_iter().chain(others).collect::<Vec<_>>(),
     )
 }
