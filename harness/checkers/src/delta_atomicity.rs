@@ -8,16 +8,16 @@
 //! Invalid for a bound of 2 s: the same history.
 //!
 //! This is Δ-atomicity. A moved read that begins when another operation completes overlaps it.
-//! [`unordered`] decides it.
+//! [`crate::staleness`] decides it.
 //!
 //! Source: Golab, Li and Shah, "Analyzing consistency properties for fun and profit", PODC 2011.
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
-use wrack_history::{Judgement, Settings, duration};
+use wrack_history::duration;
 
 use crate::profile::Profile;
-use crate::staleness::unordered::{self, Age};
-use crate::{Evidence, Guarantee, Judge};
+use crate::staleness::{Course, REMOVES, judge_by};
+use crate::{Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -31,32 +31,33 @@ pub const GUARANTEE: Guarantee = Guarantee {
               client has read a newer one, even if that one was never acknowledged.\n\n\
               The report states the smallest bound that would hold, or a lower and an upper limit \
               of it if the search reaches its budget.\n\n\
+              Sets, counters and registers with concurrent values are judged as by STALE. In \
+              addition, a change counts from the end of the first read that nothing explains \
+              without it.\n\n\
               Typical causes of a violation are those of STALE: a lost invalidation, a lagging \
               replica, a time to live longer than the bound.\n\n\
               Source: Golab, Li and Shah, Analyzing Consistency Properties for Fun and Profit, \
               2011.",
-        parameters: &[ParameterInfo::duration(
-            "bound",
-            5 * duration::SECOND,
-            "Largest allowed age of a read.",
-        )],
+        parameters: &[
+            ParameterInfo::duration(
+                "bound",
+                5 * duration::SECOND,
+                "Largest allowed age of a read.",
+            ),
+            REMOVES,
+        ],
     },
-    judge: Judge::Evidence(judge),
+    judge: Judge::Evidence(|evidence, settings| {
+        judge_by(GUARANTEE.info.code, evidence, settings, &mut Course::default())
+    }),
 };
 
 pub const PROFILE: Profile = Profile {
     name: "delta-atomicity",
     synonyms: &["delta-atomic"],
     broken: "a read is too stale",
-    applies: |all| all.are_of_registers() || all.model == "kv" && !all.append_texts(),
+    applies: |all| all.can_lag() || all.model == "kv" && !all.append_texts(),
     is_final: true,
     is_relaxed: true,
     ..Profile::USUAL
 };
-
-fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
-    let mut judgement = Judgement::new(GUARANTEE.info.code);
-    let bound = settings.duration("bound").expect("it has a default");
-    judgement.bound = Some(duration::format(bound));
-    unordered::judge(judgement, evidence, Age::SinceReplaced, bound)
-}

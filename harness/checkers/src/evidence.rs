@@ -47,6 +47,8 @@ pub struct Derived<'a> {
     pub(crate) final_sessions: Option<Range<u32>>,
     /// Whether the nodes are programs that record no effects.
     is_black_box: bool,
+    /// The history as it was recorded, if this one has the times of other clocks.
+    recorded: Option<&'a History>,
 }
 
 impl Derived<'_> {
@@ -103,6 +105,19 @@ impl<'a> Evidence<'a> {
             real_time,
             derived,
         }
+    }
+
+    /// The same evidence with the times of other clocks. The recorded times still decide which
+    /// reads are the last ones: otherwise a greater error of clocks could judge other reads.
+    pub(crate) fn with_times<'h>(&'h self, history: &'h History) -> Evidence<'h> {
+        let mut evidence = self.with_history(history);
+        evidence.derived.recorded = Some(self.history);
+        evidence
+    }
+
+    /// The evidence with the recorded times; `None` if this one has them.
+    pub(crate) fn as_recorded(&self) -> Option<Evidence<'_>> {
+        self.derived.recorded.map(|history| self.with_history(history))
     }
 
     /// Whether only clients observed the system.

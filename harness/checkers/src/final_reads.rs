@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::{Moment, Operation, SmolStr};
 use wrack_sequential::may_change;
 
@@ -15,6 +15,9 @@ use crate::Evidence;
 pub(crate) fn final_reads<'a>(
     evidence: &Evidence<'a>,
 ) -> BTreeMap<&'a SmolStr, Vec<&'a Operation>> {
+    if let Some(recorded) = evidence.as_recorded() {
+        return same_reads(evidence, &final_reads(&recorded));
+    }
     let quiet_end_ns = evidence.phases.quiet_end_ns;
     let mut reads = BTreeMap::<&SmolStr, Vec<&Operation>>::new();
     for operation in &evidence.history.operations {
@@ -49,6 +52,15 @@ pub(crate) fn settled_reads<'a>(
     if evidence.phases.quiet_end_ns != 0 {
         return final_reads(evidence);
     }
+    if let Some(recorded) = evidence.as_recorded() {
+        let mut settled = same_reads(evidence, &settled_reads(&recorded));
+        settled.retain(|key, reads| {
+            let over = changes_over(&evidence.by_key()[key]);
+            reads.retain(|read| over.is_none_or(|over| over.index < read.invoke.index));
+            !reads.is_empty()
+        });
+        return settled;
+    }
     let operations = &evidence.history.operations;
     let last_of_process: FxHashMap<u32, &Operation> =
         operations.iter().map(|operation| (operation.process, operation)).collect();
@@ -72,6 +84,19 @@ pub(crate) fn settled_reads<'a>(
         }
     }
     settled
+}
+
+/// The reads of the evidence that have the ids of these.
+fn same_reads<'a>(
+    evidence: &Evidence<'a>,
+    reads: &BTreeMap<&SmolStr, Vec<&Operation>>,
+) -> BTreeMap<&'a SmolStr, Vec<&'a Operation>> {
+    let ids: FxHashSet<u64> = reads.values().flatten().map(|read| read.id).collect();
+    let mut same = BTreeMap::<&SmolStr, Vec<&Operation>>::new();
+    for read in evidence.history.operations.iter().filter(|one| ids.contains(&one.id)) {
+        same.entry(&read.key).or_default().push(read);
+    }
+    same
 }
 
 /// The first invocation after the longest pause since the last change of any key.

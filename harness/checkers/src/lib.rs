@@ -14,6 +14,7 @@ mod atomicity;
 mod audit;
 mod blocking;
 mod causal;
+mod changes;
 mod conservation;
 mod convergence;
 mod counter_bounds;
@@ -54,6 +55,7 @@ mod saga;
 mod sequential;
 mod sessions;
 mod set_full;
+mod shapes;
 mod staleness;
 mod strong_convergence;
 mod tally;
@@ -86,6 +88,7 @@ pub use lost::LOST_WRITES;
 pub use orphans::{ORPHANS, orphans};
 pub use revocation::{UNAUTHORISED, attempts as attempts_after_revocation};
 pub use sessions::is_one as is_of_sessions;
+pub use staleness::{Course, over_time as staleness_over_time};
 pub use timing::Timing;
 
 /// Tests use the random histories and the reference of `examples/exhaustive`.
@@ -270,6 +273,16 @@ pub fn code_of(name: &str) -> &str {
     names().find(|(other, _)| *other == name).map_or(name, |(_, code)| code)
 }
 
+/// Whether a guarantee judges registers whose reads return lists of concurrent values.
+pub fn judges_siblings(code: &str) -> bool {
+    is_of_sessions(code) || matches!(code, "CONV" | "DELTA" | "LOST" | "PHANTOM" | "STALE")
+}
+
+/// Whether the checkers know what the operations of a model mean.
+pub fn knows_model(model: &str) -> bool {
+    wrack_sequential::ALL.iter().any(|info| info.name == model)
+}
+
 /// The guarantee of this code.
 pub fn by_code(code: &str) -> Option<&'static Guarantee> {
     ALL.iter().find(|guarantee| guarantee.info.code == code)
@@ -365,8 +378,10 @@ mod tests {
             "RAFT", "RYW", "SEC", "SEQ", "SPLIT", "STALE", "WFR",
         ];
         assert_eq!(codes("register", &["read", "write"]), register);
-        let set =
-            ["CONV", "CRDT", "MONO", "ORD", "PHANTOM", "RAFT", "SEC", "SEQ", "SETFULL", "SPLIT"];
+        let set = [
+            "CONV", "CRDT", "DELTA", "MONO", "MR", "MW", "ORD", "PHANTOM", "RAFT", "RYW", "SEC",
+            "SEQ", "SETFULL", "SPLIT", "STALE", "WFR",
+        ];
         assert_eq!(codes("g-set", &["read", "add"]), set);
         let log = ["LOG", "MONO", "ORD", "RAFT", "SEC", "SEQ", "SPLIT"];
         assert_eq!(codes("log", &["append", "poll"]), log);

@@ -47,6 +47,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, Value};
 
 use crate::profile::Profile;
+use crate::shapes::doubt_misfits;
 use crate::tally::{Tally, some_ids};
 use crate::words::{done_at, noun, short};
 use crate::{Evidence, Guarantee, Judge};
@@ -119,6 +120,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             judgement.contradict(finding.anomaly());
         }
     }
+    doubt_misfits(&mut judgement, evidence);
     // Appends that return offsets may contradict each other, even without a read.
     if log.at.is_empty() {
         judgement.doubt("no read returned an entry, and no append returned an offset");

@@ -28,10 +28,11 @@
 //! elsewhere has no final phase, so its last reads count as final reads, and such a write makes the
 //! result unknown. If several writes wrote the returned value, f is the one that completed last.
 //!
-//! For transactions on lists see [`appended`].
+//! For transactions on lists see [`appended`], and for carts and concurrent values [`merged`].
 
 mod appended;
 mod causally;
+mod merged;
 mod recovery;
 
 use std::collections::BTreeMap;
@@ -41,10 +42,12 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, Value};
 use wrack_sequential::is_acknowledged_change;
 
+use crate::changes::Kind;
 use crate::final_reads::final_reads;
 use crate::lost_update::Sum;
 use crate::profile::{End, Profile};
 use crate::register::left;
+use crate::shapes::doubt_misfits;
 use crate::tally::KeepFirst;
 use crate::words::{count, done_at, list, noun, of, short};
 use crate::{Evidence, Guarantee, Judge};
@@ -83,7 +86,7 @@ pub const PROFILE: Profile = Profile {
     synonyms: &["durability", "durable"],
     broken: "a lost write",
     end: End::Settled,
-    applies: |all| all.model != "bank" && !all.append_texts(),
+    applies: |all| !matches!(all.model, "bank" | "rw-register" | "stock") && !all.append_texts(),
     is_around_one: true,
     ..Profile::USUAL
 };
@@ -136,12 +139,16 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         return judgement;
     }
     let mut losses = Losses::default();
-    if settings.choice("order").as_deref() == Some("causal") && !evidence.is_set() {
+    if let Some(kind @ (Kind::Cart | Kind::Siblings)) = Kind::of(evidence) {
+        merged::judge(evidence, kind, &mut judgement, &mut losses);
+    } else if settings.choice("order").as_deref() == Some("causal") && !evidence.is_set() {
         judgement.bound = Some("causal".to_owned());
         causally::judge(evidence, &mut judgement, &mut losses);
     } else {
         judge_final_reads(evidence, &mut judgement, &mut losses);
     }
+    doubt_misfits(&mut judgement, evidence);
+    doubt_unwritten(&mut judgement, evidence);
     recovery::judge(evidence, &mut judgement, &mut losses);
     let looked_at = ["final reads", "recoveries"];
     if looked_at.iter().all(|what| judgement.examined.get(*what).is_none_or(|count| *count == 0)) {
@@ -157,6 +164,25 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     }
     losses.tell(&mut judgement);
     judgement
+}
+
+/// A final value of a register that nobody wrote does not show which writes survived.
+fn doubt_unwritten(judgement: &mut Judgement, evidence: &Evidence<'_>) {
+    if Kind::of(evidence).is_some() || matches!(evidence.model, "log" | "list") {
+        return;
+    }
+    for (key, reads) in final_reads(evidence) {
+        let operations = &evidence.by_key()[key];
+        if let Some(read) =
+            reads.iter().find(|read| replaced(operations, read, evidence.initial).is_none())
+        {
+            judgement.doubt(format!(
+                "the final {}{} is not the value of a write",
+                noun(read),
+                of(read)
+            ));
+        }
+    }
 }
 
 /// Judges every key by its final reads.
@@ -419,7 +445,7 @@ mod tests {
             "p1 write k 1 10..20
              p4 read  k - 100..110",
         )
-        .accepted_by(&GUARANTEE);
+        .unknown_to(&GUARANTEE, "the final read nil by process 4 of k is not the value of a write");
     }
 
     #[test]

@@ -28,6 +28,7 @@ use crate::effects::by_operation;
 use crate::final_reads::final_reads;
 use crate::profile::Profile;
 use crate::register::{found, left};
+use crate::shapes::doubt_misfits;
 use crate::tally::KeepFirst;
 use crate::words::{count, done_at, noun, of, sentence};
 use crate::{Evidence, Guarantee, Judge};
@@ -87,6 +88,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
             judgement.keep_first(anomaly);
         }
     }
+    doubt_misfits(&mut judgement, evidence);
     if judgement.examined.get("updates").is_none_or(|updates| *updates == 0) {
         judgement.doubt("there is no ok add to a counter and no successful cas");
     }

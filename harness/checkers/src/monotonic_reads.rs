@@ -24,7 +24,9 @@ pub const GUARANTEE: Guarantee = Guarantee {
         name: "monotonic reads",
         doc: "After a session has read a version, it never reads an older one.\n\n\
               The guarantee applies to a session, which may continue on another connection, on \
-              another node, and after an operation with unknown outcome.\n\n\
+              another node, and after an operation with unknown outcome. A read of a set, a counter \
+              or a register with concurrent values has all changes that earlier reads of its \
+              session had.\n\n\
               Typical causes of a violation: reads from any replica, some of which lag behind; a \
               cache fill that restores a replaced value; a client that follows a watch without \
               comparing versions.\n\n\
@@ -40,7 +42,7 @@ pub const PROFILE: Profile = Profile {
     broken: "reads go back in time",
     needs: Needs::Sessions,
     compares_clocks: false,
-    applies: |all| all.have_versions(),
+    applies: |all| all.can_lag(),
     is_final: true,
     is_relaxed: true,
     ..Profile::USUAL

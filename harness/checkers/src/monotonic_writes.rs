@@ -27,7 +27,9 @@ pub const GUARANTEE: Guarantee = Guarantee {
               write without the earlier ones.\n\n\
               The order of versions of a key follows the order of the ok writes of each session. A \
               session that has read the later of two writes, of the same key or of two keys, does \
-              not afterwards read a version older than the earlier write.\n\n\
+              not afterwards read a version older than the earlier write. For sets, counters and \
+              registers with concurrent values, a read that nothing explains without the later \
+              change has the earlier one, and so have the later reads of its session.\n\n\
               Typical causes of a violation: last-writer-wins with clocks that disagree; writes of \
               one client that go to different leaders; replicas that apply updates in the order of \
               their arrival.\n\n\
@@ -43,7 +45,7 @@ pub const PROFILE: Profile = Profile {
     broken: "a session's writes are out of order",
     needs: Needs::Sessions,
     compares_clocks: false,
-    applies: |all| all.have_versions(),
+    applies: |all| all.can_lag(),
     is_final: true,
     is_relaxed: true,
     ..Profile::USUAL
@@ -68,12 +70,13 @@ fn known(Knowledge { origin, followed }: Knowledge<'_>) -> String {
             )
         }
         Some((read, write)) => format!(
-            "but its session had read {}{} at {}, which session {} wrote after {what}, \
+            "but its session had read {}{} at {}, which session {} {} after {what}, \
              acknowledged at {at}",
             short(&read.result),
             of(read),
             done_at(read),
             write.session,
+            sessions::made_by(write),
         ),
     }
 }

@@ -16,8 +16,10 @@ use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value, duration};
 
+use crate::changes::Kind;
 use crate::profile::{Needs, Profile};
-use crate::register::{is_refused, left};
+use crate::register::{found, is_refused, left};
+use crate::shapes::doubt_misfits;
 use crate::tally::KeepFirst;
 use crate::words::{done_at, noun, of};
 use crate::{Evidence, Guarantee, Judge, doubted};
@@ -56,16 +58,18 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         let why = format!("reads of the model {} do not return written values", evidence.model);
         return doubted(judgement, why);
     }
+    let has_parts = Kind::of(evidence).is_some();
+    doubt_misfits(&mut judgement, evidence);
     for (&key, operations) in evidence.by_key() {
-        let sources = Sources::new(operations, elements(evidence, evidence.initial));
-        let reads = operations.iter().filter(|operation| is_ok_read(operation));
+        let sources = Sources::new(operations, elements(has_parts, evidence.initial));
+        let reads = operations.iter().filter(|operation| found_by(has_parts, operation).is_some());
         let mut reads: Vec<&Operation> = reads.copied().collect();
         reads.sort_unstable_by_key(|read| read.complete.index);
         judgement.examine("keys", 1);
-        judgement.examine("reads", reads.len() as u64);
+        judgement.examine("reads", reads.iter().filter(|one| one.function != "cas").count() as u64);
         let mut explained: &[Value] = &[];
         for read in reads {
-            let values = elements(evidence, &read.result);
+            let values = found_by(has_parts, read).unwrap_or_default();
             // An element that is explained for one read is explained for every read that completes
             // later. Reads of a set mostly return the elements in the same order, so only new
             // elements need a lookup.
@@ -83,17 +87,24 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     judgement
 }
 
-/// The parts of a state: the elements of a set, or the value itself.
-fn elements<'a>(evidence: &Evidence<'_>, state: &'a Value) -> &'a [Value] {
+/// The parts of a state: the elements of a set, concurrent values, or the value itself.
+fn elements(has_parts: bool, state: &Value) -> &[Value] {
     match state {
-        Value::Nil if evidence.is_set() => &[],
-        Value::List(elements) if evidence.is_set() => elements,
+        Value::Nil if has_parts => &[],
+        Value::List(elements) if has_parts => elements,
         value => std::slice::from_ref(value),
     }
 }
 
-fn is_ok_read(operation: &Operation) -> bool {
-    operation.is_ok() && operation.function == "read"
+/// The values that an operation found; `None` if it is no ok read or successful cas.
+fn found_by(has_parts: bool, operation: &Operation) -> Option<&[Value]> {
+    match operation.function.as_str() {
+        "contains" if operation.result == Value::Bool(true) => {
+            Some(std::slice::from_ref(&operation.argument))
+        }
+        "contains" => operation.is_ok().then_some(&[]),
+        _ => found(operation).map(|state| elements(has_parts, state)),
+    }
 }
 
 /// The value or element that a read can return after the operation takes effect.

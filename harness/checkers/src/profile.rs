@@ -93,6 +93,11 @@ impl Operations<'_> {
         self.are_of_registers() || self.model == "counter"
     }
 
+    /// Whether reads can be behind the changes, by versions or by the rules of a replicated type.
+    pub(crate) fn can_lag(self) -> bool {
+        self.have_versions() || self.are_of_sets() || self.model == "cart"
+    }
+
     /// Whether they append to the texts of a key-value store, so that a value depends on the one before it.
     pub(crate) fn append_texts(self) -> bool {
         self.model == "kv" && self.call("append")

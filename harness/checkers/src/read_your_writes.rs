@@ -24,7 +24,8 @@ pub const GUARANTEE: Guarantee = Guarantee {
         doc: "A session reads its own last acknowledged write or a newer version.\n\n\
               The guarantee applies to a session, which may continue on another connection, on \
               another node, and after an operation with unknown outcome. The session may read \
-              writes of other sessions late.\n\n\
+              writes of other sessions late. A read of a set, a counter or a register with \
+              concurrent values has all acknowledged changes of its session.\n\n\
               Typical causes of a violation: reads from any replica; a session that reads from one \
               replica while its writes go to the leader; a failover to a node that lags \
               behind.\n\n\
@@ -41,7 +42,7 @@ pub const PROFILE: Profile = Profile {
     broken: "a session misses its own write",
     needs: Needs::Sessions,
     compares_clocks: false,
-    applies: |all| all.have_versions(),
+    applies: |all| all.can_lag(),
     is_final: true,
     is_relaxed: true,
     ..Profile::USUAL

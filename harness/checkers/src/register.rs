@@ -2,6 +2,15 @@
 
 use wrack_history::{Operation, Value};
 
+/// Whether the operation returns the value of its key, from whichever tier.
+pub(crate) fn is_read(operation: &Operation) -> bool {
+    matches!(operation.function.as_str(), "read" | "read-bounded" | "read-cached")
+}
+
+pub(crate) fn is_ok_read(operation: &Operation) -> bool {
+    operation.is_ok() && is_read(operation)
+}
+
 /// The value of the register after the operation, if it takes effect.
 pub(crate) fn left(operation: &Operation) -> Option<&Value> {
     match operation.function.as_str() {
@@ -17,10 +26,15 @@ pub(crate) fn left(operation: &Operation) -> Option<&Value> {
 pub(crate) fn found(operation: &Operation) -> Option<&Value> {
     match operation.function.as_str() {
         _ if !operation.is_ok() || is_refused(operation) => None,
-        "read" => Some(&operation.result),
+        _ if is_read(operation) => Some(&operation.result),
         "cas" => operation.argument.as_pair().map(|(expected, _)| expected),
         _ => None,
     }
+}
+
+/// Whether a register without `delete` has the operation.
+pub(crate) fn is_plain(operation: &Operation) -> bool {
+    is_read(operation) || matches!(operation.function.as_str(), "write" | "cas")
 }
 
 /// Whether the operation is a cas that was refused because it found another value.

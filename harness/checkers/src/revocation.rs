@@ -18,6 +18,7 @@ use wrack_history::value::short;
 use wrack_history::{Anomaly, History, Judgement, Operation, Outcome, Settings, Value};
 
 use crate::profile::Profile;
+use crate::shapes::doubt_misfits;
 use crate::tally::KeepFirst;
 use crate::words::{done_at, of};
 use crate::{Evidence, Guarantee, Judge};
@@ -114,6 +115,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     };
     let late: Vec<_> = attempts.iter().filter(is_late).collect();
     judgement.examine("accesses after a revocation", late.len() as u64);
+    doubt_misfits(&mut judgement, evidence);
     if late.is_empty() {
         judgement.doubt("no principal tried an access later than the bound after its revocation");
     }

@@ -19,24 +19,30 @@
 //! A successful cas proves that the version it found is older than the version it wrote.
 //! Acknowledgements prove nothing, because a store may order a later write before an earlier one.
 //! For a store that never does this, set `order`.
+//!
+//! A read of a value that had not been written violates all four. [`merged`] judges objects that
+//! have changes instead of versions.
 
 mod known;
+mod merged;
 mod some;
 mod timeline;
 
+use rustc_hash::FxHashSet;
 use wrack_history::catalogue::ParameterInfo;
-use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value, Verdict};
+use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value, Verdict, duration};
 
-use crate::tally::Tally;
+use crate::changes::{Kind, Objects, Seen, Sight};
+use crate::register::is_read;
+use crate::tally::{KeepFirst, Tally, some_ids};
+use crate::timing::Clocks;
 use crate::versions::versions;
-use crate::words::{done_at, list, sentence, told};
-use crate::{
-    ANOMALIES_MAX, Evidence, monotonic_reads, monotonic_writes, read_your_writes,
-    writes_follow_reads,
-};
+use crate::words::{done_at, list, noun, sentence, told};
+use crate::{Evidence, monotonic_reads, monotonic_writes, read_your_writes, writes_follow_reads};
 use known::Known;
+use merged::Merged;
 use some::{AnyOrder, Cycle};
-use timeline::{Clocks, Timeline};
+use timeline::Timeline;
 
 /// The assumption about the order of versions, for a history without a recorded order.
 pub(crate) const ORDER: ParameterInfo = ParameterInfo::choice(
@@ -127,27 +133,31 @@ pub(crate) fn judge_apart(
     let rules = asked.iter().map(|(code, _)| rule(code).expect("it is a session guarantee"));
     let mut all: Vec<(Rule, Judgement)> =
         rules.map(|rule| (rule, Judgement::new(rule.code))).collect();
-    match versions(evidence) {
-        Ok(keys) => {
+    let clocks = Clocks { gap_ns };
+    let judged = match (versions(evidence), Kind::of(evidence)) {
+        (Ok(keys), _) => {
             let timeline = Timeline::known(&keys, evidence);
             all.iter_mut().for_each(|(rule, one)| judge_known(one, &timeline, *rule));
+            Ok(())
         }
-        Err(reason)
-            if (evidence.is_black_box() || evidence.facts.is_empty()) && !evidence.is_set() =>
-        {
-            match Timeline::unknown(evidence, Clocks { gap_ns }) {
-                Ok(timeline) => {
-                    let open =
-                        Open { timeline: &timeline, acknowledged, initial: evidence.initial };
-                    all.iter_mut().for_each(|(rule, one)| open.judge(one, *rule));
-                    open.judge_common(&mut all);
+        (Err(_), Some(kind)) => {
+            let seen = if acknowledged { Seen::Acknowledged } else { Seen::InItsSession };
+            Objects::of(evidence, kind).by_key(Sight::new(clocks, seen)).map(|keys| {
+                let merged = Merged::of(&keys);
+                for (rule, judgement) in &mut all {
+                    judgement.algorithm = Some(kind.algorithm());
+                    merged.judge(judgement, *rule);
                 }
-                Err(twice) => {
-                    all.iter_mut().for_each(|(_, one)| one.doubt(format!("{reason}; {twice}")));
-                }
-            }
+            })
         }
-        Err(reason) => all.iter_mut().for_each(|(_, one)| one.doubt(reason.clone())),
+        (Err(_), None) => Timeline::unknown(evidence, clocks).map(|timeline| {
+            let open = Open { timeline: &timeline, acknowledged, initial: evidence.initial };
+            all.iter_mut().for_each(|(rule, one)| open.judge(one, *rule));
+            open.judge_common(&mut all);
+        }),
+    };
+    if let Err(reason) = judged {
+        all.iter_mut().for_each(|(_, one)| one.doubt(reason.clone()));
     }
     all.into_iter().map(|(_, judgement)| judgement).collect()
 }
@@ -162,17 +172,14 @@ fn judge_known(judgement: &mut Judgement, timeline: &Timeline<'_>, rule: Rule) {
         tally.look(access.operation, broken.is_some());
     }
     let broken = || timeline.judged().zip(&order.broken).filter_map(|(a, b)| Some((a, (*b)?)));
-    let mut told = Vec::<u32>::new();
-    for (access, newest) in broken() {
-        if told.contains(&access.key) || told.len() == ANOMALIES_MAX {
-            continue;
-        }
-        told.push(access.key);
+    let (mut in_time, mut told) = (broken().collect::<Vec<_>>(), FxHashSet::default());
+    in_time.sort_by_key(|(access, _)| access.operation.complete);
+    for (access, newest) in in_time.into_iter().filter(|(access, _)| told.insert(access.key)) {
         let knowledge = Knowledge {
             origin: timeline.operation(newest.origin),
             followed: newest.read.and_then(|read| timeline.followed(read)),
         };
-        judgement.contradict(older(access.operation, knowledge, rule));
+        judgement.keep_first(older(access.operation, knowledge, rule));
     }
     judgement.algorithm = Some("the recorded order of versions".to_owned());
     judgement.observed = Some(format!("{} {}", broken().count(), rule.broken));
@@ -215,7 +222,15 @@ impl Open<'_, '_> {
             self.culprits(cycle).into_iter().for_each(|operation| tally.look(operation, true));
             self.contradict(judgement, cycle, "");
         }
-        judgement.observed = Some(format!("{} contradictory versions", cycles.len()));
+        for (operation, later) in &self.timeline.unplaced {
+            tally.look(operation, true);
+            judgement.keep_first(unwritten(operation, *later));
+        }
+        let unwritten = match self.timeline.unplaced.len() {
+            0 => String::new(),
+            count => format!(", {count} unwritten values"),
+        };
+        judgement.observed = Some(format!("{} contradictory versions{unwritten}", cycles.len()));
         tally.tell(judgement);
     }
 
@@ -257,11 +272,9 @@ impl Open<'_, '_> {
     }
 
     fn contradict(&self, judgement: &mut Judgement, cycle: &Cycle, with: &str) {
-        if judgement.anomalies.len() < ANOMALIES_MAX {
-            let value = |version| self.timeline.value(version, self.initial).to_string();
-            let values = cycle.versions.map(value);
-            judgement.contradict(contradiction(&self.culprits(cycle), values, with));
-        }
+        let value = |version| self.timeline.value(version, self.initial).to_string();
+        let values = cycle.versions.map(value);
+        judgement.keep_first(contradiction(&self.culprits(cycle), values, with));
     }
 }
 
@@ -279,6 +292,34 @@ fn older(operation: &Operation, knowledge: Knowledge<'_>, rule: Rule) -> Anomaly
         at_ns: Some(operation.complete.ns),
         ..Anomaly::default()
     }
+}
+
+/// The anomaly of a read or cas that found a value before any write of it.
+pub(crate) fn unwritten(operation: &Operation, later: Option<&Operation>) -> Anomaly {
+    let why = later.map_or("no write of it took effect before".to_owned(), |write| {
+        format!("{} began only at {}", noun(write), duration::seconds(write.invoke.ns))
+    });
+    let why = format!("but the value that it found is not the initial one, and {why}");
+    Anomaly {
+        operations: some_ids(later.into_iter().chain([operation])),
+        ..unplaced(operation, &why)
+    }
+}
+
+/// The anomaly of an operation that has no place among the changes of its key.
+fn unplaced(operation: &Operation, why: &str) -> Anomaly {
+    Anomaly {
+        explanation: format!("{}, {why}", told(operation)),
+        operations: vec![operation.id],
+        key: name(&operation.key),
+        at_ns: Some(operation.complete.ns),
+        ..Anomaly::default()
+    }
+}
+
+/// How a session made a version: `wrote`.
+pub(crate) fn made_by(write: &Operation) -> &'static str {
+    if write.function == "cas" { "set by cas" } else { "wrote" }
 }
 
 fn contradiction(culprits: &[&Operation], [one, other]: [String; 2], with: &str) -> Anomaly {
@@ -303,9 +344,10 @@ fn contradiction(culprits: &[&Operation], [one, other]: [String; 2], with: &str)
 fn examine(judgement: &mut Judgement, timeline: &Timeline<'_>, rule: Rule) {
     judgement.examine("keys", timeline.keys as u64);
     let reads = timeline.accesses.iter().filter(|access| access.is_read).count();
-    judgement.examine("reads", reads as u64);
-    if reads == 0 {
-        judgement.doubt("there is no ok read of a written value");
+    let unplaced = timeline.unplaced.iter().filter(|(operation, _)| is_read(operation)).count();
+    judgement.examine("reads", (reads + unplaced) as u64);
+    if reads + unplaced == 0 {
+        judgement.doubt("no read ended ok");
     }
     if rule.owed_by == OwedBy::Followers {
         judgement.examine("writes", (timeline.accesses.len() - reads) as u64);

@@ -24,6 +24,7 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Judgement, Moment, Operation, Outcome, Settings, Value, duration};
 
 use crate::profile::Profile;
+use crate::shapes::doubt_misfits;
 use crate::tally::{KeepFirst, Sizes, Tally, some_ids};
 use crate::words::{done_at, of, short};
 use crate::{Evidence, Guarantee, Judge};
@@ -68,8 +69,10 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     let mut tally = Tally::default();
     let mut stale_for = Sizes::new("time until stable", "ns");
     let mut lost_for = Sizes::new("time until lost", "ns");
+    let recorded = evidence.as_recorded().map_or(&[][..], |recorded| &recorded.history.operations);
+    let places: FxHashMap<u64, Moment> = recorded.iter().map(|one| (one.id, one.invoke)).collect();
     for operations in evidence.by_key().values() {
-        let set = Set::of(operations, evidence.initial);
+        let set = Set::of(operations, evidence.initial, &places);
         for read in &set.reads {
             judgement.examine("reads", 1);
             tally.look(read, false);
@@ -99,6 +102,10 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
                 judgement.keep_first(element.anomaly(&fate));
             }
         }
+    }
+    doubt_misfits(&mut judgement, evidence);
+    if evidence.history.operations.iter().any(|one| one.is_ok() && one.function == "contains") {
+        judgement.doubt("it judges only reads of whole sets, not `contains`");
     }
     conclude(&mut judgement);
     stale_for.tell(&mut judgement);
@@ -232,7 +239,13 @@ impl<'a> Set<'a> {
     /// Goes back from the last read. An element stays in its streak as long as every read returns
     /// it; the first read without it is the last one that omits it. So the cost of a read is the
     /// number of its elements, not the number of omitted ones.
-    fn of(operations: &[&'a Operation], initial: &'a Value) -> Self {
+    ///
+    /// `places` has the recorded invocations, if the operations have other times.
+    fn of(
+        operations: &[&'a Operation],
+        initial: &'a Value,
+        places: &FxHashMap<u64, Moment>,
+    ) -> Self {
         let happened = || operations.iter().copied().filter(|one| one.outcome != Outcome::Fail);
         let mut numbers = FxHashMap::<&Value, u32>::default();
         let mut elements = Vec::<Element<'a>>::new();
@@ -259,6 +272,7 @@ impl<'a> Set<'a> {
         }
         let reads = happened().filter(|one| one.is_ok() && one.function == "read");
         let mut reads: Vec<&Operation> = reads.collect();
+        reads.sort_by_key(|read| places.get(&read.id));
         reads.reverse();
         let mut this = Self { elements, reads, impossible: Vec::new() };
         this.look_back(&numbers, initial.as_list().unwrap_or_default());

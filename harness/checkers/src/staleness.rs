@@ -9,33 +9,40 @@
 //!
 //! A bound of 0 is regularity, weaker than linearizability.
 //!
-//! This file judges by the order of versions that a design recorded. A history that was recorded
-//! elsewhere has none, and [`unordered`] searches for one.
+//! | evidence | checker |
+//! |---|---|
+//! | a recorded order of versions that has all reads and acknowledged changes | [`ordered`] |
+//! | other sets, counters and registers with concurrent values | [`merged`] |
+//! | other registers | [`unordered`] searches for an order |
+//! | the effects at a consumer of events | [`consumer`] |
 //!
-//! The judgement of a run also contains the time that each acknowledged write took to become
-//! visible. For each region this is the time until the last read began that still returned an older
-//! version.
-//!
-//! Source: Golab, Li and Shah, "Analyzing consistency properties for fun and profit", 2011, define
-//! Δ-atomicity; this is the variant for a known order of versions.
+//! The judgement also contains the time that each acknowledged change took to become visible.
 
-use rustc_hash::FxHashMap;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
-use wrack_history::gate::Unit;
-use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, duration};
+use wrack_history::{Judgement, Settings, duration};
 
+use crate::changes::{Kind, Objects, Seen, Sight};
 use crate::profile::Profile;
-use crate::tally::{Sizes, Tally, region};
-use crate::versions::{Version, Versioned, versions};
-use crate::words::{done_at, noun, sentence};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge, doubted};
+use crate::tally::KeepFirst;
+use crate::timing::Clocks;
+use crate::versions::{Versioned, versions};
+use crate::{Evidence, Guarantee, Judge, doubted};
+pub use course::Course;
+use measure::Measure;
+pub(crate) use measure::told;
+use unordered::Age;
 
 mod behind;
+mod consumer;
+mod course;
 mod fills;
 mod key;
 mod limits;
+mod measure;
+mod merged;
+mod ordered;
 mod search;
-pub(crate) mod unordered;
+mod unordered;
 mod zones;
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -52,6 +59,11 @@ pub const GUARANTEE: Guarantee = Guarantee {
               read. Values may repeat, and a cas compares the newest version. The report states \
               the smallest bound that would hold, or a lower and an upper limit of it if the \
               search reaches its budget.\n\n\
+              A read of a set, a counter or a register with concurrent values keeps the bound if \
+              the rules of its type explain it by all changes that were acknowledged more than \
+              `bound` before it began, and any of the later or indeterminate ones. The consumer \
+              of an outbox must have processed each change within the bound. Partitions count \
+              towards the bound. If a change never arrives, the report says \"at least\".\n\n\
               Typical causes of a violation: an invalidation is lost; a projection misses an event \
               and never resynchronises; a cache fill arrives after the invalidation; a time to \
               live is longer than the bound.",
@@ -67,6 +79,7 @@ pub const GUARANTEE: Guarantee = Guarantee {
                 "Whether a cache violates the guarantee as soon as it accepts an older version than \
                  before, if the design rules that out. The general search judges this.",
             ),
+            REMOVES,
         ],
     },
     judge: Judge::Evidence(judge),
@@ -75,158 +88,80 @@ pub const GUARANTEE: Guarantee = Guarantee {
 pub const PROFILE: Profile = Profile {
     name: "bounded-staleness",
     broken: "a read is too stale",
-    applies: |all| all.have_versions() || all.model == "kv" && !all.append_texts(),
+    applies: |all| all.can_lag() || all.model == "kv" && !all.append_texts(),
     is_final: true,
     is_relaxed: true,
     ..Profile::USUAL
 };
 
+/// Which adds a remove undoes, if replicas do not record that.
+pub(crate) const REMOVES: ParameterInfo = ParameterInfo::choice(
+    "removes",
+    &["all", "observed"],
+    "all",
+    "The adds that a remove undoes, if replicas do not record them: `all` that were acknowledged \
+     before it began, or only those that its replica had `observed`, which may lag by the bound.",
+);
+
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
-    let mut judgement = Judgement::new(GUARANTEE.info.code);
-    let bound = settings.duration("bound").expect("it has a default");
-    judgement.bound = Some(duration::format(bound));
-    if evidence.is_black_box() {
-        return unordered::judge(judgement, evidence, unordered::Age::SinceAcknowledged, bound);
-    }
-    let keys = match versions(evidence) {
-        Ok(keys) => keys,
-        Err(reason) => return doubted(judgement, reason),
-    };
-    let (mut tally, mut sizes) = (Tally::default(), Sizes::new("staleness", "ns"));
-    let mut visibility = Sizes::new("time to visibility", "ns");
-    for key in &keys {
-        judgement.examine("keys", 1);
-        let newer = Newer::new(key);
-        let mut worst: Option<(u64, &Operation, Version)> = None;
-        for (read, version) in key.reads() {
-            judgement.examine("reads", 1);
-            let staleness = newer.than(version).map_or(0, |write| staleness(read, write));
-            tally.look(read, staleness > bound);
-            sizes.record(read, staleness);
-            if staleness > bound && worst.is_none_or(|(known, ..)| known < staleness) {
-                worst = Some((staleness, read, version));
-            }
-        }
-        let unread = see(key, evidence.phases.end_ns, &mut visibility);
-        if unread > 0 {
-            judgement.examine("writes never read afterwards", unread);
-        }
-        if let Some((staleness, read, version)) = worst
-            && judgement.anomalies.len() < ANOMALIES_MAX
-        {
-            let write = newer.than(version).expect("a stale read has a newer write");
-            judgement.contradict(anomaly(key, (read, write), staleness, bound));
-        }
-    }
+    let mut judgement = judge_by(GUARANTEE.info.code, evidence, settings, &mut Course::default());
     if settings.flag("early").unwrap_or(false) {
         let late = fills::too_late(evidence.facts, evidence.nodes).into_iter();
-        late.take(ANOMALIES_MAX).for_each(|anomaly| judgement.contradict(anomaly));
+        late.for_each(|anomaly| judgement.keep_first(anomaly));
     }
-    judgement.observed = Some(format!("{} at most", duration::seconds(sizes.max())));
-    judgement.compare(bound, sizes.max(), Unit::Ns);
-    sizes.tell(&mut judgement);
-    visibility.tell(&mut judgement);
-    tally.tell(&mut judgement);
     judgement
 }
 
-/// Records, for each ok write and each region that later reads its key, the time until the last
-/// read began that still returned an older version. If the last read of the region is such a read,
-/// the time lasts until the end of the run. Returns the number of pairs without a later read.
-fn see<'a>(key: &Versioned<'a>, end_ns: u64, visibility: &mut Sizes<'a>) -> u64 {
-    let mut regions = FxHashMap::<Option<&SmolStr>, Vec<(Version, &Operation)>>::default();
-    for (read, version) in key.reads() {
-        regions.entry(region(read)).or_default().push((version, read));
-    }
-    let writes: Vec<(&Operation, Version)> = key.writes().collect();
-    let mut unread = 0;
-    for reads in regions.values_mut() {
-        // For each version, the last invoked read that returned it or an older one.
-        reads.sort_by_key(|(version, read)| (*version, read.invoke));
-        for place in 1..reads.len() {
-            if reads[place - 1].1.invoke > reads[place].1.invoke {
-                reads[place].1 = reads[place - 1].1;
-            }
-        }
-        let (_, last) = reads[reads.len() - 1];
-        for (write, version) in writes.iter().copied() {
-            if last.invoke < write.complete {
-                unread += 1;
-                continue;
-            }
-            let older = reads.partition_point(|(other, _)| *other < version);
-            let older = older.checked_sub(1).map(|place| reads[place].1);
-            let until_ns = match older {
-                Some(older) if older.id == last.id => end_ns.max(last.complete.ns),
-                Some(older) => older.invoke.ns,
-                None => 0,
-            };
-            visibility.record(last, until_ns.saturating_sub(write.complete.ns));
-        }
-    }
-    unread
+/// How far reads and a consumer were behind, by STALE or DELTA with all its settings.
+pub fn over_time(code: &str, evidence: &Evidence<'_>, settings: &Settings) -> Course {
+    let mut course = Course::default();
+    judge_by(code, evidence, settings, &mut course);
+    course
 }
 
-fn staleness(read: &Operation, newer: &Operation) -> u64 {
-    read.invoke.ns.saturating_sub(newer.complete.ns)
+/// Judges STALE or DELTA with the checker that fits the evidence.
+pub(crate) fn judge_by(
+    code: &str,
+    evidence: &Evidence<'_>,
+    settings: &Settings,
+    course: &mut Course,
+) -> Judgement {
+    let age = if code == GUARANTEE.info.code { Age::SinceAcknowledged } else { Age::SinceReplaced };
+    let mut judgement = Judgement::new(code);
+    let bound = settings.duration("bound").expect("it has a default");
+    judgement.bound = Some(duration::format(bound));
+    let ordered = (age == Age::SinceAcknowledged).then(|| versions(evidence).ok()).flatten();
+    if let Some(keys) = ordered.filter(|keys| keys.iter().all(Versioned::has_all_changes)) {
+        let mut measure = Measure::new(judgement, evidence, bound);
+        ordered::judge(&mut measure, &keys, evidence.phases.end_ns);
+        return measure.conclude(course);
+    }
+    let Some(kind) = Kind::of(evidence) else {
+        return unordered::judge(judgement, evidence, (age, bound), course);
+    };
+    let seen = match settings.choice(REMOVES.name).as_deref() {
+        Some("observed") => Seen::BeyondTheBound,
+        _ => Seen::Acknowledged,
+    };
+    judgement.algorithm = Some(kind.algorithm());
+    let objects = Objects::of(evidence, kind);
+    let keys = match objects.by_key(Sight::new(Clocks::default(), seen)) {
+        Ok(keys) => keys,
+        Err(reason) => return doubted(judgement, reason),
+    };
+    let mut measure = Measure::new(judgement, evidence, bound);
+    merged::judge(&mut measure, evidence, &keys, age);
+    measure.conclude(course)
 }
 
-/// For each version, the newer ok write that completed first.
-struct Newer<'a> {
-    /// Versions in descending order, each with the first completed write that is not older.
-    first: Vec<(Version, &'a Operation)>,
-}
-
-impl<'a> Newer<'a> {
-    fn new(key: &Versioned<'a>) -> Self {
-        let mut writes: Vec<(Version, &Operation)> =
-            key.writes().map(|(write, version)| (version, write)).collect();
-        writes.sort_by_key(|(version, write)| (std::cmp::Reverse(*version), write.complete));
-        let mut first: Vec<(Version, &Operation)> = Vec::with_capacity(writes.len());
-        for (version, write) in writes {
-            let earliest = match first.last() {
-                Some((_, known)) if known.complete < write.complete => known,
-                _ => write,
-            };
-            first.push((version, earliest));
-        }
-        Self { first }
-    }
-
-    fn than(&self, version: Version) -> Option<&'a Operation> {
-        let newer = self.first.partition_point(|(other, _)| *other > version);
-        newer.checked_sub(1).map(|place| self.first[place].1)
-    }
-}
-
-fn anomaly(
-    key: &Versioned<'_>,
-    (read, newer): (&Operation, &Operation),
-    staleness: u64,
-    bound: u64,
-) -> Anomaly {
-    Anomaly {
-        explanation: format!(
-            "{} at {}, but the newer {} had completed at {}, {} before the read began: more than \
-             {}",
-            sentence(read),
-            done_at(read),
-            noun(newer),
-            done_at(newer),
-            duration::seconds(staleness),
-            duration::format(bound),
-        ),
-        operations: vec![newer.id, read.id],
-        key: key.name(),
-        at_ns: Some(read.complete.ns),
-        ..Anomaly::default()
-    }
+pub(crate) fn common_divisor(one: u64, other: u64) -> u64 {
+    if other == 0 { one } else { common_divisor(other, one % other) }
 }
 
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
-    use wrack_history::{Setting, Settings};
+    use wrack_history::{Setting, Settings, Verdict};
 
     use super::GUARANTEE;
     use crate::story::{Case, effects};
@@ -235,6 +170,8 @@ mod tests {
                            p1 write k 2 2000..2010
                            p1 write k 3 9000..?
                            p2 read  k - 5010..5020 1";
+
+    const NEVER: &str = "at least 3.000 s, because write 2 by process 1 of k never arrives";
 
     fn case(bound_ms: u64) -> Case<'static> {
         let bound = Setting::Duration(bound_ms * 1_000_000);
@@ -247,7 +184,7 @@ mod tests {
     fn a_read_may_be_as_old_as_the_bound() {
         case(3_000).accepted_by(&GUARANTEE);
         let judgement = case(3_000).judge(&GUARANTEE);
-        assert_eq!(judgement.observed.as_deref(), Some("3.000 s at most"));
+        assert_eq!(judgement.observed.as_deref(), Some(NEVER));
         assert_eq!(judgement.bound.as_deref(), Some("3s"));
     }
 
@@ -259,8 +196,8 @@ mod tests {
              2.010 s, 3.000 s before the read began: more than 2.999s",
         );
         let judgement = case(2_999).judge(&GUARANTEE);
-        let observed = "3.000 s at most; broken: 1 of 1 keys (k) and 1 of 1 sessions (0)";
-        assert_eq!(judgement.observed.as_deref(), Some(observed));
+        let observed = format!("{NEVER}; broken: 1 of 1 keys (k) and 1 of 1 sessions (0)");
+        assert_eq!(judgement.observed, Some(observed));
         let staleness = judgement.distribution("staleness").unwrap();
         assert_eq!((staleness.max, staleness.count()), (3_000_000_000, 1));
     }
@@ -281,14 +218,21 @@ mod tests {
     }
 
     #[test]
-    fn histories_without_an_order_of_versions_are_unknown() {
-        Case::new("register", HISTORY).unknown_to(
+    fn a_run_without_an_order_for_all_reads_and_writes_is_judged_by_its_history() {
+        let orders = [&[][..], &[(0, 1, 10), (1, 1, 20)], &[(0, 1, 10)], &[(1, 2, 20)]];
+        for order in orders {
+            let judge = |bound| case(bound).facts(effects("k", order)).judge(&GUARANTEE);
+            assert_eq!(judge(3_000).verdict, Verdict::Valid, "{order:?}");
+            assert_eq!(judge(2_999).verdict, Verdict::Invalid, "{order:?}");
+        }
+    }
+
+    #[test]
+    fn a_read_of_a_value_that_nobody_wrote_keeps_no_bound() {
+        let history = format!("{HISTORY}\n p2 read k - 6000..6010 99");
+        Case { history: &history, ..case(9_000) }.rejected_by(
             &GUARANTEE,
-            "the design recorded no effects, so the order of versions is unknown",
-        );
-        Case::new("register", HISTORY).facts(effects("k", &[(0, 1, 10), (1, 1, 20)])).unknown_to(
-            &GUARANTEE,
-            "the value 1 of k is not unique, so its versions cannot be told apart",
+            "process 2 read 99 of k at 6.010 s, but that is not the initial value, and no write of it took effect",
         );
     }
 
@@ -342,8 +286,7 @@ mod tests {
                 }
             }
             let judgement = Case::new("register", &text).facts(effects("k", &recorded)).judge(&GUARANTEE);
-            let expected = format!("{} at most", wrack_history::duration::seconds(most));
-            prop_assert_eq!(judgement.observed, Some(expected));
+            prop_assert_eq!(judgement.margin.unwrap().observed, most);
         }
     }
 }

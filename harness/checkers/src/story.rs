@@ -204,7 +204,7 @@ impl<'a> Case<'a> {
 
 /// The history of a register as text: process `n` writes `n` over (begin, length, ok), and other
 /// processes read over (begin, value). The value is taken modulo the number of writes plus one; 0
-/// means nil.
+/// means nil, and so does a write that begins after the read.
 pub(crate) fn writes_and_reads(writes: &[(u64, u64, bool)], reads: &[(u64, i64)]) -> String {
     let mut text = String::new();
     for (value, (begin, length, ok)) in (1..).zip(writes) {
@@ -214,7 +214,8 @@ pub(crate) fn writes_and_reads(writes: &[(u64, u64, bool)], reads: &[(u64, i64)]
     }
     for (process, (begin, value)) in (20..).zip(reads) {
         let value = value % (writes.len() as i64 + 1);
-        let value = if value == 0 { String::new() } else { value.to_string() };
+        let has_begun = value > 0 && writes[value as usize - 1].0 <= begin + 5;
+        let value = if !has_begun { String::new() } else { value.to_string() };
         text += &format!("p{process} read k - {begin}..{} {value}\n", begin + 5);
     }
     text

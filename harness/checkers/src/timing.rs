@@ -19,7 +19,7 @@
 //! |---|---|
 //! | RYW, MR, MW, WFR, CAUS, SEQ | an exact history, because they compare no clocks |
 //! | isolation levels | the loose history, because they add the order of sessions themselves |
-//! | LIN, DELTA | the histories above, else a [`search`] in the certain order |
+//! | LIN, DELTA of plain registers | the histories above, else a [`search`] in the certain order |
 //! | those [around one operation](profile::Profile::is_around_one) | the loose history and those seen by each client |
 //! | any other | the histories above, else the verdict is unknown |
 
@@ -34,6 +34,7 @@ use std::collections::BTreeSet;
 
 use wrack_history::{Anomaly, History, Judgement, Operation, Settings, Verdict, duration};
 
+use crate::changes::Kind;
 use crate::isolation::is_level;
 use crate::tally::some_ids;
 use crate::words::{list, told};
@@ -46,6 +47,27 @@ const SEEN_MAX: usize = 1 << 22;
 /// The bounds of further exact histories for one guarantee, and of the operations in all of them.
 const TRIALS_MAX: usize = 243;
 const TRIED_MAX: usize = 1 << 16;
+
+/// What the times prove about operations of different sessions.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Clocks {
+    /// The largest difference between the clocks of two sessions; `None` if the order of all events
+    /// is certain.
+    pub gap_ns: Option<u64>,
+}
+
+impl Clocks {
+    /// Whether one operation certainly completed before the other was invoked.
+    pub fn precedes(self, one: &Operation, other: &Operation) -> bool {
+        one.session == other.session && one.precedes(other) || self.is_over(one, other)
+    }
+
+    /// The same by their times alone.
+    pub fn is_over(self, one: &Operation, other: &Operation) -> bool {
+        let is_apart = |gap_ns| one.complete.ns.saturating_add(gap_ns) < other.invoke.ns;
+        one.precedes(other) && self.gap_ns.is_none_or(is_apart)
+    }
+}
 
 /// A recorded history, and what is certain about its order.
 pub struct Timing<'e, 'a> {
@@ -148,7 +170,7 @@ impl Rough<'_, '_> {
 
     fn judge(&self, guarantee: &Guarantee, settings: &Settings) -> Judgement {
         let judge =
-            |history: &History| guarantee.judge(&self.evidence.with_history(history), settings);
+            |history: &History| guarantee.judge(&self.evidence.with_times(history), settings);
         let (code, exact) = (guarantee.info.code, judge(&self.exact));
         if is_valid(&exact) || !profile(code).compares_clocks {
             return exact;
@@ -158,7 +180,8 @@ impl Rough<'_, '_> {
         if loose.verdict == Verdict::Invalid || is_level(code) {
             return measured_as(loose, &exact);
         }
-        let is_searched = is_valid(&loose) && matches!(code, "LIN" | "DELTA");
+        let is_atomic = code == "LIN" || code == "DELTA" && Kind::of(self.evidence).is_none();
+        let is_searched = is_valid(&loose) && is_atomic;
         let answer = is_searched.then(|| self.search(&history, &loose, &exact));
         if answer == Some(Answer::Order) {
             let algorithm = Some("search in the order of clients".to_owned());

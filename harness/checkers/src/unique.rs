@@ -4,7 +4,8 @@ use rustc_hash::FxHashMap;
 use wrack_history::{Operation, Outcome, Value};
 
 use crate::Evidence;
-use crate::register::{found, left};
+use crate::changes::{Kind, SIBLINGS};
+use crate::register::{found, is_plain, left};
 use crate::versions::twice;
 
 /// A read or a write of a register.
@@ -35,6 +36,9 @@ pub(crate) struct Unique<'a> {
 impl<'a> Unique<'a> {
     /// Errors: a value with several possible writes, or an operation that no register has.
     pub fn of(evidence: &Evidence<'a>) -> Result<Self, String> {
+        if Kind::of(evidence) == Some(Kind::Siblings) {
+            return Err(SIBLINGS.to_owned());
+        }
         let by_key = evidence.by_key();
         let keys = by_key.len();
         let mut accesses = Vec::new();
@@ -46,7 +50,7 @@ impl<'a> Unique<'a> {
         let happened =
             evidence.history.operations.iter().filter(|one| one.outcome != Outcome::Fail);
         for operation in happened {
-            if !matches!(operation.function.as_str(), "read" | "write" | "cas") {
+            if !is_plain(operation) {
                 return Err(format!("{} is not an operation of a register", operation.function));
             }
             let key = number_of_key[&operation.key];

@@ -9,9 +9,13 @@
 
 use rustc_hash::FxHashMap;
 use wrack_history::{Operation, SmolStr, Value};
+use wrack_sequential::is_acknowledged_change;
 
 use crate::Evidence;
+use crate::changes::{Kind, SIBLINGS};
 use crate::effects::{Effect, by_key};
+use crate::register::{found, is_ok_read};
+use crate::words::told;
 
 /// A position in the order of versions; 0 is the initial value.
 pub(crate) type Version = u64;
@@ -27,12 +31,15 @@ pub(crate) struct Versioned<'a> {
     makers: Vec<u64>,
 }
 
-/// The versions of all keys, in the order of the keys, or the reason why there is no order.
+/// The versions of all keys, in the order of the keys, or the reason why they are no order for all reads.
 pub(crate) fn versions<'a>(evidence: &Evidence<'a>) -> Result<Vec<Versioned<'a>>, String> {
-    if evidence.is_set() {
-        return Err("a set has elements, not versions".to_owned());
-    }
-    if evidence.lasting_effects().next().is_none() {
+    let initial = match Kind::of(evidence) {
+        Some(Kind::Set | Kind::Cart) => return Err("a set has elements, not versions".to_owned()),
+        Some(Kind::Siblings) => return Err(SIBLINGS.to_owned()),
+        Some(Kind::Counter) if evidence.initial.is_nil() => &[Value::Nil, Value::Integer(0)],
+        _ => std::slice::from_ref(evidence.initial),
+    };
+    if evidence.is_black_box() || evidence.lasting_effects().next().is_none() {
         return Err(
             "the design recorded no effects, so the order of versions is unknown".to_owned()
         );
@@ -41,7 +48,7 @@ pub(crate) fn versions<'a>(evidence: &Evidence<'a>) -> Result<Vec<Versioned<'a>>
     let keys = evidence.by_key().iter();
     keys.map(|(key, operations)| {
         let effects = by_key.remove(key).unwrap_or_default();
-        Versioned::new((key, operations.clone()), &effects, evidence.initial)
+        Versioned::new((key, operations.clone()), &effects, initial)?.with_all_reads()
     })
     .collect()
 }
@@ -50,25 +57,49 @@ impl<'a> Versioned<'a> {
     fn new(
         (key, operations): (&'a SmolStr, Vec<&'a Operation>),
         effects: &[&Effect],
-        initial: &Value,
+        initial: &[Value],
     ) -> Result<Self, String> {
         let mut makers_of = FxHashMap::<&Value, u64>::default();
         let mut of_value = FxHashMap::default();
         let mut of_operation = FxHashMap::<u64, (Version, Version)>::default();
         for (place, effect) in (1..).zip(effects) {
             let maker = *makers_of.entry(&effect.value).or_insert(effect.operation);
-            if maker != effect.operation {
+            if maker != effect.operation || initial.contains(&effect.value) {
                 return Err(twice(key, &effect.value));
             }
             of_value.insert(effect.value.clone(), place);
             of_operation.entry(effect.operation).or_insert((place, place)).1 = place;
         }
-        of_value.entry(initial.clone()).or_insert(0);
+        of_value.extend(initial.iter().map(|value| (value.clone(), 0)));
         let makers = effects.iter().map(|effect| effect.operation).collect();
         Ok(Self { key, operations, of_value, of_operation, makers })
     }
 
-    /// The version that an ok read returned. Values without effect have none: see PHANTOM.
+    /// Errors: a read or cas found a value that is no version, or whose change began only later.
+    fn with_all_reads(self) -> Result<Self, String> {
+        let by_id: FxHashMap<u64, &Operation> =
+            self.operations.iter().map(|one| (one.id, *one)).collect();
+        let is_placed = |read: &Operation| {
+            let Some(value) = found(read) else { return true };
+            let maker = self.of_value.get(value).map(|version| self.maker(*version));
+            maker.is_some_and(|id| {
+                id.and_then(|id| by_id.get(&id)).is_none_or(|maker| !read.precedes(maker))
+            })
+        };
+        match self.operations.iter().find(|one| !is_placed(one)) {
+            Some(read) => {
+                Err(format!("{}, which is not in the recorded order of versions", told(read)))
+            }
+            None => Ok(self),
+        }
+    }
+
+    /// Whether every acknowledged change has a version.
+    pub fn has_all_changes(&self) -> bool {
+        self.operations.iter().all(|one| !is_acknowledged_change(one) || self.made(one).is_some())
+    }
+
+    /// The version that an ok read returned.
     pub fn read_version(&self, operation: &Operation) -> Option<Version> {
         is_ok_read(operation).then(|| self.of_value.get(&operation.result).copied())?
     }
@@ -105,8 +136,4 @@ impl<'a> Versioned<'a> {
 pub(crate) fn twice(key: &str, value: &Value) -> String {
     let key = if key.is_empty() { "the object" } else { key };
     format!("the value {value} of {key} is not unique, so its versions cannot be told apart")
-}
-
-pub(crate) fn is_ok_read(operation: &Operation) -> bool {
-    operation.is_ok() && operation.function == "read"
 }

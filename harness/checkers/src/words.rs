@@ -34,7 +34,7 @@ pub(crate) fn sentence(operation: &Operation) -> String {
     let process = operation.process;
     let refused = operation.result == Value::Bool(false);
     match (operation.function.as_str(), operation.outcome) {
-        ("read", Outcome::Ok) => {
+        ("read" | "read-bounded" | "read-cached", Outcome::Ok) => {
             let found = short(&operation.result);
             format!("process {process} read {found}{}", of(operation))
         }

@@ -30,7 +30,9 @@ pub const GUARANTEE: Guarantee = Guarantee {
               observes the write without them.\n\n\
               A write that follows a read of the same key is newer than the version that was read. \
               A session that has read the write does not afterwards read a version, of any key, \
-              older than those that the writer had read.\n\n\
+              older than those that the writer had read. For sets, counters and registers with \
+              concurrent values, a session has read the changes without which nothing explains one \
+              of its reads.\n\n\
               Typical causes of a violation: replicas that apply updates in the order of their \
               arrival, so that an effect arrives before its cause; last-writer-wins with clocks \
               that disagree.\n\n\
@@ -46,7 +48,7 @@ pub const PROFILE: Profile = Profile {
     broken: "a write precedes what its session had read",
     needs: Needs::Sessions,
     compares_clocks: false,
-    applies: |all| all.have_versions(),
+    applies: |all| all.can_lag(),
     is_final: true,
     is_relaxed: true,
     ..Profile::USUAL
@@ -66,12 +68,13 @@ fn known(Knowledge { origin, followed }: Knowledge<'_>) -> String {
     match followed {
         None => format!("but its version is older than {what}, which its session had read at {at}"),
         Some((read, write)) => format!(
-            "but its session had read {}{} at {}, which session {} wrote after it had read {what} \
+            "but its session had read {}{} at {}, which session {} {} after it had read {what} \
              at {at}",
             short(&read.result),
             of(read),
             done_at(read),
             write.session,
+            sessions::made_by(write),
         ),
     }
 }

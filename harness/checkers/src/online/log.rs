@@ -20,6 +20,7 @@ use super::written::Written;
 use super::{Note, Online, anomaly};
 use crate::log::polls::{Begun, Consumers, Entry, Furthest, Handed, entries, first_asked};
 use crate::log::{is_append, is_whole, name};
+use crate::shapes::{fits, misfit};
 use crate::words::{done_at, noun, short};
 
 /// The number of entries of a log at which the older half of them is forgotten.
@@ -255,6 +256,9 @@ impl Logs {
         match (operation.function.as_str(), operation.outcome) {
             _ if is_append(operation) => return self.append(operation),
             (function, Outcome::Ok) => {
+                if !fits(operation, "log") {
+                    self.doubt.get_or_insert_with(|| misfit(operation, "log"));
+                }
                 if is_whole(operation) {
                     let log = self.keys.entry(operation.key.clone()).or_default();
                     let whole = (operation.invoke.index, Note::of(operation));

@@ -36,8 +36,8 @@ use wrack_history::{Anomaly, Operation, Outcome, SmolStr, Value};
 use super::register::asked;
 use super::written::Written;
 use super::{Note, Online};
-use crate::register::is_refused;
-use crate::sessions::{Knows, OwedBy};
+use crate::register::{found, is_refused};
+use crate::sessions::{Knows, OwedBy, unwritten};
 use crate::words::{noun, of, short};
 use cycle::{back, cycle};
 use knowledge::{Floor, Knowledge};
@@ -205,7 +205,23 @@ impl Sessions {
         }
     }
 
-    /// The version that a completed operation found or wrote; `None` if it is ignored.
+    /// Errors: the operation found a value that no operation has written so far.
+    fn place(&mut self, operation: &Operation, key: u32) -> Result<(), Anomaly> {
+        let order = &self.orders[key as usize];
+        let is_unknown = |value: &&Value| **value != self.initial && order.find(value).is_none();
+        let Some(value) = found(operation).filter(is_unknown) else { return Ok(()) };
+        if value.as_list().is_some() {
+            self.give_up(format!("{} may have found concurrent values", noun(operation)));
+        } else if order.forgot && self.written.has(value) != Some(false) {
+            let why = || format!("{} may have found a version that was forgotten", noun(operation));
+            self.doubt.get_or_insert_with(why);
+        } else {
+            return Err(Anomaly { code: self.code.into(), ..unwritten(operation, None) });
+        }
+        Ok(())
+    }
+
+    /// The version that a completed operation found or wrote; `None` if it has none.
     fn access(&mut self, operation: &Operation, key: u32) -> Option<Option<u64>> {
         let order = &mut self.orders[key as usize];
         if operation.function == "read" {
@@ -214,11 +230,6 @@ impl Sessions {
             }
             let version = order.find(&operation.result);
             if version.is_none() && operation.result != self.initial {
-                if order.forgot {
-                    let why =
-                        || format!("{} may be of a version that was forgotten", noun(operation));
-                    self.doubt.get_or_insert_with(why);
-                }
                 return None;
             }
             order.see(version);
@@ -242,13 +253,7 @@ impl Sessions {
             return Ok(());
         };
         let order = &mut self.orders[key as usize];
-        let Some(found) = order.find(expected) else {
-            if order.forgot && self.written.has(expected) != Some(false) {
-                let why = || format!("{} may have found a version that was forgotten", noun(cas));
-                self.doubt.get_or_insert_with(why);
-            }
-            return Ok(());
-        };
+        let Some(found) = order.find(expected) else { return Ok(()) };
         order.see(Some(found));
         let due = Due { version: found, taught: Note::of(cas), followed: None };
         match order.connect(due, version, Note::of(cas)) {
@@ -259,6 +264,10 @@ impl Sessions {
 
     fn settle(&mut self, operation: &Operation, open: Open) -> Result<(), Anomaly> {
         let Open { key, session, owed, followed, readers, .. } = open;
+        self.place(operation, key)?;
+        if self.given_up {
+            return Ok(());
+        }
         let Some(version) = self.access(operation, key) else {
             return Ok(());
         };

@@ -30,6 +30,7 @@ use rustc_hash::FxHashMap;
 use wrack_history::{Anomaly, Operation, Outcome, SmolStr, Value};
 
 use super::{Online, anomaly};
+use crate::shapes::fits;
 use crate::words::{noun, of, short};
 use key::{Key, Stop};
 
@@ -136,6 +137,9 @@ impl Online for Sets {
             let why =
                 format!("{}: not every operation is one of a set that only grows", noun(operation));
             self.give_up(operation, why);
+        }
+        if operation.is_ok() && (operation.function == "contains" || !fits(operation, "set")) {
+            self.give_up(operation, format!("{} is no read of a whole set", noun(operation)));
         }
         let (asked, code) = (self.asked, self.code());
         let key = self.keys.get_mut(&operation.key).expect("it was invoked");

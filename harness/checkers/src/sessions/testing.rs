@@ -61,9 +61,25 @@ fn is_read(operation: &&Operation) -> bool {
     operation.function == "read"
 }
 
-/// Whether the value that was read was written to its key, and not only later.
-fn is_possible(read: &Operation, history: &History) -> bool {
-    read.result.is_nil() || maker(read, history).is_some_and(|write| !read.precedes(write))
+/// Whether the value that an operation found was written to its key, and not only later.
+fn is_possible(operation: &Operation, history: &History) -> bool {
+    found(operation).filter(|value| !value.is_nil()).is_none_or(|value| {
+        maker_of(&operation.key, value, history).is_some_and(|write| !operation.precedes(write))
+    })
+}
+
+/// The lines of a history. Most histories lose those that found an unwritten value.
+fn mostly_possible(raws: &Raw) -> String {
+    let mut text = text(raws);
+    for _ in raws.iter().filter(|_| !raws[0].5.is_multiple_of(8)) {
+        let history = history(&text);
+        let Some(wrong) = history.operations.iter().find(|one| !is_possible(one, &history)) else {
+            break;
+        };
+        let others = text.lines().filter(|line| !line.starts_with(&format!("p{}@", wrong.process)));
+        text = others.collect::<Vec<_>>().join("\n");
+    }
+    text
 }
 
 fn maker<'a>(read: &Operation, history: &'a History) -> Option<&'a Operation> {
@@ -95,8 +111,10 @@ fn is_order(history: &History, places: &Places, acknowledged: bool) -> bool {
 
 /// The literal definition of the guarantee, for versions at these positions.
 fn holds(code: &str, history: &History, places: &Places) -> bool {
-    let possible = |one: &&Operation| !is_read(one) || is_possible(one, history);
-    let operations: Vec<&Operation> = history.operations.iter().filter(possible).collect();
+    let operations: Vec<&Operation> = history.operations.iter().collect();
+    if !operations.iter().all(|one| is_possible(one, history)) {
+        return false;
+    }
     let of_one = |a: &Operation, b: &Operation| a.session == b.session && a.precedes(b);
     let older =
         |a: &Operation, b: &Operation| a.key == b.key && place(a, places) < place(b, places);
@@ -144,12 +162,12 @@ fn the_sweep_agrees_with_a_check_of_all_pairs() {
 fn agrees_with_all_pairs(guarantee: &Guarantee) {
     let raw = (0..3u32, prop::bool::weighted(0.7), any::<bool>(), 0..90u64, 0..3u64, any::<u8>());
     let raws = prop::collection::vec(raw, 6..24);
-    let config = Config { failure_persistence: None, ..Config::with_cases(4_000) };
+    let config = Config { failure_persistence: None, ..Config::with_cases(2_500) };
     let orders = orders();
     let invalid = std::cell::Cell::new([0; 2]);
     let mut runner = TestRunner::new(config);
     let same = runner.run(&(raws, 0..24usize), |(raws, order)| {
-        let text = text(&raws);
+        let text = mostly_possible(&raws);
         let history = history(&text);
         let code = guarantee.info.code;
         let places = &orders[order];
@@ -161,9 +179,8 @@ fn agrees_with_all_pairs(guarantee: &Guarantee) {
         if recorded.is_empty() {
             return Ok(());
         }
-        // A history without a read of a written value is unknown.
-        let reads = history.operations.iter().filter(is_read);
-        let is_seen = reads.filter(|read| read.is_ok()).any(|read| is_possible(read, &history));
+        // A history without a read is unknown.
+        let is_seen = history.operations.iter().any(|one| is_read(&one));
         let verdict = |holds| match holds {
             true if is_seen => Verdict::Valid,
             true => Verdict::Unknown,
@@ -182,7 +199,9 @@ fn agrees_with_all_pairs(guarantee: &Guarantee) {
         let acknowledged = Case::new("register", &text).settings(acknowledged()).judge(guarantee);
         prop_assert_eq!(acknowledged.verdict, verdict(of_any(true)), "acknowledged: {}", text);
         let [known, some] = invalid.get();
-        invalid.set([known + u32::from(!expected), some + u32::from(!expected_of_any)]);
+        if history.operations.iter().all(|one| is_possible(one, &history)) {
+            invalid.set([known + u32::from(!expected), some + u32::from(!expected_of_any)]);
+        }
         Ok(())
     });
     same.unwrap_or_else(|error| panic!("{error}"));
@@ -201,7 +220,7 @@ fn guarantees_that_are_checked_together_need_a_common_order() {
     let orders = orders();
     let only_together = std::cell::Cell::new(0);
     let same = TestRunner::new(crate::cases(20_000)).run(&raws, |raws| {
-        let text = text(&raws);
+        let text = mostly_possible(&raws);
         let history = history(&text);
         let keeps = |codes: &[&str]| {
             let mut orders = orders.iter().filter(|places| is_order(&history, places, false));

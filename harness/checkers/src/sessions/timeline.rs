@@ -5,8 +5,9 @@ use wrack_history::{Operation, Outcome, Value};
 
 use super::{Knows, OwedBy, Rule};
 use crate::Evidence;
-use crate::register::{found, left};
-use crate::versions::{Version, Versioned, is_ok_read, twice};
+use crate::register::{found, is_plain, is_read, left};
+use crate::timing::Clocks;
+use crate::versions::{Version, Versioned, twice};
 
 /// A read or a write, and the version that it returned or created.
 pub(super) struct Access<'a> {
@@ -33,22 +34,8 @@ pub(super) struct Timeline<'a> {
     /// The values of the versions after the initial ones; empty if the order is recorded.
     values: Vec<&'a Value>,
     pub clocks: Clocks,
-}
-
-/// What the times prove about operations of different sessions.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Clocks {
-    /// The largest difference between the clocks of two sessions; `None` if the order of all events
-    /// is certain.
-    pub gap_ns: Option<u64>,
-}
-
-impl Clocks {
-    /// Whether one operation certainly completed before the other was invoked.
-    fn precedes(self, one: &Operation, other: &Operation) -> bool {
-        let is_apart = |gap_ns| one.complete.ns.saturating_add(gap_ns) < other.invoke.ns;
-        one.precedes(other) && (one.session == other.session || self.gap_ns.is_none_or(is_apart))
-    }
+    /// The operations that found a value that had not been written, each with its later write.
+    pub unplaced: Vec<(&'a Operation, Option<&'a Operation>)>,
 }
 
 impl<'a> Access<'a> {
@@ -59,13 +46,8 @@ impl<'a> Access<'a> {
     }
 }
 
-/// Sorts accesses and links each read to the access that created its version. Omits reads of values
-/// that were written only later, because PHANTOM reports them.
-fn linked<'a>(accesses: Vec<(Option<&Operation>, Access<'a>)>, clocks: Clocks) -> Vec<Access<'a>> {
-    let mut accesses = accesses;
-    accesses.retain(|(maker, access)| {
-        maker.is_none_or(|maker| !clocks.precedes(access.operation, maker))
-    });
+/// Sorts accesses and links each read to the access that created its version.
+fn linked<'a>(mut accesses: Vec<(Option<&Operation>, Access<'a>)>) -> Vec<Access<'a>> {
     accesses.sort_unstable_by_key(|(_, access)| access.operation.invoke.index);
     let numbers =
         (0u32..).zip(&accesses).map(|(number, (_, access))| (access.operation.id, number));
@@ -110,8 +92,8 @@ impl<'a> Timeline<'a> {
                 accesses.push((maker, access));
             }
         }
-        let clocks = Clocks::default();
-        Self { keys: keys.len(), accesses: linked(accesses, clocks), values: Vec::new(), clocks }
+        let (values, clocks, unplaced) = Default::default();
+        Self { keys: keys.len(), accesses: linked(accesses), values, clocks, unplaced }
     }
 
     /// The timeline of a history that identifies versions only by their values.
@@ -121,11 +103,11 @@ impl<'a> Timeline<'a> {
         let by_key = evidence.by_key();
         let keys = by_key.len();
         let mut accesses = Vec::new();
-        let mut values = Vec::new();
+        let (mut values, mut unplaced) = (Vec::new(), Vec::new());
         let mut makers = FxHashMap::<(u32, &Value), (Version, &Operation)>::default();
         for (key, (name, operations)) in (0u32..).zip(by_key) {
             for operation in operations.iter().copied().filter(|one| one.outcome != Outcome::Fail) {
-                if !matches!(operation.function.as_str(), "read" | "write" | "cas") {
+                if !is_plain(operation) {
                     let function = &operation.function;
                     return Err(format!("{function} is not an operation of a register"));
                 }
@@ -141,25 +123,30 @@ impl<'a> Timeline<'a> {
                 let access = Access::of(operation, key, false);
                 accesses.push((None, Access { learned: version, owing: version, ..access }));
             }
-            for operation in operations.iter().filter(|one| is_ok_read(one)) {
-                let made = makers.get(&(key, &operation.result)).copied();
-                let initial = operation.result == *evidence.initial;
-                let (version, maker) = match made {
-                    Some((version, maker)) => (version, Some(maker)),
-                    None if initial => (Version::from(key), None),
-                    None => continue,
+            for operation in operations.iter().copied() {
+                let Some(value) = found(operation) else { continue };
+                let (version, maker) = match makers.get(&(key, value)).copied() {
+                    None if value == evidence.initial => (Version::from(key), None),
+                    Some((version, maker)) if !clocks.precedes(operation, maker) => {
+                        (version, Some(maker))
+                    }
+                    later => {
+                        unplaced.push((operation, later.map(|(_, maker)| maker)));
+                        continue;
+                    }
                 };
-                let access = Access::of(operation, key, true);
-                accesses.push((maker, Access { learned: version, owing: version, ..access }));
+                if is_read(operation) {
+                    let access = Access::of(operation, key, true);
+                    accesses.push((maker, Access { learned: version, owing: version, ..access }));
+                }
             }
         }
         for (_, access) in accesses.iter_mut().filter(|(_, access)| !access.is_read) {
             let made = found(access.operation).and_then(|value| makers.get(&(access.key, value)));
-            // PHANTOM reports values that were written only later.
             let made = made.filter(|(_, maker)| !clocks.precedes(access.operation, maker));
             access.replaced = made.map(|(version, _)| *version as u32);
         }
-        Ok(Self { keys, accesses: linked(accesses, clocks), values, clocks })
+        Ok(Self { keys, accesses: linked(accesses), values, clocks, unplaced })
     }
 
     pub fn operation(&self, access: u32) -> &'a Operation {

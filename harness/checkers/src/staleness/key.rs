@@ -4,7 +4,7 @@ use rustc_hash::FxHashMap;
 use wrack_history::{Moment, Operation, Outcome, Value};
 
 use crate::Evidence;
-use crate::register::{is_refused, left};
+use crate::register::{is_ok_read, is_read, is_refused, left};
 
 /// A time in nanoseconds, and for equal times the number of its event, from 1.
 pub(super) type Point = (u64, u64);
@@ -76,10 +76,9 @@ impl<'a> Key<'a> {
     /// Errors: an operation that is no read, write, delete or cas.
     pub fn new(operations: &[&'a Operation], evidence: &Evidence<'a>) -> Result<Self, String> {
         let happened = || operations.iter().copied().filter(|one| one.outcome != Outcome::Fail);
-        let is_read = |operation: &&Operation| operation.function == "read";
         let mut numbers = Numbers::new(evidence);
         let mut reads = Vec::new();
-        for operation in happened().filter(is_read).filter(|read| read.is_ok()) {
+        for operation in happened().filter(|one| is_ok_read(one)) {
             let value = numbers.seen(&operation.result);
             reads.push(Read { operation, value, complete: point(operation.complete) });
         }

@@ -3,6 +3,7 @@
 //! A bound that holds implies every greater one, so halving finds the smallest. It is the distance
 //! of two events, so only multiples of the resolution of the times are tried.
 
+use super::common_divisor;
 use super::key::Key;
 use super::search::Search;
 use super::unordered::{Age, Answer};
@@ -138,8 +139,4 @@ impl<'k, 'a> Narrowing<'k, 'a> {
         }
         true
     }
-}
-
-fn common_divisor(one: u64, other: u64) -> u64 {
-    if other == 0 { one } else { common_divisor(other, one % other) }
 }

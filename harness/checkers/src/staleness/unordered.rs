@@ -11,14 +11,18 @@
 use std::cell::LazyCell;
 
 use wrack_history::duration::{self, MILLISECOND, SECOND};
+use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Judgement, Operation, SmolStr, Verdict};
+use wrack_sequential::is_acknowledged_change;
 
+use super::Course;
 use super::behind::{Behind, behind};
 use super::key::Key;
 use super::limits::{Limits, Narrowing};
-use crate::tally::{Sizes, Tally, some_ids};
+use super::measure::{VISIBILITY, see_in_time};
+use crate::tally::{KeepFirst, Sizes, Tally, some_ids};
 use crate::words::{Moments, list, noun, of, sentence};
-use crate::{ANOMALIES_MAX, Evidence, doubted};
+use crate::{Evidence, doubted};
 
 /// From when on a version is old.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,13 +45,13 @@ pub(super) enum Answer {
 pub(crate) fn judge(
     mut judgement: Judgement,
     evidence: &Evidence<'_>,
-    age: Age,
-    bound: u64,
+    (age, bound): (Age, u64),
+    course: &mut Course,
 ) -> Judgement {
     let (mut tally, mut sizes) = (Tally::default(), Sizes::new("smallest bound of a key", "ns"));
     let linearizable = LazyCell::new(|| crate::verdicts(evidence));
     let mut all = Limits::exactly(0);
-    let (mut anomalies, mut has_searched) = (Vec::new(), false);
+    let (mut visibility, mut has_searched) = (Sizes::new(VISIBILITY, "ns"), false);
     for (position, (name, operations)) in evidence.by_key().iter().enumerate() {
         let key = match Key::new(operations, evidence) {
             Ok(key) => key,
@@ -65,11 +69,18 @@ pub(crate) fn judge(
         }
         for (read, behind) in key.reads.iter().zip(&found.behind) {
             tally.look(read.operation, behind.ns().is_none_or(|ns| ns > bound));
+            course.reads.extend(behind.ns().map(|ns| (read.operation.invoke.ns, ns)));
+        }
+        if age == Age::SinceAcknowledged && !evidence.nodes.is_empty() {
+            let reads = key.reads.iter().zip(&found.behind);
+            let reads = reads.filter_map(|(read, behind)| Some((read.operation, behind.ns()?)));
+            let changes = operations.iter().copied().filter(|one| is_acknowledged_change(one));
+            see_in_time((&mut judgement, &mut visibility), reads, changes, evidence.phases.end_ns);
         }
         if limits.lower > bound {
             let (explanation, shown) = found.explain(&key, bound);
             tally.look(shown.last().expect("an anomaly has an operation"), true);
-            anomalies.push((limits.lower, anomaly(name, explanation, &shown)));
+            judgement.keep_first(anomaly(name, explanation, &shown));
         } else if limits.upper > bound {
             judgement.doubt(format!(
                 "the search{} reached its limit of {} configurations: {}",
@@ -79,14 +90,16 @@ pub(crate) fn judge(
             ));
         }
     }
-    anomalies.sort_by_key(|(lower, _)| std::cmp::Reverse(*lower));
-    anomalies.into_iter().take(ANOMALIES_MAX).for_each(|(_, one)| judgement.contradict(one));
-    if evidence.nodes.is_empty() && judgement.examined.get("reads") == Some(&0) {
+    if judgement.examined.get("reads").is_none_or(|reads| *reads == 0) {
         judgement.doubt("no read ended ok");
     }
     judgement.observed = Some(observed(all));
     judgement.algorithm = Some(if has_searched { "search of versions" } else { "zones" }.into());
+    if all.lower == all.upper && all.upper != Limits::NO_BOUND {
+        judgement.compare(bound, all.upper, Unit::Ns);
+    }
     sizes.tell(&mut judgement);
+    visibility.tell(&mut judgement);
     tally.tell(&mut judgement);
     judgement
 }
@@ -123,15 +136,16 @@ impl Found {
         Self { limits: narrowing.limits, behind, blamed: narrowing.blamed, has_searched }
     }
 
-    /// Why the key does not keep the bound, and the operations that show it.
+    /// Why the key does not keep the bound, and the operations that show it first.
     fn explain<'a>(&self, key: &Key<'a>, bound: u64) -> (String, Vec<&'a Operation>) {
-        let reads = key.reads.iter().zip(&self.behind).rev();
-        match reads.max_by_key(|(_, behind)| behind.ns().unwrap_or(u64::MAX)) {
+        let reads = key.reads.iter().zip(&self.behind);
+        let broken = reads.filter(|(_, behind)| behind.ns().is_none_or(|ns| ns > bound));
+        match broken.min_by_key(|(read, _)| read.complete) {
             Some((read, Behind::Unwritten)) => {
                 let later = key.sources[read.value].first();
                 unwritten(read.operation, later.map(|later| key.changes[*later].operation))
             }
-            Some((read, &Behind::By { ns, newer })) if ns > bound => {
+            Some((read, &Behind::By { ns, newer })) => {
                 replaced([key.changes[newer].operation, read.operation], ns, bound)
             }
             _ => self.no_order(key, bound),
@@ -192,7 +206,7 @@ fn unwritten<'a>(
     (format!("{} at {at}, but that is not the initial value, and {why}", sentence(read)), shown)
 }
 
-fn anomaly(key: &SmolStr, explanation: String, shown: &[&Operation]) -> Anomaly {
+pub(super) fn anomaly(key: &SmolStr, explanation: String, shown: &[&Operation]) -> Anomaly {
     let completed = shown.iter().filter(|operation| operation.is_ok());
     Anomaly {
         explanation,
@@ -213,7 +227,7 @@ fn observed(Limits { lower, upper }: Limits) -> String {
 }
 
 /// A duration with all its digits, because a bound that is rounded down does not hold.
-fn exact(ns: u64) -> String {
+pub(super) fn exact(ns: u64) -> String {
     match ns % MILLISECOND {
         0 => duration::seconds(ns),
         _ => format!("{}.{} s", ns / SECOND, format!("{:09}", ns % SECOND).trim_end_matches('0')),

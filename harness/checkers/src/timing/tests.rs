@@ -118,7 +118,10 @@ impl Case {
 
     /// Whether some order of versions meets all obligations of these session guarantees.
     fn keeps(&self, codes: &[&str], acknowledged: bool) -> bool {
-        let all = || (0..self.acts.len()).filter(|at| self.is_possible(*at));
+        let all = || 0..self.acts.len();
+        if !all().all(|at| self.is_possible(at)) {
+            return false;
+        }
         let writes = |at: usize| self.acts[at].writes;
         let later = |first: usize| all().filter(move |at| self.is_in_client(first, *at));
         let mut not_newer = Vec::new();
@@ -158,7 +161,7 @@ impl Case {
 
     /// Without a read, guarantees about reads are unknown.
     fn has_reads(&self) -> bool {
-        (0..self.acts.len()).any(|at| !self.acts[at].writes && self.is_possible(at))
+        self.acts.iter().any(|act| !act.writes)
     }
 
     /// The same acts of each client, at times at which no two of them touch.

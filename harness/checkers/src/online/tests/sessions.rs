@@ -4,10 +4,11 @@ use std::cell::Cell;
 
 use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
-use wrack_history::{History, Settings, Value};
+use wrack_history::{History, Operation, Outcome, Settings, Value};
 
 use super::{Reference, Seen};
 use crate::online::sessions::Sessions;
+use crate::register::{found, left};
 use crate::story;
 
 /// Writes and reads, each as (session, read, key, begin, length, value or outcome).
@@ -47,7 +48,22 @@ fn sessions(raws: &Raw) -> History {
             text += &format!("p{process}@{session} {function}\n");
         }
     }
-    story::history(&text)
+    let mut history = story::history(&text);
+    // In most histories, an operation fails instead of finding an unwritten value.
+    for place in (0..history.operations.len()).filter(|_| !raws[0].5.is_multiple_of(8)) {
+        let one = &history.operations[place];
+        let writes = |write: &Operation| {
+            write.key == one.key
+                && left(write) == found(one)
+                && write.outcome != Outcome::Fail
+                && !one.precedes(write)
+        };
+        if found(one).is_some_and(|value| !value.is_nil()) && !history.operations.iter().any(writes)
+        {
+            history.operations[place].outcome = Outcome::Fail;
+        }
+    }
+    history
 }
 
 fn reference(code: &'static str) -> Reference<'static> {
@@ -80,6 +96,6 @@ fn a_checker_that_forgets_versions_early_reports_no_false_anomaly() {
         });
         same.unwrap_or_else(|error| panic!("{code}: {error}"));
         let seen = seen.get();
-        assert!(seen.invalid > 10 && seen.doubted > 200, "{code}: {seen:?}");
+        assert!(seen.invalid > 10 && seen.doubted > 50, "{code}: {seen:?}");
     }
 }
