@@ -102,7 +102,7 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
         (None, None) => (design::read(&mut root, &mut scope), None),
     };
     let phases = phases::read(&mut root, &mut scope);
-    let mut guarantees = guarantee::read(&mut root, &mut scope);
+    let (mut guarantees, codes) = guarantee::read(&mut root, &mut scope);
     let variants = variants::read(&mut root, &design.parameters, &mut scope);
     let environment = environment::read(&mut root, &scope);
     let load = workload::read(&mut root, &mut scope);
@@ -131,6 +131,7 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
     let budget = environment::read_budget(&mut root, &scope);
     let (findings, size_span) =
         (root.findings, phases.longer.unwrap_or_else(|| root.place_of("workload")));
+    let workload_span = root.place_of("workload");
     root.finish();
     let mut load = load?;
     if let Some(programs) = system.as_ref().and_then(|subject| subject.system.programs.as_ref()) {
@@ -175,6 +176,8 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
         budget,
     };
     checks::size::judge(&scenario, size_span).into_iter().for_each(|one| findings.report(one));
+    let unjudged = checks::guarantee::judge(&scenario, &scope, &codes, workload_span);
+    unjudged.into_iter().for_each(|one| findings.report(one));
     Some(scenario)
 }
 

@@ -8,14 +8,14 @@ use crate::scenario::Promise;
 use crate::scope::Scope;
 use crate::value;
 
-/// Reads every guarantee, and stores their codes in `scope`.
-pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Vec<Promise> {
+/// Reads every guarantee with the place of its code, and stores their codes in `scope`.
+pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> (Vec<Promise>, Vec<Span>) {
     let mut seen = Vec::new();
     let promises = root.list("guarantee").into_iter();
     let promises = promises.filter_map(|fields| promise(fields, &mut seen, scope));
     let promises = promises.collect::<Vec<_>>();
     scope.promised = promises.iter().map(|promise| promise.code.clone()).collect();
-    promises
+    (promises, seen.into_iter().map(|(_, span)| span).collect())
 }
 
 fn promise(mut fields: Fields, seen: &mut Vec<(String, Span)>, scope: &Scope) -> Option<Promise> {
