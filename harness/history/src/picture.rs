@@ -160,6 +160,10 @@ pub mod series {
     pub const EVENT_LAG: &str = "event-lag";
     /// The same time, measured with the clocks of the nodes.
     pub const EVENT_LAG_AS_SEEN: &str = "event-lag-as-seen";
+    /// The largest staleness of the reads that began in an interval.
+    pub const STALENESS: &str = "staleness";
+    /// Age of the oldest acknowledged change that a consumer has not processed.
+    pub const STALENESS_OF_CONSUMER: &str = "staleness-of-consumer";
     /// Number of pending items: events in queues, changes that copies have not applied.
     pub const BACKLOG: &str = "backlog";
     /// Number of external resources without an owner.

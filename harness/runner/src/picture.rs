@@ -7,6 +7,7 @@
 mod counts;
 mod series;
 mod space_time;
+mod staleness;
 pub(crate) mod story;
 
 use wrack_engines::engines::SIM;
@@ -68,6 +69,7 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Picture {
     }
     let facts = &execution.recording.facts;
     let mut series = series::of(facts, run, step_ns);
+    series.extend(staleness::of(&order, entry, &execution, step_ns));
     series.extend(series::of_samples(execution.samples));
     let trace = &execution.recording.trace;
     Picture {

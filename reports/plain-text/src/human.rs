@@ -52,6 +52,12 @@ fn report(run: &Run, links: &Links<'_>, is_whole: bool) -> String {
     if !is_whole {
         let names: Vec<_> = run.judgements.iter().map(|one| text::name_of(&one.code)).collect();
         lines.push(format!("  held: {} (-v has the details)", names.join(", ")));
+        let is_of_staleness =
+            |one: &&Judgement| matches!(one.code.as_str(), "STALE" | "DELTA" | "TIER");
+        lines.extend(section(
+            "staleness",
+            run.judgements.iter().filter(is_of_staleness).map(promise),
+        ));
     }
     lines.extend(section("operations", traffic::lines(run)));
     lines.extend(section("anomalies", anomalies(run)));

@@ -2,10 +2,10 @@
 
 use std::borrow::Cow;
 
-use wrack_history::Fact;
 use wrack_history::fact::{Incident, is_exclusive};
 use wrack_history::gate::Unit;
 use wrack_history::picture::{Series, series};
+use wrack_history::{Fact, duration};
 
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
@@ -53,7 +53,7 @@ const COUNTS: [(&str, &str, &str); 7] = [
 
 /// The panel; `None` if the run measured none of these.
 pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
-    let mut charts = vec![lag(context), events(context)];
+    let mut charts = vec![staleness(context), lag(context), events(context)];
     charts.extend(COUNTS.map(|(name, title, caption)| {
         lines(
             context,
@@ -116,15 +116,43 @@ fn lag(context: &RunContext<'_>) -> Option<Chart> {
     )
 }
 
-fn events(context: &RunContext<'_>) -> Option<Chart> {
-    let named = |name, words: &str| {
-        let found = context.run.picture.series.iter().find(|series| series.name == name)?;
-        let points = Cow::Borrowed(&found.points[..]);
-        Some(Line { name: words.into(), points, ..Line::default() })
-    };
+/// The series of this name, with words for the legend.
+fn named<'a>(context: &RunContext<'a>, name: &str, words: &str) -> Option<Line<'a>> {
+    let found = context.run.picture.series.iter().find(|series| series.name == name)?;
+    Some(Line { name: words.into(), points: Cow::Borrowed(&found.points[..]), ..Line::default() })
+}
+
+fn staleness(context: &RunContext<'_>) -> Option<Chart> {
+    let of = |code| context.run.judgements.iter().find(|judgement| judgement.code == code);
+    let judgement = of("STALE").or(of("DELTA"))?;
     let both = [
-        named(series::EVENT_LAG, "true lag"),
-        named(series::EVENT_LAG_AS_SEEN, "lag by the clocks of the nodes"),
+        named(context, series::STALENESS, "reads"),
+        named(context, series::STALENESS_OF_CONSUMER, "consumer"),
+    ];
+    let caption = format!(
+        "How long ago the oldest change that a read or the consumer lacked was acknowledged: the longest in \
+         each interval. The highest point is the smallest bound: {}.",
+        judgement.observed.as_deref()?
+    );
+    let bound = judgement.bound.as_ref()?;
+    let limit = duration::parse(bound).ok().and_then(|ns| i64::try_from(ns).ok());
+    lines(
+        context,
+        Lines {
+            id: "staleness",
+            title: "Staleness",
+            caption: &caption,
+            unit: Unit::Ns,
+            limit: limit.map(|ns| (ns, format!("promised bound, {bound}"))),
+            lines: both.into_iter().flatten().collect(),
+        },
+    )
+}
+
+fn events(context: &RunContext<'_>) -> Option<Chart> {
+    let both = [
+        named(context, series::EVENT_LAG, "true lag"),
+        named(context, series::EVENT_LAG_AS_SEEN, "lag by the clocks of the nodes"),
     ];
     lines(
         context,

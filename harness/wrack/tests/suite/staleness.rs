@@ -1,4 +1,7 @@
-//! `wrack check`: bounded staleness of ordinary histories, and reports of etcd's robustness tests.
+//! Bounded staleness of runs and of ordinary histories, and reports of etcd's robustness tests.
+
+mod bounds;
+mod crossed;
 
 use std::path::Path;
 
@@ -44,6 +47,30 @@ fn the_output_has_the_smallest_bound_of_puts_deletes_and_cas() {
             1,
             "had replaced that value by 0.210 s, 1.000 s before the read began",
         );
+    }
+}
+
+#[test]
+fn sets_counters_and_concurrent_values_of_a_recorded_history_have_a_smallest_bound() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("replicas.jsonl");
+    for (change, [old, new]) in [("add", ["[4]", "[4,5]"]), ("increment", ["4", "9"])] {
+        let operations = [
+            ("ann", change, "4", 0),
+            ("bob", change, "5", 990),
+            ("bob", "read", old, 3_500),
+            ("bob", "read", new, 4_000),
+        ];
+        let line = |(client, function, value, at): (&str, &str, &str, u32)| {
+            let times = format!("\"start_ms\":{at},\"end_ms\":{}", at + 10);
+            format!("{{\"client\":\"{client}\",\"f\":\"{function}\",\"value\":{value},{times}}}\n")
+        };
+        write(&path, &operations.map(line).concat());
+        let check = |guarantee| run(&["check", path.to_str().unwrap(), "--guarantee", guarantee]);
+        says(&check("STALE:bound=3s"), 0, "2.500 s would hold");
+        says(&check("DELTA:bound=2s"), 1, "acknowledged 2.500 s before the read began");
+        says(&check("RYW"), 1, "although its session had made that change at 1.000 s");
+        says(&check("MR"), 0, "examined 2 reads");
     }
 }
 
