@@ -83,7 +83,7 @@ pub fn interpret(
         values.keys_have_one_form()?;
     }
     if columns.records > 0 {
-        values.have_one_form()?;
+        values.have_one_form(recorder.has_siblings)?;
     }
     let first = operations.first().zip(places.first());
     let has_times = timed > 0 && untimed == 0;

@@ -128,6 +128,14 @@ impl Recorded {
         guess::fits(model, &self.part.history().operations)
     }
 
+    /// Accepts reads of registers that return lists of concurrent values.
+    #[doc(hidden)]
+    pub fn allow_siblings(&mut self) {
+        if let Part::Recorded(recorder) = &mut self.part {
+            recorder.has_siblings = true;
+        }
+    }
+
     /// Interprets the history for the model that `reading` names.
     ///
     /// Errors: as [`read`](super::read).

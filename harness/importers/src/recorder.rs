@@ -41,6 +41,8 @@ pub struct Recorder {
     /// the value of the `ok` completion. Errors are in their details. Nemesis events have their
     /// functions as names until [`finish`](Self::finish) pairs them.
     pub history: History,
+    /// Whether a read of a register may return a list of concurrent values.
+    pub has_siblings: bool,
     /// The position of each invocation.
     pub places: Vec<Place>,
     /// Keys from separate fields; empty, or one per operation.

@@ -69,15 +69,18 @@ impl Values<'_> {
     }
 
     /// Errors: the first result of a form that no write has is a written value in a wrapping, or a
-    /// word for no value.
-    pub fn have_one_form(&self) -> Result<(), Stop> {
+    /// word for no value. With `has_siblings`, a list of values is no wrapping.
+    pub fn have_one_form(&self, has_siblings: bool) -> Result<(), Stop> {
         let mut seen = Vec::new();
         for (at, found) in self.read().filter(|(_, found)| !found.is_nil()) {
             if seen.contains(&form(found)) {
                 continue;
             }
             seen.push(form(found));
-            if self.written().any(|value| form(value) == form(found)) {
+            let values =
+                found.as_list().filter(|_| has_siblings).unwrap_or(std::slice::from_ref(found));
+            let is_written = |one: &Value| self.written().any(|value| form(value) == form(one));
+            if is_written(found) || values.iter().all(is_written) {
                 continue;
             }
             let wrong = |reason| Stop::at(self.places[at], reason);

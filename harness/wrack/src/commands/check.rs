@@ -320,7 +320,13 @@ fn read(
     let failed_cas = options.failed_cas.map(Into::into);
     let model = model(options)?.0;
     let reading = Reading { model, initial, failed_cas, from };
-    let recorded = recorded.map_or_else(|| source.read(&reading, &options.layout), Ok)?;
+    let mut recorded = recorded.map_or_else(|| source.read(&reading, &options.layout), Ok)?;
+    let mut codes = options.guarantees.iter().filter_map(|text| text.split(':').next());
+    if !options.guarantees.is_empty()
+        && codes.all(|name| wrack_checkers::judges_siblings(wrack_checkers::code_of(name)))
+    {
+        recorded.allow_siblings();
+    }
     let mut imported = recorded.imported(&reading).map_err(parts::failure)?;
     imported.assumed.extend(source.unused(known == Some(BY_RESULTS)));
     if let Some(known) = known {

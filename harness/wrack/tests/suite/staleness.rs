@@ -54,7 +54,9 @@ fn the_output_has_the_smallest_bound_of_puts_deletes_and_cas() {
 fn sets_counters_and_concurrent_values_of_a_recorded_history_have_a_smallest_bound() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("replicas.jsonl");
-    for (change, [old, new]) in [("add", ["[4]", "[4,5]"]), ("increment", ["4", "9"])] {
+    for (change, [old, new]) in
+        [("add", ["[4]", "[4,5]"]), ("increment", ["4", "9"]), ("write", ["[4]", "[4,5]"])]
+    {
         let operations = [
             ("ann", change, "4", 0),
             ("bob", change, "5", 990),
