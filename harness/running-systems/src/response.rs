@@ -28,7 +28,7 @@ pub(crate) struct Response {
     pub changed: Option<u64>,
     /// Whether the request may have changed data for good. A change in an open transaction has not.
     pub has_effect: bool,
-    /// Whether the server says that it left a conditional change out, and no other change is under way.
+    /// Whether the server says that it left a change out or took it back, and no other change is under way.
     pub is_skipped: bool,
     /// The host and port of the server.
     pub host: Option<String>,

@@ -155,11 +155,12 @@ impl Command {
                 .any(|(got, asked)| got.as_u64() < asked.parse().ok())
     }
 
-    /// Whether it sets a key under a condition, and the reply says that this did not hold.
+    /// Whether it discards changes, or sets a key under a condition that did not hold.
     fn is_skipped(&self, reply: &Json) -> bool {
         let returns_old = || self.words.iter().skip(3).any(|word| word.eq_ignore_ascii_case("GET"));
         match self.verb.as_str() {
             "SET" => reply.is_null() && !returns_old(),
+            "DISCARD" => true,
             "MSETNX" | "SETNX" => *reply == 0,
             _ => false,
         }

@@ -180,6 +180,10 @@ impl<D: Driver> Sql<D> {
             self.has_effect |=
                 statement.has_parts(D::DIALECT) && (had_changed || !sending.explains(code));
         }
+        // A procedure of MySQL that fails leaves its own transaction open, and a later statement would commit it.
+        if is_mysql && commits {
+            self.transaction = self.transaction.max(Transaction::Begun);
+        }
         self.roll_back(is_exposed);
         if is_contained { trouble.undone() } else { trouble }
     }
@@ -228,7 +232,8 @@ impl<D: Driver> Protocol for Sql<D> {
                 self.fail(statement, trouble, sending)
             })?;
             response.has_effect |= self.advance(statement, &table, sending.until);
-            response.is_skipped |= statement.updates() && table.count == 0;
+            response.is_skipped |=
+                statement.updates() && table.count == 0 || statement.rolls_back();
             add(&mut response, statement, table);
         }
         // A step that declines an operation does not take back what it has committed of earlier ones.
