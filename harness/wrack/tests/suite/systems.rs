@@ -135,7 +135,8 @@ fn check_result(folder: &Path) {
     let same = replay();
     assert_eq!(same.code, 0, "{}\n{}", same.out, same.err);
     assert!(
-        same.out.contains("its stored history was judged again\nnot linearizable: "),
+        same.out.contains("its stored history was judged again\n")
+            && same.out.contains("\nnot linearizable: "),
         "{}",
         same.out
     );
@@ -185,9 +186,7 @@ fn a_service_is_valid_without_its_bug_and_invalid_with_it() {
 /// Checks that a run of the service found its bug while n2 was cut off.
 fn check_found(ran: &Ran) {
     assert_eq!(ran.code, 1, "{}\n{}", ran.out, ran.err);
-    for expected in
-        ["INVALID: not linearizable", "n2, client-2, client-3 and client-4 from the others"]
-    {
+    for expected in ["not linearizable: ", "n2, client-2, client-3 and client-4 from the others"] {
         assert!(ran.out.contains(expected), "{}", ran.out);
     }
 }
@@ -258,7 +257,7 @@ fn redis_lacks_orders_after_a_dual_write_and_has_all_of_an_outbox() {
         let cut = |system| scope.spawn(move || cut_leader_off(system, &[]));
         ["dual-write", "outbox"].map(cut).map(|run| run.join().unwrap())
     });
-    assert!(dual.out.starts_with("INVALID: a lost write"), "{}", dual.out);
+    assert!(dual.out.starts_with("INVALID") && dual.out.contains("a lost write: "), "{}", dual.out);
     assert!(outbox.out.starts_with("valid: 1 seed"), "{}\n{}", outbox.out, outbox.err);
 }
 

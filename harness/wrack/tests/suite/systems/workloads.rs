@@ -77,11 +77,11 @@ fn the_planted_bugs_of_the_shop_are_found() {
     if !lacks(&[Need::Namespaces]) {
         check_built_in(&[
             ("charges", "shop-charges", "changes were sent again with the same id"),
-            ("charges", "shop-double-charge", "INVALID: a wrong sum"),
+            ("charges", "shop-double-charge", "a wrong sum: "),
             ("orders", "shop-orders", "valid    no-oversell"),
-            ("orders", "shop-oversell", "INVALID: oversold"),
+            ("orders", "shop-oversell", "oversold: "),
             ("transfers", "shop-transfers", "valid    conservation"),
-            ("transfers", "shop-overdraft", "INVALID: totals do not add up"),
+            ("transfers", "shop-overdraft", "totals do not add up: "),
         ]);
     }
 }
