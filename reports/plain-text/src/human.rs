@@ -162,7 +162,8 @@ pub fn anomalies(run: &Run) -> Vec<String> {
     let line = |group: &Vec<&Anomaly>| match group.len() - 1 {
         0 => summary::finding(group[0]),
         more => {
-            let keys = summary::keys(group).map(|keys| format!("; {keys}")).unwrap_or_default();
+            let keys =
+                summary::keys(run, group).map(|keys| format!("; {keys}")).unwrap_or_default();
             format!("{} (and {more} more with this cause{keys})", summary::finding(group[0]))
         }
     };

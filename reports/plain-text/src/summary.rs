@@ -149,12 +149,15 @@ pub fn anomalies(run: &Run) -> Vec<&Anomaly> {
     all
 }
 
-/// The keys of these anomalies, each once and sorted: `key k0`, `keys k0, k1 and k4`.
-pub fn keys(anomalies: &[&Anomaly]) -> Option<String> {
+/// The keys of these anomalies of one guarantee, each once and sorted: `key k0`, `keys k0, k1 and k4`.
+pub fn keys(run: &Run, anomalies: &[&Anomaly]) -> Option<String> {
+    let judgement = run.judgements.iter().find(|one| one.code == anomalies[0].code)?;
+    let is_cut = judgement.anomalies.len() >= ANOMALIES_KEPT;
+    let more = if is_cut { ", and perhaps others later" } else { "" };
     let keys: BTreeSet<_> = anomalies.iter().filter_map(|one| one.key.as_ref()).collect();
     let keys: Vec<String> = keys.into_iter().map(|key| text::label(key)).collect();
     let noun = if keys.len() == 1 { "key" } else { "keys" };
-    (!keys.is_empty()).then(|| format!("{noun} {}", text::list(&keys)))
+    (!keys.is_empty()).then(|| format!("{noun} {}{more}", text::list(&keys)))
 }
 
 /// A checker keeps only the first anomalies, up to this number, so it may have found more.
@@ -318,6 +321,6 @@ mod tests {
         let times: Vec<_> = anomalies(&run).iter().map(|one| one.at_ns).collect();
         assert_eq!(times, [Some(2), Some(5), Some(7), Some(9), None]);
         assert_eq!(first_anomaly(&run).unwrap().code, "STALE");
-        assert_eq!(keys(&anomalies(&run)).unwrap(), "keys a, b, c and d");
+        assert_eq!(keys(&run, &anomalies(&run)).unwrap(), "keys a, b, c and d");
     }
 }

@@ -163,7 +163,7 @@ fn about(context: &RunContext<'_>, group: &[&Anomaly]) -> Vec<String> {
     const NODES_MAX: usize = 12;
     let mut about = Vec::new();
     about.extend((group.len() > 1).then(|| format!("{} times", group.len())));
-    about.extend(summary::keys(group));
+    about.extend(summary::keys(context.run, group));
     let nodes: BTreeSet<_> = group.iter().flat_map(|anomaly| &anomaly.nodes).collect();
     let more = nodes.len().saturating_sub(NODES_MAX);
     let named = nodes.into_iter().take(NODES_MAX).map(|node| text::node(context.run, *node));
