@@ -155,7 +155,7 @@ pub fn anomalies(run: &Run) -> Vec<String> {
     if run.anomalies().count() < 2 {
         return Vec::new();
     }
-    let groups = match run.picture.why.is_empty() {
+    let groups: Vec<Vec<&Anomaly>> = match run.picture.why.is_empty() {
         true => summary::anomalies(run).into_iter().map(|anomaly| vec![anomaly]).collect(),
         false => cause::grouped(run),
     };
@@ -167,12 +167,15 @@ pub fn anomalies(run: &Run) -> Vec<String> {
             format!("{} (and {more} more with this cause{keys})", summary::finding(group[0]))
         }
     };
-    groups
-        .iter()
-        .take(ANOMALIES_MAX)
-        .map(line)
-        .chain(left_out(groups.len(), ANOMALIES_MAX))
-        .collect()
+    // Many early anomalies of one guarantee must not hide another guarantee.
+    let is_repeated =
+        |place: usize| groups[..place].iter().any(|other| other[0].code == groups[place][0].code);
+    let mut shown: Vec<usize> = (0..groups.len()).collect();
+    shown.sort_by_cached_key(|place| is_repeated(*place));
+    shown.truncate(ANOMALIES_MAX);
+    shown.sort_unstable();
+    let lines = shown.into_iter().map(|place| line(&groups[place]));
+    lines.chain(left_out(groups.len(), ANOMALIES_MAX)).collect()
 }
 
 fn faults(run: &Run) -> Vec<String> {

@@ -152,12 +152,19 @@ pub fn anomalies(run: &Run) -> Vec<&Anomaly> {
 /// The keys of these anomalies of one guarantee, each once and sorted: `key k0`, `keys k0, k1 and k4`.
 pub fn keys(run: &Run, anomalies: &[&Anomaly]) -> Option<String> {
     let judgement = run.judgements.iter().find(|one| one.code == anomalies[0].code)?;
-    let is_cut = judgement.anomalies.len() >= ANOMALIES_KEPT;
-    let more = if is_cut { ", and perhaps others later" } else { "" };
+    let more = if may_omit_keys(judgement) { ", and perhaps others later" } else { "" };
     let keys: BTreeSet<_> = anomalies.iter().filter_map(|one| one.key.as_ref()).collect();
     let keys: Vec<String> = keys.into_iter().map(|key| text::label(key)).collect();
     let noun = if keys.len() == 1 { "key" } else { "keys" };
     (!keys.is_empty()).then(|| format!("{noun} {}{more}", text::list(&keys)))
+}
+
+/// Whether keys may have anomalies that the checker did not keep.
+fn may_omit_keys(judgement: &Judgement) -> bool {
+    let kept: BTreeSet<_> = judgement.anomalies.iter().map(|one| &one.key).collect();
+    let broken = judgement.shares.iter().find(|share| share.of == "keys").map(|share| share.broken);
+    let most = broken.or(judgement.examined.get("broken keys").copied());
+    judgement.anomalies.len() >= ANOMALIES_KEPT && most.is_none_or(|most| most > kept.len() as u64)
 }
 
 /// A checker keeps only the first anomalies, up to this number, so it may have found more.
@@ -322,5 +329,9 @@ mod tests {
         assert_eq!(times, [Some(2), Some(5), Some(7), Some(9), None]);
         assert_eq!(first_anomaly(&run).unwrap().code, "STALE");
         assert_eq!(keys(&run, &anomalies(&run)).unwrap(), "keys a, b, c and d");
+        let many = [judgement("LIN", &[(Some(1), "a"); 10]), judgement("STALE", &[(Some(2), "b")])];
+        let run = Run { judgements: many.into(), ..Run::default() };
+        assert_eq!(keys(&run, &anomalies(&run)[..10]).unwrap(), "key a, and perhaps others later");
+        assert!(crate::human::anomalies(&run)[9].starts_with(&super::finding(anomalies(&run)[10])));
     }
 }

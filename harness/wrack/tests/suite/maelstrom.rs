@@ -169,7 +169,7 @@ fn a_partition_is_never_survived_by_luck() {
         check(
             &format!("-w broadcast --node-count 4 {faults} --seed {seed}"),
             1,
-            "INVALID: replicas do not converge",
+            "INVALID: a lost write",
         );
     }
     check(
