@@ -163,18 +163,16 @@ struct Element<'a> {
 
 impl Element<'_> {
     fn fate(&self) -> Fate {
-        let index = |read: Option<&Operation>| read.map(|read| read.invoke.index);
-        let (found, missed) = (index(self.last_found), index(self.last_missed));
         let known_before = |read: &Operation| self.known.is_some_and(|known| known < read.invoke);
         let missed_ns = |read: &Operation| {
             self.known.map_or(0, |known| read.invoke.ns.saturating_sub(known.ns))
         };
         match self.last_missed {
             _ if self.removed => Fate::Removed,
-            Some(read) if missed > found && known_before(read) => {
+            Some(read) if self.streak == 0 && known_before(read) => {
                 Fate::Lost { missed_ns: missed_ns(read) }
             }
-            _ if found.is_some() && missed < found => {
+            _ if self.streak > 0 => {
                 Fate::Stable { missed_ns: self.last_missed.map_or(0, missed_ns) }
             }
             _ => Fate::NeverRead,

@@ -305,14 +305,17 @@ fn more_clock_error_never_turns_valid_into_invalid() {
         let asked: Vec<_> =
             judged.map(|one| (one, bound(2).with("order", order.clone()))).collect();
         let evidence = Evidence::of_history(&history, model);
-        let verdicts = [None, Some(0), Some(1), Some(2), Some(9)].map(|ms: Option<u64>| {
-            let timing = Timing::of(&evidence, ms.map(|ms| ms * MILLISECOND));
-            timing.judge_together(&asked).map(|one| one.verdict).collect::<Vec<_>>()
-        });
-        for (place, (guarantee, _)) in asked.iter().enumerate() {
-            let verdicts = verdicts.each_ref().map(|all| all[place]);
+        let errors_ms = [None, Some(0), Some(1), Some(2), Some(9)];
+        let timings = errors_ms.map(|ms| Timing::of(&evidence, ms.map(|ms| ms * MILLISECOND)));
+        // Session guarantees that are judged together share the blame, so their verdict is the worst.
+        let of_sessions = asked.iter().filter(|(one, _)| crate::is_of_sessions(one.info.code));
+        let of_sessions: Vec<_> = of_sessions.cloned().collect();
+        for group in asked.chunks(1).chain([&of_sessions[..]]) {
+            let worst =
+                |timing: &Timing<'_, '_>| timing.judge_together(group).map(|one| one.verdict).max();
+            let verdicts = timings.each_ref().map(|timing| worst(timing).unwrap());
             let mut later = verdicts.iter().skip_while(|one| **one != Verdict::Valid);
-            let code = guarantee.info.code;
+            let code = group[0].0.info.code;
             prop_assert!(
                 later.all(|one| *one != Verdict::Invalid),
                 "{code} {verdicts:?} {}",
