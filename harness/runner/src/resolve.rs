@@ -69,22 +69,23 @@ fn first_node(run: &Run) -> BTreeMap<(u64, u16), u16> {
 
 /// Every occurrence of every fault as a separate fault with the same random draws.
 pub fn occurrences(scenario: &Scenario) -> Vec<ScheduledFault> {
-    let split = |entry: &ScheduledFault| {
-        let one = |number: u32| {
-            let later_ns = u64::from(number) * entry.every_ns.unwrap_or(0);
-            let mut one = entry.clone();
-            match &mut one.when {
-                When::At(ns) => *ns += later_ns,
-                When::OnFact { delay_ns, .. } => *delay_ns += later_ns,
-            }
-            (one.occurrence, one.times, one.every_ns) = (entry.occurrence + number, 1, None);
-            one
-        };
-        (0..entry.times).map(one).collect::<Vec<_>>()
-    };
     // The additional operations of a load surge are already among the explicit operations.
     let lasting = |entry: &&ScheduledFault| entry.fault.kind != wrack_sim::client::SURGE;
     scenario.faults.iter().filter(lasting).flat_map(split).collect()
+}
+
+/// Every occurrence of one fault.
+pub(crate) fn split(entry: &ScheduledFault) -> impl Iterator<Item = ScheduledFault> {
+    (0..entry.times).map(|number| {
+        let later_ns = u64::from(number) * entry.every_ns.unwrap_or(0);
+        let mut one = entry.clone();
+        match &mut one.when {
+            When::At(ns) => *ns += later_ns,
+            When::OnFact { delay_ns, .. } => *delay_ns += later_ns,
+        }
+        (one.occurrence, one.times, one.every_ns) = (entry.occurrence + number, 1, None);
+        one
+    })
 }
 
 /// The injected faults, with fixed times and names instead of triggers, roles and random targets.

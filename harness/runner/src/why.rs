@@ -1,31 +1,48 @@
 //! Why the anomalies of a run happened, in a few sentences each.
 //!
-//! The run is repeated with all its messages, and [`rules`] follow the operations of an anomaly through them. They know
-//! nothing about a design but its facts. [`needed`] repeats the run without each kind of fault, so that a cause names only
-//! faults that the anomaly needs.
+//! A cause has up to three parts, none of which knows a design or a variant by name:
+//! 1. [`rules`] follow the operations of the anomaly through the messages and facts of the run.
+//! 2. [`departure`] compares the run with that of the reference, to find the mistaken step.
+//! 3. [`needed`] repeats the run without single faults. The rules tell only of faults that the anomaly needs.
 
+mod blame;
+mod departure;
+mod difference;
+mod identity;
 mod needed;
 mod record;
 mod rules;
 mod scene;
+mod steps;
+mod term;
+mod wording;
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
 
 use wrack_history::picture::Cause;
-use wrack_history::{Anomaly, NodeIndex, Run, SmolStr, TraceKind};
-use wrack_plain_text::{human, text};
+use wrack_history::{Run, TraceKind};
+use wrack_plain_text::cause::NOT_FOUND;
+use wrack_plain_text::summary;
+use wrack_scenario::Expectation;
 
 use crate::case::Case;
-use crate::execute::{Frame, Order, TraceLevel};
+use crate::execute::{Order, TraceLevel};
 use crate::{VIRTUAL, judge};
-use needed::Needed;
+use departure::Comparison;
+use needed::{Blame, Needed};
 use record::Record;
+use rules::Told;
+use scene::Scene;
 
 /// Longer runs are not repeated with all their messages, which take about 200 bytes each.
 const OPERATIONS_MAX: usize = 100_000;
+/// Runs with more messages are repeated without their texts, and so have no steps.
+const MESSAGES_MAX: u64 = 200_000;
+/// The number of variants with which a run is compared.
+const REFERENCES_MAX: usize = 3;
 
-/// The causes of a run of this case, whose scenario contains what its swarm drew. Anomalies of one guarantee that the same
-/// rule explains have one cause.
+/// The causes of a run of this case, whose scenario contains what its swarm drew. Anomalies of one guarantee have one cause
+/// if the same rule explains them and they need the same faults.
 pub(crate) fn of(run: &Run, case: Case<'_>) -> Vec<Cause> {
     if run.engine == VIRTUAL
         || run.anomalies().next().is_none()
@@ -36,98 +53,80 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Vec<Cause> {
     let Case { scenario, design, variant } = case;
     let codes: Vec<_> =
         judge::promises(scenario, design).into_iter().map(|(code, _)| code).collect();
-    let frame = Frame { windows: vec![(0, u64::MAX)], step_ns: run.phases.end_ns };
-    let order = Order::of(scenario, design, variant, run.seed, &codes);
-    let order = Order { trace: TraceLevel::Events, frame: Some(&frame), ..order };
+    let trace = if run.messages <= MESSAGES_MAX { TraceLevel::Texts } else { TraceLevel::Events };
+    let order = Order { trace, ..Order::of(scenario, design, variant, run.seed, &codes) };
     let recording = (design.execute)(&order).recording;
     if format!("{:016x}", recording.trace_hash) != run.trace_hash {
         return Vec::new();
     }
-    let (record, mut needed) =
-        (Record::new(run, &recording.facts, &recording.trace), Needed::new(case, run.seed));
+    let record = Record::new(run, &recording.facts, &recording.trace);
+    let references =
+        if trace == TraceLevel::Texts { references(case, run.seed) } else { Vec::new() };
+    let steps = Vec::from_iter(
+        references
+            .iter()
+            .filter_map(|run| Some((run, steps::of(run, run.trace.as_ref()?, &run.facts)))),
+    );
+    let comparisons = Vec::from_iter(steps.iter().filter_map(|(run, steps)| {
+        Some((run, Comparison::of(&record.steps, steps, &run.variant)?))
+    }));
+    let mut needed = Needed::new(case, run);
     let mut causes: Vec<(_, Cause)> = Vec::new();
-    for (place, anomaly) in (0..).zip(run.anomalies()) {
-        let all = faults(&record, anomaly, &anomaly.nodes, |_| true);
-        let kinds = needed
-            .kinds(&anomaly.code, all.iter().map(|number| &run.faults[*number as usize - 1].kind));
-        let (rule, told) = rules::tell(&record, anomaly, &kinds);
-        match causes.iter_mut().find(|(key, _)| *key == (&anomaly.code, rule)) {
-            Some((_, cause)) => cause.anomalies.push(place),
-            None => {
-                let faults = faults(&record, anomaly, &told.nodes, |kind| kinds.contains(kind));
-                let hit = failpoint(&record, anomaly, &faults, &told.sentences);
-                let sentences = told.sentences.into_iter().chain(hit).chain([blame(run, &faults)]);
-                let text = sentences.map(|words| words + ".").collect::<Vec<_>>().join(" ");
-                causes
-                    .push(((&anomaly.code, rule), Cause { anomalies: vec![place], text, faults }));
-            }
+    for anomaly in summary::anomalies(run) {
+        let place = run.anomalies().take_while(|one| !std::ptr::eq(*one, anomaly)).count() as u32;
+        let blame = needed.blame(anomaly, record.time_of(anomaly));
+        let scene = Scene::new(&record, anomaly, blame.faults());
+        let (rule, told) = rules::tell(&scene);
+        let key = (&anomaly.code, rule, blame.faults().to_vec());
+        if let Some((_, cause)) = causes.iter_mut().find(|(other, _)| *other == key) {
+            cause.anomalies.push(place);
+            continue;
         }
+        // A reference that breaks the guarantee, too, shows no better way.
+        let holding = comparisons
+            .iter()
+            .filter(|(run, _)| run.anomalies().all(|one| one.code != anomaly.code));
+        let nearest = holding.min_by_key(|(_, one)| Reverse(one.first_ns()));
+        let step = nearest.map(|(_, one)| one.tell(&scene));
+        let (text, faults) = text(&scene, told, step.unwrap_or_default(), &blame);
+        causes.push((key, Cause { anomalies: vec![place], text, faults }));
     }
     causes.into_iter().map(|(_, cause)| cause).collect()
 }
 
-/// For each of these kinds, the number of its fault that is nearest to the anomaly; the nearest of all comes last.
-fn faults(
-    record: &Record<'_>,
-    anomaly: &Anomaly,
-    nodes: &[NodeIndex],
-    is_wanted: impl Fn(&SmolStr) -> bool,
-) -> Vec<u32> {
-    let (run, at_ns, named) = (record.run, record.time_of(anomaly), record.named(anomaly));
-    let wanted = (1..).zip(&run.faults).filter(|(_, fault)| is_wanted(&fault.kind));
-    let ranked = wanted.filter_map(|(number, fault)| {
-        let from_ns = fault.injected_ns?;
-        let to_ns = fault.healed_ns.unwrap_or(from_ns);
-        let hits = nodes.iter().any(|node| fault.nodes.contains(&run.nodes[usize::from(*node)]));
-        let meets = named.iter().any(|one| one.invoke.ns <= to_ns && from_ns <= one.complete.ns);
-        Some(((from_ns <= at_ns, fault.effect > 0, hits, meets, from_ns), number, &fault.kind))
-    });
-    let ranked: BTreeSet<_> = ranked.collect();
-    let mut kinds = BTreeSet::new();
-    let mut nearest: Vec<u32> = ranked
-        .into_iter()
-        .rev()
-        .filter(|(.., kind)| kinds.insert(*kind))
-        .map(|(_, number, _)| number)
-        .collect();
-    nearest.reverse();
-    nearest
-}
-
-/// The last stop at a failpoint, if the anomaly needs one that its rule has not told.
-fn failpoint(
-    record: &Record<'_>,
-    anomaly: &Anomaly,
-    faults: &[u32],
-    told: &[String],
-) -> Option<String> {
-    faults.iter().find(|number| record.run.faults[**number as usize - 1].kind == "failpoint")?;
-    let (ns, node, name) =
-        record.trace.failpoints.iter().rfind(|(ns, ..)| *ns <= record.time_of(anomaly))?;
-    let verb = if record.first(TraceKind::Crash, *node, *ns..=*ns).is_some() {
-        "crashed"
-    } else {
-        "been paused"
+/// The runs of the seed on the design's other variants that are not broken.
+fn references(case: Case<'_>, seed: u64) -> Vec<Run> {
+    let variants = case.design.info.variants.iter();
+    let sound = variants.filter(|one| !one.broken && one.name != case.variant.variant);
+    let run = |name: &str| {
+        let variant = Expectation { variant: name.into(), ..case.variant.clone() };
+        Case { variant: &variant, ..case }.traced(seed, TraceLevel::Texts)
     };
-    let is_told = told.iter().any(|sentence| sentence.contains(name.as_str()));
-    (!is_told).then(|| {
-        format!(
-            "Before the anomaly, {} had {}",
-            record.name(*node),
-            record.stopped(verb, *node, *ns)
-        )
-    })
+    sound.take(REFERENCES_MAX).map(|one| run(one.name)).collect()
 }
 
-/// The last sentence of a cause.
-fn blame(run: &Run, faults: &[u32]) -> String {
-    let described = |number: &u32| human::fault_in_time(&run.faults[*number as usize - 1]);
-    match (faults, run.faults.is_empty()) {
-        ([], true) => "No fault was needed".into(),
-        ([], false) => "No fault is needed: it also happens without them".into(),
-        _ => format!(
-            "It needs the {}",
-            text::list(&faults.iter().map(described).collect::<Vec<_>>())
-        ),
-    }
+/// The text of a cause, and the numbers of the faults that it names.
+fn text(scene: &Scene<'_>, told: Told, step: Vec<String>, blame: &Blame) -> (String, Vec<u32>) {
+    let step = if step.is_empty() { Vec::from_iter(rules::witnessed(scene)) } else { step };
+    let is_found = told.explains || !step.is_empty();
+    let mut sentences = Vec::from_iter((!is_found).then(|| NOT_FOUND.to_owned()));
+    sentences.extend(told.sentences);
+    sentences.extend(failpoint(scene, &sentences).filter(|_| blame.faults().len() == 1));
+    let (last, faults) = blame::sentence(scene.record.run, blame, &scene.mentioned(&sentences));
+    let sentences = sentences.into_iter().chain(step).chain([last]);
+    let text = sentences.map(|words| words + ".").collect::<Vec<_>>().join(" ");
+    (text, faults.into_iter().map(|at| at as u32 + 1).collect())
+}
+
+/// The stop at a failpoint that the anomaly needs, if there was only one and its rule has not told it.
+fn failpoint(scene: &Scene<'_>, told: &[String]) -> Option<String> {
+    let record = scene.record;
+    let hits = record.trace.failpoints.iter();
+    let hits =
+        hits.filter(|(ns, node, _)| *ns <= scene.at_ns && scene.stopper(*node, *ns).is_some());
+    let [(ns, node, name)] = Vec::from_iter(hits)[..] else { return None };
+    let has_crashed = record.first(TraceKind::Crash, *node, *ns..=*ns).is_some();
+    let stopped = record.stopped(if has_crashed { "crashed" } else { "was paused" }, *node, *ns);
+    let is_told = told.iter().any(|sentence| sentence.contains(name.as_str()));
+    (!is_told).then(|| format!("{} {stopped}", record.name(*node)))
 }

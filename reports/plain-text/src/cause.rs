@@ -8,6 +8,9 @@ use wrack_history::{Anomaly, Run};
 
 use crate::{human, summary, text};
 
+/// How a cause begins that tells only what else happened.
+pub const NOT_FOUND: &str = "Cause not found";
+
 /// The cause of an anomaly of the run, if its picture has one.
 pub fn of<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a Cause> {
     let place = place(run, anomaly)?;
@@ -56,7 +59,7 @@ fn known(run: &Run, anomaly: &Anomaly) -> Option<String> {
     let faults =
         (!faults.is_empty()).then(|| format!("meanwhile there was the {}", text::list(&faults)));
     let all: Vec<String> = answer.into_iter().chain(faults).collect();
-    (!all.is_empty()).then(|| format!("Only this is known: {}.", all.join("; ")))
+    (!all.is_empty()).then(|| format!("{NOT_FOUND}. {}", text::full_sentence(&all.join("; "))))
 }
 
 #[cfg(test)]
@@ -96,6 +99,6 @@ mod tests {
         };
         run.picture.stories.push(Story { anomaly: 0, steps: vec![step], left_out: 0 });
         run.picture.complete();
-        assert_eq!(cause(&run).as_deref(), Some("Only this is known: read: ok, answered by n1."));
+        assert_eq!(cause(&run).as_deref(), Some("Cause not found. Read: ok, answered by n1."));
     }
 }

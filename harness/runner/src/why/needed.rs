@@ -1,52 +1,144 @@
-//! The kinds of faults that an anomaly needs, found by running its seed without them.
+//! The faults that an anomaly needs, found by running its seed without single occurrences.
+//!
+//! Bisection finds the faults up to the harm: the fewest first ones with which the anomaly still happens. The run is then
+//! repeated without each of them. All anomalies of a run share these repetitions.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use wrack_history::SmolStr;
+use wrack_history::fault::ResolvedFault;
+use wrack_history::{Anomaly, Run, ScheduledFault};
 use wrack_scenario::Scenario;
 
+use super::identity::{Identity, Trail};
 use crate::case::Case;
+use crate::resolve;
+
+/// Bounds of the number of repetitions. Between them, all repetitions together send about `MESSAGES_MAX` messages.
+const REPEATS_MIN: u64 = 16;
+const REPEATS_MAX: u64 = 96;
+const MESSAGES_MAX: u64 = 4_000_000;
+/// If a guarantee breaks without faults, and an anomaly needs more than so many, they only set its timing.
+const SPECIFIC_MAX: usize = 2;
+
+/// What the repetitions say about an anomaly. Faults are places in [`Run::faults`], in order of injection.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Blame {
+    /// It also happens without faults, or another one of its guarantee does.
+    None { is_same: bool },
+    /// It is gone without any one of these. Not all earlier faults may have been tested.
+    Each { faults: Vec<usize>, is_complete: bool, breaks_anyway: bool },
+    /// No single fault is needed, and it happens with the faults up to this one.
+    Several { last: usize },
+    /// The repetitions were used up.
+    Untested,
+}
+
+impl Blame {
+    pub fn faults(&self) -> &[usize] {
+        match self {
+            Self::Each { faults, .. } => faults,
+            Self::Several { last } => std::slice::from_ref(last),
+            Self::None { .. } | Self::Untested => &[],
+        }
+    }
+}
 
 pub(super) struct Needed<'a> {
     case: Case<'a>,
-    seed: u64,
-    /// The codes of the anomalies in a run with only these kinds.
-    shown: BTreeMap<Vec<SmolStr>, BTreeSet<SmolStr>>,
+    run: &'a Run,
+    /// Each occurrence that was injected, in order of time, with its place in the run.
+    injected: Vec<(usize, ScheduledFault)>,
+    /// The anomalies of each repetition, by the places in `injected` of the faults that it left out.
+    shown: BTreeMap<(usize, usize), Vec<Trail>>,
+    repeats_max: usize,
 }
 
 impl<'a> Needed<'a> {
-    pub fn new(case: Case<'a>, seed: u64) -> Self {
-        Self { case, seed, shown: BTreeMap::new() }
+    pub fn new(case: Case<'a>, run: &'a Run) -> Self {
+        let place = |one: &ScheduledFault| {
+            let is_it =
+                |fault: &ResolvedFault| (fault.id, fault.occurrence) == (one.id, one.occurrence);
+            run.faults.iter().position(is_it).filter(|at| run.faults[*at].injected_ns.is_some())
+        };
+        let occurrences = case.scenario.faults.iter().flat_map(resolve::split);
+        let mut injected: Vec<_> =
+            occurrences.filter_map(|one| Some((place(&one)?, one))).collect();
+        injected.sort_by_key(|(at, _)| run.faults[*at].injected_ns);
+        let all = injected.len();
+        let shown = BTreeMap::from([((all, all), Trail::all(run))]);
+        let repeats_max =
+            (MESSAGES_MAX / run.messages.max(1)).clamp(REPEATS_MIN, REPEATS_MAX) as usize;
+        Self { case, run, injected, shown, repeats_max }
     }
 
-    /// Kinds with which the seed shows an anomaly of this code, and of which none could be left out. Where either of two
-    /// suffices, the one that comes later in `injected` stays.
-    pub fn kinds<'k>(
-        &mut self,
-        code: &SmolStr,
-        injected: impl Iterator<Item = &'k SmolStr> + Clone,
-    ) -> Vec<SmolStr> {
-        if self.shows(&[], code) {
-            return Vec::new();
+    pub fn blame(&mut self, anomaly: &Anomaly, at_ns: u64) -> Blame {
+        self.tested(&Identity::of(anomaly, self.run), at_ns).unwrap_or(Blame::Untested)
+    }
+
+    fn tested(&mut self, this: &Identity<'_>, at_ns: u64) -> Option<Blame> {
+        let all = self.injected.len();
+        let calm = self.without(0, all)?;
+        if this.is_among(calm) {
+            return Some(Blame::None { is_same: true });
         }
-        let mut kinds: Vec<_> = injected.clone().cloned().collect();
-        kinds.sort();
-        for kind in injected {
-            let others: Vec<_> = kinds.iter().filter(|other| *other != kind).cloned().collect();
-            if self.shows(&others, code) {
-                kinds = others;
+        let (is_usual, breaks_anyway) = (this.has_like_among(calm), this.has_code_among(calm));
+        let count = self.up_to_harm(this, at_ns)?;
+        let (mut needed, mut shifting, mut is_complete) = (Vec::new(), None, true);
+        for place in (0..count).rev() {
+            match self.without(place, place + 1) {
+                None => is_complete = false,
+                Some(shown) if this.is_among(shown) => {}
+                // Such a fault only decides which operations the anomaly hits.
+                Some(shown) if this.has_like_among(shown) => shifting = shifting.or(Some(place)),
+                Some(_) => needed.push(place),
             }
         }
-        kinds
+        // So do all faults before one with which a like anomaly can do.
+        let mut can_begin =
+            |place: &usize| self.without(0, *place).is_some_and(|shown| this.has_like_among(shown));
+        if let Some(last) = needed[..needed.len().saturating_sub(1)].iter().position(&mut can_begin)
+        {
+            needed.truncate(last + 1);
+        }
+        if is_usual && needed.is_empty() || breaks_anyway && needed.len() > SPECIFIC_MAX {
+            return Some(Blame::None { is_same: false });
+        }
+        needed.extend(shifting.filter(|_| needed.is_empty()));
+        let faults = Vec::from_iter(needed.iter().rev().map(|place| self.injected[*place].0));
+        match faults.is_empty() {
+            false => Some(Blame::Each { faults, is_complete, breaks_anyway }),
+            true if is_complete => Some(Blame::Several { last: self.injected[..count].last()?.0 }),
+            true => None,
+        }
     }
 
-    fn shows(&mut self, kinds: &[SmolStr], code: &SmolStr) -> bool {
-        let codes = self.shown.entry(kinds.to_vec()).or_insert_with(|| {
-            let mut scenario: Scenario = self.case.scenario.clone();
-            scenario.faults.retain(|one| kinds.contains(&one.fault.kind));
-            let run = Case { scenario: &scenario, ..self.case }.run(self.seed);
-            run.anomalies().map(|anomaly| anomaly.code.clone()).collect()
-        });
-        codes.contains(code)
+    /// The number of first faults with which the anomaly happens, while it does not with one less.
+    fn up_to_harm(&mut self, this: &Identity<'_>, at_ns: u64) -> Option<usize> {
+        let is_before = |(at, _): &(usize, _)| self.run.faults[*at].injected_ns <= Some(at_ns);
+        let (before, all) = (self.injected.partition_point(is_before), self.injected.len());
+        // What is left undone is dated by the operation, and its fault may come later.
+        let is_enough = this.is_among(self.without(before, all)?);
+        let (mut too_few, mut enough) = if is_enough { (0, before) } else { (before, all) };
+        while too_few + 1 < enough {
+            let count = too_few.midpoint(enough);
+            match this.is_among(self.without(count, all)?) {
+                true => enough = count,
+                false => too_few = count,
+            }
+        }
+        Some(enough)
+    }
+
+    /// The anomalies of the run without the faults in `from..to`; `None` if no repetition is left.
+    fn without(&mut self, from: usize, to: usize) -> Option<&[Trail]> {
+        if !self.shown.contains_key(&(from, to)) {
+            (self.shown.len() <= self.repeats_max).then_some(())?;
+            let kept = self.injected[..from].iter().chain(&self.injected[to..]);
+            let faults = kept.map(|(_, fault)| fault.clone()).collect();
+            let scenario = Scenario { faults, ..self.case.scenario.clone() };
+            let run = Case { scenario: &scenario, ..self.case }.run(self.run.seed);
+            self.shown.insert((from, to), Trail::all(&run));
+        }
+        Some(&self.shown[&(from, to)])
     }
 }

@@ -9,6 +9,8 @@ use wrack_history::{
 };
 use wrack_plain_text::text;
 
+use super::steps::{self, Step};
+
 /// The number of operations from which the usual way of a function is learned.
 const SAMPLES: usize = 200;
 
@@ -16,6 +18,8 @@ pub(super) struct Record<'a> {
     pub run: &'a Run,
     pub facts: &'a [FactRecord],
     pub trace: &'a Trace,
+    /// Empty if the trace has no texts.
+    pub steps: Vec<Step<'a>>,
     /// When each message was sent, by its number.
     sent_ns: BTreeMap<u64, u64>,
     /// The messages that carry operations, by their numbers.
@@ -33,6 +37,7 @@ pub(super) struct Hop<'a> {
     pub sent_ns: u64,
     /// Empty if it was lost; several times if the network duplicated it.
     pub arrived_ns: Vec<u64>,
+    pub dropped: Option<&'a TraceEvent>,
 }
 
 /// A node's part in an answer.
@@ -47,7 +52,8 @@ pub(super) struct Answer {
 impl<'a> Record<'a> {
     pub fn new(run: &'a Run, facts: &'a [FactRecord], trace: &'a Trace) -> Self {
         let (sent_ns, hops, paths, noted) = Default::default();
-        let mut this = Self { run, facts, trace, sent_ns, hops, paths, noted };
+        let steps = steps::of(run, trace, facts);
+        let mut this = Self { run, facts, trace, steps, sent_ns, hops, paths, noted };
         for event @ &TraceEvent { ns, detail, kind, node, peer } in &trace.events {
             if kind == TraceKind::Send {
                 this.sent_ns.insert(detail, ns);
@@ -63,13 +69,17 @@ impl<'a> Record<'a> {
                     kind: &message.kind,
                     sent_ns: ns,
                     arrived_ns: Vec::new(),
+                    dropped: None,
                 };
                 this.hops.insert(detail, hop);
                 for operation in message.operations.iter().collect::<BTreeSet<_>>() {
                     this.paths.entry(*operation).or_default().push(detail);
                 }
-            } else if let (TraceKind::Deliver, Some(hop)) = (kind, this.hops.get_mut(&detail)) {
-                hop.arrived_ns.push(ns);
+            } else if let Some(hop) = this.hops.get_mut(&detail) {
+                match kind {
+                    TraceKind::Deliver => hop.arrived_ns.push(ns),
+                    _ => hop.dropped = Some(event),
+                }
             }
         }
         for (operation, record) in facts.iter().filter_map(|one| Some((one.fact.operation()?, one)))

@@ -1,11 +1,13 @@
 //! An anomaly in its record, and the phrases that the rules share.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use wrack_history::duration::SECOND;
 use wrack_history::fact::is_exclusive;
+use wrack_history::fault::ResolvedFault;
 use wrack_history::value::short;
-use wrack_history::{Anomaly, Fact, NodeIndex, Operation, TraceKind};
+use wrack_history::{Anomaly, Fact, NodeIndex, Operation, TraceEvent, TraceKind};
 use wrack_plain_text::operation::{request, result};
 use wrack_plain_text::text::{self, moment};
 
@@ -16,8 +18,8 @@ pub(super) struct Scene<'a> {
     pub record: &'a Record<'a>,
     pub anomaly: &'a Anomaly,
     pub at_ns: u64,
-    /// Whether it needs a fault. If not, crashes and lost messages that happened anyway are not told.
-    pub needs_faults: bool,
+    /// The places of the faults that it needs. Crashes and lost messages of other faults are not told.
+    needed: &'a [usize],
     pub named: Vec<&'a Operation>,
     /// Those of them that changed something, and the last of the others that has a result.
     pub changes: Vec<&'a Operation>,
@@ -33,7 +35,82 @@ pub fn only_reads(operation: &Operation) -> bool {
     }
 }
 
-impl Scene<'_> {
+fn is_active(fault: &ResolvedFault, ns: u64) -> bool {
+    fault.injected_ns.is_some_and(|from_ns| from_ns <= ns)
+        && fault.healed_ns.is_none_or(|to_ns| ns <= to_ns)
+}
+
+impl<'a> Scene<'a> {
+    pub fn new(record: &'a Record<'a>, anomaly: &'a Anomaly, needed: &'a [usize]) -> Self {
+        let named = record.named(anomaly);
+        let (reads, changes): (Vec<&Operation>, Vec<_>) =
+            named.iter().copied().partition(|one| only_reads(one));
+        let read = reads.into_iter().filter(|one| one.is_ok()).max_by_key(|one| one.complete.ns);
+        Self { record, anomaly, at_ns: record.time_of(anomaly), needed, named, changes, read }
+    }
+
+    /// The faults that the anomaly needs, with their places.
+    pub fn needed(&self) -> impl Iterator<Item = (usize, &'a ResolvedFault)> {
+        self.needed.iter().map(|at| (*at, &self.record.run.faults[*at]))
+    }
+
+    /// Until when steps can have led to the anomaly: to the end if it needs a fault that came after its operations.
+    pub fn until_ns(&self) -> u64 {
+        let is_later = |(_, fault): (_, &ResolvedFault)| fault.injected_ns > Some(self.at_ns);
+        if self.needed().any(is_later) { u64::MAX } else { self.at_ns }
+    }
+
+    /// The needed fault that crashed or paused a node at this time.
+    pub fn stopper(&self, node: NodeIndex, ns: u64) -> Option<usize> {
+        let record = self.record;
+        let hit = record.trace.failpoints.iter().find(|(at_ns, at, _)| (*at_ns, *at) == (ns, node));
+        let is_it = |fault: &ResolvedFault| match hit {
+            Some((.., point)) => fault.detail.contains(point.as_str()) && is_active(fault, ns),
+            None => {
+                let is_rolling = fault.kind == "deploy" && is_active(fault, ns);
+                (fault.injected_ns == Some(ns) || is_rolling)
+                    && fault.nodes.contains(&record.run.nodes[usize::from(node)])
+            }
+        };
+        self.needed().find(|(_, fault)| is_it(fault)).map(|(at, _)| at)
+    }
+
+    /// The crashes and pauses that the anomaly needs, within a time.
+    pub fn stops(
+        &self,
+        time: RangeInclusive<u64>,
+    ) -> impl DoubleEndedIterator<Item = &'a TraceEvent> {
+        self.record.events(time).iter().filter(|one| {
+            matches!(one.kind, TraceKind::Crash | TraceKind::Pause)
+                && self.stopper(one.node, one.ns).is_some()
+        })
+    }
+
+    /// Whether the anomaly needs the crash from which a node boots at this time.
+    pub fn is_restart_needed(&self, node: NodeIndex, ns: u64) -> bool {
+        let mut earlier = self.record.events(0..=ns).iter();
+        let crash = earlier.rfind(|one| (one.kind, one.node) == (TraceKind::Crash, node));
+        crash.is_some_and(|crash| self.stopper(node, crash.ns).is_some())
+    }
+
+    /// Whether a needed fault had its effects at the time at which a message was lost.
+    pub fn is_loss_needed(&self, drop: &TraceEvent) -> bool {
+        let loses = |fault: &ResolvedFault| {
+            ["lost", "dropped", "ignored"].iter().any(|word| fault.unit.contains(word))
+                || fault.kind == "failpoint"
+        };
+        self.needed().any(|(_, fault)| loses(fault) && is_active(fault, drop.ns))
+    }
+
+    /// The needed faults whose beginning or whose stop of a node these sentences tell.
+    pub fn mentioned(&self, sentences: &[String]) -> Vec<usize> {
+        let is_told = |ns| sentences.iter().any(|one| one.contains(&format!("at {}", moment(ns))));
+        let stops = self.stops(0..=u64::MAX).filter(|stop| is_told(stop.ns));
+        let begun = self.needed().filter(|(_, fault)| fault.injected_ns.is_some_and(is_told));
+        let all = stops.filter_map(|stop| self.stopper(stop.node, stop.ns));
+        Vec::from_iter(all.chain(begun.map(|(at, _)| at)).collect::<BTreeSet<_>>())
+    }
+
     pub fn name(&self, node: NodeIndex) -> String {
         self.record.name(node)
     }
@@ -50,17 +127,14 @@ impl Scene<'_> {
 
     /// `n1 crashed at 1.000 s`, for the first crash or pause of a node in this time.
     pub fn stop(&self, node: NodeIndex, from_ns: u64, to_ns: u64) -> Option<(u64, String)> {
-        let first = |kind, verb| {
-            let ns =
-                self.record.first(kind, node, from_ns..=to_ns).filter(|_| self.needs_faults)?;
-            Some((ns, self.record.stopped(verb, node, ns)))
-        };
-        first(TraceKind::Crash, "crashed").or_else(|| first(TraceKind::Pause, "was paused"))
+        let stop = self.stops(from_ns..=to_ns).find(|stop| stop.node == node)?;
+        let verb = if stop.kind == TraceKind::Crash { "crashed" } else { "was paused" };
+        Some((stop.ns, self.record.stopped(verb, node, stop.ns)))
     }
 
     /// The last crash of a node up to a time, as a sentence.
     pub fn last_restart(&self, node: NodeIndex, from_ns: u64, to_ns: u64) -> Option<String> {
-        let mut events = self.record.events(from_ns..=to_ns).iter().filter(|_| self.needs_faults);
+        let mut events = self.stops(from_ns..=to_ns);
         let crash = events.rfind(|event| (event.kind, event.node) == (TraceKind::Crash, node))?;
         Some(format!("{} had {}", self.name(node), self.record.stopped("crashed", node, crash.ns)))
     }
@@ -76,13 +150,8 @@ impl Scene<'_> {
         let how = match (cached, consulted.len()) {
             (Some(hit), _) if hit.node == answer.node => " from its cache".into(),
             (Some(hit), _) => format!(" from the cache of {}", self.name(hit.node)),
-            // A change at the only node of its kind need not involve another one.
-            (None, 0)
-                if !only_reads(operation)
-                    && self.record.kin(answer.node) == self.name(answer.node) =>
-            {
-                String::new()
-            }
+            // The only node of its kind need not involve another one.
+            (None, 0) if self.record.kin(answer.node) == self.name(answer.node) => String::new(),
             (None, 0) if self.record.questions(answer).next().is_none() => {
                 " without asking another node".into()
             }

@@ -4,13 +4,16 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use wrack::Catalogue;
+use wrack_history::catalogue::{DesignInfo, VariantInfo};
+use wrack_history::fault::ResolvedFault;
 use wrack_history::{Run, SmolStr};
-use wrack_plain_text::{cause, summary};
+use wrack_plain_text::{cause, human, summary};
 use wrack_runner::shrink::{Budget, Goal, shrink};
-use wrack_runner::{Case, parallel};
-use wrack_scenario::Scenario;
+use wrack_runner::{Case, parallel, resolve, swarm};
+use wrack_scenario::{Expectation, Scenario};
 
 use crate::manual::{cell, is_current, scenarios};
+use crate::program::run;
 
 const HEAD: &str = "# Causes
 
@@ -56,8 +59,8 @@ fn each_broken_variant_has_a_cause_on_the_page() {
         );
         for why in &run.picture.why {
             assert!(
-                why.text.contains(". "),
-                "{design} {}: only the faults are told: {}",
+                !why.text.starts_with(cause::NOT_FOUND),
+                "{design} {}: {}",
                 variant.name,
                 why.text
             );
@@ -101,4 +104,139 @@ fn the_faults_that_a_cause_names_survive_shrinking() {
         assert_eq!(named(&shrunk.run), named(&run), "{name}");
         assert!(shrunk.story().tell().contains("\nCause: "), "{name}");
     }
+}
+
+/// A scenario of the general search.
+fn search(catalogue: &Catalogue, design: &str) -> Scenario {
+    let names = catalogue.names();
+    let text = wrack_scenario::search(names.design(design).unwrap(), &names).unwrap();
+    wrack_scenario::read(&format!("search/{design}"), &text, &names).unwrap()
+}
+
+/// The run with only those occurrences of faults that `stays` accepts, by their results in `run`.
+fn with_only(case: Case<'_>, run: &Run, stays: impl Fn(&ResolvedFault) -> bool) -> Run {
+    let mut scenario = swarm::draw(case.scenario, case.design, run.seed).into_owned();
+    let surges = scenario.faults.iter().filter(|one| one.fault.kind == "load-surge").cloned();
+    scenario.faults = resolve::occurrences(&scenario).into_iter().chain(surges).collect();
+    scenario.faults.retain(|one| resolve::of(one, run).is_some_and(|one| one.injected_ns.is_some() && stays(one)));
+    Case { scenario: &scenario, ..case }.run(run.seed)
+}
+
+/// Checks what the cause of the first anomaly says about faults, with runs of its own. Returns how many it names.
+fn check_faults(case: Case<'_>, run: &Run) -> usize {
+    let first = summary::first_anomaly(run).unwrap();
+    let why = cause::of(run, first).expect("it has a cause");
+    let said = format!("{}\n{}", run.replay, why.text);
+    let has_it = |other: &Run| other.anomalies().any(|one| one == first);
+    let named = Vec::from_iter(why.faults.iter().map(|number| &run.faults[*number as usize - 1]));
+    for fault in &named {
+        assert!(why.text.contains(&human::fault_in_time(fault)), "{said}");
+        let earlier = with_only(case, run, |other| other.injected_ns < fault.injected_ns);
+        assert!(!has_it(&earlier), "the harm was done before {fault:?}: {said}");
+        if !why.text.contains("No single fault") {
+            assert!(!has_it(&with_only(case, run, |other| other != *fault)), "it does not need {fault:?}: {said}");
+        }
+    }
+    if why.text.contains("No fault is needed") {
+        let calm = with_only(case, run, |_| false);
+        assert!(named.is_empty() && calm.anomalies().any(|one| one.code == first.code), "{said}");
+    }
+    // Each stop of the story lies within a fault of the last sentence.
+    for (before, after) in why.text.match_indices(" s").map(|(at, _)| why.text.split_at(at)) {
+        let Some((words, time)) = before.rsplit_once(" at ") else { continue };
+        let is_stop = ["crashed", "paused", "cut off", "`"].iter().any(|verb| words.ends_with(verb));
+        let Some(ns) = time.parse::<f64>().ok().filter(|_| is_stop && !words.ends_with(" `")) else { continue };
+        let ns = (ns * 1e9) as u64;
+        let covers = |fault: &&ResolvedFault| {
+            fault.injected_ns <= Some(ns + 1_000_000) && ns <= fault.healed_ns.unwrap_or(u64::MAX)
+        };
+        assert!(named.iter().any(covers), "no named fault at {time}{after}: {said}");
+    }
+    named.len()
+}
+
+/// Every twelfth broken variant, or each with `WRACK_ALL_CASES`.
+#[test]
+fn under_the_general_search_a_cause_names_only_faults_that_its_anomaly_needs() {
+    let (each, seeds) = if std::env::var_os("WRACK_ALL_CASES").is_some() { (1, 40) } else { (12, 4) };
+    let catalogue = Catalogue::builtin();
+    let names = catalogue.names();
+    let variants = names.designs.iter().flat_map(|info| info.variants.iter().map(|one| (info.name, one)));
+    let broken = Vec::from_iter(variants.filter(|(_, variant)| variant.broken).step_by(each));
+    let named = parallel::map(&broken, |(design, variant)| {
+        let scenario = search(&catalogue, design);
+        let variant = Expectation { variant: variant.name.into(), ..scenario.variants[0].clone() };
+        let case = Case { scenario: &scenario, design: catalogue.of(&scenario), variant: &variant };
+        let mut run = (0..seeds).map(|seed| case.run(seed)).find(|run| run.anomalies().next().is_some())?;
+        run.picture = case.picture(&run);
+        Some(check_faults(case, &run))
+    });
+    let named = Vec::from_iter(named.into_iter().flatten());
+    assert!(named.len() * 3 > broken.len() && named.iter().sum::<usize>() > 2, "{named:?}");
+}
+
+/// The cause that the program prints for a scenario.
+fn printed(scenario: &str, flags: &[&str]) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    let (path, out) = (folder.path().join("own.toml"), folder.path().join("out"));
+    let head = "title = \"t\"\nstory = \"s\"\nhypothesis = \"h\"\n";
+    std::fs::write(&path, format!("{head}{scenario}")).unwrap();
+    let ran = run(&[&["run", path.to_str().unwrap(), "--out", out.to_str().unwrap()], flags].concat());
+    let cause = ran.out.lines().find_map(|line| line.strip_prefix("  cause: "));
+    cause.unwrap_or_else(|| panic!("{}{}", ran.out, ran.err)).into()
+}
+
+#[test]
+fn of_a_repeated_crash_the_cause_names_the_one_that_lost_the_write() {
+    // The trail is down three times. The first entry that it lacks is of a write during the first time.
+    let scenario = r#"
+        design = { name = "audit" }
+        workload = { name = "register", rate = "50/s" }
+        phases = { faults = "4s", quiet = "1s" }
+        fault = [
+            { kind = "clock-step", target = "trail", by = "1ms", at = "100ms", for = "100ms", min_effect = 0 },
+            { kind = "crash", target = "trail", at = "1s", for = "300ms", every = "1s", times = 3 },
+        ]
+        variants.async_audit = { expect = "AUDIT" }
+    "#;
+    let cause = printed(scenario, &["--variant", "async_audit"]);
+    assert!(cause.ends_with("It needs the crash (trail; 1.000 s to 1.300 s)."), "{cause}");
+    assert!(cause.contains("sends `Log"), "{cause}");
+    assert_eq!(printed(scenario, &["--variant", "async_audit", "--keep", "none"]), cause);
+}
+
+#[test]
+fn a_wrong_merge_is_told_with_its_message() {
+    let catalogue = Catalogue::builtin();
+    let names = catalogue.names();
+    let all = scenarios(&names);
+    let scenario = all.iter().find(|one| one.name == "crdt/removed-item-returns").unwrap();
+    let run = shown(&catalogue, scenario, "naive_set_remove");
+    let first = summary::first_anomaly(&run).unwrap();
+    let (told, key) = (&cause::of(&run, first).unwrap().text, first.key.as_ref().unwrap());
+    let (_, merge) = told.rsplit_once(": at ").unwrap();
+    assert!(merge.contains("after `Shipment") && merge.contains(&format!("gives {key} another value")), "{told}");
+}
+
+#[test]
+fn without_a_reference_that_holds_the_cause_is_the_step_that_a_checker_saw_or_is_not_found() {
+    let catalogue = Catalogue::builtin();
+    let names = catalogue.names();
+    let all = scenarios(&names);
+    let told = |name: &str, variant: &'static str| {
+        let scenario = all.iter().find(|one| one.name == name).unwrap();
+        // The design as if it had only this variant.
+        let mut design = catalogue.of(scenario).clone();
+        let variants = Vec::leak(vec![VariantInfo { name: variant, doc: "", broken: false }]);
+        design.info = Box::leak(Box::new(DesignInfo { variants, ..*design.info }));
+        let variant = scenario.variants.iter().find(|one| one.variant == variant).unwrap();
+        let case = Case { scenario, design: &design, variant };
+        let mut run = case.run(0);
+        run.picture = case.picture(&run);
+        cause::cause(&run).unwrap()
+    };
+    let seen = told("projection/old-event-comes-again", "unordered_apply");
+    assert!(seen.contains("first goes wrong") && seen.contains("receives `Event"), "{seen}");
+    let unseen = told("event-sourcing/rebuild", "clock_in_handler");
+    assert!(unseen.starts_with("Cause not found. ") && unseen.contains("It needs the replay"), "{unseen}");
 }

@@ -34,13 +34,11 @@ pub fn replaced_leader(scene: &Scene<'_>) -> Option<Told> {
             .filter(|(other, theirs, _)| other.node != node && *theirs == role);
         let (successor, ..) =
             others.find(|(other, _, later)| *later > epoch && other.ns >= since_ns)?;
-        let cut = record.run.faults.iter().filter(|fault| {
+        let cut = scene.needed().map(|(_, fault)| fault).filter(|fault| {
             fault.kind == "partition" && fault.nodes.contains(&record.run.nodes[usize::from(node)])
         });
-        let cut = cut.filter(|fault| {
-            scene.needs_faults && fault.healed_ns.is_none_or(|ns| ns >= successor.ns)
-        });
-        let cut = cut.filter_map(|fault| fault.injected_ns).rfind(|ns| *ns <= successor.ns);
+        let cut = cut.filter(|fault| fault.healed_ns.is_none_or(|ns| ns >= successor.ns));
+        let cut = cut.filter_map(|fault| fault.injected_ns).filter(|ns| *ns <= successor.ns).max();
         let why = cut
             .map(|ns| format!("was cut off at {}", moment(ns)))
             .or_else(|| Some(scene.stop(node, since_ns, successor.ns)?.1));
@@ -52,7 +50,7 @@ pub fn replaced_leader(scene: &Scene<'_>) -> Option<Told> {
             scene.name(successor.node),
             moment(successor.ns)
         );
-        told([node], [Some(believes), Some(replaced), Some(act)])
+        told([Some(believes), Some(replaced), Some(act)])
     })
 }
 
@@ -77,10 +75,7 @@ pub fn outdated_answer(scene: &Scene<'_>) -> Option<Told> {
     let takeover = takeover.map(|(one, role, _)| {
         format!("{} became {} at {}", scene.name(one.node), text::label(role), moment(one.ns))
     });
-    told(
-        [source, reader.node, writer.node],
-        [Some(written), knows, restart, takeover, Some(answered)],
-    )
+    told([Some(written), knows, restart, takeover, Some(answered)])
 }
 
 /// What a node had of a change when it served a read.

@@ -1,6 +1,6 @@
 //! Rules for changes that were repeated, lost, overtaken or made side by side.
 
-use wrack_history::duration::SECOND;
+use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::{Fact, Operation, TraceKind};
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{self, moment};
@@ -8,6 +8,9 @@ use wrack_plain_text::text::{self, moment};
 use super::{Told, told};
 use crate::why::record::{Answer, Hop};
 use crate::why::scene::Scene;
+
+/// A node that sends an operation so soon after it received it passes it on.
+const PASSED_ON_NS: u64 = 100 * MILLISECOND;
 
 /// An operation took effect twice: it looks for where its path forks.
 pub fn executed_twice(scene: &Scene<'_>) -> Option<Told> {
@@ -75,11 +78,23 @@ pub fn executed_twice(scene: &Scene<'_>) -> Option<Told> {
         };
         Some((node, format!("{from} sent it to {to} {how} at {}{after}", moment(hop.sent_ns))))
     };
-    let later = path.iter().enumerate().filter(|(_, hop)| hop.sent_ns > first.ns).find_map(fork);
-    let (node, fork) = later.or_else(|| path.iter().enumerate().find_map(fork)).unzip();
+    // From the last fork back, as long as a node only passed on what it had received again.
+    let forks: Vec<_> =
+        path.iter().enumerate().filter_map(|hop| Some((*hop.1, fork(hop)?))).collect();
+    let upstream = |(hop, _): &&(&Hop<'_>, _)| {
+        let is_passed_on = |ns: &u64| (*ns..=ns + PASSED_ON_NS).contains(&hop.sent_ns);
+        forks.iter().rfind(|(one, _)| {
+            one.to == hop.from
+                && one.sent_ns < hop.sent_ns
+                && one.arrived_ns.iter().any(is_passed_on)
+        })
+    };
+    let last = forks.iter().rfind(|(hop, _)| hop.to == second.node).or(forks.last());
+    let (node, fork) =
+        std::iter::successors(last, upstream).last().map(|(_, fork)| fork.clone()).unzip();
     let forgot =
         scene.last_restart(second.node, first.ns, second.ns).filter(|_| node != Some(second.node));
-    told(node.into_iter().chain([second.node]), [Some(twice), fork, forgot])
+    told([Some(twice), fork, forgot])
 }
 
 /// A change was acknowledged while no disk had it, and its node crashed.
@@ -89,20 +104,17 @@ pub fn acknowledged_before_sync(scene: &Scene<'_>) -> Option<Told> {
         let answer = record.origin(one)?;
         let crash_ns = record
             .first(TraceKind::Crash, answer.node, answer.sent_ns..=scene.at_ns)
-            .filter(|_| scene.needs_faults)?;
+            .filter(|ns| scene.stopper(answer.node, *ns).is_some())?;
         let is_synced =
             record.first(TraceKind::Synced, answer.node, answer.asked_ns..=crash_ns).is_some();
         (!is_synced && record.consulted(&answer).is_empty()).then_some(())?;
         let (name, crashed) =
             (scene.name(answer.node), record.stopped("crashed", answer.node, crash_ns));
-        told(
-            [answer.node],
-            [Some(format!(
-                "{name} acknowledged {} at {} without a sync of its disk, and {crashed}",
-                request(one),
-                moment(answer.sent_ns)
-            ))],
-        )
+        told([Some(format!(
+            "{name} acknowledged {} at {} without a sync of its disk, and {crashed}",
+            request(one),
+            moment(answer.sent_ns)
+        ))])
     })
 }
 
@@ -123,13 +135,10 @@ pub fn stopped_midway(scene: &Scene<'_>) -> Option<Told> {
             record.answer(one).filter(|answer| answer.node == node && answer.sent_ns > stop_ns);
         let after = retried
             .map(|_| format!("Afterwards it answered the retry, and never sent {kind} for it"));
-        told(
-            [node],
-            [
-                Some(format!("{took}, and {stop}, before it sent {kind} to {to}")),
-                after.or_else(|| Some("No node did so later".into())),
-            ],
-        )
+        told([
+            Some(format!("{took}, and {stop}, before it sent {kind} to {to}")),
+            after.or_else(|| Some("No node did so later".into())),
+        ])
     })
 }
 
@@ -137,7 +146,7 @@ pub fn stopped_midway(scene: &Scene<'_>) -> Option<Told> {
 pub fn lost_message(scene: &Scene<'_>) -> Option<Told> {
     let record = scene.record;
     let reader = scene.read.and_then(|read| scene.answered(read));
-    scene.acknowledged().filter(|_| scene.needs_faults).find_map(|one| {
+    scene.acknowledged().find_map(|one| {
         let matters = |hop: &&Hop<'_>| match &reader {
             Some((answer, _)) => {
                 hop.to == answer.node
@@ -148,6 +157,7 @@ pub fn lost_message(scene: &Scene<'_>) -> Option<Told> {
         let lost = record
             .inner_path(one)
             .filter(|hop| hop.arrived_ns.is_empty() && hop.sent_ns <= scene.at_ns)
+            .filter(|hop| hop.dropped.is_some_and(|drop| scene.is_loss_needed(drop)))
             .find(matters)?;
         let (from, to) = (scene.name(lost.from), scene.name(lost.to));
         let later = record
@@ -160,10 +170,7 @@ pub fn lost_message(scene: &Scene<'_>) -> Option<Told> {
             lost.kind
         );
         let acknowledged = scene.answered(one).map(|(_, words)| words);
-        told(
-            [lost.from, lost.to],
-            [Some(words), acknowledged, reader.clone().map(|(_, words)| words)],
-        )
+        told([Some(words), acknowledged, reader.clone().map(|(_, words)| words)])
     })
 }
 
@@ -203,15 +210,12 @@ pub fn not_passed_on(scene: &Scene<'_>) -> Option<Told> {
             ))
         };
         let stop = scene.interrupted(one).or_else(|| stop(next.to));
-        told(
-            [next.from, next.to],
-            [
-                Some(took),
-                Some(words),
-                stop,
-                scene.read.and_then(|read| Some(scene.answered(read)?.1)),
-            ],
-        )
+        told([
+            Some(took),
+            Some(words),
+            stop,
+            scene.read.and_then(|read| Some(scene.answered(read)?.1)),
+        ])
     })
 }
 
@@ -243,13 +247,15 @@ pub fn overtaken(scene: &Scene<'_>) -> Option<Told> {
     };
     let mut ways = [way(one)?, way(other)?];
     ways.sort();
-    told([node], ways.map(|(_, words)| Some(words)))
+    told(ways.map(|(_, words)| Some(words)))
 }
 
 /// Two nodes made changes without knowing of each other, or two changes overlapped.
 pub fn race(scene: &Scene<'_>) -> Option<Told> {
     let record = scene.record;
-    let mut changes: Vec<_> = scene.acknowledged().take(8).collect();
+    let mut changes: Vec<_> = scene.acknowledged().collect();
+    // Among many operations some always overlap.
+    (scene.named.len() <= 3).then_some(())?;
     // An anomaly may name only the change that was one too many.
     let is_alone = scene.named.len() == 1 && scene.anomaly.nodes.is_empty();
     if let (&[one], true) = (&changes[..], is_alone) {
@@ -290,6 +296,6 @@ pub fn race(scene: &Scene<'_>) -> Option<Told> {
             let both = pair.map(request).join(" and ");
             format!("The operations {both} overlapped at {}, from {} on", scene.names(entries.map(|by| by.node)), moment(other.invoke.ns))
         };
-        told([first.node, second.node], [Some(words), scene.interrupted(one).or_else(|| scene.interrupted(other))])
+        told([Some(words), scene.interrupted(one).or_else(|| scene.interrupted(other))])
     })
 }

@@ -4,19 +4,25 @@ use std::collections::BTreeSet;
 
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::fact::Reported;
-use wrack_history::{TraceEvent, TraceKind};
+use wrack_history::{Anomaly, TraceEvent, TraceKind};
 use wrack_plain_text::text::{self, moment};
 
 use super::Told;
 use crate::why::scene::Scene;
+use crate::why::wording::Wording;
+
+/// The number of events of nodes that are told.
+const EVENTS_MAX: usize = 4;
 
 /// A resource was created, and never destroyed.
 pub fn orphan(scene: &Scene<'_>) -> Option<Told> {
     let (record, owner) = (scene.record, scene.anomaly.key.as_ref()?);
     let reports = record.facts.iter().filter_map(|one| Some((one.ns, Reported::of(&one.fact)?)));
-    let (mut created, mut released_ns, mut sentences) = (Vec::new(), None, Vec::new());
+    let (mut created, mut released_ns, mut sentences) = (Vec::<(_, _, _)>::new(), None, Vec::new());
     for (ns, report) in reports {
         match report {
+            // A node that boots reports its resources again.
+            Reported::Created { resource, .. } if created.iter().any(|one| one.2 == resource) => {}
             Reported::Created { resource, owner: of, by } if of == *owner => {
                 created.push((ns, by, resource))
             }
@@ -52,7 +58,7 @@ pub fn orphan(scene: &Scene<'_>) -> Option<Told> {
         ),
         (None, None) => return None,
     });
-    Some(Told { sentences, nodes: created.iter().map(|(_, by, _)| *by).collect() })
+    Some(Told { sentences, explains: true })
 }
 
 /// The anomaly is in the state of nodes: it tells what happened to them last.
@@ -69,13 +75,7 @@ pub fn of_nodes(scene: &Scene<'_>) -> Option<Told> {
     let mut last = BTreeSet::new();
     for &node in &nodes {
         let name = scene.name(node);
-        let faults = record
-            .events(0..=at_ns.saturating_sub(1))
-            .iter()
-            .filter(|one| scene.needs_faults && one.node == node);
-        if let Some(stop) =
-            faults.rev().find(|one| matches!(one.kind, TraceKind::Crash | TraceKind::Pause))
-        {
+        if let Some(stop) = scene.stops(0..=at_ns.saturating_sub(1)).rfind(|one| one.node == node) {
             let then = match record.first(TraceKind::Resume, node, stop.ns..=at_ns) {
                 Some(ns) => format!(", and went on where it was at {}", moment(ns)),
                 None => record
@@ -97,7 +97,7 @@ pub fn of_nodes(scene: &Scene<'_>) -> Option<Told> {
     let mut lost = record
         .events(0..=at_ns)
         .iter()
-        .filter(|one| scene.needs_faults && one.kind == TraceKind::Drop);
+        .filter(|one| one.kind == TraceKind::Drop && scene.is_loss_needed(one));
     let is_theirs =
         |one: &&TraceEvent| record.is_server(one.node) && scene.anomaly.nodes.contains(&one.peer);
     last.extend(
@@ -117,39 +117,26 @@ pub fn of_nodes(scene: &Scene<'_>) -> Option<Told> {
             },
         ),
     );
-    let just_before = at_ns.saturating_sub(20 * MILLISECOND)..=at_ns;
-    let deliveries = nodes.iter().flat_map(|node| record.heard(*node, just_before.clone()));
-    let is_between_them = |one: &&TraceEvent| {
-        [one.node, one.peer].iter().any(|node| scene.anomaly.nodes.contains(node))
-    };
-    let arrivals = deliveries.filter(is_between_them).filter_map(|one| {
-        let (kind, sent_ns) = (&record.trace.message(one)?.kind, record.sent_ns(one));
-        let mut earlier = record
-            .heard(one.node, sent_ns..=one.ns.saturating_sub(1))
-            .filter(|other| other.peer == one.peer);
-        let (rank, how) = match () {
-            () if earlier.clone().any(|other| other.detail == one.detail) => {
-                (2, format!(", a second copy of the one sent at {}", moment(sent_ns)))
-            }
-            () if earlier.any(|other| record.sent_ns(other) > sent_ns) => {
-                (1, format!(", which was sent at {} and overtaken by later ones", moment(sent_ns)))
-            }
-            () => (0, String::new()),
-        };
-        let when = if one.ns == at_ns { "It happened when" } else { "Just before," };
-        Some((
-            rank,
-            one.ns,
-            format!(
-                "{when} {} received {kind} from {}{how}",
-                scene.name(one.node),
-                scene.name(one.peer)
-            ),
-        ))
-    });
-    let sentences =
-        last.into_iter().map(|(_, words)| words).chain(arrivals.max().map(|(.., words)| words));
+    let earlier = last.len().saturating_sub(EVENTS_MAX);
+    let sentences = last.into_iter().skip(earlier).map(|(_, words)| words);
     let interrupted = scene.changes.first().and_then(|one| scene.interrupted(one));
-    Some(Told { sentences: interrupted.into_iter().chain(sentences).collect(), nodes })
-        .filter(|told| !told.sentences.is_empty())
+    Some(Told { sentences: interrupted.into_iter().chain(sentences).collect(), explains: false })
+}
+
+/// The step in which a checker first saw the state of a node go wrong: that of this anomaly, or of an earlier one with
+/// its key.
+pub fn witnessed(scene: &Scene<'_>) -> Option<String> {
+    let (record, own) = (scene.record, scene.anomaly);
+    let is_related =
+        |one: &&Anomaly| own.nodes.is_empty() && own.key.is_some() && one.key == own.key;
+    let related = record.run.anomalies().filter(is_related).chain([own]);
+    let seen = related.filter_map(|one| {
+        let ns = one.at_ns.filter(|ns| *ns <= scene.at_ns && !one.nodes.is_empty())?;
+        let from = record.steps.partition_point(|step| step.ns() < ns);
+        let mut then = record.steps[from..].iter().take_while(|step| step.ns() == ns);
+        then.find(|step| step.deeds.iter().any(|deed| deed.fact.is_some()))
+    });
+    let step = seen.min_by_key(|step| step.ns())?;
+    let wording = Wording { scene, own: &record.steps, reference: &[], name: "" };
+    Some(format!("The state first goes wrong in this step: {}", wording.step(step)))
 }

@@ -22,24 +22,18 @@ pub fn no_leader(scene: &Scene<'_>) -> Option<Told> {
     let (count, role) = (record.takeovers(from_ns..=scene.at_ns).count(), text::label(role));
     if count >= 3 {
         let (from, until) = (moment(from_ns), moment(scene.at_ns));
-        return told(
-            [last.node],
-            [Some(format!(
-                "A node became {role} {count} times between {from} and {until}, so none could finish its work"
-            ))],
-        );
+        return told([Some(format!(
+            "A node became {role} {count} times between {from} and {until}, so none could finish its work"
+        ))]);
     }
     let leads = |node| record.role(node, scene.at_ns).is_some_and(|(role, ..)| is_exclusive(role));
     (count == 0 && !record.takeovers(0..=scene.at_ns).any(|(one, ..)| leads(one.node)))
         .then_some(())?;
-    told(
-        [last.node],
-        [Some(format!(
-            "No node was {role} while clients waited. The last one had been {}, from {} on",
-            scene.name(last.node),
-            moment(last.ns)
-        ))],
-    )
+    told([Some(format!(
+        "No node was {role} while clients waited. The last one had been {}, from {} on",
+        scene.name(last.node),
+        moment(last.ns)
+    ))])
 }
 
 /// Clients waited or were refused: it follows one such operation as far as it got.
@@ -90,5 +84,5 @@ pub fn overload(scene: &Scene<'_>) -> Option<Told> {
             )
         },
     );
-    told([last.to], [Some(sent), Some(fate), load])
+    told([Some(sent), Some(fate), load])
 }

@@ -1,0 +1,59 @@
+//! The last sentence of a cause, which names the faults.
+
+use wrack_history::Run;
+use wrack_plain_text::{human, text};
+
+use super::needed::Blame;
+
+/// The number of faults that a cause names.
+const NAMED_MAX: usize = 3;
+
+/// The sentence, and the places of the faults that it names: those of the story, and the nearest others.
+pub(super) fn sentence(run: &Run, blame: &Blame, told: &[usize]) -> (String, Vec<usize>) {
+    let (all, mut named) = (blame.faults(), blame.faults().to_vec());
+    let has_effect = |at: &usize| told.contains(at) || run.faults[*at].effect > 0;
+    if named.iter().any(has_effect) {
+        named.retain(has_effect);
+    }
+    named.sort_by_key(|at| {
+        let fault = &run.faults[*at];
+        std::cmp::Reverse((
+            told.contains(at),
+            fault.effect_span_ns.map(|(_, last_ns)| last_ns).or(fault.injected_ns),
+        ))
+    });
+    named.truncate(NAMED_MAX.max(told.len()));
+    named.sort_by_key(|at| run.faults[*at].injected_ns);
+    let list =
+        text::list(&Vec::from_iter(named.iter().map(|at| human::fault_in_time(&run.faults[*at]))));
+    let words = match blame {
+        Blame::None { .. } if run.faults.is_empty() => "No fault was needed".into(),
+        Blame::None { is_same: true } => "No fault is needed: it also happens without them".into(),
+        Blame::None { is_same: false } => {
+            "No fault is needed: without them the guarantee breaks at another moment".into()
+        }
+        Blame::Each { is_complete, breaks_anyway, .. } => {
+            let others = match (all.len() - named.len(), is_complete) {
+                (0, true) => String::new(),
+                (0, false) => "; earlier faults were not tested".into(),
+                (count, _) => format!(
+                    ", and {} that led up to it",
+                    text::counted(count as u64, "other faults")
+                ),
+            };
+            match breaks_anyway {
+                true => format!(
+                    "The guarantee also breaks without faults, but this anomaly needs the {list}{others}"
+                ),
+                false => format!("It needs the {list}{others}"),
+            }
+        }
+        Blame::Several { .. } => {
+            format!("No single fault is needed: several lead to it, first the {list}")
+        }
+        Blame::Untested => {
+            "Which faults it needs was not found within the limit of repetitions".into()
+        }
+    };
+    (words, named)
+}

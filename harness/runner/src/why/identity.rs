@@ -1,0 +1,86 @@
+//! Whether another run of a seed shows the same anomaly. An operation has the same id in all of them.
+
+use wrack_history::duration::MILLISECOND;
+use wrack_history::{Anomaly, Operation, Run};
+
+use super::scene::only_reads;
+
+/// Anomalies without operations are the same if they are so close in time.
+const SAME_NS: u64 = 20 * MILLISECOND;
+/// Anomalies of other operations are alike if they began so close in time.
+const ALIKE_NS: u64 = 300 * MILLISECOND;
+
+/// An anomaly without its run.
+pub(super) struct Trail {
+    anomaly: Anomaly,
+    /// When it was seen. If only a final read saw it: when its last change was invoked, if it has one.
+    origin_ns: Option<u64>,
+}
+
+impl Trail {
+    pub fn all(run: &Run) -> Vec<Self> {
+        let trail = |one: &Anomaly| Self { anomaly: one.clone(), origin_ns: origin_ns(one, run) };
+        run.anomalies().map(trail).collect()
+    }
+}
+
+/// What distinguishes an anomaly from the others of its guarantee.
+pub(super) struct Identity<'a> {
+    anomaly: &'a Anomaly,
+    /// Its last change, and its last operation. A final read counts only without a change, because it sees the harm of
+    /// the whole run.
+    marks: Vec<u64>,
+    origin_ns: Option<u64>,
+}
+
+impl<'a> Identity<'a> {
+    pub fn of(anomaly: &'a Anomaly, run: &Run) -> Self {
+        let change =
+            named(anomaly, run).filter(|one| !only_reads(one)).max_by_key(|one| one.invoke);
+        let last = named(anomaly, run).max_by_key(|one| one.invoke);
+        let last = last.filter(|one| change.is_none() || one.invoke.ns < run.phases.quiet_end_ns);
+        let marks = change.into_iter().chain(last).map(|one| one.id).collect();
+        Self { anomaly, marks, origin_ns: origin_ns(anomaly, run) }
+    }
+
+    pub fn is_among(&self, shown: &[Trail]) -> bool {
+        self.of_its_code(shown).filter(|one| one.anomaly.key == self.anomaly.key).any(|one| match (
+            &self.marks[..],
+            self.origin_ns,
+        ) {
+            (_, None) => true,
+            ([], _) => one.anomaly.nodes == self.anomaly.nodes && self.is_near(one, SAME_NS),
+            (marks, _) => marks.iter().any(|id| one.anomaly.operations.contains(id)),
+        })
+    }
+
+    /// Whether the guarantee breaks at about the same time.
+    pub fn has_like_among(&self, shown: &[Trail]) -> bool {
+        self.of_its_code(shown).any(|one| self.is_near(one, ALIKE_NS))
+    }
+
+    pub fn has_code_among(&self, shown: &[Trail]) -> bool {
+        self.of_its_code(shown).next().is_some()
+    }
+
+    fn of_its_code<'t>(&self, shown: &'t [Trail]) -> impl Iterator<Item = &'t Trail> {
+        shown.iter().filter(|one| one.anomaly.code == self.anomaly.code)
+    }
+
+    fn is_near(&self, other: &Trail, within_ns: u64) -> bool {
+        self.origin_ns
+            .zip(other.origin_ns)
+            .is_some_and(|(own, other)| own.abs_diff(other) <= within_ns)
+    }
+}
+
+fn named<'r>(anomaly: &Anomaly, run: &'r Run) -> impl Iterator<Item = &'r Operation> {
+    anomaly.operations.iter().filter_map(|id| run.history.operation(*id))
+}
+
+fn origin_ns(anomaly: &Anomaly, run: &Run) -> Option<u64> {
+    let invoked = named(anomaly, run).map(|one| one.invoke.ns);
+    let changed = named(anomaly, run).filter(|one| !only_reads(one)).map(|one| one.invoke.ns);
+    let seen_ns = anomaly.at_ns.or(invoked.max());
+    seen_ns.filter(|ns| *ns < run.phases.quiet_end_ns).or(changed.max())
+}

@@ -1,0 +1,171 @@
+//! A trace as the steps of its nodes: what reached a node, and what the node then sent and reported.
+
+use std::collections::BTreeMap;
+
+use wrack_history::{
+    Anomaly, Fact, FactRecord, NodeIndex, Run, SmolStr, Trace, TraceEvent, TraceKind,
+};
+
+/// An event of a node.
+pub(super) struct Act<'a> {
+    pub event: &'a TraceEvent,
+    /// The `Debug` text of its message or fact.
+    pub content: &'a str,
+    /// What it has in common with like events: the kind of a message or a fact, the function of a request.
+    pub kind: SmolStr,
+    /// The operations that it carries, answers or is about.
+    pub operations: Vec<u64>,
+    /// Its fact, unless that is a situation.
+    pub fact: Option<&'a FactRecord>,
+}
+
+/// One callback of a node of the design.
+pub(super) struct Step<'a> {
+    /// A message, a timer, a completed sync, a boot, the end of a pause, or a control.
+    pub cue: Act<'a>,
+    /// The messages that the node sent, and the facts that it reported.
+    pub deeds: Vec<Act<'a>>,
+}
+
+impl Act<'_> {
+    pub fn is_same(&self, other: &Act<'_>) -> bool {
+        (self.event.peer, self.content) == (other.event.peer, other.content)
+    }
+
+    /// Whether both do the same with the same operations, or are equal if they have none.
+    pub fn is_like(&self, other: &Act<'_>) -> bool {
+        match self.operations.is_empty() {
+            true => self.is_same(other),
+            false => self.kind == other.kind && self.shares(&other.operations),
+        }
+    }
+
+    pub fn is_situation(&self) -> bool {
+        self.event.kind == TraceKind::Note && self.fact.is_none()
+    }
+
+    pub fn has_key_of(&self, anomaly: &Anomaly) -> bool {
+        anomaly.key.as_ref().is_some_and(|key| self.content.contains(&format!("{key:?}")))
+    }
+
+    pub fn shares(&self, operations: &[u64]) -> bool {
+        self.operations.iter().any(|one| operations.contains(one))
+    }
+}
+
+impl Step<'_> {
+    pub fn ns(&self) -> u64 {
+        self.cue.event.ns
+    }
+
+    pub fn node(&self) -> NodeIndex {
+        self.cue.event.node
+    }
+}
+
+/// The steps in order of time. The trace has its texts, and `facts` are all facts of the run.
+pub(super) fn of<'a>(run: &Run, trace: &'a Trace, facts: &'a [FactRecord]) -> Vec<Step<'a>> {
+    let servers = run.nodes.len() - run.clients as usize;
+    let mut reader = Reader { run, trace, facts: facts.iter(), requests: BTreeMap::new() };
+    let mut steps: Vec<Step<'a>> = Vec::new();
+    for (event, text) in trace.events.iter().zip(&trace.texts) {
+        let Some(act) = reader.act(event, text).filter(|_| usize::from(event.node) < servers)
+        else {
+            continue;
+        };
+        match (event.kind, steps.last_mut()) {
+            (TraceKind::Send | TraceKind::Note, Some(step)) if step.node() == event.node => {
+                step.deeds.push(act);
+            }
+            (TraceKind::Send | TraceKind::Note, _) => {}
+            _ => steps.push(Step { cue: act, deeds: Vec::new() }),
+        }
+    }
+    steps
+}
+
+/// The steps of one node from a time on.
+pub(super) fn since<'s, 'a>(
+    steps: &'s [Step<'a>],
+    node: NodeIndex,
+    from_ns: u64,
+) -> impl Iterator<Item = &'s Step<'a>> {
+    let later = &steps[steps.partition_point(|step| step.ns() < from_ns)..];
+    later.iter().filter(move |step| step.node() == node)
+}
+
+/// The steps of one node before a time, the latest first.
+pub(super) fn before<'s, 'a>(
+    steps: &'s [Step<'a>],
+    node: NodeIndex,
+    to_ns: u64,
+) -> impl Iterator<Item = &'s Step<'a>> + Clone {
+    let earlier = &steps[..steps.partition_point(|step| step.ns() < to_ns)];
+    earlier.iter().rev().filter(move |step| step.node() == node)
+}
+
+struct Reader<'r, 'a> {
+    run: &'r Run,
+    trace: &'a Trace,
+    facts: std::slice::Iter<'a, FactRecord>,
+    /// The operation of each request, by its client and its number, which the response repeats.
+    requests: BTreeMap<(NodeIndex, &'a str), u64>,
+}
+
+impl<'a> Reader<'_, 'a> {
+    /// `None` for events that are not a node's own.
+    fn act(&mut self, event: &'a TraceEvent, text: &'a str) -> Option<Act<'a>> {
+        let plain = |content, kind: &str| {
+            Some(Act { event, content, kind: kind.into(), operations: Vec::new(), fact: None })
+        };
+        match event.kind {
+            TraceKind::Send | TraceKind::Deliver => self.message(event, text.split_once(": ")?.1),
+            TraceKind::Note => self.note(event, text.split_once(" notes ")?.1),
+            TraceKind::Timer => plain("", "timer"),
+            TraceKind::Synced if text.contains("Err(") => plain("failed", "failed sync"),
+            TraceKind::Synced => plain("", "sync"),
+            TraceKind::Boot => plain("", "boot"),
+            TraceKind::Resume => plain("", "resume"),
+            TraceKind::Control => plain(text.split_once(' ')?.1, "control"),
+            _ => None,
+        }
+    }
+
+    fn message(&mut self, event: &'a TraceEvent, content: &'a str) -> Option<Act<'a>> {
+        let message = self.trace.message(event)?;
+        let (mut kind, mut operations) = (message.kind.clone(), message.operations.clone());
+        let after = |label| content.split_once(label)?.1.split([',', '(']).next();
+        if content.starts_with("Request(") {
+            let operation = *operations.first()?;
+            if event.kind == TraceKind::Send {
+                self.requests.entry((event.node, after("number: ")?)).or_insert(operation);
+            }
+            kind = self.run.history.operation(operation).map_or(kind, |one| one.function.clone());
+        } else if content.starts_with("Response(") {
+            operations.extend(self.requests.get(&(event.peer, after("number: ")?)));
+            kind = after("reply: ")?.into();
+        }
+        Some(Act { event, content, kind, operations, fact: None })
+    }
+
+    fn note(&mut self, event: &'a TraceEvent, content: &'a str) -> Option<Act<'a>> {
+        if let Some(name) = content.strip_prefix("Sometimes { name: ") {
+            let kind = name.trim_end_matches([' ', '}']).into();
+            return Some(Act { event, content, kind, operations: Vec::new(), fact: None });
+        }
+        let record = self.facts.next()?;
+        let (kind, operations) = match &record.fact {
+            Fact::Booted { .. } | Fact::Crashed | Fact::Paused | Fact::Resumed => return None,
+            Fact::Delivered { updates, .. } => {
+                ("delivered".into(), updates.iter().map(|one| one.operation).collect())
+            }
+            Fact::Settled { operation, committed: false, .. } => {
+                ("aborted".into(), vec![*operation])
+            }
+            Fact::CacheRead { operation, hit: false } => ("cache_miss".into(), vec![*operation]),
+            fact @ Fact::Custom { name, .. } => (name.clone(), Vec::from_iter(fact.operation())),
+            fact => (fact.kind().into(), Vec::from_iter(fact.operation())),
+        };
+        Some(Act { event, content, kind, operations, fact: Some(record) })
+    }
+}
