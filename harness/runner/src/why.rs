@@ -5,6 +5,7 @@
 //! 2. [`departure`] compares the run with that of the reference, to find the mistaken step.
 //! 3. [`needed`] repeats the run without single faults. The rules tell only of faults that the anomaly needs.
 
+mod bearing;
 mod blame;
 mod departure;
 mod difference;
@@ -12,6 +13,7 @@ mod identity;
 mod needed;
 mod record;
 mod rules;
+mod runs;
 mod scene;
 mod steps;
 mod term;
@@ -23,23 +25,18 @@ use wrack_history::picture::Cause;
 use wrack_history::{Run, TraceKind};
 use wrack_plain_text::cause::NOT_FOUND;
 use wrack_plain_text::summary;
-use wrack_scenario::Expectation;
 
+use crate::VIRTUAL;
 use crate::case::Case;
-use crate::execute::{Order, TraceLevel};
-use crate::{VIRTUAL, judge};
 use departure::Comparison;
 use needed::{Blame, Needed};
 use record::Record;
 use rules::Told;
 use scene::Scene;
+use wording::Wording;
 
 /// Longer runs are not repeated with all their messages, which take about 200 bytes each.
 const OPERATIONS_MAX: usize = 100_000;
-/// Runs with more messages are repeated without their texts, and so have no steps.
-const MESSAGES_MAX: u64 = 200_000;
-/// The number of variants with which a run is compared.
-const REFERENCES_MAX: usize = 3;
 
 /// The causes of a run of this case, whose scenario contains what its swarm drew. Anomalies of one guarantee have one cause
 /// if the same rule explains them and they need the same faults.
@@ -50,18 +47,10 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Vec<Cause> {
     {
         return Vec::new();
     }
-    let Case { scenario, design, variant } = case;
-    let codes: Vec<_> =
-        judge::promises(scenario, design).into_iter().map(|(code, _)| code).collect();
-    let trace = if run.messages <= MESSAGES_MAX { TraceLevel::Texts } else { TraceLevel::Events };
-    let order = Order { trace, ..Order::of(scenario, design, variant, run.seed, &codes) };
-    let recording = (design.execute)(&order).recording;
-    if format!("{:016x}", recording.trace_hash) != run.trace_hash {
-        return Vec::new();
-    }
+    let Some(recording) = runs::again(case, run) else { return Vec::new() };
     let record = Record::new(run, &recording.facts, &recording.trace);
     let references =
-        if trace == TraceLevel::Texts { references(case, run.seed) } else { Vec::new() };
+        if record.steps.is_empty() { Vec::new() } else { runs::references(case, run.seed) };
     let steps = Vec::from_iter(
         references
             .iter()
@@ -74,10 +63,11 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Vec<Cause> {
     let mut causes: Vec<(_, Cause)> = Vec::new();
     for anomaly in summary::anomalies(run) {
         let place = run.anomalies().take_while(|one| !std::ptr::eq(*one, anomaly)).count() as u32;
+        let (code, anomaly) = (&anomaly.code, &identity::first_harm(anomaly, run));
         let blame = needed.blame(anomaly, record.time_of(anomaly));
         let scene = Scene::new(&record, anomaly, blame.faults());
         let (rule, told) = rules::tell(&scene);
-        let key = (&anomaly.code, rule, blame.faults().to_vec());
+        let key = (code, rule, blame.faults().to_vec());
         if let Some((_, cause)) = causes.iter_mut().find(|(other, _)| *other == key) {
             cause.anomalies.push(place);
             continue;
@@ -94,25 +84,18 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Vec<Cause> {
     causes.into_iter().map(|(_, cause)| cause).collect()
 }
 
-/// The runs of the seed on the design's other variants that are not broken.
-fn references(case: Case<'_>, seed: u64) -> Vec<Run> {
-    let variants = case.design.info.variants.iter();
-    let sound = variants.filter(|one| !one.broken && one.name != case.variant.variant);
-    let run = |name: &str| {
-        let variant = Expectation { variant: name.into(), ..case.variant.clone() };
-        Case { variant: &variant, ..case }.traced(seed, TraceLevel::Texts)
-    };
-    sound.take(REFERENCES_MAX).map(|one| run(one.name)).collect()
-}
-
 /// The text of a cause, and the numbers of the faults that it names.
 fn text(scene: &Scene<'_>, told: Told, step: Vec<String>, blame: &Blame) -> (String, Vec<u32>) {
-    let step = if step.is_empty() { Vec::from_iter(rules::witnessed(scene)) } else { step };
+    let wording = Wording { scene, own: &scene.record.steps, reference: &[], name: "" };
+    let seen = scene
+        .witness()
+        .map(|step| format!("The state first goes wrong in this step: {}", wording.step(step)));
+    let step = if step.is_empty() { Vec::from_iter(seen) } else { step };
     let is_found = told.explains || !step.is_empty();
     let mut sentences = Vec::from_iter((!is_found).then(|| NOT_FOUND.to_owned()));
     sentences.extend(told.sentences);
     sentences.extend(failpoint(scene, &sentences).filter(|_| blame.faults().len() == 1));
-    let (last, faults) = blame::sentence(scene.record.run, blame, &scene.mentioned(&sentences));
+    let (last, faults) = blame::sentence(scene, blame, &scene.mentioned(&sentences));
     let sentences = sentences.into_iter().chain(step).chain([last]);
     let text = sentences.map(|words| words + ".").collect::<Vec<_>>().join(" ");
     (text, faults.into_iter().map(|at| at as u32 + 1).collect())

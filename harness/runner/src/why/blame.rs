@@ -1,19 +1,34 @@
 //! The last sentence of a cause, which names the faults.
 
-use wrack_history::Run;
+use wrack_history::duration::SECOND;
 use wrack_plain_text::{human, text};
 
 use super::needed::Blame;
+use super::scene::Scene;
 
 /// The number of faults that a cause names.
 const NAMED_MAX: usize = 3;
 
 /// The sentence, and the places of the faults that it names: those of the story, and the nearest others.
-pub(super) fn sentence(run: &Run, blame: &Blame, told: &[usize]) -> (String, Vec<usize>) {
+pub(super) fn sentence(scene: &Scene<'_>, blame: &Blame, told: &[usize]) -> (String, Vec<usize>) {
+    let run = scene.record.run;
     let (all, mut named) = (blame.faults(), blame.faults().to_vec());
     let has_effect = |at: &usize| told.contains(at) || run.faults[*at].effect > 0;
-    if named.iter().any(has_effect) {
-        named.retain(has_effect);
+    // A fault of the network that was over before the operations began has only brought the nodes into their state.
+    let begin_ns =
+        scene.named.first().map(|one| one.invoke.ns).filter(|ns| *ns < run.phases.quiet_end_ns);
+    let is_near = |at: &usize| {
+        let fault = &run.faults[*at];
+        let is_over = fault
+            .healed_ns
+            .zip(begin_ns)
+            .is_some_and(|(healed_ns, begin_ns)| healed_ns + SECOND < begin_ns);
+        told.contains(at) || !(is_over && fault.unit.starts_with("messages"))
+    };
+    for is_preferred in [&has_effect as &dyn Fn(&usize) -> bool, &is_near] {
+        if named.iter().any(is_preferred) {
+            named.retain(is_preferred);
+        }
     }
     named.sort_by_key(|at| {
         let fault = &run.faults[*at];
@@ -48,8 +63,12 @@ pub(super) fn sentence(run: &Run, blame: &Blame, told: &[usize]) -> (String, Vec
                 false => format!("It needs the {list}{others}"),
             }
         }
-        Blame::Several { .. } => {
-            format!("No single fault is needed: several lead to it, first the {list}")
+        Blame::Several { enough: Some(_) } => {
+            format!("No single fault is needed: the {list} is enough, but others lead to it, too")
+        }
+        Blame::Several { enough: None } => {
+            "No single fault is needed: it is gone without all of them, but not without any one"
+                .into()
         }
         Blame::Untested => {
             "Which faults it needs was not found within the limit of repetitions".into()

@@ -7,15 +7,20 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use wrack_history::{Fact, TraceKind};
+use wrack_history::TraceKind;
+use wrack_history::duration::MILLISECOND;
+use wrack_history::fact::UpdateName;
 
+use super::bearing::{Bearing, bearing, closest};
 use super::difference::Difference;
 use super::scene::Scene;
-use super::steps::{Act, Step};
+use super::steps::{self, Act, Step};
 use super::wording::Wording;
 
 /// A step that the reference never takes is a habit of the variant, and no accident of the run, if it is so frequent.
 const HABIT_MIN: usize = 3;
+/// What a checker sees so soon after the first difference is part of it.
+const SAME_STEP_NS: u64 = 10 * MILLISECOND;
 
 /// A run beside that of the reference.
 pub(super) struct Comparison<'s> {
@@ -26,19 +31,6 @@ pub(super) struct Comparison<'s> {
     first: Difference<'s>,
     /// The differences in steps with the same cue, in order of time.
     paired: Vec<Difference<'s>>,
-}
-
-/// How closely a step is tied to an anomaly.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Bearing {
-    /// It reports on the key.
-    Key,
-    /// It is the restart after a crash that the anomaly needs.
-    Restart,
-    /// It handles one of the operations.
-    Operation,
-    /// A checker saw the anomaly in it.
-    Moment,
 }
 
 impl<'s> Comparison<'s> {
@@ -71,46 +63,105 @@ impl<'s> Comparison<'s> {
         self.first.step().ns()
     }
 
-    /// The mistaken step on the way to an anomaly.
+    /// The mistaken step on the way to an anomaly. Where none is found, the first difference.
     pub fn tell(&self, scene: &Scene<'_>) -> Vec<String> {
         // What is left undone is dated by the operation, and goes wrong later.
         let until_ns = if self.first_ns() > scene.at_ns { u64::MAX } else { scene.until_ns() };
+        let steps = &self.own[..self.own.partition_point(|step| step.ns() <= until_ns)];
         let wording = Wording { scene, own: self.own, reference: self.reference, name: &self.name };
-        let all = std::iter::once(&self.first).chain(&self.paired);
-        let all = all.take_while(|one| one.step().ns() <= until_ns);
+        let all = std::iter::once(self.first).chain(self.paired.iter().copied());
+        let all = all.filter(|one| one.step().ns() <= until_ns).chain(self.displaced(scene, steps));
         let tied =
             all.filter_map(|one| Some((bearing(scene, one.step(), one.deeds().concat())?, one)));
-        let tied: Vec<_> = tied.collect();
-        let shape = |one: &Difference<'s>| (cue_of(scene, one.step()), one.deeds().map(kinds));
-        let alike = tied.iter().filter(|(_, one)| shape(one) == shape(&self.first));
-        let is_clear = wording.is_clear(&self.first);
-        let alike = closest(alike.copied()).filter(|one| is_clear || merges(one));
-        let steps = &self.own[..self.own.partition_point(|step| step.ns() <= until_ns)];
-        let habit = || Some(wording.habit(self.habit(scene, steps)?));
-        if let Some(one) = alike {
-            let is_start =
-                self.first.step().cue.event.kind == TraceKind::Boot && self.first_ns() == 0;
-            let mistaken = format!("The mistaken step: {}", wording.difference(one));
-            return [mistaken].into_iter().chain(is_start.then(habit).flatten()).collect();
-        }
-        let is_telling =
-            |one: &Difference<'_>| merges(one) || is_noted(one) || !is_clear && one.is_decision();
-        let telling = || {
-            let mut telling = tied.iter().filter(|(_, one)| is_telling(one));
-            let (_, one) =
-                telling.clone().find(|(_, one)| merges(one) || is_noted(one)).or(telling.next())?;
-            Some(format!("On the way to the anomaly: {}", wording.difference(one)))
+        let mut tied = Vec::from_iter(tied);
+        tied.sort_by_key(|(_, one)| one.step().ns());
+
+        let (first, is_clear) = (&self.first, wording.is_clear(&self.first));
+        let shape = |one: &Difference<'s>| {
+            (cue_of(scene, one.step()), one.decisions().map(kinds), wording.contrasted(one))
         };
-        let repeated = self.repetition(scene, steps).filter(|_| is_clear);
-        let second = repeated.map(|step| wording.repetition(step)).or_else(telling).or_else(habit);
-        let first = (is_clear || second.is_none()).then(|| {
-            format!(
-                "The first departure from the {}: {}",
-                self.name,
-                wording.difference(&self.first)
-            )
+        let first_shape = shape(first);
+        let alike = tied
+            .iter()
+            .filter(|(_, one)| shape(one) == first_shape && (is_clear || self.merges(one)));
+        let mistaken =
+            closest(alike.copied()).map(|one| wording.instance(first, &self.first_merge(one)));
+        let repeated =
+            || Some(wording.repetition(first, self.repetition(scene, steps).filter(|_| is_clear)?));
+        let habit = self.habit(scene, steps).map(|habit| wording.habit(habit));
+        // Nodes that start differently do so after every crash, whatever that has to do with the anomaly.
+        let is_start = self.first_ns() == 0 && first.step().cue.event.kind == TraceKind::Boot;
+        if let Some(step) = mistaken.or_else(repeated).filter(|_| !is_start || habit.is_none()) {
+            return vec![format!("The mistaken step: {step}")];
+        }
+
+        let mut others = tied.iter().map(|(_, one)| one);
+        let telling = others.clone().find(|one| is_noted(one) || self.merges(one));
+        let telling = telling.or_else(|| others.find(|one| !is_clear && sends_otherwise(one)));
+        let second = telling.map(|one| wording.difference(&self.first_merge(*one))).or(habit);
+        let witness =
+            scene.witness().filter(|step| is_clear && step.ns() > self.first_ns() + SAME_STEP_NS);
+        let second = second.or_else(|| witness.map(|step| wording.step(step)));
+        let first = (is_clear || second.is_none() && wording.differing_label(first).is_some())
+            .then(|| {
+                format!("The first departure from the {}: {}", self.name, wording.difference(first))
+            });
+        first
+            .into_iter()
+            .chain(second.map(|step| format!("On the way to the anomaly: {step}")))
+            .collect()
+    }
+
+    /// The steps in which a node gets an operation of the anomaly as in the first difference, each beside the step in
+    /// which it gets that operation in the reference at another time.
+    fn displaced(&self, scene: &Scene<'_>, steps: &'s [Step<'s>]) -> Vec<Difference<'s>> {
+        let is_wanted = |step: &&Step<'_>| {
+            step.cue.kind == self.first.step().cue.kind
+                && step.cue.shares(&scene.anomaly.operations)
+        };
+        let twins = Vec::from_iter(self.reference.iter().filter(is_wanted));
+        let with_twin = |own: &'s Step<'s>| {
+            let alike = twins.iter().filter(|twin| {
+                cue_of(scene, twin) == cue_of(scene, own)
+                    && twin.cue.operations == own.cue.operations
+            });
+            let twin = alike.min_by_key(|twin| twin.ns().abs_diff(own.ns()))?;
+            (twin.ns() != own.ns()).then_some(Difference { own: Some(own), reference: Some(twin) })
+        };
+        steps.iter().filter(is_wanted).filter_map(with_twin).filter(Difference::is_real).collect()
+    }
+
+    /// Whether a replica merges as in the reference, has the same updates as there, and another value.
+    fn merges(&self, difference: &Difference<'_>) -> bool {
+        let step = difference.step();
+        let is_same = |key| updates(self.own, step, key) == updates(self.reference, step, key);
+        let [own, _] = difference.deeds();
+        !difference.is_decision()
+            && own.iter().any(|deed| deed.merged().is_some())
+            && own.iter().filter_map(|deed| deed.merged()).all(|(key, _)| is_same(key))
+    }
+
+    /// For a merge with a wrong result, the one since which the node's value of that key has been wrong.
+    fn first_merge(&self, merge: Difference<'s>) -> Difference<'s> {
+        let [own, _] = merge.deeds();
+        let Some((key, _)) =
+            own.iter().find_map(|deed| deed.merged()).filter(|_| self.merges(&merge))
+        else {
+            return merge;
+        };
+        let is_of_key = |deed: &Act<'_>| deed.merged().is_some_and(|(of, _)| of == key);
+        let earlier = steps::before(self.own, merge.step().node(), merge.step().ns());
+        let wrong = earlier.filter(|step| step.deeds.iter().any(is_of_key)).map_while(|step| {
+            let from = self.paired.partition_point(|one| one.step().ns() < step.ns());
+            let mut then =
+                self.paired[from..].iter().take_while(|one| one.step().ns() == step.ns());
+            then.find(|one| {
+                std::ptr::eq(one.step(), step)
+                    && !one.is_decision()
+                    && one.deeds()[0].iter().any(|deed| is_of_key(deed))
+            })
         });
-        first.into_iter().chain(second).collect()
+        wrong.last().copied().filter(|one| self.merges(one)).unwrap_or(merge)
     }
 
     /// A step that bears on the anomaly and is like the first difference, if the reference never takes such a step.
@@ -148,7 +199,8 @@ impl<'s> Comparison<'s> {
             let tie = bearing(scene, step, &step.deeds).filter(|tie| *tie >= Bearing::Operation)?;
             let is_habit = |deed: &&'s Act<'s>| {
                 let edge = (cue_of(scene, step), deed.kind.as_str());
-                !reference.contains_key(&edge)
+                deed.kind != "role"
+                    && !reference.contains_key(&edge)
                     && (own[&edge] >= HABIT_MIN || tie == Bearing::Moment)
             };
             Some((step, Vec::from_iter(step.deeds.iter().filter(is_habit))))
@@ -160,48 +212,26 @@ impl<'s> Comparison<'s> {
 /// Whether only the reference reports a situation, as designs do where they guard against one.
 fn is_noted(difference: &Difference<'_>) -> bool {
     let [_, reference] = difference.decisions();
-    let is_cue_tied = !difference.step().cue.operations.is_empty()
-        || difference.step().cue.event.kind == TraceKind::Deliver;
-    is_cue_tied && reference.iter().any(|deed| deed.is_situation())
+    difference.step().cue.event.kind == TraceKind::Deliver
+        && reference.iter().any(|deed| deed.is_situation())
 }
 
-/// Whether a replica has the same updates as in the reference, and another value.
-fn merges(difference: &Difference<'_>) -> bool {
-    let is_merge =
-        |deed: &Act<'_>| deed.fact.is_some_and(|one| matches!(one.fact, Fact::Delivered { .. }));
-    !difference.is_decision() && difference.deeds()[0].iter().any(|deed| is_merge(deed))
+/// Whether one of the runs sends a message for which the other has none of that kind.
+fn sends_otherwise(difference: &Difference<'_>) -> bool {
+    difference.decisions().iter().flatten().any(|deed| deed.event.kind == TraceKind::Send)
 }
 
-/// The one with the closest tie: the first that concerns the key, or else the last.
-fn closest<T>(tied: impl Iterator<Item = (Bearing, T)>) -> Option<T> {
-    let closer = |best: (Bearing, T), next: (Bearing, T)| {
-        if next.0 > best.0 || next.0 == best.0 && next.0 != Bearing::Key { next } else { best }
-    };
-    tied.reduce(closer).map(|(_, one)| one)
+/// The updates of a key that the node of a step has merged by its end.
+fn updates(steps: &[Step<'_>], step: &Step<'_>, key: &str) -> BTreeSet<UpdateName> {
+    let merged = steps::before(steps, step.node(), step.ns() + 1)
+        .flat_map(|one| &one.deeds)
+        .filter_map(Act::merged);
+    merged.filter(|(of, _)| *of == key).flat_map(|(_, updates)| updates).copied().collect()
 }
 
-fn bearing<'d>(
-    scene: &Scene<'_>,
-    step: &'d Step<'d>,
-    deeds: impl IntoIterator<Item = &'d Act<'d>>,
-) -> Option<Bearing> {
-    let (anomaly, node) = (scene.anomaly, step.node());
-    let is_involved = anomaly.nodes.is_empty() || anomaly.nodes.contains(&node);
-    let of_act = |act: &Act<'_>| match act.fact {
-        Some(_) if is_involved && anomaly.at_ns == Some(step.ns()) => Some(Bearing::Moment),
-        _ if act.shares(&anomaly.operations) => Some(Bearing::Operation),
-        Some(_) if is_involved && act.has_key_of(anomaly) => Some(Bearing::Key),
-        _ => None,
-    };
-    let is_restart = step.cue.event.kind == TraceKind::Boot
-        && step.cue.event.detail > 0
-        && scene.is_restart_needed(node, step.ns());
-    let ties = deeds.into_iter().chain([&step.cue]).map(of_act);
-    ties.chain([is_restart.then_some(Bearing::Restart)]).max().flatten()
-}
-
-fn cue_of<'a>(scene: &Scene<'a>, step: &'a Step<'_>) -> (&'a str, &'a str) {
-    (scene.record.group(step.node()), &step.cue.kind)
+/// What like steps have in common: the group and the role of the node, and the kind of the cue.
+fn cue_of<'a>(scene: &Scene<'a>, step: &'a Step<'_>) -> [&'a str; 3] {
+    [scene.record.group(step.node()), step.role, &step.cue.kind]
 }
 
 fn kinds<'a>(deeds: impl IntoIterator<Item = &'a Act<'a>>) -> BTreeSet<&'a str> {

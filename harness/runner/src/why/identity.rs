@@ -1,6 +1,7 @@
 //! Whether another run of a seed shows the same anomaly. An operation has the same id in all of them.
 
 use wrack_history::duration::MILLISECOND;
+use wrack_history::fault::ResolvedFault;
 use wrack_history::{Anomaly, Operation, Run};
 
 use super::scene::only_reads;
@@ -13,13 +14,16 @@ const ALIKE_NS: u64 = 300 * MILLISECOND;
 /// An anomaly without its run.
 pub(super) struct Trail {
     anomaly: Anomaly,
-    /// When it was seen. If only a final read saw it: when its last change was invoked, if it has one.
+    /// When it was seen. If only the end of the run showed it: when its last earlier operation was invoked, if any.
     origin_ns: Option<u64>,
 }
 
 impl Trail {
     pub fn all(run: &Run) -> Vec<Self> {
-        let trail = |one: &Anomaly| Self { anomaly: one.clone(), origin_ns: origin_ns(one, run) };
+        let trail = |one: &Anomaly| Self {
+            anomaly: one.clone(),
+            origin_ns: origin_ns(&first_harm(one, run), run),
+        };
         run.anomalies().map(trail).collect()
     }
 }
@@ -30,6 +34,8 @@ pub(super) struct Identity<'a> {
     /// Its last change, and its last operation. A final read counts only without a change, because it sees the harm of
     /// the whole run.
     marks: Vec<u64>,
+    /// When its first operation was invoked, unless that is a final read.
+    begin_ns: Option<u64>,
     origin_ns: Option<u64>,
 }
 
@@ -40,7 +46,11 @@ impl<'a> Identity<'a> {
         let last = named(anomaly, run).max_by_key(|one| one.invoke);
         let last = last.filter(|one| change.is_none() || one.invoke.ns < run.phases.quiet_end_ns);
         let marks = change.into_iter().chain(last).map(|one| one.id).collect();
-        Self { anomaly, marks, origin_ns: origin_ns(anomaly, run) }
+        let begin_ns = named(anomaly, run)
+            .map(|one| one.invoke.ns)
+            .min()
+            .filter(|ns| *ns < run.phases.quiet_end_ns);
+        Self { anomaly, marks, begin_ns, origin_ns: origin_ns(anomaly, run) }
     }
 
     pub fn is_among(&self, shown: &[Trail]) -> bool {
@@ -59,6 +69,12 @@ impl<'a> Identity<'a> {
         self.of_its_code(shown).any(|one| self.is_near(one, ALIKE_NS))
     }
 
+    /// Whether a fault was over well before the operations of the anomaly began.
+    pub fn is_long_after(&self, fault: &ResolvedFault) -> bool {
+        let over_ns = fault.healed_ns.or(fault.injected_ns);
+        over_ns.zip(self.begin_ns).is_some_and(|(over_ns, begin_ns)| over_ns + ALIKE_NS < begin_ns)
+    }
+
     pub fn has_code_among(&self, shown: &[Trail]) -> bool {
         self.of_its_code(shown).next().is_some()
     }
@@ -74,13 +90,27 @@ impl<'a> Identity<'a> {
     }
 }
 
+/// The anomaly, with only the first of its changes if it lists several that were lost independently of each other.
+pub(super) fn first_harm(anomaly: &Anomaly, run: &Run) -> Anomaly {
+    let (reads, changes): (Vec<_>, Vec<_>) = named(anomaly, run).partition(|one| only_reads(one));
+    let is_list = anomaly.counterexample.is_none()
+        && !reads.is_empty()
+        && changes.iter().all(|one| one.function == "add");
+    let first = changes.iter().min_by_key(|one| one.invoke).filter(|_| is_list);
+    let operations =
+        first.map(|first| [first].into_iter().chain(&reads).map(|one| one.id).collect());
+    Anomaly {
+        operations: operations.unwrap_or_else(|| anomaly.operations.clone()),
+        ..anomaly.clone()
+    }
+}
+
 fn named<'r>(anomaly: &Anomaly, run: &'r Run) -> impl Iterator<Item = &'r Operation> {
     anomaly.operations.iter().filter_map(|id| run.history.operation(*id))
 }
 
 fn origin_ns(anomaly: &Anomaly, run: &Run) -> Option<u64> {
-    let invoked = named(anomaly, run).map(|one| one.invoke.ns);
-    let changed = named(anomaly, run).filter(|one| !only_reads(one)).map(|one| one.invoke.ns);
-    let seen_ns = anomaly.at_ns.or(invoked.max());
-    seen_ns.filter(|ns| *ns < run.phases.quiet_end_ns).or(changed.max())
+    let is_early = |ns: &u64| *ns < run.phases.quiet_end_ns;
+    let invoked = || named(anomaly, run).map(|one| one.invoke.ns);
+    anomaly.at_ns.or(invoked().max()).filter(is_early).or(invoked().filter(is_early).max())
 }

@@ -27,8 +27,8 @@ pub(super) enum Blame {
     None { is_same: bool },
     /// It is gone without any one of these. Not all earlier faults may have been tested.
     Each { faults: Vec<usize>, is_complete: bool, breaks_anyway: bool },
-    /// No single fault is needed, and it happens with the faults up to this one.
-    Several { last: usize },
+    /// It needs faults, but no single one. This one is enough.
+    Several { enough: Option<usize> },
     /// The repetitions were used up.
     Untested,
 }
@@ -37,7 +37,7 @@ impl Blame {
     pub fn faults(&self) -> &[usize] {
         match self {
             Self::Each { faults, .. } => faults,
-            Self::Several { last } => std::slice::from_ref(last),
+            Self::Several { enough } => enough.as_slice(),
             Self::None { .. } | Self::Untested => &[],
         }
     }
@@ -48,8 +48,8 @@ pub(super) struct Needed<'a> {
     run: &'a Run,
     /// Each occurrence that was injected, in order of time, with its place in the run.
     injected: Vec<(usize, ScheduledFault)>,
-    /// The anomalies of each repetition, by the places in `injected` of the faults that it left out.
-    shown: BTreeMap<(usize, usize), Vec<Trail>>,
+    /// The anomalies of each repetition, by the places in `injected` of its faults.
+    shown: BTreeMap<Vec<usize>, Vec<Trail>>,
     repeats_max: usize,
 }
 
@@ -64,8 +64,7 @@ impl<'a> Needed<'a> {
         let mut injected: Vec<_> =
             occurrences.filter_map(|one| Some((place(&one)?, one))).collect();
         injected.sort_by_key(|(at, _)| run.faults[*at].injected_ns);
-        let all = injected.len();
-        let shown = BTreeMap::from([((all, all), Trail::all(run))]);
+        let shown = BTreeMap::from([((0..injected.len()).collect(), Trail::all(run))]);
         let repeats_max =
             (MESSAGES_MAX / run.messages.max(1)).clamp(REPEATS_MIN, REPEATS_MAX) as usize;
         Self { case, run, injected, shown, repeats_max }
@@ -100,14 +99,23 @@ impl<'a> Needed<'a> {
         {
             needed.truncate(last + 1);
         }
-        if is_usual && needed.is_empty() || breaks_anyway && needed.len() > SPECIFIC_MAX {
+        let is_remote =
+            |place: &usize| this.is_long_after(&self.run.faults[self.injected[*place].0]);
+        let is_timing =
+            needed.len() > SPECIFIC_MAX || needed.iter().chain(&shifting).all(is_remote);
+        if is_usual && needed.is_empty() || breaks_anyway && is_timing {
             return Some(Blame::None { is_same: false });
         }
         needed.extend(shifting.filter(|_| needed.is_empty()));
         let faults = Vec::from_iter(needed.iter().rev().map(|place| self.injected[*place].0));
         match faults.is_empty() {
             false => Some(Blame::Each { faults, is_complete, breaks_anyway }),
-            true if is_complete => Some(Blame::Several { last: self.injected[..count].last()?.0 }),
+            true if is_complete => {
+                let last = count.checked_sub(1)?;
+                let suffices =
+                    self.with(|place| place == last).is_some_and(|shown| this.is_among(shown));
+                Some(Blame::Several { enough: suffices.then(|| self.injected[last].0) })
+            }
             true => None,
         }
     }
@@ -131,14 +139,19 @@ impl<'a> Needed<'a> {
 
     /// The anomalies of the run without the faults in `from..to`; `None` if no repetition is left.
     fn without(&mut self, from: usize, to: usize) -> Option<&[Trail]> {
-        if !self.shown.contains_key(&(from, to)) {
+        self.with(|place| !(from..to).contains(&place))
+    }
+
+    /// The same for the run with only the faults that stay.
+    fn with(&mut self, stays: impl Fn(usize) -> bool) -> Option<&[Trail]> {
+        let kept = Vec::from_iter((0..self.injected.len()).filter(|place| stays(*place)));
+        if !self.shown.contains_key(&kept) {
             (self.shown.len() <= self.repeats_max).then_some(())?;
-            let kept = self.injected[..from].iter().chain(&self.injected[to..]);
-            let faults = kept.map(|(_, fault)| fault.clone()).collect();
+            let faults = kept.iter().map(|place| self.injected[*place].1.clone()).collect();
             let scenario = Scenario { faults, ..self.case.scenario.clone() };
             let run = Case { scenario: &scenario, ..self.case }.run(self.run.seed);
-            self.shown.insert((from, to), Trail::all(&run));
+            self.shown.insert(kept.clone(), Trail::all(&run));
         }
-        Some(&self.shown[&(from, to)])
+        Some(&self.shown[&kept])
     }
 }

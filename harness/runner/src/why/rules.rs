@@ -8,7 +8,6 @@ mod nodes;
 mod outage;
 
 use super::scene::{Scene, only_reads};
-pub(super) use nodes::witnessed;
 
 /// Sentences without their full stops.
 #[derive(Default)]

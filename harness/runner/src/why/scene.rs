@@ -12,6 +12,7 @@ use wrack_plain_text::operation::{request, result};
 use wrack_plain_text::text::{self, moment};
 
 use crate::why::record::{Answer, Record};
+use crate::why::steps::Step;
 
 /// An anomaly in its record.
 pub(super) struct Scene<'a> {
@@ -58,6 +59,22 @@ impl<'a> Scene<'a> {
     pub fn until_ns(&self) -> u64 {
         let is_later = |(_, fault): (_, &ResolvedFault)| fault.injected_ns > Some(self.at_ns);
         if self.needed().any(is_later) { u64::MAX } else { self.at_ns }
+    }
+
+    /// The step in which a checker first saw the state of a node go wrong: that of this anomaly, or of an earlier one with
+    /// its key.
+    pub fn witness(&self) -> Option<&'a Step<'a>> {
+        let (steps, own) = (&self.record.steps, self.anomaly);
+        let is_related =
+            |one: &&Anomaly| own.nodes.is_empty() && own.key.is_some() && one.key == own.key;
+        let related = self.record.run.anomalies().filter(is_related).chain([own]);
+        let seen = related.filter_map(|one| {
+            let ns = one.at_ns.filter(|ns| *ns <= self.at_ns && !one.nodes.is_empty())?;
+            let then = &steps[steps.partition_point(|step| step.ns() < ns)..];
+            let mut then = then.iter().take_while(|step| step.ns() == ns);
+            then.find(|step| step.deeds.iter().any(|deed| deed.fact.is_some()))
+        });
+        seen.min_by_key(|step| step.ns())
     }
 
     /// The needed fault that crashed or paused a node at this time.

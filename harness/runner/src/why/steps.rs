@@ -1,10 +1,14 @@
 //! A trace as the steps of its nodes: what reached a node, and what the node then sent and reported.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use wrack_history::fact::UpdateName;
 use wrack_history::{
     Anomaly, Fact, FactRecord, NodeIndex, Run, SmolStr, Trace, TraceEvent, TraceKind,
 };
+
+/// The kind of a merge with updates that the node had before. Its operations are only those.
+pub(super) const MERGED_AGAIN: &str = "merged again";
 
 /// An event of a node.
 pub(super) struct Act<'a> {
@@ -23,6 +27,8 @@ pub(super) struct Act<'a> {
 pub(super) struct Step<'a> {
     /// A message, a timer, a completed sync, a boot, the end of a pause, or a control.
     pub cue: Act<'a>,
+    /// The role that the node had last reported, or nothing.
+    pub role: &'a str,
     /// The messages that the node sent, and the facts that it reported.
     pub deeds: Vec<Act<'a>>,
 }
@@ -42,6 +48,14 @@ impl Act<'_> {
 
     pub fn is_situation(&self) -> bool {
         self.event.kind == TraceKind::Note && self.fact.is_none()
+    }
+
+    /// The key and the updates, if it is a merge.
+    pub fn merged(&self) -> Option<(&str, &[UpdateName])> {
+        match &self.fact?.fact {
+            Fact::Delivered { key, updates, .. } => Some((key, updates)),
+            _ => None,
+        }
     }
 
     pub fn has_key_of(&self, anomaly: &Anomaly) -> bool {
@@ -66,19 +80,31 @@ impl Step<'_> {
 /// The steps in order of time. The trace has its texts, and `facts` are all facts of the run.
 pub(super) fn of<'a>(run: &Run, trace: &'a Trace, facts: &'a [FactRecord]) -> Vec<Step<'a>> {
     let servers = run.nodes.len() - run.clients as usize;
-    let mut reader = Reader { run, trace, facts: facts.iter(), requests: BTreeMap::new() };
-    let mut steps: Vec<Step<'a>> = Vec::new();
+    let mut reader = Reader {
+        run,
+        trace,
+        facts: facts.iter(),
+        requests: BTreeMap::new(),
+        merged: BTreeSet::new(),
+    };
+    let (mut steps, mut roles) = (Vec::<Step<'a>>::new(), vec![""; servers]);
     for (event, text) in trace.events.iter().zip(&trace.texts) {
         let Some(act) = reader.act(event, text).filter(|_| usize::from(event.node) < servers)
         else {
             continue;
         };
+        let role = &mut roles[usize::from(event.node)];
+        match act.fact.map(|record| &record.fact) {
+            Some(Fact::Role { role: taken, .. }) => *role = taken.as_str(),
+            _ if event.kind == TraceKind::Boot => *role = "",
+            _ => {}
+        }
         match (event.kind, steps.last_mut()) {
             (TraceKind::Send | TraceKind::Note, Some(step)) if step.node() == event.node => {
                 step.deeds.push(act);
             }
             (TraceKind::Send | TraceKind::Note, _) => {}
-            _ => steps.push(Step { cue: act, deeds: Vec::new() }),
+            _ => steps.push(Step { cue: act, role, deeds: Vec::new() }),
         }
     }
     steps
@@ -110,6 +136,8 @@ struct Reader<'r, 'a> {
     facts: std::slice::Iter<'a, FactRecord>,
     /// The operation of each request, by its client and its number, which the response repeats.
     requests: BTreeMap<(NodeIndex, &'a str), u64>,
+    /// The updates that each node has merged since it booted.
+    merged: BTreeSet<(NodeIndex, UpdateName)>,
 }
 
 impl<'a> Reader<'_, 'a> {
@@ -124,7 +152,10 @@ impl<'a> Reader<'_, 'a> {
             TraceKind::Timer => plain("", "timer"),
             TraceKind::Synced if text.contains("Err(") => plain("failed", "failed sync"),
             TraceKind::Synced => plain("", "sync"),
-            TraceKind::Boot => plain("", "boot"),
+            TraceKind::Boot => {
+                self.merged.retain(|(node, _)| *node != event.node);
+                plain("", "boot")
+            }
             TraceKind::Resume => plain("", "resume"),
             TraceKind::Control => plain(text.split_once(' ')?.1, "control"),
             _ => None,
@@ -157,7 +188,13 @@ impl<'a> Reader<'_, 'a> {
         let (kind, operations) = match &record.fact {
             Fact::Booted { .. } | Fact::Crashed | Fact::Paused | Fact::Resumed => return None,
             Fact::Delivered { updates, .. } => {
-                ("delivered".into(), updates.iter().map(|one| one.operation).collect())
+                let known = updates.iter().filter(|one| !self.merged.insert((event.node, **one)));
+                match Vec::from_iter(known.map(|one| one.operation)) {
+                    known if known.is_empty() => {
+                        ("merged".into(), updates.iter().map(|one| one.operation).collect())
+                    }
+                    known => (MERGED_AGAIN.into(), known),
+                }
             }
             Fact::Settled { operation, committed: false, .. } => {
                 ("aborted".into(), vec![*operation])

@@ -2,9 +2,9 @@
 
 mod acts;
 
+use wrack_history::TraceKind;
 use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_history::{Fact, TraceKind};
-use wrack_plain_text::operation::request;
+
 use wrack_plain_text::text::moment;
 
 use super::difference::Difference;
@@ -18,6 +18,9 @@ const LATE_UNTAGGED_NS: u64 = 200 * MILLISECOND;
 /// A timer or a sync that the two runs have so close to each other is the same.
 const SHIFT_NS: u64 = 5 * MILLISECOND;
 
+/// Deeds of at most so many characters are told whole for both runs.
+const SHORT: usize = 80;
+
 pub(super) struct Wording<'s> {
     pub scene: &'s Scene<'s>,
     pub own: &'s [Step<'s>],
@@ -29,7 +32,7 @@ pub(super) struct Wording<'s> {
 impl<'s> Wording<'s> {
     /// `at 1.000 s, n1 receives … and sends …`
     pub fn step(&self, step: &Step<'_>) -> String {
-        format!("{} and {}", self.opening(step), self.deeds(&step.deeds, self.own))
+        self.did(step, &step.deeds)
     }
 
     /// Whether the words show a difference: it is more than an identifier, a digest, or a slight shift in time.
@@ -37,7 +40,7 @@ impl<'s> Wording<'s> {
         let (step, [own, other]) = (difference.step(), difference.deeds());
         let is_shifted = |deeds: &[&Act<'_>], steps| {
             late(deeds, steps, step).is_some_and(|late| {
-                late.cue.kind == step.cue.kind && late.ns() - step.ns() < SHIFT_NS
+                late.cue.kind == step.cue.kind && late.ns().abs_diff(step.ns()) < SHIFT_NS
             })
         };
         match (difference.own, difference.reference) {
@@ -47,43 +50,91 @@ impl<'s> Wording<'s> {
         }
     }
 
+    /// The label of the part in which a step differs, if only its content does.
+    pub fn contrasted(&self, difference: &Difference<'_>) -> Option<String> {
+        let [own, other] = difference.deeds();
+        let (deed, _, [part, _]) =
+            self.contrast(&own, &other).filter(|_| !difference.is_decision())?;
+        let label =
+            part.split_once(": ").map(|(label, _)| label).filter(|label| !label.contains(' '));
+        Some(format!("{} {}", deed.kind, label.unwrap_or_default()))
+    }
+
     /// A step, and what the reference does with its cue.
     pub fn difference(&self, difference: &Difference<'_>) -> String {
         let (step, [own, other]) = (difference.step(), difference.decisions());
-        let (reference, opening) = (self.name, self.opening(step));
         if !difference.is_decision() {
-            return format!("{opening} and {}", self.other_content(difference));
+            return format!("{} and {}", self.opening(step), self.other_content(difference));
         }
         if own.is_empty() {
             return self.omission(difference, &other);
         }
-        let does = (!other.is_empty()).then(|| self.deeds(other.iter().copied(), self.reference));
-        let instead = match (does, late(&own, self.reference, step).map(|late| self.when(late))) {
-            (None, Some(when)) => format!("does that only {when}"),
-            (None, None) => "does not".into(),
-            (Some(does), Some(when)) => format!("first {does}, and goes on only {when}"),
-            (Some(does), None) => format!("instead {does}"),
-        };
-        format!("{opening} and {}. The {reference} {instead}", self.deeds(own, self.own))
+        let [all_own, all_other] = difference.deeds();
+        match self.instead(difference) {
+            None if self.contrast(&all_own, &all_other).is_some() => {
+                format!("{} and {}", self.did(step, own), self.other_content(difference))
+            }
+            instead => {
+                let instead = instead.unwrap_or("does not".into());
+                format!("{}. The {} {instead}", self.did(step, own), self.name)
+            }
+        }
     }
 
-    /// A later step of the same kind.
-    pub fn repetition(&self, step: &Step<'_>) -> String {
-        let acts = std::iter::once(&step.cue).chain(&step.deeds);
-        let is_handled = |id| acts.clone().any(|act| act.operations.contains(id));
-        let handled = self.scene.named.iter().rfind(|one| is_handled(&one.id));
-        let with = handled.map(|one| format!(" with {}", request(one))).unwrap_or_default();
-        let name = self.scene.name(step.node());
-        format!("{name} takes the same step{with} at {}", moment(step.ns()))
+    /// A later difference like the first. The first shows what the reference does, if a fault keeps it from that later.
+    pub fn instance(&self, first: &Difference<'_>, later: &Difference<'_>) -> String {
+        match self.instead(later).is_none() && self.instead(first).is_some() {
+            true => self.repetition(first, later.step()),
+            false => self.difference(later),
+        }
+    }
+
+    /// The label of the part in which a step differs, also if that is an identifier or a digest.
+    pub fn differing_label<'d>(&self, difference: &Difference<'d>) -> Option<&'d str> {
+        let [own, other] = difference.deeds();
+        let mut pairs = own.into_iter().zip(other);
+        pairs.find_map(|(own, other)| {
+            Term::of(own.content).label_of_difference(&Term::of(other.content))
+        })
+    }
+
+    /// A step that is like the first difference, and what the reference does there.
+    pub fn repetition(&self, first: &Difference<'_>, step: &Step<'_>) -> String {
+        let ([surplus, _], at) = (first.decisions(), moment(first.step().ns()));
+        let is_surplus = |deed: &&Act<'_>| surplus.iter().any(|one| one.kind == deed.kind);
+        if surplus.is_empty() {
+            let (name, again) = (self.scene.name(step.node()), moment(step.ns()));
+            return format!(
+                "{}. On the way to the anomaly, {name} does so at {again}",
+                self.difference(first)
+            );
+        }
+        let instead = self.instead(first).unwrap_or("does not".into());
+        let did = self.did(step, step.deeds.iter().filter(is_surplus));
+        format!("{did}. In the first such step, at {at}, the {} {instead}", self.name)
     }
 
     /// A step with deeds that the reference never has after such a cue.
     pub fn habit(&self, (step, deeds): (&Step<'_>, Vec<&Act<'_>>)) -> String {
-        let (opening, deeds) = (self.opening(step), self.deeds(deeds, self.own));
         format!(
-            "On the way to the anomaly: {opening} and {deeds}. The {} never takes such a step with this seed",
+            "{}. The {} never takes such a step with this seed",
+            self.did(step, deeds),
             self.name
         )
+    }
+
+    /// What the reference does in the place of the variant's deeds, or when it does them.
+    fn instead(&self, difference: &Difference<'_>) -> Option<String> {
+        let ([own, other], step) =
+            (difference.decisions(), difference.reference.unwrap_or(difference.step()));
+        let does = (!other.is_empty()).then(|| self.deeds(other, self.reference));
+        let when =
+            late(&own, self.reference, step).map(|late| self.when(late, self.reference, step));
+        Some(match (does, when) {
+            (Some(does), Some(when)) => format!("first {does}, and goes on only {when}"),
+            (Some(does), None) => format!("instead {does}"),
+            (None, when) => format!("does that only {}", when?),
+        })
     }
 
     /// The variant leaves out what the reference does.
@@ -91,70 +142,51 @@ impl<'s> Wording<'s> {
         let (step, reference) = (difference.step(), self.name);
         let (name, does) =
             (self.scene.name(step.node()), self.deeds(omitted.iter().copied(), self.reference));
-        let late = late(omitted, self.own, step);
-        let later = late.map(|late| format!("; {name} does that only {}", self.when(late)));
-        let Some(own) = difference.own else {
-            let at = moment(step.ns());
-            return format!(
-                "at {at}, {name} of the {reference} {does}{}",
-                later.unwrap_or("; here it does not".into())
-            );
-        };
-        let is_synced = |next: &&Step<'_>| next.cue.event.kind == TraceKind::Synced;
-        let mut next = steps::since(self.own, own.node(), own.ns() + 1)
-            .take_while(|next| next.ns() <= own.ns() + LATE_NS);
-        let carries =
-            |next: &Step<'_>| next.deeds.iter().any(|deed| deed.shares(&own.cue.operations));
-        let sequel = next.find(|next| carries(next)).or(late).filter(is_synced);
-        let opening = self.opening(own);
-        match (sequel, own.deeds.is_empty()) {
-            (Some(sequel), true) => {
-                let is_for_it =
-                    |deed: &&Act<'_>| !carries(sequel) || deed.shares(&own.cue.operations);
-                let deeds = self.deeds(sequel.deeds.iter().filter(is_for_it), self.own);
+        let later = late(omitted, self.own, step)
+            .map(|late| format!("; {name} does that only {}", self.when(late, self.own, step)));
+        if difference.own.is_none() {
+            let (at, later) = (moment(step.ns()), later.unwrap_or("; here it does not".into()));
+            return format!("at {at}, {name} of the {reference} {does}{later}");
+        }
+        let later = later.unwrap_or_default();
+        match (sequel(step, omitted, self.own), step.deeds.is_empty()) {
+            (Some(deeds), _) => {
+                let opening = self.opening(
+                    difference.reference.filter(|one| one.ns() == step.ns()).unwrap_or(step),
+                );
+                let deeds = self.deeds(deeds, self.own);
                 format!(
-                    "{opening}, syncs its disk, and {deeds}. The {reference} instead {does} at once"
+                    "{opening}, and after its next sync {deeds}. The {reference} instead at once {does}"
                 )
             }
-            (_, true) => format!(
-                "{opening} and sends nothing. The {reference} {does}{}",
-                later.unwrap_or_default()
-            ),
-            (_, false) => format!(
-                "{}. The {reference} also {does}{}",
-                self.step(own),
-                later.unwrap_or_default()
-            ),
+            (None, true) => {
+                format!("{} and sends nothing. The {reference} {does}{later}", self.opening(step))
+            }
+            (None, false) => format!("{}. The {reference} also {does}{later}", self.step(step)),
         }
     }
 
     /// Both do the same, with other content.
     fn other_content(&self, difference: &Difference<'_>) -> String {
         let ([own, other], reference) = (difference.deeds(), self.name);
-        let merged = own.iter().filter_map(|deed| match &deed.fact?.fact {
-            Fact::Delivered { key, .. } => Some((*deed, key)),
-            _ => None,
-        });
-        if let Some((deed, key)) =
-            merged.min_by_key(|(deed, _)| !deed.has_key_of(self.scene.anomaly))
-        {
+        let merged = own.iter().filter_map(|deed| Some((*deed, deed.merged()?.0)));
+        let merged = merged.min_by_key(|(deed, _)| !deed.has_key_of(self.scene.anomaly));
+        if let Some((deed, key)) = merged.filter(|_| !difference.is_decision()) {
             let merges = self.deeds([deed], self.own);
             return format!(
                 "{merges}. That gives {key} another value than the {reference} has after the same updates"
             );
         }
-        let Some((deed, twin, [own, other])) = self.contrast(&own, &other) else {
-            let label = own.iter().zip(&other).find_map(|(own, other)| {
-                Term::of(own.content).label_of_difference(&Term::of(other.content))
-            });
+        let Some((deed, twin, [part, twin_part])) = self.contrast(&own, &other) else {
+            let label = self.differing_label(difference);
             let what = label.map_or("other content".into(), |label| format!("another `{label}`"));
             return format!("{}, with {what} than the {reference}", self.deeds(own, self.own));
         };
         match [self.deeds([deed], self.own), self.deeds([twin], self.reference)] {
-            [did, does] if did != does && did.len() < 80 => {
+            [did, does] if did != does && did.len() <= SHORT => {
                 format!("{did}. The {reference} instead {does}")
             }
-            [did, _] => format!("{did}, with `{own}` where the {reference} has `{other}`"),
+            [did, _] => format!("{did}, with `{part}` where the {reference} has `{twin_part}`"),
         }
     }
 
@@ -174,15 +206,54 @@ impl<'s> Wording<'s> {
         })
     }
 
-    /// `at 1.000 s, after a sync of its disk`
-    fn when(&self, step: &Step<'_>) -> String {
-        let after = match step.cue.event.kind {
-            TraceKind::Synced => ", after a sync of its disk".into(),
-            TraceKind::Deliver => format!(", when it receives {}", self.message(&step.cue)),
-            _ => ", after a wait".into(),
+    /// `at 1.000 s, after a sync of its disk`, for one of `steps` that catches up on an earlier one.
+    fn when(&self, late: &Step<'_>, steps: &'s [Step<'s>], earlier: &Step<'_>) -> String {
+        let after = match late.cue.event.kind {
+            TraceKind::Synced => {
+                match self.stored(late, steps).filter(|one| one.ns() > earlier.ns()) {
+                    Some(stored) => {
+                        format!("after {} and a sync of its disk", self.message(&stored.cue))
+                    }
+                    None => "after a sync of its disk".into(),
+                }
+            }
+            TraceKind::Deliver => format!("when it receives {}", self.message(&late.cue)),
+            _ => "after a wait".into(),
         };
-        format!("at {}{after}", moment(step.ns()))
+        format!("at {}, {after}", moment(late.ns()))
     }
+}
+
+/// What a node does after a sync, in the place of the deeds that it left out: with their operations, or else in answer to
+/// its cue. `None` if that is just those deeds.
+fn sequel<'s>(
+    step: &Step<'_>,
+    omitted: &[&Act<'_>],
+    steps: &'s [Step<'s>],
+) -> Option<Vec<&'s Act<'s>>> {
+    let mut operations =
+        Vec::from_iter(omitted.iter().flat_map(|deed| deed.operations.iter().copied()));
+    if operations.is_empty() {
+        operations.extend(&step.cue.operations);
+    }
+    let is_answer = |deed: &Act<'_>| {
+        step.deeds.is_empty()
+            && step.cue.event.peer != step.node()
+            && deed.event.peer == step.cue.event.peer
+    };
+    let follows = |deed: &Act<'_>| {
+        if operations.is_empty() { is_answer(deed) } else { deed.shares(&operations) }
+    };
+    let later = steps::since(steps, step.node(), step.ns() + 1);
+    let mut later = later
+        .take_while(|one| one.ns() <= step.ns() + LATE_NS && one.cue.event.kind != TraceKind::Boot);
+    let next = later
+        .find(|one| one.deeds.iter().any(follows))
+        .filter(|one| one.cue.event.kind == TraceKind::Synced)?;
+    let deeds = Vec::from_iter(
+        next.deeds.iter().filter(|deed| follows(deed) || is_answer(deed) || operations.is_empty()),
+    );
+    deeds.iter().any(|deed| omitted.iter().all(|one| !one.is_same(deed))).then_some(deeds)
 }
 
 /// The step with which the other run has caught up on deeds that it lacks in this step.

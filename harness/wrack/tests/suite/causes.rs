@@ -118,7 +118,9 @@ fn with_only(case: Case<'_>, run: &Run, stays: impl Fn(&ResolvedFault) -> bool) 
     let mut scenario = swarm::draw(case.scenario, case.design, run.seed).into_owned();
     let surges = scenario.faults.iter().filter(|one| one.fault.kind == "load-surge").cloned();
     scenario.faults = resolve::occurrences(&scenario).into_iter().chain(surges).collect();
-    scenario.faults.retain(|one| resolve::of(one, run).is_some_and(|one| one.injected_ns.is_some() && stays(one)));
+    scenario.faults.retain(|one| {
+        resolve::of(one, run).is_some_and(|one| one.injected_ns.is_some() && stays(one))
+    });
     Case { scenario: &scenario, ..case }.run(run.seed)
 }
 
@@ -134,7 +136,10 @@ fn check_faults(case: Case<'_>, run: &Run) -> usize {
         let earlier = with_only(case, run, |other| other.injected_ns < fault.injected_ns);
         assert!(!has_it(&earlier), "the harm was done before {fault:?}: {said}");
         if !why.text.contains("No single fault") {
-            assert!(!has_it(&with_only(case, run, |other| other != *fault)), "it does not need {fault:?}: {said}");
+            assert!(
+                !has_it(&with_only(case, run, |other| other != *fault)),
+                "it does not need {fault:?}: {said}"
+            );
         }
     }
     if why.text.contains("No fault is needed") {
@@ -144,8 +149,12 @@ fn check_faults(case: Case<'_>, run: &Run) -> usize {
     // Each stop of the story lies within a fault of the last sentence.
     for (before, after) in why.text.match_indices(" s").map(|(at, _)| why.text.split_at(at)) {
         let Some((words, time)) = before.rsplit_once(" at ") else { continue };
-        let is_stop = ["crashed", "paused", "cut off", "`"].iter().any(|verb| words.ends_with(verb));
-        let Some(ns) = time.parse::<f64>().ok().filter(|_| is_stop && !words.ends_with(" `")) else { continue };
+        let is_stop =
+            ["crashed", "paused", "cut off", "`"].iter().any(|verb| words.ends_with(verb));
+        let Some(ns) = time.parse::<f64>().ok().filter(|_| is_stop && !words.ends_with(" `"))
+        else {
+            continue;
+        };
         let ns = (ns * 1e9) as u64;
         let covers = |fault: &&ResolvedFault| {
             fault.injected_ns <= Some(ns + 1_000_000) && ns <= fault.healed_ns.unwrap_or(u64::MAX)
@@ -158,16 +167,19 @@ fn check_faults(case: Case<'_>, run: &Run) -> usize {
 /// Every twelfth broken variant, or each with `WRACK_ALL_CASES`.
 #[test]
 fn under_the_general_search_a_cause_names_only_faults_that_its_anomaly_needs() {
-    let (each, seeds) = if std::env::var_os("WRACK_ALL_CASES").is_some() { (1, 40) } else { (12, 4) };
+    let (each, seeds) =
+        if std::env::var_os("WRACK_ALL_CASES").is_some() { (1, 40) } else { (12, 4) };
     let catalogue = Catalogue::builtin();
     let names = catalogue.names();
-    let variants = names.designs.iter().flat_map(|info| info.variants.iter().map(|one| (info.name, one)));
+    let variants =
+        names.designs.iter().flat_map(|info| info.variants.iter().map(|one| (info.name, one)));
     let broken = Vec::from_iter(variants.filter(|(_, variant)| variant.broken).step_by(each));
     let named = parallel::map(&broken, |(design, variant)| {
         let scenario = search(&catalogue, design);
         let variant = Expectation { variant: variant.name.into(), ..scenario.variants[0].clone() };
         let case = Case { scenario: &scenario, design: catalogue.of(&scenario), variant: &variant };
-        let mut run = (0..seeds).map(|seed| case.run(seed)).find(|run| run.anomalies().next().is_some())?;
+        let mut run =
+            (0..seeds).map(|seed| case.run(seed)).find(|run| run.anomalies().next().is_some())?;
         run.picture = case.picture(&run);
         Some(check_faults(case, &run))
     });
@@ -181,7 +193,8 @@ fn printed(scenario: &str, flags: &[&str]) -> String {
     let (path, out) = (folder.path().join("own.toml"), folder.path().join("out"));
     let head = "title = \"t\"\nstory = \"s\"\nhypothesis = \"h\"\n";
     std::fs::write(&path, format!("{head}{scenario}")).unwrap();
-    let ran = run(&[&["run", path.to_str().unwrap(), "--out", out.to_str().unwrap()], flags].concat());
+    let ran =
+        run(&[&["run", path.to_str().unwrap(), "--out", out.to_str().unwrap()], flags].concat());
     let cause = ran.out.lines().find_map(|line| line.strip_prefix("  cause: "));
     cause.unwrap_or_else(|| panic!("{}{}", ran.out, ran.err)).into()
 }
@@ -194,10 +207,10 @@ fn of_a_repeated_crash_the_cause_names_the_one_that_lost_the_write() {
         workload = { name = "register", rate = "50/s" }
         phases = { faults = "4s", quiet = "1s" }
         fault = [
-            { kind = "clock-step", target = "trail", by = "1ms", at = "100ms", for = "100ms", min_effect = 0 },
+            { kind = "clock-step", target = "trail", offset = "1ms", at = "100ms", for = "100ms", min_effect = 0 },
             { kind = "crash", target = "trail", at = "1s", for = "300ms", every = "1s", times = 3 },
         ]
-        variants.async_audit = { expect = "AUDIT" }
+        variants.async_audit = { expect = "AUD" }
     "#;
     let cause = printed(scenario, &["--variant", "async_audit"]);
     assert!(cause.ends_with("It needs the crash (trail; 1.000 s to 1.300 s)."), "{cause}");
@@ -215,7 +228,10 @@ fn a_wrong_merge_is_told_with_its_message() {
     let first = summary::first_anomaly(&run).unwrap();
     let (told, key) = (&cause::of(&run, first).unwrap().text, first.key.as_ref().unwrap());
     let (_, merge) = told.rsplit_once(": at ").unwrap();
-    assert!(merge.contains("after `Shipment") && merge.contains(&format!("gives {key} another value")), "{told}");
+    assert!(
+        merge.contains("after `Shipment") && merge.contains(&format!("gives {key} another value")),
+        "{told}"
+    );
 }
 
 #[test]
@@ -238,5 +254,8 @@ fn without_a_reference_that_holds_the_cause_is_the_step_that_a_checker_saw_or_is
     let seen = told("projection/old-event-comes-again", "unordered_apply");
     assert!(seen.contains("first goes wrong") && seen.contains("receives `Event"), "{seen}");
     let unseen = told("event-sourcing/rebuild", "clock_in_handler");
-    assert!(unseen.starts_with("Cause not found. ") && unseen.contains("It needs the replay"), "{unseen}");
+    assert!(
+        unseen.starts_with("Cause not found. ") && unseen.contains("It needs the replay"),
+        "{unseen}"
+    );
 }

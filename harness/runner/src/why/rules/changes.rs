@@ -127,7 +127,11 @@ pub fn stopped_midway(scene: &Scene<'_>) -> Option<Told> {
             record.path(one).filter(|hop| record.group(hop.to) == record.group(next.from));
         let (node, took, (stop_ns, stop)) = holders.into_iter().find_map(|hop| {
             let (ns, took) = scene.took(one, hop.to)?;
-            Some((hop.to, took, scene.stop(hop.to, ns, scene.soon_after(ns))?))
+            // A node that has reported nothing about it may have ignored it long before it stopped.
+            let has_reported = record.noted(one).any(|fact| fact.node == hop.to);
+            let until_ns =
+                scene.soon_after(ns).min(if has_reported { u64::MAX } else { ns + PASSED_ON_NS });
+            Some((hop.to, took, scene.stop(hop.to, ns, until_ns)?))
         })?;
         record.inner_path(one).all(|hop| hop.from != node || hop.kind != next.kind).then_some(())?;
         let (kind, to) = (next.kind, record.kin(next.to));
@@ -180,6 +184,8 @@ pub fn not_passed_on(scene: &Scene<'_>) -> Option<Told> {
     scene.acknowledged().find_map(|one| {
         let (next, origin) = (record.missing_hop(one)?, record.origin(one)?);
         let reader = scene.read.and_then(|read| record.origin(read));
+        // Without a fault, the change may have reached the reader as part of another message.
+        (reader.is_none() || scene.needed().next().is_some()).then_some(())?;
         let is_asked = |by: Answer| {
             record
                 .consulted(&by)

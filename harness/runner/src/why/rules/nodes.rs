@@ -4,12 +4,11 @@ use std::collections::BTreeSet;
 
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::fact::Reported;
-use wrack_history::{Anomaly, TraceEvent, TraceKind};
+use wrack_history::{TraceEvent, TraceKind};
 use wrack_plain_text::text::{self, moment};
 
 use super::Told;
 use crate::why::scene::Scene;
-use crate::why::wording::Wording;
 
 /// The number of events of nodes that are told.
 const EVENTS_MAX: usize = 4;
@@ -76,7 +75,10 @@ pub fn of_nodes(scene: &Scene<'_>) -> Option<Told> {
     for &node in &nodes {
         let name = scene.name(node);
         if let Some(stop) = scene.stops(0..=at_ns.saturating_sub(1)).rfind(|one| one.node == node) {
-            let then = match record.first(TraceKind::Resume, node, stop.ns..=at_ns) {
+            let then = match record
+                .first(TraceKind::Resume, node, stop.ns..=at_ns)
+                .filter(|_| stop.kind == TraceKind::Pause)
+            {
                 Some(ns) => format!(", and went on where it was at {}", moment(ns)),
                 None => record
                     .first(TraceKind::Boot, node, stop.ns..=at_ns)
@@ -121,22 +123,4 @@ pub fn of_nodes(scene: &Scene<'_>) -> Option<Told> {
     let sentences = last.into_iter().skip(earlier).map(|(_, words)| words);
     let interrupted = scene.changes.first().and_then(|one| scene.interrupted(one));
     Some(Told { sentences: interrupted.into_iter().chain(sentences).collect(), explains: false })
-}
-
-/// The step in which a checker first saw the state of a node go wrong: that of this anomaly, or of an earlier one with
-/// its key.
-pub fn witnessed(scene: &Scene<'_>) -> Option<String> {
-    let (record, own) = (scene.record, scene.anomaly);
-    let is_related =
-        |one: &&Anomaly| own.nodes.is_empty() && own.key.is_some() && one.key == own.key;
-    let related = record.run.anomalies().filter(is_related).chain([own]);
-    let seen = related.filter_map(|one| {
-        let ns = one.at_ns.filter(|ns| *ns <= scene.at_ns && !one.nodes.is_empty())?;
-        let from = record.steps.partition_point(|step| step.ns() < ns);
-        let mut then = record.steps[from..].iter().take_while(|step| step.ns() == ns);
-        then.find(|step| step.deeds.iter().any(|deed| deed.fact.is_some()))
-    });
-    let step = seen.min_by_key(|step| step.ns())?;
-    let wording = Wording { scene, own: &record.steps, reference: &[], name: "" };
-    Some(format!("The state first goes wrong in this step: {}", wording.step(step)))
 }

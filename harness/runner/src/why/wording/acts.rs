@@ -6,7 +6,7 @@ use wrack_plain_text::operation::{invocation, request};
 use wrack_plain_text::text::{self, moment};
 
 use super::Wording;
-use crate::why::steps::{self, Act, Step};
+use crate::why::steps::{self, Act, MERGED_AGAIN, Step};
 use crate::why::term::Term;
 
 /// The number of deeds of one step that are told.
@@ -20,7 +20,7 @@ impl<'s> Wording<'s> {
         let cue = match step.cue.event.kind {
             TraceKind::Deliver => format!("receives {}", received(step)),
             TraceKind::Synced if !step.cue.content.is_empty() => "fails to sync its disk".into(),
-            TraceKind::Synced => match self.stored(step) {
+            TraceKind::Synced => match self.stored(step, self.own) {
                 Some(stored) => format!("has synced its disk after {}", received(stored)),
                 None => "has synced its disk".into(),
             },
@@ -43,12 +43,30 @@ impl<'s> Wording<'s> {
         }
     }
 
-    /// One deed of each kind, preferably those that concern the anomaly, in their order. `steps` are those of their run.
+    /// The opening of a step, and these of its deeds.
+    pub(super) fn did<'d>(
+        &self,
+        step: &Step<'_>,
+        deeds: impl IntoIterator<Item = &'d Act<'d>>,
+    ) -> String {
+        text::list(&[vec![self.opening(step)], self.clauses(deeds, self.own)].concat())
+    }
+
+    /// Deeds of the run with these steps.
     pub(super) fn deeds<'d>(
         &self,
         deeds: impl IntoIterator<Item = &'d Act<'d>>,
         steps: &[Step<'_>],
     ) -> String {
+        text::list(&self.clauses(deeds, steps))
+    }
+
+    /// One deed of each kind, preferably those that concern the anomaly, in their order.
+    fn clauses<'d>(
+        &self,
+        deeds: impl IntoIterator<Item = &'d Act<'d>>,
+        steps: &[Step<'_>],
+    ) -> Vec<String> {
         let deeds = Vec::from_iter(deeds);
         let mut places: Vec<usize> = (0..deeds.len()).collect();
         places.sort_by_cached_key(|at| (!deeds[*at].is_situation(), !self.is_tied(deeds[*at])));
@@ -66,7 +84,7 @@ impl<'s> Wording<'s> {
             None if deed.is_situation() => format!("notes {}", text::label(&deed.kind)),
             None => self.sending(deed, &deeds),
         };
-        text::list(&Vec::from_iter(told.into_iter().map(|at| words(deeds[at]))))
+        told.into_iter().map(|at| words(deeds[at])).collect()
     }
 
     /// What is unusual about the message of a step: the node has had it before, or it was overtaken.
@@ -92,10 +110,10 @@ impl<'s> Wording<'s> {
 
     /// The step whose message led to a sync: a recent one with an operation that the node now passes on, or else the only
     /// one that it has not answered.
-    fn stored(&self, step: &Step<'_>) -> Option<&'s Step<'s>> {
+    pub(super) fn stored(&self, step: &Step<'_>, steps: &'s [Step<'s>]) -> Option<&'s Step<'s>> {
         let recent = |syncs_max| {
             let mut syncs = 0;
-            let earlier = steps::before(self.own, step.node(), step.ns()).take_while(move |one| {
+            let earlier = steps::before(steps, step.node(), step.ns()).take_while(move |one| {
                 syncs += usize::from(one.cue.event.kind == TraceKind::Synced);
                 syncs <= syncs_max && one.cue.event.kind != TraceKind::Boot
             });
@@ -117,7 +135,9 @@ impl<'s> Wording<'s> {
     fn fact(&self, deed: &Act<'_>, record: &FactRecord, steps: &[Step<'_>]) -> String {
         let (run, operation) = (self.scene.record.run, self.operation(deed));
         let words = match (&record.fact, operation) {
-            (Fact::Delivered { key, updates, .. }, _) if updates.len() != 1 => {
+            (Fact::Delivered { key, updates, .. }, _)
+                if updates.len() != 1 && deed.kind != MERGED_AGAIN =>
+            {
                 format!("merges {} of {key}", text::counted(updates.len() as u64, "updates"))
             }
             (Fact::Delivered { .. }, Some(one)) => format!("merges {}", request(one)),
@@ -136,9 +156,10 @@ impl<'s> Wording<'s> {
         let mut earlier = steps::before(steps, record.node, record.ns).flat_map(|step| &step.deeds);
         let is_again = operation.is_some()
             && !is_recovery
-            && matches!(record.fact, Fact::Effect { .. } | Fact::Delivered { .. })
+            && matches!(record.fact, Fact::Effect { .. })
             && earlier.any(|one| one.kind == deed.kind && one.operations == deed.operations);
-        text::clip(&words, FACT_CHARS_MAX) + if is_again { " once more" } else { "" }
+        text::clip(&words, FACT_CHARS_MAX)
+            + if is_again || deed.kind == MERGED_AGAIN { " once more" } else { "" }
     }
 
     fn sending(&self, deed: &Act<'_>, all: &[&Act<'_>]) -> String {

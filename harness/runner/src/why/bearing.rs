@@ -1,0 +1,48 @@
+//! What a step has to do with an anomaly.
+
+use wrack_history::TraceKind;
+
+use super::scene::Scene;
+use super::steps::{Act, Step};
+
+/// How closely a step is tied to an anomaly.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Bearing {
+    /// It reports on the key.
+    Key,
+    /// It is the restart after a crash that the anomaly needs.
+    Restart,
+    /// It handles one of the operations.
+    Operation,
+    /// A checker saw the anomaly in it.
+    Moment,
+}
+
+/// The one with the closest tie: the first that concerns the key, or else the last.
+pub(super) fn closest<T>(tied: impl Iterator<Item = (Bearing, T)>) -> Option<T> {
+    let closer = |best: (Bearing, T), next: (Bearing, T)| {
+        if next.0 > best.0 || next.0 == best.0 && next.0 != Bearing::Key { next } else { best }
+    };
+    tied.reduce(closer).map(|(_, one)| one)
+}
+
+/// The closest tie of a step, by its cue and these of its deeds.
+pub(super) fn bearing<'d>(
+    scene: &Scene<'_>,
+    step: &'d Step<'d>,
+    deeds: impl IntoIterator<Item = &'d Act<'d>>,
+) -> Option<Bearing> {
+    let (anomaly, node) = (scene.anomaly, step.node());
+    let is_involved = anomaly.nodes.is_empty() || anomaly.nodes.contains(&node);
+    let of_act = |act: &Act<'_>| match act.fact {
+        Some(_) if is_involved && anomaly.at_ns == Some(step.ns()) => Some(Bearing::Moment),
+        _ if act.shares(&anomaly.operations) => Some(Bearing::Operation),
+        Some(_) if is_involved && act.has_key_of(anomaly) => Some(Bearing::Key),
+        _ => None,
+    };
+    let is_restart = step.cue.event.kind == TraceKind::Boot
+        && step.cue.event.detail > 0
+        && scene.is_restart_needed(node, step.ns());
+    let ties = deeds.into_iter().chain([&step.cue]).map(of_act);
+    ties.chain([is_restart.then_some(Bearing::Restart)]).max().flatten()
+}
