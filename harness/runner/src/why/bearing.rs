@@ -18,12 +18,9 @@ pub(super) enum Bearing {
     Moment,
 }
 
-/// The one with the closest tie: the first that concerns the key, or else the last.
+/// The last one with the closest tie.
 pub(super) fn closest<T>(tied: impl Iterator<Item = (Bearing, T)>) -> Option<T> {
-    let closer = |best: (Bearing, T), next: (Bearing, T)| {
-        if next.0 > best.0 || next.0 == best.0 && next.0 != Bearing::Key { next } else { best }
-    };
-    tied.reduce(closer).map(|(_, one)| one)
+    tied.max_by_key(|(tie, _)| *tie).map(|(_, one)| one)
 }
 
 /// The closest tie of a step, by its cue and these of its deeds.
@@ -34,10 +31,17 @@ pub(super) fn bearing<'d>(
 ) -> Option<Bearing> {
     let (anomaly, node) = (scene.anomaly, step.node());
     let is_involved = anomaly.nodes.is_empty() || anomaly.nodes.contains(&node);
+    // Before the first fault that the anomaly needs, a step with its key did no harm. A wrong merge stays in the value.
+    let is_in_time =
+        scene.needed().next().is_none_or(|(_, fault)| fault.injected_ns <= Some(step.ns()));
     let of_act = |act: &Act<'_>| match act.fact {
         Some(_) if is_involved && anomaly.at_ns == Some(step.ns()) => Some(Bearing::Moment),
         _ if act.shares(&anomaly.operations) => Some(Bearing::Operation),
-        Some(_) if is_involved && act.has_key_of(anomaly) => Some(Bearing::Key),
+        Some(_)
+            if is_involved && (is_in_time || act.merged().is_some()) && act.has_key_of(anomaly) =>
+        {
+            Some(Bearing::Key)
+        }
         _ => None,
     };
     let is_restart = step.cue.event.kind == TraceKind::Boot

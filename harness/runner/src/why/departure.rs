@@ -84,8 +84,13 @@ impl<'s> Comparison<'s> {
         let alike = tied
             .iter()
             .filter(|(_, one)| shape(one) == first_shape && (is_clear || self.merges(one)));
-        let mistaken =
-            closest(alike.copied()).map(|one| wording.instance(first, &self.first_merge(one)));
+        // Once a value is wrong, so is every later merge into it.
+        let first_wrong = alike.clone().find(|(_, one)| self.merges(one)).map(|(_, one)| *one);
+        let is_seen = alike.clone().any(|(tie, _)| *tie == Bearing::Moment);
+        let mistaken = first_wrong
+            .filter(|_| !is_seen)
+            .or_else(|| closest(alike.copied()))
+            .map(|one| wording.instance(first, &self.first_merge(one)));
         let repeated =
             || Some(wording.repetition(first, self.repetition(scene, steps).filter(|_| is_clear)?));
         let habit = self.habit(scene, steps).map(|habit| wording.habit(habit));

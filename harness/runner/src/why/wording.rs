@@ -210,7 +210,10 @@ impl<'s> Wording<'s> {
     fn when(&self, late: &Step<'_>, steps: &'s [Step<'s>], earlier: &Step<'_>) -> String {
         let after = match late.cue.event.kind {
             TraceKind::Synced => {
-                match self.stored(late, steps).filter(|one| one.ns() > earlier.ns()) {
+                match self
+                    .stored(late, steps)
+                    .filter(|one| one.ns() > earlier.ns() && earlier.cue.kind == late.cue.kind)
+                {
                     Some(stored) => {
                         format!("after {} and a sync of its disk", self.message(&stored.cue))
                     }

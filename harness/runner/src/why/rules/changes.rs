@@ -118,7 +118,7 @@ pub fn acknowledged_before_sync(scene: &Scene<'_>) -> Option<Told> {
     })
 }
 
-/// A node had an operation, and stopped before it took the usual next step.
+/// A node had an operation, and crashed before it took the usual next step.
 pub fn stopped_midway(scene: &Scene<'_>) -> Option<Told> {
     let record = scene.record;
     scene.changes.iter().rev().find_map(|one| {
@@ -131,7 +131,11 @@ pub fn stopped_midway(scene: &Scene<'_>) -> Option<Told> {
             let has_reported = record.noted(one).any(|fact| fact.node == hop.to);
             let until_ns =
                 scene.soon_after(ns).min(if has_reported { u64::MAX } else { ns + PASSED_ON_NS });
-            Some((hop.to, took, scene.stop(hop.to, ns, until_ns)?))
+            // After a pause it would have gone on.
+            let crash = scene
+                .stops(ns..=until_ns)
+                .find(|one| (one.kind, one.node) == (TraceKind::Crash, hop.to))?;
+            Some((hop.to, took, scene.stop(hop.to, crash.ns, crash.ns)?))
         })?;
         record.inner_path(one).all(|hop| hop.from != node || hop.kind != next.kind).then_some(())?;
         let (kind, to) = (next.kind, record.kin(next.to));
