@@ -31,9 +31,10 @@ pub(super) fn bearing<'d>(
 ) -> Option<Bearing> {
     let (anomaly, node) = (scene.anomaly, step.node());
     let is_involved = anomaly.nodes.is_empty() || anomaly.nodes.contains(&node);
-    // Before the first fault that the anomaly needs, a step with its key did no harm. A wrong merge stays in the value.
-    let is_in_time =
-        scene.needed().next().is_none_or(|(_, fault)| fault.injected_ns <= Some(step.ns()));
+    // Before the first fault that the anomaly needs, a step with its key did no harm, and an anomaly of nodes has its own
+    // step. But a wrong merge stays in the value.
+    let is_in_time = anomaly.nodes.is_empty()
+        && scene.needed().next().is_none_or(|(_, fault)| fault.injected_ns <= Some(step.ns()));
     let of_act = |act: &Act<'_>| match act.fact {
         Some(_) if is_involved && anomaly.at_ns == Some(step.ns()) => Some(Bearing::Moment),
         _ if act.shares(&anomaly.operations) => Some(Bearing::Operation),

@@ -137,9 +137,15 @@ impl<'a> Scene<'a> {
         text::list(&nodes.into_iter().map(|node| self.name(node)).collect::<Vec<_>>())
     }
 
-    /// The changes that were acknowledged, the latest first: the one that others should have seen.
+    /// The changes that were acknowledged and that the read did not return, the latest first.
     pub fn acknowledged(&self) -> impl Iterator<Item = &Operation> {
-        self.changes.iter().rev().copied().filter(|one| one.is_ok() && one.result != false.into())
+        let is_shown = |one: &Operation| {
+            let written = one.argument.as_list().and_then(<[_]>::last).unwrap_or(&one.argument);
+            matches!(one.function.as_str(), "write" | "cas")
+                && self.read.is_some_and(|read| read.result == *written)
+        };
+        let changes = self.changes.iter().rev().copied();
+        changes.filter(move |one| one.is_ok() && one.result != false.into() && !is_shown(one))
     }
 
     /// `n1 crashed at 1.000 s`, for the first crash or pause of a node in this time.

@@ -128,8 +128,10 @@ impl<'s> Wording<'s> {
         let ([own, other], step) =
             (difference.decisions(), difference.reference.unwrap_or(difference.step()));
         let does = (!other.is_empty()).then(|| self.deeds(other, self.reference));
-        let when =
-            late(&own, self.reference, step).map(|late| self.when(late, self.reference, step));
+        // The times of a step that the reference takes at another moment would mislead.
+        let when = late(&own, self.reference, step)
+            .filter(|_| step.ns() == difference.step().ns())
+            .map(|late| self.when(late, self.reference, step));
         Some(match (does, when) {
             (Some(does), Some(when)) => format!("first {does}, and goes on only {when}"),
             (Some(does), None) => format!("instead {does}"),
