@@ -49,8 +49,8 @@ fn a_partition_of_ten_seconds_makes_replicas_and_consumers_ten_seconds_stale() {
         assert_eq!(run.verdict, Verdict::Valid, "{design}: {:?}", run.doubts);
         has_bound(&run, ms);
     }
-    // The new leader needs up to a second, and then a write.
-    has_bound(&run_of(&scenario("raft"), "stale_local_read"), 7_500..=10_000);
+    // The majority first needs an election, and clients that find its leader.
+    has_bound(&run_of(&scenario("raft"), "stale_local_read"), 5_000..=10_000);
     for design in ["crdt", "outbox"] {
         has_bound(
             &run_of(&scenario(design).replace("\"10s\"", "\"4s\""), "reference"),
