@@ -26,6 +26,7 @@ const CORRECTIONS: &[Correction] = &[
     Correction { revision: 12, metric: "reconciliation", kept_as: None },
     Correction { revision: 12, metric: "recovery", kept_as: Some("failover-time") },
     Correction { revision: 12, metric: "replica-lag", kept_as: None },
+    Correction { revision: 12, metric: "stale-hits", kept_as: None },
     Correction { revision: 12, metric: "staleness", kept_as: None },
     Correction { revision: 12, metric: "write-amplification", kept_as: None },
     Correction { revision: 12, metric: "write-success", kept_as: None },

@@ -120,10 +120,11 @@ impl Rerun {
         self.designs.of(&self.scenario)
     }
 
-    /// The anomaly to reproduce: an unexpected one if there is any, otherwise the expected one, otherwise the first.
+    /// The anomaly to reproduce: the first unexpected one if there is any, otherwise the expected one, otherwise the first.
     pub fn goal(&self) -> Option<Goal> {
         let result = &self.result;
-        let of = |wanted: &dyn Fn(&Anomaly) -> bool| result.anomalies().find(|one| wanted(one));
+        let all = wrack_plain_text::summary::anomalies(result);
+        let of = |wanted: &dyn Fn(&Anomaly) -> bool| all.iter().find(|one| wanted(one));
         let anomaly = of(&|one| result.foreign.contains(&one.code))
             .or_else(|| of(&|one| one.code == result.expected))
             .or_else(|| of(&|_| true))?;
