@@ -278,15 +278,28 @@ impl Twin<'_> {
         let effects = facts!(self, _one @ Fact::Effect { key, value, position, .. } => ((key, value), *position));
         let effects = BTreeMap::from_iter(effects);
         let version = |key, value| effects.get(&(key, value)).copied().unwrap_or(0);
-        let writes =
-            self.run.history.operations.iter().filter(|one| one.is_ok() && one.function == "write");
+        let writes = self
+            .run
+            .history
+            .operations
+            .iter()
+            .filter(|one| one.is_ok() && matches!(one.function.as_str(), "write" | "add"));
         let times = writes.filter_map(|write| {
             let reads = Vec::from_iter(
                 self.of_key(&write.key).filter(|one| one.is_ok() && one.function == "read"),
             );
             let last = reads.last().filter(|last| is_before(write, last))?;
             let older = reads.iter().rfind(|read| {
-                version(&read.key, &read.result) < version(&write.key, &write.argument)
+                let lacks = |add: &Operation| {
+                    add.function == "add"
+                        && is_before(add, read)
+                        && add.complete.ns <= write.complete.ns
+                        && !read.result.as_list().unwrap_or_default().contains(&add.argument)
+                };
+                match write.function.as_str() {
+                    "add" => self.of_key(&write.key).any(lacks),
+                    _ => version(&read.key, &read.result) < version(&write.key, &write.argument),
+                }
             });
             let until_ns = older.map_or(0, |read| {
                 if read.id == last.id { self.run.phases.end_ns } else { read.invoke.ns }
