@@ -10,9 +10,12 @@ mod space_time;
 mod staleness;
 pub(crate) mod story;
 
+use std::collections::BTreeSet;
+
 use wrack_engines::engines::SIM;
 use wrack_history::picture::Picture;
 use wrack_history::{Anomaly, Operation, Run, Trace};
+use wrack_plain_text::summary;
 use wrack_scenario::{Alerting, Bound, Objective, Scenario};
 
 use crate::case::Case;
@@ -97,27 +100,13 @@ pub(crate) fn of_hosts(run: &Run, trace: &Trace) -> Picture {
     Picture { space_time, ..Picture::default() }
 }
 
-/// The anomalies that get a story, with their positions: unexpected ones first, then the expected
-/// one. The first anomaly of each code comes before the second of any other.
+/// The anomalies that get a story, with their positions, in order of time. The first anomaly of each code comes before
+/// the second of any other.
 fn explained(run: &Run) -> Vec<(u32, &Anomaly)> {
-    let mut all: Vec<(u32, &Anomaly)> = (0..).zip(run.anomalies()).collect();
-    let mut seen = Vec::new();
-    let rank = |anomaly: &Anomaly| match () {
-        () if run.foreign.contains(&anomaly.code) => 0,
-        () if anomaly.code == run.expected => 1,
-        () => 2,
-    };
-    let mut ranked: Vec<(usize, usize, (u32, &Anomaly))> = Vec::new();
-    for (place, anomaly) in all.drain(..) {
-        let again = seen.iter().filter(|code| **code == &anomaly.code).count();
-        seen.push(&anomaly.code);
-        ranked.push((again, rank(anomaly), (place, anomaly)));
-        if ranked.len() > 10_000 {
-            break;
-        }
-    }
-    ranked.sort_by_key(|(again, rank, (place, _))| (*again, *rank, *place));
-    ranked.into_iter().map(|(_, _, one)| one).take(STORIES_MAX).collect()
+    let (mut all, mut codes) = (summary::anomalies(run), BTreeSet::new());
+    let firsts: Vec<_> = all.extract_if(.., |anomaly| codes.insert(&anomaly.code)).collect();
+    let placed = |one| (0..).zip(run.anomalies()).find(|(_, other)| std::ptr::eq(*other, one));
+    firsts.into_iter().chain(all).take(STORIES_MAX).filter_map(placed).collect()
 }
 
 /// The objective of the error budget: the declared one, or else that of the availability.

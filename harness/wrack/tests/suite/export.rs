@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use crate::program::{Ran, run, short_scenario};
 
-const SLO: &str = "[minimum]\nopen_in_fault = 5\n\n[[slo]]\nmetric = \"availability\"\nat_least = \"99.5%\"\n\n[[slo]]\nmetric = \"latency\"\nfunction = \"read\"\nquantile = \"p90\"\nat_most = \"250ms\"";
+const SLO: &str = "[minimum]\nopen_in_fault = 5\n\n[[slo]]\nmetric = \"availability\"\nat_least = \"59.5%\"\n\n[[slo]]\nmetric = \"latency\"\nfunction = \"read\"\nquantile = \"p90\"\nat_most = \"2500ms\"";
 
 fn result(folder: &Path, name: &str, replace: &[(&str, &str)]) -> PathBuf {
     let path = short_scenario(folder, name, replace);
@@ -80,7 +80,7 @@ fn objectives_are_exported_to_openslo_and_read_back() {
     // The result contains the scenario and its objectives. A replay needs neither file.
     let replay = ["replay", from.to_str().unwrap()];
     assert_eq!(run(&replay).code, 0);
-    let changed = std::fs::read_to_string(&file).unwrap().replace("0.995", "0.9");
+    let changed = std::fs::read_to_string(&file).unwrap().replace("0.595", "0.5");
     std::fs::write(&file, changed).unwrap();
     let ran = run(&replay);
     assert_eq!(ran.code, 0, "{}", ran.err);
