@@ -105,7 +105,8 @@ pub(crate) fn of_hosts(run: &Run, trace: &Trace) -> Picture {
 fn explained(run: &Run) -> Vec<(u32, &Anomaly)> {
     let (mut all, mut codes) = (summary::anomalies(run), BTreeSet::new());
     let firsts: Vec<_> = all.extract_if(.., |anomaly| codes.insert(&anomaly.code)).collect();
-    let placed = |one| (0..).zip(run.anomalies()).find(|(_, other)| std::ptr::eq(*other, one));
+    let placed =
+        |one: &Anomaly| (0..).zip(run.anomalies()).find(|(_, other)| std::ptr::eq(*other, one));
     firsts.into_iter().chain(all).take(STORIES_MAX).filter_map(placed).collect()
 }
 
