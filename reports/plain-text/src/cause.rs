@@ -59,7 +59,7 @@ fn known(run: &Run, anomaly: &Anomaly) -> Option<String> {
     let faults =
         (!faults.is_empty()).then(|| format!("meanwhile there was the {}", text::list(&faults)));
     let all: Vec<String> = answer.into_iter().chain(faults).collect();
-    (!all.is_empty()).then(|| format!("{NOT_FOUND}. {}", text::full_sentence(&all.join("; "))))
+    (!all.is_empty()).then(|| format!("{NOT_FOUND}. Observed: {}.", all.join("; ")))
 }
 
 #[cfg(test)]
@@ -99,6 +99,9 @@ mod tests {
         };
         run.picture.stories.push(Story { anomaly: 0, steps: vec![step], left_out: 0 });
         run.picture.complete();
-        assert_eq!(cause(&run).as_deref(), Some("Cause not found. Read: ok, answered by n1."));
+        assert_eq!(
+            cause(&run).as_deref(),
+            Some("Cause not found. Observed: read: ok, answered by n1.")
+        );
     }
 }
