@@ -14,6 +14,8 @@ pub(super) enum Bearing {
     Restart,
     /// It handles one of the operations.
     Operation,
+    /// The same, and a crash or pause that the anomaly needs soon stops its node.
+    Interrupted,
     /// A checker saw the anomaly in it.
     Moment,
 }
@@ -37,7 +39,10 @@ pub(super) fn bearing<'d>(
         && scene.needed().next().is_none_or(|(_, fault)| fault.injected_ns <= Some(step.ns()));
     let of_act = |act: &Act<'_>| match act.fact {
         Some(_) if is_involved && anomaly.at_ns == Some(step.ns()) => Some(Bearing::Moment),
-        _ if act.shares(&anomaly.operations) => Some(Bearing::Operation),
+        _ if act.shares(&anomaly.operations) => {
+            let stop = scene.stop(node, step.ns(), scene.soon_after(step.ns()).max(step.ns()));
+            Some(stop.map_or(Bearing::Operation, |_| Bearing::Interrupted))
+        }
         Some(_)
             if is_involved && (is_in_time || act.merged().is_some()) && act.has_key_of(anomaly) =>
         {

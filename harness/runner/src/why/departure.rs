@@ -102,7 +102,8 @@ impl<'s> Comparison<'s> {
 
         let mut others = tied.iter().map(|(_, one)| one);
         let telling = others.clone().find(|one| is_noted(one) || self.merges(one));
-        let telling = telling.or_else(|| others.find(|one| !is_clear && sends_otherwise(one)));
+        let telling = telling
+            .or_else(|| others.find(|one| !is_clear && sends_otherwise(one) && !one.is_shifted()));
         let second = telling.map(|one| wording.difference(&self.first_merge(*one))).or(habit);
         let witness =
             scene.witness().filter(|step| is_clear && step.ns() > self.first_ns() + SAME_STEP_NS);

@@ -35,6 +35,14 @@ impl<'s> Difference<'s> {
         self.decisions().iter().any(|deeds| !deeds.is_empty())
     }
 
+    /// Whether the runs work on different operations here. Then an earlier difference has only shifted their timing.
+    pub fn is_shifted(&self) -> bool {
+        let [own, reference] = self.deeds().map(|deeds| {
+            Vec::from_iter(deeds.iter().flat_map(|deed| deed.operations.iter().copied()))
+        });
+        !own.is_empty() && !reference.is_empty() && !own.iter().any(|one| reference.contains(one))
+    }
+
     fn unmatched(&self, matches: fn(&Act<'_>, &Act<'_>) -> bool) -> [Vec<&'s Act<'s>>; 2] {
         let [own, reference] =
             [self.own, self.reference].map(|step| step.map_or(&[][..], |step| &step.deeds));
