@@ -120,6 +120,14 @@ pub fn first_anomaly(run: &Run) -> Option<&Anomaly> {
     run.anomalies().min_by_key(|anomaly| rank(run, anomaly))
 }
 
+/// The anomaly that `replay`, `shrink` and `keep` are about: the first unexpected one, else the first expected one, else the first.
+pub fn pursued(run: &Run) -> Option<&Anomaly> {
+    run.anomalies().min_by_key(|anomaly| {
+        let (ns, is_listed, is_other) = rank(run, anomaly);
+        (is_listed, is_other, ns)
+    })
+}
+
 /// The order of anomalies: by time, those without a time last. At one time, unexpected ones come first, then the expected one.
 fn rank(run: &Run, anomaly: &Anomaly) -> (u64, bool, bool) {
     let Anomaly { at_ns, code, .. } = anomaly;

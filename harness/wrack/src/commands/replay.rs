@@ -137,7 +137,7 @@ pub fn in_full(designs: &Catalogue, scenario: &Scenario, variant: &Expectation, 
 }
 
 fn show(run: &Run, options: &cli::Replay, notes: &[String]) -> Result<(), Failure> {
-    let anomaly = summary::first_anomaly(run);
+    let anomaly = summary::pursued(run);
     let mut view = View::around(run, anomaly);
     if let Some(key) = &options.entity {
         if !run.history.operations.iter().any(|operation| operation.key == *key) {
@@ -160,7 +160,8 @@ fn show(run: &Run, options: &cli::Replay, notes: &[String]) -> Result<(), Failur
         for anomaly in summary::anomalies(run) {
             writeln!(to, "{}", summary::finding(anomaly))?;
         }
-        if let Some(cause) = cause::cause(run) {
+        let told = anomaly.and_then(|anomaly| cause::of(run, anomaly)).map(|one| one.text.clone());
+        if let Some(cause) = told.or_else(|| cause::cause(run)) {
             writeln!(to, "cause: {cause}")?;
         }
         writeln!(to)?;
@@ -177,7 +178,7 @@ fn find_causes(case: Case<'_>, run: &Run) -> Result<Causes, Failure> {
             "--causes needs the simulator or virtual time: only they can continue a run",
         ));
     }
-    let anomaly = summary::first_anomaly(run).ok_or_else(|| {
+    let anomaly = summary::pursued(run).ok_or_else(|| {
         Failure::usage("the run shows no anomaly, so there is no cause to look for")
     })?;
     Ok(causes(case, run, anomaly))

@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use wrack_history::fault::ResolvedFault;
-use wrack_history::{Anomaly, Run, ScheduledFault, shell};
+use wrack_history::{Run, ScheduledFault, shell};
+use wrack_plain_text::summary;
 use wrack_runner::catalogue::DesignEntry;
 use wrack_runner::shrink::{Goal, NoStory};
 use wrack_runner::{Case, determinism, engines, swarm};
@@ -120,14 +121,10 @@ impl Rerun {
         self.designs.of(&self.scenario)
     }
 
-    /// The anomaly to reproduce: the first unexpected one if there is any, otherwise the expected one, otherwise the first.
+    /// The anomaly to reproduce.
     pub fn goal(&self) -> Option<Goal> {
         let result = &self.result;
-        let all = wrack_plain_text::summary::anomalies(result);
-        let of = |wanted: &dyn Fn(&Anomaly) -> bool| all.iter().find(|one| wanted(one));
-        let anomaly = of(&|one| result.foreign.contains(&one.code))
-            .or_else(|| of(&|one| one.code == result.expected))
-            .or_else(|| of(&|_| true))?;
+        let anomaly = summary::pursued(result)?;
         let (variant, seed) = (result.variant.as_str().into(), result.seed);
         Some(Goal { variant, seed, code: anomaly.code.clone() })
     }
