@@ -256,7 +256,7 @@ fn a_run_of_operations_with_unknown_outcome_has_a_page() {
     assert!(page.contains("200 of 200 operations did not end ok"));
     run.history.operations.clear();
     run.counts = run.history.counts();
-    assert!(html(&run).contains("0 of 0 operations did not end ok"));
+    assert!(!html(&run).contains("did not end ok"), "no operations have no share");
 }
 
 #[test]
@@ -668,11 +668,11 @@ fn the_first_line_is_the_verdict() {
     assert_eq!(
         first(&sample::valid(3_012)),
         "valid: 1 seed, 3,012 operations (2,844 ok, 117 fail, 51 info); linearizable examined 1,506 reads \
-         on 5 keys; 3 of 3 faults had an effect"
+         on 5 keys; 3 of 3 faults had an effect; 1 of 3 objectives unknown"
     );
     let mut idle = sample::valid(3_012);
     idle.faults[0].effect = 0;
-    assert!(first(&idle).ends_with("2 of 3 faults had an effect on open operations"));
+    assert!(first(&idle).contains("2 of 3 faults had an effect on open operations"));
     let invalid = sample::invalid(500);
     let start = "INVALID: not linearizable: process 3 read 4 at 12.031 s, but ";
     assert!(first(&invalid).starts_with(start), "{}", first(&invalid));

@@ -225,6 +225,8 @@ mod tests {
         // Only running systems serve this workload.
         let queue = names.workloads.iter().find(|workload| workload.name == "queue").unwrap();
         drawn.extend(queue.parameters.iter().map(|one| format!("workload.{}", one.name)));
+        // Searches are too short to retire keys.
+        drawn.insert("workload.writes_per_key".into());
         let format = schema(&names);
         for section in SECTIONS {
             let keys = keys(&format["properties"][section]);

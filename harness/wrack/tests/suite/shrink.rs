@@ -185,8 +185,8 @@ fn replay_shows_the_stored_history_of_an_older_revision() {
     for line in [
         revisions.as_str(),
         "not linearizable: process ",
-        "partition begins: n5 and client-5",
-        ": read under k0",
+        "partition begins: n4 and client-4",
+        ": read under k4",
     ] {
         assert!(shown.out.contains(line), "{line}: {}", shown.out);
     }
@@ -321,7 +321,7 @@ fn a_replay_shows_the_steps_around_the_anomaly_and_is_reproducible() {
         "raft/leader-isolated, variant stale_local_read, seed 0: invalid\nnot linearizable: "
     ));
     assert!(
-        first.out.contains("partition begins: n5 and client-5 from the others"),
+        first.out.contains("partition begins: n4 and client-4 from the others"),
         "{}",
         first.out
     );
