@@ -1,6 +1,6 @@
 //! What a step has to do with an anomaly.
 
-use wrack_history::TraceKind;
+use wrack_history::{NodeIndex, TraceKind};
 
 use super::scene::Scene;
 use super::steps::{Act, Step};
@@ -39,10 +39,7 @@ pub(super) fn bearing<'d>(
         && scene.needed().next().is_none_or(|(_, fault)| fault.injected_ns <= Some(step.ns()));
     let of_act = |act: &Act<'_>| match act.fact {
         Some(_) if is_involved && anomaly.at_ns == Some(step.ns()) => Some(Bearing::Moment),
-        _ if act.shares(&anomaly.operations) => {
-            let stop = scene.stop(node, step.ns(), scene.soon_after(step.ns()).max(step.ns()));
-            Some(stop.map_or(Bearing::Operation, |_| Bearing::Interrupted))
-        }
+        _ if act.shares(&anomaly.operations) => with_operation(scene, step),
         Some(_)
             if is_involved && (is_in_time || act.merged().is_some()) && act.has_key_of(anomaly) =>
         {
@@ -55,4 +52,20 @@ pub(super) fn bearing<'d>(
         && scene.is_restart_needed(node, step.ns());
     let ties = deeds.into_iter().chain([&step.cue]).map(of_act);
     ties.chain([is_restart.then_some(Bearing::Restart)]).max().flatten()
+}
+
+/// The tie of a step that handles an operation of the anomaly. Among equal nodes that all take it, only the step of the one
+/// that is then stopped does harm.
+fn with_operation(scene: &Scene<'_>, step: &Step<'_>) -> Option<Bearing> {
+    let (record, node) = (scene.record, step.node());
+    let soon = step.ns()..=scene.soon_after(step.ns()).max(step.ns());
+    let stopped = Vec::from_iter(scene.stops(soon).map(|stop| stop.node));
+    let is_equal = |other: &NodeIndex| {
+        let has_it = scene.named.iter().any(|one| record.reached(one, *other).is_some());
+        step.role.is_empty() && record.group(*other) == record.group(node) && has_it
+    };
+    match stopped.contains(&node) {
+        true => Some(Bearing::Interrupted),
+        false => (!stopped.iter().any(is_equal)).then_some(Bearing::Operation),
+    }
 }

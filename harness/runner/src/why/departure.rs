@@ -102,8 +102,14 @@ impl<'s> Comparison<'s> {
 
         let mut others = tied.iter().map(|(_, one)| one);
         let telling = others.clone().find(|one| is_noted(one) || self.merges(one));
-        let telling = telling
-            .or_else(|| others.find(|one| !is_clear && sends_otherwise(one) && !one.is_shifted()));
+        // A difference that shows in no deed at first, such as a missing record, shows after the crash that the anomaly needs.
+        let crash = scene.stops(0..=until_ns).find(|stop| stop.kind == TraceKind::Crash);
+        let shows = |one: &&Difference<'s>| {
+            crash.is_none_or(|crash| crash.ns <= one.step().ns())
+                && sends_otherwise(one)
+                && !one.is_shifted()
+        };
+        let telling = telling.or_else(|| others.find(shows).filter(|_| !is_clear));
         let second = telling.map(|one| wording.difference(&self.first_merge(*one))).or(habit);
         let witness =
             scene.witness().filter(|step| is_clear && step.ns() > self.first_ns() + SAME_STEP_NS);
