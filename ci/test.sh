@@ -60,6 +60,10 @@ with_release() {
     WRACK=$wrack "$@"
 }
 
+with_all_cases() {
+    WRACK_ALL_CASES=1 "$@"
+}
+
 packages() {
     bash ci/package.sh
     bash ci/packages-test.sh
@@ -108,7 +112,7 @@ step "documentation without warnings" env RUSTDOCFLAGS="-D warnings" cargo doc -
 step "unit tests with all cases and debug assertions, seed $first" all_cases
 step "build of the program for packages" build_release
 failed || wrack=$(cat "$scratch/program")
-step "tests of the command line with that program" with_release cargo_test --test suite
+step "tests of the command line with that program, with all cases" with_all_cases with_release cargo_test --test suite
 step "the same verdicts on simulator and turmoil" with_release bash tools/engines.sh
 step "reference designs with 50 random seeds" \
     "$wrack" references --seeds "$((first + 1))..$((first + 51))" --out "$artifacts/references"
