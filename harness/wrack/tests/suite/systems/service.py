@@ -1,4 +1,6 @@
-"""A service for each workload. `broken` forgets each other change after the rehearsal, and `stale` reads a second late.
+"""A service for each workload.
+
+`broken` forgets each other change after the rehearsal, and `stale` reads a second late.
 
 usage: service.py ADDRESS correct|broken|stale [CERTIFICATE]
 """
