@@ -80,12 +80,16 @@ pub type Outcome = Result<Step>;
 pub const DONE: Outcome = Ok(Step::Return(0));
 
 pub fn name_of(number: u64) -> String {
-    Sysno::new(number as usize).map_or_else(|| format!("system call {number}"), |known| known.name().into())
+    Sysno::new(number as usize)
+        .map_or_else(|| format!("system call {number}"), |known| known.name().into())
 }
 
 pub fn with_arguments(mut registers: Registers, arguments: &[u64]) -> Registers {
     let Registers { rdi, rsi, rdx, r10, r8, r9, .. } = &mut registers;
-    [rdi, rsi, rdx, r10, r8, r9].into_iter().zip(arguments).for_each(|(register, argument)| *register = *argument);
+    [rdi, rsi, rdx, r10, r8, r9]
+        .into_iter()
+        .zip(arguments)
+        .for_each(|(register, argument)| *register = *argument);
     registers
 }
 
@@ -107,8 +111,16 @@ impl Machine {
         let step = outcome.unwrap_or_else(|error| Step::Return(-i64::from(error.raw_os_error())));
         if let Step::Return(result) = step {
             // The number -1 makes the kernel skip the call.
-            let number = if std::mem::take(&mut self.threads[tid].has_returned) { orig_rax } else { u64::MAX };
-            tid.set_registers(&Registers { orig_rax: number, rax: result.cast_unsigned(), ..registers })?;
+            let number = if std::mem::take(&mut self.threads[tid].has_returned) {
+                orig_rax
+            } else {
+                u64::MAX
+            };
+            tid.set_registers(&Registers {
+                orig_rax: number,
+                rax: result.cast_unsigned(),
+                ..registers
+            })?;
         } else {
             self.go_back(tid)?;
         }
@@ -128,7 +140,13 @@ impl Machine {
         match call.number {
             S::futex => self.futex(call),
             S::read | S::readv | S::recvfrom | S::recvmsg | S::recvmmsg => self.receive(call),
-            S::write | S::writev | S::pwrite64 | S::pwritev | S::sendto | S::sendmsg | S::sendmmsg => self.send(call),
+            S::write
+            | S::writev
+            | S::pwrite64
+            | S::pwritev
+            | S::sendto
+            | S::sendmsg
+            | S::sendmmsg => self.send(call),
             S::sendfile | S::splice => self.copy(call),
             S::epoll_wait | S::epoll_pwait => self.epoll_wait(call),
             S::poll | S::ppoll => self.poll(call),
@@ -138,25 +156,41 @@ impl Machine {
             S::sched_yield => self.give_way(call),
             S::alarm | S::setitimer | S::getitimer => self.interval_timer(call),
             S::timer_create | S::timerfd_create => self.create_timer(call),
-            S::timer_settime | S::timer_gettime | S::timerfd_settime | S::timerfd_gettime => self.set_timer(call),
+            S::timer_settime | S::timer_gettime | S::timerfd_settime | S::timerfd_gettime => {
+                self.set_timer(call)
+            }
             S::timer_delete => self.delete_timer(call),
             S::timer_getoverrun => DONE,
             S::socket => self.socket(call),
             S::accept | S::accept4 => self.accept(call),
-            S::bind | S::listen | S::connect | S::getsockname | S::getpeername | S::getsockopt | S::setsockopt => {
-                self.use_socket(call)
-            }
+            S::bind
+            | S::listen
+            | S::connect
+            | S::getsockname
+            | S::getpeername
+            | S::getsockopt
+            | S::setsockopt => self.use_socket(call),
             S::open | S::openat | S::creat => self.open(call),
             S::truncate | S::utime | S::utimes | S::utimensat | S::fchmod => self.touch(call),
-            S::mkdir | S::mkdirat | S::rmdir | S::unlink | S::unlinkat | S::rename | S::renameat | S::renameat2 => {
-                self.rename(call)
-            }
+            S::mkdir
+            | S::mkdirat
+            | S::rmdir
+            | S::unlink
+            | S::unlinkat
+            | S::rename
+            | S::renameat
+            | S::renameat2 => self.rename(call),
             S::stat | S::lstat | S::fstat | S::newfstatat | S::statx => self.stat(call),
             S::fsync | S::fdatasync | S::sync | S::syncfs => self.sync(call),
             S::ftruncate | S::fallocate => self.resize(call),
             S::mmap => self.map_shared(call),
             S::flock | S::fcntl | S::semop | S::semtimedop => self.lock(call),
-            S::kill | S::tkill | S::tgkill | S::rt_sigqueueinfo | S::rt_tgsigqueueinfo | S::pidfd_send_signal => self.kill(call),
+            S::kill
+            | S::tkill
+            | S::tgkill
+            | S::rt_sigqueueinfo
+            | S::rt_tgsigqueueinfo
+            | S::pidfd_send_signal => self.kill(call),
             S::pause | S::rt_sigsuspend | S::rt_sigtimedwait => self.await_signal(call),
             S::signalfd | S::signalfd4 => self.signalfd(call),
             S::wait4 | S::waitid => self.await_child(call),
@@ -183,7 +217,12 @@ impl Machine {
     fn go_back(&mut self, tid: Tid) -> io::Result<()> {
         if std::mem::take(&mut self.threads[tid].has_returned) {
             let registers = self.threads[tid].registers;
-            tid.set_registers(&Registers { rip: registers.rip - 2, rax: registers.orig_rax, orig_rax: u64::MAX, ..registers })?;
+            tid.set_registers(&Registers {
+                rip: registers.rip - 2,
+                rax: registers.orig_rax,
+                orig_rax: u64::MAX,
+                ..registers
+            })?;
             let mut signal = 0;
             while let Status::Signal(number) = self.resume(tid, Resume::With(signal))? {
                 signal = number;
@@ -194,13 +233,19 @@ impl Machine {
 
     /// A copy of one of the thread's descriptors.
     fn file(&self, tid: Tid, descriptor: i32) -> Result<OwnedFd> {
-        pidfd_getfd(&self.processes[&self.threads[tid].pid].handle, descriptor, PidfdGetfdFlags::empty())
+        pidfd_getfd(
+            &self.processes[&self.threads[tid].pid].handle,
+            descriptor,
+            PidfdGetfdFlags::empty(),
+        )
     }
 
     /// Wakes the thread when one of these events occurs.
     fn watch(&mut self, tid: Tid, file: OwnedFd, events: PollFlags) {
         let events = epoll::EventFlags::from_bits_retain(events.bits().into());
-        if epoll::add(&self.readiness, &file, epoll::EventData::new_u64(tid.0 as u64), events).is_ok() {
+        if epoll::add(&self.readiness, &file, epoll::EventData::new_u64(tid.0 as u64), events)
+            .is_ok()
+        {
             self.threads[tid].wait.watched.push(file);
         }
     }
@@ -213,11 +258,18 @@ impl Machine {
     /// The end of a timeout that begins now.
     fn after(&self, tid: Tid, ns: u64) -> Time {
         let slack_ns = if ns == 0 || self.threads[tid].is_wrack { 0 } else { SLACK_NS };
-        (Clock::Monotonic, self.clock_of(tid, Clock::Monotonic).saturating_add(ns).saturating_add(slack_ns))
+        (
+            Clock::Monotonic,
+            self.clock_of(tid, Clock::Monotonic).saturating_add(ns).saturating_add(slack_ns),
+        )
     }
 
     /// The nanoseconds until the timeout of a call, which `until` determines at the first try.
-    fn time_left(&mut self, tid: Tid, until: impl FnOnce(&mut Self) -> Result<Option<Time>>) -> Result<u64> {
+    fn time_left(
+        &mut self,
+        tid: Tid,
+        until: impl FnOnce(&mut Self) -> Result<Option<Time>>,
+    ) -> Result<u64> {
         let until = match self.threads[tid].wait.until {
             Some(known) => known,
             None => until(self)?,
@@ -227,12 +279,17 @@ impl Machine {
     }
 
     /// The same for a timeout that is a duration.
-    fn time_left_of(&mut self, tid: Tid, span_ns: impl FnOnce() -> Result<Option<u64>>) -> Result<u64> {
+    fn time_left_of(
+        &mut self,
+        tid: Tid,
+        span_ns: impl FnOnce() -> Result<Option<u64>>,
+    ) -> Result<u64> {
         self.time_left(tid, |this| Ok(span_ns()?.map(|ns| this.after(tid, ns))))
     }
 }
 
 /// Whether one of these events, an error or a hang-up has occurred.
 fn is_ready(file: &impl AsFd, events: PollFlags) -> bool {
-    rustix::event::poll(&mut [PollFd::new(file, events)], Some(&Timespec::default())).is_ok_and(|count| count > 0)
+    rustix::event::poll(&mut [PollFd::new(file, events)], Some(&Timespec::default()))
+        .is_ok_and(|count| count > 0)
 }

@@ -67,7 +67,13 @@ impl Write {
 
 impl Disk {
     pub fn new(chance: Stream) -> Self {
-        Self { device: None, unsynced: BTreeMap::new(), mapped: BTreeMap::new(), troubles: BTreeMap::new(), chance }
+        Self {
+            device: None,
+            unsynced: BTreeMap::new(),
+            mapped: BTreeMap::new(),
+            troubles: BTreeMap::new(),
+            chance,
+        }
     }
 
     pub fn mount(&mut self, device: u64) {
@@ -79,11 +85,22 @@ impl Disk {
         self.device == Some(stat.st_dev) && !self.mapped.contains_key(&stat.st_ino)
     }
 
-    pub fn before_write(&mut self, file: &OwnedFd, stat: &Stat, (offset, length): (u64, u64), now: u64) {
+    pub fn before_write(
+        &mut self,
+        file: &OwnedFd,
+        stat: &Stat,
+        (offset, length): (u64, u64),
+        now: u64,
+    ) {
         if !self.unsynced.contains_key(&stat.st_ino) {
             // The program's own descriptor may be unable to read, or may append.
-            let own = File::options().read(true).write(true).open(format!("/proc/self/fd/{}", file.as_raw_fd()));
-            self.unsynced.extend(own.ok().map(|file| (stat.st_ino, Unsynced { file, writes: VecDeque::new() })));
+            let own = File::options()
+                .read(true)
+                .write(true)
+                .open(format!("/proc/self/fd/{}", file.as_raw_fd()));
+            self.unsynced.extend(
+                own.ok().map(|file| (stat.st_ino, Unsynced { file, writes: VecDeque::new() })),
+            );
         }
         let Some(Unsynced { file, writes }) = self.unsynced.get_mut(&stat.st_ino) else { return };
         let size = stat.st_size as u64;
@@ -123,7 +140,11 @@ impl Disk {
     }
 
     /// Draws how long a sync takes and what it does, and counts the faults that affect it.
-    pub fn begin_sync(&mut self, latency: &Delay, touched: &mut BTreeMap<FaultHandle, u64>) -> (u64, Sync) {
+    pub fn begin_sync(
+        &mut self,
+        latency: &Delay,
+        touched: &mut BTreeMap<FaultHandle, u64>,
+    ) -> (u64, Sync) {
         let (mut ns, mut sync) = (self.chance.delay(latency), Sync::Honest);
         for (fault, DiskFault { per_million, trouble, .. }) in &self.troubles {
             if self.chance.chance(*per_million) {
@@ -147,7 +168,8 @@ impl Disk {
             let kept = tail.draw(&mut self.chance, writes.len());
             for (place, write) in writes.iter().enumerate().skip(kept.lucky_records).rev() {
                 let is_torn = place == kept.lucky_records && kept.torn_bytes > 0;
-                let end = write.offset + if is_torn { self.chance.below(write.length.max(1)) } else { 0 };
+                let end =
+                    write.offset + if is_torn { self.chance.below(write.length.max(1)) } else { 0 };
                 write.undo(&file, (end - end % SECTOR).max(write.offset))?;
                 lost += 1;
             }

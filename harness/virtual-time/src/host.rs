@@ -26,7 +26,10 @@ impl Clock {
     /// The clock with this `clockid_t`. Those of processor time count as monotonic.
     pub fn of(id: u64) -> Self {
         match id as i32 {
-            libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_REALTIME_ALARM | libc::CLOCK_TAI => Self::Wall,
+            libc::CLOCK_REALTIME
+            | libc::CLOCK_REALTIME_COARSE
+            | libc::CLOCK_REALTIME_ALARM
+            | libc::CLOCK_TAI => Self::Wall,
             _ => Self::Monotonic,
         }
     }
@@ -81,7 +84,11 @@ impl Host {
     /// What a clock reads at a true time.
     pub fn read(&self, clock: Clock, now: u64) -> u64 {
         let passed = now - self.anchor.0;
-        let passed = if self.rate == MILLION { passed } else { (u128::from(passed) * self.rate / MILLION) as u64 };
+        let passed = if self.rate == MILLION {
+            passed
+        } else {
+            (u128::from(passed) * self.rate / MILLION) as u64
+        };
         match clock {
             Clock::Monotonic => self.anchor.1 + passed,
             Clock::Wall => (self.anchor.1 + passed).saturating_add_signed(self.offset_ns),
@@ -90,7 +97,8 @@ impl Host {
 
     /// The first true time at which a clock has this reading, unless the clock is changed. It can be in the past.
     pub fn when(&self, (clock, ns): Time) -> u64 {
-        let monotonic = if clock == Clock::Wall { ns.saturating_add_signed(-self.offset_ns) } else { ns };
+        let monotonic =
+            if clock == Clock::Wall { ns.saturating_add_signed(-self.offset_ns) } else { ns };
         let left = monotonic.saturating_sub(self.anchor.1);
         let left = match self.rate {
             MILLION => left,
@@ -137,7 +145,10 @@ mod tests {
             for clock in [Clock::Monotonic, Clock::Wall] {
                 let reading = host.read(clock, SECOND) + 1_234_567;
                 let ns = host.when((clock, reading));
-                assert!(host.read(clock, ns - 1) < reading && reading <= host.read(clock, ns), "{ppm}");
+                assert!(
+                    host.read(clock, ns - 1) < reading && reading <= host.read(clock, ns),
+                    "{ppm}"
+                );
             }
         }
     }

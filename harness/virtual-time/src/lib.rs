@@ -22,29 +22,37 @@ mod protocol;
 
 pub use protocol::{Call, Input, Report, Request, Segment, Setup, Stall, Trapped};
 
-/// Declares items that exist only where programs can be supervised.
-macro_rules! on_x86_64_linux {
-    ($($item:item)*) => { $(#[cfg(all(target_os = "linux", target_arch = "x86_64"))] $item)* };
-}
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod calls;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod disk;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod host;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod life;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod machine;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod memory;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod net;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod place;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod requests;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod stalls;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod thread;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod traps;
 
-on_x86_64_linux! {
-    mod calls;
-    mod disk;
-    mod host;
-    mod life;
-    mod machine;
-    mod memory;
-    mod net;
-    mod place;
-    mod requests;
-    mod stalls;
-    mod thread;
-    mod traps;
-
-    pub use machine::supervise;
-    pub use place::{detach, share_cores};
-    pub use requests::ask;
-}
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub use machine::supervise;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub use place::{detach, share_cores};
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub use requests::ask;
 
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod elsewhere;

@@ -40,9 +40,13 @@ impl Machine {
     }
 
     fn add_process(&mut self, pid: Tid, parent: Tid) -> io::Result<()> {
-        let handle = pidfd_open(Pid::from_raw(pid.0).expect("it is positive"), PidfdFlags::empty())?;
+        let handle =
+            pidfd_open(Pid::from_raw(pid.0).expect("it is positive"), PidfdFlags::empty())?;
         let signal_files = self.processes.get(&parent).map(|parent| parent.signal_files.clone());
-        self.processes.insert(pid, Process { handle, parent, signal_files: signal_files.unwrap_or_default() });
+        self.processes.insert(
+            pid,
+            Process { handle, parent, signal_files: signal_files.unwrap_or_default() },
+        );
         Ok(())
     }
 
@@ -69,7 +73,8 @@ impl Machine {
                 Some((who, status)) => self.aside(who, status),
             }
         };
-        self.now = self.now.max(self.hosts[host].when((Clock::Monotonic, self.clock.get().monotonic_ns)));
+        self.now =
+            self.now.max(self.hosts[host].when((Clock::Monotonic, self.clock.get().monotonic_ns)));
         if let Status::Ended(code) = status {
             self.bury(tid, code);
             if tid == pid || self.threads[tid].registers.orig_rax != Sysno::exit as u64 {
@@ -95,7 +100,8 @@ impl Machine {
     /// Waits for the ends of all threads that a signal is killing.
     pub fn bury_killed(&mut self) -> io::Result<()> {
         // The end of one process can kill others.
-        while let Some(dying) = self.threads.alive.iter().copied().rfind(|tid| tid.event().is_err()) {
+        while let Some(dying) = self.threads.alive.iter().copied().rfind(|tid| tid.event().is_err())
+        {
             let mut watch = Watch::default();
             while self.threads[dying].state != State::Ended {
                 match wrack_tracee::wait()? {
@@ -124,11 +130,17 @@ impl Machine {
         }
         self.ended = self.ended.or((pid == self.director).then_some(code));
         self.timers.retain(|timer| timer.pid != pid);
-        let (parent, director) = (self.processes.remove(&pid).map(|process| process.parent), self.director);
+        let (parent, director) =
+            (self.processes.remove(&pid).map(|process| process.parent), self.director);
         // The parent gets a signal, and so can children and the process that adopts orphans.
-        let is_near = |other: &Thread| other.pid != director && (other.host == host || Some(other.pid) == parent);
+        let is_near = |other: &Thread| {
+            other.pid != director && (other.host == host || Some(other.pid) == parent)
+        };
         self.threads.such(is_near).into_iter().for_each(|other| self.alert(other));
-        self.threads.such(|other| other.wait.is_for_child).into_iter().for_each(|other| self.wake(other));
+        self.threads
+            .such(|other| other.wait.is_for_child)
+            .into_iter()
+            .for_each(|other| self.wake(other));
     }
 
     fn forget(&mut self, tid: Tid) {
@@ -139,7 +151,11 @@ impl Machine {
     }
 
     fn give_back_memory(&mut self, tid: Tid) {
-        if let Some(lender) = self.threads[tid].lender.take().filter(|lender| self.threads[*lender].state == State::Lending) {
+        if let Some(lender) = self.threads[tid]
+            .lender
+            .take()
+            .filter(|lender| self.threads[*lender].state == State::Lending)
+        {
             self.threads[lender].state = State::Ready;
         }
     }
@@ -171,7 +187,8 @@ impl Machine {
         let parent = &self.threads[tid];
         let pid = if has(libc::CLONE_THREAD) { parent.pid } else { child };
         let cleared = if has(libc::CLONE_CHILD_CLEARTID) { cleared } else { 0 };
-        let (thread, parent) = (Thread { cleared, lender: waits.then_some(tid), ..parent.child(pid) }, parent.pid);
+        let (thread, parent) =
+            (Thread { cleared, lender: waits.then_some(tid), ..parent.child(pid) }, parent.pid);
         self.threads.add(child, thread);
         if waits {
             self.threads[tid].state = State::Lending;
@@ -196,16 +213,25 @@ impl Machine {
             return Err(io::Error::other("a 32-bit program cannot run in virtual time"));
         }
         let Start { arguments, auxiliary } = Start::read(pid, registers.rsp)?;
-        let entry = |kind: u64| auxiliary.iter().find(|(_, [other, _])| *other == kind).map(|(at, [_, value])| (*at, *value));
+        let entry = |kind: u64| {
+            auxiliary
+                .iter()
+                .find(|(_, [other, _])| *other == kind)
+                .map(|(at, [_, value])| (*at, *value))
+        };
         let path = pid.path(entry(libc::AT_EXECFN).map_or(0, |(_, address)| address))?;
-        let program = self.name(path.file_name().unwrap_or_default().to_string_lossy().into_owned());
+        let program =
+            self.name(path.file_name().unwrap_or_default().to_string_lossy().into_owned());
         let thread = &mut self.threads[pid];
         thread.is_wrack &= path == Path::new(WRACK);
         (thread.program, thread.cleared) = (program, 0);
         if !thread.is_wrack {
             let executable = fs::read_link(format!("/proc/{}/exe", pid.0)).ok();
             let named = arguments.iter().skip(1).filter_map(|address| pid.path(*address).ok());
-            executable.into_iter().chain(named).for_each(|path| self.note_input(pid, libc::AT_FDCWD, &path, true));
+            executable
+                .into_iter()
+                .chain(named)
+                .for_each(|path| self.note_input(pid, libc::AT_FDCWD, &path, true));
         }
         self.fill_with_noise(pid, entry(libc::AT_RANDOM).map_or(0, |(_, address)| address), 16)?;
         let Some((entry, vdso)) = entry(libc::AT_SYSINFO_EHDR) else { return Ok(()) };
@@ -221,11 +247,16 @@ impl Machine {
     fn map_clock(&mut self, pid: Tid, registers: Registers, vdso: u64) -> io::Result<bool> {
         let code = pid.bytes(vdso, 2 * 4_096)?;
         let place = code.windows(2).position(|bytes| bytes == SYSCALL);
-        let rip = vdso + place.ok_or_else(|| io::Error::other("the vDSO makes no system call"))? as u64;
+        let rip =
+            vdso + place.ok_or_else(|| io::Error::other("the vDSO makes no system call"))? as u64;
         let path = registers.rsp - 256;
         pid.put(path, &[Path::new(CLOCK_FILE).as_os_str().as_bytes(), b"\0"].concat())?;
         let mut call = |number: Sysno, arguments: &[u64]| {
-            pid.set_registers(&Registers { rip, rax: number as u64, ..with_arguments(registers, arguments) })?;
+            pid.set_registers(&Registers {
+                rip,
+                rax: number as u64,
+                ..with_arguments(registers, arguments)
+            })?;
             // It stops at the beginning, perhaps for the filter, and at the return.
             for _ in 0..2 {
                 while self.resume(pid, Resume::ToEdgeOfCall)? == Status::Call {}
@@ -237,7 +268,10 @@ impl Machine {
         let file = call(Sysno::open, &[path, libc::O_RDWR as u64])?;
         let access = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
         let flags = (libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE) as u64;
-        let address = call(Sysno::mmap, &[SharedClock::ADDRESS, SharedClock::LENGTH as u64, access, flags, file, 0])?;
+        let address = call(
+            Sysno::mmap,
+            &[SharedClock::ADDRESS, SharedClock::LENGTH as u64, access, flags, file, 0],
+        )?;
         call(Sysno::close, &[file])?;
         Ok(address == SharedClock::ADDRESS)
     }
@@ -267,7 +301,10 @@ impl Start {
         };
         let (arguments, _environment) = (list()?, list()?);
         let entries = (address..).step_by(16).map_while(|at| Some((at, pid.words(at).ok()?)));
-        Ok(Self { arguments, auxiliary: entries.take_while(|(_, [kind, _])| *kind != libc::AT_NULL).collect() })
+        Ok(Self {
+            arguments,
+            auxiliary: entries.take_while(|(_, [kind, _])| *kind != libc::AT_NULL).collect(),
+        })
     }
 }
 
@@ -282,10 +319,14 @@ struct Watch {
 impl Watch {
     /// Errors: the run must be given up.
     fn tick(&mut self, tid: Tid, program: &str) -> io::Result<()> {
-        let read = |name: &str| fs::read_to_string(format!("/proc/{0}/task/{0}/{name}", tid.0)).unwrap_or_default();
+        let read = |name: &str| {
+            fs::read_to_string(format!("/proc/{0}/task/{0}/{name}", tid.0)).unwrap_or_default()
+        };
         let status = read("stat");
-        let fields: Vec<&str> = status.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
-        let time: u64 = fields.iter().skip(11).take(2).filter_map(|field| field.parse::<u64>().ok()).sum();
+        let fields: Vec<&str> =
+            status.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
+        let time: u64 =
+            fields.iter().skip(11).take(2).filter_map(|field| field.parse::<u64>().ok()).sum();
         self.ticks_asleep += u64::from(!matches!(fields.first(), Some(&("R" | "D"))));
         if time.saturating_sub(*self.first.get_or_insert(time)) >= 100 * SPINS_AFTER {
             return Err(io::Error::other(format!(
@@ -295,7 +336,9 @@ impl Watch {
         if self.ticks_asleep >= STUCK_AFTER {
             let number = read("syscall").split(' ').next().and_then(|number| number.parse().ok());
             let call = number.map_or("an unknown call".into(), crate::calls::name_of);
-            return Err(io::Error::other(format!("{program} waits in {call}, which has no model for that")));
+            return Err(io::Error::other(format!(
+                "{program} waits in {call}, which has no model for that"
+            )));
         }
         Ok(())
     }

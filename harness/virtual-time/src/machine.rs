@@ -81,7 +81,10 @@ pub fn supervise(setup: &Setup, director: &mut Command, input: &[u8]) -> io::Res
     let failure = machine.run().err().map(|error| error.to_string());
     let failure = failure.or_else(|| {
         let code = machine.ended.filter(|code| *code != 0)?;
-        Some(format!("Wrack ended with code {code} in virtual time: {}", fs::read_to_string(errors).unwrap_or_default().trim()))
+        Some(format!(
+            "Wrack ended with code {code} in virtual time: {}",
+            fs::read_to_string(errors).unwrap_or_default().trim()
+        ))
     });
     Ok(Report {
         output: failure.is_none().then(|| fs::read(to)).transpose()?,
@@ -143,7 +146,11 @@ impl Machine {
             self.net.deliver(self.now);
             self.fire_timers();
             events.clear();
-            match epoll::wait(&self.readiness, spare_capacity(&mut events), Some(&Timespec::default())) {
+            match epoll::wait(
+                &self.readiness,
+                spare_capacity(&mut events),
+                Some(&Timespec::default()),
+            ) {
                 Err(rustix::io::Errno::INTR) => continue,
                 result => result?,
             };
@@ -158,7 +165,9 @@ impl Machine {
             let next_ns = self.find_ready(&mut ready);
             match ready[..] {
                 [] if !events.is_empty() => {}
-                [] if next_ns == NEVER => return Err(io::Error::other("all threads wait for ever")),
+                [] if next_ns == NEVER => {
+                    return Err(io::Error::other("all threads wait for ever"));
+                }
                 [] => self.now = self.now.max(next_ns),
                 [only] => self.turn(only)?,
                 _ => {
@@ -181,7 +190,9 @@ impl Machine {
             }
             match thread.state {
                 State::Lending | State::Ended => {}
-                _ if thread.stalled_until_ns > self.now => next_ns = next_ns.min(thread.stalled_until_ns),
+                _ if thread.stalled_until_ns > self.now => {
+                    next_ns = next_ns.min(thread.stalled_until_ns)
+                }
                 State::Waiting(ns) if ns > self.now => next_ns = next_ns.min(ns),
                 _ if thread.is_wrack => {
                     ready.clear();
@@ -196,7 +207,8 @@ impl Machine {
 
     /// Continues with the seed of a branch whose time has come.
     fn branch(&mut self) {
-        while let (Some(began_ns), Some(&(at_ns, seed))) = (self.began_ns, self.setup.branches.first())
+        while let (Some(began_ns), Some(&(at_ns, seed))) =
+            (self.began_ns, self.setup.branches.first())
             && began_ns + at_ns <= self.now
         {
             self.setup.branches.remove(0);
@@ -240,9 +252,12 @@ impl Machine {
             match self.resume(tid, Resume::With(std::mem::take(&mut signal)))? {
                 Status::Call if self.threads[tid].is_wrack => {
                     self.enter_call(tid)?;
-                    self.instant = (self.now, if self.instant.0 == self.now { self.instant.1 + 1 } else { 0 });
+                    self.instant =
+                        (self.now, if self.instant.0 == self.now { self.instant.1 + 1 } else { 0 });
                     if self.instant.1 > BUSY_CALLS {
-                        return Err(io::Error::other("Wrack itself does not wait, so no time passes"));
+                        return Err(io::Error::other(
+                            "Wrack itself does not wait, so no time passes",
+                        ));
                     }
                 }
                 Status::Call => {
@@ -264,7 +279,8 @@ impl Machine {
 
     fn enter_call(&mut self, tid: Tid) -> io::Result<()> {
         let thread = &mut self.threads[tid];
-        (thread.registers, thread.state, thread.wait) = (tid.registers()?, State::Calling, Wait::default());
+        (thread.registers, thread.state, thread.wait) =
+            (tid.registers()?, State::Calling, Wait::default());
         Ok(())
     }
 
@@ -279,13 +295,20 @@ impl Machine {
             let name = self.name(calls::name_of(number));
             *self.call_names.entry(number).or_insert(name)
         });
-        let call = Call { ns: self.now, host: host as u16, program, name, sent: self.net.digest(host) };
+        let call =
+            Call { ns: self.now, host: host as u16, program, name, sent: self.net.digest(host) };
         let calls = &mut self.report.calls;
         calls.push(call);
-        let earlier = calls.len().checked_sub(BUSY_CALLS * BUSY_SECONDS as usize).map(|place| calls[place].ns);
+        let earlier = calls
+            .len()
+            .checked_sub(BUSY_CALLS * BUSY_SECONDS as usize)
+            .map(|place| calls[place].ns);
         if earlier.is_some_and(|ns| self.now - ns < BUSY_SECONDS * SECOND) {
             let call = &self.report.names[usize::from(name)];
-            return Err(io::Error::other(format!("{} does not wait: it has called {call} and others for {BUSY_SECONDS} s without a break", self.program_of(tid))));
+            return Err(io::Error::other(format!(
+                "{} does not wait: it has called {call} and others for {BUSY_SECONDS} s without a break",
+                self.program_of(tid)
+            )));
         }
         Ok(call)
     }
@@ -296,7 +319,9 @@ impl Machine {
         let previous = std::mem::replace(&mut thread.last_call, call.name);
         let Host { stalls, chance, .. } = &mut self.hosts[thread.host];
         let place = [call.program, previous, call.name];
-        let Some(ns) = self.has_stalls.then(|| stalls.at(place, self.now, chance)).flatten() else { return false };
+        let Some(ns) = self.has_stalls.then(|| stalls.at(place, self.now, chance)).flatten() else {
+            return false;
+        };
         thread.stalled_until_ns = self.now + ns;
         self.report.stalls.push(Stall { call, previous, ns });
         true

@@ -38,8 +38,12 @@ pub trait Memory: Copy {
             return Ok(None);
         }
         match self.words(address)? {
-            [seconds, fraction] if seconds.cast_signed() < 0 || fraction > SECOND => Err(Errno::INVAL),
-            [seconds, fraction] => Ok(Some(seconds.saturating_mul(SECOND).saturating_add(fraction * unit_ns))),
+            [seconds, fraction] if seconds.cast_signed() < 0 || fraction > SECOND => {
+                Err(Errno::INVAL)
+            }
+            [seconds, fraction] => {
+                Ok(Some(seconds.saturating_mul(SECOND).saturating_add(fraction * unit_ns)))
+            }
         }
     }
 
@@ -60,12 +64,17 @@ pub trait Memory: Copy {
 impl Memory for Tid {
     fn bytes(self, address: u64, length: usize) -> Result<Vec<u8>> {
         let mut bytes = vec![0; length];
-        let is_whole = length == 0 || self.read(address, &mut bytes).is_ok_and(|count| count == length);
+        let is_whole =
+            length == 0 || self.read(address, &mut bytes).is_ok_and(|count| count == length);
         is_whole.then_some(bytes).ok_or(Errno::FAULT)
     }
 
     fn put(self, address: u64, bytes: &[u8]) -> Result<()> {
-        if address == 0 || bytes.is_empty() { Ok(()) } else { self.write(address, bytes).map_err(|_| Errno::FAULT) }
+        if address == 0 || bytes.is_empty() {
+            Ok(())
+        } else {
+            self.write(address, bytes).map_err(|_| Errno::FAULT)
+        }
     }
 
     fn path(self, address: u64) -> Result<PathBuf> {
@@ -107,7 +116,8 @@ impl Buffers {
         for &(address, size) in &self.0 {
             let from = skipped.min(size);
             skipped -= from;
-            bytes.extend(tid.bytes(address + from as u64, (size - from).min(length - bytes.len()))?);
+            bytes
+                .extend(tid.bytes(address + from as u64, (size - from).min(length - bytes.len()))?);
         }
         Ok(bytes)
     }

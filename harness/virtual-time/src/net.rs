@@ -154,7 +154,11 @@ impl Net {
 
     pub fn lay(&mut self, hosts: Vec<(Ipv4Addr, SmolStr)>, servers: usize, setup: &Setup) {
         (self.links, self.servers) = (links(hosts.len(), servers, setup), servers);
-        self.stations.extend(hosts.into_iter().map(|(address, kind)| Station { address: Some(address), kind, ..Station::default() }));
+        self.stations.extend(hosts.into_iter().map(|(address, kind)| Station {
+            address: Some(address),
+            kind,
+            ..Station::default()
+        }));
     }
 
     pub fn begin(&mut self, now: u64) {
@@ -236,8 +240,12 @@ impl Net {
 
     /// What a rule or a missing power supply does to something that arrives now; `None` if it gets through.
     fn obstacle(&mut self, link @ (from, to): Link) -> Option<Fate> {
-        let stop = (from != to).then(|| self.links.stopped((node_of(from), node_of(to)), || self.class(link))).flatten();
-        let Some(Stop { rule, fault, is_held }) = stop else { return self.stations[to].is_dark.then_some(Fate::Lost) };
+        let stop = (from != to)
+            .then(|| self.links.stopped((node_of(from), node_of(to)), || self.class(link)))
+            .flatten();
+        let Some(Stop { rule, fault, is_held }) = stop else {
+            return self.stations[to].is_dark.then_some(Fate::Lost);
+        };
         *self.touched.entry(fault).or_default() += 1;
         Some(match is_held {
             true => Fate::Held(rule),
@@ -253,7 +261,8 @@ impl Net {
             return Fate::Arrives(vec![now + LOOPBACK_NS]);
         }
         let fate = self.obstacle(link).unwrap_or_else(|| {
-            let routed = self.links.route_with_rules(now, node_of(from), node_of(to), self.class(link));
+            let routed =
+                self.links.route_with_rules(now, node_of(from), node_of(to), self.class(link));
             routed.touched.iter().for_each(|fault| *self.touched.entry(*fault).or_default() += 1);
             let times: Vec<u64> = routed.deliveries.iter().map(|(ns, _)| *ns).collect();
             if times.is_empty() { Fate::Lost } else { Fate::Arrives(times) }
@@ -264,7 +273,11 @@ impl Net {
             segments.push(Segment {
                 link: (node_of(from), node_of(to)),
                 sent_ns: now - *began_ns,
-                arrives_ns: if let Fate::Arrives(times) = &fate { Some(times[0] - *began_ns) } else { None },
+                arrives_ns: if let Fate::Arrives(times) = &fate {
+                    Some(times[0] - *began_ns)
+                } else {
+                    None
+                },
                 kind: format!("port {port}").into(),
                 text: text.split_whitespace().collect::<Vec<_>>().join(" "),
             });

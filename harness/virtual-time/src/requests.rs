@@ -27,10 +27,13 @@ impl Machine {
         if self.threads[tid].pid != self.director {
             return Err(Errno::NOSYS);
         }
-        let request = postcard::from_bytes(&tid.bytes(question, length as usize)?).map_err(|_| Errno::INVAL)?;
+        let request = postcard::from_bytes(&tid.bytes(question, length as usize)?)
+            .map_err(|_| Errno::INVAL)?;
         let bytes = match request {
             Request::AddRule(fault, rule) => postcard::to_stdvec(&self.net.add_rule(fault, rule)),
-            Request::Touched(fault) => postcard::to_stdvec(&self.net.touched.get(&fault).copied().unwrap_or(0)),
+            Request::Touched(fault) => {
+                postcard::to_stdvec(&self.net.touched.get(&fault).copied().unwrap_or(0))
+            }
             Request::Trapped => postcard::to_stdvec(&std::mem::take(&mut self.traps.triggered)),
             request => postcard::to_stdvec(&self.obey(tid, request)?),
         };
@@ -43,11 +46,14 @@ impl Machine {
         let now = self.now;
         match request {
             Request::Hosts { hosts, servers } => {
-                self.hosts.extend((1..=hosts.len()).map(|number| Host::new(self.setup.seed, number)));
+                self.hosts
+                    .extend((1..=hosts.len()).map(|number| Host::new(self.setup.seed, number)));
                 self.net.lay(hosts, servers, &self.setup);
             }
             Request::Enter(node) => self.threads[tid].host = host_of(node),
-            Request::Mount(node, folder) => self.hosts[host_of(node)].disk.mount(rustix::fs::stat(folder)?.st_dev),
+            Request::Mount(node, folder) => {
+                self.hosts[host_of(node)].disk.mount(rustix::fs::stat(folder)?.st_dev)
+            }
             Request::Begin => self.begin(),
             Request::Refuse(rule) => self.net.refuse(rule),
             Request::RemoveRule(rule) => self.net.remove_rule(rule, now),
@@ -59,17 +65,26 @@ impl Machine {
             Request::CutPower(fault, node, tail) => {
                 let host = &mut self.hosts[host_of(node)];
                 host.pause(false, now);
-                *self.net.touched.entry(fault).or_default() += host.disk.cut_power(tail, now).map_err(|_| Errno::IO)?;
-                let mapped = host.disk.mapped().map(|stores| format!("{stores} through mmap, which a power failure does not take back"));
+                *self.net.touched.entry(fault).or_default() +=
+                    host.disk.cut_power(tail, now).map_err(|_| Errno::IO)?;
+                let mapped = host.disk.mapped().map(|stores| {
+                    format!("{stores} through mmap, which a power failure does not take back")
+                });
                 self.unmodelled.extend(mapped);
                 self.net.power_off(host_of(node));
             }
             Request::StepClock(node, ns) => self.change_clock(node, |host| host.offset_ns += ns),
-            Request::Drift(fault, node, ppm) => self.change_clock(node, |host| host.set_drift(fault, ppm, now)),
-            Request::Trouble(fault, node, trouble) => self.hosts[host_of(node)].disk.set_trouble(fault, trouble),
+            Request::Drift(fault, node, ppm) => {
+                self.change_clock(node, |host| host.set_drift(fault, ppm, now))
+            }
+            Request::Trouble(fault, node, trouble) => {
+                self.hosts[host_of(node)].disk.set_trouble(fault, trouble)
+            }
             Request::SetTrap(fault, trap) => self.traps.set(fault, trap, self.setup.seed),
             Request::RemoveTraps(fault) => self.traps.remove(fault),
-            Request::AddRule(..) | Request::Touched(_) | Request::Trapped => unreachable!("it has an answer"),
+            Request::AddRule(..) | Request::Touched(_) | Request::Trapped => {
+                unreachable!("it has an answer")
+            }
         }
         Ok(())
     }
@@ -77,6 +92,9 @@ impl Machine {
     /// Threads that wait then compute their deadlines again.
     fn change_clock(&mut self, node: NodeId, change: impl FnOnce(&mut Host)) {
         change(&mut self.hosts[host_of(node)]);
-        self.threads.such(|thread| thread.host == host_of(node) && !thread.is_wrack).into_iter().for_each(|tid| self.wake(tid));
+        self.threads
+            .such(|thread| thread.host == host_of(node) && !thread.is_wrack)
+            .into_iter()
+            .for_each(|tid| self.wake(tid));
     }
 }

@@ -50,13 +50,21 @@ mod tests {
     #[test]
     fn a_rare_place_stalls_as_often_as_a_hot_one_and_load_adds_no_stall() {
         for calls_per_round in [10, 1_000] {
-            let (mut stalls, mut chance, mut counts) = (Stalls::default(), Stream::new(0, Purpose::Node, 0, 0), [0, 0]);
+            let (mut stalls, mut chance, mut counts) =
+                (Stalls::default(), Stream::new(0, Purpose::Node, 0, 0), [0, 0]);
             for call in 0..200 * calls_per_round {
                 let is_rare = call % calls_per_round == 5;
-                let stall_ns = stalls.at([0, 0, is_rare.into()], call * ROUND_NS / calls_per_round, &mut chance);
+                let stall_ns = stalls.at(
+                    [0, 0, is_rare.into()],
+                    call * ROUND_NS / calls_per_round,
+                    &mut chance,
+                );
                 counts[usize::from(is_rare)] += u32::from(stall_ns.is_some());
             }
-            assert!(counts[0] + counts[1] <= 200 && counts.iter().all(|count| *count > 75), "{counts:?}");
+            assert!(
+                counts[0] + counts[1] <= 200 && counts.iter().all(|count| *count > 75),
+                "{counts:?}"
+            );
         }
     }
 }

@@ -148,6 +148,11 @@ impl Thread {
 
     /// A thread that this one has created in the process `pid`.
     pub fn child(&self, pid: Tid) -> Self {
-        Self { is_wrack: self.is_wrack, program: self.program, last_call: self.last_call, ..Self::first(pid, self.host, self.registers) }
+        Self {
+            is_wrack: self.is_wrack,
+            program: self.program,
+            last_call: self.last_call,
+            ..Self::first(pid, self.host, self.registers)
+        }
     }
 }

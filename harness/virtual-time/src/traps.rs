@@ -2,11 +2,11 @@
 
 use std::net::IpAddr;
 
+use wrack_history::fault::failpoints::{SENDING, SENT, SYNCED};
 use wrack_sim::NodeId;
 use wrack_sim::chance::{Purpose, Stream};
 use wrack_sim::network::FaultHandle;
 use wrack_sim::world::{FailpointAction, Trap};
-use wrack_history::fault::failpoints::{SENDING, SENT, SYNCED};
 use wrack_tracee::Tid;
 
 use crate::Trapped;
@@ -29,7 +29,12 @@ struct Set {
 
 impl Traps {
     pub fn set(&mut self, fault: FaultHandle, trap: Trap, seed: u64) {
-        self.set.push(Set { fault, hits: 0, chance: Stream::new(seed, Purpose::Fault, trap.id, 0), trap });
+        self.set.push(Set {
+            fault,
+            hits: 0,
+            chance: Stream::new(seed, Purpose::Fault, trap.id, 0),
+            trap,
+        });
     }
 
     pub fn remove(&mut self, fault: FaultHandle) {
@@ -38,7 +43,9 @@ impl Traps {
 
     /// Counts that a member has reached a failpoint, and returns the first trap that triggers.
     fn hit(&mut self, host: NodeId, failpoint: &str) -> Option<Trapped> {
-        let mut here = self.set.iter_mut().filter(|set| set.trap.failpoint == failpoint && set.trap.node.is_none_or(|node| node == host));
+        let mut here = self.set.iter_mut().filter(|set| {
+            set.trap.failpoint == failpoint && set.trap.node.is_none_or(|node| node == host)
+        });
         here.find_map(|Set { fault, trap, hits, chance }| {
             *hits += 1;
             let triggers = trap.times > 0 && *hits >= trap.nth && chance.chance(trap.per_million);
@@ -53,8 +60,12 @@ impl Machine {
     fn reaches(&mut self, tid: Tid, failpoint: &str) -> bool {
         let host = self.threads[tid].host;
         let is_member = !self.threads[tid].is_wrack && self.net.is_member(host);
-        let Some(trapped) = is_member.then(|| self.traps.hit(node_of(host), failpoint)).flatten() else { return false };
-        let clock_stops = matches!(trapped.action, FailpointAction::Pause { clock_stops: true, .. });
+        let Some(trapped) = is_member.then(|| self.traps.hit(node_of(host), failpoint)).flatten()
+        else {
+            return false;
+        };
+        let clock_stops =
+            matches!(trapped.action, FailpointAction::Pause { clock_stops: true, .. });
         self.hosts[host].pause(clock_stops, self.now);
         self.traps.triggered.push(trapped);
         true
@@ -62,7 +73,8 @@ impl Machine {
 
     /// Whether the current call of a thread gets past a failpoint. It does at its next try.
     pub fn passes(&mut self, tid: Tid, failpoint: &str) -> bool {
-        std::mem::replace(&mut self.threads[tid].wait.has_passed, true) || !self.reaches(tid, failpoint)
+        std::mem::replace(&mut self.threads[tid].wait.has_passed, true)
+            || !self.reaches(tid, failpoint)
     }
 
     /// Returns whether a trap keeps the thread from sending to this address.

@@ -17,10 +17,17 @@ impl Machine {
         if !waits && call.arguments[usage] == 0 {
             return Ok(Step::Kernel);
         }
-        let at_once = if waits { call.with(options, call.arguments[options] | libc::WNOHANG as u64) } else { call };
+        let at_once = if waits {
+            call.with(options, call.arguments[options] | libc::WNOHANG as u64)
+        } else {
+            call
+        };
         let result = self.execute(at_once)?;
         // `waitid` names the child in a `siginfo_t`.
-        let has_child = || call.number == Sysno::waitid && tid.int(call.arguments[2] + 16).is_ok_and(|pid| pid != 0);
+        let has_child = || {
+            call.number == Sysno::waitid
+                && tid.int(call.arguments[2] + 16).is_ok_and(|pid| pid != 0)
+        };
         if result == 0 && waits && !has_child() {
             self.threads[tid].wait.is_for_child = true;
             return Ok(Step::Wait);

@@ -37,7 +37,12 @@ impl Machine {
                     Sysno::pwrite64 | Sysno::pwritev => call.arguments[3],
                     _ => seek(file, SeekFrom::Current(0))?,
                 };
-                disk.before_write(file, stat, (offset, call.message()?.buffers.length() as u64), self.now);
+                disk.before_write(
+                    file,
+                    stat,
+                    (offset, call.message()?.buffers.length() as u64),
+                    self.now,
+                );
             }
             Sync::Lying => {}
         }
@@ -49,7 +54,8 @@ impl Machine {
     fn await_sync(&mut self, tid: Tid) -> Option<Sync> {
         let left_ns = self.time_left(tid, |this| {
             let disk = &mut this.hosts[this.threads[tid].host].disk;
-            let (ns, sync) = disk.begin_sync(&this.setup.environment.sync_latency, &mut this.net.touched);
+            let (ns, sync) =
+                disk.begin_sync(&this.setup.environment.sync_latency, &mut this.net.touched);
             this.threads[tid].wait.sync = Some(sync);
             Ok(Some((Clock::Monotonic, this.clock_of(tid, Clock::Monotonic) + ns)))
         });
@@ -60,7 +66,10 @@ impl Machine {
         let tid = call.tid;
         let is_of_one = matches!(call.number, Sysno::fsync | Sysno::fdatasync);
         let stat = is_of_one.then(|| fstat(self.file(tid, call.int(0))?)).transpose()?;
-        if stat.as_ref().is_some_and(|stat| !matches!(kind(stat), FileType::RegularFile | FileType::Directory)) {
+        if stat
+            .as_ref()
+            .is_some_and(|stat| !matches!(kind(stat), FileType::RegularFile | FileType::Directory))
+        {
             return Err(Errno::INVAL);
         }
         let Some(sync) = self.await_sync(tid) else { return Ok(Step::Wait) };
@@ -88,8 +97,13 @@ impl Machine {
     pub(super) fn map_shared(&mut self, call: Call) -> Outcome {
         if call.int(2) & libc::PROT_WRITE != 0 && call.int(3) & libc::MAP_ANONYMOUS == 0 {
             let file = self.file(call.tid, call.int(4))?;
-            let path = fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd())).unwrap_or_default();
-            let stores = format!("{} stores into {}", self.program_of(call.tid), path.file_name().unwrap_or_default().display());
+            let path =
+                fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd())).unwrap_or_default();
+            let stores = format!(
+                "{} stores into {}",
+                self.program_of(call.tid),
+                path.file_name().unwrap_or_default().display()
+            );
             self.hosts[self.threads[call.tid].host].disk.map(&fstat(file)?, stores);
         }
         Ok(Step::Kernel)
@@ -99,7 +113,9 @@ impl Machine {
     pub(super) fn lock(&mut self, call: Call) -> Outcome {
         let tid = call.tid;
         let at_once = match call.number {
-            Sysno::flock if call.int(1) & (libc::LOCK_NB | libc::LOCK_UN) != 0 => return Ok(Step::Kernel),
+            Sysno::flock if call.int(1) & (libc::LOCK_NB | libc::LOCK_UN) != 0 => {
+                return Ok(Step::Kernel);
+            }
             Sysno::flock => call.with(1, call.arguments[1] | libc::LOCK_NB as u64),
             // The command that does not wait has the number before.
             Sysno::fcntl => call.with(1, call.arguments[1] - 1),

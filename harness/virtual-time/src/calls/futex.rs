@@ -32,7 +32,9 @@ impl Machine {
         match call.int(1) & libc::FUTEX_CMD_MASK {
             libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET => self.await_futex(call, futex),
             libc::FUTEX_WAKE => Ok(self.wake_waiters(futex, count)),
-            libc::FUTEX_WAKE_BITSET | libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => Ok(self.wake_waiters(futex, usize::MAX)),
+            libc::FUTEX_WAKE_BITSET | libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => {
+                Ok(self.wake_waiters(futex, usize::MAX))
+            }
             operation => {
                 self.is_unmodelled(tid, &format!("calls futex with the operation {operation}"));
                 Err(Errno::NOSYS)
@@ -52,9 +54,15 @@ impl Machine {
             return DONE;
         }
         let is_absolute = call.int(1) & libc::FUTEX_CMD_MASK == libc::FUTEX_WAIT_BITSET;
-        let clock = if call.int(1) & libc::FUTEX_CLOCK_REALTIME == 0 { Clock::Monotonic } else { Clock::Wall };
+        let clock = if call.int(1) & libc::FUTEX_CLOCK_REALTIME == 0 {
+            Clock::Monotonic
+        } else {
+            Clock::Wall
+        };
         let left_ns = self.time_left(tid, |this| {
-            Ok(tid.span_ns(timeout, 1)?.map(|ns| if is_absolute { (clock, ns) } else { this.after(tid, ns) }))
+            Ok(tid
+                .span_ns(timeout, 1)?
+                .map(|ns| if is_absolute { (clock, ns) } else { this.after(tid, ns) }))
         });
         let outcome = match left_ns {
             Ok(0) => Err(Errno::TIMEDOUT),
@@ -69,7 +77,8 @@ impl Machine {
     }
 
     fn wake_waiters(&mut self, futex: Futex, count: usize) -> Step {
-        let mut waiters = self.threads.such(|thread| thread.wait.futex.is_some_and(|(other, _)| other == futex));
+        let mut waiters =
+            self.threads.such(|thread| thread.wait.futex.is_some_and(|(other, _)| other == futex));
         waiters.sort_by_key(|tid| self.threads[*tid].wait.futex.map(|(_, ticket)| ticket));
         if let Futex::Private(..) = futex {
             waiters.truncate(count);

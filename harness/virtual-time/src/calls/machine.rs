@@ -42,10 +42,13 @@ impl Machine {
                 self.fill_with_noise(tid, first, length).map(|()| Step::Return(length as i64))
             }
             Sysno::getrusage => tid.put_words(second, &[0; USAGE_WORDS]).and(DONE),
-            Sysno::times => tid.put_words(first, &[0; 4]).map(|()| Step::Return((up_ns / (10 * MILLISECOND)) as i64)),
+            Sysno::times => tid
+                .put_words(first, &[0; 4])
+                .map(|()| Step::Return((up_ns / (10 * MILLISECOND)) as i64)),
             Sysno::sysinfo => {
                 let (all, free) = (MEMORY_KIB << 10, MEMORY_KIB << 9);
-                tid.put_words(first, &[up_ns / SECOND, 0, 0, 0, all, free, 0, 0, 0, 0, 1, 0, 0, 1]).and(DONE)
+                tid.put_words(first, &[up_ns / SECOND, 0, 0, 0, all, free, 0, 0, 0, 0, 1, 0, 0, 1])
+                    .and(DONE)
             }
             Sysno::getcpu => tid.put(first, &[0; 4]).and(tid.put(second, &[0; 4])).and(DONE),
             Sysno::sched_getaffinity => tid.put_words(third, &[1]).map(|()| Step::Return(8)),
@@ -81,30 +84,48 @@ impl Machine {
             };
         }
         let rest = path.strip_prefix("/proc/")?;
-        let (owner, name) = rest.split_once('/').map_or(("", rest), |(owner, name)| (owner, name.rsplit('/').next().unwrap_or(name)));
+        let (owner, name) = rest
+            .split_once('/')
+            .map_or(("", rest), |(owner, name)| (owner, name.rsplit('/').next().unwrap_or(name)));
         let is_process = matches!(owner, "self" | "thread-self") || owner.parse::<u32>().is_ok();
         let seconds = self.clock_of(tid, Clock::Monotonic) / SECOND;
         let booted = (self.clock_of(tid, Clock::Wall) / SECOND).saturating_sub(seconds);
         let (pid, program) = (self.own_id(self.threads[tid].pid), self.program_of(tid).to_owned());
         let idle = "0 0 0 1 0 0 0 0 0 0";
         Some(Ok(match (owner, name) {
-            ("", "stat") => format!("cpu  {idle}\ncpu0 {idle}\nctxt 0\nbtime {booted}\nprocesses 1\n"),
+            ("", "stat") => {
+                format!("cpu  {idle}\ncpu0 {idle}\nctxt 0\nbtime {booted}\nprocesses 1\n")
+            }
             ("", "loadavg") => "0.00 0.00 0.00 1/1 1\n".into(),
             ("", "uptime") => format!("{seconds}.00 {seconds}.00\n"),
-            ("", "cpuinfo") => "processor\t: 0\nmodel name\t: Wrack\ncpu MHz\t\t: 1000.000\n\n".into(),
+            ("", "cpuinfo") => {
+                "processor\t: 0\nmodel name\t: Wrack\ncpu MHz\t\t: 1000.000\n\n".into()
+            }
             ("", "meminfo") => {
                 let free = MEMORY_KIB / 2;
-                format!("MemTotal: {MEMORY_KIB} kB\nMemFree: {free} kB\nMemAvailable: {free} kB\nBuffers: 0 kB\nCached: 0 kB\n")
+                format!(
+                    "MemTotal: {MEMORY_KIB} kB\nMemFree: {free} kB\nMemAvailable: {free} kB\nBuffers: 0 kB\nCached: 0 kB\n"
+                )
             }
             ("sys", "uuid" | "boot_id") => {
                 let [high, low] = [(); 2].map(|()| self.entropy(tid).word());
                 format!("{:08x}-{:04x}-4000-8000-{:012x}\n", high >> 32, high as u16, low >> 16)
             }
-            (_, "stat") if is_process => format!("{pid} ({program}) R 1 {pid} {pid}{}\n", " 0".repeat(46)),
+            (_, "stat") if is_process => {
+                format!("{pid} ({program}) R 1 {pid} {pid}{}\n", " 0".repeat(46))
+            }
             (_, "statm") if is_process => "4096 4096 0 0 0 0 0\n".into(),
-            (_, "status") if is_process => format!("Name:\t{program}\nState:\tR (running)\nPid:\t{pid}\nTracerPid:\t0\nVmRSS:\t16384 kB\n"),
-            ("", "vmstat" | "diskstats" | "interrupts") | ("net" | "pressure", _) => return Some(Err(Errno::NOENT)),
-            (_, "smaps" | "smaps_rollup" | "io" | "sched" | "schedstat" | "cgroup" | "mountinfo" | "mounts" | "dev") if is_process => {
+            (_, "status") if is_process => format!(
+                "Name:\t{program}\nState:\tR (running)\nPid:\t{pid}\nTracerPid:\t0\nVmRSS:\t16384 kB\n"
+            ),
+            ("", "vmstat" | "diskstats" | "interrupts") | ("net" | "pressure", _) => {
+                return Some(Err(Errno::NOENT));
+            }
+            (
+                _,
+                "smaps" | "smaps_rollup" | "io" | "sched" | "schedstat" | "cgroup" | "mountinfo"
+                | "mounts" | "dev",
+            ) if is_process => {
                 return Some(Err(Errno::NOENT));
             }
             _ => return None,
@@ -118,7 +139,8 @@ impl Machine {
             Ok([0x0f, 0xa2, _]) => {
                 let leaves = (registers.rax as u32, registers.rcx as u32);
                 let answer = self.answers_of_cpuid.entry(leaves).or_insert_with(|| cpuid(leaves));
-                [registers.rax, registers.rbx, registers.rcx, registers.rdx] = answer.map(u64::from);
+                [registers.rax, registers.rbx, registers.rcx, registers.rdx] =
+                    answer.map(u64::from);
                 2
             }
             Ok(code @ ([0x0f, 0x31, _] | [0x0f, 0x01, 0xf9])) => {

@@ -60,16 +60,26 @@ impl Machine {
 
     /// Notes a file that existed before the run, if the path names one.
     pub fn note_input(&mut self, tid: Tid, folder: i32, path: &Path, is_program: bool) {
-        let is_installed = ["/usr", "/lib", "/etc", "/proc", "/sys", "/dev"].iter().any(|known| path.starts_with(known));
+        let is_installed = ["/usr", "/lib", "/etc", "/proc", "/sys", "/dev"]
+            .iter()
+            .any(|known| path.starts_with(known));
         if is_installed && !is_program {
             return;
         }
         let Ok(stat) = rustix::fs::stat(reached(tid, folder, path)) else { return };
-        if self.file_times.is_of_this_run(&stat) || is_program && kind(&stat) != FileType::RegularFile {
+        if self.file_times.is_of_this_run(&stat)
+            || is_program && kind(&stat) != FileType::RegularFile
+        {
             return;
         }
-        let base = fs::read_link(reached(tid, folder, Path::new("")).components().collect::<PathBuf>()).unwrap_or_default();
-        let input = Input { path: base.join(path), is_program, version: (stat.st_size, stat.st_mtime, stat.st_mtime_nsec) };
+        let base =
+            fs::read_link(reached(tid, folder, Path::new("")).components().collect::<PathBuf>())
+                .unwrap_or_default();
+        let input = Input {
+            path: base.join(path),
+            is_program,
+            version: (stat.st_size, stat.st_mtime, stat.st_mtime_nsec),
+        };
         if !self.report.inputs.contains(&input) {
             self.report.inputs.push(input);
         }
@@ -85,7 +95,9 @@ impl Machine {
     /// Calls that change the times of a file, with or without its length.
     pub(super) fn touch(&mut self, call: Call) -> Outcome {
         let Call { tid, arguments: [first, second, ..], .. } = call;
-        let at = |folder: i32, path: u64| -> Result<Stat> { rustix::fs::stat(reached(tid, folder, &tid.path(path)?)) };
+        let at = |folder: i32, path: u64| -> Result<Stat> {
+            rustix::fs::stat(reached(tid, folder, &tid.path(path)?))
+        };
         let stat = match call.number {
             Sysno::utimensat if second != 0 => at(call.int(0), second),
             Sysno::utimensat | Sysno::fchmod => self.file(tid, call.int(0)).and_then(fstat),

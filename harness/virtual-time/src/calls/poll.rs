@@ -33,12 +33,17 @@ impl Machine {
         let tid = call.tid;
         let left_ns = self.time_left_of(tid, || milliseconds(call.int(3)))?;
         if self.threads[tid].is_alerted {
-            let mask = if call.number == Sysno::epoll_pwait { mask(tid, call.arguments[4])? } else { None };
+            let mask = if call.number == Sysno::epoll_pwait {
+                mask(tid, call.arguments[4])?
+            } else {
+                None
+            };
             if self.is_interrupted(tid, mask) {
                 return Ok(Step::Kernel);
             }
             // A look from outside would miss a signal, and make `epoll` forget it.
-            let count = if self.has_readable_signal(tid) { self.execute(call.with(3, 0))? } else { 0 };
+            let count =
+                if self.has_readable_signal(tid) { self.execute(call.with(3, 0))? } else { 0 };
             if count != 0 {
                 return Ok(Step::Return(count));
             }
@@ -57,8 +62,11 @@ impl Machine {
     pub(super) fn poll(&mut self, call: Call) -> Outcome {
         let Call { tid, arguments: [list, count, timeout, signals, ..], .. } = call;
         let entries = tid.bytes(list, 8 * count.min(FILES_MAX) as usize)?;
-        let entry = |bytes: &[u8]| (word(bytes) as i32, PollFlags::from_bits_retain(word(&bytes[4..]) as u16));
-        let wanted: Vec<_> = entries.chunks(8).map(entry).filter(|(descriptor, _)| *descriptor >= 0).collect();
+        let entry = |bytes: &[u8]| {
+            (word(bytes) as i32, PollFlags::from_bits_retain(word(&bytes[4..]) as u16))
+        };
+        let wanted: Vec<_> =
+            entries.chunks(8).map(entry).filter(|(descriptor, _)| *descriptor >= 0).collect();
         match call.number {
             Sysno::poll if call.int(2) == 0 => Ok(Step::Kernel),
             Sysno::poll => {
@@ -67,7 +75,12 @@ impl Machine {
             }
             _ => {
                 let left_ns = self.time_left_of(tid, || tid.span_ns(timeout, 1))?;
-                self.await_any(call.with(2, self.clock.lend(&[0; 16])), &wanted, left_ns, mask(tid, signals)?)
+                self.await_any(
+                    call.with(2, self.clock.lend(&[0; 16])),
+                    &wanted,
+                    left_ns,
+                    mask(tid, signals)?,
+                )
             }
         }
     }
@@ -79,7 +92,11 @@ impl Machine {
         let all = [(readable, PollFlags::IN), (writable, PollFlags::OUT), (urgent, PollFlags::PRI)];
         for (address, events) in all.into_iter().filter(|(address, _)| *address != 0) {
             let set = tid.bytes(address, count.div_ceil(8))?;
-            wanted.extend((0..count).filter(|bit| set[bit / 8] & 1 << (bit % 8) != 0).map(|bit| (bit as i32, events)));
+            wanted.extend(
+                (0..count)
+                    .filter(|bit| set[bit / 8] & 1 << (bit % 8) != 0)
+                    .map(|bit| (bit as i32, events)),
+            );
             sets.push((address, set));
         }
         let (unit_ns, mask) = match call.number {
@@ -88,7 +105,8 @@ impl Machine {
             _ => (MICROSECOND, None),
         };
         let left_ns = self.time_left_of(tid, || tid.span_ns(timeout, unit_ns))?;
-        let step = self.await_any(call.with(4, self.clock.lend(&[0; 16])), &wanted, left_ns, mask)?;
+        let step =
+            self.await_any(call.with(4, self.clock.lend(&[0; 16])), &wanted, left_ns, mask)?;
         match step {
             Step::Return(_) if left_ns != NEVER => tid.put_span(timeout, left_ns, unit_ns)?,
             // A try has cleared the sets.
@@ -101,14 +119,21 @@ impl Machine {
     }
 
     /// Waits for a descriptor, the timeout or a signal. Then the kernel executes `at_once`, which has no timeout.
-    fn await_any(&mut self, at_once: Call, wanted: &[(i32, PollFlags)], left_ns: u64, mask: Option<u64>) -> Outcome {
+    fn await_any(
+        &mut self,
+        at_once: Call,
+        wanted: &[(i32, PollFlags)],
+        left_ns: u64,
+        mask: Option<u64>,
+    ) -> Outcome {
         let tid = at_once.tid;
         let is_over = left_ns == 0 || self.is_interrupted(tid, mask);
         let copy = |&(descriptor, events): &(i32, PollFlags)| {
             let file = self.file(tid, descriptor).ok()?;
             (!is_ready(&file, events)).then_some((file, events))
         };
-        let idle: Option<Vec<(OwnedFd, PollFlags)>> = if is_over { None } else { wanted.iter().map(copy).collect() };
+        let idle: Option<Vec<(OwnedFd, PollFlags)>> =
+            if is_over { None } else { wanted.iter().map(copy).collect() };
         if idle.is_none() || self.has_readable_signal(tid) {
             match self.execute(at_once)? {
                 // `select` does not report every hang-up.

@@ -60,7 +60,11 @@ impl Machine {
         let set = |name: &str| u64::from_str_radix(field(&status, name), 16).unwrap_or(0);
         let pending = set("SigPnd:") | set("ShdPnd:");
         self.threads[tid].is_alerted = pending != 0;
-        Signals { pending, blocked: set("SigBlk:"), ignored: set("SigIgn:") | HARMLESS & !set("SigCgt:") }
+        Signals {
+            pending,
+            blocked: set("SigBlk:"),
+            ignored: set("SigIgn:") | HARMLESS & !set("SigCgt:"),
+        }
     }
 
     /// Whether a signal would interrupt a call that waits, with its own set of blocked signals if it has one.
@@ -72,18 +76,27 @@ impl Machine {
     /// Whether a descriptor from `signalfd` is readable. Only the process itself can see that.
     pub(super) fn has_readable_signal(&mut self, tid: Tid) -> bool {
         let pending = self.signals(tid).pending;
-        pending != 0 && self.processes[&self.threads[tid].pid].signal_files.iter().any(|(_, set)| pending & set != 0)
+        pending != 0
+            && self.processes[&self.threads[tid].pid]
+                .signal_files
+                .iter()
+                .any(|(_, set)| pending & set != 0)
     }
 
     /// The id of a thread in its own namespace.
     pub(super) fn own_id(&mut self, tid: Tid) -> i32 {
-        *self.threads[tid].own_id.get_or_insert_with(|| field(&status(tid), "NSpid:").parse().unwrap_or(0))
+        *self.threads[tid]
+            .own_id
+            .get_or_insert_with(|| field(&status(tid), "NSpid:").parse().unwrap_or(0))
     }
 
     /// The thread of the same process with this id.
     pub(super) fn sibling(&mut self, tid: Tid, id: i32) -> Option<Tid> {
         let pid = self.threads[tid].pid;
-        self.threads.such(|other| other.pid == pid).into_iter().find(|other| self.own_id(*other) == id)
+        self.threads
+            .such(|other| other.pid == pid)
+            .into_iter()
+            .find(|other| self.own_id(*other) == id)
     }
 
     pub(super) fn kill(&mut self, call: Call) -> Outcome {
@@ -103,11 +116,15 @@ impl Machine {
         let (Thread { pid, host, .. }, director) = (&self.threads[call.tid], self.director);
         let (is_director, host) = (*pid == director, *host);
         let is_for_process = matches!(call.number, Sysno::kill | Sysno::rt_sigqueueinfo);
-        for tid in self.threads.such(|other| other.pid != director && (is_director || other.host == host)) {
+        for tid in
+            self.threads.such(|other| other.pid != director && (is_director || other.host == host))
+        {
             let named = if is_for_process { self.threads[tid].pid } else { tid };
             if target <= 0 || target == if is_director { named.0 } else { self.own_id(named) } {
                 self.alert(tid);
-                if matches!(signal, libc::SIGSTOP | libc::SIGCONT) && self.signals(tid).pending & bit(signal) != 0 {
+                if matches!(signal, libc::SIGSTOP | libc::SIGCONT)
+                    && self.signals(tid).pending & bit(signal) != 0
+                {
                     self.set_stopped(self.threads[tid].pid, signal == libc::SIGSTOP);
                 }
             }
@@ -127,12 +144,17 @@ impl Machine {
         let has_come = match call.number {
             Sysno::pause => self.is_interrupted(tid, None),
             Sysno::rt_sigsuspend => self.is_interrupted(tid, Some(tid.words::<1>(set)?[0])),
-            _ => self.signals(tid).pending & tid.words::<1>(set)?[0] != 0 || self.is_interrupted(tid, None),
+            _ => {
+                self.signals(tid).pending & tid.words::<1>(set)?[0] != 0
+                    || self.is_interrupted(tid, None)
+            }
         };
         if has_come {
             return Ok(Step::Kernel);
         }
-        match call.number == Sysno::rt_sigtimedwait && self.time_left_of(tid, || tid.span_ns(timeout, 1))? == 0 {
+        match call.number == Sysno::rt_sigtimedwait
+            && self.time_left_of(tid, || tid.span_ns(timeout, 1))? == 0
+        {
             true => Err(Errno::AGAIN),
             false => Ok(Step::Wait),
         }
@@ -140,7 +162,9 @@ impl Machine {
 
     pub(super) fn signalfd(&mut self, call: Call) -> Outcome {
         let ([set], descriptor) = (call.tid.words(call.arguments[1])?, self.execute(call)?);
-        if let Some(process) = self.processes.get_mut(&self.threads[call.tid].pid).filter(|_| descriptor >= 0) {
+        if let Some(process) =
+            self.processes.get_mut(&self.threads[call.tid].pid).filter(|_| descriptor >= 0)
+        {
             process.signal_files.retain(|(other, _)| i64::from(*other) != descriptor);
             process.signal_files.push((descriptor as i32, set));
         }

@@ -22,19 +22,28 @@ const OPTION_MAX: usize = 256;
 /// Reads a `sockaddr_in` or a `sockaddr_in6`.
 pub(super) fn address_at(tid: Tid, address: u64, length: u64) -> Result<SocketAddr> {
     let bytes = tid.bytes(address, (length as u32).min(24) as usize)?;
-    let (Some(&[low, high, port_high, port_low]), rest) = (bytes.first_chunk(), bytes.get(4..).unwrap_or_default()) else {
+    let (Some(&[low, high, port_high, port_low]), rest) =
+        (bytes.first_chunk(), bytes.get(4..).unwrap_or_default())
+    else {
         return Err(Errno::INVAL);
     };
     let ip = match i32::from(u16::from_ne_bytes([low, high])) {
         libc::AF_INET => IpAddr::from(*rest.first_chunk::<4>().ok_or(Errno::INVAL)?),
-        libc::AF_INET6 if rest.len() == 20 => IpAddr::from(*rest.last_chunk::<16>().ok_or(Errno::INVAL)?),
+        libc::AF_INET6 if rest.len() == 20 => {
+            IpAddr::from(*rest.last_chunk::<16>().ok_or(Errno::INVAL)?)
+        }
         _ => return Err(Errno::AFNOSUPPORT),
     };
     Ok(SocketAddr::new(ip.to_canonical(), u16::from_be_bytes([port_high, port_low])))
 }
 
 /// Writes an address and its length.
-pub(super) fn put_address(tid: Tid, (place, length_at): (u64, u64), address: SocketAddr, is_v6: bool) -> Result<()> {
+pub(super) fn put_address(
+    tid: Tid,
+    (place, length_at): (u64, u64),
+    address: SocketAddr,
+    is_v6: bool,
+) -> Result<()> {
     if place == 0 {
         return Ok(());
     }
@@ -55,7 +64,11 @@ fn in_six(ip: Ipv6Addr) -> Vec<u8> {
 
 /// Whether the Unix socket itself keeps this option.
 fn is_of_kernel(level: i32, name: i32) -> bool {
-    level == libc::SOL_SOCKET && matches!(name, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO | libc::SO_TYPE | libc::SO_ACCEPTCONN)
+    level == libc::SOL_SOCKET
+        && matches!(
+            name,
+            libc::SO_RCVTIMEO | libc::SO_SNDTIMEO | libc::SO_TYPE | libc::SO_ACCEPTCONN
+        )
 }
 
 impl Machine {
@@ -81,13 +94,22 @@ impl Machine {
         let Call { tid, arguments: [_, address, length, ..], .. } = call;
         let file = self.file(tid, call.int(0))?;
         if !is_ready(&file, PollFlags::IN) {
-            return if blocks(&file, 0) { self.await_file(call, file, PollFlags::IN) } else { Ok(Step::Kernel) };
+            return if blocks(&file, 0) {
+                self.await_file(call, file, PollFlags::IN)
+            } else {
+                Ok(Step::Kernel)
+            };
         }
         let Some(listener) = self.net.socket_of(&fstat(&file)?) else { return Ok(Step::Kernel) };
         let descriptor = self.execute(call.with(1, 0).with(2, 0))?;
         if let Ok(file) = self.file(tid, descriptor as i32) {
             let socket = self.net.accept(listener, &file)?;
-            put_address(tid, (address, length), self.net[socket].peer.ok_or(Errno::CONNABORTED)?, self.net[socket].is_v6)?;
+            put_address(
+                tid,
+                (address, length),
+                self.net[socket].peer.ok_or(Errno::CONNABORTED)?,
+                self.net[socket].is_v6,
+            )?;
         }
         Ok(Step::Return(descriptor))
     }
@@ -107,12 +129,19 @@ impl Machine {
                 put_address(tid, (second, third), peer, socket.is_v6)?;
             }
             _ if is_of_kernel(option.0, option.1) => return Ok(Step::Kernel),
-            Sysno::setsockopt => _ = socket.options.insert(option, tid.bytes(value, (length as u32 as usize).min(OPTION_MAX))?),
+            Sysno::setsockopt => {
+                _ = socket
+                    .options
+                    .insert(option, tid.bytes(value, (length as u32 as usize).min(OPTION_MAX))?)
+            }
             _ => {
                 let mut bytes = match option {
-                    (libc::SOL_SOCKET, libc::SO_ERROR) => {
-                        self.take_error(id, &file).err().map_or(0, Errno::raw_os_error).to_ne_bytes().into()
-                    }
+                    (libc::SOL_SOCKET, libc::SO_ERROR) => self
+                        .take_error(id, &file)
+                        .err()
+                        .map_or(0, Errno::raw_os_error)
+                        .to_ne_bytes()
+                        .into(),
                     _ => socket.option(option),
                 };
                 bytes.truncate(tid.int(length)? as usize);
@@ -133,9 +162,18 @@ impl Machine {
             return self.net.connect_datagrams(id, address_at(tid, address, length).ok()).and(DONE);
         }
         let error = match (socket.peer, socket.is_connecting) {
-            (Some(_), false) => return if is_first_try && socket.was_reported { Err(Errno::ISCONN) } else { socket.report() },
+            (Some(_), false) => {
+                return if is_first_try && socket.was_reported {
+                    Err(Errno::ISCONN)
+                } else {
+                    socket.report()
+                };
+            }
             (Some(_), true) => Errno::ALREADY,
-            (None, _) => self.net.connect(id, &file, address_at(tid, address, length)?, self.now).map(|()| Errno::INPROGRESS)?,
+            (None, _) => self
+                .net
+                .connect(id, &file, address_at(tid, address, length)?, self.now)
+                .map(|()| Errno::INPROGRESS)?,
         };
         if !blocks(&file, 0) {
             return Err(error);

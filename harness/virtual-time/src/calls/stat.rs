@@ -40,7 +40,10 @@ impl FileTimes {
         };
         Ok(Self {
             start: SystemTime::UNIX_EPOCH.elapsed().map_err(io::Error::other)?.as_secs() - 2,
-            old_devices: fs::read_to_string("/proc/self/mountinfo")?.lines().filter_map(device).collect(),
+            old_devices: fs::read_to_string("/proc/self/mountinfo")?
+                .lines()
+                .filter_map(device)
+                .collect(),
             changed_ns: FxHashMap::default(),
             devices: FxHashMap::default(),
             inodes: FxHashMap::default(),
@@ -93,13 +96,20 @@ impl Machine {
         }
         let real = tid.bytes(address, layout.length)?;
         let field = |at: usize| word(&real[at..]);
-        let device = if is_extended { makedev(field(STATX_DEVICE) as u32, (field(STATX_DEVICE) >> 32) as u32) } else { field(0) };
+        let device = if is_extended {
+            makedev(field(STATX_DEVICE) as u32, (field(STATX_DEVICE) >> 32) as u32)
+        } else {
+            field(0)
+        };
         let (id, kind) = ((device, field(layout.inode)), field(layout.mode) as u32 & libc::S_IFMT);
         let [_, modified, changed] = layout.times;
-        let (now_ns, renamed_ns) = (self.clock_of(tid, Clock::Wall), self.hosts[self.threads[tid].host].renamed_ns);
+        let (now_ns, renamed_ns) =
+            (self.clock_of(tid, Clock::Wall), self.hosts[self.threads[tid].host].renamed_ns);
         let times = &mut self.file_times;
         let is_new = times.is_new(device, field(changed));
-        let real_ns = |at: usize| field(at).saturating_mul(SECOND).saturating_add(u64::from(field(at + 8) as u32));
+        let real_ns = |at: usize| {
+            field(at).saturating_mul(SECOND).saturating_add(u64::from(field(at + 8) as u32))
+        };
         let changed_ns = match kind {
             libc::S_IFDIR if is_new => renamed_ns,
             _ if is_new => *times.changed_ns.entry(id).or_insert(now_ns),
@@ -110,9 +120,13 @@ impl Machine {
         let is_set = is_new && (1..times.start).contains(&field(modified));
         let modified_ns = if is_set { real_ns(modified) } else { changed_ns };
         let mut shown = real.clone();
-        let mut put = |at: usize, words: &[u64]| shown[at..at + 8 * words.len()].copy_from_slice(&bytes_of(words));
+        let mut put = |at: usize, words: &[u64]| {
+            shown[at..at + 8 * words.len()].copy_from_slice(&bytes_of(words))
+        };
         let birth = is_extended.then_some((STATX_BIRTH, EPOCH_NS));
-        for (at, ns) in layout.times.into_iter().zip([modified_ns, modified_ns, changed_ns]).chain(birth) {
+        for (at, ns) in
+            layout.times.into_iter().zip([modified_ns, modified_ns, changed_ns]).chain(birth)
+        {
             put(at, &[ns / SECOND, ns % SECOND]);
         }
         if is_new {
@@ -120,7 +134,9 @@ impl Machine {
             let device = *times.devices.entry(device).or_insert(makedev(0, 1_000 + devices));
             put(layout.inode, &[*times.inodes.entry(id).or_insert(2 + inodes)]);
             match is_extended {
-                true => put(STATX_DEVICE, &[u64::from(major(device)) | u64::from(minor(device)) << 32]),
+                true => {
+                    put(STATX_DEVICE, &[u64::from(major(device)) | u64::from(minor(device)) << 32])
+                }
                 false => put(0, &[device]),
             }
         }

@@ -22,9 +22,15 @@ impl Machine {
         self.now += if self.threads[tid].is_wrack { MICROSECOND } else { 0 };
         let wall_ns = self.clock_of(tid, Clock::Wall);
         match call.number {
-            Sysno::clock_gettime => tid.put_span(second, self.clock_of(tid, Clock::of(first)), 1)?,
+            Sysno::clock_gettime => {
+                tid.put_span(second, self.clock_of(tid, Clock::of(first)), 1)?
+            }
             Sysno::gettimeofday => tid.put_span(first, wall_ns, MICROSECOND)?,
-            _ => return tid.put_words(first, &[wall_ns / SECOND]).map(|()| Step::Return((wall_ns / SECOND) as i64)),
+            _ => {
+                return tid
+                    .put_words(first, &[wall_ns / SECOND])
+                    .map(|()| Step::Return((wall_ns / SECOND) as i64));
+            }
         }
         DONE
     }
@@ -38,7 +44,11 @@ impl Machine {
         let left_ns = self.time_left(tid, |this| {
             let ns = tid.span_ns(request, 1)?.ok_or(Errno::FAULT)?;
             let is_exact = ns == 0 || this.threads[tid].is_wrack;
-            Ok(Some(if is_absolute { (Clock::of(clock), ns) } else { this.after(tid, if is_exact { ns } else { ns.max(SLEEP_NS_MIN) }) }))
+            Ok(Some(if is_absolute {
+                (Clock::of(clock), ns)
+            } else {
+                this.after(tid, if is_exact { ns } else { ns.max(SLEEP_NS_MIN) })
+            }))
         })?;
         if left_ns == 0 {
             return DONE;

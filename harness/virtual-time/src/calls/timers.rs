@@ -60,20 +60,26 @@ impl Machine {
     }
 
     pub fn fire_timers(&mut self) {
-        while let Some(place) = self.timers.iter().position(|timer| self.due_ns(timer) <= self.now) {
+        while let Some(place) = self.timers.iter().position(|timer| self.due_ns(timer) <= self.now)
+        {
             let timer = &mut self.timers[place];
             let (clock, due_ns) = timer.due.expect("it is due");
             let late_ns = self.hosts[timer.host].read(clock, self.now).saturating_sub(due_ns);
             let count = 1 + late_ns.checked_div(timer.every_ns).unwrap_or(0);
-            timer.due = (timer.every_ns > 0).then(|| (clock, due_ns.saturating_add(count.saturating_mul(timer.every_ns))));
+            timer.due = (timer.every_ns > 0)
+                .then(|| (clock, due_ns.saturating_add(count.saturating_mul(timer.every_ns))));
             match timer.action {
                 Action::Nothing => {}
                 Action::Count(ref file) => _ = rustix::io::write(file, &count.to_ne_bytes()),
                 Action::Signal(thread, signal, value) => {
-                    let (pid, id) = (timer.pid, if let Name::Id(id) = timer.name { id as u64 } else { 0 });
+                    let (pid, id) =
+                        (timer.pid, if let Name::Id(id) = timer.name { id as u64 } else { 0 });
                     // This fails if the thread has ended, or the queue of signals is full.
                     let _ = pid.signal_expiry(thread, signal, (id, value));
-                    self.threads.such(|other| other.pid == pid).into_iter().for_each(|tid| self.alert(tid));
+                    self.threads
+                        .such(|other| other.pid == pid)
+                        .into_iter()
+                        .for_each(|tid| self.alert(tid));
                 }
             }
         }
@@ -81,7 +87,10 @@ impl Machine {
 
     fn find_timer(&self, tid: Tid, name: Name) -> Result<usize> {
         let pid = self.threads[tid].pid;
-        self.timers.iter().position(|timer| (timer.pid, timer.name) == (pid, name)).ok_or(Errno::INVAL)
+        self.timers
+            .iter()
+            .position(|timer| (timer.pid, timer.name) == (pid, name))
+            .ok_or(Errno::INVAL)
     }
 
     /// Replaces the timer of this name.
@@ -107,10 +116,22 @@ impl Machine {
     }
 
     /// Writes the setting of a timer to `old`, and takes that at `new`. Either can be a null pointer.
-    fn exchange(&mut self, tid: Tid, place: usize, [new, old]: [u64; 2], unit_ns: u64, is_absolute: bool) -> Outcome {
+    fn exchange(
+        &mut self,
+        tid: Tid,
+        place: usize,
+        [new, old]: [u64; 2],
+        unit_ns: u64,
+        is_absolute: bool,
+    ) -> Outcome {
         let before = self.setting(tid, place);
         if let Some(every_ns) = tid.span_ns(new, unit_ns)? {
-            self.arm(tid, place, [every_ns, tid.span_ns(new + 16, unit_ns)?.unwrap_or(0)], is_absolute);
+            self.arm(
+                tid,
+                place,
+                [every_ns, tid.span_ns(new + 16, unit_ns)?.unwrap_or(0)],
+                is_absolute,
+            );
         }
         if old != 0 {
             tid.put_span(old, before[0], unit_ns)?;
@@ -123,11 +144,14 @@ impl Machine {
         let Call { tid, arguments: [seconds, second, third, ..], .. } = call;
         if call.number != Sysno::alarm && call.int(0) != libc::ITIMER_REAL {
             // Programs take no processor time, so timers of it never expire.
-            return tid.put_words(if call.number == Sysno::setitimer { third } else { second }, &[0; 4]).and(DONE);
+            return tid
+                .put_words(if call.number == Sysno::setitimer { third } else { second }, &[0; 4])
+                .and(DONE);
         }
         let place = self.find_timer(tid, Name::Interval);
         let action = Action::Signal(None, libc::SIGALRM, 0);
-        let place = place.unwrap_or_else(|_| self.add_timer(tid, Name::Interval, Clock::Monotonic, action));
+        let place =
+            place.unwrap_or_else(|_| self.add_timer(tid, Name::Interval, Clock::Monotonic, action));
         match call.number {
             Sysno::setitimer => self.exchange(tid, place, [second, third], MICROSECOND, false),
             Sysno::getitimer => self.exchange(tid, place, [0, second], MICROSECOND, false),
@@ -144,18 +168,35 @@ impl Machine {
         if call.number == Sysno::timerfd_create {
             let descriptor = self.execute(Call { number: Sysno::eventfd2, ..call }.with(0, 0))?;
             if let Ok(file) = self.file(tid, descriptor as i32) {
-                self.add_timer(tid, Name::Descriptor(descriptor as i32), Clock::of(clock), Action::Count(file));
+                self.add_timer(
+                    tid,
+                    Name::Descriptor(descriptor as i32),
+                    Clock::of(clock),
+                    Action::Count(file),
+                );
             }
             return Ok(Step::Return(descriptor));
         }
-        let id = (0..).find(|id| self.find_timer(tid, Name::Id(*id)).is_err()).expect("one is free");
-        let [value, kind, thread] = if second == 0 { [id as u64, libc::SIGALRM as u64, 0] } else { tid.words(second)? };
+        let id =
+            (0..).find(|id| self.find_timer(tid, Name::Id(*id)).is_err()).expect("one is free");
+        let [value, kind, thread] =
+            if second == 0 { [id as u64, libc::SIGALRM as u64, 0] } else { tid.words(second)? };
         let (signal, how) = (kind as i32, (kind >> 32) as i32);
         let action = match how {
             // Negative clocks measure processor time.
-            _ if matches!(clock as i32, ..0 | libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID) => Action::Nothing,
+            _ if matches!(
+                clock as i32,
+                ..0 | libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID
+            ) =>
+            {
+                Action::Nothing
+            }
             libc::SIGEV_NONE => Action::Nothing,
-            libc::SIGEV_THREAD_ID => Action::Signal(Some(self.sibling(tid, thread as i32).ok_or(Errno::INVAL)?), signal, value),
+            libc::SIGEV_THREAD_ID => Action::Signal(
+                Some(self.sibling(tid, thread as i32).ok_or(Errno::INVAL)?),
+                signal,
+                value,
+            ),
             _ => Action::Signal(None, signal, value),
         };
         tid.put(id_at, &id.to_ne_bytes())?;
@@ -166,7 +207,10 @@ impl Machine {
     pub(super) fn set_timer(&mut self, call: Call) -> Outcome {
         let Call { tid, number, arguments: [_, second, new, old, ..] } = call;
         let is_file = matches!(number, Sysno::timerfd_settime | Sysno::timerfd_gettime);
-        let place = self.find_timer(tid, if is_file { Name::Descriptor(call.int(0)) } else { Name::Id(call.int(0)) });
+        let place = self.find_timer(
+            tid,
+            if is_file { Name::Descriptor(call.int(0)) } else { Name::Id(call.int(0)) },
+        );
         let place = place.inspect_err(|_| {
             if is_file {
                 self.is_unmodelled(tid, "sets a timer through a copy of its descriptor");

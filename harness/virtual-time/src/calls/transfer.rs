@@ -45,13 +45,27 @@ impl Call {
         let Self { tid, number, arguments: [_, data, count, _, address, length] } = *self;
         let plain = |buffers, address| Ok(Message { buffers, address, has_control: false });
         match number {
-            Sysno::read | Sysno::write | Sysno::pwrite64 => plain(Buffers(vec![(data, count as usize)]), (0, 0)),
-            Sysno::sendto | Sysno::recvfrom => plain(Buffers(vec![(data, count as usize)]), (address, length)),
-            Sysno::readv | Sysno::writev | Sysno::pwritev => plain(tid.buffers(data, count)?, (0, 0)),
+            Sysno::read | Sysno::write | Sysno::pwrite64 => {
+                plain(Buffers(vec![(data, count as usize)]), (0, 0))
+            }
+            Sysno::sendto | Sysno::recvfrom => {
+                plain(Buffers(vec![(data, count as usize)]), (address, length))
+            }
+            Sysno::readv | Sysno::writev | Sysno::pwritev => {
+                plain(tid.buffers(data, count)?, (0, 0))
+            }
             _ => {
                 let [address, length, buffers, count, _, control] = tid.words(data)?;
-                let length = if matches!(number, Sysno::sendmsg | Sysno::sendmmsg) { length } else { data + 8 };
-                Ok(Message { buffers: tid.buffers(buffers, count)?, address: (address, length), has_control: control > 0 })
+                let length = if matches!(number, Sysno::sendmsg | Sysno::sendmmsg) {
+                    length
+                } else {
+                    data + 8
+                };
+                Ok(Message {
+                    buffers: tid.buffers(buffers, count)?,
+                    address: (address, length),
+                    has_control: control > 0,
+                })
             }
         }
     }
@@ -71,7 +85,8 @@ pub(super) fn kind(stat: &Stat) -> FileType {
 }
 
 pub(super) fn blocks(file: &OwnedFd, flags: i32) -> bool {
-    flags & libc::MSG_DONTWAIT == 0 && fcntl_getfl(file).is_ok_and(|flags| !flags.contains(OFlags::NONBLOCK))
+    flags & libc::MSG_DONTWAIT == 0
+        && fcntl_getfl(file).is_ok_and(|flags| !flags.contains(OFlags::NONBLOCK))
 }
 
 impl Machine {
@@ -81,21 +96,35 @@ impl Machine {
         let stat = fstat(&file)?;
         let signal_files = &self.processes[&self.threads[tid].pid].signal_files;
         match kind(&stat) {
-            FileType::CharacterDevice if matches!((major(stat.st_rdev), minor(stat.st_rdev)), (1, 8 | 9)) => {
+            FileType::CharacterDevice
+                if matches!((major(stat.st_rdev), minor(stat.st_rdev)), (1, 8 | 9)) =>
+            {
                 let buffers = call.message()?.buffers;
-                buffers.0.iter().try_for_each(|(address, length)| self.fill_with_noise(tid, *address, *length))?;
+                buffers.0.iter().try_for_each(|(address, length)| {
+                    self.fill_with_noise(tid, *address, *length)
+                })?;
                 return call.transferred(buffers.length());
             }
-            FileType::RegularFile | FileType::Directory | FileType::CharacterDevice => return Ok(Step::Kernel),
-            FileType::Unknown if signal_files.iter().any(|(descriptor, _)| *descriptor == call.int(0)) => {
-                let is_done = !blocks(&file, 0) || self.has_readable_signal(tid) || self.is_interrupted(tid, None);
+            FileType::RegularFile | FileType::Directory | FileType::CharacterDevice => {
+                return Ok(Step::Kernel);
+            }
+            FileType::Unknown
+                if signal_files.iter().any(|(descriptor, _)| *descriptor == call.int(0)) =>
+            {
+                let is_done = !blocks(&file, 0)
+                    || self.has_readable_signal(tid)
+                    || self.is_interrupted(tid, None);
                 return Ok(if is_done { Step::Kernel } else { Step::Wait });
             }
             _ => {}
         }
         match self.net.socket_of(&stat) {
-            Some(socket) if self.net[socket].is_datagram => return self.receive_datagram(call, file, socket),
-            Some(socket) if self.net[socket].error.is_some() && ioctl_fionread(&file)? == 0 => self.take_error(socket, &file)?,
+            Some(socket) if self.net[socket].is_datagram => {
+                return self.receive_datagram(call, file, socket);
+            }
+            Some(socket) if self.net[socket].error.is_some() && ioctl_fionread(&file)? == 0 => {
+                self.take_error(socket, &file)?
+            }
             Some(socket) if self.net[socket].peer.is_none() => return Err(Errno::NOTCONN),
             _ => {}
         }
@@ -105,12 +134,17 @@ impl Machine {
         if !is_ready(&file, PollFlags::IN) {
             return self.await_file(call, file, PollFlags::IN);
         }
-        let lacks_some = call.flags() & libc::MSG_WAITALL != 0 && (ioctl_fionread(&file)? as usize) < call.message()?.buffers.length().min(SOCKET_BYTES);
+        let lacks_some = call.flags() & libc::MSG_WAITALL != 0
+            && (ioctl_fionread(&file)? as usize)
+                < call.message()?.buffers.length().min(SOCKET_BYTES);
         match call.number {
             _ if lacks_some && !is_ready(&file, PollFlags::RDHUP) => Ok(Step::Retry),
             // More than a socket holds arrives in parts, as after a signal.
-            Sysno::recvfrom | Sysno::recvmmsg if call.flags() != 0 || call.number == Sysno::recvmmsg => {
-                self.execute(call.with(3, (call.flags() | libc::MSG_DONTWAIT) as u64)).map(Step::Return)
+            Sysno::recvfrom | Sysno::recvmmsg
+                if call.flags() != 0 || call.number == Sysno::recvmmsg =>
+            {
+                self.execute(call.with(3, (call.flags() | libc::MSG_DONTWAIT) as u64))
+                    .map(Step::Return)
             }
             _ => Ok(Step::Kernel),
         }
@@ -119,7 +153,12 @@ impl Machine {
     /// Waits until a descriptor is ready, or for the timeout of its socket.
     pub(super) fn await_file(&mut self, call: Call, file: OwnedFd, events: PollFlags) -> Outcome {
         let which = if events == PollFlags::IN { Timeout::Recv } else { Timeout::Send };
-        let timeout = || Ok(sockopt::socket_timeout(&file, which).ok().flatten().map(|timeout| timeout.as_nanos() as u64));
+        let timeout = || {
+            Ok(sockopt::socket_timeout(&file, which)
+                .ok()
+                .flatten()
+                .map(|timeout| timeout.as_nanos() as u64))
+        };
         if self.time_left_of(call.tid, timeout)? == 0 {
             return Err(Errno::AGAIN);
         }
@@ -132,15 +171,23 @@ impl Machine {
 
     fn receive_datagram(&mut self, call: Call, file: OwnedFd, socket: SocketId) -> Outcome {
         let (tid, flags) = (call.tid, call.flags());
-        let Some(datagram) = self.net.receive_datagram(socket, &file, flags & libc::MSG_PEEK != 0) else {
-            return if blocks(&file, flags) { self.await_file(call, file, PollFlags::IN) } else { Err(Errno::AGAIN) };
+        let Some(datagram) = self.net.receive_datagram(socket, &file, flags & libc::MSG_PEEK != 0)
+        else {
+            return if blocks(&file, flags) {
+                self.await_file(call, file, PollFlags::IN)
+            } else {
+                Err(Errno::AGAIN)
+            };
         };
         let ((from, bytes), message) = (datagram?, call.message()?);
         let length = message.buffers.scatter(tid, &bytes)?;
         put_address(tid, message.address, from, self.net[socket].is_v6)?;
         if matches!(call.number, Sysno::recvmsg | Sysno::recvmmsg) {
             // It has no control messages, and these flags.
-            tid.put_words(call.arguments[1] + 40, &[0, if length < bytes.len() { libc::MSG_TRUNC as u64 } else { 0 }])?;
+            tid.put_words(
+                call.arguments[1] + 40,
+                &[0, if length < bytes.len() { libc::MSG_TRUNC as u64 } else { 0 }],
+            )?;
         }
         call.transferred(if flags & libc::MSG_TRUNC == 0 { length } else { bytes.len() })
     }
@@ -157,14 +204,23 @@ impl Machine {
         if let Some(socket) = self.net.socket_of(&stat) {
             self.take_error(socket, &file)?;
             let message = self.net[socket].is_datagram.then(|| call.message()).transpose()?;
-            let named = message.as_ref().map(|message| message.address).filter(|(address, _)| *address != 0);
-            let to = named.map(|(address, length)| address_at(tid, address, length)).transpose()?.or(self.net[socket].peer);
-            let to = to.ok_or(if message.is_some() { Errno::DESTADDRREQ } else { Errno::NOTCONN })?;
+            let named = message
+                .as_ref()
+                .map(|message| message.address)
+                .filter(|(address, _)| *address != 0);
+            let to = named
+                .map(|(address, length)| address_at(tid, address, length))
+                .transpose()?
+                .or(self.net[socket].peer);
+            let to =
+                to.ok_or(if message.is_some() { Errno::DESTADDRREQ } else { Errno::NOTCONN })?;
             if self.before_send(tid, to.ip()) {
                 return Ok(Step::Retry);
             }
             if let Some(Message { buffers, .. }) = message {
-                let length = Some(buffers.length()).filter(|length| *length <= DATAGRAM_MAX).ok_or(Errno::MSGSIZE)?;
+                let length = Some(buffers.length())
+                    .filter(|length| *length <= DATAGRAM_MAX)
+                    .ok_or(Errno::MSGSIZE)?;
                 self.net.send_datagram(socket, to, buffers.gather(tid, 0, length)?, self.now)?;
                 return call.transferred(length);
             }
@@ -178,11 +234,21 @@ impl Machine {
         if message.buffers.length() > part_max && !message.has_control && is_stream() {
             return self.write_in_parts(call, file, &message.buffers, part_max);
         }
-        if is_ready(&file, PollFlags::OUT) { Ok(Step::Kernel) } else { self.await_file(call, file, PollFlags::OUT) }
+        if is_ready(&file, PollFlags::OUT) {
+            Ok(Step::Kernel)
+        } else {
+            self.await_file(call, file, PollFlags::OUT)
+        }
     }
 
     /// Writes more than a pipe or socket takes at once.
-    fn write_in_parts(&mut self, call: Call, file: OwnedFd, buffers: &Buffers, part_max: usize) -> Outcome {
+    fn write_in_parts(
+        &mut self,
+        call: Call,
+        file: OwnedFd,
+        buffers: &Buffers,
+        part_max: usize,
+    ) -> Outcome {
         let (tid, length) = (call.tid, buffers.length());
         let mut written = self.threads[tid].wait.written;
         let mut is_broken = false;
@@ -195,7 +261,11 @@ impl Machine {
             (written, is_broken) = (written + result.unwrap_or(0), result.is_err());
         }
         self.threads[tid].wait.written = written;
-        let outcome = if written == length || is_broken { Ok(Step::Kernel) } else { self.await_file(call, file, PollFlags::OUT) };
+        let outcome = if written == length || is_broken {
+            Ok(Step::Kernel)
+        } else {
+            self.await_file(call, file, PollFlags::OUT)
+        };
         match outcome {
             Ok(Step::Kernel) | Err(_) if written > 0 => call.transferred(written),
             outcome => outcome,
@@ -209,13 +279,19 @@ impl Machine {
         for (place, events) in [(from, PollFlags::IN), (to, PollFlags::OUT)] {
             let file = self.file(call.tid, call.int(place))?;
             let stat = fstat(&file)?;
-            let waits = call.number == Sysno::sendfile || call.int(5) & libc::SPLICE_F_NONBLOCK as i32 == 0;
+            let waits =
+                call.number == Sysno::sendfile || call.int(5) & libc::SPLICE_F_NONBLOCK as i32 == 0;
             match kind(&stat) {
                 FileType::RegularFile if place == to => self.changed_for_good(call.tid, &stat),
                 FileType::RegularFile | FileType::CharacterDevice => {}
                 _ if !waits || !blocks(&file, 0) => {}
                 _ if !is_ready(&file, events) => return self.await_file(call, file, events),
-                other => length = length.min(if other == FileType::Fifo { PIPE_BYTES } else { SOCKET_BYTES } as u64),
+                other => {
+                    length =
+                        length
+                            .min(if other == FileType::Fifo { PIPE_BYTES } else { SOCKET_BYTES }
+                                as u64)
+                }
             }
         }
         self.execute(call.with(count, length)).map(Step::Return)

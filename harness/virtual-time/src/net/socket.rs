@@ -53,19 +53,26 @@ impl Socket {
 
     /// Its own address.
     pub fn name(&self) -> SocketAddr {
-        let any = if self.is_v6 { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() };
+        let any =
+            if self.is_v6 { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() };
         self.local.unwrap_or(SocketAddr::new(any, 0))
     }
 
     /// The value of an option.
     pub fn option(&self, option: (i32, i32)) -> Vec<u8> {
         let usual = match option {
-            (libc::SOL_SOCKET, libc::SO_DOMAIN) => [libc::AF_INET, libc::AF_INET6][usize::from(self.is_v6)],
-            (libc::SOL_SOCKET, libc::SO_PROTOCOL) => [libc::IPPROTO_TCP, libc::IPPROTO_UDP][usize::from(self.is_datagram)],
+            (libc::SOL_SOCKET, libc::SO_DOMAIN) => {
+                [libc::AF_INET, libc::AF_INET6][usize::from(self.is_v6)]
+            }
+            (libc::SOL_SOCKET, libc::SO_PROTOCOL) => {
+                [libc::IPPROTO_TCP, libc::IPPROTO_UDP][usize::from(self.is_datagram)]
+            }
             (libc::SOL_SOCKET, libc::SO_SNDBUF | libc::SO_RCVBUF) => BUFFER_BYTES as i32,
             (libc::IPPROTO_TCP, libc::TCP_KEEPIDLE) => 7_200,
             (libc::IPPROTO_TCP, libc::TCP_MAXSEG) => 1_448,
-            (libc::SOL_SOCKET, libc::SO_LINGER) if !self.options.contains_key(&option) => return vec![0; 8],
+            (libc::SOL_SOCKET, libc::SO_LINGER) if !self.options.contains_key(&option) => {
+                return vec![0; 8];
+            }
             (libc::IPPROTO_IP, libc::IP_OPTIONS) => return Vec::new(),
             _ => 0,
         };
@@ -79,7 +86,9 @@ impl Socket {
     /// Whether its address includes this one.
     fn covers(&self, ip: IpAddr) -> bool {
         match self.name().ip() {
-            IpAddr::V6(Ipv6Addr::UNSPECIFIED) => ip.is_ipv6() || self.number((libc::IPPROTO_IPV6, libc::IPV6_V6ONLY)) == 0,
+            IpAddr::V6(Ipv6Addr::UNSPECIFIED) => {
+                ip.is_ipv6() || self.number((libc::IPPROTO_IPV6, libc::IPV6_V6ONLY)) == 0
+            }
             IpAddr::V4(Ipv4Addr::UNSPECIFIED) => ip.is_ipv4(),
             own => own == ip,
         }
@@ -99,7 +108,10 @@ impl SocketId {
     /// Whether a program still has it. A stream socket that exists refuses datagrams with another error.
     fn is_open(self) -> bool {
         let reached = UnixDatagram::unbound().and_then(|probe| probe.connect(self.path()));
-        reached.err().and_then(|error| error.raw_os_error()).is_none_or(|code| code == libc::EPROTOTYPE)
+        reached
+            .err()
+            .and_then(|error| error.raw_os_error())
+            .is_none_or(|code| code == libc::EPROTOTYPE)
     }
 }
 
@@ -144,14 +156,26 @@ impl Net {
     }
 
     /// The sockets of a host that are bound to a port, and still open.
-    fn bound_to(&self, host: usize, is_datagram: bool, port: u16) -> impl Iterator<Item = SocketId> {
+    fn bound_to(
+        &self,
+        host: usize,
+        is_datagram: bool,
+        port: u16,
+    ) -> impl Iterator<Item = SocketId> {
         let first = (host, is_datagram, port, IpAddr::V4(Ipv4Addr::UNSPECIFIED));
-        let all = self.bound.range(first..).take_while(move |((other, kind, at, _), _)| (*other, *kind, *at) == (host, is_datagram, port));
+        let all = self.bound.range(first..).take_while(move |((other, kind, at, _), _)| {
+            (*other, *kind, *at) == (host, is_datagram, port)
+        });
         all.map(|(_, id)| *id).filter(|id| id.is_open())
     }
 
     /// The socket that receives what is sent to an address of a host.
-    pub(super) fn receiver(&self, host: usize, is_datagram: bool, address: SocketAddr) -> Option<SocketId> {
+    pub(super) fn receiver(
+        &self,
+        host: usize,
+        is_datagram: bool,
+        address: SocketAddr,
+    ) -> Option<SocketId> {
         self.bound_to(host, is_datagram, address.port()).find(|id| self[*id].covers(address.ip()))
     }
 
@@ -163,7 +187,10 @@ impl Net {
         }
         let wanted = Socket { local: Some(address), ..self[id].clone() };
         let shares = |socket: &Socket| socket.number((libc::SOL_SOCKET, libc::SO_REUSEPORT)) != 0;
-        let collides = |other: &Socket| (other.covers(address.ip()) || wanted.covers(other.name().ip())) && !(shares(other) && shares(&wanted));
+        let collides = |other: &Socket| {
+            (other.covers(address.ip()) || wanted.covers(other.name().ip()))
+                && !(shares(other) && shares(&wanted))
+        };
         if self.bound_to(host, is_datagram, address.port()).any(|other| collides(&self[other])) {
             return Err(Errno::ADDRINUSE);
         }
@@ -186,7 +213,11 @@ impl Net {
     /// The addresses of the sender and of the receiver, if a socket sends to `to`.
     pub(super) fn addresses(&self, id: SocketId, mut to: SocketAddr) -> [SocketAddr; 2] {
         if to.ip().is_unspecified() {
-            to.set_ip(if to.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() });
+            to.set_ip(if to.is_ipv4() {
+                Ipv4Addr::LOCALHOST.into()
+            } else {
+                Ipv6Addr::LOCALHOST.into()
+            });
         }
         let mut from = self[id].name();
         if from.ip().is_unspecified() {

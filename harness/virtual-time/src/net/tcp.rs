@@ -8,7 +8,10 @@ use std::os::fd::OwnedFd;
 
 use rustix::event::epoll::{self, EventData, EventFlags};
 use rustix::io::{Errno, Result};
-use rustix::net::{AddressFamily, RecvFlags, SendFlags, Shutdown, SocketAddrUnix, SocketFlags, SocketType, recv, send, sockopt};
+use rustix::net::{
+    AddressFamily, RecvFlags, SendFlags, Shutdown, SocketAddrUnix, SocketFlags, SocketType, recv,
+    send, sockopt,
+};
 use wrack_history::duration::{MILLISECOND, SECOND};
 
 use super::socket::BUFFER_BYTES;
@@ -96,10 +99,19 @@ impl Net {
         Ok(())
     }
 
-    pub fn connect(&mut self, id: SocketId, file: &OwnedFd, to: SocketAddr, now: u64) -> Result<()> {
+    pub fn connect(
+        &mut self,
+        id: SocketId,
+        file: &OwnedFd,
+        to: SocketAddr,
+        now: u64,
+    ) -> Result<()> {
         let (from, other) = (self[id].host, self.host_at(self[id].host, to.ip())?);
         rustix::net::connect(file, &SocketAddrUnix::new(SWITCHBOARD)?)?;
-        let own = rustix::net::accept_with(&self.switchboard, SocketFlags::NONBLOCK | SocketFlags::CLOEXEC)?;
+        let own = rustix::net::accept_with(
+            &self.switchboard,
+            SocketFlags::NONBLOCK | SocketFlags::CLOEXEC,
+        )?;
         send(file, &self.buffer[..PLUG], SendFlags::DONTWAIT)?;
         let [mut local, peer] = self.addresses(id, to);
         if local.port() == 0 {
@@ -131,11 +143,19 @@ impl Net {
         if self.socket_at(id).is_some_and(|socket| socket.is_connecting) {
             return;
         }
-        while let End { file: Some(file), has_closed: false, flying: 0..WINDOW, .. } = &self.ends[id.0] {
+        while let End { file: Some(file), has_closed: false, flying: 0..WINDOW, .. } =
+            &self.ends[id.0]
+        {
             match recv(file, &mut self.buffer[..], RecvFlags::DONTWAIT) {
                 Err(Errno::AGAIN) => return,
-                Ok((length @ 1.., _)) => self.send(id, Segment::Data(self.buffer[..length].to_vec()), now),
-                Ok(_) if self.socket_at(id).is_some_and(|socket| socket.number((libc::SOL_SOCKET, libc::SO_LINGER)) != 1) => {
+                Ok((length @ 1.., _)) => {
+                    self.send(id, Segment::Data(self.buffer[..length].to_vec()), now)
+                }
+                Ok(_)
+                    if self.socket_at(id).is_some_and(|socket| {
+                        socket.number((libc::SOL_SOCKET, libc::SO_LINGER)) != 1
+                    }) =>
+                {
                     self.end(id).has_closed = true;
                     self.send(id, Segment::Close, now);
                     self.release(id);
@@ -165,7 +185,11 @@ impl Net {
         (end.flight, end.flying) = Default::default();
         if let Some(socket) = self.socket_at(id).filter(|_| is_news) {
             let was_connecting = std::mem::take(&mut socket.is_connecting);
-            socket.error = Some(if was_connecting && error == Errno::CONNRESET { Errno::CONNREFUSED } else { error });
+            socket.error = Some(if was_connecting && error == Errno::CONNRESET {
+                Errno::CONNREFUSED
+            } else {
+                error
+            });
             socket.peer = socket.peer.filter(|_| !was_connecting);
         }
     }
@@ -195,13 +219,16 @@ impl Net {
             *arrives_ns = Some(times[0]);
             return self.plan(times[0], Event::Arrival(id));
         }
-        let (first_ns, retries_max) = if let Segment::Open = segment { RETRIES_OF_OPENING } else { RETRIES };
+        let (first_ns, retries_max) =
+            if let Segment::Open = segment { RETRIES_OF_OPENING } else { RETRIES };
         let (retries, was_retrying) = (end.retries, std::mem::replace(&mut end.is_retrying, true));
         let due_ns = now + (first_ns << retries).min(TIMEOUT_MAX_NS);
         match fate {
             _ if was_retrying => {}
             Fate::Held(rule) => self.held.push((rule, Event::Retry(id))),
-            Fate::Refused => self.plan(now + super::LOOPBACK_NS, Event::Break(id, Errno::CONNRESET)),
+            Fate::Refused => {
+                self.plan(now + super::LOOPBACK_NS, Event::Break(id, Errno::CONNRESET))
+            }
             _ if retries >= retries_max => self.plan(due_ns, Event::Break(id, Errno::TIMEDOUT)),
             _ => self.plan(due_ns, Event::Retry(id)),
         }
@@ -219,7 +246,11 @@ impl Net {
     /// Hands over the segments of an end that are due, in their order.
     pub(super) fn arrive(&mut self, id: EndId, now: u64) {
         let was_full = self.ends[id.0].flying >= WINDOW;
-        while self.ends[id.0].flight.front().is_some_and(|(_, arrives_ns)| arrives_ns.is_some_and(|ns| ns <= now)) {
+        while self.ends[id.0]
+            .flight
+            .front()
+            .is_some_and(|(_, arrives_ns)| arrives_ns.is_some_and(|ns| ns <= now))
+        {
             if let Some(fate) = self.obstacle(self.link(id)) {
                 return self.suffer(id, 0, fate, now);
             }
@@ -261,7 +292,8 @@ impl Net {
             }
             (Segment::Data(mut bytes), Some(file)) => {
                 let result = send(file, &bytes, SendFlags::DONTWAIT | SendFlags::NOSIGNAL);
-                let taken = result.unwrap_or_else(|error| if error == Errno::AGAIN { 0 } else { bytes.len() });
+                let taken = result
+                    .unwrap_or_else(|error| if error == Errno::AGAIN { 0 } else { bytes.len() });
                 if taken < bytes.len() {
                     let mark = EventData::new_u64(Self::MARK + id.0 as u64);
                     let _ = epoll::modify(&self.readiness, file, mark, WATCHED | EventFlags::OUT);
@@ -275,7 +307,8 @@ impl Net {
                 return (!bytes.is_empty()).then_some(Segment::Data(bytes));
             }
             (segment, None) => {
-                self.end(id.other()).flying -= if let Segment::Data(bytes) = segment { bytes.len() } else { 0 };
+                self.end(id.other()).flying -=
+                    if let Segment::Data(bytes) = segment { bytes.len() } else { 0 };
                 self.reset(id, now);
             }
         }
@@ -285,11 +318,18 @@ impl Net {
     /// Puts a new connection into the backlog of the socket that listens for it.
     fn admit(&mut self, id: EndId) -> Result<()> {
         let Socket { local, peer, .. } = *self.socket_at(id.other()).ok_or(Errno::CONNREFUSED)?;
-        let listener = peer.and_then(|to| self.receiver(self.ends[id.0].host, false, to)).ok_or(Errno::CONNREFUSED)?;
+        let listener = peer
+            .and_then(|to| self.receiver(self.ends[id.0].host, false, to))
+            .ok_or(Errno::CONNREFUSED)?;
         let flags = SocketFlags::NONBLOCK | SocketFlags::CLOEXEC;
         let own = rustix::net::socket_with(AddressFamily::UNIX, SocketType::STREAM, flags, None)?;
         rustix::net::connect(&own, &SocketAddrUnix::new(listener.path())?)?;
-        let socket = self.add(Socket { local: peer, peer: local, backlog: VecDeque::new(), ..self[listener].clone() });
+        let socket = self.add(Socket {
+            local: peer,
+            peer: local,
+            backlog: VecDeque::new(),
+            ..self[listener].clone()
+        });
         self[listener].backlog.push_back(socket);
         self.plug_in(id, socket, own)
     }
@@ -311,8 +351,16 @@ impl Net {
         }
         for id in (0..self.ends.len()).map(EndId) {
             let is_orphan = self.link(id).1 == host && self.ends[id.0].file.is_some();
-            let keeps_alive = |socket: &&mut Socket| is_orphan && !socket.is_connecting && socket.number((libc::SOL_SOCKET, libc::SO_KEEPALIVE)) != 0;
-            if let Some(idle) = self.socket_at(id).filter(keeps_alive).map(|socket| socket.number((libc::IPPROTO_TCP, libc::TCP_KEEPIDLE))) {
+            let keeps_alive = |socket: &&mut Socket| {
+                is_orphan
+                    && !socket.is_connecting
+                    && socket.number((libc::SOL_SOCKET, libc::SO_KEEPALIVE)) != 0
+            };
+            if let Some(idle) = self
+                .socket_at(id)
+                .filter(keeps_alive)
+                .map(|socket| socket.number((libc::IPPROTO_TCP, libc::TCP_KEEPIDLE)))
+            {
                 self.plan(now + idle * SECOND, Event::Break(id, Errno::CONNRESET));
             }
         }

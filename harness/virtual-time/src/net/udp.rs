@@ -29,7 +29,8 @@ impl Net {
     pub fn connect_datagrams(&mut self, id: SocketId, to: Option<SocketAddr>) -> Result<()> {
         let socket = &mut self[id];
         let port = socket.local.take().map(|local| local.port());
-        socket.local = port.map(|port| SocketAddr::new(socket.bound_ip.unwrap_or(socket.name().ip()), port));
+        socket.local =
+            port.map(|port| SocketAddr::new(socket.bound_ip.unwrap_or(socket.name().ip()), port));
         socket.peer = None;
         if let Some(to) = to {
             self.host_at(self[id].host, to.ip())?;
@@ -39,7 +40,13 @@ impl Net {
         Ok(())
     }
 
-    pub fn send_datagram(&mut self, id: SocketId, to: SocketAddr, bytes: Vec<u8>, now: u64) -> Result<()> {
+    pub fn send_datagram(
+        &mut self,
+        id: SocketId,
+        to: SocketAddr,
+        bytes: Vec<u8>,
+        now: u64,
+    ) -> Result<()> {
         let link = (self[id].host, self.host_at(self[id].host, to.ip())?);
         self.take_any_port(id)?;
         let fate = self.route(link, (to.port(), &bytes), now);
@@ -49,7 +56,9 @@ impl Net {
 
     fn meet(&mut self, fate: Fate, datagram: Datagram) {
         match fate {
-            Fate::Arrives(times) => times.into_iter().for_each(|ns| self.plan(ns, Event::Datagram(datagram.clone()))),
+            Fate::Arrives(times) => {
+                times.into_iter().for_each(|ns| self.plan(ns, Event::Datagram(datagram.clone())))
+            }
             Fate::Held(rule) => self.held.push((rule, Event::Datagram(datagram))),
             Fate::Lost | Fate::Refused => {}
         }
@@ -61,7 +70,9 @@ impl Net {
         }
         let Datagram { link: (_, host), sender, addresses: [from, to], bytes } = datagram;
         match self.receiver(host, true, to) {
-            Some(id) if self[id].peer.is_none_or(|peer| peer == from) => self.post(id, Ok((from, bytes))),
+            Some(id) if self[id].peer.is_none_or(|peer| peer == from) => {
+                self.post(id, Ok((from, bytes)))
+            }
             None if self[sender].peer == Some(to) => self.post(sender, Err(Errno::CONNREFUSED)),
             _ => {}
         }
@@ -79,7 +90,12 @@ impl Net {
     }
 
     /// The next datagram of a socket with its sender, or its next error.
-    pub fn receive_datagram(&mut self, id: SocketId, file: &OwnedFd, peeks: bool) -> Option<Result<(SocketAddr, Vec<u8>)>> {
+    pub fn receive_datagram(
+        &mut self,
+        id: SocketId,
+        file: &OwnedFd,
+        peeks: bool,
+    ) -> Option<Result<(SocketAddr, Vec<u8>)>> {
         let inbox = &mut self[id].inbox;
         let first = if peeks { inbox.front().cloned() } else { inbox.pop_front() };
         if inbox.is_empty() {
