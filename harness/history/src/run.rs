@@ -161,7 +161,7 @@ pub struct Phases {
 }
 
 /// A service level objective and its result.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Slo {
     /// The metric: `write-success`, `latency p99 of read` …
     #[serde(deserialize_with = "crate::metric::stored")]

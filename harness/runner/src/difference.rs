@@ -21,7 +21,6 @@ pub fn differences(a: &Run, b: &Run) -> Vec<String> {
             lines.push(format!("{what}: {a} | {b}"));
         }
     };
-    field("version of Wrack", &a.wrack_version, &b.wrack_version);
     field("scenario", &a.scenario, &b.scenario);
     field("scenario file", &a.scenario_hash, &b.scenario_hash);
     field("variant", &a.variant, &b.variant);
@@ -43,6 +42,10 @@ pub fn differences(a: &Run, b: &Run) -> Vec<String> {
     };
     lines.extend(of_names("fault", &named(&faults(a)), &named(&faults(b))));
     lines.extend(operations(a, b));
+    // The version can explain a difference, but is none.
+    if !lines.is_empty() && a.wrack_version != b.wrack_version {
+        lines.insert(0, format!("version of Wrack: {} | {}", a.wrack_version, b.wrack_version));
+    }
     lines
 }
 
@@ -132,7 +135,8 @@ mod tests {
     #[test]
     fn runs_that_are_the_same_have_no_differences() {
         let run = Run { seed: 3, ..Run::default() };
-        assert!(differences(&run, &run).is_empty());
+        let of_later_version = Run { wrack_version: "9.0.0".into(), ..run.clone() };
+        assert!(differences(&run, &of_later_version).is_empty());
         let other = Run { seed: 4, ..Run::default() };
         assert_eq!(differences(&run, &other), ["seed: 3 | 4"]);
     }

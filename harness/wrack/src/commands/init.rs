@@ -121,7 +121,7 @@ impl Wrack {
         }
         Self::at(Path::new(text)).ok_or_else(|| {
             let allowed =
-                "use the path of a checkout, the address of a repository (https://…), or a version (0.1)";
+                "use the path of a checkout, the address of a repository (https://…), or a version (0.2)";
             Failure::usage(format!("--wrack {text}: this folder does not contain Wrack: {allowed}"))
         })
     }
