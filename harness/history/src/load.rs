@@ -18,7 +18,7 @@ pub struct Environment {
 }
 
 /// The operations that clients invoke.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Workload {
     /// Its name in the catalogue.
     pub name: SmolStr,
@@ -41,7 +41,7 @@ pub struct Workload {
 }
 
 /// An operation that a scenario specifies explicitly, instead of one that a workload draws.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExplicitOperation {
     /// The number of the client that invokes it, from 0.
     pub client: u32,
@@ -60,7 +60,7 @@ pub struct ExplicitOperation {
 }
 
 /// How keys are chosen.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum KeyDistribution {
     /// Each key has the same probability.
     Uniform,
@@ -72,7 +72,7 @@ pub enum KeyDistribution {
 }
 
 /// How a client schedules its next operation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Pace {
     /// At a scheduled time, but not before the last operation completes.
     Open,
@@ -81,7 +81,7 @@ pub enum Pace {
 }
 
 /// How clients retry.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RetryPolicy {
     /// How long an attempt waits for its response.
     pub timeout_ns: u64,
@@ -104,7 +104,7 @@ pub struct RetryPolicy {
 }
 
 /// The idempotency key by which the design can recognize a retry.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RetryKey {
     /// Session and sequence number, unique to the operation.
     Unique,

@@ -99,7 +99,7 @@ impl Hub {
         Self {
             dialect: Dialect { requests, like_maelstrom: programs.like_maelstrom },
             topology: (requests == Requests::Broadcast)
-                .then(|| neighbours(programs.topology, &names[..servers])),
+                .then(|| neighbours(&programs.topology, &names[..servers])),
             ids: names.iter().cloned().zip((0..).map(NodeId)).collect(),
             names,
             servers,

@@ -13,6 +13,7 @@
 //!
 #![doc = include_str!("../FORMAT.md")]
 
+mod abilities;
 mod checks;
 mod decimal;
 mod delay;
@@ -44,6 +45,7 @@ mod tests;
 mod value;
 mod writer;
 
+pub use abilities::{Abilities, Isolation};
 pub use delay::typical_ns;
 pub use diagnostic::{Diagnostic, Diagnostics, Related, Span};
 pub use openslo::{import as bring_in_openslo, read as read_openslo, unused as unused_in_openslo};

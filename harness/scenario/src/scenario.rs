@@ -4,16 +4,20 @@ use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
 use wrack_history::duration::SECOND;
 use wrack_history::load::{Environment, ExplicitOperation, RetryPolicy, Workload};
 use wrack_history::setting::Delay;
 use wrack_history::{Branch, ScheduledFault, Seed, Settings, SmolStr, Swarm, Target};
 
 use crate::delay::typical_ns;
-use crate::system::Subject;
+use crate::system::{Subject, System};
 
 /// The content of a scenario file, with every default filled in.
-#[derive(Clone, Debug)]
+///
+/// Its serialized form tells another process what to execute. It lacks what only reports, verdicts
+/// and swarms read. It contains the secrets of its system, so it must never be written to a file.
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Scenario {
     /// `<family>/<event>`, from the last two parts of the path without `.toml`.
     pub name: String,
@@ -22,6 +26,7 @@ pub struct Scenario {
     /// A digest of the file's bytes, 16 hexadecimal digits.
     pub hash: String,
     /// The text of the file.
+    #[serde(skip)]
     pub source: String,
     /// The title, one line.
     pub title: String,
@@ -64,8 +69,10 @@ pub struct Scenario {
     /// The faults to inject.
     pub faults: Vec<ScheduledFault>,
     /// What is additionally drawn for every seed.
+    #[serde(skip)]
     pub swarm: Option<Swarm>,
     /// Other loads, which the swarm draws with the same probability as `workload` and `client`.
+    #[serde(skip)]
     pub loads: Vec<Load>,
     /// The share of seeds for which the swarm also draws settings of clients, workload, network and
     /// disk, in millionths. In the scenario that a seed has drawn, it is all or none.
@@ -79,18 +86,27 @@ pub struct Scenario {
     /// Guarantees, with their bounds, in addition to those of the design.
     pub guarantees: Vec<Promise>,
     /// Service level objectives.
+    #[serde(skip)]
     pub slos: Vec<Objective>,
     /// The error budget, and the assumed traffic before the run for alerts.
+    #[serde(skip)]
     pub alert: Option<Alerting>,
     /// Below these a valid verdict becomes unknown.
+    #[serde(skip)]
     pub minimum: Minimum,
     /// Limits on events and memory of one run.
     pub budget: Budget,
     /// Defaults that were filled in: the path of the key, and the value as text.
+    #[serde(skip)]
     pub defaults: Vec<(String, String)>,
 }
 
 impl Scenario {
+    /// The system in the place of its design.
+    pub fn system(&self) -> Option<&System> {
+        self.subject.as_ref().map(|subject| &subject.system)
+    }
+
     /// The seeds to run if a command requests `asked`: the pinned one, if there is one.
     pub fn seeds(&self, asked: Range<u64>) -> Range<u64> {
         self.seed.map_or(asked, |seed| seed..seed + 1)
@@ -152,7 +168,7 @@ impl Scenario {
 }
 
 /// The distance between members that are far apart.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Route {
     /// The members at each end.
     pub ends: [Target; 2],
@@ -176,7 +192,7 @@ pub struct Load {
 }
 
 /// Clients that wait longer than the others.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Patience {
     /// How many there are, counted from the first client.
     pub clients: u32,
@@ -185,7 +201,7 @@ pub struct Patience {
 }
 
 /// The expected result of a variant.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Expectation {
     /// The variant.
     pub variant: SmolStr,
@@ -194,6 +210,7 @@ pub struct Expectation {
     /// The minimum share of seeds that must show the expected result, in millionths.
     pub share_per_million: u32,
     /// Anomalies that follow from the expected one.
+    #[serde(skip)]
     pub follows: Vec<Follow>,
     /// Parameters of the design that differ in this variant.
     pub parameters: Settings,
@@ -216,7 +233,7 @@ pub struct Follow {
 }
 
 /// How long the phases last.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PhaseLengths {
     /// The fault phase: clients run operations and faults are injected, in nanoseconds.
     pub faults_ns: u64,
@@ -225,7 +242,7 @@ pub struct PhaseLengths {
 }
 
 /// A guarantee with its bounds.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Promise {
     /// Its code.
     pub code: SmolStr,
@@ -307,7 +324,7 @@ impl Default for Minimum {
 }
 
 /// Limits of one run. A run that exceeds them is stopped, and its verdict is unknown.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Budget {
     /// The total number of events: messages, timers and syncs.
     pub events: u64,

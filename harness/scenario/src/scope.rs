@@ -12,7 +12,7 @@ use wrack_history::{SmolStr, shell};
 use crate::diagnostic::Span;
 use crate::mistake::Mistake;
 use crate::suggestion::unknown;
-use crate::system::VIRTUAL_FAULTS;
+use crate::system::System;
 
 /// Facts that every node can report, besides roles. The same names as in `Fact::kind`.
 pub(crate) const FACTS: &[&str] = &[
@@ -58,8 +58,8 @@ pub(crate) struct Scope<'a> {
     pub beyond_model: bool,
     /// The default timeout of clients, if the system has one of its own.
     pub answers_within_ns: Option<u64>,
-    /// Whether a running system in real time takes the place of the design.
-    pub is_in_real_time: bool,
+    /// The system that takes the place of the design.
+    pub system: Option<System>,
     /// The faults that the description of the system defines.
     pub own_faults: Vec<&'static FaultInfo>,
 }
@@ -89,7 +89,7 @@ impl<'a> Scope<'a> {
             end_ns: None,
             beyond_model: false,
             answers_within_ns: None,
-            is_in_real_time: false,
+            system: None,
             own_faults: Vec::new(),
         }
     }
@@ -201,7 +201,7 @@ impl<'a> Scope<'a> {
 
     /// Checks whether the engine supports the fault.
     pub fn injected(&self, fault: &FaultInfo, span: Span) -> Result<(), Mistake> {
-        if self.is_in_real_time && VIRTUAL_FAULTS.contains(&fault.name) {
+        if self.system.as_ref().is_some_and(|system| system.needs_virtual_time(fault.name)) {
             let mistake = Mistake::new(
                 span,
                 format!("`{}` needs virtual time", fault.name),

@@ -10,10 +10,12 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use serde::{Deserialize, Serialize};
 use wrack_history::catalogue::{DesignInfo, Extent, NamedDoc, Tolerance};
 use wrack_history::fault::failpoints::{SENDING, SENT, SYNCED};
 use wrack_history::{Catalogue, SmolStr, shell};
 
+use crate::abilities::OF_PROCESSES;
 use crate::diagnostic::Diagnostics;
 use crate::fields::Fields;
 use crate::findings::Findings;
@@ -34,30 +36,17 @@ pub use programs::{
 };
 pub use reach::is_near;
 
-/// Faults of processes, links and clients, full disks and clock steps. Others cannot be injected into a running system.
-pub const FAULTS: [&str; 11] = [
-    "clock-step",
-    "crash",
-    "disk-full",
-    "duplicate",
-    "grey-link",
-    "latency",
-    "load-surge",
-    "loss",
-    "partition",
-    "pause",
-    "reorder",
-];
+/// The faults of a running system in real time.
+pub const FAULTS: &[&str] = OF_PROCESSES;
 /// The further faults of a running system in virtual time.
-pub const VIRTUAL_FAULTS: [&str; 6] =
-    ["disk-error", "drift", "failpoint", "lying-disk", "power-failure", "slow-disk"];
+pub const VIRTUAL_FAULTS: &[&str] = crate::abilities::OF_CALLS;
 /// The value of `here` for the helpers of the built-in systems.
 pub const BUILT_IN: &str = "built-in";
 /// The fault that restarts members with their command `upgrade`, one after the other.
 pub const UPGRADE: &str = "upgrade";
 
 /// A system that replaces the design of a scenario.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Subject {
     /// The system.
     pub system: System,
@@ -106,7 +95,7 @@ impl Subject {
 }
 
 /// The contents of `[system]`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct System {
     /// The key `name`, or the name of the file without its extension.
     pub name: SmolStr,
@@ -149,13 +138,21 @@ pub struct System {
     /// The secrets in its description. All its other fields contain their placeholders.
     pub secrets: Secrets,
     /// The paths and texts of the files that `{here}` contains, if the description is not in a folder.
-    pub helpers: &'static [(&'static str, &'static str)],
+    #[serde(deserialize_with = "leaked")]
+    pub helpers: Helpers,
     /// The text of its own file, without secrets; empty if a scenario contains the description.
     pub source: String,
 }
 
+type Helpers = &'static [(&'static str, &'static str)];
+
+fn leaked<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Helpers, D::Error> {
+    let files = Vec::<(String, String)>::deserialize(from)?.into_iter();
+    Ok(files.map(|(path, text)| (&*path.leak(), &*text.leak())).collect::<Vec<_>>().leak())
+}
+
 /// Members that are started in the same way.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Kind {
     /// Its name; empty if the system has only one kind.
     pub name: SmolStr,
@@ -178,7 +175,7 @@ pub struct Kind {
 }
 
 /// A TCP proxy through which members reach another member. Members are positions in [`System::nodes`].
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Proxy {
     /// The address at which Wrack listens.
     pub at: String,
@@ -191,7 +188,7 @@ pub struct Proxy {
 }
 
 /// The commands that inject and heal a fault.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Commands {
     /// Injects the fault into a member.
     pub inject: String,
@@ -232,13 +229,6 @@ impl System {
         }))
     }
 
-    /// The faults of Wrack that can be injected into it.
-    pub fn injected(&self) -> Vec<&'static str> {
-        let further =
-            VIRTUAL_FAULTS.into_iter().filter(|_| self.is_supervised && self.programs.is_none());
-        FAULTS.into_iter().chain(further).collect()
-    }
-
     /// The name by which failpoints refer to the members of a kind, or to clients.
     pub fn kind_name(&self, member: usize) -> SmolStr {
         let kind = self.kinds.iter().find(|kind| kind.members.contains(&member));
@@ -253,7 +243,7 @@ impl System {
         let sends = firsts.flat_map(|member| {
             [SENDING, SENT].map(|when| format!("{when}{}", self.kind_name(member)).into())
         });
-        sends.chain([SYNCED.into()]).filter(|_| self.is_supervised).collect()
+        sends.chain([SYNCED.into()]).filter(|_| self.abilities().injects("failpoint")).collect()
     }
 
     /// The value of `{here}`.
@@ -281,7 +271,7 @@ impl System {
 
     /// The faults that only its description defines.
     pub fn own_faults(&self) -> Vec<SmolStr> {
-        let own = self.faults.keys().filter(|name| !FAULTS.contains(&name.as_str())).cloned();
+        let own = self.faults.keys().filter(|name| !OF_PROCESSES.contains(&name.as_str())).cloned();
         let upgrades = self.kinds.iter().any(|kind| kind.upgrade.is_some());
         own.chain(upgrades.then(|| UPGRADE.into())).collect()
     }

@@ -318,7 +318,7 @@ fn programs_of(system: &System, programs: &Programs) -> String {
         )
         .optional("timers", system.is_supervised.then(|| "true".into()));
     if programs.topology != TOPOLOGIES[0] {
-        lines = lines.key("topology", quoted(programs.topology));
+        lines = lines.key("topology", quoted(&programs.topology));
     }
     if !kind.environment.is_empty() {
         let one = |(name, value): (&String, &String)| format!("{} = {}", quoted(name), here(value));

@@ -69,7 +69,7 @@ pub(crate) fn enter(
         programs::fit_workload(own, root);
         scope.answers_within_ns = Some(ANSWERS_WITHIN_NS);
     }
-    scope.is_in_real_time = system.programs.is_none() && !system.is_supervised;
+    scope.system = Some(system.clone());
     scope.design = Some(system.info());
     scope.nodes = Some(system.nodes.clone());
     scope.own_faults = system.own_faults().iter().map(|name| own_fault(name, &system)).collect();

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
 use wrack_history::SmolStr;
 
 use crate::placeholder::{Piece, pieces};
@@ -27,7 +28,7 @@ pub fn protocol(url: &str) -> &str {
 }
 
 /// How clients send operations.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Access {
     /// The members to which clients send requests, as positions among the names of all members.
     pub to: Vec<usize>,
@@ -40,7 +41,7 @@ pub struct Access {
 }
 
 /// The protocol that carries operations to the system.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Carrier {
     /// Requests that the file describes. Their URLs determine the protocol, one of [`PROTOCOLS`].
     Requests {
@@ -61,7 +62,7 @@ pub enum Carrier {
 }
 
 /// The requests of one function, in their order.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Procedure {
     /// At least one request.
     pub steps: Vec<Call>,
@@ -76,7 +77,7 @@ pub const ISOLATIONS: [&str; 5] =
 pub const NO_TRANSACTION: &str = "none";
 
 /// A request, and how its response is interpreted.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Call {
     /// The URL of the server. With HTTP, the path of the request is appended to it.
     pub url: String,
@@ -105,7 +106,7 @@ pub struct Call {
 }
 
 /// What the value of a response is compared with. The texts can contain placeholders.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Condition {
     /// It equals this value.
     Is(String),
@@ -114,7 +115,7 @@ pub enum Condition {
 }
 
 /// A request that finds out whether a member is the leader. It is sent on the member's host, past network faults.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leader {
     /// The request.
     pub call: Call,
@@ -125,7 +126,7 @@ pub struct Leader {
 }
 
 /// A property of the system's data that a query shows.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Invariant {
     /// What it says, in words.
     pub name: SmolStr,

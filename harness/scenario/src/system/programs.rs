@@ -1,23 +1,24 @@
 //! Programs that speak Maelstrom's protocol: which requests they serve, and how time passes for them.
 
+use serde::{Deserialize, Serialize};
 use wrack_history::catalogue::{DesignInfo, NamedDoc, Tolerance, VariantInfo};
 use wrack_history::duration::SECOND;
 use wrack_history::load::Workload;
-use wrack_history::{Setting, Settings};
+use wrack_history::{Setting, Settings, SmolStr};
 
 use crate::scenario::Promise;
 
 const HALF: u32 = 500_000;
 
 /// How programs are run that read and write Maelstrom's messages as lines of JSON.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Programs {
     /// The requests that clients send. If absent, the workload of the scenario determines them.
     pub requests: Option<Requests>,
     /// How time passes.
     pub time: Time,
     /// The neighbours that the request `topology` names: one of [`TOPOLOGIES`].
-    pub topology: &'static str,
+    pub topology: SmolStr,
     /// The number in the name of the first node: 0 or 1.
     pub numbered_from: usize,
     /// Whether clients and services behave as those of Maelstrom, where Wrack's own differ.
@@ -29,7 +30,7 @@ pub struct Programs {
 }
 
 /// How time passes for programs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Time {
     /// A message is delivered, and the clock stands still until its receiver waits for the next one. Only for programs
     /// without timers.
@@ -70,7 +71,7 @@ pub(crate) const ANSWERS_WITHIN_NS: u64 = 5 * SECOND;
 pub const RECOVERS_WITHIN_NS: u64 = 10 * SECOND;
 
 /// A set of requests, with the name that Maelstrom gives it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Requests {
     /// `broadcast`, `read`, `topology`.
     Broadcast,

@@ -495,3 +495,42 @@ mod here {
         })
     }
 }
+
+#[cfg(all(test, feature = "systems"))]
+mod tests {
+    use std::path::PathBuf;
+
+    use wrack_runner::system::fit;
+    use wrack_scenario::{Scenario, Subject};
+
+    use crate::Catalogue;
+    use crate::commands::files;
+    use crate::source::HELPERS;
+
+    fn check(mut scenario: Scenario) {
+        let sent = serde_json::to_vec(&scenario).unwrap();
+        let received: Scenario = serde_json::from_slice(&sent).unwrap();
+        // `Debug` does not show secrets.
+        assert_eq!(received.subject, scenario.subject);
+        (scenario.source, scenario.swarm, scenario.loads, scenario.defaults) = Default::default();
+        (scenario.slos, scenario.alert, scenario.minimum) = Default::default();
+        scenario.variants.iter_mut().for_each(|variant| variant.follows.clear());
+        assert_eq!(format!("{received:?}"), format!("{scenario:?}"));
+    }
+
+    #[test]
+    fn another_process_receives_all_that_a_run_needs() {
+        let designs = Catalogue::builtin();
+        let names = designs.names();
+        files::all_scenarios(&names).unwrap().into_iter().for_each(check);
+        for mut system in super::all(&designs) {
+            system.helpers = HELPERS;
+            system.secrets.fetch(|_| Some("a password".into())).unwrap();
+            system.secrets.hide("another password", "{token}");
+            let text = wrack_scenario::search_of_system(&system, &names).unwrap();
+            let given = wrack_scenario::Given { system: Some(&system), time: None };
+            let scenario = wrack_scenario::read_for("a.toml", &text, &names, given).unwrap();
+            check(fit(&scenario, Subject::new(system, PathBuf::from("out")), &designs).unwrap());
+        }
+    }
+}

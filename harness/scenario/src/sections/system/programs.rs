@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use toml::de::DeValue;
-use wrack_history::SmolStr;
 
 use super::{Heading, NODES, NODES_MAX, STARTS_WITHIN_NS, filled, texts};
 use crate::fields::Fields;
@@ -37,8 +36,7 @@ pub(super) fn read(fields: &mut Fields) -> Option<(Kind, Programs, Access)> {
         _ => Time::Virtual,
     };
     let topology = fields.read("topology", |item| value::choice(item, TOPOLOGIES));
-    let known = |name: &SmolStr| TOPOLOGIES.iter().copied().find(|one| one == name);
-    let topology = topology.as_ref().and_then(known).unwrap_or(TOPOLOGIES[0]);
+    let topology = topology.unwrap_or_else(|| TOPOLOGIES[0].into());
     let count = fields.read("nodes", |item| value::whole(item, 1, NODES_MAX)).unwrap_or(NODES);
     let numbered_from =
         fields.read("numbered_from", |item| value::whole(item, 0, 1)).unwrap_or(1) as usize;

@@ -1,0 +1,200 @@
+//! What each kind of tested thing can do.
+//!
+//! This is the only list of the kinds. Other code asks for the ability that it needs, so a new kind
+//! is a row here and a driver.
+
+use wrack_history::catalogue::EngineInfo;
+use wrack_history::run::{EXTERNAL, VIRTUAL};
+
+use crate::system::{System, Time};
+
+/// What Wrack can do with a design, a service, programs or a system.
+#[derive(Debug)]
+pub struct Abilities {
+    /// The name of the engine in its results.
+    pub engine: &'static str,
+    /// Whether `--engine` chooses what runs it.
+    pub runs_on_any_engine: bool,
+    /// Whether the same seed gives the same run, so that commands can run it again.
+    pub repeats: bool,
+    /// Whether Wrack controls all inputs of a run, so that one that does not repeat is a defect.
+    pub must_repeat: bool,
+    /// Whether a run can continue with another seed from some moment on.
+    pub can_branch: bool,
+    /// Whether a command can run at some moment of a run, as with `replay --exec`.
+    pub can_be_visited: bool,
+    /// Whether each of its requests can be tried before a run.
+    pub has_rehearsal: bool,
+    /// Whether it is made of processes: they report no facts, and they can fail to start.
+    pub is_black_box: bool,
+    /// Whether a run depends on the load of this machine, so that no other may run beside it.
+    pub runs_alone: bool,
+    /// Whether a missed objective fails a run. Otherwise objectives also measure this machine.
+    pub objectives_decide: bool,
+    /// Whether a run takes seconds instead of milliseconds, so that a search should try few.
+    pub is_costly: bool,
+    /// Whether its messages travel on the links of the simulator, which have routes.
+    pub has_simulated_links: bool,
+    /// What keeps its processes off the network of this machine.
+    pub isolation: Isolation,
+    /// The faults that can be injected, in lists; all faults if absent.
+    faults: Option<&'static [&'static [&'static str]]>,
+}
+
+/// What enters a network of its own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Isolation {
+    /// Nothing does.
+    None,
+    /// The whole command, before its first run. The command line can waive it.
+    OfCommand,
+    /// Each run by itself, always.
+    OfRun,
+}
+
+/// Faults of processes, links and clients, full disks and clock steps.
+pub(crate) const OF_PROCESSES: &[&str] = &[
+    "clock-step",
+    "crash",
+    "disk-full",
+    "duplicate",
+    "grey-link",
+    "latency",
+    "load-surge",
+    "loss",
+    "partition",
+    "pause",
+    "reorder",
+];
+/// Faults that need control over each system call.
+pub(crate) const OF_CALLS: &[&str] =
+    &["disk-error", "drift", "failpoint", "lying-disk", "power-failure", "slow-disk"];
+
+impl Abilities {
+    /// A design on the simulator.
+    pub const DESIGN: Self = Self {
+        engine: "sim",
+        runs_on_any_engine: true,
+        repeats: true,
+        must_repeat: true,
+        can_branch: true,
+        can_be_visited: false,
+        has_rehearsal: false,
+        is_black_box: false,
+        runs_alone: false,
+        objectives_decide: true,
+        is_costly: false,
+        has_simulated_links: true,
+        isolation: Isolation::None,
+        faults: None,
+    };
+    const ON_TURMOIL: Self = Self { engine: "turmoil", can_branch: false, ..Self::DESIGN };
+    const ON_MADSIM: Self = Self { engine: "madsim", ..Self::ON_TURMOIL };
+    const ON_SOCKETS: Self =
+        Self { engine: "tokio", repeats: false, must_repeat: false, ..Self::ON_TURMOIL };
+
+    /// A tokio service.
+    pub const SERVICE: Self = Self {
+        runs_on_any_engine: false,
+        faults: Some(&[&["clock-step", "crash", "partition"]]),
+        ..Self::ON_TURMOIL
+    };
+
+    /// Maelstrom's programs as nodes of the simulator. They can use random numbers and threads.
+    const PROGRAMS: Self = Self {
+        runs_on_any_engine: false,
+        must_repeat: false,
+        is_black_box: true,
+        faults: Some(&[OF_PROCESSES]),
+        ..Self::DESIGN
+    };
+    const PROGRAMS_IN_REAL_TIME: Self = Self {
+        engine: EXTERNAL,
+        repeats: false,
+        can_branch: false,
+        runs_alone: true,
+        is_costly: true,
+        ..Self::PROGRAMS
+    };
+    const PROGRAMS_WITH_TIMERS: Self = Self {
+        engine: VIRTUAL,
+        must_repeat: true,
+        is_costly: true,
+        isolation: Isolation::OfRun,
+        ..Self::PROGRAMS
+    };
+
+    const SYSTEM_IN_REAL_TIME: Self = Self {
+        has_rehearsal: true,
+        objectives_decide: false,
+        has_simulated_links: false,
+        isolation: Isolation::OfCommand,
+        ..Self::PROGRAMS_IN_REAL_TIME
+    };
+    const SYSTEM_IN_VIRTUAL_TIME: Self = Self {
+        can_be_visited: true,
+        has_rehearsal: true,
+        has_simulated_links: false,
+        faults: Some(&[OF_PROCESSES, OF_CALLS]),
+        ..Self::PROGRAMS_WITH_TIMERS
+    };
+
+    /// Those of a design on this engine, or of a stored run. A run does not say whether it had
+    /// Maelstrom's programs, so it gets those of the design or system with the same engine.
+    pub fn of_engine(name: &str) -> Option<&'static Self> {
+        let all = [
+            &Self::DESIGN,
+            &Self::ON_TURMOIL,
+            &Self::ON_MADSIM,
+            &Self::ON_SOCKETS,
+            &Self::SYSTEM_IN_REAL_TIME,
+            &Self::SYSTEM_IN_VIRTUAL_TIME,
+        ];
+        all.into_iter().find(|abilities| abilities.engine == name)
+    }
+
+    /// Whether this fault of Wrack can be injected.
+    pub fn injects(&self, fault: &str) -> bool {
+        self.faults.is_none_or(|lists| lists.iter().any(|list| list.contains(&fault)))
+    }
+
+    /// What the reader of scenarios knows as its engine, given the names of all faults. Its memory
+    /// is never freed.
+    pub fn engine_info(&self, faults: impl Iterator<Item = &'static str>) -> EngineInfo {
+        EngineInfo {
+            name: self.engine,
+            doc: "",
+            deterministic: self.repeats,
+            nodes_max: None,
+            faults_refused: faults.filter(|fault| !self.injects(fault)).collect::<Vec<_>>().leak(),
+            missing: None,
+        }
+    }
+}
+
+impl System {
+    /// What Wrack can do with it.
+    pub fn abilities(&self) -> &'static Abilities {
+        self.abilities_if(self.is_supervised)
+    }
+
+    /// Whether a fault that cannot be injected could be in virtual time.
+    pub fn needs_virtual_time(&self, fault: &str) -> bool {
+        !self.abilities().injects(fault) && self.abilities_if(true).injects(fault)
+    }
+
+    /// The faults of Wrack that can be injected into it.
+    pub fn injected(&self) -> Vec<&'static str> {
+        self.abilities().faults.unwrap_or_default().concat()
+    }
+
+    fn abilities_if(&self, is_supervised: bool) -> &'static Abilities {
+        match (self.programs.as_ref().map(|programs| programs.time), is_supervised) {
+            (None, false) => &Abilities::SYSTEM_IN_REAL_TIME,
+            (None, true) => &Abilities::SYSTEM_IN_VIRTUAL_TIME,
+            (Some(Time::Virtual), false) => &Abilities::PROGRAMS,
+            (Some(Time::Real), false) => &Abilities::PROGRAMS_IN_REAL_TIME,
+            (Some(_), true) => &Abilities::PROGRAMS_WITH_TIMERS,
+        }
+    }
+}
