@@ -95,8 +95,8 @@
 //! let message = trial.outcome().unwrap_err();
 //! assert!(message.contains("read nil of k"), "{message}");
 //! ```
-//! [`kit`] contains what most designs need: a replicated table of keys with registers, counters and sets, and the
-//! table by which a node recognises a retried command.
+//! [`kit`] makes most designs shorter: it has typed calls between nodes, durable state, and ready nodes such as a
+//! database and a broker.
 //!
 //! # Add a workload, a model or a guarantee
 //! A [`Workload`] generates the operations of the clients. A [`Model`] defines sequentially which results are legal,
@@ -206,11 +206,21 @@ pub mod history {
     pub use wrack_importers as import;
 }
 
+/// The earlier name of [`kit`]. It lacks [`kit::Node`], so that all of it can be imported beside the trait [`Node`].
+pub mod parts {
+    #[doc(hidden)]
+    pub use wrack_design_kit::declare;
+    pub use wrack_design_kit::{
+        Address, Applied, Call, Cell, DONE, Durable, FUNCTIONS, Group, Lock, Locked, MILLISECOND,
+        Machine, Message, Mirror, Recall, SECOND, Sessions, State, Table, Turn, broker, cache,
+        calls, crash_recovery, database, design, external, is_read, join, keyed, lease, own_key,
+        recover,
+    };
+}
+
 /// The types of a guarantee and of the evidence that it judges.
 pub use wrack_checkers::{Evidence, Guarantee, Invariant, Judge};
 pub use wrack_design_kit as kit;
-/// The earlier name of [`kit`].
-pub use wrack_design_kit as parts;
 pub use wrack_history::catalogue::{
     DefaultSetting, DesignInfo, Extent, GuaranteeInfo, ModelInfo, NamedDoc, ParameterInfo,
     ParameterKind, Tolerance, VariantInfo, WorkloadInfo,
@@ -241,6 +251,11 @@ pub use wrack_tokio_service::{Host, Service};
 pub use wrack_tokio_service::clock::wall_ns as host_clock;
 
 pub use trial::{Trial, scenario};
+
+/// Compiles the upgrade steps of the changelog.
+#[cfg(doctest)]
+#[doc = include_str!("../../../CHANGELOG.md")]
+struct Changelog;
 
 /// Runs the command line `wrack` with this catalogue, for the function `main` of a program.
 ///

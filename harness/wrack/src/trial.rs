@@ -5,8 +5,8 @@ use std::ops::Range;
 use std::path::Path;
 
 use wrack_history::gameday::Standing;
-use wrack_history::{Run, shell};
-use wrack_plain_text::{Links, human};
+use wrack_history::{Judgement, Run, Verdict, shell};
+use wrack_plain_text::{Links, human, text};
 use wrack_runner::catalogue::mistakes;
 use wrack_runner::{Case, Group, parallel};
 use wrack_scenario::{Expectation, Scenario, bring_in_openslo, read_openslo};
@@ -193,6 +193,17 @@ fn text_of(source: &Source) -> Result<String, String> {
     })
 }
 
+/// The line `invalid: no-lost-writes (LOST)`, unless the guarantee held. Tests of users search the message for the code.
+fn not_valid(judgement: &Judgement) -> Option<String> {
+    let Judgement { code, verdict, .. } = judgement;
+    let name = text::name_of(code);
+    let line = match name == *code {
+        true => format!("{verdict}: {code}\n"),
+        false => format!("{verdict}: {name} ({code})\n"),
+    };
+    (*verdict != Verdict::Valid).then_some(line)
+}
+
 struct Tally {
     group: Group,
     /// The first run that is not as expected.
@@ -236,6 +247,7 @@ impl Tally {
         };
         let mut run = self.first.or(self.example).expect("at least one seed ran");
         run.picture = case.picture(&run);
+        message.extend(run.judgements.iter().filter_map(not_valid));
         // If the test was built without the command line, the printed command adds it.
         let program = match cfg!(feature = "cli") {
             true => "cargo run",

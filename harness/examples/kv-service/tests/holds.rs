@@ -25,7 +25,7 @@ fn acknowledged_writes_survive_crashes_of_the_store() {
 fn without_fsync_acknowledged_writes_are_lost() {
     let told = crashes().outcome().expect_err("the bug is found");
     assert!(told.contains("2 of 2 seeds are not as expected"), "{told}");
-    assert!(told.contains("invalid  no-lost-writes"), "{told}");
+    assert!(told.contains("LOST") && told.contains("acknowledged"), "{told}");
 }
 
 #[cfg(not(feature = "no-fsync"))]
