@@ -35,9 +35,9 @@ fn main() {
     table += &constant("OF_SYSTEMS", &systems.join("scenarios"), |file| {
         format!("systems/{}", name(file))
     });
-    table += "/// Names and texts of systems.\n#[cfg(feature = \"systems\")]\n";
+    table += "/// Names and texts of systems.\n";
     table += &constant("SYSTEMS", systems, name);
-    table += "/// Paths and texts of the files that they use.\n#[cfg(feature = \"systems\")]\n";
+    table += "/// Paths and texts of the files that they use.\n";
     table += &constant("HELPERS", &systems.join("helpers"), path);
     let out = std::env::var_os("OUT_DIR").expect("cargo sets OUT_DIR");
     std::fs::write(Path::new(&out).join("built-in.rs"), table).expect("cargo creates OUT_DIR");

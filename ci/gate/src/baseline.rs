@@ -9,6 +9,7 @@ use wrack_history::metric;
 use crate::corrected::{self, Correction};
 use crate::meaning::Meaning;
 use crate::observed::Observed;
+use crate::problem::Problem;
 
 const FORMAT: u32 = 1;
 
@@ -166,7 +167,7 @@ impl Baseline {
 
     /// Whether a finding is a missed objective whose metric had another definition in this baseline.
     pub(crate) fn is_outdated(&self, finding: &str) -> bool {
-        finding.strip_prefix("slo ").is_some_and(|name| self.correction(name).is_some())
+        matches!(Problem::named(finding), Problem::Objective(name) if self.correction(name).is_some())
     }
 }
 
@@ -191,7 +192,7 @@ impl Observed {
     pub fn findings(&self) -> BTreeMap<String, u64> {
         let seen = self.seen.iter().map(|(name, seen)| (name.clone(), seen.seeds.len() as u64));
         let missed = (self.share == wrack_history::gate::Level::Failure)
-            .then(|| (format!("missed {}", self.expected), self.seeds - self.found));
+            .then(|| (Problem::Missed(&self.expected).name(), self.seeds - self.found));
         seen.chain(missed).collect()
     }
 }

@@ -12,6 +12,7 @@ use wrack_scenario::{Allowance, Date, Policy};
 
 use crate::baseline::{Baseline, BaselineGroup};
 use crate::observed::{Observed, Seen};
+use crate::problem::Problem;
 
 /// A finding that is absent with a smaller probability than this counts as resolved.
 const CHANCE: f64 = 0.05;
@@ -96,9 +97,9 @@ fn case(known: &Known<'_>, group: &Observed) -> Case {
         None => (),
     }
     if group.excuses_times {
-        let of_times = findings
-            .iter_mut()
-            .filter(|finding| finding.class == Class::Metric || finding.name.starts_with("slo "));
+        let is_objective = |name: &str| matches!(Problem::named(name), Problem::Objective(_));
+        let of_times =
+            findings.iter_mut().filter(|one| one.class == Class::Metric || is_objective(&one.name));
         of_times.for_each(|finding| finding.level = finding.level.min(Level::Warning));
     }
     findings.sort_by_key(|finding| Reverse(finding.level));
@@ -129,7 +130,7 @@ fn doubts(policy: &Policy, group: &Observed) -> Vec<Finding> {
         let least = policy.ok_operations_min;
         texts.push(format!("{ok_operations} operations ended ok: at least {least} are needed"));
     }
-    if !group.in_real_time && *twice < policy.twice.min(*seeds).max(1) {
+    if !group.may_differ && *twice < policy.twice.min(*seeds).max(1) {
         texts.push(format!("{twice} seeds ran twice: that is too few to check determinism"));
     }
     if group.share == Level::Unknown {
@@ -151,7 +152,7 @@ fn doubts(policy: &Policy, group: &Observed) -> Vec<Finding> {
 fn undecided(known: &Known<'_>, group: &Observed) -> Vec<Finding> {
     let one = |(name, why): (&String, &String)| {
         let text = format!("no seed has enough data for slo {name}: {why}");
-        match is_corrected(known, group, &format!("slo {name}")) {
+        match is_corrected(known, group, &Problem::Objective(name).name()) {
             true => plain(Level::Warning, Class::Unknown, "unknown", &(text + CORRECTED)),
             false => plain(Level::Unknown, Class::Unknown, "unknown", &text),
         }
@@ -213,7 +214,7 @@ fn problems(known: &Known<'_>, group: &Observed, baseline: Option<&BaselineGroup
 /// How to declare an anomaly as a consequence of the expected one, if that one was found.
 fn consequence(group: &Observed, name: &str) -> String {
     let Observed { variant, expected, found, .. } = group;
-    let is_anomaly = group.seen.contains_key(name) && !name.contains(' ') && name != "invalid";
+    let is_anomaly = matches!(Problem::named(name), Problem::Anomaly(_));
     match is_anomaly && *found > 0 && expected != "valid" {
         true => format!(
             " (if it follows from {expected}, name it in `follows` of [variants.{variant}])"

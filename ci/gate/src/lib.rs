@@ -9,6 +9,7 @@ mod corrected;
 mod decide;
 mod meaning;
 mod observed;
+mod problem;
 
 pub use baseline::{Baseline, BaselineError, BaselineGroup};
 pub use decide::{Known, decide};

@@ -25,7 +25,7 @@ impl Meaning {
         let mut text =
             wrack_scenario::write(&bare(scenario, variant), catalogue, &Remarks::default());
         // A system with a file of its own is what the gate tests, like the code of a design.
-        let system = scenario.subject.as_ref().map(|subject| &subject.system);
+        let system = scenario.system();
         text.extend(system.filter(|system| system.source.is_empty()).map(described));
         let runs = blake3::hash(text.as_bytes()).to_hex()[..16].into();
         Self { runs, terms: terms(scenario) }

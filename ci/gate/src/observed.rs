@@ -8,10 +8,11 @@ use wrack_history::catalogue::{MetricInfo, ParameterKind};
 use wrack_history::gate::{Level, Measured, Unit};
 use wrack_history::run::Pooled;
 use wrack_history::served::{Demand, Pacing, availability, due};
-use wrack_history::{Anomaly, Catalogue, Outcome, Run, Verdict};
+use wrack_history::{Anomaly, Catalogue, Judgement, Outcome, Run, Verdict};
 use wrack_scenario::{Expectation, Scenario};
 
 use crate::meaning::Meaning;
+use crate::problem::Problem;
 
 /// Metrics of all groups that are expected to be valid beside the declared objectives.
 pub const METRICS: &[&MetricInfo] = &[
@@ -120,8 +121,8 @@ pub struct Observed {
     pub unknown: Option<Seen>,
     /// Objectives for which no seed had enough data, with the observed values.
     pub undecided: BTreeMap<String, String>,
-    /// Whether a running system was tested. Its runs take place in real time, and cannot be repeated.
-    pub in_real_time: bool,
+    /// Whether two runs of one seed may differ, so that none runs twice.
+    pub may_differ: bool,
     /// Whether missed objectives, worse metrics and stalls of the machine are only warnings.
     pub excuses_times: bool,
     /// Runs in which only LIVE is unknown, because the machine stalled, with the reason of the first one.
@@ -156,8 +157,7 @@ pub struct Tally {
 impl Tally {
     /// Starts without runs.
     pub fn new(scenario: &Scenario, variant: &Expectation, catalogue: &Catalogue) -> Self {
-        let in_real_time =
-            scenario.subject.as_ref().is_some_and(|subject| !subject.system.is_supervised);
+        let may_differ = scenario.system().is_some_and(|system| !system.abilities().must_repeat);
         Self::of(Observed {
             scenario: scenario.name.clone(),
             names_operations: scenario.operations.is_some(),
@@ -168,8 +168,8 @@ impl Tally {
             line: scenario.line_of(&variant.variant),
             variant: variant.variant.to_string(),
             expected: variant.expected().into(),
-            in_real_time,
-            excuses_times: in_real_time,
+            may_differ,
+            excuses_times: may_differ,
             ..Observed::default()
         })
     }
@@ -209,10 +209,7 @@ impl Tally {
         let must_be_valid = run.expected == "valid";
         if must_be_valid && run.verdict == Verdict::Unknown {
             let doubt = run.doubts.first().map_or("no reason given", String::as_str);
-            let is_of_time = |doubt: &String| doubt.starts_with("LIVE: ");
-            let is_excused = self.observed.excuses_times
-                && !run.doubts.is_empty()
-                && run.doubts.iter().all(is_of_time);
+            let is_excused = self.observed.excuses_times && only_liveness_is_unknown(run);
             let seen = match is_excused {
                 true => &mut self.observed.stalled,
                 false => &mut self.observed.unknown,
@@ -288,7 +285,7 @@ impl Tally {
         if !met {
             let seeds = std::mem::take(&mut self.duplicating);
             let seen = Seen { text: pooled.to_string(), ..seeds };
-            self.observed.seen.insert(format!("slo {name}"), seen);
+            self.observed.seen.insert(Problem::Objective(&name).name(), seen);
         }
         self.decided.insert(name);
     }
@@ -340,23 +337,31 @@ impl Tally {
     }
 }
 
+/// Each guarantee with an unknown verdict is one doubt of the run.
+fn only_liveness_is_unknown(run: &Run) -> bool {
+    let is_it = |one: &Judgement| one.code == "LIVE" && one.verdict == Verdict::Unknown;
+    run.doubts.len() == 1 && run.judgements.iter().any(is_it)
+}
+
 /// The unexpected findings of a run, each with its explanation.
 fn problems(run: &Run) -> Vec<(String, String)> {
     let explain =
         |code: &str| first_of(run, code).map(|one| one.explanation.clone()).unwrap_or_default();
     let mut problems: Vec<_> =
-        run.foreign.iter().map(|code| (code.to_string(), explain(code))).collect();
+        run.foreign.iter().map(|code| (Problem::Anomaly(code).name(), explain(code))).collect();
     let missed = run.slos.iter().filter(|slo| slo.met == Some(false));
     problems.extend(missed.map(|slo| {
         (
-            format!("slo {}", slo.name),
+            Problem::Objective(&slo.name).name(),
             format!("objective {}, observed {}", slo.objective, slo.observed),
         )
     }));
     // Any other unexpected result has no name of its own, but must not pass.
     if problems.is_empty() && !run.as_expected && run.verdict == Verdict::Invalid {
-        problems
-            .push(("invalid".into(), "a checker reports a violation without an anomaly".into()));
+        problems.push((
+            Problem::Invalid.name(),
+            "a checker reports a violation without an anomaly".into(),
+        ));
     }
     problems
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use wrack_checkers::Guarantee;
 use wrack_engines::engines;
 use wrack_history::catalogue::{DesignInfo, EngineInfo};
-use wrack_scenario::{Scenario, nearest};
+use wrack_scenario::{Abilities, Scenario, nearest};
 use wrack_sequential::{Model, OwnModel};
 use wrack_sim::{Design, Registry};
 use wrack_workloads::Entry;
@@ -53,6 +53,8 @@ pub struct DesignEntry {
     pub execute: fn(&Order<'_>) -> Execution,
     /// The engine that runs its nodes.
     pub engine: &'static EngineInfo,
+    /// What Wrack can do with it on that engine.
+    pub abilities: &'static Abilities,
     /// Whether it is a tokio service, which only runs on its own engine.
     pub is_service: bool,
     /// Workloads, guarantees and models for its scenarios, beside the built-in ones.
@@ -108,7 +110,7 @@ impl Own {
 
 impl Registry for Catalogue {
     fn add<D: Design>(&mut self) {
-        self.enter(D::INFO, (&engines::SIM, false), execute::<D>);
+        self.enter(D::INFO, &Abilities::DESIGN, &engines::SIM, execute::<D>);
     }
 }
 
@@ -131,8 +133,10 @@ impl Catalogue {
     #[cfg(feature = "service")]
     #[must_use]
     pub fn service<S: wrack_tokio_service::Service>(mut self) -> Self {
-        let engine = (crate::service::engine(), true);
-        self.enter(S::INFO, engine, crate::service::on_turmoil::<S>);
+        let nodes_max = Some(wrack_tokio_service::HOSTS_MAX as u32);
+        let engine =
+            Box::leak(Box::new(EngineInfo { nodes_max, ..*engine_of(&Abilities::SERVICE) }));
+        self.enter(S::INFO, &Abilities::SERVICE, engine, crate::service::on_turmoil::<S>);
         self
     }
 
@@ -140,12 +144,12 @@ impl Catalogue {
     #[cfg(feature = "systems")]
     #[must_use]
     pub fn system(mut self, system: &wrack_scenario::System) -> Self {
-        let (engine, execute): (_, fn(&Order<'_>) -> Execution) = match system.programs {
-            _ if system.is_supervised => (crate::supervised::engine(), crate::supervised::execute),
-            Some(_) => (crate::programs::engine(system), crate::programs::on_programs),
-            None => (crate::system::engine(), crate::system::on_system),
+        let execute = match system.programs {
+            _ if system.is_supervised => crate::supervised::execute,
+            Some(_) => crate::programs::on_programs,
+            None => crate::system::on_system,
         };
-        self.enter(system.info(), (engine, true), execute);
+        self.enter(system.info(), system.abilities(), engine_of(system.abilities()), execute);
         self
     }
 
@@ -159,13 +163,15 @@ impl Catalogue {
     fn enter(
         &mut self,
         info: &'static DesignInfo,
-        (engine, is_service): (&'static EngineInfo, bool),
+        abilities: &'static Abilities,
+        engine: &'static EngineInfo,
         execute: fn(&Order<'_>) -> Execution,
     ) {
         let info = with_codes(info);
         self.designs.retain(|entry| entry.info.name != info.name);
         let own = Arc::clone(&self.own);
-        self.designs.push(DesignEntry { info, execute, engine, is_service, own });
+        let is_service = !abilities.runs_on_any_engine;
+        self.designs.push(DesignEntry { info, execute, engine, abilities, is_service, own });
         self.designs.sort_by_key(|entry| entry.info.name);
     }
 
@@ -218,8 +224,9 @@ impl Catalogue {
     /// The same designs on another engine. Services keep theirs.
     #[must_use]
     pub fn carried_by(mut self, engine: &'static EngineInfo) -> Self {
-        let carried = self.designs.iter_mut().filter(|entry| !entry.is_service);
-        carried.for_each(|entry| entry.engine = engine);
+        let abilities = Abilities::of_engine(engine.name).expect("each engine has its abilities");
+        let carried = self.designs.iter_mut().filter(|entry| entry.abilities.runs_on_any_engine);
+        carried.for_each(|entry| (entry.engine, entry.abilities) = (engine, abilities));
         self
     }
 
@@ -246,8 +253,9 @@ impl Catalogue {
         let own_models = self.own.models.iter().map(|model| model.info);
         let mut models: Vec<_> = wrack_sequential::ALL.iter().copied().chain(own_models).collect();
         models.sort_by_key(|info| info.name);
-        let services = self.designs.iter().filter(|entry| entry.is_service);
-        let services = services.map(|entry| (entry.info.name, entry.engine));
+        let (carried, services): (Vec<_>, Vec<_>) =
+            self.designs.iter().partition(|entry| entry.abilities.runs_on_any_engine);
+        let services = services.iter().map(|entry| (entry.info.name, entry.engine));
         // An added design may have the name of a missing one.
         let missing = designs::missing().into_iter().filter(|(name, _)| self.get(name).is_none());
         wrack_history::Catalogue {
@@ -257,12 +265,18 @@ impl Catalogue {
             guarantees: self.own.guarantees().iter().map(|guarantee| guarantee.info).collect(),
             models,
             metrics: metrics::ALL.to_vec(),
-            engine: self.designs.iter().find(|entry| !entry.is_service).map(|entry| entry.engine),
+            engine: carried.first().map(|entry| entry.engine),
             services: services.chain(missing).collect(),
             anomalies: wrack_checkers::ANOMALIES,
             guarantee_names: wrack_checkers::names().collect(),
         }
     }
+}
+
+/// The engine of something that brings its own.
+#[cfg(any(feature = "service", feature = "systems"))]
+fn engine_of(abilities: &Abilities) -> &'static EngineInfo {
+    Box::leak(Box::new(abilities.engine_info(wrack_nemesis::ALL.iter().map(|one| one.info.name))))
 }
 
 /// The description with the codes of its guarantees in place of their names. The memory of a copy is never freed.

@@ -12,7 +12,7 @@ use wrack_plain_text::operation::process_invocation;
 use wrack_plain_text::text;
 use wrack_scenario::{Expectation, Scenario};
 
-use crate::{Case, VIRTUAL, parallel};
+use crate::{Case, parallel};
 
 /// How many continuations are run.
 #[derive(Clone, Copy)]
@@ -27,15 +27,15 @@ struct Effort {
     rise_per_million: i64,
 }
 
-const OF_DESIGNS: Effort = Effort { moments: 20, few: 20, many: 100, rise_per_million: 150_000 };
-/// A run of a system takes a thousand times as long.
-const OF_SYSTEMS: Effort = Effort { moments: 8, few: 4, many: 12, rise_per_million: 450_000 };
+const THOROUGH: Effort = Effort { moments: 20, few: 20, many: 100, rise_per_million: 150_000 };
+/// A costly run takes a thousand times as long.
+const SPARING: Effort = Effort { moments: 8, few: 4, many: 12, rise_per_million: 450_000 };
 
 /// Determines when an anomaly of a run became likely. The run is that of the case, with its trace in
 /// words. Its scenario has no swarm: it contains what the swarm drew.
 pub fn causes(case: Case<'_>, run: &Run, anomaly: &Anomaly) -> Causes {
     let end_ns = anomaly.at_ns.unwrap_or(run.phases.end_ns).max(1);
-    let effort = if case.design.engine.name == VIRTUAL { OF_SYSTEMS } else { OF_DESIGNS };
+    let effort = if case.design.abilities.is_costly { SPARING } else { THOROUGH };
     let Effort { moments, few, many, .. } = effort;
     let mut search =
         Search { case, effort, seed: run.seed, code: &anomaly.code, curve: Vec::new() };

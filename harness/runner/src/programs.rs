@@ -2,16 +2,12 @@
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
-use std::sync::LazyLock;
 
-use wrack_engines::engines;
-use wrack_history::catalogue::EngineInfo;
 use wrack_history::duration::{MILLISECOND, format};
 use wrack_history::run::Phases;
 use wrack_history::{History, SmolStr};
 use wrack_maelstrom::{Member, Programs, SERVICES, Setup, adapted};
-use wrack_scenario::system::Time;
-use wrack_scenario::{Subject, System};
+use wrack_scenario::Subject;
 use wrack_sim::chance::Digest;
 use wrack_sim::client::ClientPlan;
 use wrack_sim::{LimitError, NodeId, Recording};
@@ -19,23 +15,10 @@ use wrack_sim::{LimitError, NodeId, Recording};
 use crate::ending::Ending;
 use crate::execute::{Execution, Order, Plan, Watch, cluster_of, phases};
 use crate::simulation::{AnyEngine, Simulated, simulate};
-use crate::system::{STALLED, engine as external, members_folder};
+use crate::system::{STALLED, members_folder};
 
 /// With events that were later than this, times of the run prove nothing about the programs.
 const LATE_NS_MAX: u64 = 500 * MILLISECOND;
-
-/// The engine of these programs. With virtual time, it is the simulator, and runs can be repeated.
-pub(crate) fn engine(system: &System) -> &'static EngineInfo {
-    static VIRTUAL: LazyLock<EngineInfo> = LazyLock::new(|| EngineInfo {
-        nodes_max: external().nodes_max,
-        faults_refused: external().faults_refused,
-        ..engines::SIM
-    });
-    match system.programs.as_ref().map(|programs| programs.time) {
-        Some(Time::Virtual) => &VIRTUAL,
-        _ => external(),
-    }
-}
 
 /// Executes the order on the programs of its scenario.
 pub(crate) fn on_programs(order: &Order<'_>) -> Execution {

@@ -1,36 +1,13 @@
 //! Executes a tokio service of the user: its hosts and clients run on turmoil, through all phases.
 
-use std::sync::LazyLock;
-
-use wrack_history::catalogue::EngineInfo;
 use wrack_history::run::Phases;
 use wrack_nemesis::Nemesis;
 use wrack_sim::Observer;
-use wrack_tokio_service::{Delivered, HOSTS_MAX, Service, simulate};
+use wrack_tokio_service::{Delivered, Service, simulate};
 
 use crate::clients::{client_plans, final_readers, names_of};
 use crate::ending::{final_reads_after_ns, final_reads_within_ns};
 use crate::execute::{Execution, Order, Samples, Watch, cluster_of};
-
-/// The faults that can be injected into a service; all others are rejected.
-const INJECTED: [&str; 3] = ["clock-step", "crash", "partition"];
-
-/// The engine of services: hosts of turmoil that run your own software.
-pub fn engine() -> &'static EngineInfo {
-    static ENGINE: LazyLock<EngineInfo> = LazyLock::new(|| {
-        let all = wrack_nemesis::ALL.iter().map(|entry| entry.info.name);
-        let refused: Vec<_> = all.filter(|name| !INJECTED.contains(name)).collect();
-        EngineInfo {
-            name: "turmoil",
-            doc: "turmoil in virtual time; its hosts run your own tokio service.",
-            deterministic: true,
-            nodes_max: Some(HOSTS_MAX as u32),
-            faults_refused: refused.leak(),
-            missing: None,
-        }
-    });
-    &ENGINE
-}
 
 /// Executes on turmoil. The current thread must not have been used for another run.
 pub fn on_turmoil<S: Service>(order: &Order<'_>) -> Execution {

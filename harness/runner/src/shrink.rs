@@ -25,7 +25,7 @@ use std::collections::BTreeSet;
 
 use wrack_history::duration::MILLISECOND;
 use wrack_history::{Anomaly, Catalogue, Run, SmolStr};
-use wrack_scenario::{Diagnostics, Expectation, Minimum, Remarks, Scenario};
+use wrack_scenario::{Diagnostics, Expectation, Minimum, Remarks, Scenario, System};
 
 use crate::case::Case;
 use crate::catalogue::DesignEntry;
@@ -162,9 +162,8 @@ fn explicit(scenario: &Scenario, variant: &Expectation, run: &Run) -> Scenario {
 fn as_file(scenario: &Scenario, catalogue: &Catalogue) -> Result<Scenario, Diagnostics> {
     let text = wrack_scenario::write(scenario, catalogue, &Remarks::default());
     let read = wrack_scenario::read(&scenario.path, &text, catalogue)?;
-    // A file contains neither the secrets of a system, nor what fitting the scenario to it has added.
-    let is_fitted = scenario.subject.as_ref().is_some_and(|subject| subject.system.is_supervised);
-    Ok(if is_fitted { scenario.clone() } else { read })
+    let is_whole = scenario.system().is_none_or(System::is_written_whole);
+    Ok(if is_whole { read } else { scenario.clone() })
 }
 
 fn codes(case: Case<'_>, seed: u64) -> BTreeSet<SmolStr> {

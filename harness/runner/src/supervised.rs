@@ -10,16 +10,13 @@ pub(crate) mod witness;
 use std::io::{self, Write};
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::sync::LazyLock;
 use std::{env, fs};
 
-use wrack_history::catalogue::EngineInfo;
 use wrack_history::duration::{format, seconds};
 use wrack_history::fact::Observed;
 use wrack_history::run::Phases;
 use wrack_history::{FactRecord, SmolStr, Trace, TraceEvent, TraceKind, TracedMessage};
 use wrack_running_systems::with_lines;
-use wrack_scenario::system::{FAULTS, VIRTUAL_FAULTS};
 use wrack_scenario::{Remarks, Scenario, Secrets};
 use wrack_sim::TraceLevel;
 use wrack_sim::chance::Digest;
@@ -30,24 +27,7 @@ use director::{Done, Job, SUPERVISOR, Task};
 pub use witness::changed_programs;
 
 use crate::execute::{Execution, Order, Watch};
-use crate::{Case, Catalogue, NO_VIRTUAL_TIME, VIRTUAL, swarm, system};
-
-/// The engine that runs systems in virtual time.
-pub fn engine() -> &'static EngineInfo {
-    static ENGINE: LazyLock<EngineInfo> = LazyLock::new(|| {
-        let all = wrack_nemesis::ALL.iter().map(|entry| entry.info.name);
-        let refused: Vec<_> =
-            all.filter(|name| !FAULTS.contains(name) && !VIRTUAL_FAULTS.contains(name)).collect();
-        EngineInfo {
-            name: VIRTUAL,
-            doc: "Processes of this machine, one thread at a time, in virtual time.",
-            deterministic: true,
-            faults_refused: refused.leak(),
-            ..*system::engine()
-        }
-    });
-    &ENGINE
-}
+use crate::{Case, Catalogue, NO_VIRTUAL_TIME, swarm, system};
 
 /// Executes a run on the system to which the scenario was fitted.
 pub(crate) fn execute(order: &Order<'_>) -> Execution {

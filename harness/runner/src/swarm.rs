@@ -55,7 +55,7 @@ pub fn draw<'a>(scenario: &'a Scenario, entry: &DesignEntry, seed: u64) -> Cow<'
         drawn.guarantees =
             scenario.guarantees.iter().filter(|one| !is_idle(&one.code)).cloned().collect();
     }
-    if scenario.subject.is_none() {
+    if !entry.abilities.is_black_box {
         drawn.nodes = (design.nodes)(&drawn.parameters);
     }
     for (function, weights) in &swarm.mix {

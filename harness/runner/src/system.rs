@@ -6,9 +6,7 @@ mod observed;
 mod workload;
 
 use std::path::{Path, PathBuf};
-use std::sync::LazyLock;
 
-use wrack_history::catalogue::EngineInfo;
 use wrack_history::duration::{MILLISECOND, SECOND, format};
 use wrack_history::picture::Mark;
 use wrack_history::run::Phases;
@@ -16,7 +14,6 @@ use wrack_history::{Anomaly, FactRecord, Run};
 use wrack_nemesis::Nemesis;
 use wrack_running_systems::{Delivered, Last, Stop, run};
 use wrack_scenario::Subject;
-use wrack_scenario::system::FAULTS;
 use wrack_sim::client::ClientPlan;
 use wrack_sim::{NodeId, Observer, Recorder};
 
@@ -44,23 +41,6 @@ const POWER_FAILURE: &str = "power-failure";
 const DISK_FULL: &str = "disk-full";
 /// The folder with the logs of the members, beside the result.
 const MEMBERS: &str = "members";
-
-/// The engine that runs real systems.
-pub fn engine() -> &'static EngineInfo {
-    static ENGINE: LazyLock<EngineInfo> = LazyLock::new(|| {
-        let all = wrack_nemesis::ALL.iter().map(|entry| entry.info.name);
-        let refused: Vec<_> = all.filter(|name| !FAULTS.contains(name)).collect();
-        EngineInfo {
-            name: EXTERNAL,
-            doc: "Processes on isolated hosts of this machine, in real time.",
-            deterministic: false,
-            nodes_max: Some(25),
-            faults_refused: refused.leak(),
-            missing: None,
-        }
-    });
-    &ENGINE
-}
 
 /// Starts the system of a case, and returns the exchanges of its rehearsal.
 ///

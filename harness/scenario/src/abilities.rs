@@ -67,7 +67,7 @@ pub(crate) const OF_PROCESSES: &[&str] = &[
     "reorder",
 ];
 /// Faults that need control over each system call.
-pub(crate) const OF_CALLS: &[&str] =
+const OF_CALLS: &[&str] =
     &["disk-error", "drift", "failpoint", "lying-disk", "power-failure", "slow-disk"];
 
 impl Abilities {

@@ -15,7 +15,7 @@ use wrack_history::catalogue::{DesignInfo, Extent, NamedDoc, Tolerance};
 use wrack_history::fault::failpoints::{SENDING, SENT, SYNCED};
 use wrack_history::{Catalogue, SmolStr, shell};
 
-use crate::abilities::OF_PROCESSES;
+use crate::abilities::{Isolation, OF_PROCESSES};
 use crate::diagnostic::Diagnostics;
 use crate::fields::Fields;
 use crate::findings::Findings;
@@ -36,10 +36,6 @@ pub use programs::{
 };
 pub use reach::is_near;
 
-/// The faults of a running system in real time.
-pub const FAULTS: &[&str] = OF_PROCESSES;
-/// The further faults of a running system in virtual time.
-pub const VIRTUAL_FAULTS: &[&str] = crate::abilities::OF_CALLS;
 /// The value of `here` for the helpers of the built-in systems.
 pub const BUILT_IN: &str = "built-in";
 /// The fault that restarts members with their command `upgrade`, one after the other.
@@ -78,6 +74,13 @@ impl Subject {
         }
     }
 
+    /// Whether each member gets an isolated host.
+    pub fn has_isolated_hosts(&self) -> bool {
+        self.is_isolated
+            && self.system.addresses.is_empty()
+            && self.system.abilities().isolation != Isolation::None
+    }
+
     /// The options that run a scenario on this system again, each after a space.
     pub fn flags(&self) -> String {
         let Self { system, .. } = self;
@@ -95,6 +98,8 @@ impl Subject {
 }
 
 /// The contents of `[system]`.
+///
+/// Baselines of the gate contain a digest of its `Debug` form, so another field would outdate them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct System {
     /// The key `name`, or the name of the file without its extension.
@@ -227,6 +232,14 @@ impl System {
             tolerates: tolerates.collect::<Vec<_>>().leak(),
             ..DesignInfo::BLANK
         }))
+    }
+
+    /// Takes the time that a command line or a result asks for. Returns false if only its description can set the time.
+    pub fn take_time(&mut self, time: Time) -> bool {
+        if self.programs.is_none() {
+            self.is_supervised = time == Time::Virtual;
+        }
+        self.programs.is_none()
     }
 
     /// The name by which failpoints refer to the members of a kind, or to clients.

@@ -59,8 +59,7 @@ impl Writer<'_> {
         let scenario = self.scenario;
         let mut sections = vec![self.heading(), self.operations(), self.design()];
         // The description of a running system says what is expected of it.
-        let has_variants =
-            scenario.subject.as_ref().is_none_or(|subject| subject.system.programs.is_some());
+        let has_variants = scenario.system().is_none_or(System::is_written_whole);
         sections.extend(scenario.variants.iter().filter(|_| has_variants).map(variant));
         sections.extend(environment(&scenario.environment));
         sections.extend(scenario.routes.iter().map(|route| {
@@ -132,7 +131,7 @@ impl Writer<'_> {
     }
 
     fn design(&self) -> String {
-        let system = self.scenario.subject.as_ref().map(|subject| &subject.system);
+        let system = self.scenario.system();
         if let Some((system, programs)) = system.and_then(|one| Some((one, one.programs.as_ref()?)))
         {
             return programs_of(system, programs);

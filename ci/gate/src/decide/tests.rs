@@ -402,7 +402,7 @@ fn a_running_system_fails_the_gate_for_broken_promises_and_not_for_a_slow_machin
         ]),
         undecided: BTreeMap::from([("recovery".into(), "too few faults".into())]),
         twice: 0,
-        in_real_time: true,
+        may_differ: true,
         excuses_times,
         ..good()
     };
@@ -411,6 +411,6 @@ fn a_running_system_fails_the_gate_for_broken_promises_and_not_for_a_slow_machin
     assert_eq!((excused.level, excused.all().len()), (Level::Warning, 2));
     let judged = gate(&default(), Some(&before), &[late(false)]);
     assert_eq!((judged.level, judged.all().len()), (Level::Failure, 3));
-    let broken = Observed { in_real_time: true, excuses_times: true, twice: 0, ..bad(&[3]) };
+    let broken = Observed { may_differ: true, excuses_times: true, twice: 0, ..bad(&[3]) };
     check(&gate(&default(), None, &[broken]), Level::Failure, Class::New, "n1 read 4");
 }

@@ -53,8 +53,8 @@ pub(crate) fn in_place(
         return (Design::default(), None);
     };
     // The time decides which faults and failpoints the rest of the file may name.
-    if let Some(time) = time.filter(|_| system.programs.is_none()) {
-        system.is_supervised = time == Time::Virtual;
+    if let Some(time) = time {
+        system.take_time(time);
     }
     enter(system, root, scope)
 }

@@ -34,16 +34,15 @@ pub fn diff(designs: &Catalogue, a: &Path, b: &Path) -> Result<Exit, Failure> {
     Ok(Exit::NotAsExpected)
 }
 
-/// Repeats the run of a result and returns its trace; `None` if that would give another run.
+/// Repeats the run of a result and returns its trace; `None` if that would give another run, or start processes.
 fn trace(designs: &Catalogue, result: &Run) -> Result<Option<Trace>, Failure> {
-    let is_of_system = [wrack_runner::EXTERNAL, wrack_runner::VIRTUAL]
-        .contains(&result.engine.as_str())
-        || !result.system_source.is_empty();
-    if is_of_system || rerun::revision_change(result).is_some() {
+    if !result.system_source.is_empty() || rerun::revision_change(result).is_some() {
         return Ok(None);
     }
-    let Run { scenario_path, scenario_source, variant, seed, .. } = result;
-    let scenario = rerun::read_scenario(scenario_path, scenario_source, designs)?;
-    let run = in_full(designs, &scenario, rerun::variant(&scenario, variant)?, *seed);
+    let scenario = rerun::scenario_of(result, &result.scenario_source, designs)?;
+    if scenario.system().is_some() {
+        return Ok(None);
+    }
+    let run = in_full(designs, &scenario, rerun::variant(&scenario, &result.variant)?, result.seed);
     Ok(run.trace.filter(|_| run.trace_hash == result.trace_hash))
 }

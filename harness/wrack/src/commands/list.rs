@@ -140,19 +140,18 @@ fn scenarios(designs: &Catalogue) -> Result<Vec<Row>, Failure> {
 }
 
 /// Every running system that comes with the program.
-fn systems(_designs: &Catalogue) -> Vec<Row> {
-    #[cfg(feature = "systems")]
-    return super::system::all(_designs)
-        .iter()
-        .map(|system| {
-            let expect = system.expect.as_deref().unwrap_or("valid");
-            let package = system.package.iter().map(|name| format!("; Debian package {name}"));
-            let package: String = package.collect();
-            Row::new(system.name.as_str(), format!("{} (→ {expect}{package})", system.title))
-        })
-        .collect();
-    #[cfg(not(feature = "systems"))]
-    vec![Row::new("…", concat!("Missing: ", wrack_history::built_without!("systems"), "."))]
+fn systems(designs: &Catalogue) -> Vec<Row> {
+    if cfg!(not(feature = "systems")) {
+        let missing = concat!("Missing: ", wrack_history::built_without!("systems"), ".");
+        return vec![Row::new("…", missing)];
+    }
+    let row = |system: wrack_scenario::System| {
+        let expect = system.expect.as_deref().unwrap_or("valid");
+        let package = system.package.map(|name| format!("; Debian package {name}"));
+        let package = package.unwrap_or_default();
+        Row::new(system.name.as_str(), format!("{} (→ {expect}{package})", system.title))
+    };
+    super::system::all(designs).into_iter().map(row).collect()
 }
 
 fn gamedays(designs: &Catalogue) -> Result<Vec<Row>, Failure> {

@@ -8,8 +8,8 @@ use wrack_history::{Run, shell};
 use wrack_plain_text::{cause, summary};
 use wrack_runner::causes::causes;
 use wrack_runner::replay::{View, steps};
-use wrack_runner::{Case, EXTERNAL, TraceLevel, VIRTUAL, engines, swarm};
-use wrack_scenario::{Expectation, Scenario};
+use wrack_runner::{Case, TraceLevel, engines, swarm};
+use wrack_scenario::{Abilities, Expectation, Scenario};
 
 use super::rerun::{self, Rerun};
 use super::system::{again, started, stored, visit};
@@ -62,10 +62,11 @@ fn replay_result(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Fai
         return Err(Failure::usage(message));
     }
     let result = results::read(&options.path)?;
-    if options.exec.is_some() && result.engine != VIRTUAL {
+    let can_be_visited = Abilities::of_engine(&result.engine).is_some_and(|it| it.can_be_visited);
+    if options.exec.is_some() && !can_be_visited {
         return Err(Failure::usage(EXEC_NEEDS));
     }
-    if result.engine == EXTERNAL {
+    if rerun::can_only_be_judged(&result) {
         return judge_again(designs, &result, options);
     }
     if let Some(why) = rerun::revision_change(&result).filter(|_| !options.force) {
@@ -109,13 +110,10 @@ fn execute(case: Case<'_>, seed: u64, options: &cli::Replay) -> Result<Option<Ex
     let Some((until, command)) = options.until.zip(options.exec.as_deref()) else {
         return Ok(None);
     };
-    let system = case.scenario.subject.as_ref().map(|subject| &subject.system);
-    if !system.is_some_and(|system| system.is_supervised && system.programs.is_none()) {
+    if !case.design.abilities.can_be_visited {
         return Err(Failure::usage(EXEC_NEEDS));
     }
-    let visited = visit(case, seed, until.as_nanos() as u64, command);
-    let (output, has_succeeded) =
-        visited.map_err(|message| Failure { exit: Exit::Unknown, message })?;
+    let (output, has_succeeded) = visit(case, seed, until.as_nanos() as u64, command)?;
     crate::output::print(output + "\n")?;
     Ok(Some(if has_succeeded { Exit::AsExpected } else { Exit::NotAsExpected }))
 }
@@ -171,9 +169,9 @@ fn show(run: &Run, options: &cli::Replay, notes: &[String]) -> Result<(), Failur
 
 /// Determines when the first reported anomaly became likely.
 ///
-/// Errors: the run shows no anomaly, or another engine than the simulator would have to continue it.
+/// Errors: the run shows no anomaly, or it cannot branch.
 fn find_causes(case: Case<'_>, run: &Run) -> Result<Causes, Failure> {
-    if ![engines::SIM.name, VIRTUAL].contains(&case.design.engine.name) {
+    if !case.design.abilities.can_branch {
         return Err(Failure::usage(
             "--causes needs the simulator or virtual time: only they can continue a run",
         ));

@@ -9,7 +9,7 @@ use wrack_runner::catalogue::DesignEntry;
 use wrack_runner::shrink::{Goal, NoStory};
 use wrack_runner::{Case, determinism, engines, swarm};
 use wrack_scenario::system::Time;
-use wrack_scenario::{Expectation, Given, Scenario, System};
+use wrack_scenario::{Abilities, Expectation, Given, Scenario, System};
 
 use super::system::{again, changed_programs, system_of};
 use super::{files, with_engine};
@@ -49,7 +49,7 @@ impl Rerun {
         current_file: bool,
         on: OnAgain,
     ) -> Result<Self, Failure> {
-        if result.engine == wrack_runner::EXTERNAL {
+        if can_only_be_judged(&result) {
             let message = "a running system cannot be repeated: `wrack replay` judges its stored history again";
             return Err(Failure::usage(shell::named(message)));
         }
@@ -58,8 +58,8 @@ impl Rerun {
             return Err(Failure::input(format!("{}: {message}", folder.display())));
         }
         // A system brings its engine with it.
-        let name =
-            if result.engine == wrack_runner::VIRTUAL { engines::SIM.name } else { &result.engine };
+        let is_chosen = Abilities::of_engine(&result.engine).is_none_or(|it| it.runs_on_any_engine);
+        let name = if is_chosen { &result.engine } else { engines::SIM.name };
         let engine = on.engine.or_else(|| engines::find(name)).ok_or_else(|| {
             let (folder, engine) = (folder.display(), &result.engine);
             Failure::input(format!("{folder}: unknown engine \"{engine}\""))
@@ -152,6 +152,11 @@ impl Rerun {
     }
 }
 
+/// Whether a result comes from processes that would do something else in another run.
+pub fn can_only_be_judged(result: &Run) -> bool {
+    Abilities::of_engine(&result.engine).is_some_and(|it| it.is_black_box && !it.repeats)
+}
+
 /// Whether the scenario file exists and differs from the copy in the result.
 fn has_changed(path: &Path, result: &Run, designs: &Catalogue) -> bool {
     let (names, system) = (designs.names(), system_of(result, designs).ok().flatten());
@@ -201,8 +206,7 @@ pub fn scenario_of(result: &Run, text: &str, designs: &Catalogue) -> Result<Scen
 
 /// The system of a result with the time in which it ran, which the command line may have chosen.
 fn given<'a>(result: &Run, system: Option<&'a System>) -> Given<'a> {
-    let is_virtual = result.engine == wrack_runner::VIRTUAL;
-    Given { system, time: Some(if is_virtual { Time::Virtual } else { Time::Real }) }
+    Given { system, time: Some(if result.not_deterministic { Time::Real } else { Time::Virtual }) }
 }
 
 fn read_for(

@@ -1,0 +1,123 @@
+//! Adapts the operations of a scenario to what the clients of a system can send.
+
+use wrack_history::catalogue::defaults;
+use wrack_history::{Setting, SmolStr};
+use wrack_scenario::system::{ACKNOWLEDGE, Programs, Requests};
+use wrack_workloads::generations::WRITES_PER_KEY;
+
+use super::Fitting;
+
+impl Fitting<'_> {
+    /// Replaces a workload if the system's clients support none of its changes, but all functions of another one.
+    pub(super) fn choose_workload(&mut self) {
+        let known = self.system.functions();
+        let changes = Vec::from_iter(self.called().into_iter().filter(|name| name != "read"));
+        let is_supported = changes.is_empty() || changes.iter().any(|name| known.contains(name));
+        if is_supported || self.scenario.operations.is_some() {
+            return;
+        }
+        let is_known = |name: &&str| known.iter().any(|known| known == name);
+        let mut all = self.own.workloads().into_iter().map(|entry| entry.info);
+        let Some(other) = all.find(|info| info.functions.iter().all(is_known)) else { return };
+        let workload = &mut self.scenario.workload;
+        let (old, new) = (&workload.name, other.name);
+        self.left_out.add(format!("the workload {old}: the system's clients support {new}"));
+        // A read may return a whole set, so most operations are changes.
+        let weight = |name: &&str| (SmolStr::new(name), if *name == "read" { 1 } else { 4 });
+        workload.mix = other.functions.iter().map(weight).collect();
+        workload.settings = defaults(other.parameters);
+        workload.name = other.name.into();
+    }
+
+    pub(super) fn keep_supported_operations(&mut self) {
+        let known = self.system.functions();
+        let (kept, missing): (Vec<_>, Vec<_>) =
+            self.called().into_iter().partition(|function| known.contains(function));
+        if !missing.is_empty() {
+            let (missing, system) = (missing.join(", "), &self.system.name);
+            let workload = &self.scenario.workload.name;
+            if kept.iter().any(|function| function != "read") {
+                self.left_out.add(format!("operations that `[system.client]` lacks: {missing}"));
+            } else {
+                self.refused.add(format!(
+                    "the workload {workload} needs {missing} in `[system.client]` of {system}"
+                ));
+            }
+        }
+        for (function, weight) in &mut self.scenario.workload.mix {
+            *weight *= u32::from(known.contains(function));
+        }
+        if let Some(operations) = &mut self.scenario.operations {
+            operations.retain(|operation| known.contains(&operation.function));
+        }
+    }
+
+    /// Adapts operations and promises to the messages of Maelstrom's protocol.
+    pub(super) fn fit_to_messages(&mut self, programs: &Programs) {
+        let (system, name) = (&self.system.name, &self.scenario.workload.name);
+        let wanted = programs.requests.or(Requests::of_workload(name));
+        if wanted.is_none_or(|wanted| wanted.workload() != name) {
+            self.refused.add(format!("{system} has no requests for the workload {name}"));
+        }
+        self.scenario.client.attempts_max = 1;
+        programs.adapt(&mut self.scenario.workload, &mut self.scenario.guarantees);
+    }
+
+    /// Leaves out what the requests of `[system.client]` cannot do.
+    pub(super) fn fit_to_requests(&mut self) {
+        self.name_unsafe_retries();
+        self.fit_keys();
+        let (system, workload) = (self.system, &mut self.scenario.workload);
+        if workload.settings.per_million("abandoned").is_some() && !system.has(ACKNOWLEDGE) {
+            self.left_out
+                .add(format!("abandoned messages: the description has no `{ACKNOWLEDGE}`"));
+            workload.settings.0.insert("abandoned".into(), Setting::PerMillion(0));
+        }
+        let idle = system.client.to.iter().skip(workload.clients as usize);
+        let idle = idle.map(|member| system.nodes[*member].as_str()).collect::<Vec<_>>().join(", ");
+        if !idle.is_empty() {
+            let why = format!("no client belongs to {idle}: the workload needs more `clients`");
+            self.missed.add(why);
+        }
+    }
+
+    fn name_unsafe_retries(&mut self) {
+        let is_sent_once = |function: &SmolStr| {
+            !wrack_sequential::only_observes(function)
+                && function != "receive"
+                && !self.system.client.idempotent.contains(function)
+        };
+        let once = self.called().into_iter().filter(is_sent_once).collect::<Vec<_>>().join(", ");
+        let client = &self.scenario.client;
+        let is_set = !self.scenario.defaults.iter().any(|(key, _)| key == "client.attempts");
+        let repeats = [
+            ("attempts", is_set && client.attempts_max > 1),
+            ("late_duplicates", client.late_duplicate_per_million > 0),
+        ];
+        for (key, _) in repeats.iter().filter(|(_, is_asked)| *is_asked && !once.is_empty()) {
+            let why = "the description does not say `idempotent = true`";
+            self.left_out.add(format!("`{key}` for {once}: {why}"));
+        }
+    }
+
+    /// Keeps one key if a request cannot name another.
+    fn fit_keys(&mut self) {
+        let keyless = self.called().into_iter().find(|one| !self.system.client.has_keys(one));
+        let Some(function) = keyless.filter(|_| !wrack_checkers::is_transactional(self.model()))
+        else {
+            return;
+        };
+        let why = format!("the requests of {function} have no `{{key}}`");
+        let workload = &mut self.scenario.workload;
+        if workload.settings.0.remove(WRITES_PER_KEY.name).is_some() {
+            self.left_out.add(format!("`writes_per_key`: {why}"));
+        }
+        if workload.keys > 1 {
+            match self.scenario.operations {
+                Some(_) => self.refused.add(format!("the operations have several keys, but {why}")),
+                None => self.left_out.add(format!("all keys but one: {why}")),
+            }
+            workload.keys = 1;
+        }
+    }
+}

@@ -1,0 +1,181 @@
+//! Puts the system of the command line, or that of a scenario, in the place of its design.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use wrack_scenario::system::Time;
+use wrack_scenario::{Given, Isolation, SEARCH, Scenario, Subject, System, search_of_system};
+
+use super::{description, fitted, is_repeated, with_systems};
+use crate::commands::files;
+use crate::exit::{Exit, Failure};
+use crate::source::{self, Source};
+use crate::{Catalogue, cli};
+
+/// Replaces the designs of scenarios by running systems.
+///
+/// If Wrack starts members on isolated hosts, the program starts itself again on an isolated network, and ends with the
+/// exit code of that inner program.
+pub struct Placement<'a> {
+    /// The system that the command line names.
+    subject: Option<Subject>,
+    running: &'a cli::Running,
+    /// The files that the command reads.
+    paths: &'a [PathBuf],
+    /// The output folder.
+    out: &'a Path,
+}
+
+impl<'a> Placement<'a> {
+    /// Reads the system that the command line names. Call this before the scenarios are read, so that they are read once.
+    ///
+    /// Errors: the system's file contains mistakes, or this machine forbids isolated networks.
+    pub fn new(
+        designs: &Catalogue,
+        running: &'a cli::Running,
+        paths: &'a [PathBuf],
+        out: &'a Path,
+    ) -> Result<Self, Failure> {
+        let mut placement = Self { subject: None, running, paths, out };
+        if let Some(path) = &running.system {
+            let subject = placement.subject_of(description::read(path, designs)?)?;
+            if isolates_command(&subject) {
+                isolate(running.system.as_slice())?;
+            }
+            placement.subject = Some(subject);
+        }
+        Ok(placement)
+    }
+
+    /// The system that the command line names.
+    pub fn system(&self) -> Option<&System> {
+        self.subject.as_ref().map(|subject| &subject.system)
+    }
+
+    /// What the command line says about the systems of scenarios.
+    pub fn given(&self) -> Given<'_> {
+        let time = self.running.time.map(|time| match time {
+            cli::TimeKind::Real => Time::Real,
+            cli::TimeKind::Virtual => Time::Virtual,
+        });
+        Given { system: self.system(), time }
+    }
+
+    /// The scenarios with these paths and names. `search/NAME`, or no path at all, is the general search of the system.
+    pub fn sources(&self, paths: &[PathBuf], designs: &Catalogue) -> Result<Vec<Source>, Failure> {
+        let search =
+            self.system().map(|system| (Path::new(SEARCH).join(system.name.as_str()), system));
+        match search.filter(|(path, _)| paths.iter().all(|given| given == path)) {
+            Some((path, system)) => {
+                Ok(vec![Source::Search { path, text: search_of_system(system, &designs.names()) }])
+            }
+            None => files::find_some(paths, &designs.names()),
+        }
+    }
+
+    /// Reads scenario files. With a system on the command line, they need no design.
+    pub fn scenarios(
+        &self,
+        sources: Vec<Source>,
+        designs: &Catalogue,
+    ) -> Result<Vec<Scenario>, Failure> {
+        files::read_for(sources, &designs.names(), self.given())
+    }
+
+    /// Replaces the designs of scenarios by the system that the command line or the scenario names.
+    ///
+    /// Errors: a scenario depends on something that a running system does not support, or this machine forbids isolated
+    /// networks.
+    pub fn place(
+        &self,
+        designs: &Catalogue,
+        scenarios: Vec<Scenario>,
+    ) -> Result<(Catalogue, Vec<Scenario>), Failure> {
+        let fitted = scenarios.into_iter().map(|scenario| self.fit(designs, scenario));
+        let fitted = fitted.collect::<Result<Vec<_>, _>>()?;
+        let subjects = || fitted.iter().filter_map(|scenario| scenario.subject.as_deref());
+        if subjects().any(isolates_command) {
+            if subjects().any(|subject| !subject.system.addresses.is_empty()) {
+                let message = "a system that runs already cannot be reached from isolated hosts: \
+                               run its scenarios separately";
+                return Err(Failure::usage(message));
+            }
+            isolate(if self.subject.is_some() { &[] } else { self.paths })?;
+        }
+        let left_out: BTreeSet<_> = subjects().flat_map(|subject| &subject.left_out).collect();
+        left_out.iter().for_each(|what| anstream::eprintln!("left out: {what}"));
+        Ok((with_systems(designs, &fitted), fitted))
+    }
+
+    fn fit(&self, designs: &Catalogue, scenario: Scenario) -> Result<Scenario, Failure> {
+        let subject = match (&self.subject, scenario.system()) {
+            (Some(subject), _) => subject.clone(),
+            (None, Some(system)) => self.subject_of(system.clone())?,
+            (None, None) if self.running.time == Some(cli::TimeKind::Real) => {
+                return Err(Failure::usage("--time real needs a running system: add --system"));
+            }
+            (None, None) => return Ok(scenario),
+        };
+        fitted(&scenario, subject, designs)
+    }
+
+    /// The system as the command line wants to run it.
+    ///
+    /// Errors: it cannot have this time, a secret is missing, or it may be a production system.
+    fn subject_of(&self, mut system: System) -> Result<Subject, Failure> {
+        let time = self.given().time;
+        if time.is_some_and(|time| !system.take_time(time)) {
+            let message = "--time: for Maelstrom's protocol, set `time` in `[system]`";
+            return Err(Failure::usage(message));
+        }
+        let is_isolated = !self.running.no_isolation;
+        if system.abilities().isolation == Isolation::OfRun
+            && !(is_isolated && system.addresses.is_empty())
+        {
+            let message = "virtual time needs members that Wrack starts on isolated hosts: \
+                           use `command`, and leave out --no-isolation";
+            return Err(Failure::usage(message));
+        }
+        let subject = Subject {
+            is_isolated,
+            is_kept_real: time == Some(Time::Real),
+            allowed: self.running.allow.clone(),
+            ..Subject::new(description::equipped(system)?.for_results(), self.out.to_owned())
+        };
+        check_hosts(&subject)?;
+        Ok(subject)
+    }
+}
+
+fn isolates_command(subject: &Subject) -> bool {
+    subject.has_isolated_hosts() && subject.system.abilities().isolation == Isolation::OfCommand
+}
+
+/// Errors: clients would send requests to a host that may be a production system, and `--allow` does not name it.
+fn check_hosts(subject: &Subject) -> Result<(), Failure> {
+    let mut hosts = subject.system.public_hosts().into_iter();
+    match hosts.find(|host| !subject.has_isolated_hosts() && !subject.allowed.contains(host)) {
+        None => Ok(()),
+        Some(host) => Err(Failure::usage(format!(
+            "{host} is neither this machine nor on a private network: \
+             if the test may load it and disturb it, add --allow {host}"
+        ))),
+    }
+}
+
+/// Continues on an isolated network.
+///
+/// Errors: the inner program would have to read one of these files again, and it is a pipe; or this machine forbids
+/// isolated networks.
+fn isolate(read: &[PathBuf]) -> Result<(), Failure> {
+    if let Some(pipe) = read.iter().find(|path| source::is_pipe(path)).filter(|_| !is_repeated()) {
+        let message = "a description of a system cannot come from a pipe: save it as a file";
+        return Err(Failure::usage(format!("{}: {message}", pipe.display())));
+    }
+    let inner: std::io::Result<Option<u8>> = if_built!(wrack_isolated_hosts::contain())?;
+    match inner {
+        Ok(None) => Ok(()),
+        Ok(Some(code)) => std::process::exit(code.into()),
+        Err(error) => Err(Failure { exit: Exit::File, message: error.to_string() }),
+    }
+}
