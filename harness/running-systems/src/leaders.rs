@@ -19,9 +19,6 @@ use crate::response::Response;
 use crate::shared::Shared;
 use crate::values::{Values, text};
 
-const EVERY: Duration = Duration::from_millis(50);
-/// In virtual time, the questions would be most of the work of a run.
-const VIRTUAL_EVERY: Duration = Duration::from_millis(250);
 const ANSWER_WITHIN: Duration = Duration::from_millis(500);
 
 /// What a member reports about itself: whether it is the leader, and its epoch. `None` if it does not answer.
@@ -59,7 +56,7 @@ pub(crate) fn watch(
                 return;
             }
         }
-        thread::sleep(if net.is_virtual() { VIRTUAL_EVERY } else { EVERY });
+        thread::sleep(net.intervals().leaders);
     }
 }
 

@@ -33,7 +33,6 @@ mod places;
 mod process;
 mod program;
 mod protocol;
-mod proxies;
 mod ready;
 mod rehearsal;
 mod requests;
@@ -43,6 +42,7 @@ mod run;
 mod shapes;
 mod shared;
 mod tally;
+mod testbed;
 mod traps;
 mod upgrade;
 mod values;
@@ -60,7 +60,7 @@ mod tests {
     use wrack_scenario::Subject;
 
     use crate::Workload;
-    use crate::net::{Net, Open};
+    use crate::net::Open;
     use crate::places::Places;
 
     /// A catalogue with the functions `read`, `write` and `cas`.
@@ -84,11 +84,6 @@ mod tests {
         let mut system = wrack_scenario::read_system("a.toml", &text, &names()).unwrap();
         system.secrets.fetch(|_| None).unwrap();
         let workload = Workload { model: "cas-register".into(), ..Workload::default() };
-        Places::new(
-            &Subject::new(system, folder.into()),
-            &workload,
-            &Net::Open(Open::default()),
-            folder,
-        )
+        Places::new(&Subject::new(system, folder.into()), &workload, &Open::default(), folder)
     }
 }

@@ -4,14 +4,14 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use std::{fs, io, thread};
 
-use wrack_isolated_hosts::{Disk, Program};
+use wrack_isolated_hosts::Disk;
 use wrack_sim::NodeId;
-use wrack_virtual_time::{NO_CACHE, Request, SHARED, ask};
+use wrack_virtual_time::Request;
 
 use crate::log::Log;
 use crate::net::Net;
 use crate::places::Places;
-use crate::process::{Plain, Process, Running};
+use crate::process::{Launch, Process};
 use crate::protocol::command;
 use crate::ready::PAUSE;
 
@@ -53,9 +53,9 @@ pub(crate) fn command(
 }
 
 /// The processes of all members. When this is dropped, they are killed and their data folders are deleted; their logs stay.
-pub(crate) struct Members<'a> {
-    net: &'a Net,
-    places: Places,
+pub(crate) struct Members {
+    pub net: Net,
+    pub places: Places,
     processes: Vec<Option<Process>>,
     /// The disk of each member, if a fault fills it up.
     disks: Vec<Disk>,
@@ -63,14 +63,14 @@ pub(crate) struct Members<'a> {
     upgraded: Vec<bool>,
 }
 
-impl<'a> Members<'a> {
+impl Members {
     /// Starts all members with empty data folders. With `has_disks`, each gets its own disk.
     ///
     /// Errors: the name of the member that cannot be started, and the reason.
-    pub fn start(net: &'a Net, places: &Places, has_disks: bool) -> Result<Self, String> {
+    pub fn start(net: &Net, places: &Places, has_disks: bool) -> Result<Self, String> {
         let (processes, disks) = (Vec::new(), Vec::new());
         let mut members = Self {
-            net,
+            net: Net::clone(net),
             places: places.clone(),
             processes,
             disks,
@@ -84,17 +84,16 @@ impl<'a> Members<'a> {
             members.disks = disks.map_err(|error| format!("cannot create a disk: {error}"))?;
         }
         for member in 0..places.names.len() {
-            if has_disks && net.is_virtual() {
-                ask::<()>(&Request::Mount(NodeId(member as u16), places.folder_of(member)));
+            if has_disks {
+                net.intervene(&Request::Mount(NodeId(member as u16), places.folder_of(member)));
             }
+            members.processes.push(None);
             if places.is_given() {
-                members.processes.push(None);
                 continue;
             }
             if member > 0 {
                 thread::sleep(BETWEEN_STARTS);
             }
-            members.processes.push(None);
             let command = places.system.kind_of(member).command.as_str();
             let started = members.write_files(member).and_then(|()| members.run(member, command));
             started.map_err(|error| {
@@ -156,7 +155,7 @@ impl<'a> Members<'a> {
 
     /// Starts a program on the host of a member.
     fn process(&self, member: usize, command: &str, log: &str) -> io::Result<Process> {
-        let (net, places) = (self.net, &self.places);
+        let places = &self.places;
         let argv = places.argv(member, command);
         let folder = places.folder_of(member);
         fs::create_dir_all(&folder)?;
@@ -165,20 +164,9 @@ impl<'a> Members<'a> {
         let environment: Vec<_> =
             environment.map(|(name, value)| (name.clone(), fill(value))).collect();
         let (log, output) = Log::open(log, places)?;
-        let (Net::Isolated(hosts) | Net::Virtual(hosts)) = net else {
-            let plain = Plain::start(&argv, &environment, folder, output)?;
-            return Ok(Process { running: Running::Plain(plain), log });
-        };
-        let mut program = Program::new(&argv[0], &folder).args(&argv[1..]).sees(&places.here());
-        if net.is_virtual() {
-            program = program.sees(SHARED.as_ref()).env(NO_CACHE.0, NO_CACHE.1);
-        }
-        let add = |program: Program, (name, value): (String, String)| program.env(name, value);
-        let (program, host) = (environment.into_iter().fold(program, add), NodeId(member as u16));
-        let isolated =
-            net.on(host, || wrack_isolated_hosts::Process::start(hosts, host, &program, output));
-        let isolated = isolated.map_err(io::Error::other)??;
-        Ok(Process { running: Running::Isolated(isolated), log })
+        let (host, here) = (NodeId(member as u16), places.here());
+        let running = self.net.start(Launch { host, argv, environment, folder, here, output })?;
+        Ok(Process { running, log })
     }
 
     /// Asks a member to end, so that it can restart with its new or its old version. Returns its process.
@@ -199,9 +187,8 @@ impl<'a> Members<'a> {
         if self.places.is_given() {
             return command(&self.places, member, "crash", false).map_err(io::Error::other);
         }
-        if self.net.is_virtual() {
-            ask::<()>(&Request::Resume(NodeId(member as u16)));
-        }
+        // A failpoint or a power failure has paused its host.
+        self.net.intervene(&Request::Resume(NodeId(member as u16)));
         let kind = self.places.system.kind_of(member);
         let upgrade = kind.upgrade.as_ref().filter(|_| self.upgraded[member]);
         let text = upgrade.or(kind.restart.as_ref()).unwrap_or(&kind.command).clone();
@@ -245,24 +232,14 @@ impl<'a> Members<'a> {
     }
 
     pub fn pause(&mut self, member: usize, is_paused: bool) -> io::Result<()> {
-        let host = NodeId(member as u16);
+        if self.net.pause(NodeId(member as u16), is_paused) {
+            return Ok(());
+        }
         match &mut self.processes[member] {
-            _ if self.net.is_virtual() => {
-                ask::<()>(&if is_paused {
-                    Request::Pause(host, false)
-                } else {
-                    Request::Resume(host)
-                });
-                Ok(())
-            }
             Some(process) => process.pause(is_paused),
-            None if self.places.is_given() => match self.net {
-                Net::Proxied(proxies) if !self.places.system.faults.contains_key("pause") => {
-                    proxies.pause(member, is_paused);
-                    Ok(())
-                }
-                _ => command(&self.places, member, "pause", is_paused).map_err(io::Error::other),
-            },
+            None if self.places.is_given() => {
+                command(&self.places, member, "pause", is_paused).map_err(io::Error::other)
+            }
             None => Ok(()),
         }
     }
@@ -289,7 +266,7 @@ impl<'a> Members<'a> {
     }
 }
 
-impl Drop for Members<'_> {
+impl Drop for Members {
     fn drop(&mut self) {
         self.processes.clear();
         self.disks.clear();

@@ -12,8 +12,7 @@ use wrack_scenario::{Secrets, Subject, System};
 use wrack_sim::NodeId;
 
 use crate::Workload;
-use crate::net::Net;
-use crate::proxies::loopback;
+use crate::net::{Hosting, loopback};
 
 /// The number of characters of a response that a message shows.
 const SHOWN_MAX: usize = 120;
@@ -69,23 +68,16 @@ fn work_folder(folder: &Path, now: Duration) -> PathBuf {
 }
 
 impl Places {
-    pub fn new(subject: &Subject, workload: &Workload, net: &Net, folder: &Path) -> Self {
+    pub fn new(subject: &Subject, workload: &Workload, net: &dyn Hosting, folder: &Path) -> Self {
         let system = &subject.system;
-        let address = |place: usize| match (system.addresses.get(place), net) {
-            (Some(address), _) => address.clone(),
-            (None, Net::Isolated(hosts) | Net::Virtual(hosts)) => {
-                hosts.address(NodeId(place as u16)).to_string()
-            }
-            (None, Net::Open(_) | Net::Proxied(_)) => loopback(0, place),
-        };
         let members = 0..system.nodes.len();
+        let address = |one| system.addresses.get(one).cloned().unwrap_or_else(|| net.address(one));
         let addresses: Vec<String> = members.clone().map(address).collect();
-        let (seen, advertised) = match net {
-            Net::Proxied(proxies) if system.addresses.is_empty() => {
-                let seen = members.clone().map(|member| proxies.seen_by(NodeId(member as u16)));
-                (seen.collect(), members.map(|member| loopback(1, member)).collect())
-            }
-            _ => (vec![addresses.clone(); addresses.len()], addresses.clone()),
+        // Members that run already have their own configuration.
+        let seen_by = |one| net.seen_by(NodeId(one as u16)).filter(|_| system.addresses.is_empty());
+        let (seen, advertised) = match members.clone().map(seen_by).collect() {
+            Some(seen) => (seen, members.map(|member| loopback(1, member)).collect()),
+            None => (vec![addresses.clone(); addresses.len()], addresses.clone()),
         };
         let folder = std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
         let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
@@ -106,9 +98,8 @@ impl Places {
     }
 
     /// The places as a client sees them: it reaches members through its own proxies, if there are any.
-    pub fn seen_by(&self, net: &Net, client: NodeId) -> Self {
-        let Net::Proxied(proxies) = net else { return self.clone() };
-        let addresses = proxies.seen_by(client);
+    pub fn seen_by(&self, net: &dyn Hosting, client: NodeId) -> Self {
+        let Some(addresses) = net.seen_by(client) else { return self.clone() };
         let seen = vec![addresses.clone(); addresses.len()];
         Self(Arc::new(Inner { addresses, seen, ..Inner::clone(&self.0) }))
     }

@@ -7,7 +7,21 @@ use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
 #[cfg(unix)]
 use nix::sys::signal::Signal;
 
+use wrack_sim::NodeId;
+
 use crate::log::Log;
+
+/// A program that is to be started on a host.
+pub(crate) struct Launch {
+    pub host: NodeId,
+    pub argv: Vec<String>,
+    pub environment: Vec<(String, String)>,
+    /// Its working folder.
+    pub folder: PathBuf,
+    /// The value of `{here}`, which it must be able to read.
+    pub here: PathBuf,
+    pub output: PipeWriter,
+}
 
 /// The process of a member, or of the command `setup`, with its log.
 pub(crate) struct Process {
@@ -47,12 +61,7 @@ pub(crate) struct Plain {
 
 impl Plain {
     /// Starts a program in `folder`. Of Wrack's variables, it inherits only those that isolated programs inherit.
-    pub fn start(
-        argv: &[String],
-        environment: &[(String, String)],
-        folder: PathBuf,
-        output: PipeWriter,
-    ) -> io::Result<Self> {
+    pub fn start(Launch { argv, environment, folder, output, .. }: Launch) -> io::Result<Self> {
         let mut command = Command::new("sh");
         command
             .args(["-c", BECOME, "sh"])
@@ -60,7 +69,7 @@ impl Plain {
             .env_clear()
             .envs(wrack_isolated_hosts::inherited())
             .env("HOME", &folder)
-            .envs(environment.iter().cloned())
+            .envs(environment)
             .current_dir(folder);
         command.stdin(Stdio::piped()).stdout(output.try_clone()?).stderr(output);
         #[cfg(unix)]

@@ -21,12 +21,8 @@ const CONNECTED_WITHIN: Duration = Duration::from_secs(10);
 /// Waits until every member serves its URL `ready`, and runs `setup`.
 ///
 /// Errors: a member exited, or the system was not ready in time.
-pub(crate) fn wait(
-    (net, client): (&Net, NodeId),
-    places: &Places,
-    members: &mut Members<'_>,
-    until: Instant,
-) -> Result<(), String> {
+pub(crate) fn wait(members: &mut Members, client: NodeId, until: Instant) -> Result<(), String> {
+    let (net, places) = (members.net.clone(), &members.places.clone());
     for (member, name) in places.names.iter().enumerate() {
         while let Err(why) = net.on(client, || reach(places, member, ANSWER_WITHIN))? {
             members.are_running()?;
@@ -62,7 +58,7 @@ pub(crate) fn connect(
         .filter(|(function, _)| function != "receive" || places.system.client.has_keys(function));
     let connect = |(place, client): (usize, u16)| {
         net.on(NodeId(client), || {
-            let mut line = Line::new(places.seen_by(net, NodeId(client)));
+            let mut line = Line::new(places.seen_by(&**net, NodeId(client)));
             if let Some((function, argument)) = harmless {
                 let (to, id) =
                     (&places.system.client.to, &places.id(client.into(), u32::MAX.into()));

@@ -15,7 +15,6 @@ use crate::Stop;
 use crate::ask::{Answer, Gap, Line, Question, Transcript};
 use crate::invariants::{Sample, Sampler};
 use crate::members::Members;
-use crate::net::Net;
 use crate::places::Places;
 use crate::ready::PAUSE;
 
@@ -44,11 +43,10 @@ pub(crate) struct Rehearsed {
     pub result: Value,
 }
 
-pub(crate) struct Rehearsal<'a, 'm> {
-    net: &'a Net,
+pub(crate) struct Rehearsal<'a> {
     host: NodeId,
     places: &'a Places,
-    members: &'a mut Members<'m>,
+    members: &'a mut Members,
     /// The end of `starts_within`.
     until: Instant,
     line: Line,
@@ -67,21 +65,20 @@ pub(crate) struct Rehearsal<'a, 'm> {
 /// Judges a result. The error is why it is wrong, and what to change.
 type Accept<'a> = &'a dyn Fn(&Value) -> Result<(), Gap>;
 
-impl<'a, 'm> Rehearsal<'a, 'm> {
+impl<'a> Rehearsal<'a> {
     /// Sends each function from this host.
     ///
     /// Errors: the description does not fit, a member exited, or the system was not ready in time.
     pub fn run(
-        (net, host): (&'a Net, NodeId),
+        host: NodeId,
         places: &'a Places,
-        members: &'a mut Members<'m>,
+        members: &'a mut Members,
         until: Instant,
     ) -> Result<Self, Stop> {
         let (keys, is_own) = (&places.workload.keys, has_own_key(places));
         let (line, (key, is_hasty, count, told, recorded)) =
             (Line::new(places.clone()), Default::default());
         let mut rehearsal = Self {
-            net,
             host,
             places,
             members,
@@ -177,7 +174,7 @@ impl<'a, 'm> Rehearsal<'a, 'm> {
             let (mut sampler, began) = (Sampler::new(self.places, invariant), Instant::now());
             loop {
                 sampler.transcript = Transcript(Some(Vec::new()));
-                let sample = self.net.on(self.host, || sampler.sample())?;
+                let sample = self.members.net.on(self.host, || sampler.sample())?;
                 let what = format!("the invariant \"{}\"", invariant.name);
                 let exchanges = exchanges(self.places, &what, &mut sampler.transcript);
                 let said = match sample {
@@ -255,7 +252,7 @@ impl<'a, 'm> Rehearsal<'a, 'm> {
             let within = ANSWER_WITHIN.max(places.workload.timeout());
             let question = Question { function, key: &key, argument, id, offset: 0, within };
             self.line.transcript = Transcript(Some(Vec::new()));
-            let answer = self.net.on(self.host, || self.line.ask(member, question))?;
+            let answer = self.members.net.on(self.host, || self.line.ask(member, question))?;
             let what = format!("{function}{} at {}", spaced(argument), places.names[member]);
             let exchanges = exchanges(places, &what, &mut self.line.transcript);
             let had_effect = answer.is_unknown() || matches!(answer, Answer::Ok(..));

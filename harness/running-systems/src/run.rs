@@ -1,35 +1,30 @@
 //! One run: members, clients and the nemesis, through all phases.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use wrack_history::load::Environment;
 use wrack_history::{Fact, History, Moment, Operation, Settings, SmolStr, Value};
-use wrack_isolated_hosts::{Health, Hosts};
+use wrack_isolated_hosts::Health;
 use wrack_scenario::Subject;
 use wrack_sim::client::ClientPlan;
 use wrack_sim::{Controller, NodeId, Recorder, Recording, TraceLevel, Watched};
-use wrack_virtual_time::{Request, ask};
+use wrack_virtual_time::Request;
 
 use crate::client::Running;
 use crate::invariants::Sampler;
 use crate::last::Last;
 use crate::leaders::{Claim, watch};
 use crate::members::Members;
-use crate::net::{Net, Open};
 use crate::places::Places;
-use crate::proxies::Proxies;
 use crate::rehearsal::{Rehearsal, Rehearsed};
 use crate::shared::Shared;
-use crate::world::Field;
-use crate::{last, protocol, ready};
+use crate::testbed::Testbed;
+use crate::{last, net, protocol, ready};
 
-/// How often the nemesis checks for new facts and due faults.
-const LOOK_EVERY: Duration = Duration::from_millis(5);
-/// The same in virtual time, where it wakes exactly when a fault is due, unless a trap is set.
-const VIRTUAL_LOOK_EVERY: Duration = Duration::from_millis(100);
 /// The longest time for the command that looks into a run.
 const COMMAND_WITHIN: Duration = Duration::from_secs(30);
 /// After the quiet period, the run waits at least this long for late answers.
@@ -131,8 +126,9 @@ impl From<String> for Stop {
 ///
 /// Errors: why the run did not begin.
 pub fn run(order: &Order, nemesis: &mut dyn Controller) -> Result<Delivered, Stop> {
-    with_system(order, |(net, places, members), _, rehearsed| {
-        let mut delivered = perform(order, nemesis, (net, places, members))?;
+    with_system(order, |members, _, rehearsed| {
+        let places = &members.places.clone();
+        let mut delivered = perform(order, nemesis, members)?;
         prepend(&mut delivered.recording.history, rehearsed);
         mask(&mut delivered, places);
         Ok(delivered)
@@ -143,45 +139,27 @@ pub fn run(order: &Order, nemesis: &mut dyn Controller) -> Result<Delivered, Sto
 ///
 /// Errors: as for [`run`].
 pub fn rehearse(order: &Order) -> Result<String, Stop> {
-    with_system(order, |(_, places, _), told, _| Ok(places.mask(&told)))
+    with_system(order, |members, told, _| Ok(members.places.mask(&told)))
 }
 
 /// Starts a system, and rehearses. `then` gets the system, the exchanges, and the operations for the history.
 fn with_system<T>(
     order: &Order,
-    then: impl for<'a> FnOnce(
-        (&'a Net, &'a Places, Members<'a>),
-        String,
-        Vec<Rehearsed>,
-    ) -> Result<T, Stop>,
+    then: impl FnOnce(Members, String, Vec<Rehearsed>) -> Result<T, Stop>,
 ) -> Result<T, Stop> {
     let system = &order.subject.system;
     if let Some(missing) = protocol::missing(system, &protocol::OPTIONAL) {
         return Err(missing.to_owned().into());
     }
-    if order.steps_clocks && !system.is_supervised {
-        wrack_isolated_hosts::check_clocks().map_err(|error| error.to_string())?;
-    }
-    let count = system.nodes.len();
-    let net = &match order.subject.is_isolated && system.addresses.is_empty() {
-        _ if system.is_supervised => Net::supervised(system, &order.names)
-            .map_err(|error| format!("cannot create the hosts: {error}"))?,
-        true => Hosts::new(order.seed, &order.names, count, &order.environment)
-            .map(Net::Isolated)
-            .map_err(|error| format!("cannot create the isolated hosts: {error}"))?,
-        false if system.is_proxied() => {
-            Net::Proxied(Proxies::open(system, order.names.len(), order.seed)?)
-        }
-        false => Net::Open(Open::default()),
-    };
-    let places = &Places::new(&order.subject, &order.workload, net, &order.folder);
+    let net = net::create(order)?;
+    let places = &Places::new(&order.subject, &order.workload, &*net, &order.folder);
     let begin = || {
-        let mut members = Members::start(net, places, order.has_disks)?;
+        let mut members = Members::start(&net, places, order.has_disks)?;
         let until = Instant::now() + Duration::from_nanos(system.starts_within_ns);
-        let client = (net, NodeId(count as u16));
-        ready::wait(client, places, &mut members, until)?;
+        let client = NodeId(system.nodes.len() as u16);
+        ready::wait(&mut members, client, until)?;
         let Rehearsal { told, recorded, .. } = Rehearsal::run(client, places, &mut members, until)?;
-        then((net, places, members), told, recorded)
+        then(members, told, recorded)
     };
     begin().map_err(|stop| match stop {
         Stop::NotStarted(why) => Stop::NotStarted(places.mask(&why)),
@@ -193,18 +171,17 @@ fn with_system<T>(
 fn perform(
     order: &Order,
     nemesis: &mut dyn Controller,
-    (net, places, members): (&Net, &Places, Members<'_>),
+    members: Members,
 ) -> Result<Delivered, String> {
+    let (net, places) = (&members.net.clone(), &members.places.clone());
     let first_client = places.names.len() as u16;
     let clients = first_client..first_client + order.clients.len() as u16;
     let lines = ready::connect(net, clients.clone(), places)?;
     // No fault cuts the host of a final reader off.
     let observer = NodeId(if order.last.is_some() { clients.end } else { 0 });
-    let shared = &Shared::new(Recorder::new(TraceLevel::Hash, true));
+    let shared = &Arc::new(Shared::new(Recorder::new(TraceLevel::Hash, true)));
     let _ = places.began.set(shared.began);
-    if net.is_virtual() {
-        ask::<()>(&Request::Begin);
-    }
+    net.intervene(&Request::Begin);
     let enter = |host| net.enter(host).expect("the hosts exist until the run ends");
     let mut visited = None;
     let (doubts, unsettled) = thread::scope(|scope| {
@@ -229,17 +206,16 @@ fn perform(
             })
         };
         let samplers: Vec<_> = places.system.invariants.iter().map(sample).collect();
-        let mut field =
-            Field::new((net, places, members), (&order.names, order.seed), shared, controls);
+        let mut testbed = Testbed::new(order, members, Arc::clone(shared), controls);
         if let Some((at_ns, command)) = &order.visit {
-            act(&mut field, nemesis, &claims, (*at_ns, &|| true));
+            act(&mut testbed, nemesis, &claims, (*at_ns, &|| true));
             visited = net.on(observer, || visit(places, command)).ok();
             shared.quieten();
             shared.end();
             return Default::default();
         }
         act(
-            &mut field,
+            &mut testbed,
             nemesis,
             &claims,
             (order.quiet_end_ns + LATE_NS, &|| running.iter().all(|client| client.is_finished())),
@@ -250,9 +226,9 @@ fn perform(
         let unsampled =
             samplers.into_iter().filter_map(|one| one.join().expect("it does not panic").err());
         let doubts: Vec<String> = doubts.into_iter().chain(unsampled).collect();
-        field.look_after();
+        testbed.look_after();
         shared.end();
-        (field.doubts.into_iter().chain(doubts).collect::<Vec<_>>(), unsettled)
+        (testbed.doubts.into_iter().chain(doubts).collect::<Vec<_>>(), unsettled)
     });
     let end_ns = shared.now_ns();
     let mut recording = std::mem::take(&mut *shared.lock()).finish(end_ns);
@@ -277,35 +253,34 @@ fn visit(places: &Places, command: &str) -> (String, bool) {
 
 /// Drives the nemesis until `end_ns`, and further until `is_over` returns true and no upgrade is under way.
 fn act(
-    field: &mut Field<'_>,
+    testbed: &mut Testbed,
     nemesis: &mut dyn Controller,
     claims: &Receiver<(usize, Claim)>,
     (end_ns, is_over): (u64, &dyn Fn() -> bool),
 ) {
-    while !(field.shared.now_ns() >= end_ns && is_over() && field.upgrades.is_done()) {
-        let now_ns = field.shared.now_ns();
+    while !(testbed.shared.now_ns() >= end_ns && is_over() && testbed.upgrades.is_done()) {
+        let now_ns = testbed.shared.now_ns();
         let next_ns =
             nemesis.next_ns().into_iter().chain(Some(end_ns).filter(|ns| *ns > now_ns)).min();
-        let is_rare = field.net.is_virtual() && field.traps.set.is_empty();
-        let wait = if is_rare { VIRTUAL_LOOK_EVERY } else { LOOK_EVERY };
+        let wait = testbed.look_every();
         let wait =
             next_ns.map_or(wait, |ns| wait.min(Duration::from_nanos(ns.saturating_sub(now_ns))));
         match claims.recv_timeout(wait) {
-            Ok((member, claim)) => field.claim(member, claim),
+            Ok((member, claim)) => testbed.claim(member, claim),
             Err(RecvTimeoutError::Disconnected) => thread::sleep(wait),
             Err(RecvTimeoutError::Timeout) => {}
         }
-        field.look_after();
-        field.count();
-        while !field.fresh.is_empty() {
-            for fact in std::mem::take(&mut field.fresh) {
+        testbed.look_after();
+        testbed.count();
+        while !testbed.fresh.is_empty() {
+            for fact in std::mem::take(&mut testbed.fresh) {
                 if nemesis.watched() != Watched::Nothing {
-                    nemesis.on_fact(&fact, field);
+                    nemesis.on_fact(&fact, testbed);
                 }
             }
         }
-        if nemesis.next_ns().is_some_and(|due_ns| due_ns <= field.shared.now_ns()) {
-            nemesis.act(field);
+        if nemesis.next_ns().is_some_and(|due_ns| due_ns <= testbed.shared.now_ns()) {
+            nemesis.act(testbed);
         }
     }
 }

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use wrack_sim::NodeId;
 use wrack_sim::network::FaultHandle;
 use wrack_sim::world::{FailpointAction, TailChance, World};
-use wrack_virtual_time::{Request, Trapped, ask};
+use wrack_virtual_time::{Request, Trapped};
 
-use crate::world::Field;
+use crate::testbed::Testbed;
 
 #[derive(Default)]
 pub(crate) struct Traps {
@@ -17,13 +17,13 @@ pub(crate) struct Traps {
     held: Vec<(FaultHandle, NodeId, u64)>,
 }
 
-impl Field<'_> {
+impl Testbed {
     /// Handles the members that have reached a trap, and lets those return whose time is over.
     pub fn attend_traps(&mut self) {
         if self.traps.set.is_empty() {
             return;
         }
-        for Trapped { fault, host, action } in ask::<Vec<Trapped>>(&Request::Trapped) {
+        for Trapped { fault, host, action } in self.net.trapped() {
             self.touch(fault, 1);
             let lasts_ns = match action {
                 FailpointAction::Crash { down_ns } => {
@@ -44,7 +44,7 @@ impl Field<'_> {
     }
 
     pub fn clear_traps(&mut self, fault: FaultHandle) {
-        ask::<()>(&Request::RemoveTraps(fault));
+        self.net.intervene(&Request::RemoveTraps(fault));
         self.attend_traps();
         self.traps.set.remove(&fault);
         self.release_trapped(|by, _| by == fault);

@@ -8,7 +8,7 @@ use wrack_sim::NodeId;
 
 use crate::process::Process;
 use crate::ready::reach;
-use crate::world::Field;
+use crate::testbed::Testbed;
 
 /// A member that has not ended this long after SIGTERM is killed.
 const STOPS_WITHIN: Duration = Duration::from_secs(5);
@@ -41,7 +41,7 @@ impl Upgrades {
     }
 }
 
-impl Field<'_> {
+impl Testbed {
     /// Takes the upgrade one step further, if its current step is complete.
     pub(crate) fn roll(&mut self) {
         let now = Instant::now();
@@ -65,7 +65,7 @@ impl Field<'_> {
                 }
             }
             Some((member, Stage::Starts, since)) => {
-                let (places, waited) = (self.places, now - since);
+                let (places, waited) = (&self.places, now - since);
                 let is_ready = match places.system.kind_of(member).ready {
                     Some(_) => {
                         self.net.on(NodeId(member as u16), || reach(places, member, LOOK_WITHIN))

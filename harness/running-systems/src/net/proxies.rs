@@ -28,19 +28,23 @@ use wrack_sim::chance::Noise;
 use wrack_sim::network::{FaultHandle, LinkAction, LinkRule, Messages, Network, NodeSet, RuleId};
 use wrack_sim::{MessageClass, NodeId};
 
+use super::Hosting;
 use crate::callers::{Caller, caller};
+use crate::places::Places;
 
 /// The size of the pieces in which bytes are read, and how many of them a link can contain.
 const PIECE: usize = 16_384;
 const PIECES_MAX: usize = 64;
 
 /// All proxies of a run.
-pub(crate) struct Proxies {
+pub(super) struct Proxies {
     links: Arc<Links>,
     /// For each member and client, the addresses at which it reaches the members.
     seen: Vec<Vec<String>>,
     /// The rules that hold back all bytes from and to paused members.
-    paused: Mutex<BTreeMap<usize, [RuleId; 2]>>,
+    paused: Mutex<BTreeMap<NodeId, [RuleId; 2]>>,
+    /// Whether there is neither a signal nor a command for a pause.
+    pauses_members: bool,
     _runtime: Runtime,
 }
 
@@ -85,20 +89,22 @@ impl Proxies {
             let of_node = |from| (0..members).map(|to| address(from, to)).collect();
             seen = (0..nodes).map(of_node).collect();
         }
-        Ok(Self { links, seen, paused: Mutex::default(), _runtime: runtime })
+        let pauses_members = !system.addresses.is_empty() && !system.faults.contains_key("pause");
+        Ok(Self { links, seen, paused: Mutex::default(), pauses_members, _runtime: runtime })
     }
+}
 
-    /// The addresses at which a member or a client reaches all members.
-    pub fn seen_by(&self, node: NodeId) -> Vec<String> {
-        self.seen[node.index()].clone()
+impl Hosting for Proxies {
+    fn seen_by(&self, node: NodeId) -> Option<Vec<String>> {
+        Some(self.seen[node.index()].clone())
     }
 
     /// Connections since the last call that no link rule could affect, because the member that opened them is unknown.
-    pub fn strangers(&self) -> BTreeSet<String> {
-        std::mem::take(&mut self.links.lock().strangers)
+    fn attend(&self, _: &Places) -> Vec<String> {
+        Vec::from_iter(std::mem::take(&mut self.links.lock().strangers))
     }
 
-    pub fn add_rule(&self, fault: FaultHandle, rule: LinkRule) -> RuleId {
+    fn add_rule(&self, fault: FaultHandle, rule: LinkRule) -> RuleId {
         let mut state = self.links.lock();
         let id = state.network.add_rule(fault, rule.clone());
         state.rules.insert(id.number(), (fault, rule, false));
@@ -107,12 +113,12 @@ impl Proxies {
     }
 
     /// Makes a rule reset the connections that it cuts.
-    pub fn refuse(&self, rule: RuleId) {
+    fn refuse(&self, rule: RuleId) {
         self.links.lock().rules.entry(rule.number()).and_modify(|(.., refuses)| *refuses = true);
         self.links.changed.notify_waiters();
     }
 
-    pub fn remove_rule(&self, rule: RuleId) {
+    fn remove_rule(&self, rule: RuleId) {
         let mut state = self.links.lock();
         state.network.remove_rule(rule);
         state.rules.remove(&rule.number());
@@ -120,18 +126,18 @@ impl Proxies {
     }
 
     /// The number of pieces and connections that the fault has delayed so far.
-    pub fn touched(&self, fault: FaultHandle) -> u64 {
+    fn touched(&self, fault: FaultHandle) -> u64 {
         self.links.lock().touched.get(&fault).copied().unwrap_or_default()
     }
 
     /// Holds back all bytes from and to a member, or lets them pass again.
-    pub fn pause(&self, member: usize, is_paused: bool) {
+    fn pause(&self, member: NodeId, is_paused: bool) -> bool {
         let mut paused = self.paused.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(rules) = paused.remove(&member) {
             rules.into_iter().for_each(|rule| self.remove_rule(rule));
         }
-        if is_paused {
-            let one: NodeSet = [NodeId(member as u16)].into_iter().collect();
+        if is_paused && self.pauses_members {
+            let one: NodeSet = [member].into_iter().collect();
             let all: NodeSet = (0..self.links.nodes).map(|node| NodeId(node as u16)).collect();
             let rule = |from: &NodeSet, to: &NodeSet| LinkRule {
                 id: 0,
@@ -144,6 +150,7 @@ impl Proxies {
             let add = |rule| self.add_rule(FaultHandle::MAX, rule);
             paused.insert(member, [add(rule(&one, &all)), add(rule(&all, &one))]);
         }
+        self.pauses_members
     }
 }
 
@@ -391,7 +398,7 @@ mod tests {
     use wrack_sim::NodeId;
     use wrack_sim::network::{LinkAction, LinkRule, Messages};
 
-    use super::Proxies;
+    use super::{Hosting, Proxies};
     use crate::tests::names;
 
     /// A proxy in front of a member that returns each byte that it receives, and a client's connection to it.
@@ -410,7 +417,7 @@ mod tests {
         );
         let system = wrack_scenario::read_system("echo.toml", &text, &names()).unwrap();
         let proxies = Proxies::open(&system, 2, 7).unwrap();
-        let client = TcpStream::connect(&proxies.seen_by(NodeId(1))[0]).unwrap();
+        let client = TcpStream::connect(&proxies.seen_by(NodeId(1)).unwrap()[0]).unwrap();
         client.set_read_timeout(Some(Duration::from_millis(100))).unwrap();
         (proxies, client)
     }
@@ -453,10 +460,10 @@ mod tests {
         client.write_all(b"a").unwrap();
         client.read_exact(&mut [0]).unwrap();
         assert!(began.elapsed() >= Duration::from_millis(30));
-        proxies.pause(0, true);
+        proxies.pause(NodeId(0), true);
         client.write_all(b"b").unwrap();
         assert!(client.read_exact(&mut [0]).is_err(), "it is paused");
-        proxies.pause(0, false);
+        proxies.pause(NodeId(0), false);
         client.read_exact(&mut [0]).unwrap();
     }
 }

@@ -1,0 +1,71 @@
+//! Each member and client has its own host, connected to Wrack's switch.
+
+use std::io;
+
+use wrack_isolated_hosts::{Health, Hosts, Process, Program, check_clocks};
+use wrack_sim::NodeId;
+use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
+
+use super::Hosting;
+use crate::Order;
+use crate::process::{Launch, Running};
+
+pub(super) struct Isolated(Hosts);
+
+impl Isolated {
+    pub fn create(order: &Order) -> Result<Self, String> {
+        if order.steps_clocks {
+            check_clocks().map_err(|error| error.to_string())?;
+        }
+        let members = order.subject.system.nodes.len();
+        let hosts = Hosts::new(order.seed, &order.names, members, &order.environment);
+        hosts.map(Self).map_err(|error| format!("cannot create the isolated hosts: {error}"))
+    }
+}
+
+impl Hosting for Isolated {
+    fn add_rule(&self, fault: FaultHandle, rule: LinkRule) -> RuleId {
+        self.0.add_rule(fault, rule)
+    }
+
+    fn refuse(&self, rule: RuleId) {
+        self.0.refuse(rule);
+    }
+
+    fn remove_rule(&self, rule: RuleId) {
+        self.0.remove_rule(rule);
+    }
+
+    fn touched(&self, fault: FaultHandle) -> u64 {
+        self.0.touched(fault)
+    }
+
+    fn address(&self, member: usize) -> String {
+        self.0.address(NodeId(member as u16)).to_string()
+    }
+
+    fn enter(&self, host: NodeId) -> io::Result<()> {
+        self.0.enter(host)
+    }
+
+    fn start(&self, launch: Launch) -> io::Result<Running> {
+        start(self, &self.0, launch, |program| program)
+    }
+
+    fn health(&self) -> Health {
+        self.0.health()
+    }
+}
+
+/// Starts a program on one of these hosts. Its own variables replace those that `equip` sets.
+pub(super) fn start(
+    net: &dyn Hosting,
+    hosts: &Hosts,
+    Launch { host, argv, environment, folder, here, output }: Launch,
+    equip: fn(Program) -> Program,
+) -> io::Result<Running> {
+    let program = equip(Program::new(&argv[0], &folder).args(&argv[1..]).sees(&here));
+    let program = environment.into_iter().fold(program, |all, (name, value)| all.env(name, value));
+    let started = net.on(host, || Process::start(hosts, host, &program, output));
+    started.map_err(io::Error::other)?.map(Running::Isolated)
+}

@@ -1,0 +1,186 @@
+//! The state of a running system under faults, and what Wrack watches while it runs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::mpsc::Sender;
+use std::time::Duration;
+
+use wrack_history::duration::MILLISECOND;
+use wrack_history::{Fact, FactRecord, SmolStr};
+use wrack_isolated_hosts::Disk;
+use wrack_sim::network::FaultHandle;
+use wrack_sim::world::World;
+use wrack_sim::{Control, NodeId};
+
+use crate::Order;
+use crate::leaders::Claim;
+use crate::members::Members;
+use crate::net::{Net, OFTEN};
+use crate::places::Places;
+use crate::shared::Shared;
+use crate::traps::Traps;
+use crate::upgrade::Upgrades;
+
+/// The roles of a member that is not the leader, and of one that is.
+pub(crate) const ROLES: [&str; 2] = ["follower", "leader"];
+/// A program that a member executes reads the real clock, until Wrack looks for such programs.
+const CLOCKS_EVERY_NS: u64 = 20 * MILLISECOND;
+
+/// The members, links and clients of a run, with the faults that are active. It is the [`World`] of the nemesis.
+pub(crate) struct Testbed {
+    pub net: Net,
+    pub places: Places,
+    pub members: Members,
+    pub shared: Arc<Shared>,
+    pub names: Vec<SmolStr>,
+    pub seed: u64,
+    /// A channel to each client.
+    pub controls: Vec<Sender<(FaultHandle, Control)>>,
+    pub claims: Vec<Claim>,
+    /// For each member, the active faults that keep it crashed (`down`) or paused (`paused`).
+    pub down: Vec<BTreeSet<FaultHandle>>,
+    pub paused: Vec<BTreeSet<FaultHandle>>,
+    /// Faults whose effects the network or the supervisor counts, and for each the number that was already taken from there.
+    pub links: BTreeMap<FaultHandle, u64>,
+    /// Active pauses, and for each the time up to which its milliseconds were counted.
+    pub pauses: BTreeMap<FaultHandle, u64>,
+    /// Disks that faults fill up, and for each the time up to which its milliseconds were counted.
+    pub full: BTreeMap<(FaultHandle, usize), u64>,
+    /// The same for wrong clocks.
+    pub wrong: BTreeMap<(FaultHandle, usize), u64>,
+    /// For each member, how far its wall clock is ahead.
+    pub offsets_ns: Vec<i64>,
+    /// When the clocks of new processes were last set.
+    pub clocks_ns: u64,
+    pub upgrades: Upgrades,
+    pub traps: Traps,
+    /// Controls that nodes have received and that are still active.
+    pub given: BTreeMap<(FaultHandle, NodeId), Control>,
+    pub boots: Vec<u32>,
+    /// Facts that the nemesis has not received yet.
+    pub fresh: Vec<FactRecord>,
+    pub doubts: BTreeSet<String>,
+}
+
+impl Testbed {
+    pub fn new(
+        order: &Order,
+        members: Members,
+        shared: Arc<Shared>,
+        controls: Vec<Sender<(FaultHandle, Control)>>,
+    ) -> Self {
+        let count = members.count();
+        Self {
+            net: members.net.clone(),
+            places: members.places.clone(),
+            members,
+            shared,
+            names: order.names.clone(),
+            seed: order.seed,
+            controls,
+            claims: vec![None; count],
+            down: vec![BTreeSet::new(); count],
+            paused: vec![BTreeSet::new(); count],
+            links: BTreeMap::new(),
+            pauses: BTreeMap::new(),
+            full: BTreeMap::new(),
+            wrong: BTreeMap::new(),
+            offsets_ns: vec![0; count],
+            clocks_ns: 0,
+            upgrades: Upgrades::default(),
+            traps: Traps::default(),
+            given: BTreeMap::new(),
+            boots: vec![0; count],
+            fresh: Vec::new(),
+            doubts: BTreeSet::new(),
+        }
+    }
+
+    pub fn note(&mut self, node: usize, fact: Fact) {
+        let fact = self.shared.record(|recorder, ns| {
+            let record = FactRecord { ns, node: node as u16, fact };
+            recorder.fact(record.clone());
+            record
+        });
+        self.fresh.push(fact);
+    }
+
+    /// Stores the role that a member reports, and records it as a fact.
+    pub fn claim(&mut self, member: usize, claim: Claim) {
+        self.claims[member] = claim;
+        if let Some((leads, epoch)) = claim {
+            self.note(member, Fact::Role { role: ROLES[usize::from(leads)].into(), epoch });
+        }
+    }
+
+    /// Counts the effects of faults since the last call: affected frames, or milliseconds in which a member was paused, its
+    /// disk was full or its clock was wrong.
+    pub fn count(&mut self) {
+        let pauses = self.pauses.iter_mut().map(|(fault, until_ns)| (*fault, until_ns, true));
+        let members = &self.members;
+        let full = self.full.iter_mut().map(|((fault, member), until_ns)| {
+            (*fault, until_ns, members.disk(*member).is_some_and(Disk::is_full))
+        });
+        let wrong = self.wrong.iter_mut().map(|((fault, _), until_ns)| (*fault, until_ns, true));
+        for (fault, until_ns, is_affected) in pauses.chain(full).chain(wrong) {
+            self.shared.record(|recorder, now| {
+                let passed_ms = (now - *until_ns) / MILLISECOND;
+                recorder.touch(fault, if is_affected { passed_ms } else { 0 }, now);
+                *until_ns += passed_ms * MILLISECOND;
+            });
+        }
+        for (fault, before) in &mut self.links {
+            let touched = self.net.touched(*fault);
+            let fresh = touched - std::mem::replace(before, touched);
+            self.shared.record(|recorder, now| recorder.touch(*fault, fresh, now));
+        }
+    }
+
+    /// Records the crash of a member that exited without a fault, and the commands of faults that failed. Continues
+    /// upgrades and clock steps.
+    pub fn look_after(&mut self) {
+        self.roll();
+        self.attend_traps();
+        if self.now_ns() >= self.clocks_ns + CLOCKS_EVERY_NS {
+            for (member, offset_ns) in
+                self.offsets_ns.iter().enumerate().filter(|(_, ns)| **ns != 0)
+            {
+                // This fails if a process ends just now, and is then repeated.
+                let _ = self.members.shift_clock(member, *offset_ns);
+            }
+            self.clocks_ns = self.now_ns();
+        }
+        if let Some((member, how)) = self.members.fallen() {
+            // The process has exited already, so there is nothing left to kill.
+            let _ = self.members.kill(member);
+            self.note(member, Fact::Crashed);
+            // A doubt is one line. The other lines are in the log.
+            let mut lines = how.lines().map(str::trim);
+            let told: Vec<&str> = lines.next().into_iter().chain(lines.next_back()).collect();
+            self.doubts.insert(told.join("; its log ends with: "));
+        }
+        self.attend_links();
+    }
+
+    /// The longest time between two calls of [`Self::look_after`]. A member at a trap must not wait long.
+    pub fn look_every(&self) -> Duration {
+        if self.traps.set.is_empty() { self.net.intervals().facts } else { OFTEN.facts }
+    }
+
+    pub fn attend_links(&mut self) {
+        self.doubts.extend(self.net.attend(&self.places));
+    }
+
+    /// Starts a member again.
+    pub fn start(&mut self, member: usize) {
+        self.boots[member] += 1;
+        match self.members.restart(member) {
+            Ok(()) => self.note(member, Fact::Booted { boot: self.boots[member] }),
+            Err(error) => self.failed(member, "started again", &error),
+        }
+    }
+
+    pub fn failed(&mut self, member: usize, what: &str, error: &std::io::Error) {
+        self.doubts.insert(format!("{} could not be {what}: {error}", self.names[member]));
+    }
+}
