@@ -5,6 +5,16 @@
 # usage: ci/install.sh
 set -euo pipefail
 
+# Debian has no package of cargo-deny. Compiling it takes minutes, so only CI does that unasked.
+deny=${CARGO_TARGET_DIR:-$(dirname "$0")/../target}/cargo-deny
+if ! PATH=$deny/bin:$PATH command -v cargo-deny >/dev/null; then
+    if command -v micromamba >/dev/null; then
+        micromamba create --quiet --yes --prefix "$deny" --channel conda-forge cargo-deny=0.19.0
+    elif [ "${CI:-}" = true ]; then
+        cargo install --quiet --locked --debug --root "$deny" cargo-deny@0.19.0
+    fi || echo "cargo-deny could not be installed"
+fi
+
 missing=()
 # needs PACKAGE PROGRAM...: the package is missing unless one of the programs is there.
 needs() {
