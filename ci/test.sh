@@ -9,8 +9,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 case "${1:-}" in
-    "") all=false seeds=3 ;;
-    --all) all=true seeds=20 ;;
+    "") all=false seeds=3 releases=newest ;;
+    --all) all=true seeds=20 releases=all ;;
     *) echo "usage: ci/test.sh [--all]" >&2 && exit 64 ;;
 esac
 
@@ -35,6 +35,13 @@ export CARGO_TERM_COLOR=never
 build=(--config 'build.rustc-workspace-wrapper="tools/rustc.sh"' --workspace --locked)
 cargo_test() {
     cargo test "${build[@]}" --no-fail-fast "$@"
+}
+
+# `cargo fmt` misses templates, and modules that a macro declares.
+formatting() {
+    git ls-files --error-unmatch Cargo.toml >/dev/null || { echo "this needs a clone of the repository" && exit 77; }
+    git ls-files '*.rs' '*.rs.in' | grep -vxFf <(git ls-files --deleted) |
+        xargs rustfmt --check --edition 2024 --config skip_children=true
 }
 
 gate() {
@@ -90,16 +97,20 @@ python=$(python3 -c 'import sys; print(sys.executable)') || { echo "install the 
 # Version managers such as pyenv start a script before each Python program, which takes longer than the program.
 [ "$python" = "$(command -v python3)" ] || PATH=$(dirname "$python"):$PATH
 
-step "formatting" cargo fmt --all --check
+step "formatting" formatting
 step "lints of Python" bash tools/lint-scripts.sh python
 step "lints of shell scripts" bash tools/lint-scripts.sh shell
-step "tests of this script" python3 -B -m unittest discover -s tools/tests
+step "licences and sources of dependencies" bash tools/audit.sh licences
+step "advisories of dependencies" bash tools/audit.sh advisories
+step "tests of this script and its tools" python3 -B -m unittest discover -s tools/tests
 step "build of program and tests, with lints" cargo build "${build[@]}" --all-targets --keep-going
 if failed; then finish; fi
 
 step "tests" cargo_test --tests
 step "examples in the documentation" cargo_test --doc
-step "example service without fsync" cargo_test --features kv-service/no-fsync --test holds
+step "example service without fsync" cargo_test --features kv-service/no-fsync --test holds without_fsync
+step "public API, compared with the last release" python3 -B tools/promise/api.py check "${build[@]}"
+step "examples and new projects of releases: $releases" python3 -B tools/promise/projects.py "$releases" "${build[@]}"
 step "gate: all variants over $seeds seeds, one of them twice" gate
 step "scoreboard: broken variants over 20 seeds" scoreboard_is_current
 step "reference designs with other clients and networks, seed $first" \
