@@ -149,7 +149,7 @@ class Crates:
         self.crates = {name: Crate(document) for name, document in documents.items()}
 
     def listing(self, roots: list[str]) -> Listing:
-        """All items that users of these crates can name. The shortest path of an item describes it."""
+        """All items that users of these crates can name, each described at its shortest path."""
         listing: Listing = {}
         first_paths: dict[int, str] = {}
         queue: deque[tuple[str, Item | str]] = deque((one, self.crates[one].root) for one in roots)
