@@ -113,14 +113,11 @@ impl Picture {
         *self == Self::default()
     }
 
-    /// Fills in kinds of messages and meanings, which results of earlier versions contain only in texts.
+    /// Fills in the kinds of messages, which results of earlier versions contain only in texts.
     pub fn complete(&mut self) {
         let messages = self.space_time.iter_mut().flat_map(|space_time| &mut space_time.messages);
         for message in messages.filter(|message| message.kind.is_empty()) {
             message.kind = TracedMessage::in_text(&message.text).kind;
-        }
-        for step in self.stories.iter_mut().flat_map(|story| &mut story.steps) {
-            step.meaning.get_or_insert_with(|| Meaning::in_text(&step.text));
         }
     }
 }
@@ -312,26 +309,6 @@ pub enum Meaning {
     Nothing,
 }
 
-impl Meaning {
-    fn in_text(text: &str) -> Self {
-        if let Some((node, operation)) = text.split_once(" answers from its cache ") {
-            return Self::CacheHit { node: node.into(), operation: operation.into() };
-        }
-        // `relay-1 sends Publish to broker (client-2: add 152 under k1)`
-        if let Some((from, rest)) = text.split_once(" sends ") {
-            let (message, operation) = rest.split_once(" (").unwrap_or((rest, ""));
-            let operation = operation.trim_end_matches(')').into();
-            return Self::Message { from: from.into(), message: message.into(), operation };
-        }
-        if !text.contains("answered by") {
-            return Self::Nothing;
-        }
-        let fault = text.rsplit_once(", under F").and_then(|(_, rest)| rest.split(' ').next());
-        let fault = fault.and_then(|number| number.parse().ok());
-        Self::Response { outdated: text.contains(" while "), fault }
-    }
-}
-
 /// The kind of a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -348,10 +325,10 @@ pub enum StepKind {
 
 #[cfg(test)]
 mod tests {
-    use super::{Meaning, Picture};
+    use super::Picture;
 
     #[test]
-    fn a_picture_of_an_earlier_version_gets_its_kinds_and_clues_from_texts() {
+    fn a_picture_of_an_earlier_version_gets_its_kinds_from_texts() {
         let message = |text| {
             format!(
                 r#"{{"from":0,"to":1,"sent_ns":5,"ended_ns":null,"lost":false,"text":"{text}"}}"#
@@ -360,17 +337,10 @@ mod tests {
         let step = |text| format!(r#"{{"ns":5,"kind":"client","text":"{text}"}}"#);
         let messages =
             ["Peer(Append { term: 1 })", "Request(Request { tag: Tag(1) })", "7"].map(message);
-        let steps = [
-            "c1: read: ok 1, answered by n1, leader in epoch 1 while n2 already had epoch 2, under F3 pause",
-            "r1 sends Publish to bus (c2: add 1)",
-            "n1 answers from its cache c1: read",
-            "n1 crashes",
-        ]
-        .map(step);
         let text = format!(
             r#"{{"space_time":{{"windows":[],"messages":[{}],"marks":[],"left_out":0}},"stories":[{{"anomaly":0,"steps":[{}],"left_out":0}}]}}"#,
             messages.join(","),
-            steps.join(",")
+            step("n1 crashes")
         );
         let mut picture: Picture = serde_json::from_str(&text).unwrap();
         picture.complete();
@@ -379,15 +349,6 @@ mod tests {
             messages.map(|one| one.kind.as_str()).collect::<Vec<_>>(),
             ["Append", "Request", "7"]
         );
-        let meanings: Vec<_> =
-            picture.stories[0].steps.iter().filter_map(|step| step.meaning.clone()).collect();
-        let [from, message, operation] = ["r1", "Publish to bus", "c2: add 1"].map(String::from);
-        let expected = [
-            Meaning::Response { outdated: true, fault: Some(3) },
-            Meaning::Message { from, message, operation },
-            Meaning::CacheHit { node: "n1".into(), operation: "c1: read".into() },
-            Meaning::Nothing,
-        ];
-        assert_eq!(meanings, expected);
+        assert_eq!(picture.stories[0].steps[0].text, "n1 crashes");
     }
 }

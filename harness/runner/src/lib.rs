@@ -25,12 +25,12 @@ pub mod guide;
 pub mod judge;
 mod memory;
 pub mod metrics;
+mod narrator;
 pub mod parallel;
 pub mod picture;
 #[cfg(feature = "systems")]
 mod programs;
 pub mod regression;
-pub mod replay;
 pub mod resolve;
 mod routes;
 #[cfg(feature = "service")]
@@ -38,7 +38,6 @@ pub mod service;
 pub mod shrink;
 mod simulation;
 pub mod states;
-pub mod story;
 #[cfg(feature = "systems")]
 pub mod supervised;
 pub mod swarm;
@@ -48,7 +47,6 @@ pub mod system;
 mod timing;
 pub mod undirected;
 pub mod vacuity;
-mod why;
 
 pub use case::Case;
 pub use catalogue::{Catalogue, Own};
@@ -59,6 +57,8 @@ pub use execute::{Execution, TraceLevel};
 pub use group::{Group, GroupSummary, Outcome};
 pub use judge::STATES_MAX;
 pub use memory::lack_of_memory;
+pub use narrator::replay;
+use narrator::{story, why};
 pub use wrack_checkers::{ANOMALIES, is_transactional, level_names};
 pub use wrack_engines::engines;
 pub use wrack_history::run::{EXTERNAL, VIRTUAL};

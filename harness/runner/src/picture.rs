@@ -6,33 +6,24 @@
 
 mod counts;
 mod series;
-mod space_time;
 mod staleness;
-pub(crate) mod story;
 
 use std::collections::BTreeSet;
 
 use wrack_engines::engines::SIM;
 use wrack_history::picture::Picture;
-use wrack_history::{Anomaly, Operation, Run, Trace};
+use wrack_history::{Anomaly, Run, Trace};
 use wrack_plain_text::summary;
 use wrack_scenario::{Alerting, Bound, Objective, Scenario};
 
 use crate::case::Case;
 use crate::execute::{Frame, Order, TraceLevel};
-use crate::{judge, memory, metrics, swarm, why};
+use crate::narrator::{Timeline, messages, story, why};
+use crate::{judge, memory, metrics, swarm};
 
 /// The number of samples over the length of a run.
 const SAMPLES: u64 = 240;
 const STORIES_MAX: usize = 3;
-/// For longer operations, the trace is only kept around their start and end.
-const OPERATION_NS_MAX: u64 = 120_000_000;
-/// The time before and after an operation that is included.
-const MARGIN_NS: u64 = 6_000_000;
-/// Two time windows with a smaller gap between them are joined.
-const GAP_NS: u64 = 200_000_000;
-/// For an anomaly that only concerns nodes, the time before it that is included.
-const BEFORE_NS: u64 = 60_000_000;
 
 /// The charts and stories of a run, from a second run. Empty if the second run differs, because the
 /// scenario or the program has changed, or if there is no memory for it.
@@ -56,11 +47,8 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Picture {
     let scenario = drawn.as_ref();
     let explained = explained(run);
     let step_ns = (run.phases.end_ns / SAMPLES).max(1);
-    let windows = match explained.first() {
-        Some((_, first)) => windows(run, first),
-        None => Vec::new(),
-    };
-    let frame = Frame { windows: all_windows(run, &explained), step_ns };
+    let windows = explained.iter().flat_map(|anomaly| messages::windows(run, anomaly));
+    let frame = Frame { windows: messages::joined(windows.collect()), step_ns };
     let codes: Vec<_> =
         judge::promises(scenario, entry).into_iter().map(|(code, _)| code).collect();
     let trace = if frame.windows.is_empty() { TraceLevel::Hash } else { TraceLevel::Texts };
@@ -74,40 +62,37 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Picture {
     let mut series = series::of(facts, run, step_ns);
     series.extend(staleness::of(&order, entry, &execution, step_ns));
     series.extend(series::of_samples(execution.samples));
-    let trace = &execution.recording.trace;
     Picture {
         series,
         metrics: metrics::others(run, facts),
         budget: alerting(scenario).and_then(|(alerting, declared)| {
             metrics::alerts::budget(&alerting, declared, run, step_ns)
         }),
-        space_time: (!windows.is_empty()).then(|| space_time::of(trace, facts, run, windows)),
-        stories: explained
-            .iter()
-            .map(|(place, anomaly)| story::of(*place, anomaly, run, facts, trace))
-            .collect(),
-        logs: Vec::new(),
-        causes: None,
         why: why::of(run, Case { scenario, ..case }),
+        ..told(&Timeline::new(run, facts, &execution.recording.trace), &explained)
     }
 }
 
 /// What the hosts of a system in virtual time sent to each other around its first anomaly.
 pub(crate) fn of_hosts(run: &Run, trace: &Trace) -> Picture {
-    let first = explained(run).into_iter().next();
-    let space_time =
-        first.map(|(_, first)| space_time::of(trace, &run.facts, run, windows(run, first)));
-    Picture { space_time, ..Picture::default() }
+    let timeline = Timeline::new(run, &run.facts, trace);
+    Picture { why: why::untested(&timeline), ..told(&timeline, &explained(run)) }
 }
 
-/// The anomalies that get a story, with their positions, in order of time. The first anomaly of each code comes before
-/// the second of any other.
-fn explained(run: &Run) -> Vec<(u32, &Anomaly)> {
+/// The stories of these anomalies, and the messages around the first.
+fn told(timeline: &Timeline<'_>, explained: &[&Anomaly]) -> Picture {
+    Picture {
+        space_time: explained.first().and_then(|first| messages::around(timeline, first)),
+        stories: explained.iter().map(|anomaly| story::of(timeline, anomaly)).collect(),
+        ..Picture::default()
+    }
+}
+
+/// The anomalies that get a story, in order of time. The first anomaly of each code comes before the second of any other.
+fn explained(run: &Run) -> Vec<&Anomaly> {
     let (mut all, mut codes) = (summary::anomalies(run), BTreeSet::new());
     let firsts: Vec<_> = all.extract_if(.., |anomaly| codes.insert(&anomaly.code)).collect();
-    let placed =
-        |one: &Anomaly| (0..).zip(run.anomalies()).find(|(_, other)| std::ptr::eq(*other, one));
-    firsts.into_iter().chain(all).take(STORIES_MAX).filter_map(placed).collect()
+    firsts.into_iter().chain(all).take(STORIES_MAX).collect()
 }
 
 /// The objective of the error budget: the declared one, or else that of the availability.
@@ -122,61 +107,4 @@ fn alerting(scenario: &Scenario) -> Option<(Alerting, bool)> {
     let alerting =
         Alerting { objective_per_million, baseline_errors_per_million: 0, events_min: 100 };
     below_all.then_some((alerting, false))
-}
-
-fn named<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<&'a Operation> {
-    const NAMED_MAX: usize = 24;
-    let known = anomaly.operations.iter().filter_map(|id| run.history.operation(*id));
-    known.take(NAMED_MAX).collect()
-}
-
-fn all_windows(run: &Run, explained: &[(u32, &Anomaly)]) -> Vec<(u64, u64)> {
-    joined(explained.iter().flat_map(|(_, anomaly)| windows(run, anomaly)).collect())
-}
-
-/// The time windows in which an anomaly develops.
-fn windows(run: &Run, anomaly: &Anomaly) -> Vec<(u64, u64)> {
-    let end_ns = run.phases.end_ns;
-    let mut windows = Vec::new();
-    for operation in named(run, anomaly) {
-        let (from, to) = (operation.invoke.ns, operation.complete.ns.min(end_ns));
-        if to.saturating_sub(from) <= OPERATION_NS_MAX {
-            windows.push((from, to));
-        } else {
-            windows.push((from, from + OPERATION_NS_MAX / 2));
-            windows.push((to - OPERATION_NS_MAX / 2, to));
-        }
-    }
-    if let Some(at_ns) = anomaly.at_ns {
-        // If its operations ended long before, only nodes can have caused it.
-        let is_over = |(_, to): &(u64, u64)| to.saturating_add(GAP_NS) < at_ns;
-        let before = if windows.iter().all(is_over) { BEFORE_NS } else { 0 };
-        windows.push((at_ns.saturating_sub(before), at_ns));
-    }
-    let wider = |(from, to): (u64, u64)| (from.saturating_sub(MARGIN_NS), to + MARGIN_NS);
-    joined(windows.into_iter().map(wider).collect())
-}
-
-/// Joins time windows that overlap or almost touch.
-fn joined(mut windows: Vec<(u64, u64)>) -> Vec<(u64, u64)> {
-    windows.sort_unstable();
-    let mut joined: Vec<(u64, u64)> = Vec::new();
-    for (from, to) in windows {
-        match joined.last_mut() {
-            Some(last) if from <= last.1.saturating_add(GAP_NS) => last.1 = last.1.max(to),
-            _ => joined.push((from, to)),
-        }
-    }
-    joined
-}
-
-#[cfg(test)]
-mod tests {
-    use super::joined;
-
-    #[test]
-    fn windows_that_almost_touch_are_joined() {
-        let far = 2 * super::GAP_NS;
-        assert_eq!(joined(vec![(5, 9), (0, 5), (far, far + 9)]), [(0, 9), (far, far + 9)]);
-    }
 }

@@ -1,12 +1,15 @@
 //! Writes a run as a scenario with explicit operations and faults, and its anomaly.
 
+use wrack_history::fault::{NO_EFFECT, ResolvedFault};
 use wrack_history::{Catalogue, Run, SmolStr, shell};
-use wrack_scenario::{Expectation, Follow, Scenario};
+use wrack_plain_text::operation::outcome;
+use wrack_scenario::{Expectation, Follow, Remarks, Scenario};
 
 use crate::case::Case;
 use crate::catalogue::DesignEntry;
+use crate::narrator::story;
+use crate::resolve;
 use crate::shrink::Goal;
-use crate::story;
 
 /// A scenario that shows an anomaly with its seed, and the run.
 pub struct Story<'a> {
@@ -34,7 +37,7 @@ impl Story<'_> {
     /// The story in words.
     pub fn tell(&self) -> String {
         let shown = self.run.anomalies().find(|anomaly| anomaly.code == *self.code);
-        story::tell(self.run, shown.expect("a story shows its anomaly"))
+        story::whole(self.run, shown.expect("a story shows its anomaly"))
     }
 
     /// The command that runs the file at `path` so that it shows the anomaly.
@@ -66,13 +69,38 @@ pub fn file(
         variants,
         ..story.scenario.clone()
     };
-    let mut remarks = story::remarks(&scenario, story.run);
+    let mut remarks = remarks(&scenario, story.run);
     remarks.head = vec![
         format!("{} of {} in {} {}.", origin.what, goal.code, scenario.design, goal.variant),
         format!("Found with {}, seed {}.", origin.scenario.name, goal.seed),
         format!("Run it: {}", story.command_of(shell::program_elsewhere(), &origin.path)),
     ];
     wrack_scenario::write(&scenario, catalogue, &remarks)
+}
+
+/// Comments for the operations and faults of an explicit scenario: their results in a run.
+fn remarks(scenario: &Scenario, run: &Run) -> Remarks {
+    let learned = |one: &wrack_scenario::ExplicitOperation| {
+        let mut operations = run.history.operations.iter();
+        let found = operations.find(|operation| resolve::is_of(operation, one, run));
+        found.map_or_else(|| "never invoked".into(), outcome)
+    };
+    let touched = |fault: &ResolvedFault| {
+        let (detail, unit) = (&fault.detail, &fault.unit);
+        match fault.effect {
+            0 => format!("{detail}: {NO_EFFECT}"),
+            effect => format!("{detail}: {effect} {unit}"),
+        }
+    };
+    let faults = scenario
+        .faults
+        .iter()
+        .map(|entry| resolve::of(entry, run).map_or_else(|| "never injected".into(), touched));
+    Remarks {
+        head: Vec::new(),
+        operations: scenario.operations.iter().flatten().map(learned).collect(),
+        faults: faults.collect(),
+    }
 }
 
 /// The expected result of the variant: this anomaly. A variant that is not broken can only be

@@ -1,15 +1,16 @@
 //! The cause of an anomaly, as the terminal, reports and failing tests tell it.
 //!
-//! A simulated run has its causes in its picture. Of any other run only its faults, the member that answered and the steps
-//! of an old picture are known.
+//! A run has its causes in its picture. Without one, only its faults are known.
 
-use wrack_history::picture::{Cause, Meaning};
+use wrack_history::picture::{Cause, Story};
 use wrack_history::{Anomaly, Run};
 
 use crate::{human, summary, text};
 
 /// How a cause begins that tells only what else happened.
 pub const NOT_FOUND: &str = "Cause not found";
+/// The number of faults that a cause names.
+pub const NAMED_MAX: usize = 3;
 
 /// The cause of an anomaly of the run, if its picture has one.
 pub fn of<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a Cause> {
@@ -17,10 +18,20 @@ pub fn of<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a Cause> {
     run.picture.why.iter().find(|cause| cause.anomalies.contains(&place))
 }
 
+/// The story of an anomaly of the run, if its picture has one.
+pub fn story<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a Story> {
+    let place = place(run, anomaly)?;
+    run.picture.stories.iter().find(|story| story.anomaly == place)
+}
+
 /// The cause of the first reported anomaly, or else what is known about it.
 pub fn cause(run: &Run) -> Option<String> {
     let first = summary::first_anomaly(run)?;
-    of(run, first).map(|cause| cause.text.clone()).or_else(|| known(run, first))
+    if let Some(cause) = of(run, first) {
+        return Some(cause.text.clone());
+    }
+    let active = active_faults(run, first);
+    (!active.is_empty()).then(|| format!("{NOT_FOUND}. {}.", untested(run, &active)))
 }
 
 /// The anomalies with one cause, or of one guarantee where no cause is known. [`summary::first_anomaly`] comes first.
@@ -37,35 +48,42 @@ pub fn grouped(run: &Run) -> Vec<Vec<&Anomaly>> {
     groups
 }
 
-fn place(run: &Run, anomaly: &Anomaly) -> Option<u32> {
+/// The index of an anomaly among all of the run.
+pub fn place(run: &Run, anomaly: &Anomaly) -> Option<u32> {
     Some(run.anomalies().position(|one| std::ptr::eq(one, anomaly))? as u32)
 }
 
-fn known(run: &Run, anomaly: &Anomaly) -> Option<String> {
-    let stories =
-        run.picture.stories.iter().filter(|story| Some(story.anomaly) == place(run, anomaly));
-    let mut steps = stories.flat_map(|story| &story.steps);
-    let answer = steps
-        .rfind(|step| matches!(step.meaning, Some(Meaning::Response { .. })))
-        .map(|step| step.text.clone());
+/// The indices of the faults that were active between the first operation of an anomaly and the moment when it showed.
+pub fn active_faults(run: &Run, anomaly: &Anomaly) -> Vec<usize> {
     let named = anomaly.operations.iter().filter_map(|id| run.history.operation(*id));
-    let to_ns = anomaly.at_ns.or(named.clone().map(|one| one.complete.ns).max())?;
-    let from_ns = named.map(|one| one.invoke.ns).min().unwrap_or(to_ns);
-    let active = run.faults.iter().filter(|fault| {
-        fault.injected_ns.is_some_and(|ns| ns <= to_ns)
+    let to_ns = anomaly.at_ns.or(named.clone().map(|one| one.complete.ns).max());
+    let from_ns = named.map(|one| one.invoke.ns).min().or(to_ns).unwrap_or(0);
+    let is_active = |at: &usize| {
+        let fault = &run.faults[*at];
+        fault.injected_ns.is_some_and(|ns| ns <= to_ns.unwrap_or(u64::MAX))
             && fault.healed_ns.is_none_or(|ns| ns >= from_ns)
-    });
-    let faults: Vec<_> = active.take(3).map(human::fault_in_time).collect();
-    let faults =
-        (!faults.is_empty()).then(|| format!("meanwhile there was the {}", text::list(&faults)));
-    let all: Vec<String> = answer.into_iter().chain(faults).collect();
-    (!all.is_empty()).then(|| format!("{NOT_FOUND}. Observed: {}.", all.join("; ")))
+    };
+    (0..run.faults.len()).filter(is_active).collect()
+}
+
+/// What a cause says about these active faults if the run was not repeated without them. It has no last full stop.
+pub fn untested(run: &Run, active: &[usize]) -> String {
+    if run.faults.is_empty() {
+        return "The run had no faults".into();
+    }
+    let named = active.iter().take(NAMED_MAX).map(|at| human::fault_in_time(&run.faults[*at]));
+    let more = (active.len() > NAMED_MAX).then(|| format!("{} more", active.len() - NAMED_MAX));
+    let list = if active.is_empty() {
+        "none".into()
+    } else {
+        text::list(&Vec::from_iter(named.chain(more)))
+    };
+    format!("Active faults: {list}. It was not tested which faults the anomaly needs")
 }
 
 #[cfg(test)]
 mod tests {
     use wrack_history::Judgement;
-    use wrack_history::picture::{Step, StepKind, Story};
 
     use super::*;
 
@@ -88,20 +106,5 @@ mod tests {
         run.picture.why = vec![why(&[0, 2], "One."), why(&[1], "Another.")];
         assert_eq!(grouped(&run).iter().map(Vec::len).collect::<Vec<_>>(), [2, 1]);
         assert_eq!(cause(&run).as_deref(), Some("One."));
-    }
-
-    #[test]
-    fn an_old_picture_still_names_the_node_that_answered() {
-        let mut run = with_anomalies(1);
-        let step = Step {
-            meaning: None,
-            ..Step::new(0, StepKind::Client, "read: ok, answered by n1".into())
-        };
-        run.picture.stories.push(Story { anomaly: 0, steps: vec![step], left_out: 0 });
-        run.picture.complete();
-        assert_eq!(
-            cause(&run).as_deref(),
-            Some("Cause not found. Observed: read: ok, answered by n1.")
-        );
     }
 }

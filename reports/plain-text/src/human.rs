@@ -9,7 +9,7 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::run::Slo;
 use wrack_history::{Anomaly, Judgement, Run, Verdict};
 
-use crate::{cause, fact, running, summary, text, traffic};
+use crate::{cause, fact, running, story, summary, text, traffic};
 
 const ANOMALIES_MAX: usize = 10;
 const FAULTS_MAX: usize = 40;
@@ -28,9 +28,9 @@ pub fn text(run: &Run, links: &Links<'_>) -> String {
     report(run, links, true)
 }
 
-/// The same, but of a valid run only what needs attention.
+/// The same without the story of an anomaly, and of a valid run only what needs attention.
 pub fn brief(run: &Run, links: &Links<'_>) -> String {
-    report(run, links, run.verdict != Verdict::Valid)
+    report(run, links, false)
 }
 
 /// One run of several, below the line of its group: its first anomaly with the cause, and what to do next.
@@ -46,7 +46,8 @@ pub fn of_group(run: &Run, links: &Links<'_>) -> String {
     document(lines.iter().map(|line| format!("  {line}")).collect())
 }
 
-fn report(run: &Run, links: &Links<'_>, is_whole: bool) -> String {
+fn report(run: &Run, links: &Links<'_>, is_verbose: bool) -> String {
+    let is_whole = is_verbose || run.verdict != Verdict::Valid;
     let mut lines = vec![first_line(run)];
     lines.extend(notes(run));
     if !is_whole {
@@ -61,6 +62,9 @@ fn report(run: &Run, links: &Links<'_>, is_whole: bool) -> String {
     }
     lines.extend(section("operations", traffic::lines(run)));
     lines.extend(section("anomalies", anomalies(run)));
+    if is_verbose {
+        lines.extend(story::sections(run));
+    }
     lines.extend(section("protocol", remarks(run)));
     if is_whole {
         lines.extend(section("faults", faults(run)));

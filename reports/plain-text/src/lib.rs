@@ -7,6 +7,7 @@ pub mod fact;
 pub mod human;
 pub mod operation;
 pub mod running;
+mod story;
 pub mod summary;
 pub mod text;
 pub mod traffic;

@@ -102,9 +102,7 @@ fn draw<'a>(context: &RunContext<'a>, number: usize, group: &[&'a Anomaly]) -> D
     let known = anomaly.operations.iter().filter_map(|id| run.history.operation(*id));
     let shown: Vec<&Operation> = known.take(timeline::OPERATIONS_MAX).collect();
     let heading = text::code_and_name(&anomaly.code);
-    let place = run.anomalies().position(|one| std::ptr::eq(one, anomaly));
-    let stories = &run.picture.stories;
-    let story = stories.iter().find(|story| place == Some(story.anomaly as usize));
+    let story = cause::story(run, anomaly);
     let title = format!("Operations of anomaly {number}, {heading}");
     Drawn {
         about: about(context, group),

@@ -31,14 +31,22 @@ pub(super) enum Blame {
     Several { enough: Option<usize> },
     /// The repetitions were used up.
     Untested,
+    /// There were no repetitions. These faults were active.
+    NotRepeated { active: Vec<usize> },
 }
 
 impl Blame {
+    /// The faults that a cause can name.
     pub fn faults(&self) -> &[usize] {
+        if let Self::NotRepeated { active } = self { active } else { self.needed() }
+    }
+
+    /// Those that were shown to lead to the anomaly.
+    pub fn needed(&self) -> &[usize] {
         match self {
             Self::Each { faults, .. } => faults,
             Self::Several { enough } => enough.as_slice(),
-            Self::None { .. } | Self::Untested => &[],
+            Self::None { .. } | Self::Untested | Self::NotRepeated { .. } => &[],
         }
     }
 }

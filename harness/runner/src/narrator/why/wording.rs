@@ -202,8 +202,8 @@ impl<'s> Wording<'s> {
             let twin = other
                 .iter()
                 .find(|one| (&one.kind, one.event.peer) == (&deed.kind, deed.event.peer))?;
-            let parts =
-                Term::of(deed.content).contrast(&Term::of(twin.content), self.scene.record.run)?;
+            let parts = Term::of(deed.content)
+                .contrast(&Term::of(twin.content), self.scene.timeline.run)?;
             Some((*deed, *twin, parts))
         })
     }

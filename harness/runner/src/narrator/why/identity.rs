@@ -2,9 +2,10 @@
 
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fault::ResolvedFault;
-use wrack_history::{Anomaly, Operation, Run};
+use wrack_history::{Anomaly, Run};
 
 use super::scene::only_reads;
+use crate::narrator::named;
 
 /// Anomalies without operations are the same if they are so close in time.
 const SAME_NS: u64 = 20 * MILLISECOND;
@@ -42,11 +43,11 @@ pub(super) struct Identity<'a> {
 impl<'a> Identity<'a> {
     pub fn of(anomaly: &'a Anomaly, run: &Run) -> Self {
         let change =
-            named(anomaly, run).filter(|one| !only_reads(one)).max_by_key(|one| one.invoke);
-        let last = named(anomaly, run).max_by_key(|one| one.invoke);
+            named(run, anomaly).filter(|one| !only_reads(one)).max_by_key(|one| one.invoke);
+        let last = named(run, anomaly).max_by_key(|one| one.invoke);
         let last = last.filter(|one| change.is_none() || one.invoke.ns < run.phases.quiet_end_ns);
         let marks = change.into_iter().chain(last).map(|one| one.id).collect();
-        let begin_ns = named(anomaly, run)
+        let begin_ns = named(run, anomaly)
             .map(|one| one.invoke.ns)
             .min()
             .filter(|ns| *ns < run.phases.quiet_end_ns);
@@ -92,7 +93,7 @@ impl<'a> Identity<'a> {
 
 /// The anomaly, with only the first of its changes if it lists several that were lost independently of each other.
 pub(super) fn first_harm(anomaly: &Anomaly, run: &Run) -> Anomaly {
-    let (reads, changes): (Vec<_>, Vec<_>) = named(anomaly, run).partition(|one| only_reads(one));
+    let (reads, changes): (Vec<_>, Vec<_>) = named(run, anomaly).partition(|one| only_reads(one));
     let is_list = anomaly.counterexample.is_none()
         && !reads.is_empty()
         && changes.iter().all(|one| one.function == "add");
@@ -105,12 +106,8 @@ pub(super) fn first_harm(anomaly: &Anomaly, run: &Run) -> Anomaly {
     }
 }
 
-fn named<'r>(anomaly: &Anomaly, run: &'r Run) -> impl Iterator<Item = &'r Operation> {
-    anomaly.operations.iter().filter_map(|id| run.history.operation(*id))
-}
-
 fn origin_ns(anomaly: &Anomaly, run: &Run) -> Option<u64> {
     let is_early = |ns: &u64| *ns < run.phases.quiet_end_ns;
-    let invoked = || named(anomaly, run).map(|one| one.invoke.ns);
+    let invoked = || named(run, anomaly).map(|one| one.invoke.ns);
     anomaly.at_ns.or(invoked().max()).filter(is_early).or(invoked().filter(is_early).max())
 }

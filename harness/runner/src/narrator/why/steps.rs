@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::fact::UpdateName;
-use wrack_history::{
-    Anomaly, Fact, FactRecord, NodeIndex, Run, SmolStr, Trace, TraceEvent, TraceKind,
-};
+use wrack_history::{Anomaly, Fact, FactRecord, NodeIndex, SmolStr, TraceEvent, TraceKind};
+use wrack_sim::chance::Digest;
+
+use crate::narrator::Timeline;
 
 /// The kind of a merge with updates that the node had before. Its operations are only those.
 pub(super) const MERGED_AGAIN: &str = "merged again";
@@ -77,20 +78,23 @@ impl Step<'_> {
     }
 }
 
-/// The steps in order of time. The trace has its texts, and `facts` are all facts of the run.
-pub(super) fn of<'a>(run: &Run, trace: &'a Trace, facts: &'a [FactRecord]) -> Vec<Step<'a>> {
-    let servers = run.nodes.len() - run.clients as usize;
+/// The steps in order of time. The timeline has all facts. Empty unless its trace has texts and messages.
+pub(super) fn of<'a>(timeline: &Timeline<'a>) -> Vec<Step<'a>> {
+    let Timeline { run, facts, trace, .. } = *timeline;
+    if trace.messages.is_empty() {
+        return Vec::new();
+    }
+    let situation = |name: &'a SmolStr| (Digest::of(&Fact::Sometimes { name: name.clone() }), name);
     let mut reader = Reader {
-        run,
-        trace,
+        timeline,
         facts: facts.iter(),
+        situations: run.sometimes.keys().map(situation).collect(),
         requests: BTreeMap::new(),
         merged: BTreeSet::new(),
     };
-    let (mut steps, mut roles) = (Vec::<Step<'a>>::new(), vec![""; servers]);
+    let (mut steps, mut roles) = (Vec::<Step<'a>>::new(), vec![""; timeline.servers().into()]);
     for (event, text) in trace.events.iter().zip(&trace.texts) {
-        let Some(act) = reader.act(event, text).filter(|_| usize::from(event.node) < servers)
-        else {
+        let Some(act) = reader.act(event, text).filter(|_| timeline.is_server(event.node)) else {
             continue;
         };
         let role = &mut roles[usize::from(event.node)];
@@ -131,9 +135,10 @@ pub(super) fn before<'s, 'a>(
 }
 
 struct Reader<'r, 'a> {
-    run: &'r Run,
-    trace: &'a Trace,
+    timeline: &'r Timeline<'a>,
     facts: std::slice::Iter<'a, FactRecord>,
+    /// The name of each situation, by the digest that its events have.
+    situations: BTreeMap<u64, &'a SmolStr>,
     /// The operation of each request, by its client and its number, which the response repeats.
     requests: BTreeMap<(NodeIndex, &'a str), u64>,
     /// The updates that each node has merged since it booted.
@@ -163,7 +168,7 @@ impl<'a> Reader<'_, 'a> {
     }
 
     fn message(&mut self, event: &'a TraceEvent, content: &'a str) -> Option<Act<'a>> {
-        let message = self.trace.message(event)?;
+        let message = self.timeline.trace.message(event)?;
         let (mut kind, mut operations) = (message.kind.clone(), message.operations.clone());
         let after = |label| content.split_once(label)?.1.split([',', '(']).next();
         if content.starts_with("Request(") {
@@ -171,7 +176,12 @@ impl<'a> Reader<'_, 'a> {
             if event.kind == TraceKind::Send {
                 self.requests.entry((event.node, after("number: ")?)).or_insert(operation);
             }
-            kind = self.run.history.operation(operation).map_or(kind, |one| one.function.clone());
+            kind = self
+                .timeline
+                .run
+                .history
+                .operation(operation)
+                .map_or(kind, |one| one.function.clone());
         } else if content.starts_with("Response(") {
             operations.extend(self.requests.get(&(event.peer, after("number: ")?)));
             kind = after("reply: ")?.into();
@@ -180,8 +190,8 @@ impl<'a> Reader<'_, 'a> {
     }
 
     fn note(&mut self, event: &'a TraceEvent, content: &'a str) -> Option<Act<'a>> {
-        if let Some(name) = content.strip_prefix("Sometimes { name: ") {
-            let kind = name.trim_end_matches([' ', '}']).into();
+        if let Some(name) = self.situations.get(&event.detail) {
+            let kind = format!("{name:?}").into();
             return Some(Act { event, content, kind, operations: Vec::new(), fact: None });
         }
         let record = self.facts.next()?;

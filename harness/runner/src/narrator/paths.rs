@@ -1,32 +1,26 @@
-//! What happened to each operation and each node of a run: the questions that the rules ask.
+//! The paths of operations through the messages of a run.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use wrack_history::fact::is_exclusive;
-use wrack_history::{
-    Anomaly, Fact, FactRecord, NodeIndex, Operation, Run, SmolStr, Trace, TraceEvent, TraceKind,
-};
-use wrack_plain_text::text;
+use wrack_history::{FactRecord, NodeIndex, Operation, SmolStr, Trace, TraceEvent, TraceKind};
 
-use super::steps::{self, Step};
+use super::Timeline;
 
 /// The number of operations from which the usual way of a function is learned.
 const SAMPLES: usize = 200;
 
-pub(super) struct Record<'a> {
-    pub run: &'a Run,
-    pub facts: &'a [FactRecord],
-    pub trace: &'a Trace,
-    /// Empty if the trace has no texts.
-    pub steps: Vec<Step<'a>>,
+#[derive(Default)]
+pub(super) struct Paths<'a> {
     /// When each message was sent, by its number.
     sent_ns: BTreeMap<u64, u64>,
     /// The messages that carry operations, by their numbers.
     hops: BTreeMap<u64, Hop<'a>>,
-    /// The numbers of the messages of each operation, and the facts about it.
-    paths: BTreeMap<u64, Vec<u64>>,
-    noted: BTreeMap<u64, Vec<&'a FactRecord>>,
+    /// The numbers of the messages of each operation.
+    carrying: BTreeMap<u64, Vec<u64>>,
+    /// The places of the facts about each operation. Only causes need them.
+    noted: OnceCell<BTreeMap<u64, Vec<usize>>>,
 }
 
 /// A message that carries an operation.
@@ -49,11 +43,9 @@ pub(super) struct Answer {
     pub sent_ns: u64,
 }
 
-impl<'a> Record<'a> {
-    pub fn new(run: &'a Run, facts: &'a [FactRecord], trace: &'a Trace) -> Self {
-        let (sent_ns, hops, paths, noted) = Default::default();
-        let steps = steps::of(run, trace, facts);
-        let mut this = Self { run, facts, trace, steps, sent_ns, hops, paths, noted };
+impl<'a> Paths<'a> {
+    pub fn of(trace: &'a Trace) -> Self {
+        let mut this = Self::default();
         for event @ &TraceEvent { ns, detail, kind, node, peer } in &trace.events {
             if kind == TraceKind::Send {
                 this.sent_ns.insert(detail, ns);
@@ -73,7 +65,7 @@ impl<'a> Record<'a> {
                 };
                 this.hops.insert(detail, hop);
                 for operation in message.operations.iter().collect::<BTreeSet<_>>() {
-                    this.paths.entry(*operation).or_default().push(detail);
+                    this.carrying.entry(*operation).or_default().push(detail);
                 }
             } else if let Some(hop) = this.hops.get_mut(&detail) {
                 match kind {
@@ -82,55 +74,22 @@ impl<'a> Record<'a> {
                 }
             }
         }
-        for (operation, record) in facts.iter().filter_map(|one| Some((one.fact.operation()?, one)))
-        {
-            this.noted.entry(operation).or_default().push(record);
-        }
         this
     }
+}
 
-    pub fn name(&self, node: NodeIndex) -> String {
-        text::node(self.run, node)
-    }
-
-    /// The name without its number: nodes of one group do the same.
-    pub fn group(&self, node: NodeIndex) -> &'a str {
-        self.run.nodes[usize::from(node)].trim_end_matches(|c: char| c.is_ascii_digit() || c == '-')
-    }
-
-    /// The node, or `any relay` if it is one of several.
-    pub fn kin(&self, node: NodeIndex) -> String {
-        match self.group(node) {
-            group if group == self.name(node) => group.into(),
-            "n" => "any other node".into(),
-            group => format!("any {group}"),
-        }
-    }
-
-    pub fn is_server(&self, node: NodeIndex) -> bool {
-        usize::from(node) < self.run.nodes.len() - self.run.clients as usize
-    }
-
-    /// The operations of an anomaly, in order of invocation.
-    pub fn named(&self, anomaly: &Anomaly) -> Vec<&'a Operation> {
-        let mut named: Vec<_> =
-            anomaly.operations.iter().filter_map(|id| self.run.history.operation(*id)).collect();
-        named.sort_by_key(|one| one.invoke.index);
-        named
-    }
-
-    pub fn time_of(&self, anomaly: &Anomaly) -> u64 {
-        let completed = self.named(anomaly).into_iter().map(|one| one.complete.ns).max();
-        anomaly.at_ns.or(completed).unwrap_or(u64::MAX).min(self.run.phases.end_ns)
-    }
-
+impl<'a> Timeline<'a> {
     /// The messages that carry an operation, in order of sending.
-    pub fn path(&self, operation: &Operation) -> impl DoubleEndedIterator<Item = &Hop<'a>> + Clone {
-        self.paths.get(&operation.id).into_iter().flatten().map(|number| &self.hops[number])
+    pub(super) fn path(
+        &self,
+        operation: &Operation,
+    ) -> impl DoubleEndedIterator<Item = &Hop<'a>> + Clone {
+        let numbers = self.paths.carrying.get(&operation.id).into_iter().flatten();
+        numbers.map(|number| &self.paths.hops[number])
     }
 
     /// Those between two nodes of the design.
-    pub fn inner_path(
+    pub(super) fn inner_path(
         &self,
         operation: &Operation,
     ) -> impl DoubleEndedIterator<Item = &Hop<'a>> + Clone {
@@ -138,25 +97,38 @@ impl<'a> Record<'a> {
     }
 
     /// When an operation first reached a node.
-    pub fn reached(&self, operation: &Operation, node: NodeIndex) -> Option<u64> {
+    pub(super) fn reached(&self, operation: &Operation, node: NodeIndex) -> Option<u64> {
         self.path(operation)
             .filter(|hop| hop.to == node)
             .filter_map(|hop| hop.arrived_ns.first().copied())
             .min()
     }
 
-    pub fn noted(&self, operation: &Operation) -> impl Iterator<Item = &'a FactRecord> + Clone {
-        self.noted.get(&operation.id).into_iter().flatten().copied()
+    /// The facts about an operation.
+    pub(super) fn noted(
+        &self,
+        operation: &Operation,
+    ) -> impl Iterator<Item = &'a FactRecord> + Clone {
+        let all = self.paths.noted.get_or_init(|| {
+            let mut all = BTreeMap::<_, Vec<_>>::new();
+            for (place, record) in self.facts.iter().enumerate() {
+                if let Some(id) = record.fact.operation() {
+                    all.entry(id).or_default().push(place);
+                }
+            }
+            all
+        });
+        all.get(&operation.id).into_iter().flatten().map(|place| &self.facts[*place])
     }
 
-    pub fn events(&self, time: RangeInclusive<u64>) -> &'a [TraceEvent] {
+    pub(super) fn events(&self, time: RangeInclusive<u64>) -> &'a [TraceEvent] {
         let events = &self.trace.events;
         let end = events.partition_point(|event| event.ns <= *time.end());
         &events[events[..end].partition_point(|event| event.ns < *time.start())..end]
     }
 
     /// The first event of this kind at a node.
-    pub fn first(
+    pub(super) fn first(
         &self,
         kind: TraceKind,
         node: NodeIndex,
@@ -169,12 +141,12 @@ impl<'a> Record<'a> {
     }
 
     /// When the message of a delivery was sent.
-    pub fn sent_ns(&self, delivery: &TraceEvent) -> u64 {
-        self.sent_ns.get(&delivery.detail).copied().unwrap_or(delivery.ns)
+    pub(super) fn sent_ns(&self, delivery: &TraceEvent) -> u64 {
+        self.paths.sent_ns.get(&delivery.detail).copied().unwrap_or(delivery.ns)
     }
 
     /// The messages that a node received from other nodes of the design.
-    pub fn heard(
+    pub(super) fn heard(
         &self,
         node: NodeIndex,
         time: RangeInclusive<u64>,
@@ -209,14 +181,14 @@ impl<'a> Record<'a> {
     }
 
     /// The node that answered the client.
-    pub fn answer(&self, operation: &Operation) -> Option<Answer> {
+    pub(super) fn answer(&self, operation: &Operation) -> Option<Answer> {
         let (client, ns) = (self.path(operation).next()?.from, operation.complete.ns);
         self.heard(client, ns..=ns).next()?;
         self.answer_to(operation, client, operation.invoke.ns..=ns)
     }
 
     /// The node whose answer that one passed on, through any number of gateways.
-    pub fn origin(&self, operation: &Operation) -> Option<Answer> {
+    pub(super) fn origin(&self, operation: &Operation) -> Option<Answer> {
         let passed_on = |outer: &Answer| {
             let during = outer.asked_ns..=outer.sent_ns;
             let calls = self
@@ -241,7 +213,7 @@ impl<'a> Record<'a> {
     }
 
     /// The messages that a node sent to others than its caller, between a request and its answer.
-    pub fn questions(&self, answer: Answer) -> impl Iterator<Item = &'a TraceEvent> {
+    pub(super) fn questions(&self, answer: Answer) -> impl Iterator<Item = &'a TraceEvent> {
         let sent = self
             .events(answer.asked_ns..=answer.sent_ns)
             .iter()
@@ -250,38 +222,15 @@ impl<'a> Record<'a> {
     }
 
     /// The nodes from which it heard after that, and before its answer.
-    pub fn consulted(&self, answer: &Answer) -> BTreeSet<NodeIndex> {
+    pub(super) fn consulted(&self, answer: &Answer) -> BTreeSet<NodeIndex> {
         let answers = |asked: &&TraceEvent| {
             self.heard(answer.node, asked.ns + 1..=answer.sent_ns).any(|one| one.peer == asked.peer)
         };
         self.questions(*answer).filter(answers).map(|asked| asked.peer).collect()
     }
 
-    /// The role and epoch that a node considered itself to have, and since when.
-    pub fn role(&self, node: NodeIndex, ns: u64) -> Option<(&'a SmolStr, u64, u64)> {
-        let earlier = &self.facts[..self.facts.partition_point(|record| record.ns <= ns)];
-        let last = earlier.iter().rfind(|one| {
-            one.node == node && matches!(one.fact, Fact::Role { .. } | Fact::Crashed)
-        })?;
-        let Fact::Role { role, epoch } = &last.fact else { return None };
-        Some((role, *epoch, last.ns))
-    }
-
-    /// The facts by which nodes took an exclusive role.
-    pub fn takeovers(
-        &self,
-        time: RangeInclusive<u64>,
-    ) -> impl DoubleEndedIterator<Item = (&'a FactRecord, &'a SmolStr, u64)> {
-        self.facts.iter().filter_map(move |record| match &record.fact {
-            Fact::Role { role, epoch } if is_exclusive(role) && time.contains(&record.ns) => {
-                Some((record, role, *epoch))
-            }
-            _ => None,
-        })
-    }
-
     /// The first step that most operations of this function take and this one did not, as a message of another one.
-    pub fn missing_hop(&self, operation: &Operation) -> Option<&Hop<'a>> {
+    pub(super) fn missing_hop(&self, operation: &Operation) -> Option<&Hop<'a>> {
         let step = |hop: &Hop<'a>| (self.group(hop.to), hop.kind);
         let arrived = |one| self.inner_path(one).filter(|hop| !hop.arrived_ns.is_empty());
         let others = self
@@ -300,12 +249,5 @@ impl<'a> Record<'a> {
             .flat_map(|one| arrived(one))
             .filter(|hop| !takes(operation, hop))
             .find(is_usual)
-    }
-
-    /// `crashed at 1.000 s`, with the failpoint if there was one.
-    pub fn stopped(&self, verb: &str, node: NodeIndex, ns: u64) -> String {
-        let point = self.trace.failpoints.iter().find(|(at_ns, at, _)| (*at_ns, *at) == (ns, node));
-        let point = point.map(|(.., name)| format!(" at `{name}`")).unwrap_or_default();
-        format!("{verb}{point} at {}", text::moment(ns))
     }
 }

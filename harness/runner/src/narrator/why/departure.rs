@@ -7,9 +7,9 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use wrack_history::TraceKind;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fact::UpdateName;
+use wrack_history::{Run, TraceKind};
 
 use super::bearing::{Bearing, bearing, closest};
 use super::difference::Difference;
@@ -24,6 +24,7 @@ const SAME_STEP_NS: u64 = 10 * MILLISECOND;
 
 /// A run beside that of the reference.
 pub(super) struct Comparison<'s> {
+    reference_run: &'s Run,
     /// What the sentences call the reference.
     name: String,
     own: &'s [Step<'s>],
@@ -35,7 +36,11 @@ pub(super) struct Comparison<'s> {
 
 impl<'s> Comparison<'s> {
     /// `None` if all steps are equal.
-    pub fn of(own: &'s [Step<'s>], reference: &'s [Step<'s>], variant: &str) -> Option<Self> {
+    pub fn of(
+        own: &'s [Step<'s>],
+        reference: &'s [Step<'s>],
+        reference_run: &'s Run,
+    ) -> Option<Self> {
         let cue = |step: &'s Step<'s>| {
             (step.ns(), step.node(), step.cue.event.peer, &step.cue.kind, step.cue.content)
         };
@@ -51,11 +56,15 @@ impl<'s> Comparison<'s> {
         let missing = unpaired.into_values().flatten().find(|step| !step.deeds.is_empty());
         let missing = missing.map(|step| Difference { own: None, reference: Some(step) });
         let first = first_own.into_iter().chain(missing).min_by_key(|one| one.step().ns())?;
-        let name = match variant {
+        let name = match reference_run.variant.as_str() {
             "reference" => "reference".into(),
             other => format!("variant {other}"),
         };
-        Some(Self { name, own, reference, first, paired })
+        Some(Self { reference_run, name, own, reference, first, paired })
+    }
+
+    pub fn reference_keeps(&self, guarantee: &str) -> bool {
+        self.reference_run.anomalies().all(|one| one.code != guarantee)
     }
 
     /// Until when the runs are equal.
@@ -103,7 +112,7 @@ impl<'s> Comparison<'s> {
         let mut others = tied.iter().map(|(_, one)| one);
         let telling = others.clone().find(|one| is_noted(one) || self.merges(one));
         // A difference that shows in no deed at first, such as a missing record, shows after the crash that the anomaly needs.
-        let crash = scene.stops(0..=until_ns).find(|stop| stop.kind == TraceKind::Crash);
+        let crash = scene.stops(0..=until_ns).find(|stop| stop.is_crash);
         let shows = |one: &&Difference<'s>| {
             crash.is_none_or(|crash| crash.ns <= one.step().ns())
                 && sends_otherwise(one)
@@ -243,7 +252,7 @@ fn updates(steps: &[Step<'_>], step: &Step<'_>, key: &str) -> BTreeSet<UpdateNam
 
 /// What like steps have in common: the group and the role of the node, and the kind of the cue.
 fn cue_of<'a>(scene: &Scene<'a>, step: &'a Step<'_>) -> [&'a str; 3] {
-    [scene.record.group(step.node()), step.role, &step.cue.kind]
+    [scene.timeline.group(step.node()), step.role, &step.cue.kind]
 }
 
 fn kinds<'a>(deeds: impl IntoIterator<Item = &'a Act<'a>>) -> BTreeSet<&'a str> {

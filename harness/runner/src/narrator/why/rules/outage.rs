@@ -2,12 +2,11 @@
 
 use wrack_history::Operation;
 use wrack_history::duration::SECOND;
-use wrack_history::fact::is_exclusive;
 use wrack_plain_text::operation::{request, result};
 use wrack_plain_text::text::{self, moment};
 
-use super::{Told, told};
-use crate::why::scene::Scene;
+use super::{Told, plain, told};
+use crate::narrator::why::scene::Scene;
 
 /// Whether clients waited in vain.
 fn is_outage(scene: &Scene<'_>) -> bool {
@@ -16,40 +15,39 @@ fn is_outage(scene: &Scene<'_>) -> bool {
 
 /// Clients waited while no node had the exclusive role that one had before, or while it moved again and again.
 pub fn no_leader(scene: &Scene<'_>) -> Option<Told> {
-    let (record, from_ns) =
-        (scene.record, scene.named.first().filter(|_| is_outage(scene))?.invoke.ns);
-    let (last, role, _) = record.takeovers(0..=scene.at_ns).next_back()?;
-    let (count, role) = (record.takeovers(from_ns..=scene.at_ns).count(), text::label(role));
+    let (timeline, from_ns) =
+        (scene.timeline, scene.named.first().filter(|_| is_outage(scene))?.invoke.ns);
+    let last = timeline.takeovers(0..=scene.at_ns).next_back()?;
+    let (count, role) = (timeline.takeovers(from_ns..=scene.at_ns).count(), text::label(last.name));
     if count >= 3 {
         let (from, until) = (moment(from_ns), moment(scene.at_ns));
-        return told([Some(format!(
+        return told([plain(format!(
             "A node became {role} {count} times between {from} and {until}, so none could finish its work"
         ))]);
     }
-    let leads = |node| record.role(node, scene.at_ns).is_some_and(|(role, ..)| is_exclusive(role));
-    (count == 0 && !record.takeovers(0..=scene.at_ns).any(|(one, ..)| leads(one.node)))
-        .then_some(())?;
-    told([Some(format!(
+    let leads = |node| timeline.role(node, scene.at_ns).is_some_and(|role| role.is_exclusive());
+    (count == 0 && !timeline.takeovers(0..=scene.at_ns).any(|one| leads(one.node))).then_some(())?;
+    told([plain(format!(
         "No node was {role} while clients waited. The last one had been {}, from {} on",
         scene.name(last.node),
-        moment(last.ns)
+        moment(last.since_ns)
     ))])
 }
 
 /// Clients waited or were refused: it follows one such operation as far as it got.
 pub fn overload(scene: &Scene<'_>) -> Option<Told> {
-    let record = scene.record;
+    let timeline = scene.timeline;
     is_outage(scene).then_some(())?;
     let failed = |one: &&Operation| {
-        !one.is_ok() && one.invoke.ns <= scene.at_ns && record.path(one).next().is_some()
+        !one.is_ok() && one.invoke.ns <= scene.at_ns && timeline.path(one).next().is_some()
     };
-    let all = &record.run.history.operations;
+    let all = &timeline.run.history.operations;
     let one = scene.named.iter().copied().find(failed).or_else(|| all.iter().rfind(failed))?;
-    let last = record
+    let last = timeline
         .path(one)
-        .filter(|hop| record.is_server(hop.to))
-        .max_by_key(|hop| (record.is_server(hop.from), std::cmp::Reverse(hop.sent_ns)))?;
-    let alike = record
+        .filter(|hop| timeline.is_server(hop.to))
+        .max_by_key(|hop| (timeline.is_server(hop.from), std::cmp::Reverse(hop.sent_ns)))?;
+    let alike = timeline
         .path(one)
         .filter(|hop| (hop.from, hop.to, hop.kind) == (last.from, last.to, last.kind));
     let times = match alike.clone().count() {
@@ -59,12 +57,12 @@ pub fn overload(scene: &Scene<'_>) -> Option<Told> {
     let (from, to) = (scene.name(last.from), scene.name(last.to));
     let sent =
         format!("{from} sent {} to {to}{times} from {} on", request(one), moment(last.sent_ns));
-    let fate = match (alike.flat_map(|hop| hop.arrived_ns.first()).min(), record.origin(one)) {
+    let fate = match (alike.flat_map(|hop| hop.arrived_ns.first()).min(), timeline.origin(one)) {
         (None, _) => "It never arrived".into(),
         (Some(_), Some(answer)) if answer.node == last.to && answer.sent_ns == answer.asked_ns => {
             format!("{to} answered at once: {}", result(one))
         }
-        (Some(ns), _) => match record.noted(one).find(|fact| fact.node == last.to) {
+        (Some(ns), _) => match timeline.noted(one).find(|fact| fact.node == last.to) {
             Some(done) => format!(
                 "{to} executed it {} later, but its client had no answer in time",
                 text::short_duration(done.ns.saturating_sub(*ns))
@@ -72,10 +70,10 @@ pub fn overload(scene: &Scene<'_>) -> Option<Told> {
             None => format!("It arrived, and ended as {}", result(one)),
         },
     };
-    let load = |to_ns: u64| record.heard(last.to, to_ns.saturating_sub(SECOND)..=to_ns).count();
+    let load = |to_ns: u64| timeline.heard(last.to, to_ns.saturating_sub(SECOND)..=to_ns).count();
     let (now, before) = (
         load(last.sent_ns),
-        record.run.faults.iter().filter_map(|fault| fault.injected_ns).min().map(load),
+        timeline.run.faults.iter().filter_map(|fault| fault.injected_ns).min().map(load),
     );
     let load = before.filter(|before| !times.is_empty() && *before > 0 && now >= 2 * before).map(
         |before| {
@@ -84,5 +82,5 @@ pub fn overload(scene: &Scene<'_>) -> Option<Told> {
             )
         },
     );
-    told([Some(sent), Some(fate), load])
+    told([plain(sent), plain(fate), load.and_then(plain)])
 }

@@ -57,12 +57,12 @@ pub(super) fn bearing<'d>(
 /// The tie of a step that handles an operation of the anomaly. Among equal nodes that all take it, only the step of the one
 /// that is then stopped does harm.
 fn with_operation(scene: &Scene<'_>, step: &Step<'_>) -> Option<Bearing> {
-    let (record, node) = (scene.record, step.node());
+    let (timeline, node) = (scene.timeline, step.node());
     let soon = step.ns()..=scene.soon_after(step.ns()).max(step.ns());
     let stopped = Vec::from_iter(scene.stops(soon).map(|stop| stop.node));
     let is_equal = |other: &NodeIndex| {
-        let has_it = scene.named.iter().any(|one| record.reached(one, *other).is_some());
-        step.role.is_empty() && record.group(*other) == record.group(node) && has_it
+        let has_it = scene.named.iter().any(|one| timeline.reached(one, *other).is_some());
+        step.role.is_empty() && timeline.group(*other) == timeline.group(node) && has_it
     };
     match stopped.contains(&node) {
         true => Some(Bearing::Interrupted),

@@ -6,8 +6,8 @@ use wrack_plain_text::operation::{invocation, request};
 use wrack_plain_text::text::{self, moment};
 
 use super::Wording;
-use crate::why::steps::{self, Act, MERGED_AGAIN, Step};
-use crate::why::term::Term;
+use crate::narrator::why::steps::{self, Act, MERGED_AGAIN, Step};
+use crate::narrator::why::term::Term;
 
 /// The number of deeds of one step that are told.
 const DEEDS_MAX: usize = 3;
@@ -37,7 +37,7 @@ impl<'s> Wording<'s> {
 
     /// A message that has arrived.
     pub(super) fn message(&self, cue: &Act<'_>) -> String {
-        match self.scene.record.is_server(cue.event.peer) {
+        match self.scene.timeline.is_server(cue.event.peer) {
             true => format!("{} from {}", self.content(cue), self.scene.name(cue.event.peer)),
             false => self.operation(cue).map_or("a request".into(), request),
         }
@@ -89,7 +89,7 @@ impl<'s> Wording<'s> {
 
     /// What is unusual about the message of a step: the node has had it before, or it was overtaken.
     fn oddity(&self, step: &Step<'_>) -> String {
-        let (record, cue) = (self.scene.record, &step.cue);
+        let (timeline, cue) = (self.scene.timeline, &step.cue);
         let earlier = steps::before(self.own, step.node(), step.ns()).map(|one| &one.cue);
         let mut earlier = earlier.filter(|one| one.kind == cue.kind);
         let is_repeated = |one: &&Act<'_>| {
@@ -99,9 +99,10 @@ impl<'s> Wording<'s> {
         if let Some(first) = earlier.clone().filter(is_repeated).last() {
             return format!(" (as already at {})", moment(first.event.ns));
         }
-        let sent_ns = record.sent_ns(cue.event);
-        let is_newer =
-            |one: &Act<'_>| one.event.peer == cue.event.peer && record.sent_ns(one.event) > sent_ns;
+        let sent_ns = timeline.sent_ns(cue.event);
+        let is_newer = |one: &Act<'_>| {
+            one.event.peer == cue.event.peer && timeline.sent_ns(one.event) > sent_ns
+        };
         match earlier.any(is_newer) {
             true => format!(" (sent at {}, and overtaken by a later one)", moment(sent_ns)),
             false => String::new(),
@@ -133,7 +134,7 @@ impl<'s> Wording<'s> {
     }
 
     fn fact(&self, deed: &Act<'_>, record: &FactRecord, steps: &[Step<'_>]) -> String {
-        let (run, operation) = (self.scene.record.run, self.operation(deed));
+        let (run, operation) = (self.scene.timeline.run, self.operation(deed));
         let words = match (&record.fact, operation) {
             (Fact::Delivered { key, updates, .. }, _)
                 if updates.len() != 1 && deed.kind != MERGED_AGAIN =>
@@ -169,7 +170,7 @@ impl<'s> Wording<'s> {
             let what = self.operation(deed).map_or("a request".into(), request);
             return format!(
                 "answers {what} with `{}`",
-                Term::of(reply).brief(self.scene.record.run)
+                Term::of(reply).brief(self.scene.timeline.run)
             );
         }
         let receivers =
@@ -179,7 +180,7 @@ impl<'s> Wording<'s> {
 
     /// A message in brief, with an operation that it carries if that is not part of it.
     fn content(&self, act: &Act<'_>) -> String {
-        let brief = Term::of(act.content).brief(self.scene.record.run);
+        let brief = Term::of(act.content).brief(self.scene.timeline.run);
         match self.operation(act).map(request).filter(|carried| !brief.contains(carried)) {
             Some(carried) => format!("`{brief}` with {carried}"),
             None => format!("`{brief}`"),
@@ -188,7 +189,7 @@ impl<'s> Wording<'s> {
 
     /// The operation of an act, preferably one that concerns the anomaly.
     fn operation(&self, act: &Act<'_>) -> Option<&'s Operation> {
-        let (anomaly, history) = (self.scene.anomaly, &self.scene.record.run.history);
+        let (anomaly, history) = (self.scene.anomaly, &self.scene.timeline.run.history);
         let operations = act.operations.iter().filter_map(|id| history.operation(*id));
         operations.min_by_key(|one| {
             (!anomaly.operations.contains(&one.id), anomaly.key.as_ref() != Some(&one.key))

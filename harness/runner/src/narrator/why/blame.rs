@@ -1,18 +1,29 @@
 //! The last sentence of a cause, which names the faults.
 
 use wrack_history::duration::SECOND;
-use wrack_plain_text::{human, text};
+use wrack_plain_text::{cause, human, text};
 
 use super::needed::Blame;
 use super::scene::Scene;
 
-/// The number of faults that a cause names.
-const NAMED_MAX: usize = 3;
+/// The faults that change only what happens to messages.
+const OF_MESSAGES: [&str; 10] = [
+    "bandwidth",
+    "bus-outage",
+    "byzantine",
+    "duplicate",
+    "grey-link",
+    "latency",
+    "loss",
+    "offline",
+    "partition",
+    "reorder",
+];
 
-/// The sentence, and the places of the faults that it names: those of the story, and the nearest others.
-pub(super) fn sentence(scene: &Scene<'_>, blame: &Blame, told: &[usize]) -> (String, Vec<usize>) {
-    let run = scene.record.run;
-    let (all, mut named) = (blame.faults(), blame.faults().to_vec());
+/// The places of the faults that a cause names: those of its story, and the nearest others.
+fn nearest(scene: &Scene<'_>, all: &[usize], told: &[usize]) -> Vec<usize> {
+    let run = scene.timeline.run;
+    let mut named = all.to_vec();
     let has_effect = |at: &usize| told.contains(at) || run.faults[*at].effect > 0;
     // A fault of the network that was over before the operations began has only brought the nodes into their state.
     let begin_ns =
@@ -23,7 +34,7 @@ pub(super) fn sentence(scene: &Scene<'_>, blame: &Blame, told: &[usize]) -> (Str
             .healed_ns
             .zip(begin_ns)
             .is_some_and(|(healed_ns, begin_ns)| healed_ns + SECOND < begin_ns);
-        told.contains(at) || !(is_over && fault.unit.starts_with("messages"))
+        told.contains(at) || !(is_over && OF_MESSAGES.contains(&fault.kind.as_str()))
     };
     for is_preferred in [&has_effect as &dyn Fn(&usize) -> bool, &is_near] {
         if named.iter().any(is_preferred) {
@@ -37,8 +48,15 @@ pub(super) fn sentence(scene: &Scene<'_>, blame: &Blame, told: &[usize]) -> (Str
             fault.effect_span_ns.map(|(_, last_ns)| last_ns).or(fault.injected_ns),
         ))
     });
-    named.truncate(NAMED_MAX.max(told.len()));
+    named.truncate(cause::NAMED_MAX.max(told.len()));
     named.sort_by_key(|at| run.faults[*at].injected_ns);
+    named
+}
+
+/// The sentence, and the places of the faults that it names. The story has told the faults in `told`.
+pub(super) fn sentence(scene: &Scene<'_>, blame: &Blame, told: &[usize]) -> (String, Vec<usize>) {
+    let (run, all) = (scene.timeline.run, blame.faults());
+    let named = nearest(scene, all, told);
     let list =
         text::list(&Vec::from_iter(named.iter().map(|at| human::fault_in_time(&run.faults[*at]))));
     let words = match blame {
@@ -69,6 +87,12 @@ pub(super) fn sentence(scene: &Scene<'_>, blame: &Blame, told: &[usize]) -> (Str
         Blame::Several { enough: None } => {
             "No single fault is needed: it is gone without all of them, but not without any one"
                 .into()
+        }
+        Blame::NotRepeated { active } => {
+            return (
+                cause::untested(run, active),
+                active[..active.len().min(cause::NAMED_MAX)].to_vec(),
+            );
         }
         Blame::Untested => {
             "Which faults it needs was not found within the limit of repetitions".into()

@@ -6,19 +6,25 @@ mod answers;
 mod changes;
 mod nodes;
 mod outage;
+mod race;
+mod repeated;
 
-use super::scene::{Scene, only_reads};
+use super::scene::{Scene, Sentence, only_reads};
 
-/// Sentences without their full stops.
 #[derive(Default)]
 pub(super) struct Told {
-    pub sentences: Vec<String>,
+    pub sentences: Vec<Sentence>,
     /// Whether they say what went wrong, and not only what happened before.
     pub explains: bool,
 }
 
-fn told(sentences: impl IntoIterator<Item = Option<String>>) -> Option<Told> {
+fn told(sentences: impl IntoIterator<Item = Option<Sentence>>) -> Option<Told> {
     Some(Told { sentences: sentences.into_iter().flatten().collect(), explains: true })
+}
+
+/// A sentence that tells of no fault.
+fn plain(words: String) -> Option<Sentence> {
+    Some(words.into())
 }
 
 type Rule = fn(&Scene<'_>) -> Option<Told>;
@@ -27,7 +33,7 @@ const RULES: [Rule; 14] = [
     nodes::orphan,
     outage::no_leader,
     outage::overload,
-    changes::executed_twice,
+    repeated::executed_twice,
     answers::replaced_leader,
     changes::acknowledged_before_sync,
     changes::stopped_midway,
@@ -35,7 +41,7 @@ const RULES: [Rule; 14] = [
     changes::not_passed_on,
     answers::outdated_answer,
     changes::overtaken,
-    changes::race,
+    race::race,
     nodes::of_nodes,
     interrupted,
 ];
@@ -50,9 +56,11 @@ pub(super) fn tell(scene: &Scene<'_>) -> (Option<usize>, Told) {
 fn interrupted(scene: &Scene<'_>) -> Option<Told> {
     let last = &scene.named[scene.named.len().saturating_sub(2)..];
     let mut sentences = Vec::from_iter(last.iter().filter_map(|one| match only_reads(one) {
-        true => scene.record.origin(one).and_then(|by| scene.last_restart(by.node, 0, by.sent_ns)),
+        true => {
+            scene.timeline.origin(one).and_then(|by| scene.last_restart(by.node, 0..=by.sent_ns))
+        }
         false => scene.interrupted(one),
     }));
-    sentences.dedup();
+    sentences.dedup_by(|one, other| one.words == other.words);
     Some(Told { sentences, explains: false })
 }

@@ -1,0 +1,110 @@
+//! Rules for anomalies in the state of nodes, which no client sees.
+
+use wrack_history::duration::{MILLISECOND, SECOND};
+use wrack_history::fact::Reported;
+use wrack_history::{TraceEvent, TraceKind};
+use wrack_plain_text::text::moment;
+
+use super::{Told, plain, told};
+use crate::narrator::why::scene::{Scene, Sentence, Stop};
+
+/// The number of events of nodes that are told.
+const EVENTS_MAX: usize = 4;
+
+/// A resource was created, and never destroyed.
+pub fn orphan(scene: &Scene<'_>) -> Option<Told> {
+    let (timeline, owner) = (scene.timeline, scene.anomaly.key.as_ref()?);
+    let reports = timeline.facts.iter().filter_map(|one| Some((one.ns, Reported::of(&one.fact)?)));
+    let (mut created, mut released_ns) = (Vec::<(_, _, _)>::new(), None);
+    for (ns, report) in reports {
+        match report {
+            // A node that boots reports its resources again.
+            Reported::Created { resource, .. } if created.iter().any(|one| one.2 == resource) => {}
+            Reported::Created { resource, owner: of, by } if of == *owner => {
+                created.push((ns, by, resource))
+            }
+            Reported::Released(of) if of == *owner => released_ns = released_ns.or(Some(ns)),
+            _ => {}
+        }
+    }
+    let (first_ns, first, resource) = created.first()?;
+    let until_ns = created
+        .get(1)
+        .map(|(ns, ..)| *ns)
+        .or(released_ns)
+        .unwrap_or(scene.at_ns)
+        .max(*first_ns + 50 * MILLISECOND);
+    let (name, at) = (scene.name(*first), moment(*first_ns));
+    let words = format!("{name} had {resource} created for {owner} at {at}");
+    let creation = match scene.stop(*first, *first_ns..=until_ns) {
+        Some(stop) => stop.within(format!("{words}, and {stop}")),
+        None => words.into(),
+    };
+    let fate = match (created.get(1), released_ns) {
+        (Some((ns, second, other)), _) => format!(
+            "{} had {other} created for it as well, at {}",
+            scene.name(*second),
+            moment(*ns)
+        ),
+        (None, Some(ns)) => format!(
+            "The object was gone at {}, and no node destroyed {resource} in time",
+            moment(ns)
+        ),
+        (None, None) => return None,
+    };
+    told([Some(creation), plain(fate)])
+}
+
+/// The anomaly is in the state of nodes: it tells what happened to them last.
+pub fn of_nodes(scene: &Scene<'_>) -> Option<Told> {
+    let (timeline, at_ns) = (scene.timeline, scene.at_ns);
+    let witnesses = timeline
+        .facts
+        .iter()
+        .filter(|one| one.ns == at_ns && timeline.is_server(one.node))
+        .map(|one| one.node);
+    let mut nodes: Vec<_> = scene.anomaly.nodes.iter().copied().take(2).collect();
+    nodes.first()?;
+    nodes.extend(witnesses.filter(|node| !scene.anomaly.nodes.contains(node)).take(1));
+    let mut last = Vec::new();
+    for &node in &nodes {
+        let stop = scene.stops(0..=at_ns.saturating_sub(1)).rfind(|stop| stop.node == node);
+        last.extend(stop.map(|stop| (stop.ns, stop_and_return(scene, stop))));
+        let taken = timeline.takeovers(0..=at_ns).rfind(|role| role.node == node);
+        last.extend(taken.map(|role| (role.since_ns, scene.became(role))));
+    }
+    if last.iter().all(|(ns, _)| ns + SECOND < at_ns) {
+        last.extend(last_loss(scene));
+    }
+    last.sort_by_cached_key(|(ns, sentence)| (*ns, sentence.words.clone()));
+    last.dedup_by(|(_, one), (_, other)| one.words == other.words);
+    let earlier = last.len().saturating_sub(EVENTS_MAX);
+    let sentences = last.into_iter().skip(earlier).map(|(_, sentence)| sentence);
+    let interrupted = scene.changes.first().and_then(|one| scene.interrupted(one));
+    Some(Told { sentences: interrupted.into_iter().chain(sentences).collect(), explains: false })
+}
+
+/// A stop, and how its node came back before the anomaly.
+fn stop_and_return(scene: &Scene<'_>, stop: Stop<'_>) -> Sentence {
+    let later = |kind| scene.timeline.first(kind, stop.node, stop.ns..=scene.at_ns);
+    let then = match (later(TraceKind::Resume), later(TraceKind::Boot)) {
+        (Some(ns), _) if !stop.is_crash => format!(", and went on where it was at {}", moment(ns)),
+        (_, Some(_)) => ", and restarted with only what its disk had".into(),
+        _ => String::new(),
+    };
+    stop.within(scene.stopped(stop).words + &then)
+}
+
+/// The last message to a node of the anomaly that a needed fault lost, with its time.
+fn last_loss(scene: &Scene<'_>) -> Option<(u64, Sentence)> {
+    let timeline = scene.timeline;
+    let is_it = |one: &&TraceEvent| {
+        let is_theirs = timeline.is_server(one.node) && scene.anomaly.nodes.contains(&one.peer);
+        one.kind == TraceKind::Drop && is_theirs && scene.is_loss_needed(one)
+    };
+    let lost = timeline.events(0..=scene.at_ns).iter().rfind(is_it)?;
+    let (kind, at) = (&timeline.trace.message(lost)?.kind, moment(lost.ns));
+    let [from, to] = [lost.node, lost.peer].map(|node| scene.name(node));
+    let words = format!("Messages to {to} were lost, last {kind} from {from} at {at}");
+    Some((lost.ns, words.into()))
+}

@@ -1,0 +1,47 @@
+//! What led to the first reported anomaly, as lines: its story, and the last messages and log lines before it.
+
+use wrack_history::Run;
+use wrack_history::duration::seconds;
+
+use crate::human::section;
+use crate::{cause, summary, text};
+
+/// The number of messages, and of log lines. The report has more.
+const LAST_MAX: usize = 10;
+const LINE_CHARS_MAX: usize = 140;
+
+/// The sections for which the picture of the run has lines.
+pub(crate) fn sections(run: &Run) -> Vec<String> {
+    let Some(first) = summary::first_anomaly(run) else { return Vec::new() };
+    let (picture, until_ns) = (&run.picture, first.at_ns.unwrap_or(u64::MAX));
+    let name = |node| text::node(run, node);
+    let mut steps = Vec::new();
+    if let Some(story) = cause::story(run, first) {
+        steps.extend(story.steps.iter().map(|step| format!("{}  {}", seconds(step.ns), step.text)));
+        if story.left_out > 0 {
+            steps.insert(
+                steps.len() / 2,
+                format!("… {}", text::counted(story.left_out.into(), "more steps")),
+            );
+        }
+    }
+    let messages = picture.space_time.iter().flat_map(|space_time| &space_time.messages);
+    let messages = messages.map(|one| {
+        let lost = if one.lost { " (lost)" } else { "" };
+        (one.sent_ns, format!("{} → {}{lost}: {}", name(one.from), name(one.to), one.text))
+    });
+    let logs =
+        picture.logs.iter().map(|line| (line.ns, format!("{}: {}", name(line.node), line.text)));
+    let (messages, logs) = (last(messages, until_ns), last(logs, until_ns));
+    [section("story", steps), section("last messages", messages), section("last log lines", logs)]
+        .concat()
+}
+
+/// The last of these timed lines up to a time.
+fn last(lines: impl Iterator<Item = (u64, String)>, until_ns: u64) -> Vec<String> {
+    let lines = lines.filter(|(ns, _)| *ns <= until_ns);
+    let mut lines = Vec::from_iter(
+        lines.map(|(ns, line)| format!("{}  {}", seconds(ns), text::clip(&line, LINE_CHARS_MAX))),
+    );
+    lines.split_off(lines.len().saturating_sub(LAST_MAX))
+}
