@@ -10,7 +10,6 @@ mod staleness;
 
 use std::collections::BTreeSet;
 
-use wrack_engines::engines::SIM;
 use wrack_history::picture::Picture;
 use wrack_history::{Anomaly, Run, Trace};
 use wrack_plain_text::summary;
@@ -25,22 +24,30 @@ use crate::{judge, memory, metrics, swarm};
 const SAMPLES: u64 = 240;
 const STORIES_MAX: usize = 3;
 
+impl Case<'_> {
+    /// Whether its runs are repeated only to tell them.
+    pub(crate) fn is_run_again(self) -> bool {
+        self.design.abilities.can_branch && !self.design.abilities.is_costly
+    }
+}
+
 /// The charts and stories of a run, from a second run. Empty if the second run differs, because the
 /// scenario or the program has changed, or if there is no memory for it.
 pub(crate) fn of(run: &Run, case: Case<'_>) -> Picture {
     let Case { scenario, design: entry, variant } = case;
-    if run.engine == crate::VIRTUAL {
+    if !case.is_run_again() {
         // The repetition of a run has usually left its picture.
         if run.picture.space_time.is_some() || explained(run).is_empty() {
             return run.picture.clone();
         }
-        let again = run.trace.is_none().then(|| case.traced(run.seed, TraceLevel::Texts));
-        let traced = again.as_ref().unwrap_or(run);
-        let trace = traced.trace.as_ref().filter(|_| traced.trace_hash == run.trace_hash);
-        return trace.map(|trace| of_hosts(run, trace)).unwrap_or_default();
+        let lacks_trace =
+            entry.abilities.repeats && entry.abilities.is_costly && run.trace.is_none();
+        let again = lacks_trace.then(|| case.traced(run.seed, TraceLevel::Texts));
+        let traced =
+            again.as_ref().filter(|again| again.trace_hash == run.trace_hash).unwrap_or(run);
+        return of_hosts(run, traced.trace.as_ref().unwrap_or(&Trace::default()));
     }
-    if run.engine != SIM.name || entry.engine.name != SIM.name || memory::was_too_large(&run.doubts)
-    {
+    if memory::was_too_large(&run.doubts) {
         return Picture::default();
     }
     let drawn = swarm::draw(scenario, entry, run.seed);

@@ -2,7 +2,7 @@
 
 use askama::Template;
 use wrack_history::Run;
-use wrack_history::run::{EXTERNAL, VIRTUAL};
+use wrack_scenario::Abilities;
 
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
@@ -48,7 +48,7 @@ fn engine(run: &Run) -> String {
 
 /// What [`Run::messages`] counts.
 pub(super) fn messages(run: &Run) -> &'static str {
-    let is_of_system = [EXTERNAL, VIRTUAL].contains(&run.engine.as_str());
+    let is_of_system = Abilities::of_engine(&run.engine).is_some_and(|it| it.is_black_box);
     if is_of_system && run.peer_messages.is_none() { "Requests of clients" } else { "Messages" }
 }
 

@@ -28,7 +28,6 @@ use wrack_plain_text::cause::{self, NOT_FOUND};
 use wrack_plain_text::summary;
 
 use super::{Timeline, time_of};
-use crate::VIRTUAL;
 use crate::case::Case;
 use departure::Comparison;
 use needed::{Blame, Needed};
@@ -45,7 +44,7 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Vec<Cause> {
     if run.anomalies().next().is_none() {
         return Vec::new();
     }
-    let is_repeated = run.engine != VIRTUAL && run.history.operations.len() <= OPERATIONS_MAX;
+    let is_repeated = case.is_run_again() && run.history.operations.len() <= OPERATIONS_MAX;
     let Some(recording) = is_repeated.then(|| runs::again(case, run)).flatten() else {
         return untested(&Timeline::of(run));
     };
