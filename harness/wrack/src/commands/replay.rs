@@ -74,6 +74,7 @@ fn replay_result(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Fai
         return show(&result, options, &notes).map(|()| Exit::AsExpected);
     }
     let rerun = Rerun::of(result, &options.path, designs, options.force, options.on)?;
+    let rerun = if options.causes { rerun.with_effective_faults()? } else { rerun };
     let result = &rerun.result;
     let case =
         Case { scenario: &rerun.scenario, design: rerun.design(), variant: rerun.variant()? };

@@ -31,17 +31,17 @@ pub struct Rerun {
 }
 
 impl Rerun {
-    /// Reads a result with its scenario. With `current_file`, the scenario file replaces the copy in the result.
+    /// Reads a result with its scenario, which then has [only effective faults](Self::with_effective_faults). With `current_file`, the scenario file replaces the copy in the result.
     pub fn read(
         folder: &Path,
         designs: &Catalogue,
         current_file: bool,
         on: OnAgain,
     ) -> Result<Self, Failure> {
-        Self::of(results::read(folder)?, folder, designs, current_file, on)
+        Self::of(results::read(folder)?, folder, designs, current_file, on)?.with_effective_faults()
     }
 
-    /// The same for a result that was already read from this folder.
+    /// The unchanged scenario of a result that was already read from this folder.
     pub fn of(
         result: Run,
         folder: &Path,
@@ -85,31 +85,32 @@ impl Rerun {
         }
         let scenario = Scenario { branches: result.branches.clone(), ..scenario };
         let design = designs.of(&scenario);
-        let mut scenario = swarm::draw(&scenario, design, result.seed).into_owned();
-        // Faults that had an effect must have one again.
+        let scenario = swarm::draw(&scenario, design, result.seed).into_owned();
+        Ok(Self { result, scenario, designs })
+    }
+
+    /// Demands an effect of the faults that had one, and removes the others. A valid run can become unknown by that.
+    pub fn with_effective_faults(mut self) -> Result<Self, Failure> {
         let had_effect = |entry: &ScheduledFault| {
             let occurrences = entry.occurrence..entry.occurrence + entry.times;
             let is_it = |fault: &&ResolvedFault| {
                 fault.id == entry.id && occurrences.contains(&fault.occurrence)
             };
-            result.faults.iter().filter(is_it).any(|fault| fault.effect > 0)
+            self.result.faults.iter().filter(is_it).any(|fault| fault.effect > 0)
         };
-        for fault in &mut scenario.faults {
+        for fault in &mut self.scenario.faults {
             fault.min_effect = fault.min_effect.max(u64::from(had_effect(fault)));
         }
-        let mut rerun = Self { result, scenario, designs };
-        let variant = rerun.variant()?;
-        // Faults without an effect are removed, unless the run needs them: an effect counts only while an operation is
-        // open.
-        let mut without = rerun.scenario.clone();
+        // The run can need the others: an effect counts only while an operation is open.
+        let mut without = self.scenario.clone();
         without.faults.retain(|fault| fault.min_effect > 0);
-        let case = Case { scenario: &without, design: rerun.design(), variant };
-        if without.faults.len() < rerun.scenario.faults.len()
-            && case.tried(rerun.result.seed).trace_hash == rerun.result.trace_hash
+        let case = Case { scenario: &without, design: self.design(), variant: self.variant()? };
+        if without.faults.len() < self.scenario.faults.len()
+            && case.tried(self.result.seed).trace_hash == self.result.trace_hash
         {
-            rerun.scenario = without;
+            self.scenario = without;
         }
-        Ok(rerun)
+        Ok(self)
     }
 
     pub fn variant(&self) -> Result<&Expectation, Failure> {
@@ -219,4 +220,26 @@ fn read_for(
         anstream::eprintln!("{}", diagnostics.render(true));
         Failure::input(format!("{path}: the scenario has errors"))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use wrack_history::Verdict;
+    use wrack_runner::Case;
+
+    use super::{Catalogue, OnAgain, Rerun, files};
+
+    #[test]
+    fn a_valid_run_with_short_faults_is_valid_again() {
+        let designs = Catalogue::builtin();
+        let scenario = &files::scenarios(&["search/raft".into()], &designs.names()).unwrap()[0];
+        let variant = super::variant(scenario, "reference").unwrap();
+        let case = Case { scenario, design: designs.of(scenario), variant };
+        let on = OnAgain { engine: None };
+        let rerun = Rerun::of(case.run(1), Path::new(""), &designs, false, on).unwrap();
+        let again = Case { scenario: &rerun.scenario, ..case }.run(1);
+        assert_eq!((rerun.result.verdict, again.verdict), (Verdict::Valid, Verdict::Valid));
+    }
 }

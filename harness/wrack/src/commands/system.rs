@@ -178,6 +178,7 @@ mod tests {
 
     use crate::Catalogue;
     use crate::commands::files;
+    use crate::exit::Exit;
     use crate::source::HELPERS;
 
     fn check(mut scenario: Scenario) {
@@ -205,5 +206,18 @@ mod tests {
             let scenario = wrack_scenario::read_for("a.toml", &text, &names, given).unwrap();
             check(fit(&scenario, Subject::new(system, PathBuf::from("out")), &designs).unwrap());
         }
+    }
+
+    #[test]
+    fn a_scenario_with_a_system_in_real_time_is_not_repeated() {
+        let text = "title = 't'\nstory = 's'\nhypothesis = 'h'\n[workload]\nname = 'echo'\n\
+                    [system]\nprotocol = 'maelstrom'\ncommand = 'node'\ntime = 'real'";
+        let designs = Catalogue::builtin();
+        let again = |text: &str| {
+            let scenario = wrack_scenario::read("a.toml", text, &designs.names()).unwrap();
+            super::again(&designs, scenario, None).err().map(|failure| failure.exit)
+        };
+        assert_eq!(again(text), Some(Exit::Usage));
+        assert_eq!(again(&text.replace("real", "virtual")), None);
     }
 }
