@@ -1,54 +1,36 @@
 //! The clock that traced programs read.
 //!
-//! Programs read the time through functions of the kernel's vDSO, without a system call. Those are patched to jump into a file
-//! that the supervisor shares with all programs. Only one thread runs at a time, so one clock serves all hosts: the supervisor
-//! sets it before it resumes a thread.
+//! Programs read the time through functions of the kernel's vDSO, without a system call. Those are
+//! patched to jump into a file that the supervisor shares with all programs. Only one thread runs
+//! at a time, so one clock serves all hosts: the supervisor sets it before it resumes a thread.
 //!
 //! | page | contents |
 //! |---|---|
-//! | 0 | the code below |
+//! | 0 | the code of `clock.s` |
 //! | 1 | a [`Reading`] |
 //! | 2 | arguments that the supervisor puts into system calls |
 
 use std::ffi::CStr;
 use std::fs::File;
 use std::io;
+use std::mem::offset_of;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
+use std::ptr::null_mut;
 
 use crate::Tid;
 
 const PAGE: usize = 4_096;
-const READING: u64 = Clock::ADDRESS + PAGE as u64;
+const READING: usize = Clock::ADDRESS as usize + PAGE;
 
 std::arch::global_asm!(
-    ".pushsection .rodata",
-    ".globl wrack_clock, wrack_clock_gettimeofday, wrack_clock_time, wrack_clock_getcpu, wrack_clock_absent, wrack_clock_end",
-    ".hidden wrack_clock, wrack_clock_gettimeofday, wrack_clock_time, wrack_clock_getcpu, wrack_clock_absent, wrack_clock_end",
-    // clock_gettime(edi, rsi). The clocks 0 and 5 are wall clocks.
-    "wrack_clock:",
-    "20: dec qword ptr [{reading} + 24]; js 23f; cmp edi, 7; ja 23f",
-    "    mov rax, [{reading} + 16]; add rax, [{reading}]; mov [{reading}], rax",
-    "    test edi, edi; jz 21f; cmp edi, 5; jne 22f",
-    "21: add rax, [{reading} + 8]",
-    "22: xor edx, edx; mov ecx, 1000000000; div rcx; mov [rsi], rax; mov [rsi + 8], rdx; xor eax, eax; ret",
-    "23: mov eax, 228; syscall; ret",
-    "wrack_clock_gettimeofday:",
-    "    test rdi, rdi; jz 24f; mov rsi, rdi; xor edi, edi; call 20b",
-    "    mov rax, [rsi + 8]; xor edx, edx; mov ecx, 1000; div rcx; mov [rsi + 8], rax",
-    "24: xor eax, eax; ret",
-    "wrack_clock_time:",
-    "    push rdi; sub rsp, 16; mov rsi, rsp; xor edi, edi; call 20b",
-    "    pop rax; pop rdi; pop rdi; test rdi, rdi; jz 25f; mov [rdi], rax",
-    "25: ret",
-    "wrack_clock_getcpu:",
-    "    test rdi, rdi; jz 26f; mov dword ptr [rdi], 0",
-    "26: test rsi, rsi; jz 24b; mov dword ptr [rsi], 0; jmp 24b",
-    "wrack_clock_absent:",
-    "    mov rax, -38; ret",
-    "wrack_clock_end:",
-    ".popsection",
-    reading = const READING,
+    include_str!("clock.s"),
+    monotonic_ns = const READING + offset_of!(Reading, monotonic_ns),
+    offset_ns = const READING + offset_of!(Reading, offset_ns),
+    step_ns = const READING + offset_of!(Reading, step_ns),
+    reads_left = const READING + offset_of!(Reading, reads_left),
+    clock_gettime = const libc::SYS_clock_gettime,
+    enosys = const libc::ENOSYS,
 );
 
 unsafe extern "C" {
@@ -60,7 +42,7 @@ unsafe extern "C" {
     safe static wrack_clock_end: u8;
 }
 
-fn offset_of(label: *const u8) -> usize {
+fn place_of(label: *const u8) -> usize {
     label.addr() - (&raw const wrack_clock).addr()
 }
 
@@ -94,25 +76,16 @@ impl Clock {
     /// Writes the clock into an empty file.
     pub fn create(file: &File) -> io::Result<Self> {
         file.set_len(Self::LENGTH as u64)?;
-        let access = libc::PROT_READ | libc::PROT_WRITE;
-        // SAFETY: it creates a new mapping, which is never removed. The code is shorter than a page.
-        let memory = unsafe {
-            let memory = libc::mmap(
-                std::ptr::null_mut(),
-                Self::LENGTH,
-                access,
-                libc::MAP_SHARED,
-                file.as_raw_fd(),
-                0,
-            );
-            if memory == libc::MAP_FAILED {
-                return Err(io::Error::last_os_error());
-            }
-            memory
-                .cast::<u8>()
-                .copy_from(&raw const wrack_clock, offset_of(&raw const wrack_clock_end));
-            memory.cast()
-        };
+        let (access, fd) = (libc::PROT_READ | libc::PROT_WRITE, file.as_raw_fd());
+        // SAFETY: it creates a new mapping, which is never removed.
+        let memory =
+            unsafe { libc::mmap(null_mut(), Self::LENGTH, access, libc::MAP_SHARED, fd, 0) };
+        if memory == libc::MAP_FAILED {
+            return Err(io::Error::last_os_error());
+        }
+        let memory = memory.cast::<u8>();
+        // SAFETY: the code is shorter than a page.
+        unsafe { memory.copy_from(&raw const wrack_clock, place_of(&raw const wrack_clock_end)) };
         let functions = [
             (c"__vdso_clock_gettime", &raw const wrack_clock),
             (c"__vdso_gettimeofday", &raw const wrack_clock_gettimeofday),
@@ -120,7 +93,7 @@ impl Clock {
             (c"__vdso_getcpu", &raw const wrack_clock_getcpu),
             (c"__vdso_getrandom", &raw const wrack_clock_absent),
         ];
-        let jump = |(name, label)| Some((in_vdso(name)?, Self::ADDRESS + offset_of(label) as u64));
+        let jump = |(name, label)| Some((in_vdso(name)?, Self::ADDRESS + place_of(label) as u64));
         let jumps: Vec<_> = functions.into_iter().filter_map(jump).collect();
         if jumps.is_empty() {
             return Err(io::Error::other("the C library does not find the clock of the kernel"));
@@ -160,9 +133,9 @@ impl Clock {
     }
 }
 
-/// Forbids this thread the time stamp counter, as it is forbidden to traced ones. Otherwise each switch between them would
-/// write a register of the processor, which in a virtual machine takes longer than all the rest. Its own clocks then make
-/// system calls.
+/// Forbids this thread the time stamp counter, as it is forbidden to traced ones. Otherwise each
+/// switch between them would write a register of the processor, which in a virtual machine takes
+/// longer than all the rest. Its own clocks then make system calls.
 pub(crate) fn forgo_counter() {
     let replace = |(name, number): (&CStr, libc::c_long)| {
         // mov eax, number; syscall; ret

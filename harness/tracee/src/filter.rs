@@ -1,18 +1,36 @@
 //! Compiles rules into a program for `seccomp`. Source: seccomp(2).
 
-use libc::{
-    BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JMP, BPF_K, BPF_LD, BPF_RET, BPF_W, sock_filter,
-};
+use libc::{BPF_ABS, BPF_JEQ, BPF_JMP, BPF_JSET, BPF_K, BPF_LD, BPF_RET, BPF_W, sock_filter};
 
-/// Decides whether a system call stops. The first rule that matches applies; without one, the call stops.
+/// Says when a system call stops. A call without a rule always does.
 #[derive(Clone, Copy, Debug)]
 pub struct Rule {
     /// The number of the call.
     pub number: u32,
-    /// The rule matches only if the argument at this position, masked with the second number, equals the third.
-    pub only_if: Option<(u32, u32, u32)>,
-    /// Whether the call stops.
-    pub stops: bool,
+    /// When it stops.
+    pub stops: Stops,
+}
+
+/// When a system call stops.
+#[derive(Clone, Copy, Debug)]
+pub enum Stops {
+    /// With any arguments.
+    Always,
+    /// The kernel executes it unseen.
+    Never,
+    /// If the argument at this position passes the test.
+    If(u32, Test),
+}
+
+/// A test of an argument of the type `int`.
+#[derive(Clone, Copy, Debug)]
+pub enum Test {
+    /// It has one of these values.
+    OneOf(&'static [i32]),
+    /// It has none of these values.
+    NoneOf(&'static [i32]),
+    /// It has one of these bits.
+    Having(i32),
 }
 
 /// The positions of fields in `seccomp_data`.
@@ -20,27 +38,43 @@ const NUMBER: u32 = 0;
 const ARGUMENTS: u32 = 16;
 
 pub(crate) fn compile(rules: &[Rule]) -> Vec<sock_filter> {
-    let step = |code: u32, k: u32| sock_filter { code: code as u16, jt: 0, jf: 0, k };
-    let load = |offset: u32| step(BPF_LD | BPF_W | BPF_ABS, offset);
-    let skip_unless =
-        |value: u32, jf: u8| sock_filter { jf, ..step(BPF_JMP | BPF_JEQ | BPF_K, value) };
-    let decide = |stops: bool| {
-        step(BPF_RET | BPF_K, if stops { libc::SECCOMP_RET_TRACE } else { libc::SECCOMP_RET_ALLOW })
-    };
     let mut program = vec![load(NUMBER)];
-    for &Rule { number, only_if, stops } in rules {
-        match only_if {
-            None => program.extend([skip_unless(number, 1), decide(stops)]),
-            Some((position, mask, value)) => program.extend([
-                skip_unless(number, 5),
-                load(ARGUMENTS + 8 * position),
-                step(BPF_ALU | BPF_AND | BPF_K, mask),
-                skip_unless(value, 1),
-                decide(stops),
-                load(NUMBER),
-            ]),
-        }
+    for &Rule { number, stops } in rules {
+        let decision = match stops {
+            Stops::Always => vec![decide(true)],
+            Stops::Never => vec![decide(false)],
+            Stops::If(position, test) => decide_by(position, test),
+        };
+        program.push(skip_unless(BPF_JEQ, number, decision.len()));
+        program.extend(decision);
     }
     program.push(decide(true));
     program
+}
+
+fn decide_by(position: u32, test: Test) -> Vec<sock_filter> {
+    let (comparison, values, stops) = match &test {
+        Test::OneOf(values) => (BPF_JEQ, *values, true),
+        Test::NoneOf(values) => (BPF_JEQ, *values, false),
+        Test::Having(bits) => (BPF_JSET, std::slice::from_ref(bits), true),
+    };
+    let mut steps = vec![load(ARGUMENTS + 8 * position)];
+    for value in values {
+        steps.extend([skip_unless(comparison, value.cast_unsigned(), 1), decide(stops)]);
+    }
+    steps.push(decide(!stops));
+    steps
+}
+
+fn load(offset: u32) -> sock_filter {
+    sock_filter { code: (BPF_LD | BPF_W | BPF_ABS) as u16, jt: 0, jf: 0, k: offset }
+}
+
+fn skip_unless(comparison: u32, value: u32, steps: usize) -> sock_filter {
+    sock_filter { code: (BPF_JMP | comparison | BPF_K) as u16, jt: 0, jf: steps as u8, k: value }
+}
+
+fn decide(stops: bool) -> sock_filter {
+    let action = if stops { libc::SECCOMP_RET_TRACE } else { libc::SECCOMP_RET_ALLOW };
+    sock_filter { code: (BPF_RET | BPF_K) as u16, jt: 0, jf: 0, k: action }
 }

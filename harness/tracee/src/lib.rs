@@ -1,4 +1,5 @@
-//! Safe wrappers of `ptrace` and `seccomp`, and a clock that traced programs read without a system call.
+//! Safe wrappers of `ptrace` and `seccomp`, and a clock that traced programs read without a system
+//! call.
 //!
 //! This crate decides nothing: `wrack-virtual-time` does. It is empty except on x86-64 Linux.
 
@@ -13,20 +14,22 @@ use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 pub use clock::{Clock, Reading};
-pub use filter::Rule;
-pub use thread::{Registers, Resume, Status, Tid, wait};
+pub use filter::{Rule, Stops, Test};
+pub use thread::{Expiry, NO_REGISTERS, Registers, Resume, Status, Tid, wait};
 
-/// The number of the system call with which a traced program reaches its supervisor. No kernel has it.
+/// The number of the system call with which a traced program reaches its supervisor. No kernel has
+/// it.
 pub const ASK: u64 = 0x57_524b;
 
 fn checked(result: libc::c_long) -> io::Result<libc::c_long> {
     if result < 0 { Err(io::Error::last_os_error()) } else { Ok(result) }
 }
 
-/// Starts a program under the supervision of this thread, and returns when it has stopped before its first instruction.
+/// Starts a program under the supervision of this thread, and returns when it has stopped before
+/// its first instruction.
 ///
-/// It and its descendants have no random addresses, stop at each system call that no rule permits, and get `SIGSEGV` for
-/// reading the time stamp counter. They are killed when this thread ends.
+/// It and its descendants have no random addresses, stop at each system call that no rule permits,
+/// and get `SIGSEGV` for reading the time stamp counter. They are killed when this thread ends.
 pub fn spawn(command: &mut Command, rules: &[Rule]) -> io::Result<Tid> {
     let program = filter::compile(rules);
     let prepare = move || {
@@ -37,13 +40,9 @@ pub fn spawn(command: &mut Command, rules: &[Rule]) -> io::Result<Tid> {
             checked(libc::personality(libc::ADDR_NO_RANDOMIZE as libc::c_ulong).into())?;
             checked(libc::ptrace(libc::PTRACE_TRACEME, 0, 0, 0))?;
             checked(libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV).into())?;
-            let flags = libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
-            checked(libc::syscall(
-                libc::SYS_seccomp,
-                libc::SECCOMP_SET_MODE_FILTER,
-                flags,
-                &filter,
-            ))?;
+            let (mode, flags) =
+                (libc::SECCOMP_SET_MODE_FILTER, libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW);
+            checked(libc::syscall(libc::SYS_seccomp, mode, flags, &filter))?;
         }
         Ok(())
     };
@@ -90,8 +89,9 @@ pub const ARCH_SET_CPUID: u64 = 0x1012;
 
 /// Executes `cpuid`, and returns `eax`, `ebx`, `ecx` and `edx`.
 ///
-/// Afterwards the instruction is forbidden for this thread, as it is for traced ones. Otherwise each switch between them
-/// would write a register of the processor, which is slow in a virtual machine.
+/// Afterwards the instruction is forbidden for this thread, as it is for traced ones. Otherwise
+/// each switch between them would write a register of the processor, which is slow in a virtual
+/// machine.
 pub fn cpuid(leaf: u32, subleaf: u32) -> [u32; 4] {
     // SAFETY: the call takes numbers.
     let permit = |is_permitted: u64| unsafe {

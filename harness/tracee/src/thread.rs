@@ -1,14 +1,18 @@
 //! A traced thread: its stops, registers and memory. Source: ptrace(2).
 
 use std::io;
-use std::mem::MaybeUninit;
 
 pub use libc::user_regs_struct as Registers;
 
 use crate::checked;
 
-/// The id of a traced thread, as the supervisor sees it. That of a process's first thread is the id of the process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+/// The registers of a thread that has not stopped yet.
+// SAFETY: the structure consists of numbers.
+pub const NO_REGISTERS: Registers = unsafe { std::mem::zeroed() };
+
+/// The id of a traced thread, as the supervisor sees it. That of a process's first thread is the id
+/// of the process.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Tid(pub i32);
 
 /// How far a thread runs.
@@ -38,6 +42,19 @@ pub enum Status {
     Signal(i32),
     /// It has ended, with this exit code, or 128 plus the number of a signal.
     Ended(i32),
+}
+
+/// The signal of a timer.
+#[derive(Clone, Copy, Debug)]
+pub struct Expiry {
+    /// The thread that receives it, unless any of the process may.
+    pub thread: Option<Tid>,
+    /// Its number.
+    pub signal: i32,
+    /// The id of the timer.
+    pub id: i32,
+    /// What the program has attached to the timer.
+    pub value: u64,
 }
 
 /// Waits until any traced thread stops or ends. `None` if a [tick](crate::start_ticks) came first.
@@ -103,12 +120,10 @@ impl Tid {
 
     /// The registers of a stopped thread.
     pub fn registers(self) -> io::Result<Registers> {
-        let mut registers = MaybeUninit::<Registers>::uninit();
-        // SAFETY: the request fills the whole structure if it succeeds.
-        unsafe {
-            self.request(libc::PTRACE_GETREGS, 0, registers.as_mut_ptr() as usize)?;
-            Ok(registers.assume_init())
-        }
+        let mut registers = NO_REGISTERS;
+        // SAFETY: the request writes the structure.
+        unsafe { self.request(libc::PTRACE_GETREGS, 0, &raw mut registers as usize) }?;
+        Ok(registers)
     }
 
     /// Changes them.
@@ -140,15 +155,11 @@ impl Tid {
         checked(unsafe { libc::process_vm_writev(self.0, &own, 1, &theirs, 1, 0) } as _).map(drop)
     }
 
-    /// Sends this process, or one of its threads, a signal as if its timer with this id and value had expired.
-    pub fn signal_expiry(
-        self,
-        thread: Option<Self>,
-        signal: i32,
-        (id, value): (u64, u64),
-    ) -> io::Result<()> {
+    /// Sends this process a signal as if one of its timers had expired.
+    pub fn signal_expiry(self, Expiry { thread, signal, id, value }: Expiry) -> io::Result<()> {
         let mut info = [0_u64; 16];
-        info[..4].copy_from_slice(&[signal as u64, u64::from(libc::SI_TIMER as u32), id, value]);
+        let code = u64::from(libc::SI_TIMER as u32);
+        info[..4].copy_from_slice(&[signal as u64, code, id as u64, value]);
         // SAFETY: the calls read the 128 bytes of a `siginfo_t`.
         checked(unsafe {
             match thread {

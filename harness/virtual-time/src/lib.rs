@@ -1,7 +1,8 @@
 //! Runs unmodified programs one thread at a time, in virtual time, so that a seed repeats a run.
 //!
-//! The *supervisor* starts one program, the *director*, and traces it with all its descendants. The director is Wrack itself:
-//! it starts members and runs clients and the nemesis as it does in real time, and [asks](ask) the supervisor for faults.
+//! The *supervisor* starts one program, the *director*, and traces it with all its descendants. The
+//! director is Wrack itself: it starts members and runs clients and the nemesis as it does in real
+//! time, and [asks](ask) the supervisor for faults.
 //!
 //! ```text
 //!   supervisor: clock, scheduler, links, disks
@@ -9,12 +10,13 @@
 //!          ├─ host n1: the member's processes
 //!          └─ host n2: …
 //! ```
-//! A thread runs until a system call that depends on time, chance or another thread. If the call would wait, the thread stays
-//! stopped and another one runs. When all wait, the clock jumps to the next deadline. The kernel does all that has no timers
-//! of its own: memory, files, pipes, signals and `epoll`.
+//! A thread runs until a system call that depends on time, chance or another thread. If the call
+//! would wait, the thread stays stopped and another one runs. When all wait, the clock jumps to the
+//! next deadline. The kernel does all that has no timers of its own: memory, files, pipes, signals
+//! and `epoll`.
 //!
-//! Wrack's own threads take no virtual time and draw from no stream that programs use. So a run does not depend on how Wrack
-//! was compiled.
+//! Wrack's own threads take no virtual time and draw from no stream that programs use. So a run
+//! does not depend on how Wrack was compiled.
 
 #![allow(clippy::disallowed_methods, reason = "the supervisor itself lives in real time")]
 
@@ -23,36 +25,9 @@ mod protocol;
 pub use protocol::{Call, Input, Report, Request, Segment, Setup, Stall, Trapped};
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod calls;
+mod linux;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod disk;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod host;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod life;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod machine;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod memory;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod net;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod place;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod requests;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod stalls;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod thread;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod traps;
-
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub use machine::supervise;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub use place::{detach, share_cores};
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub use requests::ask;
+pub use linux::{place::detach, place::share_cores, requests::ask, supervise};
 
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod elsewhere;
@@ -71,5 +46,8 @@ pub const UNAVAILABLE: Option<&str> = match cfg!(all(target_os = "linux", target
 pub const FOLDER: &str = "/dev/shm/wrack";
 /// The part of it that all programs must see.
 pub const SHARED: &str = "/dev/shm/wrack/shared";
-/// A variable for all programs. Without it, Python writes files beside its scripts, which the next run would find.
+/// The variable that names the members whose system calls are logged. Programs do not inherit it.
+pub const STRACE: &str = "WRACK_STRACE";
+/// A variable for all programs. Without it, Python writes files beside its scripts, which the next
+/// run would find.
 pub const NO_CACHE: (&str, &str) = ("PYTHONDONTWRITEBYTECODE", "1");

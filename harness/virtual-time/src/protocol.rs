@@ -28,7 +28,8 @@ pub struct Setup {
 pub enum Request {
     /// Creates the hosts: first `servers` members, then the clients.
     Hosts {
-        /// The address of each host, and the name of its kind in [`failpoints`](wrack_history::fault::failpoints).
+        /// The address of each host, and the name of its kind in
+        /// [`failpoints`](wrack_history::fault::failpoints).
         hosts: Vec<(Ipv4Addr, SmolStr)>,
         /// The number of members.
         servers: usize,
@@ -63,7 +64,8 @@ pub enum Request {
     SetTrap(FaultHandle, Trap),
     /// Removes the traps of a fault.
     RemoveTraps(FaultHandle),
-    /// The answer is a `Vec<Trapped>` of the hosts that traps have paused since the last such request.
+    /// The answer is a `Vec<Trapped>` of the hosts that traps have paused since the last such
+    /// request.
     Trapped,
 }
 
@@ -97,7 +99,10 @@ pub struct Report {
     pub inputs: Vec<Input>,
     /// What hosts sent to each other since the run began, if that was asked for.
     pub segments: Vec<Segment>,
-    /// The virtual time at which the run began, and that at which the director ended, in nanoseconds.
+    /// The log of the system calls of each member for which that was asked. Secrets are not masked.
+    pub straces: Vec<(NodeId, String)>,
+    /// The virtual time at which the run began, and that at which the director ended, in
+    /// nanoseconds.
     pub span_ns: (u64, u64),
 }
 

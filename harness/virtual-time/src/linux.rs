@@ -1,0 +1,49 @@
+//! The supervisor, which exists on x86-64 Linux. `docs/internals/supervisor.md` explains it.
+
+mod calls;
+mod disk;
+mod host;
+mod life;
+mod machine;
+mod memory;
+mod net;
+pub mod place;
+mod processor;
+mod record;
+pub mod requests;
+mod scheduler;
+mod stalls;
+mod strace;
+mod thread;
+mod traps;
+
+use std::fs::{self, File};
+use std::io;
+use std::process::Command;
+
+use crate::{FOLDER, Report, STRACE, Setup};
+use machine::Machine;
+
+/// Runs the director with this standard input until it ends. This process must have its own
+/// namespaces for processes, mounts and the network, and only one thread.
+///
+/// Errors: this machine does not let a program trace its children.
+pub fn supervise(setup: &Setup, director: &mut Command, input: &[u8]) -> io::Result<Report> {
+    place::create_folders()?;
+    place::limit_descriptors()?;
+    let [from, to, errors] = ["input", "output", "errors"].map(|name| format!("{FOLDER}/{name}"));
+    fs::write(&from, input)?;
+    director.stdin(File::open(from)?).stdout(File::create(&to)?).stderr(File::create(&errors)?);
+    // A further variable would move the stacks of the programs that inherit it.
+    let mut machine = Machine::start(setup, director.env_remove(STRACE))?;
+    let failure = match machine.run() {
+        Ok(0) => None,
+        Ok(code) => {
+            let errors = fs::read_to_string(errors).unwrap_or_default();
+            Some(format!("Wrack ended with code {code} in virtual time: {}", errors.trim()))
+        }
+        Err(error) => Some(error.to_string()),
+    };
+    let output = failure.is_none().then(|| fs::read(to)).transpose()?;
+    Ok(Report { output, failure, ..machine.into_report() })
+}

@@ -1,0 +1,42 @@
+//! The ends of threads and of child processes. Sources: wait(2), set_tid_address(2).
+
+use super::about::put_no_usage;
+use super::arguments::WaitFlags;
+use super::table::{AwaitChild, Exit};
+use super::{Caller, Outcome, Step};
+use crate::linux::memory::Pointer;
+
+/// The position of the child's id in a `siginfo_t`.
+const INFO_PID: u64 = 16;
+
+pub fn await_child(caller: &mut Caller<'_>, call: AwaitChild) -> Outcome {
+    let AwaitChild { info, options, usage, .. } = call;
+    let waits = options.0 & libc::WNOHANG == 0 && !caller.is_interrupted(None);
+    if !waits && usage.is_null() {
+        return Ok(Step::Kernel);
+    }
+    let options = if waits { WaitFlags(options.0 | libc::WNOHANG) } else { options };
+    let result = caller.execute(AwaitChild { options, ..call })?;
+    let names_child = || !info.is_null() && (info + INFO_PID).int().is_ok_and(|pid| pid != 0);
+    if result == 0 && waits && !names_child() {
+        caller.wait().is_for_child = true;
+        return Ok(Step::Wait);
+    }
+    put_no_usage(usage).map(|()| Step::Return(result))
+}
+
+pub fn clear_at_exit(caller: &mut Caller<'_>, call: Exit) -> Outcome {
+    caller.thread().cleared = call.word.address;
+    Ok(Step::Kernel)
+}
+
+pub fn exit(caller: &mut Caller<'_>, _: Exit) -> Outcome {
+    let (tid, threads) = (caller.tid, &mut caller.machine.threads);
+    if threads[tid].pid != tid || threads.matching(|other| other.pid == tid).len() == 1 {
+        return Ok(Step::Kernel);
+    }
+    // The kernel reports the end of a first thread only after the others, so it only seems to end.
+    Pointer::new(tid, threads[tid].cleared).put_int(0)?;
+    caller.machine.futexes.wake_joiners(tid, threads);
+    Ok(Step::Wait)
+}

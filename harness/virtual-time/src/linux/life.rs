@@ -1,0 +1,303 @@
+//! Resumes a thread and waits for its next stop; follows threads as they are created, replace
+//! their programs, and end.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::{fs, io};
+
+use syscalls::Sysno;
+use wrack_tracee::{ARCH_SET_CPUID, Clock as SharedClock, Reading, Registers, Resume, Status, Tid};
+
+use super::calls::{Caller, name_of, note_program, with_arguments};
+use super::host::Clock;
+use super::machine::Machine;
+use super::memory::Pointer;
+use super::thread::{State, Thread};
+
+pub const CLOCK_FILE: &str = "/dev/shm/wrack/shared/clock";
+/// The virtual time that a program needs to read a clock.
+pub const READ_NS: u64 = 100;
+/// The number of reads of a clock after which a program must make a system call.
+const READS_MAX: i64 = 1_000;
+const READS_OF_WRACK_MAX: i64 = 100_000;
+/// A run is given up if a thread computes for this many seconds without a system call.
+const SPINS_AFTER: u64 = 10;
+/// The same if it waits in the kernel, where the supervisor does not expect it.
+const STUCK_AFTER: u64 = 20;
+/// The path by which Wrack starts itself.
+const WRACK: &str = "/proc/self/exe";
+/// The code segment of a 64-bit program.
+const CODE_64: u64 = 0x33;
+/// The instruction `syscall`.
+const SYSCALL: [u8; 2] = [0x0f, 0x05];
+
+impl Machine {
+    pub fn adopt_director(&mut self) -> io::Result<()> {
+        let pid = self.threads.director;
+        self.threads.add_process(pid, pid)?;
+        self.prepare_program(pid)
+    }
+
+    /// Lets a thread run with the clock of its host, and returns how it stopped. All that it has
+    /// killed is gone by then.
+    pub fn resume(&mut self, tid: Tid, how: Resume) -> io::Result<Status> {
+        let Thread { is_wrack, pid, .. } = self.threads[tid];
+        let host = self.threads[tid].clock_host();
+        self.clock.set(Reading {
+            monotonic_ns: self.hosts[host].read(Clock::Monotonic, self.now),
+            offset_ns: self.hosts[host].offset_ns,
+            step_ns: if is_wrack { 0 } else { READ_NS },
+            reads_left: if is_wrack { READS_OF_WRACK_MAX } else { READS_MAX },
+        });
+        tid.resume(how)?;
+        let mut watchdog = Watchdog::default();
+        let status = loop {
+            match wrack_tracee::wait()? {
+                None => watchdog.tick(tid, self.record.program_of(&self.threads[tid]))?,
+                Some((_, Status::Executed)) => {
+                    self.take_over(tid, pid);
+                    break Status::Executed;
+                }
+                Some((who, status)) if who == tid => break status,
+                Some((who, status)) => self.note_out_of_turn(who, status),
+            }
+        };
+        let reading = Clock::Monotonic.at(self.clock.get().monotonic_ns);
+        self.now = self.now.max(self.hosts[host].when(reading));
+        if let Status::Ended(code) = status {
+            self.bury(tid, code);
+            if tid == pid || !self.threads[tid].has_called_exit() {
+                self.bury_killed()?;
+            }
+        }
+        Ok(status)
+    }
+
+    fn note_out_of_turn(&mut self, tid: Tid, status: Status) {
+        match status {
+            Status::Ended(code) => self.bury(tid, code),
+            _ => self.threads.early.push(tid),
+        }
+    }
+
+    /// Waits for the ends of all threads that a signal is killing.
+    pub fn bury_killed(&mut self) -> io::Result<()> {
+        let is_dying = |thread: &&Thread| thread.tid.event().is_err();
+        // The end of one process can kill others.
+        while let Some(&Thread { tid, .. }) = { self.threads.alive().rfind(is_dying) } {
+            let mut watchdog = Watchdog::default();
+            while self.threads[tid].state != State::Ended {
+                match wrack_tracee::wait()? {
+                    Some((who, status)) => self.note_out_of_turn(who, status),
+                    None => watchdog.tick(tid, self.record.program_of(&self.threads[tid]))?,
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn bury(&mut self, tid: Tid, code: i32) {
+        if !self.threads.alive().any(|thread| thread.tid == tid) {
+            return;
+        }
+        self.forget(tid);
+        self.futexes.wake_joiners(tid, &mut self.threads);
+        let Thread { pid, host, .. } = self.threads[tid];
+        if tid != pid {
+            // A first thread that has called `exit` waits for the others.
+            if self.threads[pid].has_called_exit() {
+                self.threads.wake(pid);
+            }
+            return;
+        }
+        self.strace_event(pid, || format!("+++ ended with code {code} +++"));
+        self.timers.end_process(pid);
+        let (director, threads) = (self.threads.director, &mut self.threads);
+        threads.exit_code = threads.exit_code.or((pid == director).then_some(code));
+        let parent = threads.processes.remove(&pid).map(|process| process.parent);
+        // The parent gets a signal, and so can children and the process that adopts orphans.
+        let is_near = |other: &Thread| other.host == host || Some(other.pid) == parent;
+        threads.alert_all(|other| other.pid != director && is_near(other));
+        threads.wake_all(|other| other.wait.is_for_child);
+    }
+
+    fn forget(&mut self, tid: Tid) {
+        self.futexes.leave(tid);
+        self.threads.remove(tid);
+    }
+
+    /// A thread that replaces the program of its process takes the id of the first one.
+    fn take_over(&mut self, tid: Tid, pid: Tid) {
+        if tid != pid {
+            let thread = self.threads[tid].child(pid, pid);
+            self.forget(tid);
+            self.forget(pid);
+            self.threads.add(thread);
+        }
+    }
+
+    /// Adds the thread or process that a thread has created.
+    pub fn adopt_child(&mut self, tid: Tid, waits: bool) -> io::Result<()> {
+        let (child, registers) = (tid.event()?, tid.registers()?);
+        while !self.threads.early.contains(&child) {
+            if let Some((who, status)) = wrack_tracee::wait()? {
+                self.note_out_of_turn(who, status);
+            }
+        }
+        self.threads.early.retain(|other| *other != child);
+        let [flags, _, cleared] = match Sysno::new(registers.orig_rax as usize) {
+            Some(Sysno::clone3) => Pointer::new(tid, registers.rdi).words()?,
+            Some(Sysno::clone) => [registers.rdi, 0, registers.r10],
+            _ => [0; 3],
+        };
+        let has = |flag: i32| flags & flag as u64 != 0;
+        let parent = self.threads[tid].pid;
+        let pid = if has(libc::CLONE_THREAD) { parent } else { child };
+        let cleared = if has(libc::CLONE_CHILD_CLEARTID) { cleared } else { 0 };
+        let lender = waits.then_some(tid);
+        self.threads.add(Thread { cleared, lender, ..self.threads[tid].child(child, pid) });
+        self.strace_event(child, || "+++ created +++".into());
+        if waits {
+            self.threads[tid].state = State::Lending;
+        }
+        if pid == child { self.threads.add_process(pid, parent) } else { Ok(()) }
+    }
+
+    /// Follows a process that has replaced its program.
+    pub fn adopt_program(&mut self, pid: Tid) -> io::Result<()> {
+        self.threads.give_back_memory(pid);
+        self.timers.end_program(pid);
+        self.threads.processes.entry(pid).and_modify(|process| process.signal_files.clear());
+        match self.resume(pid, Resume::ToEdgeOfCall)? {
+            Status::Ended(_) => Ok(()),
+            _ => self.prepare_program(pid),
+        }
+    }
+
+    /// Before the first instruction of a program: replaces its random bytes and its clock, and
+    /// forbids `cpuid`.
+    fn prepare_program(&mut self, pid: Tid) -> io::Result<()> {
+        let registers = pid.registers()?;
+        if registers.cs != CODE_64 {
+            return Err(io::Error::other("a 32-bit program cannot run in virtual time"));
+        }
+        let start = Start::read(Pointer::new(pid, registers.rsp))?;
+        let path = start.value(libc::AT_EXECFN).path()?;
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let thread = &mut self.threads[pid];
+        thread.is_wrack &= path == Path::new(WRACK);
+        (thread.program, thread.cleared) = (self.record.intern(name.into_owned()), 0);
+        start.value(libc::AT_RANDOM).put(&self.hosts.noise(thread, 16))?;
+        if !thread.is_wrack {
+            let executable = fs::read_link(format!("/proc/{}/exe", pid.0)).ok();
+            let named = start.arguments.iter().skip(1).filter_map(|argument| argument.path().ok());
+            for path in executable.into_iter().chain(named) {
+                note_program(&mut Caller { machine: self, tid: pid }, &path);
+            }
+        }
+        self.strace_event(pid, || format!("+++ executes \"{}\" +++", path.display()));
+        let Some(&(entry, vdso)) = start.auxiliary.get(&libc::AT_SYSINFO_EHDR) else {
+            return Ok(());
+        };
+        match self.map_clock(pid, registers, vdso)? {
+            true => self.clock.install(pid, vdso.address)?,
+            // Without a vDSO, the program reads clocks by system calls.
+            false => entry.put_words(&[libc::AT_IGNORE])?,
+        }
+        pid.set_registers(&registers)
+    }
+
+    /// Returns whether the process could open the file of the clock.
+    fn map_clock(&mut self, pid: Tid, registers: Registers, vdso: Pointer) -> io::Result<bool> {
+        let place = vdso.bytes(2 * 4_096)?.windows(2).position(|bytes| bytes == SYSCALL);
+        let place = place.ok_or_else(|| io::Error::other("the vDSO makes no system call"))?;
+        let (rip, path) = (vdso.address + place as u64, registers.rsp - 256);
+        Pointer::new(pid, path).put(format!("{CLOCK_FILE}\0").as_bytes())?;
+        let mut call = |number: Sysno, arguments: &[u64]| {
+            let registers = with_arguments(registers, arguments);
+            pid.set_registers(&Registers { rip, rax: number as u64, ..registers })?;
+            // It stops at the beginning, perhaps for the filter, and at the return.
+            for _ in 0..2 {
+                while self.resume(pid, Resume::ToEdgeOfCall)? == Status::Call {}
+            }
+            io::Result::Ok(pid.registers()?.rax)
+        };
+        // Not every processor can do this. Programs then see the instructions for random numbers.
+        call(Sysno::arch_prctl, &[ARCH_SET_CPUID, 0])?;
+        let file = call(Sysno::open, &[path, libc::O_RDWR as u64])?;
+        let (wanted, length) = (SharedClock::ADDRESS, SharedClock::LENGTH as u64);
+        let access = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
+        let flags = (libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE) as u64;
+        let address = call(Sysno::mmap, &[wanted, length, access, flags, file, 0])?;
+        call(Sysno::close, &[file])?;
+        Ok(address == wanted)
+    }
+}
+
+/// What the kernel puts on the stack of a new program. Source: the System V ABI for AMD64,
+/// section 3.4.1.
+struct Start {
+    arguments: Vec<Pointer>,
+    /// The entries of the auxiliary vector by their kinds: where each is, and its value.
+    auxiliary: BTreeMap<u64, (Pointer, Pointer)>,
+}
+
+impl Start {
+    fn read(stack: Pointer) -> io::Result<Self> {
+        let mut next = stack;
+        let mut list = || {
+            let mut pointers = Vec::new();
+            loop {
+                next = next + 8;
+                match next.word()? {
+                    0 => return io::Result::Ok(pointers),
+                    address => pointers.push(stack.to(address)),
+                }
+            }
+        };
+        let (arguments, _environment) = (list()?, list()?);
+        let entry = |at: Pointer| {
+            let [kind, value] = at.words().ok()?;
+            (kind != libc::AT_NULL).then_some((kind, (at, at.to(value))))
+        };
+        let auxiliary = (8..).step_by(16).map_while(|offset| entry(next + offset)).collect();
+        Ok(Self { arguments, auxiliary })
+    }
+
+    /// The null pointer if there is no entry of this kind.
+    fn value(&self, kind: u64) -> Pointer {
+        self.auxiliary.get(&kind).map(|(_, value)| *value).unwrap_or_default()
+    }
+}
+
+/// Notices a thread that does not stop. A busy machine alone does not alarm it.
+#[derive(Default)]
+struct Watchdog {
+    /// The thread's processor time at the first tick, in hundredths of a second.
+    first: Option<u64>,
+    ticks_asleep: u64,
+}
+
+impl Watchdog {
+    /// Errors: the run must be given up.
+    fn tick(&mut self, Tid(id): Tid, program: &str) -> io::Result<()> {
+        let read = |name: &str| fs::read_to_string(format!("/proc/{id}/task/{id}/{name}"));
+        let [status, call] = ["stat", "syscall"].map(|name| read(name).unwrap_or_default());
+        let mut fields = status.rsplit(')').next().unwrap_or_default().split_whitespace();
+        self.ticks_asleep += u64::from(!matches!(fields.next(), Some("R" | "D")));
+        let time: u64 = fields.skip(10).take(2).filter_map(|field| field.parse::<u64>().ok()).sum();
+        if time.saturating_sub(*self.first.get_or_insert(time)) >= 100 * SPINS_AFTER {
+            return Err(io::Error::other(format!(
+                "{program} spins: it has computed for {SPINS_AFTER} s without a system call, \
+                 and only there can another thread take over"
+            )));
+        }
+        if self.ticks_asleep >= STUCK_AFTER {
+            let number = call.split(' ').next().and_then(|number| number.parse().ok());
+            let call = number.map_or("an unknown call".into(), name_of);
+            let why = format!("{program} waits in {call}, which has no model for that");
+            return Err(io::Error::other(why));
+        }
+        Ok(())
+    }
+}

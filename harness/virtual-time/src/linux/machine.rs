@@ -1,0 +1,219 @@
+//! The loop of the supervisor: it gives threads their turns, and advances the clock when all of
+//! them wait.
+
+use std::fs::File;
+use std::io;
+use std::process::Command;
+
+use rustix::buffer::spare_capacity;
+use rustix::event::{Timespec, epoll};
+use rustix::io::retry_on_intr;
+use wrack_history::duration::MICROSECOND;
+use wrack_tracee::{Clock as SharedClock, Resume, Status, Tid};
+
+use super::calls::{self, Caller, FileStatus, Futexes, Timers};
+use super::host::Hosts;
+use super::life::CLOCK_FILE;
+use super::net::{Net, SOCKETS};
+use super::processor::Processor;
+use super::record::Record;
+use super::scheduler::{self, Next, Scheduler};
+use super::strace::Strace;
+use super::thread::{NEVER, State, Threads};
+use super::traps::Traps;
+use crate::{Call, Report, Setup};
+
+/// The virtual time that a system call takes.
+const CALL_NS: u64 = MICROSECOND;
+
+/// All that programs run on. Each part has its own state, and this type connects them.
+pub struct Machine {
+    pub setup: Setup,
+    /// The true time, in nanoseconds since the director started.
+    pub now: u64,
+    /// The true time at which the system had started, and the run began.
+    began_ns: Option<u64>,
+    scheduler: Scheduler,
+    pub threads: Threads,
+    pub hosts: Hosts,
+    pub clock: SharedClock,
+    processor: Processor,
+    pub net: Net,
+    pub file_status: FileStatus,
+    pub futexes: Futexes,
+    pub timers: Timers,
+    pub traps: Traps,
+    pub record: Record,
+    pub strace: Strace,
+}
+
+impl Machine {
+    pub fn start(setup: &Setup, director: &mut Command) -> io::Result<Self> {
+        let readiness = epoll::create(epoll::CreateFlags::CLOEXEC)?;
+        let mut machine = Self {
+            setup: setup.clone(),
+            now: 0,
+            began_ns: None,
+            scheduler: Scheduler::new(setup.seed, &setup.branches),
+            hosts: Hosts::new(setup.seed),
+            clock: SharedClock::create(&File::create_new(CLOCK_FILE)?)?,
+            processor: Processor::default(),
+            net: Net::new(setup, readiness.try_clone()?, SOCKETS.into())?,
+            file_status: FileStatus::new()?,
+            futexes: Futexes::default(),
+            timers: Timers::default(),
+            traps: Traps::default(),
+            record: Record::default(),
+            strace: Strace::of(&[]),
+            threads: Threads::new(wrack_tracee::spawn(director, &calls::filter())?, readiness),
+        };
+        wrack_tracee::start_ticks()?;
+        machine.adopt_director()?;
+        Ok(machine)
+    }
+
+    /// The time of the run begins: what the setup has written is durable, and threads can stall.
+    pub fn begin(&mut self) {
+        self.began_ns = Some(self.now);
+        self.hosts.sync_disks();
+        self.net.begin(self.now);
+        self.scheduler.begin();
+    }
+
+    pub fn into_report(self) -> Report {
+        let began_ns = self.began_ns.unwrap_or(self.now);
+        Report {
+            segments: self.net.into_segments(),
+            straces: self.strace.into_texts(began_ns),
+            span_ns: (began_ns, self.now),
+            ..self.record.into_report()
+        }
+    }
+
+    /// Returns the exit code of the director.
+    ///
+    /// Errors: why the run was given up.
+    pub fn run(&mut self) -> io::Result<i32> {
+        let mut events = Vec::with_capacity(1_024);
+        loop {
+            if let Some(code) = self.threads.exit_code {
+                return Ok(code);
+            }
+            self.follow_branches();
+            self.net.deliver(self.now);
+            self.timers.fire(&self.hosts, &mut self.threads, self.now);
+            self.notice_descriptors(&mut events)?;
+            match self.scheduler.next(&self.threads, &self.hosts, self.now) {
+                Next::Turn(tid) => self.turn(tid)?,
+                // What the network did about these events can have caused further ones.
+                Next::Idle { .. } if !events.is_empty() => {}
+                Next::Idle { until_ns } => self.skip_idle_time(until_ns)?,
+            }
+        }
+    }
+
+    fn follow_branches(&mut self) {
+        let Some(began_ns) = self.began_ns else { return };
+        while let Some(seed) = self.scheduler.take_branch(self.now - began_ns) {
+            self.hosts.reseed(seed);
+            self.net.reseed(seed);
+        }
+    }
+
+    /// Tells threads and the network which of their descriptors are ready.
+    fn notice_descriptors(&mut self, events: &mut Vec<epoll::Event>) -> io::Result<()> {
+        events.clear();
+        let (readiness, at_once) = (&self.threads.readiness, Timespec::default());
+        retry_on_intr(|| epoll::wait(readiness, spare_capacity(events), Some(&at_once)))?;
+        // Processes that are killed together close their descriptors in any order.
+        events.sort_unstable_by_key(|event| event.data.u64());
+        for event in events {
+            match event.data.u64() {
+                mark if mark >= Net::MARK => self.net.notice(mark, self.now),
+                tid => self.threads.wake(Tid(tid as i32)),
+            }
+        }
+        Ok(())
+    }
+
+    /// Advances the clock to the next thing that is due. Threads are idle until the given time.
+    fn skip_idle_time(&mut self, until_ns: u64) -> io::Result<()> {
+        match until_ns.min(self.net.next_ns()).min(self.timers.next_ns(&self.hosts)) {
+            NEVER => return Err(io::Error::other("all threads wait for ever")),
+            next_ns => self.now = self.now.max(next_ns),
+        }
+        Ok(())
+    }
+
+    /// Runs a thread until it waits, stalls, ends, or has used its turn.
+    fn turn(&mut self, tid: Tid) -> io::Result<()> {
+        self.threads.wake(tid);
+        let mut calls_left = scheduler::turn_length(&self.threads[tid], &mut self.hosts);
+        loop {
+            if self.threads[tid].state == State::Calling {
+                Caller { machine: self, tid }.try_call()?;
+            }
+            if !self.run_to_next_call(tid)? {
+                return Ok(());
+            }
+            if self.threads[tid].is_wrack {
+                self.record.note_call_of_wrack(self.now)?;
+                continue;
+            }
+            let call = self.charge_for_call(tid)?;
+            let is_stalled = self.try_stall(tid, call);
+            let is_trapped = self.try_trap_after_call(tid);
+            calls_left -= 1;
+            if is_stalled || is_trapped || calls_left == 0 {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Returns whether the thread has got to a system call. Otherwise its turn is over.
+    fn run_to_next_call(&mut self, tid: Tid) -> io::Result<bool> {
+        let mut signal = 0;
+        while self.threads[tid].state == State::Ready && !self.threads[tid].is_stopped {
+            let how = match self.threads[tid].wait.strace_line {
+                // The line still lacks the result of the kernel.
+                Some(_) => Resume::ToEdgeOfCall,
+                None => Resume::With(std::mem::take(&mut signal)),
+            };
+            match self.resume(tid, how)? {
+                Status::Call => return self.threads[tid].enter_call().map(|()| true),
+                Status::EdgeOfCall => self.strace_result(tid, tid.registers()?.rax.cast_signed()),
+                Status::Cloned { waits } => self.adopt_child(tid, waits)?,
+                Status::Signal(number) => signal = self.screen_signal(tid, number)?,
+                Status::Executed => {
+                    return self.adopt_program(self.threads[tid].pid).and(Ok(false));
+                }
+                Status::Ended(_) => break,
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns the signal that a thread receives in place of this one, or 0.
+    fn screen_signal(&mut self, tid: Tid, signal: i32) -> io::Result<i32> {
+        let Self { processor, threads, hosts, now, .. } = self;
+        match signal {
+            libc::SIGSEGV if processor.emulate(&threads[tid], hosts, now)? => return Ok(0),
+            libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU => return Ok(0),
+            _ => _ = self.strace_event(tid, || format!("--- {} ---", calls::Signal(signal))),
+        }
+        Ok(signal)
+    }
+
+    /// Lets the system call of a program take its time, and records it.
+    fn charge_for_call(&mut self, tid: Tid) -> io::Result<Call> {
+        self.now += CALL_NS;
+        let thread = &self.threads[tid];
+        self.record.note_call(thread, self.now, self.net.digest(thread.host))
+    }
+
+    /// Returns whether the thread stalls before this call.
+    fn try_stall(&mut self, tid: Tid, call: Call) -> bool {
+        let stall = self.scheduler.stall(&mut self.threads[tid], &mut self.hosts, call);
+        stall.inspect(|stall| self.record.note_stall(*stall)).is_some()
+    }
+}

@@ -1,0 +1,92 @@
+//! The record of what programs do, from which the report is made.
+
+use std::collections::BTreeSet;
+use std::io;
+
+use rustc_hash::FxHashMap;
+use wrack_history::duration::SECOND;
+
+use super::calls::name_of;
+use super::thread::Thread;
+use crate::{Call, Input, Report, Stall};
+
+/// A run is given up if programs make this many system calls in each of several virtual seconds,
+/// or Wrack itself at one instant.
+const BUSY_CALLS: usize = 500_000;
+const BUSY_SECONDS: u64 = 4;
+
+#[derive(Default)]
+pub struct Record {
+    report: Report,
+    unmodelled: BTreeSet<String>,
+    /// The positions of the names of system calls in the report, by their numbers.
+    call_names: FxHashMap<u64, u16>,
+    /// A time, and the number of system calls that Wrack itself has made at it.
+    instant: (u64, usize),
+}
+
+impl Record {
+    /// Adds a name to the report unless it is there, and returns its position.
+    pub fn intern(&mut self, name: String) -> u16 {
+        let names = &mut self.report.names;
+        let place = names.iter().position(|known| *known == name);
+        place.unwrap_or_else(|| {
+            names.push(name);
+            names.len() - 1
+        }) as u16
+    }
+
+    pub fn program_of(&self, thread: &Thread) -> &str {
+        &self.report.names[usize::from(thread.program)]
+    }
+
+    /// Notes the call before which a program has stopped. `sent` is the digest of its host.
+    ///
+    /// Errors: programs have been busy for so long that the run would not end.
+    pub fn note_call(&mut self, thread: &Thread, now: u64, sent: u16) -> io::Result<Call> {
+        let number = thread.registers.orig_rax;
+        let name = self.call_names.get(&number).copied().unwrap_or_else(|| {
+            let name = self.intern(name_of(number));
+            *self.call_names.entry(number).or_insert(name)
+        });
+        let call = Call { ns: now, host: thread.host as u16, program: thread.program, name, sent };
+        self.report.calls.push(call);
+        let earlier = self.report.calls.iter().nth_back(BUSY_CALLS * BUSY_SECONDS as usize - 1);
+        if earlier.is_some_and(|earlier| now - earlier.ns < BUSY_SECONDS * SECOND) {
+            let (program, call) = (self.program_of(thread), name_of(number));
+            return Err(io::Error::other(format!(
+                "{program} does not wait: it has called {call} and others for {BUSY_SECONDS} s \
+                 without a break"
+            )));
+        }
+        Ok(call)
+    }
+
+    /// Errors: Wrack has made so many calls at this time that the run would not end.
+    pub fn note_call_of_wrack(&mut self, now: u64) -> io::Result<()> {
+        self.instant = (now, if self.instant.0 == now { self.instant.1 + 1 } else { 0 });
+        if self.instant.1 > BUSY_CALLS {
+            return Err(io::Error::other("Wrack itself does not wait, so no time passes"));
+        }
+        Ok(())
+    }
+
+    pub fn note_stall(&mut self, stall: Stall) {
+        self.report.stalls.push(stall);
+    }
+
+    pub fn note_input(&mut self, input: Input) {
+        if !self.report.inputs.contains(&input) {
+            self.report.inputs.push(input);
+        }
+    }
+
+    /// Notes something that a program does, and for which there is no model.
+    pub fn note_unmodelled(&mut self, sentence: String) {
+        self.unmodelled.insert(sentence);
+    }
+
+    pub fn into_report(self) -> Report {
+        Report { unmodelled: self.unmodelled.into_iter().collect(), ..self.report }
+    }
+}

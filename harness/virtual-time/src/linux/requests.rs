@@ -1,0 +1,101 @@
+//! The requests of the director.
+
+use rustix::io::{Errno, Result};
+use serde::de::DeserializeOwned;
+use wrack_sim::NodeId;
+use wrack_sim::network::FaultHandle;
+use wrack_sim::world::TailChance;
+use wrack_tracee::Tid;
+
+use super::calls::{Caller, Outcome, Step};
+use super::host::{Host, host_of};
+use super::machine::Machine;
+use super::memory::Pointer;
+use crate::Request;
+
+/// Makes a request of the supervisor, and returns its answer.
+///
+/// # Panics
+/// If this program is not a director, or the request has another answer.
+pub fn ask<T: DeserializeOwned>(request: &Request) -> T {
+    let question = postcard::to_stdvec(request).expect("a request is plain data");
+    let answer = wrack_tracee::ask(&question).expect("the director has a supervisor");
+    postcard::from_bytes(&answer).expect("the request has this answer")
+}
+
+/// Handles the system call of [`ask`].
+pub fn answer(caller: &mut Caller<'_>, [question, length, answer, room]: [u64; 4]) -> Outcome {
+    let (tid, machine) = (caller.tid, &mut *caller.machine);
+    if machine.threads[tid].pid != machine.threads.director {
+        return Err(Errno::NOSYS);
+    }
+    let question = Pointer::new(tid, question).bytes(length as usize)?;
+    let bytes = match postcard::from_bytes(&question).map_err(|_| Errno::INVAL)? {
+        Request::AddRule(fault, rule) => postcard::to_stdvec(&machine.net.add_rule(fault, rule)),
+        Request::Touched(fault) => {
+            postcard::to_stdvec(machine.net.touched.get(&fault).unwrap_or(&0))
+        }
+        Request::Trapped => postcard::to_stdvec(&std::mem::take(&mut machine.traps.triggered)),
+        request => postcard::to_stdvec(&machine.obey(tid, request)?),
+    };
+    let bytes = bytes.ok().filter(|bytes| bytes.len() as u64 <= room).ok_or(Errno::MSGSIZE)?;
+    Pointer::new(tid, answer).put(&bytes).map(|()| Step::Return(bytes.len() as i64))
+}
+
+impl Machine {
+    /// Carries out a request without an answer.
+    fn obey(&mut self, tid: Tid, request: Request) -> Result<()> {
+        let now = self.now;
+        match request {
+            Request::Hosts { hosts, servers } => {
+                self.hosts.add(hosts.len(), self.setup.seed);
+                self.net.add_hosts(hosts, servers, &self.setup);
+            }
+            Request::Enter(node) => self.threads[tid].host = host_of(node),
+            Request::Mount(node, folder) => {
+                self.hosts[host_of(node)].disk.mount(rustix::fs::stat(folder)?.st_dev)
+            }
+            Request::Begin => self.begin(),
+            Request::Refuse(rule) => self.net.refuse(rule),
+            Request::RemoveRule(rule) => self.net.remove_rule(rule, now),
+            Request::Pause(node, clock_stops) => self.hosts[host_of(node)].pause(clock_stops, now),
+            Request::Resume(node) => {
+                self.net.power_on(host_of(node), now);
+                self.change_clock(node, |host| host.resume(now));
+            }
+            Request::CutPower(fault, node, tail) => self.cut_power(fault, host_of(node), tail)?,
+            Request::StepClock(node, ns) => self.change_clock(node, |host| host.offset_ns += ns),
+            Request::Drift(fault, node, ppm) => {
+                self.change_clock(node, |host| host.set_drift(fault, ppm, now))
+            }
+            Request::Trouble(fault, node, trouble) => {
+                self.hosts[host_of(node)].disk.set_trouble(fault, trouble)
+            }
+            Request::SetTrap(fault, trap) => self.traps.set(fault, trap, self.setup.seed),
+            Request::RemoveTraps(fault) => self.traps.remove(fault),
+            Request::AddRule(..) | Request::Touched(_) | Request::Trapped => {
+                unreachable!("it has an answer")
+            }
+        }
+        Ok(())
+    }
+
+    fn cut_power(&mut self, fault: FaultHandle, host: usize, tail: TailChance) -> Result<()> {
+        self.hosts[host].pause(false, self.now);
+        let disk = &mut self.hosts[host].disk;
+        let lost = disk.cut_power(tail, self.now).map_err(|_| Errno::IO)?;
+        *self.net.touched.entry(fault).or_default() += lost;
+        for stores in disk.mapped() {
+            let what = format!("{stores} through mmap, which a power failure does not take back");
+            self.record.note_unmodelled(what);
+        }
+        self.net.power_off(host);
+        Ok(())
+    }
+
+    /// Threads that wait then compute their deadlines again.
+    fn change_clock(&mut self, node: NodeId, change: impl FnOnce(&mut Host)) {
+        change(&mut self.hosts[host_of(node)]);
+        self.threads.wake_all(|thread| thread.host == host_of(node) && !thread.is_wrack);
+    }
+}

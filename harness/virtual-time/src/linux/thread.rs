@@ -1,0 +1,275 @@
+//! What the supervisor knows about threads and processes.
+
+use std::ops::{Index, IndexMut};
+use std::os::fd::OwnedFd;
+use std::{fs, io};
+
+use rustc_hash::FxHashMap;
+use rustix::event::{PollFlags, epoll};
+use rustix::process::{Pid, PidfdFlags, pidfd_open};
+use syscalls::Sysno;
+use wrack_tracee::{NO_REGISTERS, Registers, Tid};
+
+use super::calls::Fd;
+use super::disk::Sync;
+use super::host::{OUTSIDE, Time};
+
+/// The time of a wait without a timeout.
+pub const NEVER: u64 = u64::MAX;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum State {
+    /// It continues at its next turn.
+    Ready,
+    /// It is before a system call, which is tried at its next turn.
+    Calling,
+    /// That call would wait. It is tried again at this true time, or if the thread is woken.
+    Waiting(u64),
+    /// It has lent its memory to a new process.
+    Lending,
+    Ended,
+}
+
+pub struct Thread {
+    pub tid: Tid,
+    /// Its process.
+    pub pid: Tid,
+    pub host: usize,
+    pub state: State,
+    /// Whether it belongs to Wrack itself.
+    pub is_wrack: bool,
+    /// Whether `SIGSTOP` has stopped its process.
+    pub is_stopped: bool,
+    /// It gets no turn before this true time, whatever wakes it.
+    pub stall_end_ns: u64,
+    /// The position of its program's name in the report.
+    pub program: u16,
+    /// That of its last system call.
+    pub last_call: u16,
+    /// Its id as its program sees it, once that is known.
+    pub own_id: Option<i32>,
+    /// The registers at its last system call.
+    pub registers: Registers,
+    /// Whether the supervisor has executed a system call in the place of the current one.
+    pub has_returned: bool,
+    /// Whether a signal may be pending.
+    pub is_alerted: bool,
+    pub wait: Wait,
+    /// The address of the word that the kernel clears when it ends.
+    pub cleared: u64,
+    /// The thread whose memory it has borrowed.
+    pub lender: Option<Tid>,
+    /// The host to which its last system call has sent something, if a trap needs that.
+    pub has_sent_to: Option<usize>,
+    /// Whether its last system call was a write that synced.
+    pub has_synced: bool,
+}
+
+/// The state of a system call over all its tries.
+#[derive(Default)]
+pub struct Wait {
+    /// Its timeout, once that was read.
+    pub until: Option<Option<Time>>,
+    /// Copies of the descriptors whose readiness wakes it.
+    watched: Vec<OwnedFd>,
+    /// Whether the end of a process wakes it.
+    pub is_for_child: bool,
+    /// The number of bytes that it has written.
+    pub written: usize,
+    /// What becomes of its sync.
+    pub sync: Option<Sync>,
+    /// Whether it has passed its failpoint.
+    pub has_passed: bool,
+    /// The number of its line in the log of calls, until that has its result.
+    pub strace_line: Option<usize>,
+}
+
+impl Thread {
+    /// The first thread of a process of Wrack.
+    pub fn first(pid: Tid) -> Self {
+        Self {
+            tid: pid,
+            pid,
+            host: OUTSIDE,
+            state: State::Ready,
+            is_wrack: true,
+            is_stopped: false,
+            stall_end_ns: 0,
+            program: 0,
+            last_call: 0,
+            own_id: None,
+            registers: NO_REGISTERS,
+            has_returned: false,
+            is_alerted: false,
+            wait: Wait::default(),
+            cleared: 0,
+            lender: None,
+            has_sent_to: None,
+            has_synced: false,
+        }
+    }
+
+    /// A thread that this one has created in the process `pid`.
+    pub fn child(&self, tid: Tid, pid: Tid) -> Self {
+        let Self { host, is_wrack, program, last_call, registers, .. } = *self;
+        Self { tid, host, is_wrack, program, last_call, registers, ..Self::first(pid) }
+    }
+
+    /// The host whose clocks it reads. Wrack itself has the true time.
+    pub fn clock_host(&self) -> usize {
+        if self.is_wrack { OUTSIDE } else { self.host }
+    }
+
+    /// Notes that it has stopped before a system call.
+    pub fn enter_call(&mut self) -> io::Result<()> {
+        self.registers = self.tid.registers()?;
+        (self.state, self.wait) = (State::Calling, Wait::default());
+        Ok(())
+    }
+
+    pub fn has_called_exit(&self) -> bool {
+        self.registers.orig_rax == Sysno::exit as u64
+    }
+
+    /// Its id in its own namespace.
+    pub fn own_id(&mut self) -> i32 {
+        let id = self.own_id.or_else(|| self.status().field("NSpid:").parse().ok());
+        *self.own_id.insert(id.unwrap_or(0))
+    }
+
+    pub fn status(&self) -> ProcStatus {
+        ProcStatus(fs::read_to_string(format!("/proc/{}/status", self.tid.0)).unwrap_or_default())
+    }
+}
+
+/// The text of `/proc/TID/status`.
+pub struct ProcStatus(String);
+
+impl ProcStatus {
+    /// The last word of a line.
+    pub fn field(&self, name: &str) -> &str {
+        let line = self.0.lines().find(|line| line.starts_with(name));
+        line.and_then(|line| line.split_whitespace().next_back()).unwrap_or_default()
+    }
+}
+
+pub struct Process {
+    /// Gives access to its descriptors.
+    pub handle: OwnedFd,
+    pub parent: Tid,
+    /// Its descriptors from `signalfd`, with their sets of signals.
+    pub signal_files: Vec<(Fd, u64)>,
+}
+
+/// All threads by their ids. One that has ended stays until its id is used again.
+pub struct Threads {
+    by_id: Vec<Option<Box<Thread>>>,
+    /// In the order of their creation.
+    alive: Vec<Tid>,
+    /// New threads that stopped before their creator was seen to create them.
+    pub early: Vec<Tid>,
+    pub processes: FxHashMap<Tid, Process>,
+    pub director: Tid,
+    /// That of the director, once it has ended.
+    pub exit_code: Option<i32>,
+    /// An `epoll` that reports watched descriptors by the ids of their threads. The network adds
+    /// its own.
+    pub readiness: OwnedFd,
+}
+
+impl Threads {
+    pub fn new(director: Tid, readiness: OwnedFd) -> Self {
+        let (by_id, alive, early, processes, exit_code) = Default::default();
+        let mut threads = Self { by_id, alive, early, processes, director, exit_code, readiness };
+        threads.add(Thread::first(director));
+        threads
+    }
+
+    pub fn add(&mut self, thread: Thread) {
+        let place = thread.tid.0 as usize;
+        self.alive.push(thread.tid);
+        self.by_id.resize_with(self.by_id.len().max(place + 1), || None);
+        self.by_id[place] = Some(Box::new(thread));
+    }
+
+    pub fn add_process(&mut self, pid: Tid, parent: Tid) -> io::Result<()> {
+        let id = Pid::from_raw(pid.0).expect("it is positive");
+        let handle = pidfd_open(id, PidfdFlags::empty())?;
+        let inherited = self.processes.get(&parent).map(|parent| parent.signal_files.clone());
+        let signal_files = inherited.unwrap_or_default();
+        self.processes.insert(pid, Process { handle, parent, signal_files });
+        Ok(())
+    }
+
+    pub fn remove(&mut self, tid: Tid) {
+        self.wake(tid);
+        self[tid].state = State::Ended;
+        self.alive.retain(|other| *other != tid);
+        self.give_back_memory(tid);
+    }
+
+    /// Lets the thread continue whose memory this one has borrowed.
+    pub fn give_back_memory(&mut self, tid: Tid) {
+        let lender = self[tid].lender.take();
+        if let Some(lender) = lender.filter(|lender| self[*lender].state == State::Lending) {
+            self[lender].state = State::Ready;
+        }
+    }
+
+    /// In the order of their creation.
+    pub fn alive(&self) -> impl DoubleEndedIterator<Item = &Thread> {
+        self.alive.iter().map(|tid| &self[*tid])
+    }
+
+    /// The living threads that satisfy a condition.
+    pub fn matching(&self, is_wanted: impl Fn(&Thread) -> bool) -> Vec<Tid> {
+        self.alive().filter(|thread| is_wanted(thread)).map(|thread| thread.tid).collect()
+    }
+
+    /// Wakes the thread when one of these events occurs.
+    pub fn watch(&mut self, tid: Tid, file: OwnedFd, events: PollFlags) {
+        let events = epoll::EventFlags::from_bits_retain(events.bits().into());
+        let mark = epoll::EventData::new_u64(tid.0 as u64);
+        if epoll::add(&self.readiness, &file, mark, events).is_ok() {
+            self[tid].wait.watched.push(file);
+        }
+    }
+
+    /// Lets a thread try its system call again.
+    pub fn wake(&mut self, tid: Tid) {
+        if let State::Waiting(_) = self[tid].state {
+            self[tid].state = State::Calling;
+        }
+        for file in std::mem::take(&mut self[tid].wait.watched) {
+            let _ = epoll::delete(&self.readiness, file);
+        }
+    }
+
+    pub fn wake_all(&mut self, is_wanted: impl Fn(&Thread) -> bool) {
+        self.matching(is_wanted).into_iter().for_each(|tid| self.wake(tid));
+    }
+
+    /// Wakes a thread for which a signal may be pending.
+    pub fn alert(&mut self, tid: Tid) {
+        self[tid].is_alerted = true;
+        self.wake(tid);
+    }
+
+    pub fn alert_all(&mut self, is_wanted: impl Fn(&Thread) -> bool) {
+        self.matching(is_wanted).into_iter().for_each(|tid| self.alert(tid));
+    }
+}
+
+impl Index<Tid> for Threads {
+    type Output = Thread;
+
+    fn index(&self, tid: Tid) -> &Thread {
+        self.by_id[tid.0 as usize].as_ref().expect("the thread was added")
+    }
+}
+
+impl IndexMut<Tid> for Threads {
+    fn index_mut(&mut self, tid: Tid) -> &mut Thread {
+        self.by_id[tid.0 as usize].as_mut().expect("the thread was added")
+    }
+}
