@@ -52,6 +52,7 @@ pub struct Known<'a> {
 /// | unknown run, objective without enough data, too few seeds, no seed run twice | any | any | unknown | unknown |
 /// | running system: missed objective, worse metric, or only LIVE is unknown | any | any | as above | warning |
 /// | no group at all, or a group of the baseline is missing | any | any | unknown | unknown |
+/// | the seed of an outdated regression does not show its anomaly | any | any | unknown | warning |
 /// | an allowed finding does not exist | any | allowed | policy | warning |
 pub fn decide(known: &Known<'_>, observed: &[Observed]) -> Gate {
     let (policy, baseline, mut findings) = moved::follow(known, observed);
@@ -73,6 +74,8 @@ fn case(known: &Known<'_>, group: &Observed) -> Case {
     let baseline = known.baseline.and_then(|base| base.group(&group.scenario, &group.variant));
     let mut findings = doubts(known.policy, group);
     findings.extend(undecided(known, group));
+    let outdated = |notice: &str| plain(Level::Warning, Class::Unknown, "revision", notice);
+    findings.extend(group.notice.as_deref().map(outdated));
     if group.is_too_fast {
         let text = "is not measured, and neither are latency-p50 and latency-p99: the clients cannot keep the rate \
                     even without faults";

@@ -40,6 +40,7 @@ fn bare(scenario: &Scenario, variant: &Expectation) -> Scenario {
         hypothesis: String::new(),
         owner: String::new(),
         tier: None,
+        revision: None,
         subject: None,
         variants: Vec::new(),
         beyond_model: false,

@@ -115,6 +115,8 @@ pub struct Observed {
     pub names_operations: bool,
     /// Whether the scenario has a fixed seed, so that only one seed runs.
     pub pins_seed: bool,
+    /// What became of that seed, if another revision of the engine chose it.
+    pub notice: Option<String>,
     /// Unexpected findings by name: codes of anomalies, or `slo NAME`.
     pub seen: BTreeMap<String, Seen>,
     /// Runs with an unknown verdict, with the reason of the first one.
@@ -162,6 +164,7 @@ impl Tally {
             scenario: scenario.name.clone(),
             names_operations: scenario.operations.is_some(),
             pins_seed: scenario.seed.is_some(),
+            notice: scenario.notice.clone(),
             scenario_hash: scenario.hash.clone(),
             meaning: Meaning::of(scenario, variant, catalogue),
             path: scenario.path.clone(),

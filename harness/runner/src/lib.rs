@@ -26,6 +26,7 @@ pub mod judge;
 mod memory;
 pub mod metrics;
 mod narrator;
+pub mod outdated;
 pub mod parallel;
 pub mod picture;
 #[cfg(feature = "systems")]

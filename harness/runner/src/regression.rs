@@ -8,8 +8,8 @@ use wrack_scenario::{Expectation, Follow, Remarks, Scenario};
 use crate::case::Case;
 use crate::catalogue::DesignEntry;
 use crate::narrator::story;
-use crate::resolve;
 use crate::shrink::Goal;
+use crate::{determinism, resolve};
 
 /// A scenario that shows an anomaly with its seed, and the run.
 pub struct Story<'a> {
@@ -67,6 +67,7 @@ pub fn file(
         title: format!("{} in {}: {}", goal.code, goal.variant, origin.scenario.title),
         story: story.tell(),
         variants,
+        revision: Some(determinism::revision()),
         ..story.scenario.clone()
     };
     let mut remarks = remarks(&scenario, story.run);

@@ -149,6 +149,8 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
         owner: heading.owner,
         tier: heading.tier,
         seed: heading.seed.as_ref().map(|seed| seed.first),
+        revision: heading.revision,
+        notice: None,
         branches: heading.seed.map(|seed| seed.branches).unwrap_or_default(),
         design: design.name,
         subject: system.map(Arc::new),

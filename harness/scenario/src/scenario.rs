@@ -40,6 +40,10 @@ pub struct Scenario {
     pub tier: Option<u8>,
     /// The pinned seed, which shows the behaviour that the scenario is about.
     pub seed: Option<u64>,
+    /// The revision of the engine with which the pinned seed showed that behaviour.
+    pub revision: Option<u32>,
+    /// What users must be told if that revision is not the present one. No file contains it.
+    pub notice: Option<String>,
     /// Moments from which other seeds determine a run.
     pub branches: Vec<Branch>,
     /// The design's name.

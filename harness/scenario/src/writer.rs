@@ -111,7 +111,8 @@ impl Writer<'_> {
             true => seed.to_string(),
             false => quoted(&seed.to_string()),
         });
-        lines.optional("seed", seed).0
+        let revision = scenario.revision.map(|revision| revision.to_string());
+        lines.optional("seed", seed).optional("revision", revision).0
     }
 
     fn operations(&self) -> String {

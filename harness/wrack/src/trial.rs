@@ -1,6 +1,6 @@
 //! Runs scenarios in the tests of a crate.
 
-use std::fmt::Write as _;
+use std::io::Write as _;
 use std::ops::Range;
 use std::path::Path;
 
@@ -8,8 +8,8 @@ use wrack_history::gameday::Standing;
 use wrack_history::{Judgement, Run, Verdict, shell};
 use wrack_plain_text::{Links, human, text};
 use wrack_runner::catalogue::mistakes;
-use wrack_runner::{Case, Group, parallel};
-use wrack_scenario::{Expectation, Scenario, bring_in_openslo, read_openslo};
+use wrack_runner::{Case, Group, outdated, parallel};
+use wrack_scenario::{Diagnostics, Expectation, Scenario, bring_in_openslo, read_openslo};
 
 use crate::source::{self, Source};
 use crate::{Catalogue, Design, Guarantee, Model, Workload};
@@ -107,7 +107,8 @@ impl Trial {
 
     /// Selects a range of seeds, which run in parallel on all cores.
     ///
-    /// If the scenario file specifies a seed, only that seed runs.
+    /// If the scenario file specifies a seed, only that seed runs. If it is a regression of another revision of Wrack
+    /// that does not show its anomaly, further seeds are tried, and standard error says so.
     pub fn seeds(self, seeds: Range<u64>) -> Self {
         Self { seeds, overrides_seed: false, ..self }
     }
@@ -165,10 +166,19 @@ impl Trial {
             let path = source.path().with_file_name(file);
             let text = text_of(&Source::File(path.clone()))?;
             let read = read_openslo(&path.display().to_string(), &text, &names);
-            read.map_err(|diagnostics| format!("nothing was run\n{}", diagnostics.render(false)))
+            read.map_err(nothing_was_run)
         })?;
         let read = wrack_scenario::read(&source.path().display().to_string(), &text, &names);
-        read.map_err(|diagnostics| format!("nothing was run\n{}", diagnostics.render(false)))
+        let mut scenario = read.map_err(nothing_was_run)?;
+        if !self.overrides_seed {
+            let design = self.catalogue.of(&scenario);
+            outdated::renew(&mut scenario, design);
+        }
+        if let Some(notice) = &scenario.notice {
+            // `cargo test` would hide `eprintln!` if the test passes.
+            _ = writeln!(std::io::stderr(), "{notice}");
+        }
+        Ok(scenario)
     }
 
     fn seeds_of(&self, scenario: &Scenario) -> Vec<u64> {
@@ -184,6 +194,10 @@ impl Trial {
             format!("{path} has no variant \"{variant}\": it has {names}")
         })
     }
+}
+
+fn nothing_was_run(diagnostics: Diagnostics) -> String {
+    format!("nothing was run\n{}", diagnostics.render(false))
 }
 
 fn text_of(source: &Source) -> Result<String, String> {
@@ -258,7 +272,6 @@ impl Tally {
             run.replay.strip_prefix(shell::program()).unwrap_or(&run.replay).trim_start()
         );
         let links = Links { report: None, replay: Some(&replay) };
-        write!(message, "\n{}", human::text(&run, &links)).expect("writing to a string");
-        Err(message)
+        Err(format!("{message}\n{}", human::text(&run, &links)))
     }
 }

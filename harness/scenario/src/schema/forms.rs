@@ -27,6 +27,8 @@ pub(super) struct Scenario {
     /// The one seed to run, even if a command requests a range of seeds.
     #[schemars(range(max = 9_007_199_254_740_991_u64))]
     seed: Option<u64>,
+    /// The revision of the engine with which `seed` showed the anomaly.
+    revision: Option<u32>,
     /// An OpenSLO file beside the scenario, with further objectives.
     openslo: Option<Words>,
     /// The expected result of each variant. Default: the design's first variant must be valid.

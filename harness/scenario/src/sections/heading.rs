@@ -1,4 +1,4 @@
-//! The top level: title, story, hypothesis, owner, tier and seed.
+//! The top level: title, story, hypothesis, owner, tier, seed and revision.
 
 use wrack_history::Seed;
 
@@ -16,6 +16,7 @@ pub(crate) struct Heading {
     pub owner: String,
     pub tier: Option<u8>,
     pub seed: Option<Seed>,
+    pub revision: Option<u32>,
 }
 
 pub(crate) fn read(root: &mut Fields) -> Heading {
@@ -26,6 +27,7 @@ pub(crate) fn read(root: &mut Fields) -> Heading {
         owner: root.read("owner", value::words).unwrap_or_default(),
         tier: root.read("tier", |item| value::whole(item, 1, 3)).map(|tier| tier as u8),
         seed: root.read("seed", seed),
+        revision: root.read("revision", |item| Ok(value::whole(item, 0, u32::MAX.into())? as u32)),
     }
 }
 
