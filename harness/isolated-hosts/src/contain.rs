@@ -18,8 +18,10 @@ use std::{env, process};
 use nix::fcntl::{FcntlArg, FdFlag, fcntl};
 use nix::mount::{MsFlags, mount};
 use nix::sys::prctl::set_pdeathsig;
-use nix::sys::signal::Signal;
-use nix::unistd::{close, getpid, getppid};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::{Pid, close, getpid, getppid};
+use signal_hook::consts::{SIGCHLD, SIGINT, SIGTERM};
+use signal_hook::iterator::Signals;
 
 use crate::attend::attend;
 use crate::{cable, guest, refusal, user};
@@ -75,7 +77,8 @@ pub fn deputy() -> Command {
 /// The outer program receives the exit code of the inner program, and should exit with it. The inner program also calls
 /// this function, receives `None`, and continues. Both have the same terminal, working folder and files. Files that the
 /// inner program writes belong to the user outside or, if that is root through sudo, to the user who called sudo.
-/// If a signal ends the outer program, all inner processes are killed.
+/// The outer program passes SIGINT and SIGTERM on to the inner one. If another signal ends it, all inner processes are
+/// killed.
 ///
 /// Process ids are small inside, and the same in every run. Do not name a file after a process id if several runs share
 /// its folder.
@@ -107,9 +110,18 @@ fn outer() -> io::Result<u8> {
     // The inner processes may belong to another user.
     theirs.set_permissions(Permissions::from_mode(0o666))?;
     fcntl(&theirs, FcntlArg::F_SETFD(FdFlag::empty()))?;
+    let mut signals = Signals::new([SIGINT, SIGTERM, SIGCHLD])?;
     let mut door = again(&format!("door {} {}", process::id(), theirs.as_raw_fd())).spawn()?;
     drop(theirs);
-    let code = code(door.wait()?);
+    // This process has other threads, so `attend` would not receive its signals.
+    let code = loop {
+        if let Some(status) = door.try_wait()? {
+            break code(status);
+        }
+        for signal in signals.wait().filter(|signal| *signal != SIGCHLD) {
+            kill(Pid::from_raw(door.id().cast_signed()), Signal::try_from(signal)?)?;
+        }
+    };
     let mut complaint = String::new();
     complaints.read_to_string(&mut complaint)?;
     if complaint.is_empty() { Ok(code) } else { Err(io::Error::other(complaint)) }
@@ -138,8 +150,7 @@ pub(crate) fn again(stage: &str) -> Command {
 fn door(parent: &str, complaints: &str) -> io::Result<u8> {
     user::separate().map_err(refusal::explain)?;
     end_with_parent(parent)?;
-    let mut first = again(&format!("first {} {complaints}", process::id())).spawn()?;
-    Ok(code(first.wait()?))
+    attend(again(&format!("first {} {complaints}", process::id())).spawn()?.id())
 }
 
 /// The exit code of a process. If a signal ended it, the code is 128 plus the number of the signal.

@@ -75,6 +75,8 @@ pub struct Group {
     worst: Standing,
     unknown: Seeds,
     missed: Seeds,
+    /// The number of seeds that did not run, because the command was interrupted.
+    absent: u64,
     /// The objectives that no seed could judge, each with the reason of the first.
     undecided: BTreeMap<String, String>,
 }
@@ -123,6 +125,7 @@ impl Group {
             worst: Standing::AsExpected,
             unknown: Seeds::default(),
             missed: Seeds::default(),
+            absent: 0,
             undecided: BTreeMap::new(),
         }
     }
@@ -178,6 +181,15 @@ impl Group {
         standing
     }
 
+    /// Ends the group, which should have this number of seeds. If some did not run, only a run
+    /// that is not as expected decides it: shares and pooled objectives need all seeds.
+    pub fn end(&mut self, planned: u64) {
+        self.absent = planned - self.seeds;
+        if self.absent > 0 {
+            self.standing = self.worst.max(Standing::Unknown);
+        }
+    }
+
     /// Whether the anomaly was found in enough seeds. The result is unknown if it was not found and
     /// there are too few seeds to expect it.
     pub fn share_standing(&self) -> Standing {
@@ -201,6 +213,9 @@ impl Group {
         let Self { expected, found, seeds, .. } = self;
         let required = percent(self.required_per_million as u32);
         let share = match self.share_standing() {
+            _ if self.absent > 0 => {
+                Some(format!("{} of {} seeds did not run", self.absent, seeds + self.absent))
+            }
             Standing::NotAsExpected => Some(format!(
                 "{expected} was found in {found} of {seeds} seeds, but the scenario requires it in {required} (`share`)"
             )),
@@ -210,7 +225,7 @@ impl Group {
             )),
             Standing::AsExpected | Standing::Open => None,
         };
-        let pooled = self.pooled.filter(|pooled| pooled.met() == Some(false));
+        let pooled = self.pooled.filter(|pooled| self.absent == 0 && pooled.met() == Some(false));
         let pooled =
             pooled.map(|pooled| format!("all seeds together missed an objective: {pooled}"));
         let lines =

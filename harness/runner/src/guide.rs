@@ -83,14 +83,19 @@ impl Guide {
         seeds
     }
 
+    /// Whether results of seeds that were handed out are missing.
+    pub fn is_waiting(&self) -> bool {
+        !self.awaited.is_empty()
+    }
+
     /// Takes the states that a seed reached. It was handed out, or a resumed search would hand it
     /// out. Returns whether it belongs to this round and was not known yet.
     pub fn learn(&mut self, seed: &Seed, reached: &[Moment]) -> bool {
         self.plan_if_due();
-        if let Some(place) = self.planned.iter().position(|planned| planned == seed) {
-            self.planned.remove(place);
-        } else if let Some(place) = self.awaited.iter().position(|awaited| awaited == seed) {
+        if let Some(place) = self.awaited.iter().position(|awaited| awaited == seed) {
             self.awaited.swap_remove(place);
+        } else if let Some(place) = self.planned.iter().position(|planned| planned == seed) {
+            self.planned.remove(place);
         } else {
             return false;
         }

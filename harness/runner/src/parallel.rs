@@ -22,6 +22,11 @@ pub fn map<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync + Send) 
     items.par_iter().map(work).collect()
 }
 
+/// Starts work on one of the threads, and does not wait for it.
+pub fn spawn(work: impl FnOnce() + Send + 'static) {
+    rayon::spawn(work);
+}
+
 /// The maximum number of results that wait in memory.
 const CHUNK: usize = 64;
 

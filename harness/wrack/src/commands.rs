@@ -30,6 +30,7 @@ mod sweep;
 mod symptoms;
 mod system;
 mod watch;
+mod work;
 
 use std::time::Instant;
 

@@ -114,7 +114,8 @@ pub fn guarded(command: impl FnOnce() -> Result<Exit, Failure>) -> ExitCode {
     let exit = match panic::catch_unwind(AssertUnwindSafe(command)) {
         Ok(Ok(exit)) => exit,
         Ok(Err(failure)) => {
-            anstream::eprintln!("error: {}", failure.message);
+            let label = if failure.exit == Exit::Interrupted { "" } else { "error: " };
+            anstream::eprintln!("{label}{}", failure.message);
             failure.exit
         }
         Err(_) => {

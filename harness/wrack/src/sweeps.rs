@@ -1,219 +1,30 @@
 //! Sweeps on disk: `sweep.json` contains the plan, `runs.jsonl` one line per run, and `summary.json` the results. The
 //! first run of each kind of failure is stored in full.
 
-use std::collections::BTreeSet;
+mod plan;
+mod summary;
+
 use std::fs::{File, OpenOptions};
 use std::io::{BufRead, BufReader, BufWriter, Seek, Write};
-use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use serde::{Deserialize, Serialize};
-use wrack_history::gameday::Standing;
-use wrack_history::seed::SEED_END;
-use wrack_history::{Seed, SmolStr, shell};
-use wrack_plain_text::text::counted;
-use wrack_runner::guide::Guide;
-use wrack_runner::swarm::Coverage;
-use wrack_runner::sweep::{self, GroupReport, Record, Report, Tally};
-use wrack_runner::{Group, GroupSummary};
+use wrack_history::shell;
+use wrack_runner::sweep::{Record, Tally};
 
-use crate::exit::{Exit, Failure, shortfalls};
-use crate::output::{print, read_text, write_file};
+use crate::exit::{Exit, Failure};
+use crate::output::read_text;
 use crate::results::write_json;
+use plan::{FORMAT, PlannedGroup};
+pub use plan::{Plan, SeedOrder};
+pub use summary::finish;
 
 /// The file name of the plan.
 pub const PLAN: &str = "sweep.json";
 const RUNS: &str = "runs.jsonl";
-const FORMAT: u32 = 1;
-
-/// The runs of a sweep, and the options that influence them.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Plan {
-    format: u32,
-    wrack_version: String,
-    engine: String,
-    groups: Vec<PlannedGroup>,
-    seeds: Range<u64>,
-    /// Absent in a merged sweep.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    shard: Option<Shard>,
-    /// Whether runs end at their first linearizability anomaly.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    stop_early: bool,
-    /// Whether earlier runs influence which seeds come next.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    guided: bool,
-}
-
-/// The part of the seeds that one of several processes runs. In JSON: `[number, count]`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "(u64, u64)", into = "(u64, u64)")]
-pub struct Shard {
-    /// From 1 to `count`.
-    number: u64,
-    count: u64,
-}
-
-impl Shard {
-    /// The only shard of a sweep that is not divided.
-    const WHOLE: Self = Self { number: 1, count: 1 };
-}
-
-impl From<(u64, u64)> for Shard {
-    fn from((number, count): (u64, u64)) -> Self {
-        Self { number, count }
-    }
-}
-
-impl From<Shard> for (u64, u64) {
-    fn from(shard: Shard) -> Self {
-        (shard.number, shard.count)
-    }
-}
-
-/// One variant of one scenario in a sweep.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PlannedGroup {
-    pub scenario: String,
-    pub scenario_hash: String,
-    pub variant: String,
-    /// The seed in the scenario file, if there is one. Every shard runs it, and no other.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub seed: Option<u64>,
-    pub expected: String,
-    pub share_per_million: u32,
-    pub follows: BTreeSet<SmolStr>,
-    pub coverage: Coverage,
-}
-
-impl Plan {
-    pub fn new(
-        engine: &str,
-        groups: Vec<PlannedGroup>,
-        seeds: Range<u64>,
-        shard: Option<Shard>,
-    ) -> Self {
-        let wrack_version = env!("CARGO_PKG_VERSION").to_owned();
-        let (format, engine) = (FORMAT, engine.into());
-        let (stop_early, guided) = (false, false);
-        Self { format, wrack_version, engine, groups, seeds, shard, stop_early, guided }
-    }
-
-    /// Sets whether runs end at their first linearizability anomaly.
-    pub fn stopping_early(self, stop_early: bool) -> Self {
-        Self { stop_early, ..self }
-    }
-
-    /// Sets whether earlier runs influence which seeds come next.
-    pub fn guided(self, guided: bool) -> Self {
-        Self { guided, ..self }
-    }
-
-    /// The seeds of this shard: every n-th seed, so that all shards take about the same time.
-    pub fn seeds_of_shard(&self) -> impl Iterator<Item = u64> + use<> {
-        let Shard { number, count } = self.shard.unwrap_or(Shard::WHOLE);
-        self.seeds.clone().skip(number as usize - 1).step_by(count as usize)
-    }
-
-    /// The order in which the seeds of a group run, whose fault phase ends at `faults_ns`.
-    pub fn order(&self, group: usize, faults_ns: u64) -> SeedOrder {
-        let group = &self.groups[group];
-        if let Some(seed) = group.seed {
-            return SeedOrder::Plain(Box::new(std::iter::once(seed)), BTreeSet::new());
-        }
-        match self.guided {
-            true => {
-                let runs = self.runs_of(group);
-                let guide = Guide::new(self.seeds_of_shard(), runs, faults_ns);
-                SeedOrder::Guided(Box::new(guide), BTreeSet::new())
-            }
-            false => SeedOrder::Plain(Box::new(self.seeds_of_shard()), BTreeSet::new()),
-        }
-    }
-
-    fn runs_of(&self, group: &PlannedGroup) -> u64 {
-        let Shard { number, count } = self.shard.unwrap_or(Shard::WHOLE);
-        group.seed.map_or((self.seeds.end - self.seeds.start + count - number) / count, |_| 1)
-    }
-
-    /// The number of planned runs.
-    pub fn runs(&self) -> u64 {
-        self.groups.iter().map(|group| self.runs_of(group)).fold(0, u64::saturating_add)
-    }
-
-    /// Compares the tallies with the plan, and returns the number of missing runs. 0 without a plan.
-    pub fn absent(&self, tallies: &mut [Tally]) -> u64 {
-        match self.seeds.end {
-            SEED_END => 0,
-            _ => {
-                let groups = tallies.iter_mut().zip(&self.groups);
-                groups.map(|(tally, group)| tally.compare_with(self.runs_of(group))).sum()
-            }
-        }
-    }
-
-    /// An empty tally for each group.
-    pub fn tallies(&self) -> Vec<Tally> {
-        let tally = |group: &PlannedGroup| {
-            let PlannedGroup { scenario, variant, expected, share_per_million, .. } = group;
-            let mut codes = group.follows.clone();
-            codes.insert(expected.as_str().into());
-            let required = u64::from(*share_per_million);
-            Tally::new(
-                Group::of(scenario, variant, expected, required),
-                codes,
-                group.coverage.clone(),
-            )
-            // Chosen seeds, like the single seed of a scenario file, do not represent the share of all seeds.
-            .guided(self.guided || group.seed.is_some())
-        };
-        self.groups.iter().map(tally).collect()
-    }
-}
-
-/// The order in which the seeds of a group run.
-pub enum SeedOrder {
-    /// Ascending, without the seeds that an interrupted sweep has completed.
-    Plain(Box<dyn Iterator<Item = u64>>, BTreeSet<u64>),
-    /// Influenced by what earlier runs reached. The set contains the runs that an interrupted sweep
-    /// has completed.
-    Guided(Box<Guide>, BTreeSet<Seed>),
-}
-
-impl SeedOrder {
-    /// The next seeds, at most `most`; none if all have run.
-    pub fn next(&mut self, most: usize) -> Vec<Seed> {
-        match self {
-            Self::Plain(seeds, done) => {
-                let left = seeds.by_ref().filter(|seed| !done.contains(seed));
-                left.take(most).map(Seed::from).collect()
-            }
-            Self::Guided(guide, _) => guide.next(most),
-        }
-    }
-
-    /// Adds a completed run, which can influence the next seeds.
-    pub fn learn(&mut self, record: &Record) {
-        if let Self::Guided(guide, _) = self {
-            guide.learn(&record.seed, &record.states);
-        }
-    }
-
-    /// Adds a run of an interrupted sweep. Returns `false` if the run was added before.
-    fn restore(&mut self, record: &Record) -> bool {
-        match self {
-            Self::Plain(_, done) => done.insert(record.seed.first),
-            Self::Guided(guide, done) => {
-                guide.learn(&record.seed, &record.states);
-                done.insert(record.seed.clone())
-            }
-        }
-    }
-}
 
 /// The file of completed runs. Each run is appended when it ends.
 pub struct Log {
-    pub folder: PathBuf,
+    folder: PathBuf,
     to: BufWriter<File>,
 }
 
@@ -341,7 +152,7 @@ pub fn union(folders: &[PathBuf]) -> Result<(Plan, Vec<Record>), Failure> {
     let mut whole: Option<Plan> = None;
     let mut records: Vec<Record> = Vec::new();
     for folder in folders {
-        let plan = Plan { shard: None, ..read_plan(folder)? };
+        let plan = read_plan(folder)?.of_all_shards();
         if whole.as_ref().is_some_and(|whole| *whole != plan) {
             return Err(Failure::input(format!(
                 "{}: this sweep has another version of Wrack, other scenarios, seeds or options than {}",
@@ -387,128 +198,4 @@ pub fn copy_example(folders: &[PathBuf], example: &str, out: &Path) -> Result<()
         std::fs::copy(entry.path(), to.join(entry.file_name())).map_err(failed)?;
     }
     Ok(())
-}
-
-/// Writes the summary and the report, and prints the summary. `advice` replaces the coverage of a group, if it returns
-/// something.
-pub fn finish(
-    folder: &Path,
-    plan: &Plan,
-    tallies: &[Tally],
-    json: bool,
-    advice: &dyn Fn(&GroupReport) -> Option<String>,
-) -> Result<Exit, Failure> {
-    let report = sweep::report(tallies);
-    write_json(&folder.join("summary.json"), &report)?;
-    let html = wrack_reports::sweep_html(&report_data(plan, &report));
-    write_file(&folder.join("report.html"), |to| to.write_all(html.as_bytes()))?;
-    let text = match json {
-        true => serde_json::to_string_pretty(&report).expect("a report is plain data") + "\n",
-        false => human(&report, advice),
-    };
-    print(text)?;
-    Ok(report.standing.into())
-}
-
-fn report_data(plan: &Plan, report: &Report) -> wrack_reports::Sweep {
-    let group = |group: &sweep::GroupReport| wrack_reports::SweepGroup {
-        scenario: group.summary.scenario.clone(),
-        variant: group.summary.variant.clone(),
-        expected: group.summary.expected.clone(),
-        as_expected: (group.standing != Standing::Unknown)
-            .then_some(group.standing == Standing::AsExpected),
-        seeds: group.summary.seeds,
-        found: group.summary.found,
-        failures: group.failures.clone(),
-        unknown: group.unknown.clone(),
-        at_most_per_million: group.at_most.map(|share| (share * 1_000_000.0).ceil() as u64),
-        coverage: group
-            .sometimes
-            .iter()
-            .chain(&group.cells)
-            .map(|(k, v)| (k.clone(), *v))
-            .collect(),
-        missing: group.missing.clone(),
-    };
-    let cluster = |one: &sweep::SignatureReport| wrack_reports::SweepCluster {
-        scenario: one.scenario.clone(),
-        variant: one.variant.clone(),
-        code: one.code.clone(),
-        shape: one.shape.clone(),
-        expected: one.expected,
-        seeds: one.seeds.clone(),
-        example: one.example.clone(),
-    };
-    wrack_reports::Sweep {
-        seeds: plan.seeds.clone(),
-        groups: report.groups.iter().map(group).collect(),
-        clusters: report.signatures.iter().map(cluster).collect(),
-    }
-}
-
-fn human(report: &Report, advice: &dyn Fn(&GroupReport) -> Option<String>) -> String {
-    let mut text = String::new();
-    let mut last_advice = None;
-    for group in &report.groups {
-        let GroupSummary { scenario, variant, expected, found, seeds, .. } = &group.summary;
-        let standing = group.standing;
-        let found = match group.at_most {
-            Some(at_most) => format!(
-                "anomalies in 0 of {found} seeds; at most {:.2} % of all seeds fail (95 % confidence)",
-                100.0 * at_most
-            ),
-            None => {
-                format!("{} in {found} of {seeds} seeds", wrack_plain_text::text::shown(expected))
-            }
-        };
-        text += &format!("{standing}: {scenario} {variant}: {found}\n");
-        if let Some(first) = group.failures.first() {
-            text += &format!(
-                "  {} not as expected, the first with seed {first}\n",
-                group.failures.len()
-            );
-        }
-        text += &shortfalls(&group.summary);
-        if let Some(pooled) = &group.summary.pooled {
-            text += &format!("  {pooled}\n");
-        }
-        for missing in &group.missing {
-            text += &format!("  {missing}\n");
-        }
-        if let Some(advice) = advice(group) {
-            if variant != "reference" && group.failures.is_empty() {
-                text += "  the bug of this variant was not found\n";
-            }
-            // Variants of a design usually get the same advice.
-            if last_advice.as_ref() != Some(&advice) {
-                text += &advice;
-            }
-            last_advice = Some(advice);
-            continue;
-        }
-        for (name, reached) in &group.sometimes {
-            text += &format!("  reached in {reached} seeds: {name}\n");
-        }
-        if !group.cells.is_empty() {
-            let reached = group.cells.values().filter(|seeds| **seeds > 0).count();
-            let all = group.cells.len();
-            text += &format!("  {reached} of {all} combinations of fault and role occurred\n");
-        }
-        for (cell, _) in group.cells.iter().filter(|(_, seeds)| **seeds == 0) {
-            text += &format!("  did not occur: {cell}\n");
-        }
-    }
-    for signature in &report.signatures {
-        let expected = if signature.expected { "" } else { " (NOT EXPECTED)" };
-        let seeds = counted(signature.seeds.len() as u64, "seeds");
-        text += &format!(
-            "{} {} {}: {}{expected} in {seeds}, such as {}\n",
-            signature.scenario,
-            signature.variant,
-            wrack_plain_text::text::name_of(&signature.code),
-            signature.shape,
-            signature.example
-        );
-    }
-    text
 }

@@ -4,8 +4,9 @@
 //! on one of these is detected. It reads the scenarios before it changes its working folder: a scenario gets its name
 //! from its path, so both processes must read the same paths.
 
+use std::io::{self, Seek};
 use std::path::PathBuf;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use wrack_history::catalogue::EngineInfo;
 use wrack_history::picture::Picture;
@@ -14,6 +15,7 @@ use wrack_runner::{Case, TraceLevel, determinism, parallel};
 use wrack_scenario::Scenario;
 
 use super::system::with_programs;
+use super::work::{self, SharedCase, Terms, Work};
 use super::{PROGRAM, files, require_deterministic, run, with_engine};
 use crate::Catalogue;
 use crate::cli::VerifyDeterminism;
@@ -27,8 +29,9 @@ pub fn verify(designs: &Catalogue, options: &VerifyDeterminism) -> Result<Exit, 
     let designs = &with_engine(designs, options.on.engine)?;
     let mut scenarios = files::scenarios(&options.scenarios.paths, &designs.names())?;
     if options.print.is_some() {
-        // The gate repeats only simulated runs.
-        scenarios.retain(|scenario| scenario.subject.is_none());
+        // The gate repeats runs of processes by itself.
+        scenarios
+            .retain(|scenario| !scenario.system().is_some_and(|one| one.abilities().is_black_box));
     }
     let designs = &with_programs(designs, &mut scenarios);
     if options.print.is_some() || options.trace.is_some() {
@@ -41,7 +44,12 @@ pub fn verify(designs: &Catalogue, options: &VerifyDeterminism) -> Result<Exit, 
     if let Some(variant) = &options.trace {
         return print_trace(&cases, variant, options);
     }
-    let here = parallel::map(&cases, |case| digests(case.run(seed_of(case.scenario, options))));
+    let tasks = cases.iter().map(|case| {
+        let seed = seed_of(case.scenario, options);
+        SharedCase::of(*case).task(move |case| digests(case.run(seed)))
+    });
+    let mut work = Work::begin(Terms { runs: Some(cases.len() as u64), ..Terms::default() });
+    let here = work.tasks("in the first process", tasks).collect::<Result<Vec<_>, _>>()?;
     if options.print.is_some() {
         return print(here.concat()).map(|()| Exit::AsExpected);
     }
@@ -106,7 +114,7 @@ pub(super) fn first_difference(case: Case<'_>, seed: u64) -> Result<String, Fail
     let whole = scenario.whole_seed(seed);
     let words = [format!("--seed={whole}"), format!("--trace={}", variant.variant)];
     let there = second_process(&paths, &words, design.engine)?;
-    let here = trace(case, seed);
+    let here = work::wait_for(SharedCase::of(case).task(move |case| trace(case, seed)))?;
     let there: Vec<&str> = there.lines().collect();
     let event = |index| {
         let ended = "no event: the trace has ended";
@@ -164,12 +172,27 @@ pub(super) fn second_process(
         .env("LC_ALL", "tr_TR.UTF-8")
         .env(PROGRAM, shell::program())
         .env("RAYON_NUM_THREADS", (parallel::threads() + 1).to_string());
-    let output = command.output().map_err(|error| Failure::file("the second process", error))?;
-    if !output.status.success() {
-        let message = String::from_utf8_lossy(&output.stderr).into_owned();
-        return Err(Failure { exit: Exit::Bug, message: format!("the second process: {message}") });
+    output_of(command)
+}
+
+/// What the second process prints. It is killed if a signal arrives.
+fn output_of(mut command: Command) -> Result<String, Failure> {
+    let failed = |error: io::Error| Failure::file("the second process", error);
+    let mut complaints = tempfile::tempfile().map_err(failed)?;
+    command.stdin(Stdio::null()).stdout(Stdio::piped());
+    let mut child =
+        command.stderr(complaints.try_clone().map_err(failed)?).spawn().map_err(failed)?;
+    let output = child.stdout.take().expect("it is piped");
+    let output = work::wait_for(Box::new(|| io::read_to_string(output)));
+    let output = output.inspect_err(|_| drop(child.kill()));
+    let status = child.wait().map_err(failed)?;
+    let output = output?.map_err(failed)?;
+    if status.success() {
+        return Ok(output);
     }
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    let message =
+        complaints.rewind().and_then(|()| io::read_to_string(complaints)).map_err(failed)?;
+    Err(Failure { exit: Exit::Bug, message: format!("the second process: {message}") })
 }
 
 /// Changes the working folder of the second process, after it has read the scenarios and before it runs them.

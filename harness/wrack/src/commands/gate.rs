@@ -8,11 +8,12 @@ use std::time::SystemTime;
 use wrack_gate::{Baseline, Known, METRICS, Observed, Tally, decide};
 use wrack_history::gameday::Standing;
 use wrack_history::gate::{Class, Gate, Level};
-use wrack_history::shell;
+use wrack_history::{Run, shell};
 use wrack_runner::{Case, Group, engines, metrics};
 use wrack_scenario::{Date, Policy, read_policy};
 
 use super::system::Placement;
+use super::work::{self, SharedCase, Terms, Work};
 use super::{determinism, files, limit_jobs, require_deterministic, run, with_engine};
 use crate::Catalogue;
 use crate::cli::{self, Format};
@@ -40,17 +41,26 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     let seeds = options.seeds.clone().unwrap_or(policy.seeds.clone());
     files::print_fixed_seeds(&scenarios);
     verify_writable(&options.out.join("gate.json"))?;
+    let cases = run::cases(&designs, &scenarios, "all")?;
+    let runs = cases.iter().map(|case| case.scenario.seeds(seeds.clone()).count() as u64);
+    let runs = Some(runs.fold(0, u64::saturating_add));
+    let mut work = Work::begin(Terms { runs, ..Terms::default() });
     let (names, mut groups) = (designs.names(), Vec::new());
-    for case in run::cases(&designs, &scenarios, "all")? {
-        let seeds = case.scenario.seeds(seeds.clone());
-        let twice = match &case.scenario.subject {
-            Some(subject) if !subject.system.is_supervised => 0,
-            _ => policy.twice.min(seeds.end - seeds.start) as usize,
-        };
+    for case in cases {
         let tally = Tally::new(case.scenario, case.variant, &names);
-        groups.push(run_group(case, tally, (seeds, twice), options)?);
+        let mut group = GroupRun { case, group: case.group(), tally, digests: Vec::new() };
+        if options.judge_times {
+            group.tally.judge_times();
+        }
+        let twice = if case.design.abilities.must_repeat { policy.twice as usize } else { 0 };
+        let seeds = case.scenario.seeds(seeds.clone());
+        for run in work.runs(case, seeds, |case, seed| case.run(seed)) {
+            group.add(run?, twice, &options.out)?;
+        }
+        groups.push(group);
     }
     verify_determinism(&mut groups, options, &seeds)?;
+    work.verify_uninterrupted()?;
     let observed: Vec<_> = groups.into_iter().map(GroupRun::finish).collect();
     let today = options.today.unwrap_or_else(today);
     let seeds = (seeds.start, seeds.end);
@@ -112,6 +122,20 @@ struct GroupRun<'a> {
 }
 
 impl GroupRun<'_> {
+    /// Adds a run, and stores it if a finding names it. The first `twice` runs are repeated later.
+    fn add(&mut self, mut run: Run, twice: usize, out: &Path) -> Result<(), Failure> {
+        self.group.add(&run);
+        if self.tally.add(&run) {
+            work::draw(self.case, &mut run);
+            let folder = out.join(results::folder_of(&run));
+            results::write(&mut run, &folder)?;
+        }
+        if self.digests.len() < twice {
+            self.digests.push((run.seed, determinism::digests(run)));
+        }
+        Ok(())
+    }
+
     fn finish(self) -> Observed {
         let Self { group, mut tally, digests, .. } = self;
         tally.ran_twice(digests.len() as u64);
@@ -128,32 +152,6 @@ impl GroupRun<'_> {
     }
 }
 
-fn run_group<'a>(
-    case: Case<'a>,
-    mut tally: Tally,
-    (seeds, twice): (Range<u64>, usize),
-    options: &cli::Gate,
-) -> Result<GroupRun<'a>, Failure> {
-    let mut group = case.group();
-    if options.judge_times {
-        tally.judge_times();
-    }
-    let mut digests = Vec::new();
-    run::each(case, seeds, Case::run, |mut run| {
-        group.add(&run);
-        if tally.add(&run) {
-            run.picture = case.picture(&run);
-            let folder = options.out.join(results::folder_of(&run));
-            results::write(&mut run, &folder)?;
-        }
-        if digests.len() < twice {
-            digests.push((run.seed, determinism::digests(run)));
-        }
-        Ok(())
-    })?;
-    Ok(GroupRun { case, group, tally, digests })
-}
-
 /// Runs the first seeds again in a second process, and records the differences.
 fn verify_determinism(
     groups: &mut [GroupRun<'_>],
@@ -161,14 +159,15 @@ fn verify_determinism(
     seeds: &Range<u64>,
 ) -> Result<(), Failure> {
     let (mut systems, mut groups): (Vec<_>, Vec<_>) =
-        groups.iter_mut().partition(|one| one.case.scenario.subject.is_some());
+        groups.iter_mut().partition(|one| one.case.design.abilities.is_black_box);
     // In virtual time, each run has processes of its own.
     for GroupRun { case, tally, digests, .. } in &mut systems {
         for (seed, digest) in digests.iter() {
-            let again = case.run(*seed);
+            let seed = *seed;
+            let again = work::wait_for(SharedCase::of(*case).task(move |case| case.run(seed)))?;
             let replay = again.replay.clone();
             if determinism::digests(again) != *digest {
-                tally.differs(*seed, "the same seed gave two different runs".into(), replay);
+                tally.differs(seed, "the same seed gave two different runs".into(), replay);
             }
         }
     }

@@ -2,13 +2,13 @@
 
 mod beside;
 
-use std::ops::Range;
-
 use serde_json::json;
 use wrack_history::Verdict;
+use wrack_history::gameday::Standing;
 use wrack_reports::{MatrixCell, MatrixRow};
-use wrack_runner::{Case, engines, parallel};
+use wrack_runner::{Case, engines};
 
+use super::work::{Terms, Work};
 use super::{files, limit_jobs, run, with_engine};
 use crate::Catalogue;
 use crate::cli::{self, TableFormat};
@@ -31,6 +31,7 @@ pub fn matrix(designs: &Catalogue, options: &cli::Matrix) -> Result<Exit, Failur
     };
     let found = files::find_some(&options.scenarios.paths, &designs.names())?;
     let mut rows: Vec<MatrixRow> = Vec::new();
+    let mut work = Work::begin(Terms::default());
     for engine in engines {
         let designs = &with_engine(designs, engine)?;
         let scenarios = files::read(found.clone(), &designs.names())?;
@@ -42,7 +43,8 @@ pub fn matrix(designs: &Catalogue, options: &cli::Matrix) -> Result<Exit, Failur
             if rows.len() == place {
                 rows.push(row(case));
             }
-            rows[place].cells.push(cell(case, options));
+            let cell = cell(&mut work, case, options).inspect_err(|_| explain(&rows))?;
+            rows[place].cells.push(cell);
         }
     }
     print(match options.format {
@@ -57,6 +59,15 @@ pub fn matrix(designs: &Catalogue, options: &cli::Matrix) -> Result<Exit, Failur
     })
 }
 
+/// Prints the cells that are not as expected, if there is no table because others are missing.
+fn explain(rows: &[MatrixRow]) {
+    for MatrixRow { scenario, variant, cells, .. } in rows {
+        for MatrixCell { engine, .. } in cells.iter().filter(|cell| !cell.agrees) {
+            anstream::eprintln!("{}: {scenario} {variant} on {engine}", Standing::NotAsExpected);
+        }
+    }
+}
+
 fn row(Case { scenario, variant, .. }: Case<'_>) -> MatrixRow {
     MatrixRow {
         scenario: scenario.name.clone(),
@@ -67,7 +78,7 @@ fn row(Case { scenario, variant, .. }: Case<'_>) -> MatrixRow {
 }
 
 /// Runs the seeds of one cell. If a broken variant has not shown its anomaly by then, more seeds follow.
-fn cell(case: Case<'_>, options: &cli::Matrix) -> MatrixCell {
+fn cell(work: &mut Work, case: Case<'_>, options: &cli::Matrix) -> Result<MatrixCell, Failure> {
     let Case { scenario, design, variant } = case;
     let mut cell = MatrixCell {
         engine: design.engine.name.into(),
@@ -77,38 +88,51 @@ fn cell(case: Case<'_>, options: &cli::Matrix) -> MatrixCell {
         against: Vec::new(),
     };
     let first = scenario.seeds(options.seeds.clone());
-    run_seeds(case, first.clone(), &mut cell);
+    for run in work.seeds(case, first.clone(), judged) {
+        run?.add_to(&mut cell);
+    }
     let is_broken = variant.anomaly.is_some();
     let seeds_max = if scenario.seed.is_some() { 1 } else { options.seeds_max };
-    for seed in first.end..first.start + seeds_max {
-        if !is_broken || cell.found > 0 || !cell.against.is_empty() {
-            break;
-        }
-        run_seeds(case, seed..seed + 1, &mut cell);
+    let mut further = work.seeds(case, first.end..first.start + seeds_max, judged);
+    while is_broken
+        && cell.found == 0
+        && cell.against.is_empty()
+        && let Some(run) = further.next()
+    {
+        run?.add_to(&mut cell);
     }
     let enough = if is_broken { cell.found > 0 } else { cell.found == cell.seeds };
     cell.agrees = enough && cell.against.is_empty();
-    cell
+    Ok(cell)
 }
 
-fn run_seeds(case: Case<'_>, seeds: Range<u64>, cell: &mut MatrixCell) {
-    let is_broken = case.variant.anomaly.is_some();
-    let judged = |seed| {
-        let run = case.run(seed);
-        let good = if is_broken { run.found() } else { run.verdict == Verdict::Valid };
-        let foreign = run.foreign.iter().map(ToString::to_string);
-        let doubts = run.doubts.iter().filter(|_| !is_broken).cloned();
-        let slos = run.slos.iter().filter(|slo| slo.met == Some(false));
-        let slos = slos.map(|slo| format!("{} not met", slo.name));
-        (good && run.as_expected, foreign.chain(doubts).chain(slos).collect::<Vec<_>>())
-    };
-    parallel::each(seeds, judged, |(good, against)| {
+/// The part of a run that a cell needs.
+struct Judged {
+    is_expected: bool,
+    against: Vec<String>,
+}
+
+fn judged(case: Case<'_>, seed: u64) -> Judged {
+    let (run, is_broken) = (case.run(seed), case.variant.anomaly.is_some());
+    let good = if is_broken { run.found() } else { run.verdict == Verdict::Valid };
+    let foreign = run.foreign.iter().map(ToString::to_string);
+    let doubts = run.doubts.iter().filter(|_| !is_broken).cloned();
+    let slos = run.slos.iter().filter(|slo| slo.met == Some(false));
+    let slos = slos.map(|slo| format!("{} not met", slo.name));
+    Judged {
+        is_expected: good && run.as_expected,
+        against: foreign.chain(doubts).chain(slos).collect(),
+    }
+}
+
+impl Judged {
+    fn add_to(self, cell: &mut MatrixCell) {
         cell.seeds += 1;
-        cell.found += u64::from(good);
-        for one in against {
+        cell.found += u64::from(self.is_expected);
+        for one in self.against {
             if !cell.against.contains(&one) {
                 cell.against.push(one);
             }
         }
-    });
+    }
 }

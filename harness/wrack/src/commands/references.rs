@@ -17,10 +17,11 @@ use wrack_history::load::{Pace, RetryKey};
 use wrack_history::setting::Delay;
 use wrack_history::{Catalogue as Names, shell};
 use wrack_plain_text::text::shown;
+use wrack_runner::Case;
 use wrack_runner::swarm::limits_exceeded;
-use wrack_runner::{Case, parallel};
 use wrack_scenario::{Remarks, Scenario};
 
+use super::work::{Terms, Work, unless_interrupted};
 use super::{files, limit_jobs, run};
 use crate::Catalogue;
 use crate::cli::{self, Format};
@@ -74,14 +75,26 @@ struct Cell {
 }
 
 impl Cell {
+    fn add(&mut self, run: Finding) {
+        self.tried += 1;
+        if !run.codes.is_empty() {
+            self.findings.push(run);
+        } else if let Some(doubt) = run.doubt {
+            self.inconclusive += 1;
+            self.doubt.get_or_insert(format!("seed {}: {doubt}", run.seed));
+        }
+    }
+
     fn is_vacuous(&self) -> bool {
         2 * self.inconclusive > self.tried
     }
 }
 
+/// The anomalies of a run, and its first doubt.
 struct Finding {
     seed: u64,
     codes: BTreeSet<String>,
+    doubt: Option<String>,
 }
 
 /// The scenario with a setting changed, also in the other loads that its swarm can draw.
@@ -128,14 +141,19 @@ pub fn references(designs: &Catalogue, options: &cli::References) -> Result<Exit
     }
     let (mut cells, mut details) = (Vec::new(), String::new());
     let mut exit = Exit::AsExpected;
-    for case in run::cases(designs, &scenarios, "reference")? {
+    let mut work = Work::begin(Terms::default());
+    'rows: for case in run::cases(designs, &scenarios, "reference")? {
         let scenario = case.scenario;
         let mut row = Vec::new();
         for (setting, change) in SETTINGS {
             let changed = changed(scenario, *change);
             let changed = Case { scenario: &changed, ..case };
             let is_supported = limits_exceeded(changed.scenario, case.design.info) == 0;
-            let cell = if is_supported { cell(changed, &options.seeds) } else { Cell::default() };
+            let cell = match is_supported {
+                true => unless_interrupted(cell(&mut work, changed, &options.seeds))?,
+                false => Some(Cell::default()),
+            };
+            let Some(cell) = cell else { break 'rows };
             let is_vacuous = cell.is_vacuous();
             let Cell { tried, findings, inconclusive, doubt } = cell;
             let command = match findings.first() {
@@ -177,6 +195,7 @@ pub fn references(designs: &Catalogue, options: &cli::References) -> Result<Exit
             print(line(&scenario.name, &row))?;
         }
     }
+    work.verify_uninterrupted().inspect_err(|_| anstream::eprint!("{details}"))?;
     let seeds = &options.seeds;
     print(match options.format {
         Format::Human => format!(
@@ -207,31 +226,24 @@ fn codes(findings: &[Finding]) -> String {
     seeds.collect::<Vec<_>>().join(", ")
 }
 
-fn cell(case: Case<'_>, seeds: &Range<u64>) -> Cell {
-    let mut cell = Cell::default();
-    add_runs(&mut cell, case, seeds.clone());
-    while cell.is_vacuous() && cell.tried < SEEDS_MIN {
-        let next = seeds.start.wrapping_add(cell.tried) % u64::MAX;
-        add_runs(&mut cell, case, next..next + 1);
-    }
-    cell
-}
-
-fn add_runs(cell: &mut Cell, case: Case<'_>, seeds: Range<u64>) {
-    cell.tried += seeds.end - seeds.start;
-    let run = |seed| {
+fn cell(work: &mut Work, case: Case<'_>, seeds: &Range<u64>) -> Result<Cell, Failure> {
+    let judged = |case: Case<'_>, seed| {
         let run = case.run(seed);
         let codes = run.anomalies().map(|anomaly| anomaly.code.to_string()).collect();
-        (Finding { seed, codes }, run.doubts.into_iter().next())
+        Finding { seed, codes, doubt: run.doubts.into_iter().next() }
     };
-    parallel::each(seeds, run, |(finding, doubt)| {
-        if !finding.codes.is_empty() {
-            cell.findings.push(finding);
-        } else if let Some(doubt) = doubt {
-            cell.inconclusive += 1;
-            cell.doubt.get_or_insert(format!("seed {}: {doubt}", finding.seed));
-        }
-    });
+    let mut cell = Cell::default();
+    for run in work.seeds(case, seeds.clone(), judged) {
+        cell.add(run?);
+    }
+    let further = (cell.tried..SEEDS_MIN).map(|n| seeds.start.wrapping_add(n) % u64::MAX);
+    let mut further = work.seeds(case, further, judged);
+    while cell.is_vacuous()
+        && let Some(run) = further.next()
+    {
+        cell.add(run?);
+    }
+    Ok(cell)
 }
 
 /// Writes the scenario with the changed setting, and returns its path.

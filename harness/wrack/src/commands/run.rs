@@ -1,19 +1,19 @@
 //! `wrack run`: runs scenarios, and stores and prints the results.
 
 use std::fmt::Write as _;
-use std::ops::Range;
 use std::path::PathBuf;
 
 use wrack_history::gameday::Standing;
+use wrack_history::served::{Demand, Pacing};
 use wrack_history::{Run, Verdict};
-use wrack_plain_text::human;
 use wrack_plain_text::text::shown;
+use wrack_plain_text::{human, traffic};
 use wrack_reports::Links;
-use wrack_runner::catalogue::DesignEntry;
-use wrack_runner::{Case, Group, GroupSummary, lack_of_memory, parallel};
+use wrack_runner::{Case, Group, GroupSummary, lack_of_memory};
 use wrack_scenario::Scenario;
 
-use super::system::{Placement, rehearse, started};
+use super::system::{Placement, rehearse};
+use super::work::{self, SharedCase, Terms, Work, unless_interrupted};
 use super::{files, with_engine};
 use crate::Catalogue;
 use crate::cli::{self, Format, Keep};
@@ -37,37 +37,41 @@ pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
     let (designs, scenarios) = &placement.place(designs, scenarios)?;
     let cases = cases(designs, scenarios, &options.variant)?;
     if options.rehearse {
-        cases
-            .iter()
-            .try_for_each(|case| print(rehearse(*case, options.seeds_of(case.scenario).start)?))?;
+        for case in cases {
+            let seed = options.seeds_of(case.scenario).start;
+            print(work::wait_for(SharedCase::of(case).task(move |case| rehearse(case, seed)))??)?;
+        }
         return Ok(Exit::AsExpected);
     }
-    let single = matches!(&cases[..], [one] if options.seeds_of(one.scenario).count() == 1);
+    let planned = |case: &Case<'_>| options.seeds_of(case.scenario).count() as u64;
+    let runs = cases.iter().map(planned).fold(0, u64::saturating_add);
     if options.seed.is_none() {
         files::print_fixed_seeds(cases.iter().map(|case| case.scenario));
     }
     let to = options.out.join("summary.json");
     verify_writable(&to)?;
+    let mut work = Work::begin(Terms { runs: Some(runs), ..Terms::default() });
     let mut summary = Summary::default();
-    let mut worst = Exit::AsExpected;
+    let mut worst = Standing::AsExpected;
     for case in cases {
-        if options.verbose {
+        if options.verbose && !work.is_over() {
             anstream::eprintln!("{}", defaults(case.scenario));
         }
-        let mut store = ResultStore::new(options, case, single);
-        let group = run_group(case, &mut store, &mut summary)?;
+        let mut store = ResultStore::new(options, case, runs == 1);
+        let mut group = case.group();
+        let seeds = options.seeds_of(case.scenario);
+        for run in work.runs(case, seeds, |case, seed| case.run(seed)) {
+            let Some(run) = unless_interrupted(run)? else { break };
+            let standing = group.add(&run);
+            summary.runs.push(RunSummary::new(&run, None));
+            store.add(run, standing, summary.runs.len() - 1)?;
+        }
+        group.end(planned(&case));
         store.finish(&mut summary)?;
         summary.groups.push(GroupSummary::from(&group));
-        worst = worse(worst, group.standing);
-        if options.format == Format::Human {
-            let (line, text) = (group_line(&group, case), store.text.unwrap_or_default());
-            print(match (single, group.standing, group.share_standing()) {
-                (true, _, Standing::AsExpected) => text,
-                // The text of a run does not know in which share of the seeds its anomaly is required.
-                (true, ..) => format!("{text}\n{line}"),
-                (false, Standing::AsExpected, _) => line,
-                (false, ..) => line + &text,
-            })?;
+        worst = worst.max(group.standing);
+        if options.format == Format::Human && group.seeds > 0 {
+            print(store.text_of(&group))?;
         }
     }
     results::write_json(&to, &summary)?;
@@ -75,7 +79,8 @@ pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
         let json = serde_json::to_string_pretty(&summary).expect("a summary is plain data");
         print(json + "\n")?;
     }
-    Ok(worst)
+    work.verify_uninterrupted()?;
+    Ok(worst.into())
 }
 
 /// Every scenario with its variant of this name, or with all its variants for `all`.
@@ -94,8 +99,8 @@ pub(super) fn cases<'a>(
         let known = scenario.variants.iter();
         let before = cases.len();
         let selected = known.filter(|variant| wanted == "all" || variant.variant == wanted);
-        let is_placed = |entry: &&DesignEntry| entry.is_service;
-        if scenario.subject.is_some() && designs.get(&scenario.design).filter(is_placed).is_none() {
+        let is_placed = designs.get(&scenario.design).is_some_and(|one| one.abilities.is_black_box);
+        if scenario.system().is_some() && !is_placed {
             let message =
                 "only run, sweep, gate and gameday run support the running system in this file";
             return Err(Failure::usage(format!("{}: {message}", scenario.path)));
@@ -121,42 +126,6 @@ pub(super) fn cases<'a>(
     Ok(cases)
 }
 
-fn run_group(
-    case: Case<'_>,
-    store: &mut ResultStore<'_>,
-    summary: &mut Summary,
-) -> Result<Group, Failure> {
-    let mut group = case.group();
-    let seeds = store.options.seeds_of(case.scenario);
-    each(case, seeds, Case::run, |run| {
-        let standing = group.add(&run);
-        summary.runs.push(RunSummary::new(&run, None));
-        store.add(run, standing, summary.runs.len() - 1)
-    })?;
-    Ok(group)
-}
-
-/// Runs all seeds of a case, and passes on the runs in the order of the seeds.
-///
-/// Errors: a running system did not start, or the first error of `take`.
-pub(super) fn each<'a>(
-    case: Case<'a>,
-    mut seeds: Range<u64>,
-    run: fn(Case<'a>, u64) -> Run,
-    mut take: impl FnMut(Run) -> Result<(), Failure>,
-) -> Result<(), Failure> {
-    let is_system = case.scenario.subject.is_some();
-    match case.design.engine.deterministic || !is_system {
-        // Parallel runs in real time would take processor time from each other.
-        false => seeds.try_for_each(|seed| take(started(run(case, seed))?)),
-        true => parallel::try_each(
-            seeds,
-            |seed| run(case, seed),
-            |run| take(if is_system { started(run)? } else { run }),
-        ),
-    }
-}
-
 /// Selects the runs of one variant that are stored in full, and writes them.
 struct ResultStore<'a> {
     options: &'a cli::Run,
@@ -177,17 +146,31 @@ struct ResultStore<'a> {
     worst: (Standing, bool),
     /// The description of the only run, or else of the first run with the worst result that is not as expected.
     text: Option<String>,
+    /// A line about the first run whose clients could not keep the rate.
+    too_fast: Option<String>,
 }
 
 impl<'a> ResultStore<'a> {
     fn new(options: &'a cli::Run, case: Case<'a>, is_single: bool) -> Self {
-        let (example, written, text) = (None, Vec::new(), None);
+        let (example, written, text, too_fast) = Default::default();
         let worst = (Standing::AsExpected, true);
-        Self { options, case, example, found: false, failures: 0, written, is_single, worst, text }
+        Self {
+            options,
+            case,
+            example,
+            found: false,
+            failures: 0,
+            written,
+            is_single,
+            worst,
+            text,
+            too_fast,
+        }
     }
 
     /// Adds a run; `index` is its position in the summary.
     fn add(&mut self, mut run: Run, standing: Standing, index: usize) -> Result<(), Failure> {
+        self.too_fast = self.too_fast.take().or_else(|| too_fast(&run));
         let result = (standing, run.verdict == Verdict::Invalid);
         let is_worst = result > self.worst;
         self.worst = self.worst.max(result);
@@ -201,7 +184,7 @@ impl<'a> ResultStore<'a> {
             Some(Keep::None) => false,
         };
         if is_stored || (self.is_single || is_worst) && run.verdict == Verdict::Invalid {
-            run.picture = self.case.picture(&run);
+            work::draw(self.case, &mut run);
         }
         if self.is_single || is_worst {
             self.describe(&run, is_stored);
@@ -242,7 +225,7 @@ impl<'a> ResultStore<'a> {
     /// Writes the example, and adds the folders of all stored runs to the summary.
     fn finish(&mut self, summary: &mut Summary) -> Result<(), Failure> {
         if let Some((mut run, index)) = self.example.take() {
-            run.picture = self.case.picture(&run);
+            work::draw(self.case, &mut run);
             // A group can fail although each run is as expected, such as when too few show the anomaly.
             if self.text.is_none() {
                 self.describe(&run, true);
@@ -254,6 +237,26 @@ impl<'a> ResultStore<'a> {
         }
         Ok(())
     }
+
+    /// What is printed for the group of these runs.
+    fn text_of(self, group: &Group) -> String {
+        let (line, text) = (group_line(group, self.case), self.text.unwrap_or_default());
+        let too_fast = self.too_fast.unwrap_or_default();
+        match (self.is_single, group.standing, group.share_standing()) {
+            (true, _, Standing::AsExpected) => text,
+            // The text of a run does not know in which share of the seeds its anomaly is required.
+            (true, ..) => format!("{text}\n{line}"),
+            (false, Standing::AsExpected, _) => line + &too_fast,
+            (false, ..) => line + &too_fast + &text,
+        }
+    }
+}
+
+/// The line about clients that could not keep the rate. If an objective depends on them, a doubt says so instead.
+fn too_fast(run: &Run) -> Option<String> {
+    let is_untold = Demand::pacing_of(run) == Some(Pacing::TooFast) && run.doubts.is_empty();
+    let (_, why) = is_untold.then(|| traffic::pace(run))??;
+    Some(format!("  seed {}: {why}\n", run.whole_seed()))
 }
 
 /// Prints why a group is not as expected, for commands whose tables do not show it.
@@ -265,17 +268,9 @@ pub(super) fn explain(group: &Group) {
     }
 }
 
-pub(super) fn worse(worst: Exit, standing: Standing) -> Exit {
-    match (worst, standing) {
-        (_, Standing::NotAsExpected) | (Exit::NotAsExpected, _) => Exit::NotAsExpected,
-        (_, Standing::Unknown) => Exit::Unknown,
-        _ => worst,
-    }
-}
-
 fn group_line(group: &Group, case: Case<'_>) -> String {
     let Group { standing, scenario, variant, expected, found, seeds, pooled, .. } = group;
-    if case.scenario.subject.is_some() {
+    if case.design.abilities.is_black_box {
         let (system, found) = (case.design.info.name, found_in_runs(group));
         return format!("{standing}: {scenario} on {system}: {found}\n") + &reasons(group);
     }

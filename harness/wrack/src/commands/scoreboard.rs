@@ -9,9 +9,10 @@ use serde_json::json;
 use wrack_history::When;
 use wrack_history::gameday::Standing;
 use wrack_reports::Score;
-use wrack_runner::{Case, Group, Outcome, parallel};
+use wrack_runner::{Case, Group, Outcome};
 use wrack_scenario::{Expectation, Scenario};
 
+use super::work::{Terms, Work};
 use super::{files, run, with_engine};
 use crate::Catalogue;
 use crate::cli::{self, TableFormat};
@@ -37,19 +38,17 @@ pub fn scoreboard(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit
         some => files::scenarios(some, &catalogue)?,
     };
     let (mut scores, mut groups) = (Vec::new(), Vec::new());
+    let mut work = Work::begin(Terms::default());
     for scenario in scenarios.iter().filter(|scenario| wanted(&scenario.design)) {
         let design = designs.of(scenario);
         // A scenario with `beyond_model` may expect an anomaly of a correct variant, too.
         let broken = |name: &str| design.info.variants.iter().any(|v| v.broken && v.name == name);
         let expected =
             |variant: &&Expectation| variant.anomaly.is_some() && broken(&variant.variant);
-        let seeds = scenario.seeds(options.seeds.clone());
         for variant in scenario.variants.iter().filter(expected) {
             let case = Case { scenario, design, variant };
-            let (mut score, group) = score(case, seeds.clone());
-            if options.undirected {
-                score.undirected = Some(found_undirected(case, seeds.clone()));
-            }
+            let (score, group) = score(&mut work, case, options)
+                .inspect_err(|_| groups.iter().for_each(run::explain))?;
             groups.push(group);
             scores.push(score);
         }
@@ -75,13 +74,13 @@ pub fn scoreboard(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit
     let untested = scores.iter().filter(|score| score.scenario.is_empty());
     let untested: Vec<_> =
         untested.map(|one| format!("{} of {}", one.variant, one.design)).collect();
-    let mut worst = Exit::AsExpected;
+    let mut worst = Standing::AsExpected;
     if !untested.is_empty() {
-        worst = Exit::Unknown;
-        let (standing, names) = (Standing::Unknown, untested.join(", "));
-        anstream::eprintln!("{standing}: no scenario that ran expects an anomaly of {names}");
+        worst = Standing::Unknown;
+        let names = untested.join(", ");
+        anstream::eprintln!("{worst}: no scenario that ran expects an anomaly of {names}");
     }
-    Ok(groups.iter().map(|group| group.standing).fold(worst, run::worse))
+    Ok(groups.iter().map(|group| group.standing).fold(worst, Standing::max).into())
 }
 
 fn print_unaided(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit, Failure> {
@@ -98,17 +97,23 @@ fn print_unaided(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit,
     .map(|()| Exit::AsExpected)
 }
 
-fn score(case: Case<'_>, seeds: Range<u64>) -> (Score, Group) {
+fn score(
+    work: &mut Work,
+    case: Case<'_>,
+    options: &cli::Scoreboard,
+) -> Result<(Score, Group), Failure> {
     let Case { scenario, variant, .. } = case;
+    let seeds = scenario.seeds(options.seeds.clone());
     let mut group = case.group();
     let (mut first, mut simulated_ns, mut foreign) = (None, 0, BTreeSet::new());
-    let judged = |seed| {
+    let judged = |case: Case<'_>, seed| {
         let run = case.run(seed);
         let expected = run.anomalies().filter(|anomaly| anomaly.code == run.expected);
         let visible_ns = expected.filter_map(|anomaly| anomaly.at_ns).min();
         (seed, Outcome::from(&run), visible_ns.unwrap_or(run.phases.end_ns), run.phases.end_ns)
     };
-    parallel::each(seeds, judged, |(seed, outcome, visible_ns, end_ns)| {
+    for run in work.seeds(case, seeds.clone(), judged) {
+        let (seed, outcome, visible_ns, end_ns) = run?;
         let found_before = group.found;
         foreign.extend(outcome.foreign.iter().map(ToString::to_string));
         group.add(outcome);
@@ -116,7 +121,7 @@ fn score(case: Case<'_>, seeds: Range<u64>) -> (Score, Group) {
             first = Some((seed, simulated_ns + visible_ns));
         }
         simulated_ns += end_ns;
-    });
+    }
     let score = Score {
         directed: is_directed(scenario),
         anomaly: group.expected.clone(),
@@ -126,21 +131,20 @@ fn score(case: Case<'_>, seeds: Range<u64>) -> (Score, Group) {
         first_ns: first.map(|(_, ns)| ns),
         foreign: foreign.into_iter().collect(),
         scenario: scenario.name.clone(),
+        undirected: options.undirected.then(|| found_undirected(work, case, seeds)).transpose()?,
         ..untested(&scenario.design, &variant.variant)
     };
-    (score, group)
+    Ok((score, group))
 }
 
 /// The number of seeds that show the anomaly if the same faults occur at random times instead of at chosen events.
-fn found_undirected(case: Case<'_>, seeds: Range<u64>) -> u64 {
-    let mut count = 0;
-    let finds = |seed| {
+fn found_undirected(work: &mut Work, case: Case<'_>, seeds: Range<u64>) -> Result<u64, Failure> {
+    let finds = |case: Case<'_>, seed| {
         let loose = wrack_runner::undirected::undirected(case.scenario, seed);
         let run = Case { scenario: &loose, ..case }.until_found(seed);
         run.anomalies().any(|anomaly| anomaly.code == run.expected)
     };
-    parallel::each(seeds, finds, |found| count += u64::from(found));
-    count
+    work.seeds(case, seeds, finds).map(|found| found.map(u64::from)).sum()
 }
 
 /// Whether a fault of the scenario occurs at a chosen event of the design, rather than at a time.

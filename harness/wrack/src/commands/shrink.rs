@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use serde_json::json;
 use wrack_runner::regression::{self, Origin};
-use wrack_runner::shrink::{Budget, Goal, Shrunk, shrink as search};
+use wrack_runner::shrink::{Budget, Goal, NoStory, Shrunk, shrink as search};
 
 use super::rerun::Rerun;
-use super::{limit_jobs, now, require_deterministic};
+use super::work::{Terms, Work, signal};
+use super::{limit_jobs, require_deterministic};
 use crate::Catalogue;
 use crate::cli::{self, Format};
 use crate::exit::{Exit, Failure};
@@ -28,17 +29,21 @@ pub fn shrink(designs: &Catalogue, options: &cli::Shrink) -> Result<Exit, Failur
         return print_failure(options, &format!("{result} has no anomaly: nothing to shrink"));
     };
     // With --max-runs alone, the output does not depend on the speed of the machine.
-    let limit = match (options.time_limit, options.max_runs) {
+    let time_limit = match (options.time_limit, options.max_runs) {
         (None, Some(_)) => None,
         (limit, _) => Some(limit.unwrap_or(TIME_LIMIT)),
     };
-    let began = now();
-    let is_over = || limit.is_some_and(|limit| began.elapsed() >= limit);
+    let work = Work::begin(Terms { time_limit, ..Terms::default() });
+    let is_over = || work.is_over();
     let budget = Budget { runs_max: options.max_runs.unwrap_or(u64::MAX), is_over: &is_over };
     let design = rerun.design();
     let catalogue = designs.names();
     let shrunk = match search(&rerun.scenario, design, &catalogue, &goal, &budget) {
         Ok(shrunk) => shrunk,
+        Err(NoStory::Lost) if work.is_over() => {
+            signal::verify_none()?;
+            return print_failure(options, "time limit reached before the search could begin");
+        }
         Err(why) => return print_failure(options, &rerun.not_reproduced(&goal, &why)?),
     };
     let path = options.out.join(format!("{}-{}.toml", event(&rerun.scenario.name), goal.variant));
@@ -54,6 +59,7 @@ pub fn shrink(designs: &Catalogue, options: &cli::Shrink) -> Result<Exit, Failur
         Format::Json => format!("{:#}\n", as_json(&shrunk, &path)),
         Format::Human => human(&shrunk, &goal, &path),
     })?;
+    signal::verify_none()?;
     Ok(Exit::AsExpected)
 }
 

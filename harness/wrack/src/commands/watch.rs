@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::{Receiver, channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::Duration;
 
 use notify::RecursiveMode;
 use notify_debouncer_full::{DebounceEventResult, new_debouncer};
 
+use super::work::{signal, unless_interrupted};
 use crate::exit::{Exit, Failure};
 
 /// An editor saves a file in several steps. Events within this time count as one save.
@@ -33,9 +34,10 @@ pub fn watch(
                 debouncer.watch(folder, RecursiveMode::NonRecursive).map_err(failed)?;
             }
         }
-        if let Err(failure) = action() {
+        if let Err(failure) = unless_interrupted(action()) {
             anstream::eprintln!("error: {}", failure.message);
         }
+        signal::verify_none()?;
         anstream::eprintln!("watching {} files; press Ctrl-C to stop", files.len());
         wait(&from, &files)?;
     }
@@ -43,9 +45,13 @@ pub fn watch(
 
 /// Waits until one of the files changes. Reading a file does not count.
 fn wait(from: &Receiver<DebounceEventResult>, files: &BTreeSet<PathBuf>) -> Result<(), Failure> {
-    let ended = |_| Failure::file("watching files", "the file watcher has stopped");
     loop {
-        let events = from.recv().map_err(ended)?.unwrap_or_default();
+        signal::verify_none()?;
+        let events = match from.recv_timeout(signal::NOTICED_WITHIN) {
+            Ok(events) => events.unwrap_or_default(),
+            Err(RecvTimeoutError::Timeout) => continue,
+            Err(_) => return Err(Failure::file("watching files", "the file watcher has stopped")),
+        };
         let written = events.iter().filter(|event| !event.kind.is_access());
         if written.flat_map(|event| &event.paths).any(|path| files.contains(path)) {
             return Ok(());

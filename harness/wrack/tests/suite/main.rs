@@ -29,6 +29,7 @@ mod scenarios;
 mod secrets;
 mod shrink;
 mod staleness;
+mod stopping;
 mod swarm;
 mod sweep;
 mod systems;

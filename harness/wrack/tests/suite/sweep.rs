@@ -142,11 +142,11 @@ fn every_group_runs_before_the_time_limit_ends_a_sweep() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("limited");
     let scenario = scenario(folder.path());
-    let words = ["sweep", &scenario, "--variant", "all", "--time-limit", "1s", "--format", "json"];
+    let words = ["sweep", &scenario, "--variant", "all", "--time-limit", "1ms", "--format", "json"];
     let ran = run(&[&words[..], &["--jobs", "1", "--out", out.to_str().unwrap()]].concat());
     let json: serde_json::Value = serde_json::from_str(&ran.out).unwrap();
     let groups = json["groups"].as_array().unwrap();
-    assert!(groups.iter().all(|group| group["seeds"].as_u64().unwrap() >= 16));
+    assert!(groups.iter().all(|group| group["seeds"].as_u64().unwrap() >= 1));
     let signatures = json["signatures"].as_array().unwrap();
     let lost = signatures.iter().find(|signature| signature["code"] == "LUPD").unwrap();
     assert_eq!((&lost["expected"], &lost["seeds"][0]), (&true.into(), &0.into()));

@@ -415,17 +415,23 @@ write = { request = "PUT /{key}" }
     let mut command = program(path, true);
     let out = path.join("out").display().to_string();
     command.args(["run", "raft/leader-isolated", "--system", "idle.toml", "--out", &out]);
-    // As a terminal does, the signal goes to all processes of the group.
     let mut wrack = patiently(|| command.process_group(0).stderr(Stdio::piped()).spawn());
     let began = Instant::now();
     // The program, its three surrounding ones, and two on the member's host.
     while processes(path) < 6 && began.elapsed() < PATIENCE && wrack.try_wait().unwrap().is_none() {
         thread::sleep(Duration::from_millis(5));
     }
-    let group = format!("-{}", wrack.id());
-    Command::new("kill").args([signal, "--", &group]).status().unwrap();
+    // A terminal signals all processes of the group, and a scheduler only the first.
+    let target = format!("{}{}", if signal == "-TERM" { "" } else { "-" }, wrack.id());
+    Command::new("kill").args([signal, "--", &target]).status().unwrap();
     let ran = ran(wrack.wait_with_output().unwrap());
     assert!(began.elapsed() < PATIENCE, "{}", ran.err);
+    if signal != "-KILL" {
+        assert_eq!(
+            (ran.code, ran.err.lines().last()),
+            (130, Some("interrupted after 0 of 1 runs"))
+        );
+    }
     wait_for_processes(path, |processes| processes == 0);
     let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap();
     assert!(!mounts.contains(path.to_str().unwrap()), "{mounts}");
@@ -436,8 +442,6 @@ fn nothing_is_left_of_an_interrupted_run() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
-    // The background jobs of a shell ignore SIGINT, and programs inherit that, unless their parent has a handler.
-    ctrlc::set_handler(|| std::process::exit(130)).unwrap();
     thread::scope(|scope| {
         for signal in ["-INT", "-TERM", "-KILL"] {
             scope.spawn(move || interrupt(signal));

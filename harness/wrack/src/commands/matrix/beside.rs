@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use serde_json::json;
+use wrack_history::gameday::Standing;
 use wrack_history::served::{self, Demand, Latencies, Pacing};
 use wrack_history::{Run, Verdict};
 use wrack_reports::Side;
@@ -11,6 +12,7 @@ use wrack_runner::{Case, metrics};
 use crate::Catalogue;
 use crate::cli::{self, TableFormat};
 use crate::commands::system::Placement;
+use crate::commands::work::{Terms, Work};
 use crate::commands::{files, run};
 use crate::exit::{Exit, Failure};
 use crate::output::print;
@@ -22,13 +24,14 @@ pub fn compare(designs: &Catalogue, options: &cli::Matrix) -> Result<Exit, Failu
     let scenarios = files::scenarios(paths, &designs.names())?;
     files::print_fixed_seeds(&scenarios);
     let (systems, placed) = placement.place(designs, scenarios.clone())?;
-    let (mut rows, mut worst) = (Vec::new(), Exit::AsExpected);
+    let (mut rows, mut worst) = (Vec::new(), Standing::AsExpected);
+    let mut work = Work::begin(Terms::default());
     for (scenario, placed) in scenarios.iter().zip(&placed) {
         let mut sides = Vec::new();
         for (designs, scenario) in [(designs, scenario), (&systems, placed)] {
             for case in run::cases(designs, std::slice::from_ref(scenario), "reference")? {
                 let seeds = scenario.seeds(options.seeds.clone());
-                sides.push(side(case, seeds, &mut worst)?);
+                sides.push(side(&mut work, case, seeds, &mut worst)?);
             }
         }
         rows.push((scenario.name.clone(), sides));
@@ -41,15 +44,21 @@ pub fn compare(designs: &Catalogue, options: &cli::Matrix) -> Result<Exit, Failu
             format!("{:#}\n", json!({ "rows": rows.into_iter().map(row).collect::<Vec<_>>() }))
         }
     })?;
-    Ok(worst)
+    Ok(worst.into())
 }
 
-fn side(case: Case<'_>, seeds: Range<u64>, worst: &mut Exit) -> Result<Side, Failure> {
+fn side(
+    work: &mut Work,
+    case: Case<'_>,
+    seeds: Range<u64>,
+    worst: &mut Standing,
+) -> Result<Side, Failure> {
     let design = case.design;
     let (name, engine) = (design.info.name.into(), design.engine.name.into());
     let mut side = Side { name, engine, ..Side::default() };
-    let (mut group, mut latencies) = (case.group(), Vec::new());
-    run::each(case, seeds, Case::run, |run| {
+    let (mut group, mut latencies, mut too_fast) = (case.group(), Vec::new(), Vec::new());
+    for run in work.runs(case, seeds, |case, seed| case.run(seed)) {
+        let run = run?;
         group.add(&run);
         side.runs += 1;
         for verdict in verdicts(&run) {
@@ -57,17 +66,18 @@ fn side(case: Case<'_>, seeds: Range<u64>, worst: &mut Exit) -> Result<Side, Fai
         }
         side.recovery_ns = side.recovery_ns.max(metrics::recovery_ns(&run));
         match Demand::pacing_of(&run) {
-            Some(Pacing::TooFast) => anstream::eprintln!(
-                "left out: the shares and latencies of {} in seed {}, because its clients cannot keep the rate",
-                side.name,
-                run.seed
-            ),
+            Some(Pacing::TooFast) => too_fast.push(run.seed),
             _ => latencies.extend(count(&mut side, &run)),
         }
-        Ok(())
-    })?;
+    }
+    for seed in too_fast {
+        anstream::eprintln!(
+            "left out: the shares and latencies of {} in seed {seed}, because its clients cannot keep the rate",
+            side.name
+        );
+    }
     run::explain(&group);
-    *worst = run::worse(*worst, group.standing);
+    *worst = group.standing.max(*worst);
     side.latency_in_faults_ns = Latencies::counted(latencies).map(|all| all.at(99));
     Ok(side)
 }

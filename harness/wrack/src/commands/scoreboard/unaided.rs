@@ -10,11 +10,12 @@ use std::time::Duration;
 use cpu_time::ThreadTime;
 use wrack_history::{Catalogue as Names, Run, Seed, SmolStr};
 use wrack_reports::Unaided;
+use wrack_runner::Case;
 use wrack_runner::guide::Guide;
-use wrack_runner::{Case, parallel};
 use wrack_scenario::{Expectation, SEARCH, Scenario, design_of};
 
 use crate::commands::files;
+use crate::commands::work::{SharedCase, Terms, Work};
 use crate::exit::Failure;
 use crate::{Catalogue, cli};
 
@@ -52,12 +53,13 @@ pub fn unaided(
     let rows: Vec<(Case<'_>, Vec<String>)> =
         cases.map(|case| (case, not_promised(case, &directed))).collect();
     let searched = rows.iter().filter(|(_, not_promised)| not_promised.is_empty());
-    let all: Vec<(Case<'_>, u64)> = searched
-        .flat_map(|(case, _)| {
-            (0..searches).map(|number| (*case, options.seeds.start + number * APART))
-        })
-        .collect();
-    let found = parallel::map(&all, |(case, first)| search(*case, reference(*case), *first, limit));
+    let tasks = searched.flat_map(|(case, _)| {
+        let case = SharedCase::of(*case);
+        let firsts = (0..searches).map(|number| options.seeds.start + number * APART);
+        firsts.map(move |first| case.task(move |case| search(case, reference(case), first, limit)))
+    });
+    let mut work = Work::begin(Terms::default());
+    let found = work.tasks("each a whole search", tasks).collect::<Result<Vec<_>, _>>()?;
     let mut found = found.chunks(searches as usize);
     let row = |(case, not_promised): &(Case<'_>, Vec<String>)| match not_promised.is_empty() {
         true => row(*case, found.next().unwrap_or_default()),
@@ -95,6 +97,7 @@ fn reference(case: Case<'_>) -> Option<&Expectation> {
     case.scenario.variants.iter().find(|one| one.variant == correct.name)
 }
 
+/// One task runs all seeds of a search, because the processor time of its thread is what is measured.
 fn search(case: Case<'_>, reference: Option<&Expectation>, first: u64, limit: Duration) -> Search {
     let began = ThreadTime::now();
     let mut guide = Guide::new(first..first + APART, APART, case.scenario.phases.faults_ns);

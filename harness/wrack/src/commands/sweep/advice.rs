@@ -3,21 +3,19 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use wrack_history::catalogue::{Catalogue, DesignInfo, ParameterKind};
+use wrack_history::catalogue::{DesignInfo, ParameterKind};
 use wrack_history::setting::percent;
+use wrack_runner::Case;
 use wrack_runner::swarm::kind_of;
 use wrack_runner::sweep::GroupReport;
-use wrack_scenario::Scenario;
 
 /// Names in a list are cut off after this number.
 const NAMES_MAX: usize = 8;
 
 /// Describes a general search in a few lines.
-pub fn advice(scenario: &Scenario, group: &GroupReport, catalogue: &Catalogue) -> String {
-    let Some((design, swarm)) = catalogue.design(&scenario.design).zip(scenario.swarm.as_ref())
-    else {
-        return String::new();
-    };
+pub fn advice(case: Case<'_>, group: &GroupReport) -> String {
+    let (scenario, design) = (case.scenario, case.design.info);
+    let Some(swarm) = &scenario.swarm else { return String::new() };
     let loads = || scenario.loads.iter().map(|load| &load.workload).chain([&scenario.workload]);
     let workloads: BTreeSet<&str> = loads().map(|workload| workload.name.as_str()).collect();
     let clients: BTreeSet<u32> = loads().map(|workload| workload.clients).collect();
@@ -47,7 +45,7 @@ pub fn advice(scenario: &Scenario, group: &GroupReport, catalogue: &Catalogue) -
     let missed = missed.iter().map(String::as_str).chain(useless);
     let _ = writeln!(text, "  never reached or without effect: {}", named(missed));
     let hints = hints(design, swarm.parameters.iter().map(|(name, _)| name.as_str()).collect());
-    if !hints.is_empty() && scenario.subject.is_none() {
+    if !hints.is_empty() && !case.design.abilities.is_black_box {
         text += "  the search becomes stronger if the design declares more:\n";
         hints.iter().for_each(|hint| text += &format!("    {hint}\n"));
     }

@@ -1,0 +1,85 @@
+//! Reads the playlist of a game day, and finds its scenarios.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::path::{Component, Path, PathBuf};
+
+use wrack_scenario::{Given, Playlist, Scenario, read_playlist};
+
+use crate::Catalogue;
+use crate::commands::files;
+use crate::exit::Failure;
+use crate::source::{self, Source};
+
+/// Reads a playlist and its scenarios. A scenario that occurs several times is read once.
+pub fn read(designs: &Catalogue, playlist: &Source) -> Result<Playlist, Failure> {
+    read_for(designs, playlist, Given::default())
+}
+
+/// Reads a game day that will be run on the given system, or in the given time.
+pub fn read_for(
+    designs: &Catalogue,
+    playlist: &Source,
+    given: Given<'_>,
+) -> Result<Playlist, Failure> {
+    let text = files::text(playlist)?;
+    let shown = playlist.path().display().to_string();
+    let known = RefCell::new(BTreeMap::<Source, Result<Scenario, String>>::new());
+    let open = |file: &str| {
+        let source = scenario_source(playlist, file)?;
+        let mut known = known.borrow_mut();
+        known.entry(source.clone()).or_insert_with(|| scenario(designs, &source, given)).clone()
+    };
+    read_playlist(&shown, &text, &designs.names(), open).map_err(|diagnostics| {
+        anstream::eprintln!("{}", diagnostics.render(true));
+        Failure::input(format!("{shown}: the game day has errors"))
+    })
+}
+
+fn scenario(designs: &Catalogue, source: &Source, given: Given<'_>) -> Result<Scenario, String> {
+    let names = designs.names();
+    let text = files::scenario_text(source, &names).map_err(|failure| failure.message)?;
+    let shown = source.path().display().to_string();
+    wrack_scenario::read_for(&shown, &text, &names, given).map_err(|diagnostics| {
+        anstream::eprintln!("{}", diagnostics.render(true));
+        format!("{shown} has errors, which are printed separately")
+    })
+}
+
+/// Finds a scenario of a playlist by its path relative to the playlist, or by its name as on the command line.
+fn scenario_source(playlist: &Source, word: &str) -> Result<Source, String> {
+    let path = resolve(playlist.path(), word);
+    match path.exists() || !source::is_name(Path::new(word)) {
+        true => Ok(Source::File(path)),
+        false => source::one(Path::new(word)),
+    }
+}
+
+/// Converts a path relative to the playlist to one relative to the working folder, and shortens `a/../b` to `b`.
+fn resolve(playlist: &Path, file: &str) -> PathBuf {
+    let mut path = PathBuf::new();
+    for part in playlist.parent().unwrap_or(Path::new("")).join(file).components() {
+        let inside = matches!(path.components().next_back(), Some(Component::Normal(_)));
+        match part {
+            Component::ParentDir if inside => drop(path.pop()),
+            Component::CurDir => (),
+            part => path.push(part),
+        }
+    }
+    path
+}
+
+/// The files of a playlist and of its scenarios.
+pub fn files_of(designs: &Catalogue, playlist: &Source) -> impl Iterator<Item = PathBuf> + use<> {
+    let opened = RefCell::new(vec![playlist.clone()]);
+    let text = playlist.text().unwrap_or_default();
+    let note = |file: &str| {
+        opened.borrow_mut().extend(scenario_source(playlist, file));
+        Err(String::new())
+    };
+    let _ = read_playlist("", &text, &designs.names(), note);
+    opened.into_inner().into_iter().filter_map(|source| match source {
+        Source::File(path) => Some(path),
+        _ => None,
+    })
+}

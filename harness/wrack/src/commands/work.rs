@@ -1,0 +1,216 @@
+//! The loop of all commands that run many seeds. It owns their progress, their time limit, and how a signal stops them.
+//!
+//! Runs take place on the threads of [`parallel`](wrack_runner::parallel), and the command takes their results in the
+//! order in which it handed them out. What it computes therefore does not depend on the number of jobs.
+//!
+//! A run cannot be interrupted. After a signal the loop abandons the runs that are under way, and returns an error, so
+//! that no command mistakes a part of its work for the whole. The processes of a run end with this process.
+
+mod progress;
+mod queue;
+pub mod signal;
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::task::Poll;
+use std::time::Duration;
+
+use wrack_history::Run;
+use wrack_runner::Case;
+use wrack_runner::catalogue::DesignEntry;
+use wrack_scenario::{Expectation, Scenario};
+
+use super::system::started;
+use crate::exit::{Exit, Failure};
+use progress::Progress;
+pub use progress::runs_of;
+use queue::Queue;
+
+/// A run, or other work for one thread. It owns its data, because it may outlive the loop.
+pub type Task<Done> = Box<dyn FnOnce() -> Done + Send>;
+
+/// What a command knows about its work in advance.
+#[derive(Default)]
+pub struct Terms {
+    /// The number of all runs.
+    pub runs: Option<u64>,
+    /// Those of them that an earlier command has done.
+    pub runs_before: u64,
+    /// No run begins after this time. Those that are under way still count.
+    pub time_limit: Option<Duration>,
+    /// The number of runs that are done in spite of the time limit.
+    pub runs_min: u64,
+    /// Whether a pipe or a file gets lines of progress, too.
+    pub logs_progress: bool,
+    /// Whether progress must not reveal what runs.
+    pub is_secret: bool,
+}
+
+/// The work of one command.
+pub struct Work(Progress);
+
+impl Work {
+    /// Starts the clock, and handles signals from now on.
+    pub fn begin(terms: Terms) -> Self {
+        signal::listen();
+        Self(Progress::new(terms))
+    }
+
+    /// Runs tasks in parallel. If `tasks` has none while others are under way, it is asked again after their results.
+    pub fn tasks<Done, Tasks>(&mut self, status: &str, tasks: Tasks) -> Results<'_, Done, Tasks> {
+        Results { work: self, queue: Queue::parallel(), tasks, status: status.into() }
+    }
+
+    /// Does the same with a case for each seed.
+    pub fn seeds<Done: Send + 'static>(
+        &mut self,
+        case: Case<'_>,
+        seeds: impl Iterator<Item = u64>,
+        run: fn(Case<'_>, u64) -> Done,
+    ) -> impl Iterator<Item = Result<Done, Failure>> {
+        let shared = SharedCase::of(case);
+        Results {
+            work: self,
+            queue: if case.design.abilities.runs_alone {
+                Queue::serial()
+            } else {
+                Queue::parallel()
+            },
+            tasks: seeds.map(move |seed| shared.task(move |case| run(case, seed))),
+            status: format!("{} {}", case.scenario.name, case.variant.variant),
+        }
+    }
+
+    /// Like [`seeds`](Self::seeds), and processes that do not start are an error.
+    pub fn runs(
+        &mut self,
+        case: Case<'_>,
+        seeds: Range<u64>,
+        run: fn(Case<'_>, u64) -> Run,
+    ) -> impl Iterator<Item = Result<Run, Failure>> {
+        let can_fail_to_start = case.design.abilities.is_black_box;
+        self.seeds(case, seeds, run)
+            .map(move |run| if can_fail_to_start { started(run?) } else { run })
+    }
+
+    /// Whether the time is over, or a signal has arrived.
+    pub fn is_over(&self) -> bool {
+        self.0.is_time_over() || signal::has_arrived()
+    }
+
+    /// Errors: a signal has arrived.
+    pub fn verify_uninterrupted(&self) -> Result<(), Failure> {
+        signal::verify_none().map_err(|failure| Failure {
+            message: format!("{} after {}", failure.message, self.0.done()),
+            ..failure
+        })
+    }
+}
+
+/// The results of tasks, in their order. They end with the tasks or with the time limit; after a signal, each is an error.
+/// A command that has enough drops them.
+pub struct Results<'a, Done, Tasks> {
+    work: &'a mut Work,
+    queue: Queue<Done>,
+    /// A search changes them according to its results.
+    pub tasks: Tasks,
+    /// The end of the progress line.
+    pub status: String,
+}
+
+impl<Done: Send + 'static, Tasks: Iterator<Item = Task<Done>>> Iterator
+    for Results<'_, Done, Tasks>
+{
+    type Item = Result<Done, Failure>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        loop {
+            if self.work.is_over() {
+                self.queue.close();
+            }
+            while let Some(task) = self.queue.has_room().then(|| self.tasks.next()).flatten() {
+                self.queue.push(task);
+            }
+            self.work.0.show(&self.status);
+            let oldest = self.queue.poll();
+            // The signal may have reached the processes of a run, too. Its result then means nothing.
+            if let Err(interruption) = self.work.verify_uninterrupted() {
+                return Some(Err(interruption));
+            }
+            if let Poll::Ready(done) = oldest {
+                return done.inspect(|_| self.work.0.count_run()).map(Ok);
+            }
+        }
+    }
+}
+
+impl<Done, Tasks> Drop for Results<'_, Done, Tasks> {
+    fn drop(&mut self) {
+        self.work.0.clear();
+    }
+}
+
+/// Turns an interruption into `None`, for a command that goes on to write what it has.
+pub fn unless_interrupted<T>(result: Result<T, Failure>) -> Result<Option<T>, Failure> {
+    match result {
+        Err(Failure { exit: Exit::Interrupted, .. }) => Ok(None),
+        other => other.map(Some),
+    }
+}
+
+/// Waits for one long task, such as a rehearsal.
+///
+/// Errors: a signal has arrived.
+pub fn wait_for<Done: Send + 'static>(task: Task<Done>) -> Result<Done, Failure> {
+    signal::listen();
+    signal::verify_none()?;
+    let mut queue = Queue::serial();
+    queue.push(task);
+    loop {
+        let polled = queue.poll();
+        signal::verify_none()?;
+        if let Poll::Ready(Some(done)) = polled {
+            return Ok(done);
+        }
+    }
+}
+
+/// Adds its picture to a run, which takes further runs. After a signal, the run stays without one.
+pub fn draw(case: Case<'_>, run: &mut Run) {
+    let shared = Arc::new(std::mem::take(run));
+    let drawn = Arc::clone(&shared);
+    let picture = wait_for(SharedCase::of(case).task(move |case| case.picture(&drawn)));
+    *run = Arc::unwrap_or_clone(shared);
+    match picture {
+        Ok(picture) => run.picture = picture,
+        Err(_) => anstream::eprintln!(
+            "left out: the charts and the cause of seed {}, because the command was interrupted",
+            run.whole_seed()
+        ),
+    }
+}
+
+/// A copy of a case that tasks share.
+pub struct SharedCase(Arc<CaseParts>);
+
+struct CaseParts {
+    scenario: Scenario,
+    design: DesignEntry,
+    variant: Expectation,
+}
+
+impl SharedCase {
+    pub fn of(Case { scenario, design, variant }: Case<'_>) -> Self {
+        let (scenario, design, variant) = (scenario.clone(), design.clone(), variant.clone());
+        Self(Arc::new(CaseParts { scenario, design, variant }))
+    }
+
+    /// The task of doing something with the case.
+    pub fn task<Done>(&self, work: impl FnOnce(Case<'_>) -> Done + Send + 'static) -> Task<Done> {
+        let parts = Arc::clone(&self.0);
+        Box::new(move || {
+            let CaseParts { scenario, design, variant } = &*parts;
+            work(Case { scenario, design, variant })
+        })
+    }
+}

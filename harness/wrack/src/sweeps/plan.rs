@@ -1,0 +1,212 @@
+//! The runs that a sweep plans, and their order.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+use wrack_history::seed::SEED_END;
+use wrack_history::{Seed, SmolStr};
+use wrack_runner::guide::Guide;
+use wrack_runner::swarm::Coverage;
+use wrack_runner::sweep::{Record, Tally};
+use wrack_runner::{Case, Group};
+
+use crate::cli;
+
+pub(super) const FORMAT: u32 = 1;
+
+/// The runs of a sweep, and the options that influence them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Plan {
+    pub(super) format: u32,
+    wrack_version: String,
+    engine: String,
+    pub(super) groups: Vec<PlannedGroup>,
+    pub(super) seeds: Range<u64>,
+    /// Absent in a merged sweep.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    shard: Option<Shard>,
+    /// Whether runs end at their first linearizability anomaly.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    stop_early: bool,
+    /// Whether earlier runs influence which seeds come next.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    guided: bool,
+}
+
+/// The part of the seeds that one of several processes runs. In JSON: `[number, count]`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "(u64, u64)", into = "(u64, u64)")]
+pub struct Shard {
+    /// From 1 to `count`.
+    number: u64,
+    count: u64,
+}
+
+impl Shard {
+    /// The only shard of a sweep that is not divided.
+    const WHOLE: Self = Self { number: 1, count: 1 };
+}
+
+impl From<(u64, u64)> for Shard {
+    fn from((number, count): (u64, u64)) -> Self {
+        Self { number, count }
+    }
+}
+
+impl From<Shard> for (u64, u64) {
+    fn from(shard: Shard) -> Self {
+        (shard.number, shard.count)
+    }
+}
+
+/// One variant of one scenario in a sweep.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlannedGroup {
+    pub scenario: String,
+    pub scenario_hash: String,
+    pub variant: String,
+    /// The seed in the scenario file, if there is one. Every shard runs it, and no other.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub seed: Option<u64>,
+    pub expected: String,
+    pub share_per_million: u32,
+    pub follows: BTreeSet<SmolStr>,
+    pub coverage: Coverage,
+}
+
+impl Plan {
+    pub fn new(cases: &[Case<'_>], options: &cli::Sweep) -> Self {
+        let group = |Case { scenario, design, variant }: &Case<'_>| PlannedGroup {
+            coverage: Coverage::of(scenario, design.info),
+            scenario: scenario.name.clone(),
+            scenario_hash: scenario.hash.clone(),
+            variant: variant.variant.to_string(),
+            seed: scenario.seed,
+            expected: variant.expected().into(),
+            share_per_million: variant.share_per_million,
+            follows: variant.follows.iter().map(|follow| follow.code.clone()).collect(),
+        };
+        // With a time limit and without a range of seeds, the number of runs is unlimited.
+        let endless = options.time_limit.is_some().then_some(0..SEED_END);
+        Self {
+            format: FORMAT,
+            wrack_version: env!("CARGO_PKG_VERSION").into(),
+            engine: options.on.engine.name.into(),
+            groups: cases.iter().map(group).collect(),
+            seeds: options.seeds.clone().or(endless).unwrap_or(0..1_000),
+            shard: options.shard.map(Shard::from),
+            stop_early: options.stop_early,
+            guided: options.guided,
+        }
+    }
+
+    /// The plan of the sweep that this shard is a part of.
+    pub(super) fn of_all_shards(self) -> Self {
+        Self { shard: None, ..self }
+    }
+
+    /// The seeds of this shard: every n-th seed, so that all shards take about the same time.
+    fn seeds_of_shard(&self) -> impl Iterator<Item = u64> + use<> {
+        let Shard { number, count } = self.shard.unwrap_or(Shard::WHOLE);
+        self.seeds.clone().skip(number as usize - 1).step_by(count as usize)
+    }
+
+    /// The order in which the seeds of a group run, whose fault phase ends at `faults_ns`.
+    pub fn order(&self, group: usize, faults_ns: u64) -> SeedOrder {
+        let group = &self.groups[group];
+        if let Some(seed) = group.seed {
+            return SeedOrder::Plain(Box::new(std::iter::once(seed)), BTreeSet::new());
+        }
+        match self.guided {
+            true => {
+                let runs = self.runs_of(group);
+                let guide = Guide::new(self.seeds_of_shard(), runs, faults_ns);
+                SeedOrder::Guided(Box::new(guide), BTreeSet::new())
+            }
+            false => SeedOrder::Plain(Box::new(self.seeds_of_shard()), BTreeSet::new()),
+        }
+    }
+
+    fn runs_of(&self, group: &PlannedGroup) -> u64 {
+        let Shard { number, count } = self.shard.unwrap_or(Shard::WHOLE);
+        group.seed.map_or((self.seeds.end - self.seeds.start + count - number) / count, |_| 1)
+    }
+
+    /// The number of planned runs, unless it is unlimited.
+    pub fn runs(&self) -> Option<u64> {
+        let runs = self.groups.iter().map(|group| self.runs_of(group));
+        (self.seeds.end != SEED_END).then(|| runs.fold(0, u64::saturating_add))
+    }
+
+    /// Compares the tallies with the plan, and returns the number of missing runs. 0 without a plan.
+    pub fn absent(&self, tallies: &mut [Tally]) -> u64 {
+        match self.seeds.end {
+            SEED_END => 0,
+            _ => {
+                let groups = tallies.iter_mut().zip(&self.groups);
+                groups.map(|(tally, group)| tally.compare_with(self.runs_of(group))).sum()
+            }
+        }
+    }
+
+    /// An empty tally for each group.
+    pub fn tallies(&self) -> Vec<Tally> {
+        let tally = |group: &PlannedGroup| {
+            let PlannedGroup { scenario, variant, expected, share_per_million, .. } = group;
+            let mut codes = group.follows.clone();
+            codes.insert(expected.as_str().into());
+            let required = u64::from(*share_per_million);
+            Tally::new(
+                Group::of(scenario, variant, expected, required),
+                codes,
+                group.coverage.clone(),
+            )
+            // Chosen seeds, like the single seed of a scenario file, do not represent the share of all seeds.
+            .guided(self.guided || group.seed.is_some())
+        };
+        self.groups.iter().map(tally).collect()
+    }
+}
+
+/// The order in which the seeds of a group run.
+pub enum SeedOrder {
+    /// Ascending, without the seeds that an interrupted sweep has completed.
+    Plain(Box<dyn Iterator<Item = u64>>, BTreeSet<u64>),
+    /// Influenced by what earlier runs reached. The set contains the runs that an interrupted sweep
+    /// has completed.
+    Guided(Box<Guide>, BTreeSet<Seed>),
+}
+
+impl SeedOrder {
+    /// The next seed; none if all were handed out, or if it depends on runs that are under way.
+    pub fn next(&mut self) -> Option<Seed> {
+        match self {
+            Self::Plain(seeds, done) => seeds.find(|seed| !done.contains(seed)).map(Seed::from),
+            Self::Guided(guide, _) => guide.next(1).pop(),
+        }
+    }
+
+    /// Whether runs are under way that can lead to further seeds.
+    pub fn is_waiting(&self) -> bool {
+        matches!(self, Self::Guided(guide, _) if guide.is_waiting())
+    }
+
+    /// Adds a completed run, which can influence the next seeds.
+    pub fn learn(&mut self, record: &Record) {
+        if let Self::Guided(guide, _) = self {
+            guide.learn(&record.seed, &record.states);
+        }
+    }
+
+    /// Adds a run of an interrupted sweep. Returns `false` if the run was added before.
+    pub(super) fn restore(&mut self, record: &Record) -> bool {
+        match self {
+            Self::Plain(_, done) => done.insert(record.seed.first),
+            Self::Guided(guide, done) => {
+                guide.learn(&record.seed, &record.states);
+                done.insert(record.seed.clone())
+            }
+        }
+    }
+}

@@ -1,0 +1,137 @@
+//! The result of a sweep, as files and as text.
+
+use std::path::Path;
+
+use wrack_history::gameday::Standing;
+use wrack_plain_text::text::counted;
+use wrack_runner::GroupSummary;
+use wrack_runner::sweep::{self, GroupReport, Report, Tally};
+
+use super::Plan;
+use crate::exit::{Exit, Failure, shortfalls};
+use crate::output::{print, write_file};
+use crate::results::write_json;
+
+/// Writes the summary and the report, and prints the summary. `advice` replaces the coverage of a group, if it returns
+/// something.
+pub fn finish(
+    folder: &Path,
+    plan: &Plan,
+    tallies: &[Tally],
+    json: bool,
+    advice: &dyn Fn(&GroupReport) -> Option<String>,
+) -> Result<Exit, Failure> {
+    let report = sweep::report(tallies);
+    write_json(&folder.join("summary.json"), &report)?;
+    let html = wrack_reports::sweep_html(&report_data(plan, &report));
+    write_file(&folder.join("report.html"), |to| to.write_all(html.as_bytes()))?;
+    let text = match json {
+        true => serde_json::to_string_pretty(&report).expect("a report is plain data") + "\n",
+        false => human(&report, advice),
+    };
+    print(text)?;
+    Ok(report.standing.into())
+}
+
+fn report_data(plan: &Plan, report: &Report) -> wrack_reports::Sweep {
+    let group = |group: &sweep::GroupReport| wrack_reports::SweepGroup {
+        scenario: group.summary.scenario.clone(),
+        variant: group.summary.variant.clone(),
+        expected: group.summary.expected.clone(),
+        as_expected: (group.standing != Standing::Unknown)
+            .then_some(group.standing == Standing::AsExpected),
+        seeds: group.summary.seeds,
+        found: group.summary.found,
+        failures: group.failures.clone(),
+        unknown: group.unknown.clone(),
+        at_most_per_million: group.at_most.map(|share| (share * 1_000_000.0).ceil() as u64),
+        coverage: group
+            .sometimes
+            .iter()
+            .chain(&group.cells)
+            .map(|(k, v)| (k.clone(), *v))
+            .collect(),
+        missing: group.missing.clone(),
+    };
+    let cluster = |one: &sweep::SignatureReport| wrack_reports::SweepCluster {
+        scenario: one.scenario.clone(),
+        variant: one.variant.clone(),
+        code: one.code.clone(),
+        shape: one.shape.clone(),
+        expected: one.expected,
+        seeds: one.seeds.clone(),
+        example: one.example.clone(),
+    };
+    wrack_reports::Sweep {
+        seeds: plan.seeds.clone(),
+        groups: report.groups.iter().map(group).collect(),
+        clusters: report.signatures.iter().map(cluster).collect(),
+    }
+}
+
+fn human(report: &Report, advice: &dyn Fn(&GroupReport) -> Option<String>) -> String {
+    let mut text = String::new();
+    let mut last_advice = None;
+    for group in &report.groups {
+        let GroupSummary { scenario, variant, expected, found, seeds, .. } = &group.summary;
+        let standing = group.standing;
+        let found = match group.at_most {
+            Some(at_most) => format!(
+                "anomalies in 0 of {found} seeds; at most {:.2} % of all seeds fail (95 % confidence)",
+                100.0 * at_most
+            ),
+            None => {
+                format!("{} in {found} of {seeds} seeds", wrack_plain_text::text::shown(expected))
+            }
+        };
+        text += &format!("{standing}: {scenario} {variant}: {found}\n");
+        if let Some(first) = group.failures.first() {
+            text += &format!(
+                "  {} not as expected, the first with seed {first}\n",
+                group.failures.len()
+            );
+        }
+        text += &shortfalls(&group.summary);
+        if let Some(pooled) = &group.summary.pooled {
+            text += &format!("  {pooled}\n");
+        }
+        for missing in &group.missing {
+            text += &format!("  {missing}\n");
+        }
+        if let Some(advice) = advice(group) {
+            if variant != "reference" && group.failures.is_empty() {
+                text += "  the bug of this variant was not found\n";
+            }
+            // Variants of a design usually get the same advice.
+            if last_advice.as_ref() != Some(&advice) {
+                text += &advice;
+            }
+            last_advice = Some(advice);
+            continue;
+        }
+        for (name, reached) in &group.sometimes {
+            text += &format!("  reached in {reached} seeds: {name}\n");
+        }
+        if !group.cells.is_empty() {
+            let reached = group.cells.values().filter(|seeds| **seeds > 0).count();
+            let all = group.cells.len();
+            text += &format!("  {reached} of {all} combinations of fault and role occurred\n");
+        }
+        for (cell, _) in group.cells.iter().filter(|(_, seeds)| **seeds == 0) {
+            text += &format!("  did not occur: {cell}\n");
+        }
+    }
+    for signature in &report.signatures {
+        let expected = if signature.expected { "" } else { " (NOT EXPECTED)" };
+        let seeds = counted(signature.seeds.len() as u64, "seeds");
+        text += &format!(
+            "{} {} {}: {}{expected} in {seeds}, such as {}\n",
+            signature.scenario,
+            signature.variant,
+            wrack_plain_text::text::name_of(&signature.code),
+            signature.shape,
+            signature.example
+        );
+    }
+    text
+}
