@@ -40,6 +40,9 @@ pub fn verify(designs: &Catalogue, options: &VerifyDeterminism) -> Result<Exit, 
     for scenario in &mut scenarios {
         scenario.start_with(options.seed.as_ref());
     }
+    if options.seed.is_none() {
+        files::renew(&mut scenarios, designs);
+    }
     let cases = run::cases(designs, &scenarios, "all")?;
     if let Some(variant) = &options.trace {
         return print_trace(&cases, variant, options);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use wrack_history::{Catalogue as Names, shell};
+use wrack_runner::outdated;
 use wrack_scenario::{Given, Scenario, bring_in_openslo, design_of, is_playlist, read_openslo};
 
 use super::system::is_repeated;
@@ -135,6 +136,16 @@ pub fn read_for(
         0 => distinct(scenarios),
         1 => Err(Failure::input("1 error in the scenario: nothing was run")),
         count => Err(Failure::input(format!("{count} errors in scenarios: nothing was run"))),
+    }
+}
+
+/// Tries further seeds for the regressions of other revisions, and prints their notices to standard error.
+pub fn renew(scenarios: &mut [Scenario], designs: &Catalogue) {
+    for scenario in scenarios {
+        outdated::renew(scenario, designs.of(scenario));
+        if let Some(notice) = &scenario.notice {
+            anstream::eprintln!("{notice}");
+        }
     }
 }
 

@@ -39,6 +39,7 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     let (designs, mut scenarios) = placement.place(designs, scenarios)?;
     scenarios.sort_by_key(|scenario| !scenario.name.starts_with(REGRESSIONS));
     let seeds = options.seeds.clone().unwrap_or(policy.seeds.clone());
+    files::renew(&mut scenarios, &designs);
     files::print_fixed_seeds(&scenarios);
     verify_writable(&options.out.join("gate.json"))?;
     let cases = run::cases(&designs, &scenarios, "all")?;

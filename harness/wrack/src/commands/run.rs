@@ -34,8 +34,11 @@ pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
     for scenario in &mut scenarios {
         scenario.start_with(options.seed.as_ref());
     }
-    let (designs, scenarios) = &placement.place(designs, scenarios)?;
-    let cases = cases(designs, scenarios, &options.variant)?;
+    let (designs, mut scenarios) = placement.place(designs, scenarios)?;
+    if options.seed.is_none() && !options.rehearse {
+        files::renew(&mut scenarios, &designs);
+    }
+    let cases = cases(&designs, &scenarios, &options.variant)?;
     if options.rehearse {
         for case in cases {
             let seed = options.seeds_of(case.scenario).start;

@@ -26,8 +26,9 @@ use crate::sweeps::{self, Log, Plan, SeedOrder};
 pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure> {
     limit_jobs(options.jobs)?;
     let designs = &with_engine(designs, options.on.engine)?;
-    let (designs, scenarios) = &scenarios(designs, options)?;
-    let cases = run::cases(designs, scenarios, &options.variant)?;
+    let (designs, mut scenarios) = scenarios(designs, options)?;
+    files::renew(&mut scenarios, &designs);
+    let cases = run::cases(&designs, &scenarios, &options.variant)?;
     files::print_fixed_seeds(cases.iter().map(|case| case.scenario));
     if options.guided {
         verify_guided(&cases)?;
