@@ -12,10 +12,11 @@ use wrack_runner::sweep::GroupReport;
 /// Names in a list are cut off after this number.
 const NAMES_MAX: usize = 8;
 
-/// Describes a general search in a few lines.
+/// Describes a general search in a few lines, unless it was stopped before its first result.
 pub fn advice(case: Case<'_>, group: &GroupReport) -> String {
     let (scenario, design) = (case.scenario, case.design.info);
-    let Some(swarm) = &scenario.swarm else { return String::new() };
+    let has_run = group.summary.seeds > 0;
+    let Some(swarm) = scenario.swarm.as_ref().filter(|_| has_run) else { return String::new() };
     let loads = || scenario.loads.iter().map(|load| &load.workload).chain([&scenario.workload]);
     let workloads: BTreeSet<&str> = loads().map(|workload| workload.name.as_str()).collect();
     let clients: BTreeSet<u32> = loads().map(|workload| workload.clients).collect();
