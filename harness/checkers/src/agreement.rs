@@ -129,7 +129,7 @@ mod tests {
     use wrack_history::Fact;
 
     use super::GUARANTEE;
-    use crate::story::{Case, facts};
+    use crate::story::facts;
 
     fn effect(operation: u64, key: &str, position: u64) -> Fact {
         Fact::Effect { operation, key: key.into(), value: 1.into(), position }
@@ -143,7 +143,7 @@ mod tests {
             (1, 3, effect(7, "a", 1)),
             (1, 4, effect(9, "b", 1)),
         ];
-        Case::new("register", "").facts(facts(recorded)).accepted_by(&GUARANTEE);
+        GUARANTEE.on("register", "").facts(facts(recorded)).accepts();
     }
 
     #[test]
@@ -151,8 +151,7 @@ mod tests {
         // Each position is reported once.
         let recorded =
             [(0, 1, effect(7, "a", 3)), (1, 4, effect(8, "a", 3)), (2, 5, effect(8, "a", 3))];
-        Case::new("register", "").facts(facts(recorded)).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("register", "").facts(facts(recorded)).rejects(
             "conflicting changes were chosen for position 3 of a: operation 7, learned by n1 at \
              0.001 s; and operation 8, learned by n2 at 0.004 s",
         );
@@ -160,6 +159,6 @@ mod tests {
 
     #[test]
     fn nothing_chosen_is_unknown() {
-        Case::new("register", "").unknown_to(&GUARANTEE, "no node recorded a chosen change");
+        GUARANTEE.on("register", "").doubts("no node recorded a chosen change");
     }
 }

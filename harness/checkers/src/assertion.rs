@@ -86,7 +86,7 @@ mod tests {
     use wrack_history::Fact;
 
     use super::GUARANTEE;
-    use crate::story::{Case, facts};
+    use crate::story::facts;
 
     fn failed(name: &str, message: &str) -> Fact {
         Fact::AssertionFailed { name: name.into(), message: message.into() }
@@ -94,26 +94,25 @@ mod tests {
 
     #[test]
     fn a_run_in_which_nothing_failed_is_valid() {
-        Case::new("register", "")
-            .facts(facts([(0, 1, Fact::Booted { boot: 0 })]))
-            .accepted_by(&GUARANTEE);
+        GUARANTEE.on("register", "").facts(facts([(0, 1, Fact::Booted { boot: 0 })])).accepts();
     }
 
     #[test]
     fn a_panic_is_an_anomaly_with_node_and_time() {
-        Case::new("register", "")
+        GUARANTEE
+            .on("register", "")
             .facts(facts([(1, 7, failed("panic", "index out of bounds"))]))
-            .rejected_by(&GUARANTEE, "n2 panicked at 0.007 s: index out of bounds");
+            .rejects("n2 panicked at 0.007 s: index out of bounds");
     }
 
     #[test]
     fn a_false_assertion_is_reported_once_a_node() {
-        let case = Case::new("register", "").facts(facts([
+        let case = GUARANTEE.on("register", "").facts(facts([
             (0, 7, failed("one leader", "")),
             (0, 8, failed("one leader", "")),
             (1, 9, failed("one leader", "two of them")),
         ]));
-        case.rejected_by(&GUARANTEE, "\"one leader\" was false on n1 at 0.007 s");
-        assert_eq!(case.judge(&GUARANTEE).anomalies.len(), 2);
+        case.rejects("\"one leader\" was false on n1 at 0.007 s");
+        assert_eq!(case.judge().anomalies.len(), 2);
     }
 }

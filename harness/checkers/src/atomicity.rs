@@ -19,13 +19,13 @@ use std::collections::BTreeMap;
 
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::duration::seconds;
-use wrack_history::{Anomaly, Judgement, NodeIndex, Operation, Settings, Value};
+use wrack_history::{Anomaly, Judgement, Operation, Settings, Value};
 use wrack_sequential::may_change;
 
 use crate::profile::{Needs, Profile};
 use crate::promised::{Transaction, transactions};
 use crate::tally::KeepFirst;
-use crate::words::{done_at, noun};
+use crate::words::{done_at, node, noun};
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -93,10 +93,7 @@ fn torn(
     operation: &Operation,
     transaction: &Transaction,
 ) -> Option<Anomaly> {
-    let name = |node: NodeIndex| match evidence.nodes.get(usize::from(node)) {
-        Some(name) => name.to_string(),
-        None => format!("node {node}"),
-    };
+    let name = |index| node(evidence.nodes, index);
     let what = noun(operation);
     let both = transaction.parts.iter().find_map(|(node, part)| Some((*node, part.contradicted?)));
     if let Some((node, ns)) = both {

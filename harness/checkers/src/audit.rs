@@ -144,7 +144,7 @@ mod tests {
     fn case(reports: Vec<(u64, Reported)>) -> Case<'static> {
         let reports = facts(reports.into_iter().map(|(ms, reported)| (0, ms, reported.into())));
         let history = "p1 write k 7 10..20\np2 write k 8 30..40 fail";
-        Case::new("register", history).facts([effects("k", &[(0, 7, 1)]), reports].concat())
+        GUARANTEE.on("register", history).facts([effects("k", &[(0, 7, 1)]), reports].concat())
     }
 
     fn audited(operation: u64, entry: u64) -> (u64, Reported) {
@@ -153,8 +153,8 @@ mod tests {
 
     #[test]
     fn effects_and_entries_correspond() {
-        case(vec![audited(0, 1), audited(0, 1)]).accepted_by(&GUARANTEE);
-        let rejected = |reports, why: &str| case(reports).rejected_by(&GUARANTEE, why);
+        case(vec![audited(0, 1), audited(0, 1)]).accepts();
+        let rejected = |reports, why: &str| case(reports).rejects(why);
         rejected(
             vec![],
             "write 7 by process 1 of k took effect, but the audit trail has no entry for it",
@@ -169,9 +169,9 @@ mod tests {
     #[test]
     fn an_entry_may_be_deleted_only_after_its_retention() {
         let purged = |ms| case(vec![audited(0, 1), (ms, Reported::Purged(1))]);
-        purged(3_600_050).accepted_by(&GUARANTEE);
+        purged(3_600_050).accepts();
         let why =
             "write 7 by process 1 of k got its entry at 0.050 s, which was deleted at 2.000 s";
-        purged(2_000).rejected_by(&GUARANTEE, why);
+        purged(2_000).rejects(why);
     }
 }

@@ -23,7 +23,7 @@ use wrack_history::{Anomaly, Judgement, NodeIndex, Settings, duration};
 use crate::profile::{Needs, Profile};
 use crate::promised::{Part, transactions};
 use crate::tally::KeepFirst;
-use crate::words::noun;
+use crate::words::{self, noun};
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -105,10 +105,7 @@ fn anomaly(
     operation: u64,
     (from, until): (u64, u64),
 ) -> Anomaly {
-    let participant = match evidence.nodes.get(usize::from(node)) {
-        Some(name) => name.to_string(),
-        None => format!("node {node}"),
-    };
+    let participant = words::node(evidence.nodes, node);
     let what = match evidence.history.operation(operation) {
         Some(operation) => noun(operation),
         None => format!("transaction {number}"),

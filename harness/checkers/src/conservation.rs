@@ -23,8 +23,9 @@
 use std::collections::BTreeSet;
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, ParameterKind};
-use wrack_history::{Anomaly, Judgement, Operation, Settings};
+use wrack_history::{Judgement, Operation, Settings};
 
+use crate::anomaly::anomaly_of;
 use crate::profile::{End, Profile};
 use crate::tally::{KeepFirst, Tally};
 use crate::words::{done_at, list};
@@ -88,7 +89,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     }
     let mut tally = Tally::default();
     let (mut wrong, mut totals) = (0, BTreeSet::new());
-    for (&key, operations) in evidence.by_key() {
+    for operations in evidence.by_key().values() {
         let mut expected = Expected::new(evidence.initial, settings, operations);
         for read in expected.reads.clone() {
             let why = expected.contradiction(read);
@@ -99,13 +100,10 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             };
             wrong += 1;
             let (process, at) = (read.process, done_at(read));
-            judgement.keep_first(Anomaly {
-                explanation: format!("process {process} read {}{why} at {at}", of(read)),
-                operations: vec![read.id],
-                key: Some(key.clone()).filter(|key| !key.is_empty()),
-                at_ns: Some(read.complete.ns),
-                ..Anomaly::default()
-            });
+            judgement.keep_first(anomaly_of(
+                read,
+                format!("process {process} read {}{why} at {at}", of(read)),
+            ));
         }
         totals.extend(expected.total);
     }
@@ -125,10 +123,10 @@ fn of(read: &Operation) -> String {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Setting, Settings, Value};
+    use wrack_history::{Setting, Settings};
 
     use super::GUARANTEE;
-    use crate::story::Case;
+    use crate::story::value;
 
     const HISTORY: &str = "p1 read     - - 1..2   [[a,10],[b,0]]
                            p1 transfer - [a,b,3] 3..9
@@ -136,30 +134,30 @@ mod tests {
 
     #[test]
     fn a_total_that_never_changes_is_valid() {
-        Case::new("bank", HISTORY).accepted_by(&GUARANTEE);
-        let initial =
-            Value::list([Value::pair("a".into(), 10.into()), Value::pair("b".into(), 0.into())]);
-        Case::new("bank", HISTORY).initial(initial).accepted_by(&GUARANTEE);
+        GUARANTEE.on("bank", HISTORY).accepts();
+        let initial = value("[[a,10],[b,0]]");
+        GUARANTEE.on("bank", HISTORY).initial(initial).accepts();
         let total = Settings::default().with("total", Setting::Integer(11));
-        Case::new("bank", HISTORY)
+        GUARANTEE
+            .on("bank", HISTORY)
             .settings(total)
-            .rejected_by(&GUARANTEE, "process 1 read a total of 10 instead of 11 at 0.002 s");
+            .rejects("process 1 read a total of 10 instead of 11 at 0.002 s");
     }
 
     #[test]
     fn the_total_is_that_of_the_initial_value_if_there_is_one() {
-        let initial =
-            Value::list([Value::pair("a".into(), 3.into()), Value::pair("b".into(), 2.into())]);
-        Case::new("bank", "p1 read - - 1..2 [[a,5],[b,2]]")
+        let initial = value("[[a,3],[b,2]]");
+        GUARANTEE
+            .on("bank", "p1 read - - 1..2 [[a,5],[b,2]]")
             .initial(initial)
-            .rejected_by(&GUARANTEE, "process 1 read a total of 7 instead of 5 at 0.002 s");
+            .rejects("process 1 read a total of 7 instead of 5 at 0.002 s");
     }
 
     #[test]
     fn a_read_of_some_accounts_is_not_compared_with_the_total() {
         let history = "p1 read - [a,b] 1..2 [[a,3],[b,2]]
                        p2 read - [a]   3..4 [[a,3]]";
-        Case::new("bank", history).accepted_by(&GUARANTEE);
+        GUARANTEE.on("bank", history).accepts();
     }
 
     #[test]
@@ -172,16 +170,17 @@ mod tests {
                  p2 read - - 30..31 [[a,2],[b,10]]"
             )
         };
-        Case::new("bank", &history("[[a,5]]")).accepted_by(&GUARANTEE);
-        Case::new("bank", &history("[[a,5],[b,7]]")).accepted_by(&GUARANTEE);
-        Case::new("bank", &history("[[a,4]]"))
-            .rejected_by(&GUARANTEE, "process 2 read a total of 4 instead of 5 at 0.011 s");
-        Case::new("bank", &history("[[a,5],[b,6]]"))
-            .rejected_by(&GUARANTEE, "process 2 read a total of 11 instead of 12 at 0.011 s");
-        Case::new("bank", &history("[]")).rejected_by(
-            &GUARANTEE,
-            "process 2 read no account \"a\", although it existed, at 0.011 s",
-        );
+        GUARANTEE.on("bank", &history("[[a,5]]")).accepts();
+        GUARANTEE.on("bank", &history("[[a,5],[b,7]]")).accepts();
+        GUARANTEE
+            .on("bank", &history("[[a,4]]"))
+            .rejects("process 2 read a total of 4 instead of 5 at 0.011 s");
+        GUARANTEE
+            .on("bank", &history("[[a,5],[b,6]]"))
+            .rejects("process 2 read a total of 11 instead of 12 at 0.011 s");
+        GUARANTEE
+            .on("bank", &history("[]"))
+            .rejects("process 2 read no account \"a\", although it existed, at 0.011 s");
     }
 
     #[test]
@@ -197,35 +196,35 @@ mod tests {
             )
         };
         let (one, both) = ("[[a,9]]", "[[a,5],[n,4]]");
-        Case::new("bank", &history(one, both)).accepted_by(&GUARANTEE);
+        GUARANTEE.on("bank", &history(one, both)).accepts();
         let any = || Settings::default().with("same_accounts", Setting::Flag(false));
         for (early, late, why) in [
             (both, both, "the accounts \"a\" and \"n\" instead of \"a\" at 0.004 s"),
             (one, one, "the accounts \"a\" instead of \"a\" and \"n\" at 0.011 s"),
             (one, "[[a,5],[n,4],[x,0]]", "\"n\" and \"x\" instead of \"a\" and \"n\" at 0.011 s"),
         ] {
-            let judgement = Case::new("bank", &history(early, late)).judge(&GUARANTEE);
+            let judgement = GUARANTEE.on("bank", &history(early, late)).judge();
             assert!(judgement.anomalies[0].explanation.ends_with(why), "{judgement:?}");
-            Case::new("bank", &history(early, late)).settings(any()).accepted_by(&GUARANTEE);
+            GUARANTEE.on("bank", &history(early, late)).settings(any()).accepts();
         }
-        Case::new("bank", &history(one, "[[a,9],[n,4]]"))
-            .rejected_by(&GUARANTEE, "process 1 read a total of 13 instead of 9 at 0.011 s");
+        GUARANTEE
+            .on("bank", &history(one, "[[a,9],[n,4]]"))
+            .rejects("process 1 read a total of 13 instead of 9 at 0.011 s");
     }
 
     #[test]
     fn the_position_of_a_bare_balance_is_its_account() {
         let history = |read: &str| format!("p1 read - - 1..2 [4,4]\n p1 read - - 3..4 {read}");
-        Case::new("bank", &history("[[1,3],[0,5]]")).accepted_by(&GUARANTEE);
-        Case::new("bank", &history("[9,-1]")).rejected_by(
-            &GUARANTEE,
-            "process 1 read a negative balance of -1 in account 1 at 0.004 s",
-        );
+        GUARANTEE.on("bank", &history("[[1,3],[0,5]]")).accepts();
+        GUARANTEE
+            .on("bank", &history("[9,-1]"))
+            .rejects("process 1 read a negative balance of -1 in account 1 at 0.004 s");
     }
 
     fn rejected(read: &str, why: &str) {
         let history = format!("{HISTORY}\n p3 read - - 10..11 {read}");
         let explanation = format!("process 3 read {why} at 0.011 s");
-        Case::new("bank", &history).rejected_by(&GUARANTEE, &explanation);
+        GUARANTEE.on("bank", &history).rejects(&explanation);
     }
 
     #[test]
@@ -238,7 +237,7 @@ mod tests {
         rejected("[[a,11],[b,-1]]", "a negative balance of -1 in account \"b\"");
         let overdraft = Settings::default().with("overdraft", Setting::Flag(true));
         let history = format!("{HISTORY}\n p3 read - - 10..11 [[a,11],[b,-1]]");
-        Case::new("bank", &history).settings(overdraft).accepted_by(&GUARANTEE);
+        GUARANTEE.on("bank", &history).settings(overdraft).accepts();
     }
 
     #[test]
@@ -250,7 +249,8 @@ mod tests {
 
     #[test]
     fn a_history_without_reads_is_unknown() {
-        Case::new("bank", "p1 transfer - [a,b,3] 3..9")
-            .unknown_to(&GUARANTEE, "there is no ok read of balances");
+        GUARANTEE
+            .on("bank", "p1 transfer - [a,b,3] 3..9")
+            .doubts("there is no ok read of balances");
     }
 }

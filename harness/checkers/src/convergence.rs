@@ -23,6 +23,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value, duration};
 use wrack_sequential::may_change;
 
+use crate::anomaly::named_key;
 use crate::final_reads::{changes_over, settled_reads};
 use crate::profile::{End, Profile};
 use crate::tally::{KeepFirst, Sizes, Tally};
@@ -173,7 +174,7 @@ fn anomaly(one: &Operation, other: &Operation) -> Anomaly {
             done_at(other),
         ),
         operations,
-        key: Some(one.key.clone()).filter(|key| !key.is_empty()),
+        key: named_key(&one.key),
         at_ns: Some(one.complete.ns.max(other.complete.ns)),
         ..Anomaly::default()
     }
@@ -182,7 +183,6 @@ fn anomaly(one: &Operation, other: &Operation) -> Anomaly {
 #[cfg(test)]
 mod tests {
     use super::GUARANTEE;
-    use crate::story::Case;
 
     #[test]
     fn replicas_that_end_up_equal_have_converged() {
@@ -191,18 +191,18 @@ mod tests {
                        p1 read  k - 21..22 2
                        p2 read  k - 25..29 1
                        p2 read  k - 40..49 2";
-        let case = Case::new("register", history);
-        case.accepted_by(&GUARANTEE);
-        let judgement = case.judge(&GUARANTEE);
+        let case = GUARANTEE.on("register", history);
+        case.accepts();
+        let judgement = case.judge();
         assert_eq!(judgement.observed.as_deref(), Some("converged after 0.009 s at most"));
-        Case::new("set", "p1 read k - 1..2 [1,2]\n p2 read k - 1..2 [2,1]").accepted_by(&GUARANTEE);
+        GUARANTEE.on("set", "p1 read k - 1..2 [1,2]\n p2 read k - 1..2 [2,1]").accepts();
     }
 
     #[test]
     fn equal_states_may_have_different_representations() {
         let accepted = |model, one, other| {
             let history = format!("p1 read k - 1..2 {one}\n p2 read k - 3..4 {other}");
-            Case::new(model, &history).accepted_by(&GUARANTEE);
+            GUARANTEE.on(model, &history).accepts();
         };
         accepted("counter", "", "0");
         accepted("list", "", "[]");
@@ -212,9 +212,8 @@ mod tests {
                               p1 read k - 5..6 [7,8]
                               p2 read k - 5..6 [7,8]
                               p3 read k 1 7..8 [8]";
-        Case::new("log", whole_and_part).accepted_by(&GUARANTEE);
-        Case::new("list", "p1 read k - 1..2 [1,2]\n p2 read k - 1..2 [2,1]").rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("log", whole_and_part).accepts();
+        GUARANTEE.on("list", "p1 read k - 1..2 [1,2]\n p2 read k - 1..2 [2,1]").rejects(
             "after all changes of k had completed, process 1 read [1, 2] at 0.002 s, and process 2 \
              read [2, 1] at 0.002 s",
         );
@@ -227,8 +226,8 @@ mod tests {
         let history = "p1 write k 2 10..20
                        p1 read  k - 21..22 2
                        p2 read  k - 40..49 1";
-        Case::new("register", history).rejected_by(&GUARANTEE, explanation);
-        Case::new("register", history).phases(1, 20, 50).rejected_by(&GUARANTEE, explanation);
+        GUARANTEE.on("register", history).rejects(explanation);
+        GUARANTEE.on("register", history).phases(1, 20, 50).rejects(explanation);
     }
 
     #[test]
@@ -237,13 +236,12 @@ mod tests {
         let history = "p3 write k 2 10..?
                        p1 read  k - 21..22 2
                        p2 read  k - 40..49 1";
-        Case::new("register", history).unknown_to(&GUARANTEE, why);
+        GUARANTEE.on("register", history).doubts(why);
         let sets = |other: &str| {
             format!("p3 add k 2 10..?\n p1 read k - 21..22 [1]\n p2 read k - 40..49 {other}")
         };
-        Case::new("set", &sets("[1,2]")).unknown_to(&GUARANTEE, why);
-        Case::new("set", &sets("[1,2,3]")).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("set", &sets("[1,2]")).doubts(why);
+        GUARANTEE.on("set", &sets("[1,2,3]")).rejects(
             "after all changes of k had completed, process 1 read [1] at 0.022 s, and process 2 \
              read [1, 2, 3] at 0.049 s",
         );
@@ -251,9 +249,8 @@ mod tests {
 
     #[test]
     fn reads_of_a_single_process_are_unknown() {
-        Case::new("register", "p1 write k 2 10..20\n p1 read  k - 21..22 2").unknown_to(
-            &GUARANTEE,
-            "no key was read by two processes after all changes had completed",
-        );
+        GUARANTEE
+            .on("register", "p1 write k 2 10..20\n p1 read  k - 21..22 2")
+            .doubts("no key was read by two processes after all changes had completed");
     }
 }

@@ -20,6 +20,7 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings};
 use wrack_sequential::counter::adds;
 
+use crate::anomaly::anomaly_of;
 use crate::final_reads::settled_reads;
 use crate::profile::Profile;
 use crate::tally::{KeepFirst, Sizes, Tally};
@@ -102,13 +103,7 @@ fn anomaly(read: &Operation, least: i128, most: i128) -> Anomaly {
         false => format!("{least} to {most}"),
     };
     let (what, key, at) = (noun(read), of(read), done_at(read));
-    Anomaly {
-        explanation: format!("{what}{key} at {at} contradicts the adds, which allow {range}"),
-        operations: vec![read.id],
-        key: Some(read.key.clone()).filter(|key| !key.is_empty()),
-        at_ns: Some(read.complete.ns),
-        ..Anomaly::default()
-    }
+    anomaly_of(read, format!("{what}{key} at {at} contradicts the adds, which allow {range}"))
 }
 
 /// The smallest and the largest value that a read may return.
@@ -172,13 +167,14 @@ mod tests {
     use wrack_history::{Outcome, Setting, Settings};
 
     use super::{GUARANTEE, bounds};
-    use crate::story::{Case, history};
+    use crate::story::history;
 
     #[test]
     fn a_read_finds_what_was_acknowledged_and_may_find_what_overlaps_it() {
-        Case::new(
-            "counter",
-            "p1 add  k 1  10..20
+        GUARANTEE
+            .on(
+                "counter",
+                "p1 add  k 1  10..20
              p2 add  k 2  30..?
              p3 read k -  15..16 1
              p3 read k -  25..26 1
@@ -186,10 +182,10 @@ mod tests {
              p4 add  k -5 40..50
              p3 read k -  45..46 -4
              p3 read k -  55..56 -2",
-        )
-        .accepted_by(&GUARANTEE);
+            )
+            .accepts();
         let started = "p1 add k 1 10..20\n p3 read k - 25..26 8";
-        Case::new("counter", started).initial(7.into()).accepted_by(&GUARANTEE);
+        GUARANTEE.on("counter", started).initial(7.into()).accepts();
     }
 
     #[test]
@@ -202,7 +198,7 @@ mod tests {
                  p3 read k - 35..36 {read}"
             );
             let explanation = format!("read {read} by process 3 of k at 0.036 s {why}");
-            Case::new("counter", &history).rejected_by(&GUARANTEE, &explanation);
+            GUARANTEE.on("counter", &history).rejects(&explanation);
         };
         rejected(0, "contradicts the adds, which allow 1 to 3");
         rejected(4, "contradicts the adds, which allow 1 to 3");
@@ -215,9 +211,8 @@ mod tests {
                        p2 read k - 35..36 1
                        p3 read k - 35..36 1";
         let settled = Settings::default().with("reads", Setting::Choice("settled".into()));
-        Case::new("counter", history).settings(settled).accepted_by(&GUARANTEE);
-        Case::new("counter", history).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("counter", history).settings(settled).accepts();
+        GUARANTEE.on("counter", history).rejects(
             "read 0 by process 2 of k at 0.026 s contradicts the adds, which allow only 1",
         );
     }

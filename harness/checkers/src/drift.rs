@@ -285,14 +285,14 @@ mod tests {
     fn case(copy: &[(NodeIndex, u64, Fact)]) -> Case<'static> {
         let mut all = base();
         all.extend(facts(copy.iter().cloned()));
-        Case::new("register", "").facts(all)
+        GUARANTEE.on("register", "").facts(all)
     }
 
     #[test]
     fn a_copy_that_is_behind_has_not_drifted() {
         let copy = [(1, 1_000, derived(1, "a", 5)), (1, 6_000, derived(2, "b", 7))];
-        case(&copy).accepted_by(&GUARANTEE);
-        let judgement = case(&copy).judge(&GUARANTEE);
+        case(&copy).accepts();
+        let judgement = case(&copy).judge();
         assert_eq!(
             judgement.observed.as_deref(),
             Some("0 of 1 copies drifted; 3 of 4 changes applied later than 5s, 6.000 s at most"),
@@ -303,8 +303,7 @@ mod tests {
     fn a_change_that_was_missed_is_an_anomaly() {
         let copy =
             [(1, 10, derived(1, "a", 5)), (1, 20, derived(2, "b", 7)), (1, 40, derived(4, "b", 8))];
-        case(&copy).rejected_by(
-            &GUARANTEE,
+        case(&copy).rejects(
             "n2 reported at 0.040 s that it had applied everything up to change 4, and held 5 \
              under a, but change 3 had set it to 6",
         );
@@ -318,8 +317,7 @@ mod tests {
             (1, 30, derived(3, "a", 6)),
             (1, 40, derived(3, "a", 5)),
         ];
-        case(&copy).rejected_by(
-            &GUARANTEE,
+        case(&copy).rejects(
             "n2 reported at 0.040 s that it had applied everything up to change 3, and held 5 \
              under a, but change 3 had set it to 6",
         );
@@ -328,8 +326,7 @@ mod tests {
     #[test]
     fn what_the_base_never_had_is_an_anomaly() {
         let copy = [(1, 10, derived(1, "a", 5)), (1, 20, derived(1, "c", 9))];
-        case(&copy).rejected_by(
-            &GUARANTEE,
+        case(&copy).rejects(
             "n2 reported at 0.020 s that it had applied everything up to change 1, and held 9 \
              under c, but no change up to there had written this key",
         );
@@ -338,8 +335,7 @@ mod tests {
             (1, 10 + change, derived(change + 1, key, value))
         });
         let beyond = [&all[..], &[(1, 20, derived(5, "b", 8))]].concat();
-        case(&beyond).rejected_by(
-            &GUARANTEE,
+        case(&beyond).rejects(
             "n2 reported at 0.020 s that it had applied everything up to change 5, but the base \
              never had more than 4 changes",
         );
@@ -349,12 +345,12 @@ mod tests {
     fn a_copy_is_empty_after_a_restart() {
         let first = [(1, 10, derived(1, "a", 5)), (1, 20, derived(2, "b", 7))];
         let again = [(1, 30, Fact::Booted { boot: 1 }), (1, 40, derived(1, "a", 5))];
-        case(&[first, again].concat()).accepted_by(&GUARANTEE);
+        case(&[first, again].concat()).accepts();
     }
 
     #[test]
     fn no_copy_is_unknown() {
-        case(&[]).unknown_to(&GUARANTEE, "no node recorded derived data");
+        case(&[]).doubts("no node recorded derived data");
     }
 
     /// Compares the whole copy with the whole base at each step.
@@ -430,7 +426,7 @@ mod tests {
                 (*node, 10, fact)
             });
             all.extend(facts(copies.collect::<Vec<_>>()));
-            let judgement = Case::new("register", "").facts(all.clone()).judge(&GUARANTEE);
+            let judgement = GUARANTEE.on("register", "").facts(all.clone()).judge();
             prop_assert_eq!(found(&judgement), drifted(&all));
         }
     }

@@ -16,6 +16,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings};
 use wrack_sequential::may_change;
 
+use crate::anomaly::anomaly_of;
 use crate::effects::{Effect, by_operation};
 use crate::profile::{Needs, Profile};
 use crate::tally::KeepFirst;
@@ -84,56 +85,45 @@ fn anomaly(operation: &Operation, effects: &[&Effect]) -> Anomaly {
         }
         _ => format!("{what} took effect {} times, at positions {places}", positions.len()),
     };
-    Anomaly {
-        explanation,
-        operations: vec![operation.id],
-        key: Some(operation.key.clone()).filter(|key| !key.is_empty()),
-        at_ns: effects.iter().map(|effect| effect.ns).max(),
-        ..Anomaly::default()
-    }
+    let at_ns = effects.iter().map(|effect| effect.ns).max();
+    Anomaly { at_ns, ..anomaly_of(operation, explanation) }
 }
 
 #[cfg(test)]
 mod tests {
     use super::GUARANTEE;
-    use crate::story::{Case, effects};
+    use crate::story::effects;
 
     #[test]
     fn records_of_several_replicas_for_one_position_are_one_effect() {
-        Case::new("counter", "p1 add k 7 10..20 7")
+        GUARANTEE
+            .on("counter", "p1 add k 7 10..20 7")
             .facts(effects("k", &[(0, 7, 1), (0, 7, 1), (0, 7, 1)]))
-            .accepted_by(&GUARANTEE);
+            .accepts();
     }
 
     #[test]
     fn an_effect_at_a_second_position_is_a_second_effect() {
-        Case::new("counter", "p1 add k 7 10..20 7")
+        GUARANTEE
+            .on("counter", "p1 add k 7 10..20 7")
             .facts(effects("k", &[(0, 7, 1), (0, 14, 3)]))
-            .rejected_by(
-                &GUARANTEE,
-                "add 7 by process 1 of k took effect 2 times, at positions 1 and 3",
-            );
+            .rejects("add 7 by process 1 of k took effect 2 times, at positions 1 and 3");
     }
 
     #[test]
     fn a_failed_or_refused_operation_takes_no_effect() {
-        Case::new("counter", "p1 add k 7 10..20 fail")
+        GUARANTEE
+            .on("counter", "p1 add k 7 10..20 fail")
             .facts(effects("k", &[(0, 7, 1)]))
-            .rejected_by(
-                &GUARANTEE,
-                "add 7 by process 1 of k failed, but took effect at position 1",
-            );
-        Case::new("cas-register", "p1 cas k [1,2] 10..20 false")
+            .rejects("add 7 by process 1 of k failed, but took effect at position 1");
+        GUARANTEE
+            .on("cas-register", "p1 cas k [1,2] 10..20 false")
             .facts(effects("k", &[(0, 2, 5)]))
-            .rejected_by(
-                &GUARANTEE,
-                "cas 1 to 2 by process 1 of k was refused, but took effect at position 5",
-            );
+            .rejects("cas 1 to 2 by process 1 of k was refused, but took effect at position 5");
     }
 
     #[test]
     fn a_design_that_records_no_effects_is_unknown() {
-        Case::new("counter", "p1 add k 7 10..20")
-            .unknown_to(&GUARANTEE, "the design recorded no effects");
+        GUARANTEE.on("counter", "p1 add k 7 10..20").doubts("the design recorded no effects");
     }
 }

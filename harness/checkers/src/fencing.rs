@@ -143,7 +143,7 @@ mod tests {
     use wrack_history::{Fact, NodeIndex};
 
     use super::GUARANTEE;
-    use crate::story::{Case, facts};
+    use crate::story::facts;
 
     fn accepted(epoch: u64, writer: NodeIndex) -> Fact {
         Fact::Accepted { resource: "disk".into(), epoch, writer }
@@ -152,14 +152,13 @@ mod tests {
     #[test]
     fn epochs_that_rise_with_one_writer_each_are_valid() {
         let writes = [(2, 1, accepted(1, 0)), (2, 2, accepted(2, 1)), (2, 3, accepted(2, 1))];
-        Case::new("register", "").facts(facts(writes)).accepted_by(&GUARANTEE);
+        GUARANTEE.on("register", "").facts(facts(writes)).accepts();
     }
 
     #[test]
     fn a_late_write_of_an_old_epoch_is_an_anomaly() {
         let writes = [(2, 1, accepted(1, 0)), (2, 2, accepted(2, 1)), (2, 3, accepted(1, 0))];
-        Case::new("register", "").facts(facts(writes)).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("register", "").facts(facts(writes)).rejects(
             "disk accepted a write of epoch 1 by n1 at 0.003 s, although it had already accepted a \
              write of epoch 2 by n2 at 0.002 s",
         );
@@ -170,8 +169,7 @@ mod tests {
     fn an_epoch_of_two_numbers_is_readable() {
         let epoch = |counter: u64| (1 << 32) + counter;
         let writes = [(2, 1, accepted(epoch(17), 0)), (2, 2, accepted(epoch(9), 1))];
-        Case::new("register", "").facts(facts(writes)).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("register", "").facts(facts(writes)).rejects(
             "disk accepted a write of epoch 1.9 by n2 at 0.002 s, although it had already accepted a write of \
              epoch 1.17 by n1 at 0.001 s",
         );
@@ -180,8 +178,7 @@ mod tests {
     #[test]
     fn an_epoch_of_two_writers_is_an_anomaly() {
         let writes = [(2, 1, accepted(1, 0)), (2, 2, accepted(1, 1))];
-        Case::new("register", "").facts(facts(writes)).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("register", "").facts(facts(writes)).rejects(
             "disk accepted a write of epoch 1 by n2 at 0.002 s, but another writer had already \
              used this epoch: a write of epoch 1 by n1 at 0.001 s",
         );
@@ -189,6 +186,6 @@ mod tests {
 
     #[test]
     fn no_accepted_write_is_unknown() {
-        Case::new("register", "").unknown_to(&GUARANTEE, "no fenced resource accepted a write");
+        GUARANTEE.on("register", "").doubts("no fenced resource accepted a write");
     }
 }

@@ -123,7 +123,7 @@ mod tests {
             .with("within", Setting::Duration(200_000_000))
             .with("share", Setting::PerMillion(500_000))
             .with("operations", Setting::Integer(2));
-        Case::new("register", history).phases(1_000, 2_000, 2_100).settings(settings)
+        GUARANTEE.on("register", history).phases(1_000, 2_000, 2_100).settings(settings)
     }
 
     #[test]
@@ -135,7 +135,7 @@ mod tests {
              p4 write k 1 1900..?
              p5 write k 1 2000..?",
         )
-        .accepted_by(&GUARANTEE);
+        .accepts();
     }
 
     #[test]
@@ -145,8 +145,7 @@ mod tests {
              p2 write k 1 1300..?
              p3 write k 1 1400..1500 fail",
         )
-        .rejected_by(
-            &GUARANTEE,
+        .rejects(
             "of 3 operations invoked from 1.200 s on (200ms after the heal), 33.3333% completed \
              with ok instead of at least 50%",
         );
@@ -154,9 +153,7 @@ mod tests {
 
     #[test]
     fn too_few_operations_are_unknown() {
-        case("p1 write k 1 1200..1210").unknown_to(
-            &GUARANTEE,
-            "only 1 operation after the time to recover, and the check needs at least 2",
-        );
+        case("p1 write k 1 1200..1210")
+            .doubts("only 1 operation after the time to recover, and the check needs at least 2");
     }
 }

@@ -4,11 +4,12 @@
 //! it judges runs of Wrack and histories recorded elsewhere in the same way. It uses no clock, no
 //! randomness and no environment: the same evidence gives the same judgement.
 //!
-//! The simplest entry point is [`check`]: it judges operations by the name of a model. Use
-//! [`by_code`] or [`judge_together`] to judge a run. An [`Invariant`] can also receive facts one by one
-//! during a run, and the checkers in [`online`] receive operations one by one.
+//! [`by_code`] finds a guarantee, and [`judge_together`] judges a run by several. An [`Invariant`] can
+//! also receive facts one by one during a run, and the checkers in [`online`] receive operations one
+//! by one.
 
 mod agreement;
+mod anomaly;
 mod assertion;
 mod atomicity;
 mod audit;
@@ -74,7 +75,7 @@ mod story;
 use std::sync::LazyLock;
 
 use wrack_history::catalogue::{GuaranteeInfo, defaults};
-use wrack_history::{FactRecord, History, Judgement, Operation, Settings, SmolStr};
+use wrack_history::{FactRecord, Judgement, Settings, SmolStr};
 
 use self::profile::{Operations, Profile};
 
@@ -307,35 +308,6 @@ pub fn judge_together(
     })
 }
 
-/// Whether operations, in any order, are linearizable by the model of this name.
-///
-/// ```
-/// use wrack_history::{Moment, Operation, Outcome, Value, Verdict};
-///
-/// let at = |index| Moment { index, ns: index * 1_000_000 };
-/// let write = Operation {
-///     id: 0, process: 1, session: 1, key: "k".into(), function: "write".into(), argument: 7.into(),
-///     result: Value::Nil, outcome: Outcome::Ok, invoke: at(0), complete: at(1), details: None,
-/// };
-/// let read = Operation {
-///     id: 1, process: 2, session: 2, function: "read".into(), argument: Value::Nil,
-///     invoke: at(2), complete: at(3), ..write.clone()
-/// };
-/// let judgement = wrack_checkers::check(vec![write, read], "register");
-/// assert_eq!(judgement.verdict, Verdict::Invalid);
-/// assert_eq!(
-///     judgement.anomalies[0].explanation,
-///     "process 2 read nil of k at 0.003 s, but write 7 by process 1 had overwritten nil at \
-///      0.001 s",
-/// );
-/// ```
-pub fn check(mut operations: Vec<Operation>, model: &str) -> Judgement {
-    operations.sort_by_key(|operation| operation.invoke.index);
-    let history = History { operations, nemesis: Vec::new() };
-    let evidence = Evidence::of_history(&history, model);
-    linearizability::GUARANTEE.judge(&evidence, &Settings::default())
-}
-
 /// The number of proptest cases: a tenth of `all`, which takes seconds, or all of them if the
 /// environment contains `WRACK_ALL_CASES`.
 #[cfg(test)]
@@ -401,9 +373,17 @@ mod tests {
     }
 
     #[test]
-    fn every_guarantee_has_an_explanation() {
-        for guarantee in ALL {
-            assert!(guarantee.info.doc.len() > 100, "{}", guarantee.info.code);
+    fn every_guarantee_has_an_explanation_of_its_own_that_names_each_parameter() {
+        let mut docs = std::collections::BTreeSet::new();
+        for info in ALL.iter().map(|guarantee| guarantee.info) {
+            assert!(info.doc.len() > 100 && docs.insert(info.doc), "{}", info.code);
+            for name in info.parameters.iter().map(|parameter| parameter.name) {
+                assert!(
+                    info.doc.contains(&format!("`{name}")),
+                    "{} does not explain {name}",
+                    info.code
+                );
+            }
         }
     }
 }

@@ -313,7 +313,8 @@ mod tests {
     use crate::story::{Case, history};
 
     fn case(history: &str) -> Case<'_> {
-        Case::new("register", history)
+        GUARANTEE
+            .on("register", history)
             .phases(1_000, 2_000, 2_100)
             .settings(Settings::default().with("within", Setting::Duration(200_000_000)))
     }
@@ -326,7 +327,7 @@ mod tests {
              p2 write k 1 1900..1910
              p3 write k 1 1910..?",
         )
-        .accepted_by(&GUARANTEE);
+        .accepts();
     }
 
     #[test]
@@ -336,8 +337,7 @@ mod tests {
              p2 write k 1 1100..1301
              p2 write k 1 1900..1910",
         )
-        .rejected_by(
-            &GUARANTEE,
+        .rejects(
             "of 1 operation invoked from 1.100 s on, after the heal at 1.000 s, none was answered \
              within 200ms",
         );
@@ -350,8 +350,7 @@ mod tests {
              p2 write k 1 1200..1201 fail
              p2 write k 1 1320..1330",
         )
-        .rejected_by(
-            &GUARANTEE,
+        .rejects(
             "of 2 operations invoked from 1.100 s on, after the heal at 1.000 s, none succeeded \
              within 200ms",
         );
@@ -363,7 +362,7 @@ mod tests {
             "p1 write k 1 1500..1699
              p1 write k 1 1900..1910",
         )
-        .accepted_by(&GUARANTEE);
+        .accepts();
     }
 
     #[test]
@@ -374,8 +373,7 @@ mod tests {
              p2 write j 1 1180..1230 info
              p1 write k 2 1900..1910",
         )
-        .rejected_by(
-            &GUARANTEE,
+        .rejects(
             "of 2 operations of j invoked from 1.120 s on, after the heal at 1.000 s, none was \
              answered within 200ms",
         );
@@ -387,9 +385,8 @@ mod tests {
                       p1@1 write k 2 1900..1910
                       p2@2 cas k [7,8] 1120..1170 fail
                       p2@2 write k 1 1180..?";
-        case(served).accepted_by(&GUARANTEE);
-        case(&served.replace("1170 fail", "1170 info")).rejected_by(
-            &GUARANTEE,
+        case(served).accepts();
+        case(&served.replace("1170 fail", "1170 info")).rejects(
             "of 2 operations of client 2 invoked from 1.120 s on, after the heal at 1.000 s, none was \
              answered within 200ms",
         );
@@ -413,7 +410,7 @@ mod tests {
              p2@2 write k 1 1120..1130 info
              p1@1 write k 2 1900..1910",
         )
-        .accepted_by(&GUARANTEE);
+        .accepts();
     }
 
     #[test]
@@ -423,8 +420,7 @@ mod tests {
              p2 write k 1 1800..?
              p3 write k 1 1900..1910 fail",
         )
-        .rejected_by(
-            &GUARANTEE,
+        .rejects(
             "of 2 operations invoked in the last quarter of the quiet phase, from 1.750 s on, none \
              completed ok",
         );
@@ -474,10 +470,9 @@ mod tests {
 
     #[test]
     fn runs_without_operations_or_with_too_little_time_are_unknown() {
-        case("p1 write k 1 500..?")
-            .unknown_to(&GUARANTEE, "no operation was invoked after the heal");
+        case("p1 write k 1 500..?").doubts("no operation was invoked after the heal");
         case("p1 write k 1 1050..?")
             .phases(1_000, 1_100, 1_150)
-            .unknown_to(&GUARANTEE, "the run ended before the bound had passed");
+            .doubts("the run ended before the bound had passed");
     }
 }

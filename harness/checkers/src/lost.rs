@@ -42,6 +42,7 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, Value};
 use wrack_sequential::is_acknowledged_change;
 
+use crate::anomaly::anomaly_of;
 use crate::changes::Kind;
 use crate::final_reads::final_reads;
 use crate::lost_update::Sum;
@@ -166,7 +167,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     judgement
 }
 
-/// A final value of a register that nobody wrote does not show which writes survived.
+/// A final value of a register that no client wrote does not show which writes survived.
 fn doubt_unwritten(judgement: &mut Judgement, evidence: &Evidence<'_>) {
     if Kind::of(evidence).is_some() || matches!(evidence.model, "log" | "list") {
         return;
@@ -203,15 +204,14 @@ fn judge_final_reads<'a>(
                 let sum = Sum::of(operations, read, evidence.initial);
                 let anomaly = sum.too_small()?;
                 losses.add_unnamed(key, sum.missing_adds(operations));
-                let key = Some(key.clone()).filter(|key| !key.is_empty());
-                return Some(Anomaly { key, ..anomaly });
+                return Some(anomaly);
             }
             let found = match has_elements {
                 true => lost_elements(operations, read)?,
                 false => lost_writes(operations, read, evidence.initial)?,
             };
             losses.add(&found.writes);
-            Some(found.anomaly(key))
+            Some(found.anomaly())
         });
         // Every read counts for the losses, and the first one is described.
         if let Some(anomaly) = anomalies.min_by_key(|anomaly| anomaly.at_ns) {
@@ -323,7 +323,7 @@ fn lost_elements<'a>(operations: &[&'a Operation], read: &'a Operation) -> Optio
 }
 
 impl Lost<'_> {
-    fn anomaly(&self, key: &SmolStr) -> Anomaly {
+    fn anomaly(&self) -> Anomaly {
         let Self { writes, read, instead, causally } = self;
         let first = writes[0];
         let what = match writes.as_slice() {
@@ -363,13 +363,9 @@ impl Lost<'_> {
         let operations = writes.iter().take(20).chain([read]).chain(instead);
         let mut operations: Vec<u64> = operations.map(|operation| operation.id).collect();
         operations.sort_unstable();
-        Anomaly {
-            explanation: format!("{what} acknowledged by {last}, but the final read at {at} {why}"),
-            operations,
-            key: Some(key.clone()).filter(|key| !key.is_empty()),
-            at_ns: Some(read.complete.ns),
-            ..Anomaly::default()
-        }
+        let explanation =
+            format!("{what} acknowledged by {last}, but the final read at {at} {why}");
+        Anomaly { operations, ..anomaly_of(read, explanation) }
     }
 }
 
@@ -380,24 +376,24 @@ fn it(count: usize) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::GUARANTEE;
-    use crate::story::Case;
 
     #[test]
     fn overlapping_writes_may_take_effect_in_either_order() {
-        Case::new(
-            "register",
-            "p1 write k 1 10..20
+        GUARANTEE
+            .on(
+                "register",
+                "p1 write k 1 10..20
              p2 write k 2 15..25
              p3 write k 3 30..?
              p4 read  k - 100..110 1",
-        )
-        .phases(50, 90, 120)
-        .accepted_by(&GUARANTEE);
+            )
+            .phases(50, 90, 120)
+            .accepts();
     }
 
     #[test]
     fn a_write_that_began_after_the_returned_one_completed_is_lost() {
-        Case::new(
+        GUARANTEE.on(
             "register",
             "p1 write k 1 10..20
              p2 write k 2 25..35
@@ -405,8 +401,7 @@ mod tests {
              p4 read  k - 100..110 1",
         )
         .phases(50, 90, 120)
-        .rejected_by(
-            &GUARANTEE,
+        .rejects(
             "write 2 by process 2 of k was acknowledged by 0.035 s, but the final read at 0.110 s \
              returned 1, the value of an earlier write that had completed at 0.020 s",
         );
@@ -414,30 +409,29 @@ mod tests {
 
     #[test]
     fn a_final_initial_value_means_that_all_writes_are_lost() {
-        Case::new(
-            "register",
-            "p1 write k 1 10..20
+        GUARANTEE
+            .on(
+                "register",
+                "p1 write k 1 10..20
              p4 read  k - 100..110",
-        )
-        .phases(50, 90, 120)
-        .rejected_by(
-            &GUARANTEE,
-            "write 1 by process 1 of k was acknowledged by 0.020 s, but the final read at \
+            )
+            .phases(50, 90, 120)
+            .rejects(
+                "write 1 by process 1 of k was acknowledged by 0.020 s, but the final read at \
              0.110 s returned nil, the initial value",
-        );
+            );
     }
 
     #[test]
     fn an_object_may_have_any_initial_value() {
         let case = |result: &'static str| {
-            Case::new("register", result).phases(50, 90, 120).initial(0.into())
+            GUARANTEE.on("register", result).phases(50, 90, 120).initial(0.into())
         };
         case(
             "p1 write k 1 10..20
              p4 read  k - 100..110 0",
         )
-        .rejected_by(
-            &GUARANTEE,
+        .rejects(
             "write 1 by process 1 of k was acknowledged by 0.020 s, but the final read at \
              0.110 s returned 0, the initial value",
         );
@@ -445,7 +439,7 @@ mod tests {
             "p1 write k 1 10..20
              p4 read  k - 100..110",
         )
-        .unknown_to(&GUARANTEE, "the final read nil by process 4 of k is not the value of a write");
+        .doubts("the final read nil by process 4 of k is not the value of a write");
     }
 
     #[test]
@@ -455,10 +449,9 @@ mod tests {
                        p3 add    k 3 30..?
                        p3 remove k 1 31..?
                        p4 read   k - 100..110 [2]";
-        Case::new("set", history).phases(50, 90, 120).accepted_by(&GUARANTEE);
+        GUARANTEE.on("set", history).phases(50, 90, 120).accepts();
         let lost = format!("{history}\n p9 add k 4 11..12\n p9 add k 5 13..14");
-        Case::new("set", &lost).phases(50, 90, 120).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("set", &lost).phases(50, 90, 120).rejects(
             "2 adds of k (4 and 5) were acknowledged by 0.014 s, but the final read at 0.110 s did \
              not return them",
         );
@@ -469,16 +462,14 @@ mod tests {
         let added_again = "p1 remove k 1 1..2
                            p1 add    k 1 10..20
                            p4 read   k - 100..110 []";
-        Case::new("set", added_again).phases(50, 90, 120).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("set", added_again).phases(50, 90, 120).rejects(
             "add 1 by process 1 of k was acknowledged by 0.020 s, but the final read at 0.110 s \
              did not return it",
         );
         let late = "p1 add    k 1 10..20
                     p4 read   k - 100..110 []
                     p1 remove k 1 111..112";
-        Case::new("set", late).phases(50, 90, 120).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("set", late).phases(50, 90, 120).rejects(
             "add 1 by process 1 of k was acknowledged by 0.020 s, but the final read at 0.110 s \
              did not return it",
         );
@@ -487,21 +478,19 @@ mod tests {
     #[test]
     fn an_entry_missing_in_a_read_of_the_whole_log_is_lost() {
         let read = |range: &str| format!("p1 append k 1 10..20 0\n p4 read k {range} 100..110 []");
-        Case::new("log", &read("-")).phases(50, 90, 120).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("log", &read("-")).phases(50, 90, 120).rejects(
             "append 1 by process 1 of k was acknowledged by 0.020 s, but the final read at 0.110 s \
              did not return it",
         );
-        Case::new("log", &read("1")).phases(50, 90, 120).accepted_by(&GUARANTEE);
+        GUARANTEE.on("log", &read("1")).phases(50, 90, 120).accepts();
     }
 
     #[test]
     fn an_add_that_is_missing_in_the_final_sum_is_lost() {
         let sum =
             |sum: u32| format!("p1 add k 1 1..2\n p2 add k 2 3..4\n p3 read k - 100..110 {sum}");
-        Case::new("counter", &sum(3)).phases(50, 90, 120).accepted_by(&GUARANTEE);
-        Case::new("counter", &sum(2)).phases(50, 90, 120).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("counter", &sum(3)).phases(50, 90, 120).accepts();
+        GUARANTEE.on("counter", &sum(2)).phases(50, 90, 120).rejects(
             "the final read 2 by process 3 of k at 0.110 s should have returned at least 3: 2 \
              increments acknowledged, 0 with unknown outcome",
         );
@@ -509,33 +498,37 @@ mod tests {
 
     #[test]
     fn a_deleted_key_is_not_lost() {
-        Case::new(
-            "kv",
-            "p1 write  k 1 10..20
+        GUARANTEE
+            .on(
+                "kv",
+                "p1 write  k 1 10..20
              p1 delete k - 21..22
              p4 read   k - 100..110",
-        )
-        .phases(50, 90, 120)
-        .accepted_by(&GUARANTEE);
+            )
+            .phases(50, 90, 120)
+            .accepts();
     }
 
     #[test]
     fn a_write_without_a_later_read_is_unknown() {
         let read = "p1 add  k 1 1..2
                     p1 read k - 3..4 [1]";
-        Case::new("g-set", read).accepted_by(&GUARANTEE);
-        Case::new("g-set", &format!("{read}\n p1 add k 2 5..6\n p1 read k - 7..8 fail"))
-            .unknown_to(&GUARANTEE, "1 acknowledged write has no later ok read");
-        Case::new("register", "p1 write a 1 1..2\n p1 write b 2 1..2\n p1 read a - 3..4 1")
-            .unknown_to(&GUARANTEE, "1 acknowledged write has no later ok read");
+        GUARANTEE.on("g-set", read).accepts();
+        GUARANTEE
+            .on("g-set", &format!("{read}\n p1 add k 2 5..6\n p1 read k - 7..8 fail"))
+            .doubts("1 acknowledged write has no later ok read");
+        GUARANTEE
+            .on("register", "p1 write a 1 1..2\n p1 write b 2 1..2\n p1 read a - 3..4 1")
+            .doubts("1 acknowledged write has no later ok read");
         // A write that an overlapping read returned is not lost.
-        Case::new("register", "p1 write k 1 1..9\n p2 read k - 3..4 1").accepted_by(&GUARANTEE);
+        GUARANTEE.on("register", "p1 write k 1 1..9\n p2 read k - 3..4 1").accepts();
     }
 
     #[test]
     fn a_run_without_final_reads_and_recoveries_is_unknown() {
-        Case::new("register", "p1 read k - 10..20")
+        GUARANTEE
+            .on("register", "p1 read k - 10..20")
             .phases(50, 90, 120)
-            .unknown_to(&GUARANTEE, "there is neither a final read nor a recovery");
+            .doubts("there is neither a final read nor a recovery");
     }
 }

@@ -24,6 +24,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, Value};
 use wrack_sequential::counter::is_increment;
 
+use crate::anomaly::{anomaly_of, named_key};
 use crate::effects::by_operation;
 use crate::final_reads::final_reads;
 use crate::profile::Profile;
@@ -83,10 +84,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
                     .extend(sum.too_small().or_else(|| sum.too_large().filter(|_| !is_doubled)));
             }
         }
-        for mut anomaly in anomalies {
-            anomaly.key = Some(key.clone()).filter(|key| !key.is_empty());
-            judgement.keep_first(anomaly);
-        }
+        anomalies.into_iter().for_each(|anomaly| judgement.keep_first(anomaly));
     }
     doubt_misfits(&mut judgement, evidence);
     if judgement.examined.get("updates").is_none_or(|updates| *updates == 0) {
@@ -135,6 +133,7 @@ fn same_base(operations: &[&Operation], initial: &Value) -> Option<Anomaly> {
                     done_at(update),
                 ),
                 operations: vec![other.id, update.id],
+                key: named_key(&update.key),
                 at_ns: Some(other.complete.ns.max(update.complete.ns)),
                 ..Anomaly::default()
             });
@@ -231,18 +230,14 @@ impl<'a> Sum<'a> {
     fn anomaly(&self, bound: &str) -> Anomaly {
         let Self { read, doubtful, .. } = self;
         let adds = count(self.ok, "increment");
-        Anomaly {
-            explanation: format!(
-                "the final {}{} at {} should have returned {bound}: {adds} acknowledged, \
+        let explanation = format!(
+            "the final{}{} at {} should have returned {bound}: {adds} acknowledged, \
                  {doubtful} with unknown outcome",
-                noun(read),
-                of(read),
-                done_at(read),
-            ),
-            operations: vec![read.id],
-            at_ns: Some(read.complete.ns),
-            ..Anomaly::default()
-        }
+            noun(read),
+            of(read),
+            done_at(read),
+        );
+        anomaly_of(read, explanation)
     }
 }
 
@@ -267,36 +262,38 @@ impl Doubled {
 #[cfg(test)]
 mod tests {
     use super::GUARANTEE;
-    use crate::story::{Case, effects};
+    use crate::story::effects;
 
     #[test]
     fn sums_that_follow_each_other_are_valid() {
-        Case::new(
-            "counter",
-            "p1 add  k 1  10..20 1
+        GUARANTEE
+            .on(
+                "counter",
+                "p1 add  k 1  10..20 1
              p2 add  k 1  11..21 2
              p3 add  k 5  12..?
              p5 add  k 9  12..13 fail
              p4 read k -  100..110 7",
-        )
-        .phases(50, 90, 120)
-        .accepted_by(&GUARANTEE);
+            )
+            .phases(50, 90, 120)
+            .accepts();
     }
 
     #[test]
     fn a_deleted_key_has_its_initial_value_again() {
-        Case::new(
-            "kv",
-            "p1 cas    k [-,1] 1..2 true
+        GUARANTEE
+            .on(
+                "kv",
+                "p1 cas    k [-,1] 1..2 true
              p1 delete k -     3..4
              p1 cas    k [-,2] 5..6 true",
-        )
-        .accepted_by(&GUARANTEE);
+            )
+            .accepts();
     }
 
     #[test]
     fn a_final_sum_below_the_acknowledged_adds_has_lost_one() {
-        Case::new(
+        GUARANTEE.on(
             "counter",
             "p1 add  k 1 10..20
              p2 add  k 1 11..21
@@ -304,8 +301,7 @@ mod tests {
              p4 read k - 100..110 -4",
         )
         .phases(50, 90, 120)
-        .rejected_by(
-            &GUARANTEE,
+        .rejects(
             "the final read -4 by process 4 of k at 0.110 s should have returned at least -3: 2 \
              increments acknowledged, 1 with unknown outcome",
         );
@@ -313,13 +309,12 @@ mod tests {
 
     #[test]
     fn two_adds_from_one_sum_are_a_lost_update() {
-        Case::new(
+        GUARANTEE.on(
             "counter",
             "p1 add k 1 10..20 1
              p2 add k 2 11..21 2",
         )
-        .rejected_by(
-            &GUARANTEE,
+        .rejects(
             "process 1 invoked add 1 of k and received 1 at 0.020 s, and process 2 invoked add 2 \
              of k and received 2 at 0.021 s: both updated the value 0, so one of the updates is \
              lost",
@@ -328,49 +323,49 @@ mod tests {
 
     #[test]
     fn a_sum_that_may_recur_proves_nothing() {
-        Case::new(
-            "counter",
-            "p1 add k 1 10..20 1
+        GUARANTEE
+            .on(
+                "counter",
+                "p1 add k 1 10..20 1
              p2 add k -1 30..?
              p3 add k 1 40..50 1",
-        )
-        .accepted_by(&GUARANTEE);
+            )
+            .accepts();
     }
 
     #[test]
     fn two_cas_of_one_version_are_a_lost_update() {
-        Case::new(
+        GUARANTEE.on(
             "cas-register",
             "p1 write k 1     10..20
              p2 cas   k [1,2] 30..40 true
              p3 cas   k [1,3] 31..41 true",
         )
-        .rejected_by(
-            &GUARANTEE,
+        .rejects(
             "process 2 invoked cas 1 to 2 of k and received true at 0.040 s, and process 3 invoked \
              cas 1 to 3 of k and received true at 0.041 s: both updated the value 1, so one of the \
              updates is lost",
         );
-        Case::new(
-            "cas-register",
-            "p1 write k 1     10..20
+        GUARANTEE
+            .on(
+                "cas-register",
+                "p1 write k 1     10..20
              p2 cas   k [1,2] 30..40 true
              p9 write k 1     10..?
              p3 cas   k [1,3] 31..41 true",
-        )
-        .accepted_by(&GUARANTEE);
+            )
+            .accepts();
     }
 
     #[test]
     fn a_sum_above_all_adds_is_left_to_dup_where_an_effect_is_doubled() {
         let history = "p1 add  k 1 10..20
                        p4 read k - 100..110 2";
-        let case = Case::new("counter", history).phases(50, 90, 120);
-        case.rejected_by(
-            &GUARANTEE,
+        let case = GUARANTEE.on("counter", history).phases(50, 90, 120);
+        case.rejects(
             "the final read 2 by process 4 of k at 0.110 s should have returned at most 1: 1 \
              increment acknowledged, 0 with unknown outcome",
         );
-        case.facts(effects("k", &[(0, 1, 1), (0, 2, 2)])).accepted_by(&GUARANTEE);
+        case.facts(effects("k", &[(0, 1, 1), (0, 2, 2)])).accepts();
     }
 }

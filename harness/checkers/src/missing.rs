@@ -15,6 +15,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value};
 use wrack_sequential::is_acknowledged_change;
 
+use crate::anomaly::anomaly_of;
 use crate::profile::{End, Needs, Profile};
 use crate::tally::KeepFirst;
 use crate::words::{done_at, noun, of};
@@ -94,24 +95,14 @@ fn added_by_several(operations: &[Operation]) -> BTreeSet<(&SmolStr, &Value)> {
 }
 
 fn anomaly(operation: &Operation) -> Anomaly {
-    Anomaly {
-        explanation: format!(
-            "{}{} was acknowledged at {}, but never took effect",
-            noun(operation),
-            of(operation),
-            done_at(operation),
-        ),
-        operations: vec![operation.id],
-        key: Some(operation.key.clone()).filter(|key| !key.is_empty()),
-        at_ns: Some(operation.complete.ns),
-        ..Anomaly::default()
-    }
+    let (what, key, at) = (noun(operation), of(operation), done_at(operation));
+    anomaly_of(operation, format!("{what}{key} was acknowledged at {at}, but never took effect"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::GUARANTEE;
-    use crate::story::{Case, effects};
+    use crate::story::effects;
 
     const HISTORY: &str = "p1 write k 7     10..20
                            p2 write k 8     11..21 fail
@@ -121,21 +112,18 @@ mod tests {
 
     #[test]
     fn only_acknowledged_operations_must_take_effect() {
-        Case::new("cas-register", HISTORY)
-            .facts(effects("k", &[(0, 7, 1)]))
-            .accepted_by(&GUARANTEE);
+        GUARANTEE.on("cas-register", HISTORY).facts(effects("k", &[(0, 7, 1)])).accepts();
     }
 
     #[test]
     fn an_ok_write_without_an_effect_is_missing() {
-        Case::new("cas-register", HISTORY).facts(effects("k", &[(2, 9, 1)])).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("cas-register", HISTORY).facts(effects("k", &[(2, 9, 1)])).rejects(
             "write 7 by process 1 of k was acknowledged at 0.020 s, but never took effect",
         );
     }
 
     #[test]
     fn a_design_that_records_no_effects_is_unknown() {
-        Case::new("register", HISTORY).unknown_to(&GUARANTEE, "the design recorded no effects");
+        GUARANTEE.on("register", HISTORY).doubts("the design recorded no effects");
     }
 }

@@ -126,7 +126,7 @@ mod tests {
     use wrack_history::{Fact, NodeIndex};
 
     use super::GUARANTEE;
-    use crate::story::{Case, facts};
+    use crate::story::facts;
 
     fn durable(resource: &str, version: u64) -> Fact {
         Fact::Durable { resource: resource.into(), version }
@@ -142,7 +142,7 @@ mod tests {
             (0, 5, durable("k", 9)),
             (0, 6, durable("other", 1)),
         ];
-        Case::new("register", "").facts(facts(recorded)).accepted_by(&GUARANTEE);
+        GUARANTEE.on("register", "").facts(facts(recorded)).accepts();
     }
 
     #[test]
@@ -153,15 +153,15 @@ mod tests {
             (0, 4, Fact::Crashed),
             (0, 5, durable("k", 7)),
         ];
-        Case::new("register", "").facts(facts(recorded)).rejected_by(
-            &GUARANTEE,
-            "n1 had version 9 of k on its disk at 0.003 s, but only version 7 at 0.005 s",
-        );
+        GUARANTEE
+            .on("register", "")
+            .facts(facts(recorded))
+            .rejects("n1 had version 9 of k on its disk at 0.003 s, but only version 7 at 0.005 s");
     }
 
     #[test]
     fn no_durable_version_is_unknown() {
-        Case::new("register", "").unknown_to(&GUARANTEE, "no node recorded a durable version");
+        GUARANTEE.on("register", "").doubts("no node recorded a durable version");
     }
 
     proptest! {
@@ -183,7 +183,7 @@ mod tests {
             let facts = facts((1..).zip(&recorded).map(|(ms, (node, one, version))| {
                 (*node, ms, durable(resource(*one), *version))
             }));
-            let judgement = Case::new("register", "").facts(facts).judge(&GUARANTEE);
+            let judgement = GUARANTEE.on("register", "").facts(facts).judge();
             prop_assert_eq!(judgement.anomalies.len(), broken.len());
         }
     }

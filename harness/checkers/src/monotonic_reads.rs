@@ -70,7 +70,7 @@ mod tests {
     const WRITES: [(u64, i64, u64); 2] = [(0, 1, 3), (1, 2, 4)];
 
     fn case(history: &'static str) -> Case<'static> {
-        Case::new("register", history).facts(effects("k", &WRITES))
+        GUARANTEE.on("register", history).facts(effects("k", &WRITES))
     }
 
     #[test]
@@ -83,7 +83,7 @@ mod tests {
              p3@3 read  k - 65..66 2
              p2@2 read  k - 70..75 1",
         )
-        .accepted_by(&GUARANTEE);
+        .accepts();
     }
 
     #[test]
@@ -94,8 +94,7 @@ mod tests {
              p2@2 read  k - 50..60 2
              p4@2 read  k - 61..62 1",
         )
-        .rejected_by(
-            &GUARANTEE,
+        .rejects(
             "process 4 read 1 of k at 0.062 s, but its session had already read the newer version \
              2 at 0.060 s",
         );

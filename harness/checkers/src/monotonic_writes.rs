@@ -84,7 +84,7 @@ fn known(Knowledge { origin, followed }: Knowledge<'_>) -> String {
 #[cfg(test)]
 mod tests {
     use super::GUARANTEE;
-    use crate::story::{Case, effects_of};
+    use crate::story::effects_of;
 
     const WRITES: &str = "p1@1 write a 1 10..20
                           p1@1 write b 2 30..40";
@@ -99,8 +99,8 @@ mod tests {
              p3@3 read a - 61..70"
         );
         let recorded = effects_of(&[(0, "a", 1, 1), (1, "b", 2, 2)]);
-        Case::new("register", &history).facts(recorded).accepted_by(&GUARANTEE);
-        Case::new("register", &history).accepted_by(&GUARANTEE);
+        GUARANTEE.on("register", &history).facts(recorded).accepts();
+        GUARANTEE.on("register", &history).accepts();
     }
 
     #[test]
@@ -111,13 +111,11 @@ mod tests {
              p2@2 read a - 61..70"
         );
         let recorded = effects_of(&[(0, "a", 1, 1), (1, "b", 2, 2)]);
-        Case::new("register", &history).facts(recorded).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("register", &history).facts(recorded).rejects(
             "process 2 read nil of a at 0.070 s, but its session had read 2 of b at 0.060 s, which \
              session 1 wrote after write 1 by process 1 of a, acknowledged at 0.020 s",
         );
-        Case::new("register", &history).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("register", &history).rejects(
             "no order of versions explains these operations, because nil of a would have to be \
              both newer and older than 1: process 1 invoked write 1 of a and received ok at 0.020 \
              s, process 2 read 2 of b at 0.060 s and process 2 read nil of a at 0.070 s",
@@ -130,8 +128,7 @@ mod tests {
                        p2@1 write a 2 30..40
                        p3@2 write a 3 30..40";
         let recorded = effects_of(&[(1, "a", 2, 1), (2, "a", 3, 2), (0, "a", 1, 3)]);
-        Case::new("register", history).facts(recorded).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("register", history).facts(recorded).rejects(
             "process 2 invoked write 2 of a and received ok at 0.040 s, but its version is older \
              than the earlier write 1 by process 1 of a of the same session, acknowledged at 0.020 \
              s",

@@ -197,7 +197,7 @@ mod tests {
     use wrack_history::Fact;
 
     use super::GUARANTEE;
-    use crate::story::{Case, facts};
+    use crate::story::facts;
 
     fn queued(operation: u64) -> Fact {
         Fact::Queued { queue: "outbox".into(), operation }
@@ -224,7 +224,7 @@ mod tests {
             (1, 7, effect(4, "a", 4, 3)),
             (1, 8, effect(1, "a", 1, 4)),
         ];
-        Case::new("set", "").facts(facts(recorded)).accepted_by(&GUARANTEE);
+        GUARANTEE.on("set", "").facts(facts(recorded)).accepts();
     }
 
     #[test]
@@ -235,8 +235,7 @@ mod tests {
             (1, 5, effect(2, "a", 2, 1)),
             (1, 6, effect(1, "a", 1, 2)),
         ];
-        Case::new("set", "").facts(facts(recorded)).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("set", "").facts(facts(recorded)).rejects(
             "on n2, operation 1 of a took effect at 0.006 s, although the later operation 2 had \
              already taken effect at 0.005 s",
         );
@@ -247,13 +246,12 @@ mod tests {
         let changes = [(0, 1, effect(1, "a", 5, 1)), (0, 2, effect(2, "a", 6, 2))];
         let in_order = [(1, 3, derived("a", 5)), (1, 4, derived("a", 6)), (1, 5, derived("a", 5))];
         let case = |steps: [_; 3]| {
-            Case::new("register", "").facts(facts(changes.clone().into_iter().chain(steps)))
+            GUARANTEE.on("register", "").facts(facts(changes.clone().into_iter().chain(steps)))
         };
         // The last step repeats a change, so it does not count.
-        case(in_order).accepted_by(&GUARANTEE);
+        case(in_order).accepts();
         let backwards = [(1, 3, derived("a", 6)), (1, 4, derived("a", 5)), (1, 5, derived("a", 5))];
-        case(backwards).rejected_by(
-            &GUARANTEE,
+        case(backwards).rejects(
             "on n2, operation 1 of a took effect at 0.004 s, although the later operation 2 had \
              already taken effect at 0.003 s",
         );
@@ -268,7 +266,7 @@ mod tests {
             (1, 4, derived("a", 6)),
             (1, 5, derived("a", 5)),
         ];
-        let judgement = Case::new("counter", "").facts(facts(recorded)).judge(&GUARANTEE);
+        let judgement = GUARANTEE.on("counter", "").facts(facts(recorded)).judge();
         assert!(judgement.anomalies.is_empty());
         assert_eq!(judgement.examined["values that a key had twice"], 1);
     }
@@ -276,9 +274,7 @@ mod tests {
     #[test]
     fn no_consumer_is_unknown() {
         let recorded = [(0, 1, queued(1)), (0, 2, effect(1, "a", 1, 1))];
-        Case::new("set", "")
-            .facts(facts(recorded))
-            .unknown_to(&GUARANTEE, "no consumer recorded an effect");
+        GUARANTEE.on("set", "").facts(facts(recorded)).doubts("no consumer recorded an effect");
     }
 
     proptest! {
@@ -310,7 +306,7 @@ mod tests {
                 (*node, ms, effect(*operation, key(*operation), 0, ms))
             });
             let judgement =
-                Case::new("set", "").facts(facts(source.chain(steps))).judge(&GUARANTEE);
+                GUARANTEE.on("set", "").facts(facts(source.chain(steps))).judge();
             prop_assert_eq!(judgement.anomalies.len(), broken.len());
         }
     }

@@ -179,7 +179,7 @@ mod tests {
 
     fn case(reports: Vec<(u64, Reported)>) -> Case<'static> {
         let reports = reports.into_iter().map(|(ms, reported)| (0, ms, reported.into()));
-        Case::new("cart", "").facts(facts(reports)).phases(1_000, 9_000, 10_000)
+        GUARANTEE.on("cart", "").facts(facts(reports)).phases(1_000, 9_000, 10_000)
     }
 
     #[test]
@@ -189,9 +189,8 @@ mod tests {
                 (Reported::Released("web".into()), Reported::Destroyed("m1".into()));
             case(vec![(10, created("m1")), (20, released), (ms, destroyed)])
         };
-        until(4_000).accepted_by(&GUARANTEE);
-        until(4_001).rejected_by(
-            &GUARANTEE,
+        until(4_000).accepts();
+        until(4_001).rejects(
             "m1 has no owner since 0.020 s, because web is deleted, and it still existed at 4.000 s",
         );
     }
@@ -199,17 +198,15 @@ mod tests {
     #[test]
     fn an_object_may_replace_its_resource_but_not_have_two() {
         let destroyed = Reported::Destroyed("m1".into());
-        case(vec![(10, created("m1")), (20, created("m2")), (30, destroyed)])
-            .accepted_by(&GUARANTEE);
-        case(vec![(10, created("m1")), (20, created("m1"))]).accepted_by(&GUARANTEE);
-        case(vec![(10, created("m1")), (20, created("m2"))]).rejected_by(
-            &GUARANTEE,
+        case(vec![(10, created("m1")), (20, created("m2")), (30, destroyed)]).accepts();
+        case(vec![(10, created("m1")), (20, created("m1"))]).accepts();
+        case(vec![(10, created("m1")), (20, created("m2"))]).rejects(
             "m2 was created at 0.020 s for web, which had m1 already, and both still existed at 4.000 s",
         );
     }
 
     #[test]
     fn a_run_without_resources_shows_nothing() {
-        case(Vec::new()).unknown_to(&GUARANTEE, "no resource was created");
+        case(Vec::new()).doubts("no resource was created");
     }
 }

@@ -23,6 +23,7 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, ParameterKind};
 use wrack_history::duration::seconds;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, Value};
 
+use crate::anomaly::anomaly_of;
 use crate::effects::by_operation;
 use crate::profile::Profile;
 use crate::tally::KeepFirst;
@@ -67,7 +68,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     let effects = by_operation(evidence.lasting_effects());
     let effect_ns = |one: &Operation| effects.get(&one.id)?.iter().map(|effect| effect.ns).min();
     let (mut is_short, mut most) = (false, 0);
-    for (&key, operations) in evidence.by_key() {
+    for operations in evidence.by_key().values() {
         let orders = operations.iter().filter(|one| one.function == "buy");
         is_short |= orders.clone().map(|one| pieces(one)).sum::<i128>() > stock;
         let mut confirmed = BTreeMap::new();
@@ -83,18 +84,11 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             let before = sold;
             sold += pieces(order);
             if before <= stock && sold > stock {
-                judgement.keep_first(Anomaly {
-                    explanation: format!(
-                        "{}{} was confirmed at {}, when {before} of {stock} pieces were sold",
-                        noun(order),
-                        of(order),
-                        seconds(ns),
-                    ),
-                    operations: vec![order.id],
-                    key: Some(key.clone()).filter(|key| !key.is_empty()),
-                    at_ns: Some(ns),
-                    ..Anomaly::default()
-                });
+                let (what, at) = (format!("{}{}", noun(order), of(order)), seconds(ns));
+                let why = format!(
+                    "{what} was confirmed at {at}, when {before} of {stock} pieces were sold"
+                );
+                judgement.keep_first(Anomaly { at_ns: Some(ns), ..anomaly_of(order, why) });
             }
         }
         most = most.max(sold);
@@ -127,40 +121,36 @@ mod tests {
                            p4 buy k 1 36..?";
 
     fn case(history: &str) -> Case<'_> {
-        Case::new("stock", history).initial(3.into())
+        GUARANTEE.on("stock", history).initial(3.into())
     }
 
     #[test]
     fn a_stock_that_is_sold_once_is_valid() {
-        case(HISTORY).accepted_by(&GUARANTEE);
-        case(HISTORY).facts(effects("k", &[(0, 2, 1), (1, 1, 2)])).accepted_by(&GUARANTEE);
+        case(HISTORY).accepts();
+        case(HISTORY).facts(effects("k", &[(0, 2, 1), (1, 1, 2)])).accepts();
     }
 
     #[test]
     fn a_piece_that_is_sold_twice_is_an_anomaly() {
-        case(&HISTORY.replace("50 false", "50 true")).rejected_by(
-            &GUARANTEE,
+        case(&HISTORY.replace("50 false", "50 true")).rejects(
             "buy 1 by process 3 of k was confirmed at 0.050 s, when 3 of 3 pieces were sold",
         );
         let stock = Settings::default().with("stock", Setting::Integer(2));
-        case(HISTORY).settings(stock).rejected_by(
-            &GUARANTEE,
+        case(HISTORY).settings(stock).rejects(
             "buy 1 by process 2 of k was confirmed at 0.040 s, when 2 of 2 pieces were sold",
         );
     }
 
     #[test]
     fn an_order_that_took_effect_counts_without_an_answer() {
-        case(HISTORY).facts(effects("k", &[(0, 2, 1), (1, 1, 2), (3, 1, 3)])).rejected_by(
-            &GUARANTEE,
+        case(HISTORY).facts(effects("k", &[(0, 2, 1), (1, 1, 2), (3, 1, 3)])).rejects(
             "buy 1 by process 4 of k was confirmed at 0.000 s, when 3 of 3 pieces were sold",
         );
     }
 
     #[test]
     fn too_few_orders_prove_nothing() {
-        case("p1 buy k 3 10..20 true")
-            .unknown_to(&GUARANTEE, "the orders of no item exceed its stock");
-        Case::new("stock", HISTORY).unknown_to(&GUARANTEE, "the stock is not known");
+        case("p1 buy k 3 10..20 true").doubts("the orders of no item exceed its stock");
+        GUARANTEE.on("stock", HISTORY).doubts("the stock is not known");
     }
 }

@@ -16,6 +16,7 @@ use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value, duration};
 
+use crate::anomaly::anomaly_of;
 use crate::changes::Kind;
 use crate::profile::{Needs, Profile};
 use crate::register::{found, is_refused, left};
@@ -60,7 +61,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     }
     let has_parts = Kind::of(evidence).is_some();
     doubt_misfits(&mut judgement, evidence);
-    for (&key, operations) in evidence.by_key() {
+    for operations in evidence.by_key().values() {
         let sources = Sources::new(operations, elements(has_parts, evidence.initial));
         let reads = operations.iter().filter(|operation| found_by(has_parts, operation).is_some());
         let mut reads: Vec<&Operation> = reads.copied().collect();
@@ -79,9 +80,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
             let Some(value) = phantom else {
                 continue;
             };
-            let mut anomaly = sources.anomaly(value, read);
-            anomaly.key = Some(key.clone()).filter(|key| !key.is_empty());
-            judgement.keep_first(anomaly);
+            judgement.keep_first(sources.anomaly(value, read));
         }
     }
     judgement
@@ -158,17 +157,9 @@ impl<'a> Sources<'a> {
         let operations = [Some(read), source].into_iter().flatten();
         let mut operations: Vec<u64> = operations.map(|operation| operation.id).collect();
         operations.sort_unstable();
-        Anomaly {
-            explanation: format!(
-                "process {} read {value}{} at {}, but {why}",
-                read.process,
-                of(read),
-                done_at(read),
-            ),
-            operations,
-            at_ns: Some(read.complete.ns),
-            ..Anomaly::default()
-        }
+        let (process, key, at) = (read.process, of(read), done_at(read));
+        let explanation = format!("process {process} read {value}{key} at {at}, but {why}");
+        Anomaly { operations, ..anomaly_of(read, explanation) }
     }
 }
 
@@ -186,27 +177,27 @@ mod tests {
     use wrack_history::Value;
 
     use super::GUARANTEE;
-    use crate::story::Case;
 
     #[test]
     fn earlier_writes_and_writes_with_unknown_outcome_may_be_read() {
-        Case::new(
-            "register",
-            "p1 write k 1 10..?
+        GUARANTEE
+            .on(
+                "register",
+                "p1 write k 1 10..?
              p1 write k 2 11..12 fail
              p3 write k 2 13..50
              p2 read  k - 20..30 1
              p2 read  k - 31..32 2
              p2 read  k - 33..34",
-        )
-        .accepted_by(&GUARANTEE);
+            )
+            .accepts();
     }
 
     #[test]
     fn a_value_that_was_never_written_or_later_or_without_success_is_a_phantom() {
         let rejected = |history: &str, why: &str| {
             let explanation = format!("process 2 read 1 of k at 0.030 s, but {why}");
-            Case::new("cas-register", history).rejected_by(&GUARANTEE, &explanation);
+            GUARANTEE.on("cas-register", history).rejects(&explanation);
         };
         rejected("p2 read k - 20..30 1", "no client wrote it");
         rejected(
@@ -229,22 +220,24 @@ mod tests {
     #[test]
     fn the_initial_value_is_no_phantom() {
         let read = "p2 read k - 20..30 7";
-        Case::new("register", read).initial(7.into()).accepted_by(&GUARANTEE);
-        Case::new("register", "p2 read k - 20..30")
+        GUARANTEE.on("register", read).initial(7.into()).accepts();
+        GUARANTEE
+            .on("register", "p2 read k - 20..30")
             .initial(7.into())
-            .rejected_by(&GUARANTEE, "process 2 read nil of k at 0.030 s, but no client wrote it");
+            .rejects("process 2 read nil of k at 0.030 s, but no client wrote it");
         let initial = Value::list([7.into()]);
-        Case::new("set", "p2 read k - 20..30 [7]").initial(initial).accepted_by(&GUARANTEE);
-        Case::new("set", "p2 read k - 20..30").accepted_by(&GUARANTEE);
+        GUARANTEE.on("set", "p2 read k - 20..30 [7]").initial(initial).accepts();
+        GUARANTEE.on("set", "p2 read k - 20..30").accepts();
     }
 
     #[test]
     fn each_element_of_a_set_is_judged() {
-        Case::new(
-            "set",
-            "p1 add  k 1 10..?
+        GUARANTEE
+            .on(
+                "set",
+                "p1 add  k 1 10..?
              p2 read k - 20..30 [1,7]",
-        )
-        .rejected_by(&GUARANTEE, "process 2 read 7 of k at 0.030 s, but no client wrote it");
+            )
+            .rejects("process 2 read 7 of k at 0.030 s, but no client wrote it");
     }
 }

@@ -28,7 +28,7 @@ use wrack_history::{Judgement, Settings};
 
 use crate::profile::Profile;
 use crate::tally::KeepFirst;
-use crate::{Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge, doubted};
 use messages::{Conventions, Queue};
 use violations::Finding;
 
@@ -91,10 +91,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         settings.duration("redelivery").or((!evidence.nodes.is_empty()).then_some(0));
     let conventions = match Conventions::of(evidence) {
         Ok(conventions) => conventions,
-        Err(reason) => {
-            judgement.doubt(reason);
-            return judgement;
-        }
+        Err(reason) => return doubted(judgement, reason),
     };
     for operations in evidence.by_key().values() {
         let queue = Queue::of(operations, conventions);

@@ -68,7 +68,7 @@ mod tests {
     use crate::story::{Case, effects};
 
     fn case(history: &'static str) -> Case<'static> {
-        Case::new("register", history).facts(effects("k", &[(0, 1, 3), (1, 2, 4)]))
+        GUARANTEE.on("register", history).facts(effects("k", &[(0, 1, 3), (1, 2, 4)]))
     }
 
     #[test]
@@ -80,7 +80,7 @@ mod tests {
              p3@1 read  k - 50..60 1
              p4@3 read  k - 61..62",
         )
-        .accepted_by(&GUARANTEE);
+        .accepts();
     }
 
     #[test]
@@ -90,8 +90,7 @@ mod tests {
              p1@1 write k 2 15..25
              p9@1 read  k - 30..40 1",
         )
-        .rejected_by(
-            &GUARANTEE,
+        .rejects(
             "process 9 read 1 of k at 0.040 s, which is older than its session's own write 2 by \
              process 1, acknowledged at 0.025 s",
         );
@@ -104,6 +103,6 @@ mod tests {
              p2@2 write k 2 15..35
              p9@2 read  k - 30..40 1",
         )
-        .accepted_by(&GUARANTEE);
+        .accepts();
     }
 }

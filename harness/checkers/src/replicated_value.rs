@@ -29,9 +29,10 @@
 
 use rustc_hash::FxHashMap;
 use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value};
+use wrack_history::{Anomaly, Judgement, Operation, Settings, Value};
 use wrack_sequential::is_acknowledged_change;
 
+use crate::anomaly::anomaly_of;
 use crate::deliveries::{Deliveries, Object};
 use crate::final_reads::final_reads;
 use crate::profile::{End, Needs, Profile};
@@ -71,9 +72,8 @@ pub const PROFILE: Profile = Profile {
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     let mut judgement = Judgement::new(GUARANTEE.info.code);
     let Some(kind) = Kind::of(evidence.model) else {
-        judgement
-            .doubt(format!("the updates of the model {} do not define its value", evidence.model));
-        return judgement;
+        let why = format!("the updates of the model {} do not define its value", evidence.model);
+        return doubted(judgement, why);
     };
     let deliveries = Deliveries::of(evidence.facts);
     if deliveries.0.is_empty() {
@@ -105,7 +105,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
             _ => read.result != expected,
         });
         if let Some(read) = wrong {
-            judgement.keep_first(wrong_value(read, &expected, key));
+            judgement.keep_first(wrong_value(read, &expected));
         }
     }
     if judgement.examined.get("final reads").is_none_or(|reads| *reads == 0) {
@@ -129,34 +129,21 @@ fn judge_acknowledged(evidence: &Evidence<'_>, deliveries: &Deliveries, judgemen
     }
     if let Some(first) = missing.first() {
         let nouns: Vec<String> = missing.iter().map(|one| noun(one)).collect();
-        judgement.keep_first(Anomaly {
-            explanation: format!(
-                "{}{} was acknowledged by {}, but no replica recorded an update for it",
-                list(&nouns),
-                of(first),
-                done_at(first)
-            ),
-            operations: missing.iter().take(20).map(|one| one.id).collect(),
-            key: Some(first.key.clone()).filter(|key| !key.is_empty()),
-            at_ns: Some(first.complete.ns),
-            ..Anomaly::default()
-        });
+        let explanation = format!(
+            "{}{} was acknowledged by {}, but no replica recorded an update for it",
+            list(&nouns),
+            of(first),
+            done_at(first)
+        );
+        let operations = missing.iter().take(20).map(|one| one.id).collect();
+        judgement.keep_first(Anomaly { operations, ..anomaly_of(first, explanation) });
     }
 }
 
-fn wrong_value(read: &Operation, expected: &Value, key: &SmolStr) -> Anomaly {
-    let (what, at) = (noun(read), done_at(read));
-    Anomaly {
-        explanation: format!(
-            "{what}{} at {at} should have returned {}, the value of all updates together",
-            of(read),
-            short(expected)
-        ),
-        operations: vec![read.id],
-        key: Some(key.clone()).filter(|key| !key.is_empty()),
-        at_ns: Some(read.complete.ns),
-        ..Anomaly::default()
-    }
+fn wrong_value(read: &Operation, expected: &Value) -> Anomaly {
+    let (what, key, at, expected) = (noun(read), of(read), done_at(read), short(expected));
+    let why = format!("should have returned {expected}, the value of all updates together");
+    anomaly_of(read, format!("{what}{key} at {at} {why}"))
 }
 
 /// The change of an update, with the number of the update.
@@ -278,7 +265,7 @@ mod tests {
     use crate::story::Case;
 
     fn case<'a>(model: &'a str, history: &'a str, deliveries: &[Delivery<'_>]) -> Case<'a> {
-        Case::new(model, history).phases(50, 90, 120).facts(delivered(deliveries))
+        GUARANTEE.on(model, history).phases(50, 90, 120).facts(delivered(deliveries))
     }
 
     #[test]
@@ -297,9 +284,8 @@ mod tests {
             (0, 5, &[(1, 0)], 0),
             (1, 7, &[(2, 1)], 0),
         ];
-        case("set", &history("[7]"), told).accepted_by(&GUARANTEE);
-        case("set", &history("[]"), told).rejected_by(
-            &GUARANTEE,
+        case("set", &history("[7]"), told).accepts();
+        case("set", &history("[]"), told).rejects(
             "read [] by process 3 of k at 0.110 s should have returned [7], the value of all \
              updates together",
         );
@@ -309,7 +295,7 @@ mod tests {
             (1, 6, &[(0, 0), (1, 0)], 0),
             (1, 7, &[(2, 1)], 0),
         ];
-        case("set", &history("[]"), all).accepted_by(&GUARANTEE);
+        case("set", &history("[]"), all).accepts();
     }
 
     #[test]
@@ -323,9 +309,8 @@ mod tests {
             (1, 9, &[(0, 0)], 0),
             (1, 10, &[(0, 0)], 0),
         ];
-        case("counter", history, told).accepted_by(&GUARANTEE);
-        case("counter", &history.replace("110 1", "110 3"), told).rejected_by(
-            &GUARANTEE,
+        case("counter", history, told).accepts();
+        case("counter", &history.replace("110 1", "110 3"), told).rejects(
             "read 3 by process 3 of k at 0.110 s should have returned 1, the value of all updates \
              together",
         );
@@ -338,8 +323,7 @@ mod tests {
             "p1 increment k 2 1..2\n p2 increment k 1 3..4\n p3 read k - 100..110 2",
             &[(0, 1, &[(0, 0)], 0)],
         )
-        .rejected_by(
-            &GUARANTEE,
+        .rejects(
             "increment 1 by process 2 of k was acknowledged by 0.004 s, but no replica recorded an \
              update for it",
         );
@@ -357,11 +341,10 @@ mod tests {
             (0, 5, &[(2, 0)], 0),
             (1, 9, &[(2, 0)], 0),
         ];
-        case("register", history, told).accepted_by(&GUARANTEE);
-        let judgement = case("register", history, told).judge(&GUARANTEE);
+        case("register", history, told).accepts();
+        let judgement = case("register", history, told).judge();
         assert_eq!(judgement.distribution("siblings").unwrap().max, 2);
-        case("register", &history.replace("[4,6]", "[6]"), told).rejected_by(
-            &GUARANTEE,
+        case("register", &history.replace("[4,6]", "[6]"), told).rejects(
             "read [6] by process 3 of k at 0.110 s should have returned [4, 6], the value of all \
              updates together",
         );
@@ -378,9 +361,8 @@ mod tests {
             (0, 5, &[(1, 1)], 0),
             (1, 9, &[(0, 0)], 0),
         ];
-        case("set", history, told).accepted_by(&GUARANTEE);
-        case("set", &history.replace("[5,4]", "[4,5,4]"), told).rejected_by(
-            &GUARANTEE,
+        case("set", history, told).accepts();
+        case("set", &history.replace("[5,4]", "[4,5,4]"), told).rejects(
             "read [4, 5, 4] by process 3 of k at 0.110 s should have returned [4, 5], the value of \
              all updates together",
         );
@@ -388,15 +370,12 @@ mod tests {
 
     #[test]
     fn runs_without_recorded_updates_are_unknown() {
-        case("set", "p1 add k 1 1..2", &[])
-            .unknown_to(&GUARANTEE, "no replica recorded its updates");
+        case("set", "p1 add k 1 1..2", &[]).doubts("no replica recorded its updates");
         case("queue", "p1 read k - 1..2", &[])
-            .unknown_to(&GUARANTEE, "the updates of the model queue do not define its value");
+            .doubts("the updates of the model queue do not define its value");
         let unseen: &[Delivery<'_>] = &[(1, 1, &[(0, 0)], 0)];
-        case("set", "p1 add k 1 1..2\n p2 read k - 100..110 [1]", unseen).unknown_to(
-            &GUARANTEE,
-            "no record shows the state of the replica that accepted an update of k",
-        );
+        case("set", "p1 add k 1 1..2\n p2 read k - 100..110 [1]", unseen)
+            .doubts("no record shows the state of the replica that accepted an update of k");
     }
 
     /// The definition with plain sets of updates, for each step and pair.
@@ -469,8 +448,8 @@ mod tests {
             };
             let told = told.to_string().replace(' ', "");
             text += &format!("p90 read k - 100..110 {told}");
-            let case = Case::new(model, &text).phases(50, 90, 120).facts(facts);
-            let verdict = case.judge(&GUARANTEE).verdict;
+            let case = GUARANTEE.on(model, &text).phases(50, 90, 120).facts(facts);
+            let verdict = case.judge().verdict;
             prop_assert_eq!(verdict, if wrong == 0 { Verdict::Invalid } else { Verdict::Valid });
         }
     }

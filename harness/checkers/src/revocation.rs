@@ -17,6 +17,7 @@ use wrack_history::gate::Unit;
 use wrack_history::value::short;
 use wrack_history::{Anomaly, History, Judgement, Operation, Outcome, Settings, Value};
 
+use crate::anomaly::anomaly_of;
 use crate::profile::Profile;
 use crate::shapes::doubt_misfits;
 use crate::tally::KeepFirst;
@@ -132,20 +133,15 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
 }
 
 fn anomaly(Attempt { access, revocation }: &Attempt<'_>, after_ns: u64) -> Anomaly {
-    Anomaly {
-        explanation: format!(
-            "principal {}{} was allowed access at {}, {} after its revocation was acknowledged at {}",
-            short(&access.argument),
-            of(access),
-            done_at(access),
-            seconds(after_ns),
-            done_at(revocation),
-        ),
-        operations: vec![revocation.id, access.id],
-        key: Some(access.key.clone()).filter(|key| !key.is_empty()),
-        at_ns: Some(access.complete.ns),
-        ..Anomaly::default()
-    }
+    let explanation = format!(
+        "principal {}{} was allowed access at {}, {} after its revocation was acknowledged at {}",
+        short(&access.argument),
+        of(access),
+        done_at(access),
+        seconds(after_ns),
+        done_at(revocation),
+    );
+    Anomaly { operations: vec![revocation.id, access.id], ..anomaly_of(access, explanation) }
 }
 
 #[cfg(test)]
@@ -153,32 +149,29 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::story::{Case, history};
+    use crate::story::history;
 
     const REVOKED: &str =
         "p1 add k 5 0..10\np1 remove k 5 20..30\np3 contains k 5 4000..4010 false\n";
 
     #[test]
     fn access_is_allowed_only_within_the_bound_or_after_another_grant() {
-        let accepted =
-            |rest: &str| Case::new("set", &format!("{REVOKED}{rest}")).accepted_by(&GUARANTEE);
+        let accepted = |rest: &str| GUARANTEE.on("set", &format!("{REVOKED}{rest}")).accepts();
         accepted("p2 contains k 5 2030..2040 true");
         accepted("p2 contains k 6 3000..3010 true");
         accepted(
             "p4 add k 5 5..?\np2 contains k 5 3000..3010 true\np1 remove k 6 40..50\np3 contains k 6 5000..5001 false",
         );
         accepted("p1 add k 5 5005..5020\np2 contains k 5 5000..5010 true");
-        Case::new("set", &format!("{REVOKED}p4 add k 5 100..110 fail\np2 contains k 5 3000..3010 true")).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("set", &format!("{REVOKED}p4 add k 5 100..110 fail\np2 contains k 5 3000..3010 true")).rejects(
             "principal 5 of k was allowed access at 3.010 s, 2.970 s after its revocation was acknowledged at 0.030 s",
         );
     }
 
     #[test]
-    fn a_revocation_that_nobody_tests_shows_nothing() {
+    fn a_revocation_that_no_client_tests_shows_nothing() {
         let why = "no principal tried an access later than the bound after its revocation";
-        Case::new("set", "p1 remove k 5 20..30\np2 contains k 5 40..50 false")
-            .unknown_to(&GUARANTEE, why);
+        GUARANTEE.on("set", "p1 remove k 5 20..30\np2 contains k 5 40..50 false").doubts(why);
     }
 
     proptest! {

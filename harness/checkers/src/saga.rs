@@ -23,6 +23,7 @@ use wrack_history::duration::{SECOND, format, seconds};
 use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Fact, Judgement, Operation, Settings, SmolStr, Value};
 
+use crate::anomaly::anomaly_of;
 use crate::conservation::books::Books;
 use crate::profile::{Needs, Profile};
 use crate::tally::KeepFirst;
@@ -146,12 +147,10 @@ fn steps<'a>(evidence: &Evidence<'a>) -> BTreeMap<u64, Steps<'a>> {
 fn anomaly(operation: &Operation, steps: &Steps<'_>, why: &str) -> Anomaly {
     let amounts = steps.amounts.iter().map(|(book, amount)| format!("{amount} in the {book}"));
     let amounts = list(&amounts.collect::<Vec<_>>());
+    let explanation = format!("{}{} {why}: {amounts}", noun(operation), of(operation));
     Anomaly {
-        explanation: format!("{}{} {why}: {amounts}", noun(operation), of(operation)),
-        operations: vec![operation.id],
-        key: Some(operation.key.clone()).filter(|key| !key.is_empty()),
         at_ns: Some(steps.longest.1).filter(|ns| *ns > 0),
-        ..Anomaly::default()
+        ..anomaly_of(operation, explanation)
     }
 }
 
@@ -168,7 +167,8 @@ mod tests {
             let amounts = vec![("booked k".into(), amount), (book.into(), -amount)];
             (0, ms, Fact::Posted { book: book.into(), entry, operation, amounts })
         };
-        Case::new("stock", history)
+        GUARANTEE
+            .on("stock", history)
             .facts(facts(entries.iter().map(posted)))
             .phases(1_000, 9_000, 9_000)
     }
@@ -179,18 +179,17 @@ mod tests {
 
     #[test]
     fn steps_that_are_all_done_or_all_undone_are_valid() {
-        case(HISTORY, &DONE).accepted_by(&GUARANTEE);
+        case(HISTORY, &DONE).accepts();
         let undone = [(40, "flight", 2, 1, 1), (3_900, "flight", 3, 1, -1)];
-        case(HISTORY, &[&DONE[..], &undone].concat()).accepted_by(&GUARANTEE);
+        case(HISTORY, &[&DONE[..], &undone].concat()).accepts();
         // A restarted service records its entries again.
-        case(HISTORY, &[DONE, DONE].concat()).accepted_by(&GUARANTEE);
+        case(HISTORY, &[DONE, DONE].concat()).accepts();
     }
 
     #[test]
     fn a_step_that_is_never_undone_is_an_anomaly() {
         let left = [(40, "flight", 2, 1, 1)];
-        case(HISTORY, &[&DONE[..], &left].concat()).rejected_by(
-            &GUARANTEE,
+        case(HISTORY, &[&DONE[..], &left].concat()).rejects(
             "buy 1 by process 2 of k was half done from 0.040 s to the end of the run: 1 in the \
              flight and 0 in the hotel",
         );
@@ -199,8 +198,7 @@ mod tests {
     #[test]
     fn a_step_that_is_undone_after_the_bound_is_an_anomaly() {
         let late = [(40, "flight", 2, 1, 1), (4_001, "flight", 3, 1, -1)];
-        case(HISTORY, &[&DONE[..], &late].concat()).rejected_by(
-            &GUARANTEE,
+        case(HISTORY, &[&DONE[..], &late].concat()).rejects(
             "buy 1 by process 2 of k was half done from 0.040 s to 4.001 s: 0 in the flight and 0 \
              in the hotel",
         );
@@ -208,20 +206,17 @@ mod tests {
 
     #[test]
     fn the_client_is_told_what_happened() {
-        case(&HISTORY.replace("20 true", "20 false"), &DONE).rejected_by(
-            &GUARANTEE,
+        case(&HISTORY.replace("20 true", "20 false"), &DONE).rejects(
             "buy 2 by process 1 of k was refused, but not undone: 2 in the flight and 2 in the hotel",
         );
         let undone = [(60, "flight", 2, 0, -2), (61, "hotel", 2, 0, -2)];
-        case(HISTORY, &[&DONE[..], &undone].concat()).rejected_by(
-            &GUARANTEE,
+        case(HISTORY, &[&DONE[..], &undone].concat()).rejects(
             "buy 2 by process 1 of k was confirmed, but undone: 0 in the flight and 0 in the hotel",
         );
     }
 
     #[test]
     fn a_single_service_is_unknown() {
-        case(HISTORY, &DONE[..1])
-            .unknown_to(&GUARANTEE, "no two services recorded steps of the same operations");
+        case(HISTORY, &DONE[..1]).doubts("no two services recorded steps of the same operations");
     }
 }

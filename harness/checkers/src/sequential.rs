@@ -180,12 +180,11 @@ mod tests {
     use wrack_history::{Operation, Outcome, Value, Verdict};
 
     use super::GUARANTEE;
-    use crate::story::{Case, history};
+    use crate::story::history;
 
     #[test]
     fn a_counter_may_return_a_value_that_no_client_wrote() {
-        let judgement =
-            Case::new("counter", "p1 read k - 1..2 0\n p2 read k - 3..4 5").judge(&GUARANTEE);
+        let judgement = GUARANTEE.on("counter", "p1 read k - 1..2 0\n p2 read k - 3..4 5").judge();
         assert_eq!(judgement.verdict, Verdict::Invalid);
         let why = &judgement.anomalies[0].explanation;
         assert!(!why.contains("never written"), "{why}");
@@ -193,71 +192,73 @@ mod tests {
 
     #[test]
     fn an_unknown_model_is_an_error_even_without_effects() {
-        Case::new("abacus", "p1 push k 1 10..20 fail")
-            .unknown_to(&GUARANTEE, "there is no model \"abacus\": see `wrack list models`");
+        GUARANTEE
+            .on("abacus", "p1 push k 1 10..20 fail")
+            .doubts("there is no model \"abacus\": see `wrack list models`");
     }
 
     #[test]
     fn a_process_may_lag_behind_if_no_result_reveals_it() {
-        let case = Case::new("register", "p1 write x 1 1..2\n p2 read x - 3..4");
-        case.accepted_by(&GUARANTEE);
-        assert_eq!(case.judge(&GUARANTEE).algorithm.as_deref(), Some("search"));
-        let case = Case::new("register", "p1 write x 1 1..2\n p2 read x - 3..4 1");
-        case.accepted_by(&GUARANTEE);
-        let algorithm = case.judge(&GUARANTEE).algorithm;
+        let case = GUARANTEE.on("register", "p1 write x 1 1..2\n p2 read x - 3..4");
+        case.accepts();
+        assert_eq!(case.judge().algorithm.as_deref(), Some("search"));
+        let case = GUARANTEE.on("register", "p1 write x 1 1..2\n p2 read x - 3..4 1");
+        case.accepts();
+        let algorithm = case.judge().algorithm;
         assert_eq!(algorithm.as_deref(), Some("linearizable key by key"));
         let counter =
             "p1 add x 1 1..2\n p2 read x - 3..4 0\n p1 read x - 3..4 1\n p2 read x - 5..6 1";
-        Case::new("counter", counter).accepted_by(&GUARANTEE);
+        GUARANTEE.on("counter", counter).accepts();
     }
 
     #[test]
     fn two_consistent_keys_may_be_inconsistent_together() {
-        Case::new(
-            "register",
-            "p1 write x 1 1..2
+        GUARANTEE
+            .on(
+                "register",
+                "p1 write x 1 1..2
              p1 read  y - 3..4
              p2 write y 1 1..2
              p2 read  x - 3..4",
-        )
-        .rejected_by(
-            &GUARANTEE,
-            "CyclicOrder: each operation must precede the next, and the last must precede the \
+            )
+            .rejects(
+                "CyclicOrder: each operation must precede the next, and the last must precede the \
              first: process 1 read nil of y at 0.004 s, process 2 invoked write 1 of y and \
              received ok at 0.002 s, process 2 read nil of x at 0.004 s and process 1 invoked \
              write 1 of x and received ok at 0.002 s",
-        );
+            );
     }
 
     #[test]
     fn where_values_are_not_unique_the_search_finds_that_there_is_no_order() {
         let behind = "p1 write x 1 1..2\n p2 write x 1 3..4\n p3 read x - 5..6";
-        Case::new("register", behind).accepted_by(&GUARANTEE);
-        Case::new(
-            "register",
-            "p1 write x 1 1..2
+        GUARANTEE.on("register", behind).accepts();
+        GUARANTEE
+            .on(
+                "register",
+                "p1 write x 1 1..2
              p1 write x 1 3..4
              p1 read  x - 5..6",
-        )
-        .rejected_by(
-            &GUARANTEE,
-            "no legal order of all operations respects the order of each process: the longest \
+            )
+            .rejects(
+                "no legal order of all operations respects the order of each process: the longest \
              valid beginning contains 2 operations of 3, and none of these can follow it: process \
              1 read nil of x",
-        );
+            );
     }
 
     #[test]
     fn of_two_writes_with_unknown_outcome_only_the_second_may_have_taken_effect() {
-        Case::new(
-            "register",
-            "p0 write y 1 0..?
+        GUARANTEE
+            .on(
+                "register",
+                "p0 write y 1 0..?
              p0 write x 2 2..?
              p1 read  x - 4..5 2
              p1 read  y - 6..7
              p1 write y 3 8..9",
-        )
-        .accepted_by(&GUARANTEE);
+            )
+            .accepts();
     }
 
     #[test]
@@ -340,7 +341,7 @@ mod tests {
             processes[operation.process as usize].push(operation);
         }
         let expected = naive(&processes, &mut vec![0; 3], &mut [Value::Nil, Value::Nil]);
-        let verdict = Case::new("register", &text).judge(&GUARANTEE).verdict;
+        let verdict = GUARANTEE.on("register", &text).judge().verdict;
         prop_assert_eq!(verdict == Verdict::Valid, expected, "{}", text);
         prop_assert_ne!(verdict, Verdict::Unknown);
         Ok(expected)

@@ -30,14 +30,15 @@ mod timeline;
 
 use rustc_hash::FxHashSet;
 use wrack_history::catalogue::ParameterInfo;
-use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value, Verdict, duration};
+use wrack_history::{Anomaly, Judgement, Operation, Settings, Value, Verdict, duration};
 
+use crate::anomaly::{anomaly_of, named_key};
 use crate::changes::{Kind, Objects, Seen, Sight};
 use crate::register::is_read;
 use crate::tally::{KeepFirst, Tally, some_ids};
 use crate::timing::Clocks;
 use crate::versions::versions;
-use crate::words::{done_at, list, noun, sentence, told};
+use crate::words::{done_at, list, noun, of, sentence, told};
 use crate::{Evidence, monotonic_reads, monotonic_writes, read_your_writes, writes_follow_reads};
 use known::Known;
 use merged::Merged;
@@ -285,13 +286,8 @@ fn older(operation: &Operation, knowledge: Knowledge<'_>, rule: Rule) -> Anomaly
     operations.extend(followed.into_iter().flatten());
     operations.sort_unstable();
     operations.dedup();
-    Anomaly {
-        explanation: format!("{what} at {}, {why}", done_at(operation)),
-        operations,
-        key: name(&operation.key),
-        at_ns: Some(operation.complete.ns),
-        ..Anomaly::default()
-    }
+    let explanation = format!("{what} at {}, {why}", done_at(operation));
+    Anomaly { operations, ..anomaly_of(operation, explanation) }
 }
 
 /// The anomaly of a read or cas that found a value before any write of it.
@@ -308,13 +304,7 @@ pub(crate) fn unwritten(operation: &Operation, later: Option<&Operation>) -> Ano
 
 /// The anomaly of an operation that has no place among the changes of its key.
 fn unplaced(operation: &Operation, why: &str) -> Anomaly {
-    Anomaly {
-        explanation: format!("{}, {why}", told(operation)),
-        operations: vec![operation.id],
-        key: name(&operation.key),
-        at_ns: Some(operation.complete.ns),
-        ..Anomaly::default()
-    }
+    anomaly_of(operation, format!("{}, {why}", told(operation)))
 }
 
 /// How a session made a version: `wrote`.
@@ -324,8 +314,7 @@ pub(crate) fn made_by(write: &Operation) -> &'static str {
 
 fn contradiction(culprits: &[&Operation], [one, other]: [String; 2], with: &str) -> Anomaly {
     let told: Vec<String> = culprits.iter().map(|operation| told(operation)).collect();
-    let key = &culprits[0].key;
-    let of = if key.is_empty() { String::new() } else { format!(" of {key}") };
+    let (key, of) = (&culprits[0].key, of(culprits[0]));
     let mut operations: Vec<u64> = culprits.iter().map(|operation| operation.id).collect();
     operations.sort_unstable();
     Anomaly {
@@ -335,7 +324,7 @@ fn contradiction(culprits: &[&Operation], [one, other]: [String; 2], with: &str)
             list(&told)
         ),
         operations,
-        key: name(key),
+        key: named_key(key),
         at_ns: culprits.iter().map(|operation| operation.complete.ns).max(),
         ..Anomaly::default()
     }
@@ -352,10 +341,6 @@ fn examine(judgement: &mut Judgement, timeline: &Timeline<'_>, rule: Rule) {
     if rule.owed_by == OwedBy::Followers {
         judgement.examine("writes", (timeline.accesses.len() - reads) as u64);
     }
-}
-
-fn name(key: &SmolStr) -> Option<SmolStr> {
-    Some(key.clone()).filter(|key| !key.is_empty())
 }
 
 #[cfg(test)]

@@ -23,6 +23,7 @@ use rustc_hash::FxHashMap;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Judgement, Moment, Operation, Outcome, Settings, Value, duration};
 
+use crate::anomaly::anomaly_of;
 use crate::profile::Profile;
 use crate::shapes::doubt_misfits;
 use crate::tally::{KeepFirst, Sizes, Tally, some_ids};
@@ -201,28 +202,18 @@ impl Element<'_> {
             _ => "was returned only by later reads".to_owned(),
         };
         let (process, key) = (read.process, of(add));
-        Anomaly {
-            explanation: format!(
-                "{element}{key} was known to be in the set at {since}, but the read of process \
+        let explanation = format!(
+            "{element}{key} was known to be in the set at {since}, but the read of process \
                  {process} that began at {at} did not return it, and it {later}"
-            ),
-            operations: some_ids([*add, read].into_iter().chain(*last_found)),
-            key: Some(add.key.clone()).filter(|key| !key.is_empty()),
-            at_ns: Some(read.complete.ns),
-            ..Anomaly::default()
-        }
+        );
+        let operations = some_ids([*add, read].into_iter().chain(*last_found));
+        Anomaly { operations, ..anomaly_of(read, explanation) }
     }
 }
 
 fn impossible(read: &Operation, value: &Value, why: &str) -> Anomaly {
     let (process, key, at) = (read.process, of(read), done_at(read));
-    Anomaly {
-        explanation: format!("process {process} read {}{key} {why} at {at}", short(value)),
-        operations: vec![read.id],
-        key: Some(read.key.clone()).filter(|key| !key.is_empty()),
-        at_ns: Some(read.complete.ns),
-        ..Anomaly::default()
-    }
+    anomaly_of(read, format!("process {process} read {}{key} {why} at {at}", short(value)))
 }
 
 struct Set<'a> {
@@ -328,23 +319,22 @@ mod tests {
     use wrack_history::{History, Operation, Setting, Settings};
 
     use super::GUARANTEE;
-    use crate::story::{Case, history};
+    use crate::story::history;
 
     fn observed(history: &str) -> String {
-        Case::new("set", history).judge(&GUARANTEE).observed.unwrap()
+        GUARANTEE.on("set", history).judge().observed.unwrap()
     }
 
     #[test]
     fn an_element_read_before_its_add_or_twice_is_an_anomaly() {
-        Case::new("set", "p1 read k - 1..2 [1]\n p2 add k 1 3..4\n p1 read k - 5..6 [1]")
-            .rejected_by(
-                &GUARANTEE,
-                "process 1 read 1 of k before any client added it, at 0.002 s",
-            );
+        GUARANTEE
+            .on("set", "p1 read k - 1..2 [1]\n p2 add k 1 3..4\n p1 read k - 5..6 [1]")
+            .rejects("process 1 read 1 of k before any client added it, at 0.002 s");
         let initial = wrack_history::Value::list([0.into()]);
-        Case::new("g-set", "p1 add k 5 1..2\n p1 read k - 3..4 [0,0,5]")
+        GUARANTEE
+            .on("g-set", "p1 add k 5 1..2\n p1 read k - 3..4 [0,0,5]")
             .initial(initial)
-            .rejected_by(&GUARANTEE, "process 1 read 0 of k twice at 0.004 s");
+            .rejects("process 1 read 0 of k twice at 0.004 s");
     }
 
     #[test]
@@ -352,13 +342,12 @@ mod tests {
         let history = "p1 add  k 1 10..20
                        p2 read k - 30..40 []
                        p2 read k - 50..60 [1]";
-        Case::new("set", history).accepted_by(&GUARANTEE);
+        GUARANTEE.on("set", history).accepts();
         assert_eq!(observed(history), "1 stable, 0 lost, 0 never read; 1 were stale");
-        let judgement = Case::new("set", history).judge(&GUARANTEE);
+        let judgement = GUARANTEE.on("set", history).judge();
         assert_eq!(judgement.distribution("time until stable").unwrap().max, 10_000_000);
         let immediate = Settings::default().with("immediate", Setting::Flag(true));
-        Case::new("set", history).settings(immediate).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("set", history).settings(immediate).rejects(
             "1 of k was known to be in the set at 0.020 s, but the read of process 2 that began at \
              0.030 s did not return it, and it was returned only by later reads",
         );
@@ -366,19 +355,17 @@ mod tests {
 
     #[test]
     fn an_element_that_the_last_reads_miss_is_lost() {
-        Case::new(
+        GUARANTEE.on(
             "set",
             "p1 add  k 1 10..?
              p2 read k - 30..40 [1]
              p2 read k - 50..60 []",
         )
-        .rejected_by(
-            &GUARANTEE,
+        .rejects(
             "1 of k was known to be in the set at 0.040 s, but the read of process 2 that began at \
              0.050 s did not return it, and it was last returned to process 2 at 0.040 s",
         );
-        Case::new("set", "p1 add k 1 10..20\n p2 read k - 30..40").rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("set", "p1 add k 1 10..20\n p2 read k - 30..40").rejects(
             "1 of k was known to be in the set at 0.020 s, but the read of process 2 that began at \
              0.030 s did not return it, and it was never returned",
         );
@@ -388,7 +375,7 @@ mod tests {
     fn a_repeated_or_never_added_element_is_an_anomaly() {
         let rejected = |read: &str, why: &str| {
             let history = format!("p1 add k 1 10..20\n p2 read k - 30..40 {read}");
-            Case::new("set", &history).rejected_by(&GUARANTEE, why);
+            GUARANTEE.on("set", &history).rejects(why);
         };
         rejected("[1,1]", "process 2 read 1 of k twice at 0.040 s");
         rejected("[1,7]", "process 2 read 7 of k which no client added, at 0.040 s");
@@ -399,8 +386,7 @@ mod tests {
     fn a_set_whose_reads_prove_nothing_is_unknown() {
         let history = "p1 add k 1 10..20\n p2 read k - 15..40";
         assert_eq!(observed(history), "0 stable, 0 lost, 1 never read; 0 were stale");
-        Case::new("set", history)
-            .unknown_to(&GUARANTEE, "no read proves that an element is stable or lost");
+        GUARANTEE.on("set", history).doubts("no read proves that an element is stable or lost");
     }
 
     /// The literal definition: counts of stable, lost, never read and stale elements.
@@ -456,7 +442,7 @@ mod tests {
             let early = history.operations.iter().any(is_early);
             let expected =
                 format!("{stable} stable, {lost} lost, {never} never read; {stale} were stale");
-            let judgement = Case::new("set", &text).judge(&GUARANTEE);
+            let judgement = GUARANTEE.on("set", &text).judge();
             let observed = judgement.observed.unwrap();
             prop_assert!(observed.starts_with(&expected), "{} {}", observed, text);
             prop_assert_eq!(!judgement.anomalies.is_empty(), lost > 0 || early);

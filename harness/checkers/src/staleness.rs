@@ -175,27 +175,27 @@ mod tests {
 
     fn case(bound_ms: u64) -> Case<'static> {
         let bound = Setting::Duration(bound_ms * 1_000_000);
-        Case::new("register", HISTORY)
+        GUARANTEE
+            .on("register", HISTORY)
             .facts(effects("k", &[(0, 1, 10), (1, 2, 20), (3, 3, 30)]))
             .settings(Settings::default().with("bound", bound))
     }
 
     #[test]
     fn a_read_may_be_as_old_as_the_bound() {
-        case(3_000).accepted_by(&GUARANTEE);
-        let judgement = case(3_000).judge(&GUARANTEE);
+        case(3_000).accepts();
+        let judgement = case(3_000).judge();
         assert_eq!(judgement.observed.as_deref(), Some(NEVER));
         assert_eq!(judgement.bound.as_deref(), Some("3s"));
     }
 
     #[test]
     fn an_older_read_is_stale() {
-        case(2_999).rejected_by(
-            &GUARANTEE,
+        case(2_999).rejects(
             "process 2 read 1 of k at 5.020 s, but the newer write 2 by process 1 had completed at \
              2.010 s, 3.000 s before the read began: more than 2.999s",
         );
-        let judgement = case(2_999).judge(&GUARANTEE);
+        let judgement = case(2_999).judge();
         let observed = format!("{NEVER}; broken: 1 of 1 keys (k) and 1 of 1 sessions (0)");
         assert_eq!(judgement.observed, Some(observed));
         let staleness = judgement.distribution("staleness").unwrap();
@@ -206,12 +206,12 @@ mod tests {
     fn versions_begin_with_the_initial_value() {
         let history = "p1 write k 2 2000..2010
                        p2 read  k - 5010..5020 0";
-        Case::new("register", history)
+        GUARANTEE
+            .on("register", history)
             .facts(effects("k", &[(0, 2, 20)]))
             .initial(0.into())
             .settings(Settings::default().with("bound", Setting::Duration(0)))
-            .rejected_by(
-                &GUARANTEE,
+            .rejects(
                 "process 2 read 0 of k at 5.020 s, but the newer write 2 by process 1 had \
                  completed at 2.010 s, 3.000 s before the read began: more than 0s",
             );
@@ -221,17 +221,16 @@ mod tests {
     fn a_run_without_an_order_for_all_reads_and_writes_is_judged_by_its_history() {
         let orders = [&[][..], &[(0, 1, 10), (1, 1, 20)], &[(0, 1, 10)], &[(1, 2, 20)]];
         for order in orders {
-            let judge = |bound| case(bound).facts(effects("k", order)).judge(&GUARANTEE);
+            let judge = |bound| case(bound).facts(effects("k", order)).judge();
             assert_eq!(judge(3_000).verdict, Verdict::Valid, "{order:?}");
             assert_eq!(judge(2_999).verdict, Verdict::Invalid, "{order:?}");
         }
     }
 
     #[test]
-    fn a_read_of_a_value_that_nobody_wrote_keeps_no_bound() {
+    fn a_read_of_a_value_that_no_client_wrote_keeps_no_bound() {
         let history = format!("{HISTORY}\n p2 read k - 6000..6010 99");
-        Case { history: &history, ..case(9_000) }.rejected_by(
-            &GUARANTEE,
+        Case { history: &history, ..case(9_000) }.rejects(
             "process 2 read 99 of k at 6.010 s, but that is not the initial value, and no write of it took effect",
         );
     }
@@ -246,10 +245,11 @@ mod tests {
                        p3 read  k - 4000..4010 2
                        p1 write k 3 5000..5010";
         let visibility = |history: &str| {
-            let case = Case::new("register", history)
+            let case = GUARANTEE
+                .on("register", history)
                 .facts(effects("k", &[(0, 1, 10), (1, 2, 20), (6, 3, 30)]))
                 .phases(0, 0, 9_000);
-            let judgement = case.judge(&GUARANTEE);
+            let judgement = case.judge();
             let unread = judgement.examined.get("writes never read afterwards").copied();
             (judgement.distribution("time to visibility").unwrap().max, unread)
         };
@@ -285,7 +285,7 @@ mod tests {
                     }
                 }
             }
-            let judgement = Case::new("register", &text).facts(effects("k", &recorded)).judge(&GUARANTEE);
+            let judgement = GUARANTEE.on("register", &text).facts(effects("k", &recorded)).judge();
             prop_assert_eq!(judgement.margin.unwrap().observed, most);
         }
     }

@@ -15,7 +15,7 @@ use wrack_history::run::Phases;
 use wrack_history::{Fact, FactRecord, History, Judgement, Moment, NodeIndex, Operation};
 use wrack_history::{Outcome, Settings, SmolStr, Value};
 
-use crate::{Derived, Evidence, Guarantee};
+use crate::{Evidence, Guarantee};
 
 const MILLISECOND: u64 = 1_000_000;
 
@@ -125,6 +125,7 @@ pub(crate) fn effects_of(effects: &[(u64, &str, i64, u64)]) -> Vec<FactRecord> {
 
 /// The input of a test. Phases are heal, end of the quiet phase and end, in milliseconds.
 pub(crate) struct Case<'a> {
+    pub guarantee: &'a Guarantee,
     pub model: &'a str,
     pub history: &'a str,
     pub facts: Vec<FactRecord>,
@@ -133,9 +134,11 @@ pub(crate) struct Case<'a> {
     pub initial: Value,
 }
 
-impl<'a> Case<'a> {
-    pub fn new(model: &'a str, history: &'a str) -> Self {
-        Self {
+impl Guarantee {
+    /// The case of this guarantee on a history in text form, without facts, phases or settings.
+    pub(crate) fn on<'a>(&'a self, model: &'a str, history: &'a str) -> Case<'a> {
+        Case {
+            guarantee: self,
             model,
             history,
             facts: Vec::new(),
@@ -144,7 +147,9 @@ impl<'a> Case<'a> {
             initial: Value::Nil,
         }
     }
+}
 
+impl Case<'_> {
     pub fn facts(self, facts: Vec<FactRecord>) -> Self {
         Self { facts, ..self }
     }
@@ -161,42 +166,38 @@ impl<'a> Case<'a> {
         Self { initial, ..self }
     }
 
-    pub fn judge(&self, guarantee: &Guarantee) -> Judgement {
+    pub fn judge(&self) -> Judgement {
         let history = history(self.history);
         let nodes: Vec<SmolStr> = ["n1", "n2", "n3"].map(SmolStr::from).to_vec();
         let [heal_ns, quiet_end_ns, end_ns] = self.phases_ms.map(|ms| ms * MILLISECOND);
         let evidence = Evidence {
-            history: &history,
             facts: &self.facts,
             nodes: &nodes,
             phases: Phases { heal_ns, quiet_end_ns, end_ns },
-            model: self.model,
-            own_models: &[],
             initial: &self.initial,
             states_max: 100_000,
-            real_time: true,
-            derived: Derived::default(),
+            ..Evidence::of_history(&history, self.model)
         };
-        guarantee.judge(&evidence, &self.settings)
+        self.guarantee.judge(&evidence, &self.settings)
     }
 
     /// Asserts that the guarantee holds.
-    pub fn accepted_by(&self, guarantee: &Guarantee) {
-        let judgement = self.judge(guarantee);
+    pub fn accepts(&self) {
+        let judgement = self.judge();
         assert_eq!(judgement.verdict, wrack_history::Verdict::Valid, "{judgement:#?}");
     }
 
     /// Asserts that the guarantee is violated, and that the first anomaly has this explanation.
-    pub fn rejected_by(&self, guarantee: &Guarantee, explanation: &str) {
-        let judgement = self.judge(guarantee);
+    pub fn rejects(&self, explanation: &str) {
+        let judgement = self.judge();
         assert_eq!(judgement.verdict, wrack_history::Verdict::Invalid, "{judgement:#?}");
         assert_eq!(judgement.anomalies[0].explanation, explanation);
-        assert_eq!(judgement.anomalies[0].code, guarantee.info.code);
+        assert_eq!(judgement.anomalies[0].code, self.guarantee.info.code);
     }
 
     /// Asserts that the result is unknown for this reason.
-    pub fn unknown_to(&self, guarantee: &Guarantee, reason: &str) {
-        let judgement = self.judge(guarantee);
+    pub fn doubts(&self, reason: &str) {
+        let judgement = self.judge();
         assert_eq!(judgement.verdict, wrack_history::Verdict::Unknown, "{judgement:#?}");
         assert_eq!(judgement.reason.as_deref(), Some(reason));
     }
@@ -219,4 +220,17 @@ pub(crate) fn writes_and_reads(writes: &[(u64, u64, bool)], reads: &[(u64, i64)]
         text += &format!("p{process} read k - {begin}..{} {value}\n", begin + 5);
     }
     text
+}
+
+/// Whether operations, in any order, are linearizable by the model of this name.
+pub(crate) fn linearizability(mut operations: Vec<Operation>, model: &str) -> Judgement {
+    operations.sort_by_key(|operation| operation.invoke.index);
+    let history = History { operations, nemesis: Vec::new() };
+    let evidence = Evidence::of_history(&history, model);
+    crate::linearizability::GUARANTEE.judge(&evidence, &Settings::default())
+}
+
+/// An operation without a key, an argument or a completion, for tests that set the fields they need.
+pub(crate) fn blank() -> Operation {
+    operation("p0 read - - 0..?")
 }

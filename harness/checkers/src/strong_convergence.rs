@@ -17,6 +17,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::fact::UpdateName;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, Settings, SmolStr, duration};
 
+use crate::anomaly::named_key;
 use crate::deliveries::{Deliveries, Updates};
 use crate::profile::{Needs, Profile};
 use crate::tally::Sizes;
@@ -125,7 +126,7 @@ fn anomaly(evidence: &Evidence<'_>, updates: usize, [earlier, later]: [&FactReco
             told(later),
         ),
         operations,
-        key: Some(key.clone()).filter(|key| !key.is_empty()),
+        key: named_key(key),
         at_ns: Some(later.ns),
         nodes,
         ..Anomaly::default()
@@ -144,7 +145,7 @@ mod tests {
     use crate::story::{Case, facts};
 
     fn case(facts: Vec<FactRecord>) -> Case<'static> {
-        Case::new("set", "").facts(facts)
+        GUARANTEE.on("set", "").facts(facts)
     }
 
     #[test]
@@ -157,17 +158,15 @@ mod tests {
                 (1, 4, &[(0, 0)], digest),
             ])
         };
-        case(both(3)).accepted_by(&GUARANTEE);
-        case(both(4)).rejected_by(
-            &GUARANTEE,
+        case(both(3)).accepts();
+        case(both(4)).rejects(
             "after the same 2 updates of k, n1 at 0.003 s and n2 at 0.004 s had different values",
         );
     }
 
     #[test]
     fn a_repeated_delivery_must_not_change_the_value() {
-        case(delivered(&[(0, 1, &[(0, 0)], 1), (0, 2, &[(0, 0)], 2)])).rejected_by(
-            &GUARANTEE,
+        case(delivered(&[(0, 1, &[(0, 0)], 1), (0, 2, &[(0, 0)], 2)])).rejects(
             "after the same 1 update of k, n1 at 0.001 s and n1 at 0.002 s had different values",
         );
     }
@@ -175,16 +174,16 @@ mod tests {
     #[test]
     fn the_time_that_an_update_takes_to_the_last_replica_is_measured() {
         let told = [(0, 1, &[(0, 0)][..], 1), (1, 3, &[(0, 0)], 1), (2, 9, &[(0, 0)], 1)];
-        let judgement = case(delivered(&told)).judge(&GUARANTEE);
+        let judgement = case(delivered(&told)).judge();
         assert_eq!(judgement.distribution("time to spread").unwrap().max, 8_000_000);
     }
 
     #[test]
     fn a_replica_that_lags_behind_is_no_anomaly() {
         case(delivered(&[(0, 1, &[(0, 0)], 1), (0, 2, &[(1, 0)], 2), (1, 3, &[(0, 0)], 1)]))
-            .accepted_by(&GUARANTEE);
+            .accepts();
         case(delivered(&[(0, 1, &[(0, 0)], 1), (1, 3, &[(1, 1)], 2)]))
-            .unknown_to(&GUARANTEE, "no set of updates was delivered twice");
+            .doubts("no set of updates was delivered twice");
     }
 
     /// The definition: all pairs of the sets of updates that replicas had.
@@ -222,7 +221,7 @@ mod tests {
                 let digest = u64::from(wrong == 0);
                 records.extend(delivered(&[(at, ms, &[(operation, 0)], digest)]));
             }
-            let judgement = case(records.clone()).judge(&GUARANTEE);
+            let judgement = case(records.clone()).judge();
             prop_assert_eq!(judgement.verdict == Verdict::Invalid, is_broken(&records));
         }
     }

@@ -109,16 +109,17 @@ mod tests {
     use wrack_history::Verdict;
 
     use super::GUARANTEE;
-    use crate::story::{Case, effects};
+    use crate::story::effects;
 
     fn verdict(function: &str, at_ms: u64) -> Verdict {
         let text = format!(
             "p1 write k 1 0..10\np1 write k 2 20..30\np2 {function} k - {at_ms}..{} 1",
             at_ms + 1
         );
-        Case::new("cas-register", &text)
+        GUARANTEE
+            .on("cas-register", &text)
             .facts(effects("k", &[(0, 1, 1), (1, 2, 2)]))
-            .judge(&GUARANTEE)
+            .judge()
             .verdict
     }
 

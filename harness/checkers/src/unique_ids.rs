@@ -13,6 +13,7 @@ use rustc_hash::FxHashMap;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value};
 
+use crate::anomaly::named_key;
 use crate::profile::{Needs, Profile};
 use crate::tally::{KeepFirst, Tally, some_ids};
 use crate::words::{count, done_at, list, of, short};
@@ -85,7 +86,7 @@ fn anomaly(operations: &[&Operation]) -> Anomaly {
             list(&told)
         ),
         operations: some_ids(operations.iter().copied()),
-        key: Some(first.key.clone()).filter(|key| !key.is_empty()),
+        key: named_key(&first.key),
         at_ns: operations.iter().map(|one| one.complete.ns).max(),
         ..Anomaly::default()
     }
@@ -94,29 +95,28 @@ fn anomaly(operations: &[&Operation]) -> Anomaly {
 #[cfg(test)]
 mod tests {
     use super::GUARANTEE;
-    use crate::story::Case;
 
     #[test]
     fn identifiers_that_differ_are_valid_in_any_order() {
-        Case::new(
-            "unique-ids",
-            "p1 generate ids - 10..20 7
+        GUARANTEE
+            .on(
+                "unique-ids",
+                "p1 generate ids - 10..20 7
              p2 generate ids - 11..21 3
              p3 generate ids - 12..?",
-        )
-        .accepted_by(&GUARANTEE);
+            )
+            .accepts();
     }
 
     #[test]
     fn an_identifier_that_two_clients_got_is_an_anomaly() {
-        let case = Case::new(
+        let case = GUARANTEE.on(
             "unique-ids",
             "p1 generate ids - 10..20 7
              p2 generate ids - 11..21 7
              p2 generate ids - 22..23 8",
         );
-        case.rejected_by(
-            &GUARANTEE,
+        case.rejects(
             "the identifier 7 of ids was returned 2 times: to process 1 at 0.020 s and to process \
              2 at 0.021 s",
         );
@@ -124,7 +124,6 @@ mod tests {
 
     #[test]
     fn a_history_without_identifiers_is_unknown() {
-        Case::new("unique-ids", "p1 generate ids - 10..?")
-            .unknown_to(&GUARANTEE, "no identifier was generated");
+        GUARANTEE.on("unique-ids", "p1 generate ids - 10..?").doubts("no identifier was generated");
     }
 }

@@ -16,6 +16,7 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Judgement, Operation, Settings};
 
+use crate::anomaly::anomaly_of;
 use crate::profile::{Needs, Profile};
 use crate::tally::{KeepFirst, Sizes, Tally};
 use crate::versions::{Version, Versioned, versions};
@@ -146,19 +147,14 @@ fn anomaly(key: &Versioned<'_>, read: &Operation, version: Version) -> Anomaly {
     let nouns: Vec<String> = newer.iter().map(|write| noun(write)).collect();
     let mut operations: Vec<u64> = newer.iter().take(20).map(|write| write.id).collect();
     operations.push(read.id);
-    Anomaly {
-        explanation: format!(
-            "{} at {}, but {} had completed before the read began: {}",
-            sentence(read),
-            done_at(read),
-            count(newer.len(), "newer write"),
-            list(&nouns),
-        ),
-        operations,
-        key: key.name(),
-        at_ns: Some(read.complete.ns),
-        ..Anomaly::default()
-    }
+    let explanation = format!(
+        "{} at {}, but {} had completed before the read began: {}",
+        sentence(read),
+        done_at(read),
+        count(newer.len(), "newer write"),
+        list(&nouns),
+    );
+    Anomaly { operations, ..anomaly_of(read, explanation) }
 }
 
 #[cfg(test)]
@@ -176,22 +172,22 @@ mod tests {
                            p2 read  k - 65..70 1";
 
     fn case(versions: i64) -> Case<'static> {
-        Case::new("register", HISTORY)
+        GUARANTEE
+            .on("register", HISTORY)
             .facts(effects("k", &[(0, 1, 1), (1, 2, 5), (2, 3, 7), (3, 4, 9)]))
             .settings(Settings::default().with("versions", Setting::Integer(versions)))
     }
 
     #[test]
     fn fewer_newer_versions_than_the_bound_may_be_missed() {
-        case(3).accepted_by(&GUARANTEE);
-        let judgement = case(3).judge(&GUARANTEE);
+        case(3).accepts();
+        let judgement = case(3).judge();
         assert_eq!(judgement.observed.as_deref(), Some("3 versions would hold"));
     }
 
     #[test]
     fn a_read_that_misses_more_is_an_anomaly() {
-        case(2).rejected_by(
-            &GUARANTEE,
+        case(2).rejects(
             "process 2 read 1 of k at 0.070 s, but 2 newer writes had completed before the read \
              began: write 2 by process 1 and write 3 by process 1",
         );
@@ -220,7 +216,7 @@ mod tests {
                 history.operations.iter().filter(newer).count()
             });
             let expected = most.max().unwrap_or(0) + 1;
-            let judgement = Case::new("register", &text).facts(effects("k", &recorded)).judge(&GUARANTEE);
+            let judgement = GUARANTEE.on("register", &text).facts(effects("k", &recorded)).judge();
             let observed = judgement.observed.unwrap();
             prop_assert!(observed.starts_with(&format!("{expected} version")), "{observed}");
         }

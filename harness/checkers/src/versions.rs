@@ -21,7 +21,6 @@ use crate::words::told;
 pub(crate) type Version = u64;
 
 pub(crate) struct Versioned<'a> {
-    pub key: &'a SmolStr,
     pub operations: Vec<&'a Operation>,
     /// The version that a read of each value returned.
     of_value: FxHashMap<Value, Version>,
@@ -72,7 +71,7 @@ impl<'a> Versioned<'a> {
         }
         of_value.extend(initial.iter().map(|value| (value.clone(), 0)));
         let makers = effects.iter().map(|effect| effect.operation).collect();
-        Ok(Self { key, operations, of_value, of_operation, makers })
+        Ok(Self { operations, of_value, of_operation, makers })
     }
 
     /// Errors: a read or cas found a value that is no version, or whose change began only later.
@@ -124,11 +123,6 @@ impl<'a> Versioned<'a> {
     pub fn writes(&self) -> impl Iterator<Item = (&'a Operation, Version)> {
         let ok = self.operations.iter().copied().filter(|operation| operation.is_ok());
         ok.filter_map(|write| Some((write, self.made(write)?.0)))
-    }
-
-    /// The name of the key for an anomaly.
-    pub fn name(&self) -> Option<SmolStr> {
-        Some(self.key.clone()).filter(|key| !key.is_empty())
     }
 }
 

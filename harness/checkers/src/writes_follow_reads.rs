@@ -82,7 +82,7 @@ fn known(Knowledge { origin, followed }: Knowledge<'_>) -> String {
 #[cfg(test)]
 mod tests {
     use super::GUARANTEE;
-    use crate::story::{Case, effects_of};
+    use crate::story::effects_of;
 
     const WRITES: &str = "p1@1 write a 1 10..20
                           p2@2 read  a - 21..22 1
@@ -97,8 +97,8 @@ mod tests {
              p4@4 read a - 61..70"
         );
         let recorded = effects_of(&[(0, "a", 1, 1), (2, "b", 2, 2)]);
-        Case::new("register", &history).facts(recorded).accepted_by(&GUARANTEE);
-        Case::new("register", &history).accepted_by(&GUARANTEE);
+        GUARANTEE.on("register", &history).facts(recorded).accepts();
+        GUARANTEE.on("register", &history).accepts();
     }
 
     #[test]
@@ -109,13 +109,11 @@ mod tests {
              p3@3 read a - 61..70"
         );
         let recorded = effects_of(&[(0, "a", 1, 1), (2, "b", 2, 2)]);
-        Case::new("register", &history).facts(recorded).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("register", &history).facts(recorded).rejects(
             "process 3 read nil of a at 0.070 s, but its session had read 2 of b at 0.060 s, which \
              session 2 wrote after it had read 1 of a at 0.022 s",
         );
-        Case::new("register", &history).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("register", &history).rejects(
             "no order of versions explains these operations, because nil of a would have to be \
              both newer and older than 1: process 2 read 1 of a at 0.022 s, process 3 read 2 of b \
              at 0.060 s and process 3 read nil of a at 0.070 s",
@@ -127,10 +125,10 @@ mod tests {
         let history = "p1@1 write a 1 10..20
                        p2@2 read  a - 21..22 1
                        p2@2 write a 2 30..40";
-        Case::new("register", history)
+        GUARANTEE
+            .on("register", history)
             .facts(effects_of(&[(2, "a", 2, 1), (0, "a", 1, 3)]))
-            .rejected_by(
-                &GUARANTEE,
+            .rejects(
                 "process 2 invoked write 2 of a and received ok at 0.040 s, but its version is \
                  older than 1 of a, which its session had read at 0.022 s",
             );

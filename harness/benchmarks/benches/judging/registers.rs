@@ -21,16 +21,7 @@ use wrack_workloads::generated::{Kind, Shape, generate};
 mod cases;
 
 /// One object to which eight clients write unique values.
-const PLAIN: Shape = Shape {
-    kind: Kind::Register,
-    keys: 1,
-    clients: 8,
-    operations: 100_000,
-    values: 0,
-    doubtful: 0,
-    mutated: false,
-    seed: 1,
-};
+const PLAIN: Shape = Shape::plain(Kind::Register, 100_000);
 
 fn shapes() -> Vec<(&'static str, Shape)> {
     let five = Shape { values: 5, operations: 10_000, ..PLAIN };

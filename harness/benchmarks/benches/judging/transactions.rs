@@ -20,16 +20,7 @@ use wrack_workloads::generated::{Kind, Shape, generate};
 criterion_group!(benches, large, small);
 
 fn made(kind: Kind, operations: u32, clients: u32) -> History {
-    let shape = Shape {
-        kind,
-        keys: 100,
-        clients,
-        operations,
-        values: 0,
-        doubtful: 0,
-        mutated: false,
-        seed: 1,
-    };
+    let shape = Shape { keys: 100, clients, ..Shape::plain(kind, operations) };
     generate(&shape).expect("a shape").history
 }
 

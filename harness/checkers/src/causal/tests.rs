@@ -2,7 +2,7 @@ use proptest::prelude::*;
 use wrack_history::{Operation, Setting, Settings, Verdict};
 
 use super::GUARANTEE;
-use crate::story::{Case, history};
+use crate::story::history;
 
 fn level(level: &str) -> Settings {
     Settings::default().with("level", Setting::Choice(level.into()))
@@ -11,7 +11,7 @@ fn level(level: &str) -> Settings {
 /// Whether each of the levels `cc`, `ccv` and `cm` holds.
 fn levels(history: &str) -> [bool; 3] {
     ["cc", "ccv", "cm"].map(|name| {
-        let judgement = Case::new("register", history).settings(level(name)).judge(&GUARANTEE);
+        let judgement = GUARANTEE.on("register", history).settings(level(name)).judge();
         assert_ne!(judgement.verdict, Verdict::Unknown, "{judgement:?}");
         judgement.verdict == Verdict::Valid
     })
@@ -25,13 +25,13 @@ fn concurrent_writes_may_be_read_in_either_order() {
                    p3@3 read  x - 5..6 2
                    p4@4 read  x - 3..4 2
                    p4@4 read  x - 5..6 1";
-    Case::new("register", history).accepted_by(&GUARANTEE);
+    GUARANTEE.on("register", history).accepts();
     assert_eq!(levels(history), [true, false, true]);
 }
 
 #[test]
 fn a_session_that_observed_a_write_does_not_read_an_overwritten_value() {
-    Case::new(
+    GUARANTEE.on(
         "register",
         "p1@1 write x 1 1..2
          p2@2 read  x - 3..4 1
@@ -39,8 +39,7 @@ fn a_session_that_observed_a_write_does_not_read_an_overwritten_value() {
          p3@3 read  x - 7..8 2
          p3@3 read  x - 9..10 1",
     )
-    .rejected_by(
-        &GUARANTEE,
+    .rejects(
         "WriteCORead: the second write overwrote the first and causally precedes the read, but the \
          read returned the first: process 1 invoked write 1 of x and received ok at 0.002 s, \
          process 2 invoked write 2 of x and received ok at 0.006 s and process 3 read 1 of x at \
@@ -90,18 +89,18 @@ fn the_figures_of_the_paper_are_judged_as_the_paper_says() {
 
 #[test]
 fn a_value_that_was_never_written_and_an_effect_before_its_cause_are_anomalies() {
-    Case::new("register", "p1 read x - 1..2 7").rejected_by(
-        &GUARANTEE,
-        "ThinAirRead: the value was never written: process 1 read 7 of x at 0.002 s",
-    );
-    let judgement = Case::new(
-        "register",
-        "p1@1 read  x - 1..2 1
+    GUARANTEE
+        .on("register", "p1 read x - 1..2 7")
+        .rejects("ThinAirRead: the value was never written: process 1 read 7 of x at 0.002 s");
+    let judgement = GUARANTEE
+        .on(
+            "register",
+            "p1@1 read  x - 1..2 1
          p1@1 write y 1 3..4
          p2@2 read  y - 1..2 1
          p2@2 write x 1 3..4",
-    )
-    .judge(&GUARANTEE);
+        )
+        .judge();
     assert!(judgement.anomalies[0].explanation.starts_with("CyclicCO: "), "{judgement:?}");
     assert_eq!(judgement.anomalies[0].operations, [0, 1, 2, 3]);
 }
@@ -111,11 +110,10 @@ fn a_write_with_unknown_outcome_precedes_only_its_readers() {
     let history = "p1@1 write x 1 1..?
                    p9@1 read  x - 3..4
                    p2@2 read  x - 3..4 1";
-    Case::new("register", history).accepted_by(&GUARANTEE);
+    GUARANTEE.on("register", history).accepts();
     let known =
         format!("{history}\n p2@2 write y 1 5..6\n p9@1 read y - 7..8 1\n p9@1 read x - 9..10");
-    Case::new("register", &known).rejected_by(
-        &GUARANTEE,
+    GUARANTEE.on("register", &known).rejects(
         "WriteCOInitRead: the write causally precedes the read, but the read returned the initial \
          value: process 1 invoked write 1 of x with unknown outcome and process 9 read nil of x at \
          0.010 s",
@@ -124,10 +122,9 @@ fn a_write_with_unknown_outcome_precedes_only_its_readers() {
 
 #[test]
 fn values_that_are_not_unique_cannot_be_judged() {
-    Case::new("register", "p1 write x 1 1..2\n p2 write x 1 3..4").unknown_to(
-        &GUARANTEE,
-        "the value 1 of x is not unique, so its versions cannot be told apart",
-    );
+    GUARANTEE
+        .on("register", "p1 write x 1 1..2\n p2 write x 1 3..4")
+        .doubts("the value 1 of x is not unique, so its versions cannot be told apart");
 }
 
 /// The definitions of the bad patterns, evaluated directly on matrices.

@@ -3,7 +3,7 @@
 mod naive;
 
 use wrack_history::duration::MILLISECOND;
-use wrack_history::{Fact, Judgement, Setting, Settings, Verdict};
+use wrack_history::{Fact, Setting, Settings, Verdict};
 
 use crate::by_code;
 use crate::deliveries::testing::delivered;
@@ -13,19 +13,19 @@ fn bound(ms: u64) -> Settings {
     Settings::default().with("bound", Setting::Duration(ms * MILLISECOND))
 }
 
-fn judge(code: &str, case: Case<'_>) -> Judgement {
-    case.judge(by_code(code).unwrap())
+fn case<'a>(code: &str, model: &'a str, history: &'a str) -> Case<'a> {
+    by_code(code).unwrap().on(model, history)
 }
 
 /// The smallest bound in milliseconds; `None` if there is none.
-fn smallest(code: &str, case: Case<'_>) -> Option<u64> {
-    let judgement = judge(code, case);
+fn smallest(case: Case<'_>) -> Option<u64> {
+    let judgement = case.judge();
     assert_ne!(judgement.verdict, Verdict::Unknown, "{judgement:#?}");
     judgement.margin.map(|margin| margin.observed / MILLISECOND)
 }
 
 fn stale(model: &str, history: &str) -> Option<u64> {
-    smallest("STALE", Case::new(model, history))
+    smallest(case("STALE", model, history))
 }
 
 #[test]
@@ -33,12 +33,11 @@ fn a_read_of_a_set_is_behind_from_the_first_add_that_it_lacks() {
     let history = "p1 add  k 1 0..10
                    p1 add  k 2 1000..1010
                    p2 read k - 3010..3020 [2]";
-    Case::new("set", history).settings(bound(2_999)).rejected_by(
-        by_code("STALE").unwrap(),
+    case("STALE", "set", history).settings(bound(2_999)).rejects(
         "process 2 read [2] of k at 3.020 s, which lacks add 1 by process 1, acknowledged 3.000 s \
          before the read began: more than 2.999s",
     );
-    let observed = |history: &str| judge("STALE", Case::new("set", history)).observed.unwrap();
+    let observed = |history: &str| case("STALE", "set", history).judge().observed.unwrap();
     assert_eq!(
         observed(history),
         "at least 3.000 s, because add 1 by process 1 of k never arrives"
@@ -54,14 +53,14 @@ fn a_remove_undoes_the_adds_that_it_has_seen() {
     let history = "p1 add    k 7 0..10
                    p2 remove k 7 110..120
                    p3 read   k - 5120..5130 [7]";
-    let case = || Case::new("set", history);
-    assert_eq!(smallest("STALE", case()), Some(5_000));
+    let case = || case("STALE", "set", history);
+    assert_eq!(smallest(case()), Some(5_000));
     let observed = bound(0).with("removes", Setting::Choice("observed".into()));
-    assert_eq!(smallest("STALE", case().settings(observed)), Some(100));
+    assert_eq!(smallest(case().settings(observed)), Some(100));
     let apart = delivered(&[(0, 5, &[(0, 0)], 0), (1, 115, &[(1, 1)], 0)]);
-    assert_eq!(smallest("STALE", case().facts(apart)), Some(0));
+    assert_eq!(smallest(case().facts(apart)), Some(0));
     let seen = delivered(&[(0, 5, &[(0, 0)], 0), (1, 50, &[(0, 0)], 0), (1, 115, &[(1, 1)], 0)]);
-    assert_eq!(smallest("STALE", case().facts(seen)), Some(5_000));
+    assert_eq!(smallest(case().facts(seen)), Some(5_000));
 }
 
 #[test]
@@ -70,7 +69,7 @@ fn single_elements_and_initial_ones_are_judged() {
     assert_eq!(stale("set", "p1 add k 7 0..10\n p2 contains k 8 510..520 false"), Some(0));
     assert_eq!(stale("set", "p1 add k 7 0..10\n p2 contains k 8 510..520 true"), None);
     let from =
-        |history| smallest("STALE", Case::new("set", history).initial(crate::story::value("[7]")));
+        |history| smallest(case("STALE", "set", history).initial(crate::story::value("[7]")));
     assert_eq!(from("p1 remove k 7 0..10\n p2 read k - 510..520 [7]"), Some(500));
     assert_eq!(from("p1 remove k 7 0..10\n p2 read k - 510..520 []"), Some(0));
     assert_eq!(from("p2 read k - 510..520 []"), None);
@@ -92,7 +91,7 @@ fn an_operation_that_two_replicas_accepted_may_count_twice() {
     let history = "p1 increment k 1 0..10\n p2 read k - 20..30 2";
     assert_eq!(stale("counter", history), None);
     let twice = delivered(&[(0, 2, &[(0, 0)], 0), (1, 8, &[(0, 1)], 0)]);
-    assert_eq!(smallest("STALE", Case::new("counter", history).facts(twice)), Some(0));
+    assert_eq!(smallest(case("STALE", "counter", history).facts(twice)), Some(0));
 }
 
 #[test]
@@ -105,7 +104,7 @@ fn a_concurrent_value_is_owed_unless_a_returned_write_has_seen_it() {
     assert_eq!(stale("register", &history.replace("[2]", "[1]")), Some(1_900));
     assert_eq!(stale("register", &history.replace("[2]", "[1,2]")), Some(0));
     let apart = delivered(&[(0, 5, &[(1, 0)], 0), (1, 105, &[(2, 1)], 0)]);
-    assert_eq!(smallest("STALE", Case::new("register", history).facts(apart)), Some(2_000));
+    assert_eq!(smallest(case("STALE", "register", history).facts(apart)), Some(2_000));
 }
 
 #[test]
@@ -118,7 +117,7 @@ fn a_list_that_was_written_is_one_value() {
 fn for_delta_a_change_counts_from_the_first_read_of_it() {
     let history = "p1 add k 1 0..?\n p2 read k - 10..20 [1]\n p3 read k - 720..730 []";
     assert_eq!(stale("set", history), Some(0));
-    assert_eq!(smallest("DELTA", Case::new("set", history)), Some(700));
+    assert_eq!(smallest(case("DELTA", "set", history)), Some(700));
 }
 
 #[test]
@@ -127,7 +126,7 @@ fn a_value_of_another_shape_is_not_left_out() {
     for (model, change, found) in cases {
         let history = format!("p1 {change} k 7 0..10\n p1 read k - 20..30 {found}");
         for code in ["STALE", "DELTA", "RYW", "MR", "MW", "WFR"] {
-            let reason = judge(code, Case::new(model, &history)).reason.unwrap();
+            let reason = case(code, model, &history).judge().reason.unwrap();
             assert!(reason.ends_with(&format!("does not fit the model {model}")), "{reason}");
         }
     }
@@ -140,10 +139,11 @@ fn a_consumer_lacks_a_change_until_its_effect() {
         let effect = effects("k", &[(0, 7, 1)]).remove(0).fact;
         recorded.extend(facts(arrives_ms.map(|ms| (2, ms, effect))));
         let history = "p1 add k 7 0..10\n p1 read k - 20..30 [7]";
-        judge(
-            "STALE",
-            Case::new("set", history).facts(recorded).phases(0, 0, 9_010).settings(bound(bound_ms)),
-        )
+        case("STALE", "set", history)
+            .facts(recorded)
+            .phases(0, 0, 9_010)
+            .settings(bound(bound_ms))
+            .judge()
     };
     let observed = "4.000 s would hold (consumer 4.000 s, reads 0.000 s)";
     assert_eq!(case(Some(4_010), 4_000).observed.as_deref(), Some(observed));
@@ -165,7 +165,7 @@ fn a_consumer_lacks_a_change_until_its_effect() {
 /// The session guarantees that a history violates.
 fn broken(model: &str, history: &str) -> Vec<&'static str> {
     let is_broken = |code: &&str| {
-        let judgement = judge(code, Case::new(model, history));
+        let judgement = case(code, model, history).judge();
         assert_ne!(judgement.verdict, Verdict::Unknown, "{judgement:#?}");
         judgement.verdict == Verdict::Invalid
     };
@@ -221,7 +221,7 @@ fn a_remove_has_seen_what_its_session_made_or_read() {
 }
 
 #[test]
-fn a_value_that_nobody_wrote_violates_every_session_guarantee() {
+fn a_value_that_no_client_wrote_violates_every_session_guarantee() {
     let types = [
         ("register", "write", "99"),
         ("register", "write", "[99]"),

@@ -146,21 +146,20 @@ mod tests {
             let fact = Fact::Posted { book: book.into(), entry, operation, amounts };
             FactRecord { ns: 0, node: 0, fact }
         };
-        Case::new("counter", HISTORY).facts(entries.iter().map(fact).collect())
+        GUARANTEE.on("counter", HISTORY).facts(entries.iter().map(fact).collect())
     }
 
     #[test]
     fn books_with_equal_entries_agree_in_any_order_and_with_repeated_records() {
         let both = [("gateway", 1, 0, 7, -7), ("gateway", 2, 1, 5, -5)];
         let ledger = [("ledger", 1, 1, 5, -5), ("ledger", 2, 0, 7, -7), ("ledger", 2, 0, 7, -7)];
-        case(&[&both[..], &ledger].concat()).accepted_by(&GUARANTEE);
+        case(&[&both[..], &ledger].concat()).accepts();
     }
 
     #[test]
     fn an_entry_that_is_missing_in_one_book_is_an_anomaly() {
         let entries = [("gateway", 1, 0, 7, -7), ("gateway", 2, 1, 5, -5), ("ledger", 1, 1, 5, -5)];
-        case(&entries).rejected_by(
-            &GUARANTEE,
+        case(&entries).rejects(
             "at the end of the run, account settlement has different amounts for charge 7 by \
              process 1 of k: 7 in the gateway and 0 in the ledger",
         );
@@ -169,8 +168,7 @@ mod tests {
     #[test]
     fn an_operation_booked_twice_is_an_anomaly() {
         let entries = [("gateway", 1, 0, 7, -7), ("ledger", 1, 0, 7, -7), ("ledger", 2, 0, 7, -7)];
-        case(&entries).rejected_by(
-            &GUARANTEE,
+        case(&entries).rejects(
             "at the end of the run, account settlement has different amounts for charge 7 by \
              process 1 of k: 7 in the gateway and 14 in the ledger",
         );
@@ -179,15 +177,13 @@ mod tests {
     #[test]
     fn an_entry_that_does_not_add_up_is_an_anomaly() {
         let entries = [("gateway", 1, 0, 7, -7), ("ledger", 1, 0, 7, -6)];
-        case(&entries).rejected_by(
-            &GUARANTEE,
-            "entry 1 of the ledger for charge 7 by process 1 of k adds up to 1, not 0",
-        );
+        case(&entries)
+            .rejects("entry 1 of the ledger for charge 7 by process 1 of k adds up to 1, not 0");
     }
 
     #[test]
     fn a_single_book_is_unknown() {
         case(&[("gateway", 1, 0, 7, -7)])
-            .unknown_to(&GUARANTEE, "there is only one book, so there is nothing to compare");
+            .doubts("there is only one book, so there is nothing to compare");
     }
 }

@@ -75,7 +75,6 @@ mod tests {
     use super::{contradiction, earliest, prefix};
     use crate::exhaustive::objects::ALL;
     use crate::exhaustive::random::{Random, XorShift, every_order};
-    use crate::story::Case;
 
     /// Key `a` has the last stale read and `l` the first; each key has a second one later.
     #[test]
@@ -89,7 +88,7 @@ mod tests {
             )
         };
         let text: Vec<String> = (0..).zip('a'..='l').map(key).collect();
-        let judgement = Case::new("register", &text.join("\n")).judge(&GUARANTEE);
+        let judgement = GUARANTEE.on("register", &text.join("\n")).judge();
         let times = judgement.anomalies.iter().map(|one| one.at_ns.unwrap() / 1_000_000);
         assert_eq!(times.collect::<Vec<_>>(), (790..=880).step_by(10).collect::<Vec<_>>());
     }

@@ -15,23 +15,24 @@ use super::walk::{End, NoGuide};
 use super::{GUARANTEE, decide};
 use crate::exhaustive::objects::ALL;
 use crate::exhaustive::random::{Random, XorShift, every_order};
-use crate::story::{Case, history};
+use crate::story::{history, value};
 
 #[test]
 fn a_read_may_see_a_write_that_it_overlaps_or_not() {
-    Case::new(
-        "register",
-        "p1 write k 1  10..30
+    GUARANTEE
+        .on(
+            "register",
+            "p1 write k 1  10..30
          p2 read  k -  12..20 1
          p3 read  k -  22..28 1
          p4 read  k -  11..19",
-    )
-    .accepted_by(&GUARANTEE);
+        )
+        .accepts();
 }
 
 #[test]
 fn a_read_of_what_was_overwritten_before_it_began_is_stale() {
-    Case::new(
+    GUARANTEE.on(
         "register",
         "p1 write k1 4  10..20
          p1 write k1 5  11..12
@@ -40,8 +41,7 @@ fn a_read_of_what_was_overwritten_before_it_began_is_stale() {
          p4 read  k1 -  45..50 7
          p3 read  k1 -  51..60 4",
     )
-    .rejected_by(
-        &GUARANTEE,
+    .rejects(
         "process 3 read 4 of k1 at 0.060 s, but write 7 by process 2 had overwritten 4 at 0.040 s",
     );
 }
@@ -49,14 +49,13 @@ fn a_read_of_what_was_overwritten_before_it_began_is_stale() {
 /// The cas did not overwrite the value that was read, but a later one.
 #[test]
 fn a_cas_that_found_a_newer_value_shows_that_a_read_is_stale() {
-    Case::new(
+    GUARANTEE.on(
         "cas-register",
         "p1 write k 23    10..?
          p2 cas   k [23,35] 30..40 true
          p3 read  k -     51..60",
     )
-    .rejected_by(
-        &GUARANTEE,
+    .rejects(
         "process 3 read nil of k at 0.060 s, but cas 23 to 35 by process 2 had already found the newer value 23 \
          at 0.040 s",
     );
@@ -65,7 +64,7 @@ fn a_cas_that_found_a_newer_value_shows_that_a_read_is_stale() {
 #[test]
 fn a_counterexample_shows_operations_as_their_clients_invoked_them() {
     let steps = |model, text| {
-        let judgement = Case::new(model, text).judge(&GUARANTEE);
+        let judgement = GUARANTEE.on(model, text).judge();
         let steps = &judgement.anomalies[0].counterexample.as_ref().unwrap().operations;
         steps.iter().map(|step| step.text.to_string()).collect::<Vec<_>>()
     };
@@ -86,15 +85,14 @@ fn a_counterexample_shows_operations_as_their_clients_invoked_them() {
 
 #[test]
 fn a_read_never_goes_back() {
-    Case::new(
+    GUARANTEE.on(
         "register",
         "p1 write k 1  10..20
          p2 write k 2  30..?
          p3 read  k -  31..35 2
          p4 read  k -  36..40 1",
     )
-    .rejected_by(
-        &GUARANTEE,
+    .rejects(
         "process 4 read 1 of k at 0.040 s, but process 3 had already found the newer value 2 at \
          0.035 s",
     );
@@ -102,24 +100,22 @@ fn a_read_never_goes_back() {
 
 #[test]
 fn a_read_returns_a_value_that_was_written_before() {
-    Case::new("register", "p1 read k - 10..20 9")
-        .rejected_by(&GUARANTEE, "process 1 read 9 of k at 0.020 s, but no client wrote 9");
-    Case::new(
-        "register",
-        "p1 write k 9 1..5 fail
+    GUARANTEE
+        .on("register", "p1 read k - 10..20 9")
+        .rejects("process 1 read 9 of k at 0.020 s, but no client wrote 9");
+    GUARANTEE
+        .on(
+            "register",
+            "p1 write k 9 1..5 fail
          p2 read k - 10..20 9",
-    )
-    .rejected_by(
-        &GUARANTEE,
-        "process 2 read 9 of k at 0.020 s, but write 9 by process 1 had failed",
-    );
-    Case::new(
+        )
+        .rejects("process 2 read 9 of k at 0.020 s, but write 9 by process 1 had failed");
+    GUARANTEE.on(
         "register",
         "p2 read k - 10..20 9
          p1 write k 9 21..25",
     )
-    .rejected_by(
-        &GUARANTEE,
+    .rejects(
         "process 2 read 9 of k at 0.020 s, but write 9 by process 1 was invoked only at 0.021 s, \
          after that",
     );
@@ -127,44 +123,44 @@ fn a_read_returns_a_value_that_was_written_before() {
 
 #[test]
 fn two_cas_from_one_value_are_a_lost_update() {
-    Case::new(
-        "cas-register",
-        "p1 write k 1     10..20
+    GUARANTEE
+        .on(
+            "cas-register",
+            "p1 write k 1     10..20
          p2 cas   k [1,2] 21..30 true
          p3 cas   k [1,3] 22..31 true",
-    )
-    .rejected_by(
-        &GUARANTEE,
-        "process 2 invoked cas 1 to 2 of k and received true at 0.030 s, and process 3 invoked \
+        )
+        .rejects(
+            "process 2 invoked cas 1 to 2 of k and received true at 0.030 s, and process 3 invoked \
          cas 1 to 3 of k and received true at 0.031 s: both replaced 1, but write 1 by process 1 \
          is the only operation that wrote it",
-    );
+        );
 }
 
 #[test]
 fn a_refused_cas_found_another_value() {
     let refused = "p1 write k 1     10..20
                    p3 cas   k [1,3] 22..31 false";
-    Case::new("cas-register", refused).rejected_by(
-        &GUARANTEE,
+    GUARANTEE.on("cas-register", refused).rejects(
         "process 3 was refused cas 1 to 3 of k at 0.031 s, but write 1 by process 1 had completed \
          at 0.020 s, and nothing that leaves another value was invoked between",
     );
     let doubtful = format!("{refused}\n p2 write k 5 21..?");
-    Case::new("cas-register", &doubtful).accepted_by(&GUARANTEE);
+    GUARANTEE.on("cas-register", &doubtful).accepts();
 }
 
 #[test]
 fn a_pending_write_is_absorbed_by_a_later_write_but_never_by_a_cas() {
-    Case::new(
-        "cas-register",
-        "p1 write k 1     10..20
+    GUARANTEE
+        .on(
+            "cas-register",
+            "p1 write k 1     10..20
          p2 write k 5     11..50
          p3 cas   k [1,2] 21..30 true
          p4 read  k -     51..60 2",
-    )
-    .accepted_by(&GUARANTEE);
-    Case::new(
+        )
+        .accepts();
+    GUARANTEE.on(
         "cas-register",
         "p1 write k 1     10..20
          p4 read  k -     21..22 1
@@ -172,8 +168,7 @@ fn a_pending_write_is_absorbed_by_a_later_write_but_never_by_a_cas() {
          p3 cas   k [1,2] 24..30 true
          p4 read  k -     51..60 2",
     )
-    .rejected_by(
-        &GUARANTEE,
+    .rejects(
         "no order of these 4 operations is legal: process 1 invoked write 1 of k and received ok \
          (0.010 s to 0.020 s); process 2 invoked write 5 of k and received ok (0.023 s to 0.050 s); \
          process 3 invoked cas 1 to 2 of k and received true (0.024 s to 0.030 s); process 4 read 2 \
@@ -183,40 +178,40 @@ fn a_pending_write_is_absorbed_by_a_later_write_but_never_by_a_cas() {
 
 #[test]
 fn a_set_read_finds_what_had_been_added() {
-    Case::new(
-        "set",
-        "p1 add  k 1 10..20
+    GUARANTEE
+        .on(
+            "set",
+            "p1 add  k 1 10..20
          p2 add  k 2 15..?
          p3 read k - 30..40 [1]
          p3 read k - 41..42 [2,1]",
-    )
-    .accepted_by(&GUARANTEE);
-    Case::new(
+        )
+        .accepts();
+    GUARANTEE.on(
         "set",
         "p1 add  k 1 10..20
          p2 add  k 2 15..16
          p3 read k - 30..40 [1]",
     )
-    .rejected_by(
-        &GUARANTEE,
+    .rejects(
         "the read of k by process 3 at 0.040 s did not find 2, but add 2 by process 2 had already \
          completed at 0.016 s",
     );
-    Case::new(
-        "set",
-        "p1 add  k 1 10..20
+    GUARANTEE
+        .on(
+            "set",
+            "p1 add  k 1 10..20
          p2 read k - 30..40 [1,1]",
-    )
-    .rejected_by(&GUARANTEE, "the read of k by process 2 at 0.040 s found 1 twice");
-    Case::new(
+        )
+        .rejects("the read of k by process 2 at 0.040 s found 1 twice");
+    GUARANTEE.on(
         "set",
         "p1 add  k 1 10..50
          p2 add  k 2 10..50
          p3 read k - 30..40 [1]
          p4 read k - 30..40 [2]",
     )
-    .rejected_by(
-        &GUARANTEE,
+    .rejects(
         "the read of k by process 3 at 0.040 s found 1 and not 2, but the read of k by process 4 \
          at 0.040 s found 2 and not 1: one of these reads is wrong for either order of the adds",
     );
@@ -235,26 +230,23 @@ fn an_element_is_present_until_a_client_removes_it() {
              p4 contains k 1 {contains}"
         )
     };
-    Case::new("set", &history("70..85 true")).accepted_by(&GUARANTEE);
-    Case::new("set", &history("70..85 false")).accepted_by(&GUARANTEE);
-    Case::new("set", &history("90..95 true")).rejected_by(
-        &GUARANTEE,
+    GUARANTEE.on("set", &history("70..85 true")).accepts();
+    GUARANTEE.on("set", &history("70..85 false")).accepts();
+    GUARANTEE.on("set", &history("90..95 true")).rejects(
         "process 4 found 1 of k at 0.095 s, but remove 1 by process 2 had already completed at \
          0.080 s, and no client added it since",
     );
-    Case::new(
+    GUARANTEE.on(
         "set",
         "p1 add k 1 10..20 true
          p2 add k 1 15..25 true",
     )
-    .rejected_by(
-        &GUARANTEE,
+    .rejects(
         "no order of these 2 operations is legal: process 1 invoked add 1 of k and received true \
          (0.010 s to 0.020 s); process 2 invoked add 1 of k and received true (0.015 s to 0.025 \
          s)",
     );
-    Case::new("set", "p1 remove k 1 10..20 true").rejected_by(
-        &GUARANTEE,
+    GUARANTEE.on("set", "p1 remove k 1 10..20 true").rejects(
         "process 1 invoked remove 1 of k and received true at 0.020 s, but 1 was not there \
          initially, and no client added it since",
     );
@@ -262,13 +254,7 @@ fn an_element_is_present_until_a_client_removes_it() {
 
 #[test]
 fn a_set_may_start_with_elements() {
-    let judge = |history: &str| {
-        let history = crate::story::history(history);
-        let initial = Value::list([1.into(), 2.into()]);
-        let evidence =
-            crate::Evidence { initial: &initial, ..crate::Evidence::of_history(&history, "set") };
-        GUARANTEE.judge(&evidence, &wrack_history::Settings::default()).verdict
-    };
+    let judge = |history| GUARANTEE.on("set", history).initial(value("[1,2]")).judge().verdict;
     assert_eq!(judge("p1 read k - 10..20 [1,2]"), Verdict::Valid);
     assert_eq!(judge("p1 read k - 10..20 [2]"), Verdict::Invalid);
     assert_eq!(judge("p1 add k 3 10..20\n p2 read k - 10..30 [2,1,3]"), Verdict::Valid);
@@ -280,33 +266,32 @@ fn a_set_may_start_with_elements() {
 
 #[test]
 fn a_counter_loses_no_add() {
-    Case::new(
-        "counter",
-        "p1 add  k 1 10..20 1
+    GUARANTEE
+        .on(
+            "counter",
+            "p1 add  k 1 10..20 1
          p2 add  k 2 15..30 3
          p3 add  k 5 16..?
          p4 read k - 40..50 8",
-    )
-    .accepted_by(&GUARANTEE);
-    Case::new(
+        )
+        .accepts();
+    GUARANTEE.on(
         "counter",
         "p1 add  k 1 10..20 1
          p2 add  k 1 15..30 1
          p3 add  k 5 16..?",
     )
-    .rejected_by(
-        &GUARANTEE,
+    .rejects(
         "process 1 invoked add 1 of k and received 1 at 0.020 s, and process 2 invoked add 1 of \
          k and received 1 at 0.030 s: both added to 0, so one of them is lost",
     );
-    Case::new(
+    GUARANTEE.on(
         "counter",
         "p1 add  k 1 10..20
          p2 add  k 1 15..30
          p3 read k - 40..50 1",
     )
-    .rejected_by(
-        &GUARANTEE,
+    .rejects(
         "process 3 read 1 of k at 0.050 s, so the sum of k was 1 before it, but 2 increments of 2 \
          in all had already completed",
     );
@@ -314,12 +299,15 @@ fn a_counter_loses_no_add() {
 
 #[test]
 fn what_the_model_cannot_read_is_unknown() {
-    Case::new("register", "p1 push k 1 10..20")
-        .unknown_to(&GUARANTEE, "operation 0: the model register has no function \"push\"");
-    Case::new("abacus", "p1 push k 1 10..20")
-        .unknown_to(&GUARANTEE, "there is no model \"abacus\": see `wrack list models`");
-    Case::new("register", "p1 cas k [1,2] 10..20 true")
-        .unknown_to(&GUARANTEE, "operation 0: the model register has no function \"cas\"");
+    GUARANTEE
+        .on("register", "p1 push k 1 10..20")
+        .doubts("operation 0: the model register has no function \"push\"");
+    GUARANTEE
+        .on("abacus", "p1 push k 1 10..20")
+        .doubts("there is no model \"abacus\": see `wrack list models`");
+    GUARANTEE
+        .on("register", "p1 cas k [1,2] 10..20 true")
+        .doubts("operation 0: the model register has no function \"cas\"");
 }
 
 /// Compares every decision on a history with the reference.
@@ -445,16 +433,7 @@ proptest! {
         damage in any::<u8>(),
         seed in 0..1u64 << 40,
     ) {
-        let shape = Shape {
-            kind: Kind::Set,
-            keys: 1,
-            clients: 8,
-            operations,
-            values: 1,
-            doubtful,
-            mutated: false,
-            seed,
-        };
+        let shape = Shape { values: 1, doubtful, seed, ..Shape::plain(Kind::Set, operations) };
         let mut operations = generate(&shape).unwrap().history.operations;
         let place = usize::from(damage) % (2 * operations.len());
         if let Some(Value::Bool(answer)) = operations.get_mut(place).map(|one| &mut one.result) {
@@ -474,7 +453,7 @@ proptest! {
 fn many_keys_are_judged_one_by_one() {
     let text =
         "p1 write a 1 10..20\n p2 write b 1 10..20\n p3 read b - 30..40\n p4 read a - 30..40 1";
-    let judgement = crate::check(history(text).operations, "register");
+    let judgement = crate::story::linearizability(history(text).operations, "register");
     assert_eq!(judgement.verdict, Verdict::Invalid);
     assert_eq!(judgement.anomalies.len(), 1);
     assert_eq!(judgement.anomalies[0].key.as_deref(), Some("b"));
@@ -486,35 +465,31 @@ fn many_keys_are_judged_one_by_one() {
 #[test]
 fn what_comes_out_of_a_queue_counts_as_read() {
     let text = "p1 enqueue q 1 10..20\n p2 enqueue q 2 10..30\n p1 dequeue q - 40..50 1";
-    let judgement = crate::check(history(text).operations, "queue");
+    let judgement = crate::story::linearizability(history(text).operations, "queue");
     assert_eq!(judgement.verdict, Verdict::Valid);
     assert_eq!(judgement.examined["reads"], 1);
 }
 
 #[test]
 fn an_object_may_start_anywhere() {
-    let zero = Value::from(0);
     let judge = |initial, read: &str| {
-        let history = history(&format!("p1 read k - 1..2 {read}"));
-        let evidence =
-            crate::Evidence { initial, ..crate::Evidence::of_history(&history, "register") };
-        GUARANTEE.judge(&evidence, &wrack_history::Settings::default()).verdict
+        GUARANTEE
+            .on("register", &format!("p1 read k - 1..2 {read}"))
+            .initial(initial)
+            .judge()
+            .verdict
     };
-    assert_eq!(judge(&zero, "0"), Verdict::Valid);
-    assert_eq!(judge(&zero, "-"), Verdict::Invalid);
-    assert_eq!(judge(&Value::Nil, "0"), Verdict::Invalid);
+    assert_eq!(judge(0.into(), "0"), Verdict::Valid);
+    assert_eq!(judge(0.into(), "-"), Verdict::Invalid);
+    assert_eq!(judge(Value::Nil, "0"), Verdict::Invalid);
 }
 
 #[test]
 fn a_counterexample_shows_the_longest_legal_order_and_what_stops_it() {
-    let history = history(
-        "p1 write k 1 1..2
-         p2 write k 2 3..4
+    let history = "p1 write k 1 1..2p2 write k 2 3..4
          p3 read  k - 3..9 2
-         p4 read  k - 10..11 1",
-    );
-    let evidence = crate::Evidence::of_history(&history, "register");
-    let judgement = GUARANTEE.judge(&evidence, &wrack_history::Settings::default());
+         p4 read  k - 10..11 1";
+    let judgement = GUARANTEE.on("register", history).judge();
     let found = judgement.anomalies[0].counterexample.as_ref().expect("it is small");
     let texts: Vec<&str> = found.operations.iter().map(|step| step.text.as_str()).collect();
     assert_eq!(

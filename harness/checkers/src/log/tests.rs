@@ -1,7 +1,6 @@
 use wrack_history::{Setting, Settings, Verdict};
 
 use super::GUARANTEE;
-use crate::story::Case;
 
 const APPENDS: &str = "p1 append k a 1..2 0
                        p1 append k b 3..4 1
@@ -12,11 +11,11 @@ fn history(polls: &str) -> String {
 }
 
 fn accepted(polls: &str) {
-    Case::new("log", &history(polls)).accepted_by(&GUARANTEE);
+    GUARANTEE.on("log", &history(polls)).accepts();
 }
 
 fn rejected(polls: &str, explanation: &str) {
-    Case::new("log", &history(polls)).rejected_by(&GUARANTEE, explanation);
+    GUARANTEE.on("log", &history(polls)).rejects(explanation);
 }
 
 #[test]
@@ -44,9 +43,8 @@ fn entries_that_are_handed_out_in_order_are_valid() {
 fn an_acknowledged_entry_that_no_read_returns_is_lost_if_a_later_one_is_returned() {
     accepted("p2 poll k - 10..11 [[0,a],[1,b]]");
     let from_the_second = history("p2 poll k - 10..11 [[1,b],[2,c]]");
-    Case::new("log", &from_the_second).accepted_by(&GUARANTEE);
-    Case::new("log", &from_the_second).settings(choice("begin", "first")).rejected_by(
-        &GUARANTEE,
+    GUARANTEE.on("log", &from_the_second).accepts();
+    GUARANTEE.on("log", &from_the_second).settings(choice("begin", "first")).rejects(
         "lost: append \"a\" by process 1 to k was acknowledged at 0.002 s, but no read returned \
          it, although process 2 read later entries at 0.011 s",
     );
@@ -66,9 +64,8 @@ fn an_entry_that_no_read_covers_is_not_lost() {
          p2 read k 0 12..13 []
          p3 poll k - 14..15 [[1,b]]",
     );
-    Case::new("log", &polled).accepted_by(&GUARANTEE);
-    Case::new("log", &polled).settings(choice("begin", "first")).rejected_by(
-        &GUARANTEE,
+    GUARANTEE.on("log", &polled).accepts();
+    GUARANTEE.on("log", &polled).settings(choice("begin", "first")).rejects(
         "lost: append \"a\" by process 1 to k was acknowledged at 0.002 s, but no read returned \
          it, although process 3 read later entries at 0.015 s",
     );
@@ -78,7 +75,7 @@ fn an_entry_that_no_read_covers_is_not_lost() {
 fn an_acknowledged_entry_beyond_all_reads_is_counted_as_unseen() {
     let unseen = |polls: &str| {
         let history = history(polls);
-        let judgement = Case::new("log", &history).judge(&GUARANTEE);
+        let judgement = GUARANTEE.on("log", &history).judge();
         (judgement.verdict, judgement.examined["entries unseen"])
     };
     assert_eq!(unseen("p2 poll k - 10..11 [[0,a]]"), (Verdict::Valid, 2));
@@ -139,19 +136,19 @@ fn polls_move_forward_and_skip_nothing() {
 
 #[test]
 fn a_history_without_entries_is_unknown() {
-    Case::new("log", "p1 append k a 1..2\n p2 poll k - 3..4 []")
-        .unknown_to(&GUARANTEE, "no read returned an entry, and no append returned an offset");
+    GUARANTEE
+        .on("log", "p1 append k a 1..2\n p2 poll k - 3..4 []")
+        .doubts("no read returned an entry, and no append returned an offset");
     let strange = "p1 append k a 1..2 x\n p2 poll k 7 3..4 [7,[1],[k,[3]],[9223372036854775807,a]]";
-    let judgement = Case::new("log", strange).judge(&GUARANTEE);
+    let judgement = GUARANTEE.on("log", strange).judge();
     assert!(judgement.anomalies.is_empty());
     let far = "p1 append k a 1..2\n p2 read k 9223372036854775807 3..4 [a,a]";
-    Case::new("log", far).accepted_by(&GUARANTEE);
+    GUARANTEE.on("log", far).accepts();
 }
 
 #[test]
 fn an_entry_read_before_its_append_is_a_phantom() {
-    Case::new("log", "p1 read k - 1..2 [7]\n p1 append k 7 3..4 0").rejected_by(
-        &GUARANTEE,
+    GUARANTEE.on("log", "p1 read k - 1..2 [7]\n p1 append k 7 3..4 0").rejects(
         "phantom: process 1 received 7 at offset 0 of k at 0.002 s, before any client appended it",
     );
 }
@@ -159,9 +156,7 @@ fn an_entry_read_before_its_append_is_a_phantom() {
 #[test]
 fn an_initial_entry_may_be_appended_again() {
     let initial = wrack_history::Value::list([1.into(), 2.into()]);
-    Case::new("log", "p1 read k - 1..2 [1,2]\n p1 append k 2 3..4 2")
-        .initial(initial)
-        .accepted_by(&GUARANTEE);
+    GUARANTEE.on("log", "p1 read k - 1..2 [1,2]\n p1 append k 2 3..4 2").initial(initial).accepts();
 }
 
 fn choice(name: &'static str, value: &'static str) -> Settings {
@@ -171,9 +166,8 @@ fn choice(name: &'static str, value: &'static str) -> Settings {
 #[test]
 fn appends_that_return_offsets_are_judged_without_a_poll() {
     let sends = "p1 append k a 1..2 537\n p2 append k b 1..3 538";
-    Case::new("log", sends).accepted_by(&GUARANTEE);
-    Case::new("log", &sends.replace("538", "537")).rejected_by(
-        &GUARANTEE,
+    GUARANTEE.on("log", sends).accepts();
+    GUARANTEE.on("log", &sends.replace("538", "537")).rejects(
         "conflict: offset 537 of k held \"a\" for process 1 at 0.002 s, but \"b\" for process 2 at \
          0.003 s",
     );
@@ -213,19 +207,19 @@ fn a_subscriber_may_continue_at_any_offset_after_a_rebalance() {
 fn retention_compaction_and_redelivery_are_settings() {
     let flag = |name: &'static str| Settings::default().with(name, Setting::Flag(true));
     let skips = history("p2 poll k - 10..11 [[0,a]]\n p2 poll k - 12..13 [[2,c]]");
-    let skipped = Case::new("log", &skips).judge(&GUARANTEE);
+    let skipped = GUARANTEE.on("log", &skips).judge();
     assert_eq!(skipped.verdict, Verdict::Invalid);
-    Case::new("log", &skips).settings(flag("compaction")).accepted_by(&GUARANTEE);
-    Case::new("log", &skips).settings(flag("retention")).accepted_by(&GUARANTEE);
+    GUARANTEE.on("log", &skips).settings(flag("compaction")).accepts();
+    GUARANTEE.on("log", &skips).settings(flag("retention")).accepts();
     // A later read that returns an older entry proves that the log had not dropped it.
     let kept = format!("{skips}\n p3 read k 0 20..21 [a]");
-    let kept = Case::new("log", &kept).settings(flag("retention")).judge(&GUARANTEE);
+    let kept = GUARANTEE.on("log", &kept).settings(flag("retention")).judge();
     assert_eq!(kept.verdict, Verdict::Invalid);
     let again = history(
         "p2 poll k - 10..11 [[0,a],[1,b],[2,c],[3,a]]
          p2 poll k - 12..13 [[2,c],[3,a]]",
     );
-    assert_eq!(Case::new("log", &again).judge(&GUARANTEE).verdict, Verdict::Invalid);
+    assert_eq!(GUARANTEE.on("log", &again).judge().verdict, Verdict::Invalid);
     let at_least_once = choice("delivery", "at-least-once");
-    Case::new("log", &again).settings(at_least_once).accepted_by(&GUARANTEE);
+    GUARANTEE.on("log", &again).settings(at_least_once).accepts();
 }

@@ -157,7 +157,6 @@ impl<'a> List<'a> {
 #[cfg(test)]
 mod tests {
     use crate::lost::GUARANTEE;
-    use crate::story::Case;
 
     const APPENDS: &str = "p1 txn - [[append,x,1]] 1..2 [[append,x,1]]
                            p2 txn - [[append,x,2]] 3..4 [[append,x,2]]
@@ -169,9 +168,8 @@ mod tests {
 
     #[test]
     fn an_acknowledged_append_that_is_missing_before_a_later_one_is_lost() {
-        Case::new("list-append", &case("7..8 [[r,x,[1,2,3]]]")).accepted_by(&GUARANTEE);
-        Case::new("list-append", &case("7..8 [[r,x,[1,3]]]")).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("list-append", &case("7..8 [[r,x,[1,2,3]]]")).accepts();
+        GUARANTEE.on("list-append", &case("7..8 [[r,x,[1,3]]]")).rejects(
             "T1 appended 2 to x (acknowledged at 0.004 s), but no read returns it, although T3 \
              read [1, 3] at 0.008 s with the later append of 3",
         );
@@ -179,13 +177,11 @@ mod tests {
 
     #[test]
     fn a_read_that_may_use_an_old_snapshot_proves_nothing() {
-        Case::new("list-append", &case("7..8 [[r,x,[1]]]")).unknown_to(
-            &GUARANTEE,
-            "2 acknowledged appends have no later read that could prove the loss",
-        );
-        Case::new("list-append", APPENDS).unknown_to(
-            &GUARANTEE,
-            "3 acknowledged appends have no later read that could prove the loss",
-        );
+        GUARANTEE
+            .on("list-append", &case("7..8 [[r,x,[1]]]"))
+            .doubts("2 acknowledged appends have no later read that could prove the loss");
+        GUARANTEE
+            .on("list-append", APPENDS)
+            .doubts("3 acknowledged appends have no later read that could prove the loss");
     }
 }

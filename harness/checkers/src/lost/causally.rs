@@ -37,7 +37,7 @@ pub(super) fn judge<'a>(
         let causally = worst.as_ref().map_or(0, |found| found.writes.len());
         judgement.examine("silent drops", dropped.saturating_sub(causally) as u64);
         if let Some(found) = worst {
-            judgement.keep_first(found.anomaly(key));
+            judgement.keep_first(found.anomaly());
         }
     }
     if deliveries.0.is_empty() {
@@ -75,21 +75,21 @@ mod tests {
 
     fn case(deliveries: &[Delivery<'_>]) -> Case<'static> {
         let order = Setting::Choice("causal".into());
-        Case::new(
-            "register",
-            "p1 write k 1 10..20
+        GUARANTEE
+            .on(
+                "register",
+                "p1 write k 1 10..20
              p2 write k 2 25..35
              p4 read  k - 100..110 1",
-        )
-        .phases(50, 90, 120)
-        .settings(Settings::default().with("order", order))
-        .facts(delivered(deliveries))
+            )
+            .phases(50, 90, 120)
+            .settings(Settings::default().with("order", order))
+            .facts(delivered(deliveries))
     }
 
     #[test]
     fn a_write_whose_replica_had_applied_the_kept_one_is_lost() {
-        case(&[(0, 11, &[(0, 0)], 0), (1, 24, &[(0, 0)], 0), (1, 26, &[(1, 1)], 0)]).rejected_by(
-            &GUARANTEE,
+        case(&[(0, 11, &[(0, 0)], 0), (1, 24, &[(0, 0)], 0), (1, 26, &[(1, 1)], 0)]).rejects(
             "write 2 by process 2 of k was acknowledged by 0.035 s, but the final read at \
              0.110 s returned 1, which its replica had already applied",
         );
@@ -98,12 +98,12 @@ mod tests {
     #[test]
     fn a_write_that_is_later_in_real_time_alone_is_a_silent_drop() {
         let case = case(&[(0, 11, &[(0, 0)], 0), (1, 26, &[(1, 1)], 0), (1, 40, &[(0, 0)], 0)]);
-        case.accepted_by(&GUARANTEE);
-        assert_eq!(case.judge(&GUARANTEE).examined["silent drops"], 1);
+        case.accepts();
+        assert_eq!(case.judge().examined["silent drops"], 1);
     }
 
     #[test]
     fn a_run_without_recorded_deliveries_is_unknown() {
-        case(&[]).unknown_to(&GUARANTEE, "no replica recorded the writes that it had applied");
+        case(&[]).doubts("no replica recorded the writes that it had applied");
     }
 }

@@ -5,6 +5,7 @@ use wrack_history::{Anomaly, Judgement};
 
 use super::Losses;
 use crate::Evidence;
+use crate::anomaly::anomaly_of;
 use crate::changes::{Kind, Object, Objects, Seen, Sight, Unplaced};
 use crate::final_reads::final_reads;
 use crate::staleness::told;
@@ -57,16 +58,9 @@ fn lost(object: &Object<'_>, judgement: &mut Judgement) -> Vec<u64> {
         let change = &object.changes[position];
         if lost.is_empty() {
             let (lack, at) = (change.lack(object.kind), done_at(change.operation));
-            judgement.keep_first(Anomaly {
-                explanation: told(
-                    read,
-                    &format!("a final value that {lack}, acknowledged by {at}"),
-                ),
-                operations: some_ids([change.operation, read]),
-                key: Some(read.key.clone()).filter(|key| !key.is_empty()),
-                at_ns: Some(read.complete.ns),
-                ..Anomaly::default()
-            });
+            let why = told(read, &format!("a final value that {lack}, acknowledged by {at}"));
+            let operations = some_ids([change.operation, read]);
+            judgement.keep_first(Anomaly { operations, ..anomaly_of(read, why) });
         }
         lost.push(change.operation.id);
         known_ns[position] = None;
@@ -77,19 +71,17 @@ fn lost(object: &Object<'_>, judgement: &mut Judgement) -> Vec<u64> {
 #[cfg(test)]
 mod tests {
     use crate::lost::GUARANTEE;
-    use crate::story::Case;
 
     #[test]
     fn a_final_read_of_a_cart_or_of_siblings_has_every_acknowledged_change() {
         let cart =
             |found| format!("p1 add k 7 0..1\n p1 increment k 2 2..3\n p2 read k - 8..9 {found}");
-        Case::new("cart", &cart("[2,[7]]")).accepted_by(&GUARANTEE);
-        Case::new("cart", &cart("[2,[]]")).rejected_by(
-            &GUARANTEE,
+        GUARANTEE.on("cart", &cart("[2,[7]]")).accepts();
+        GUARANTEE.on("cart", &cart("[2,[]]")).rejects(
             "process 2 read [2, []] of k at 0.009 s, a final value that lacks add 7 by process 1, \
              acknowledged by 0.001 s",
         );
-        let observed = |model, history: &str| Case::new(model, history).judge(&GUARANTEE).observed;
+        let observed = |model, history: &str| GUARANTEE.on(model, history).judge().observed;
         assert_eq!(observed("cart", &cart("[0,[]]")).unwrap(), "2 lost");
         let writes = "p1 write k 1 0..1\n p1 write k 2 2..3\n p1 write k 3 4..5\n p2 read k - 8..9";
         assert_eq!(observed("register", &format!("{writes} [3]")).unwrap(), "0 lost");

@@ -152,7 +152,7 @@ mod tests {
     use wrack_history::{Fact, FactRecord};
 
     use crate::lost::GUARANTEE;
-    use crate::story::{Case, effects, facts};
+    use crate::story::{effects, facts};
 
     fn recovery(acknowledged: &[u64], recovered: &[u64]) -> Vec<FactRecord> {
         let acknowledged = acknowledged.iter().map(|operation| {
@@ -172,10 +172,10 @@ mod tests {
 
     #[test]
     fn an_acknowledged_write_is_recovered() {
-        let case = |recovered: &[u64]| Case::new("set", ADDS).facts(recovery(&[0, 1], recovered));
-        case(&[0, 1, 2]).accepted_by(&GUARANTEE);
-        case(&[0]).rejected_by(
-            &GUARANTEE,
+        let case =
+            |recovered: &[u64]| GUARANTEE.on("set", ADDS).facts(recovery(&[0, 1], recovered));
+        case(&[0, 1, 2]).accepts();
+        case(&[0]).rejects(
             "n1 had acknowledged add 2 by process 2 of k, but when it recovered at 0.041 s, its \
              disk contained neither this nor a newer write",
         );
@@ -186,11 +186,10 @@ mod tests {
         let case = |recovered: &[u64]| {
             let mut facts = effects("k", &[(0, 1, 1), (1, 2, 2)]);
             facts.extend(recovery(&[0, 1], recovered));
-            Case::new("register", WRITES).facts(facts)
+            GUARANTEE.on("register", WRITES).facts(facts)
         };
-        case(&[1]).accepted_by(&GUARANTEE);
-        case(&[0]).rejected_by(
-            &GUARANTEE,
+        case(&[1]).accepts();
+        case(&[0]).rejects(
             "n1 had acknowledged write 2 by process 2 of k, but when it recovered at 0.041 s, its \
              disk contained neither this nor a newer write",
         );
@@ -202,6 +201,6 @@ mod tests {
         for record in facts.iter_mut().filter(|record| record.fact.kind() == "acknowledged") {
             record.node = 1;
         }
-        Case::new("set", ADDS).facts(facts).accepted_by(&GUARANTEE);
+        GUARANTEE.on("set", ADDS).facts(facts).accepts();
     }
 }

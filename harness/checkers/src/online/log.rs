@@ -18,6 +18,7 @@ use wrack_history::{Anomaly, Operation, Outcome, SmolStr, Value};
 
 use super::written::Written;
 use super::{Note, Online, anomaly};
+use crate::anomaly::named_key;
 use crate::log::polls::{Begun, Consumers, Entry, Furthest, Handed, entries, first_asked};
 use crate::log::{is_append, is_whole, name};
 use crate::shapes::{fits, misfit};
@@ -332,7 +333,7 @@ impl Online for Logs {
                     let mut operations = vec![note.id, by.id];
                     operations.sort_unstable();
                     let (code, at_ns) = ("LOG".into(), Some(note.ns.max(by.ns)));
-                    let key = Some(key.clone()).filter(|key| !key.is_empty());
+                    let key = named_key(key);
                     let told =
                         Anomaly { code, explanation, operations, key, at_ns, ..Anomaly::default() };
                     lost = Some((*over, told));

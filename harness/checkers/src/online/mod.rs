@@ -33,6 +33,7 @@ mod tests;
 use wrack_history::catalogue::defaults;
 use wrack_history::{Anomaly, Operation, Settings, Value};
 
+use crate::anomaly::anomaly_of;
 use crate::by_code;
 use crate::words::short;
 
@@ -137,12 +138,5 @@ fn anomaly(
     let mut operations: Vec<u64> = operations.into_iter().chain([by.id]).collect();
     operations.sort_unstable();
     operations.dedup();
-    Anomaly {
-        code: code.into(),
-        explanation,
-        operations,
-        key: Some(by.key.clone()).filter(|key| !key.is_empty()),
-        at_ns: Some(by.complete.ns),
-        ..Anomaly::default()
-    }
+    Anomaly { code: code.into(), operations, ..anomaly_of(by, explanation) }
 }

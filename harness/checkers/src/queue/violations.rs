@@ -3,6 +3,7 @@
 use wrack_history::{Anomaly, Operation, Value};
 
 use super::messages::{Fate, Message, Queue, Receipt};
+use crate::anomaly::anomaly_of;
 use crate::tally::some_ids;
 use crate::words::{count, done_at, of, short};
 
@@ -16,13 +17,9 @@ pub(super) enum Finding {
 impl Finding {
     /// An anomaly at the end of the first operation.
     pub fn anomaly(explanation: String, operations: &[&Operation]) -> Self {
-        Self::Anomaly(Box::new(Anomaly {
-            explanation,
-            operations: some_ids(operations.iter().copied()),
-            key: Some(operations[0].key.clone()).filter(|key| !key.is_empty()),
-            at_ns: Some(operations[0].complete.ns),
-            ..Anomaly::default()
-        }))
+        let first = anomaly_of(operations[0], explanation);
+        let operations = some_ids(operations.iter().copied());
+        Self::Anomaly(Box::new(Anomaly { operations, ..first }))
     }
 
     fn repeated(value: &Value, publish: &Operation) -> Self {

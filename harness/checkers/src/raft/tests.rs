@@ -36,15 +36,15 @@ fn voted(term: u64, candidate: NodeIndex) -> Fact {
 
 fn case(recorded: Vec<(NodeIndex, Fact)>) -> Case<'static> {
     let timed = (1..).zip(recorded).map(|(ms, (node, fact))| (node, ms, fact));
-    Case::new("register", "").facts(facts(timed))
+    GUARANTEE.on("register", "").facts(facts(timed))
 }
 
 fn accepted(recorded: Vec<(NodeIndex, Fact)>) {
-    case(recorded).accepted_by(&GUARANTEE);
+    case(recorded).accepts();
 }
 
 fn rejected(recorded: Vec<(NodeIndex, Fact)>, explanation: &str) {
-    case(recorded).rejected_by(&GUARANTEE, explanation);
+    case(recorded).rejects(explanation);
 }
 
 /// Term 1: n1 is leader, n2 has its entry, and the entry is committed.
@@ -292,13 +292,15 @@ fn a_node_that_missed_the_commit_can_remove_the_entry() {
 
 /// All facts of one step have the same time.
 fn at_once(recorded: Vec<(NodeIndex, Fact)>) -> Case<'static> {
-    Case::new("register", "").facts(facts(recorded.into_iter().map(|(node, fact)| (node, 1, fact))))
+    GUARANTEE
+        .on("register", "")
+        .facts(facts(recorded.into_iter().map(|(node, fact)| (node, 1, fact))))
 }
 
 #[test]
 fn a_step_that_writes_a_committed_entry_again_has_not_removed_it() {
     let rewrites = [(N2, Fact::Truncated { from: 1 }), (N2, appended(1, 1))];
-    at_once(first_term_then(rewrites)).accepted_by(&GUARANTEE);
+    at_once(first_term_then(rewrites)).accepts();
 }
 
 /// The leader of term 2 commits an entry of term 1 together with one of its own term.
@@ -313,7 +315,7 @@ fn a_step_that_commits_an_entry_of_its_term_can_commit_earlier_ones_before() {
         (N2, committed(1, 2)),
         (N2, committed(2, 2)),
     ];
-    at_once(recorded.clone()).accepted_by(&GUARANTEE);
+    at_once(recorded.clone()).accepts();
     rejected(
         recorded,
         "n2, the leader of term 2, committed the entry at index 1, which is of term 1, before any \
@@ -324,7 +326,7 @@ fn a_step_that_commits_an_entry_of_its_term_can_commit_earlier_ones_before() {
 
 #[test]
 fn no_facts_of_raft_are_unknown() {
-    case(vec![]).unknown_to(&GUARANTEE, "no node recorded an election or an entry");
+    case(vec![]).doubts("no node recorded an election or an entry");
 }
 
 fn compacted(index: u64, term: u64, digest: u64) -> Fact {
@@ -396,7 +398,7 @@ fn early(recorded: Vec<(NodeIndex, Fact)>) -> Case<'static> {
 /// Judges `recorded` with and without the rules that can break without harm.
 fn only_early(recorded: Vec<(NodeIndex, Fact)>, explanation: &str) {
     accepted(recorded.clone());
-    early(recorded).rejected_by(&GUARANTEE, explanation);
+    early(recorded).rejects(explanation);
 }
 
 #[test]
@@ -421,7 +423,7 @@ fn majorities_that_could_elect_a_leader_share_a_node() {
                        majorities that share no node, at 0.014 s: overlap of majorities \
                        (thesis §4.1) is violated";
     only_early(changed(false), explanation);
-    early(changed(true)).accepted_by(&GUARANTEE);
+    early(changed(true)).accepts();
 }
 
 #[test]
@@ -431,5 +433,5 @@ fn a_leader_relies_on_its_lease_only_until_the_next_election() {
                        violated";
     only_early(first_term_then([(N1, leased()), (N2, leader(2)), (N1, leased())]), explanation);
     let in_time = first_term_then([(N1, leased()), (N2, leader(2)), (N2, leased())]);
-    early(in_time).accepted_by(&GUARANTEE);
+    early(in_time).accepts();
 }

@@ -8,7 +8,8 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::{Anomaly, Judgement, Operation};
 
-use super::{Knows, OwedBy, Rule, name, unplaced};
+use super::{Knows, OwedBy, Rule, unplaced};
+use crate::anomaly::anomaly_of;
 use crate::changes::{Object, Read, Rules, Session, Unplaced};
 use crate::staleness::told;
 use crate::tally::{KeepFirst, Tally, some_ids};
@@ -298,13 +299,13 @@ impl<'m, 'o, 'a> Walk<'m, 'o, 'a> {
         };
         let followed = followed.into_iter().flat_map(<[_; 2]>::from);
         Anomaly {
-            explanation: told(read, &format!("which {}, although {why}", change.lack(object.kind))),
             operations: some_ids(
                 [change.operation, lesson.origin, read].into_iter().chain(followed),
             ),
-            key: name(&read.key),
-            at_ns: Some(read.complete.ns),
-            ..Anomaly::default()
+            ..anomaly_of(
+                read,
+                told(read, &format!("which {}, although {why}", change.lack(object.kind))),
+            )
         }
     }
 }

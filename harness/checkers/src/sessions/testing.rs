@@ -8,7 +8,7 @@ use rayon::prelude::*;
 use wrack_history::{History, Operation, Setting, Settings, Value, Verdict};
 
 use crate::register::{found, left};
-use crate::story::{Case, effects_of, history};
+use crate::story::{effects_of, history};
 use crate::{Evidence, Guarantee, by_code, judge_together};
 
 const CODES: [&str; 4] = ["RYW", "MR", "MW", "WFR"];
@@ -187,16 +187,16 @@ fn agrees_with_all_pairs(guarantee: &Guarantee) {
             false => Verdict::Invalid,
         };
         let expected = holds(code, &history, places);
-        let known = Case::new("register", &text).facts(effects_of(&recorded)).judge(guarantee);
+        let known = guarantee.on("register", &text).facts(effects_of(&recorded)).judge();
         prop_assert_eq!(known.verdict, verdict(expected), "{}\n{:?}", text, places);
         let of_any = |acknowledged| {
             let mut orders = orders.iter().filter(|one| is_order(&history, one, acknowledged));
             orders.any(|places| holds(code, &history, places))
         };
         let expected_of_any = of_any(false);
-        let some = Case::new("register", &text).initial(Value::Nil).judge(guarantee);
+        let some = guarantee.on("register", &text).initial(Value::Nil).judge();
         prop_assert_eq!(some.verdict, verdict(expected_of_any), "{}", text);
-        let acknowledged = Case::new("register", &text).settings(acknowledged()).judge(guarantee);
+        let acknowledged = guarantee.on("register", &text).settings(acknowledged()).judge();
         prop_assert_eq!(acknowledged.verdict, verdict(of_any(true)), "acknowledged: {}", text);
         let [known, some] = invalid.get();
         if history.operations.iter().all(|one| is_possible(one, &history)) {

@@ -10,6 +10,7 @@ use wrack_sequential::is_acknowledged_change;
 
 use super::measure::{Measure, VISIBILITY};
 use crate::Evidence;
+use crate::anomaly::anomaly_of;
 use crate::tally::{KeepFirst, Sizes};
 use crate::words::{done_at, node, noun, of};
 
@@ -82,18 +83,16 @@ fn anomaly(
         Some(ns) => format!("processed it only {} later", later(ns)),
         None => format!("still lacked it {} later, at the end", later(evidence.phases.end_ns)),
     };
+    let explanation = format!(
+        "{}{} was acknowledged at {}, but {name} {fate}: more than {}",
+        noun(change),
+        of(change),
+        done_at(change),
+        duration::format(bound)
+    );
     Anomaly {
-        explanation: format!(
-            "{}{} was acknowledged at {}, but {name} {fate}: more than {}",
-            noun(change),
-            of(change),
-            done_at(change),
-            duration::format(bound)
-        ),
-        operations: vec![change.id],
-        key: Some(change.key.clone()).filter(|key| !key.is_empty()),
         at_ns: Some(change.complete.ns + bound),
         nodes: consumer.into_iter().collect(),
-        ..Anomaly::default()
+        ..anomaly_of(change, explanation)
     }
 }

@@ -20,6 +20,7 @@ use super::behind::{Behind, behind};
 use super::key::Key;
 use super::limits::{Limits, Narrowing};
 use super::measure::{VISIBILITY, see_in_time};
+use crate::anomaly::named_key;
 use crate::tally::{KeepFirst, Sizes, Tally, some_ids};
 use crate::words::{Moments, list, noun, of, sentence};
 use crate::{Evidence, doubted};
@@ -211,7 +212,7 @@ pub(super) fn anomaly(key: &SmolStr, explanation: String, shown: &[&Operation]) 
     Anomaly {
         explanation,
         operations: some_ids(shown.iter().copied()),
-        key: Some(key.clone()).filter(|key| !key.is_empty()),
+        key: named_key(key),
         at_ns: completed.map(|operation| operation.complete.ns).max(),
         ..Anomaly::default()
     }

@@ -95,6 +95,22 @@ pub struct Shape {
     pub seed: u64,
 }
 
+impl Shape {
+    /// A valid history of one key and 8 clients, in which values are unique and all operations complete.
+    pub const fn plain(kind: Kind, operations: u32) -> Self {
+        Self {
+            kind,
+            keys: 1,
+            clients: 8,
+            operations,
+            values: 0,
+            doubtful: 0,
+            mutated: false,
+            seed: 1,
+        }
+    }
+}
+
 /// A history and its correct verdict.
 #[derive(Clone, Debug)]
 pub struct Generated {
@@ -174,16 +190,7 @@ mod tests {
     ];
 
     fn shape(kind: Kind) -> Shape {
-        Shape {
-            kind,
-            keys: 2,
-            clients: 4,
-            operations: 400,
-            values: 5,
-            doubtful: 9,
-            mutated: false,
-            seed: 7,
-        }
+        Shape { keys: 2, clients: 4, values: 5, doubtful: 9, seed: 7, ..Shape::plain(kind, 400) }
     }
 
     #[test]
@@ -276,15 +283,8 @@ mod tests {
     #[test]
     fn the_expected_mutations_are_found() {
         let kind = |kind, values, clients| {
-            let shape = Shape {
-                values,
-                clients,
-                keys: 1,
-                operations: 1_000,
-                mutated: true,
-                doubtful: 0,
-                ..shape(kind)
-            };
+            let shape =
+                Shape { values, clients, mutated: true, seed: 7, ..Shape::plain(kind, 1_000) };
             generate(&shape).unwrap().truth.mutation.unwrap().kind
         };
         assert_eq!(kind(Kind::Register, 0, 64), "stale-read");

@@ -3,6 +3,7 @@
 use wrack_history::{History, Moment, Operation, Outcome, Value, Verdict};
 
 use crate::Evidence;
+use crate::story::blank;
 
 /// Parses a history with one transaction per line: `session: micro, micro …`. Each transaction
 /// completes before the next one is invoked.
@@ -17,14 +18,14 @@ fn history(text: &str) -> History {
             id: place as u64,
             process: session,
             session,
-            key: "".into(),
+
             function: "txn".into(),
             argument: list.clone(),
             result: list,
             outcome: Outcome::Ok,
             invoke: at(2 * place as u64),
             complete: at(2 * place as u64 + 1),
-            details: None,
+            ..blank()
         }
     };
     let lines = text.lines().filter(|line| !line.trim().is_empty()).enumerate();

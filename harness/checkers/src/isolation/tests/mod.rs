@@ -196,17 +196,7 @@ fn generated_histories_get_their_known_verdict() {
 #[test]
 fn large_histories_with_one_violation_of_real_time_are_decided() {
     use wrack_workloads::generated::{Kind, Shape, generate};
-    let (kind, clients, operations) = (Kind::RwRegister, 8, 11_000);
-    let shape = Shape {
-        kind,
-        keys: 100,
-        clients,
-        operations,
-        values: 0,
-        doubtful: 0,
-        mutated: true,
-        seed: 0,
-    };
+    let shape = Shape { keys: 100, mutated: true, ..Shape::plain(Kind::RwRegister, 11_000) };
     for (seed, serializable, snapshot_isolation) in [(2, false, true), (5, false, false)] {
         let made = generate(&Shape { seed, ..shape }).unwrap();
         let decided = |level| decided(&made.history.operations, Style::Register, level);

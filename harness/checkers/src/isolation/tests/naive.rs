@@ -45,11 +45,7 @@ pub fn keeps(operations: &[Operation], is_list: bool, level: Level) -> bool {
     let failed: Vec<(i64, i64)> = operations
         .iter()
         .filter(|operation| operation.outcome == Outcome::Fail)
-        .flat_map(|operation| txn(operation, is_list).micros)
-        .filter_map(|micro| match micro {
-            Micro::Write(key, value) => Some((key, value)),
-            Micro::Read(..) => None,
-        })
+        .flat_map(|operation| writes(&txn(operation, is_list)))
         .collect();
     (0..1u32 << doubtful.len()).any(|subset| {
         let out = |place: &usize| {
@@ -335,9 +331,7 @@ impl History<'_> {
                         Level::ReadCommittedAxiomatic => {
                             of_t3[..place].iter().any(|earlier| earlier.from == Some(t2))
                         }
-                        Level::ReadAtomic => {
-                            past[t2][t3] || session_reaches(&self.session(), t2, t3)
-                        }
+                        Level::ReadAtomic => past[t2][t3] || self.session().contains(&(t2, t3)),
                         Level::Causal => causal[t2][t3],
                         Level::StrongSessionSerializable => commit(t2, t3),
                         _ => {
@@ -429,7 +423,7 @@ impl History<'_> {
             let known = self.session().into_iter().chain(self.real_time());
             known.for_each(|(one, other)| time[one][other] = true);
         }
-        let none = empty();
+
         match level {
             Level::ReadUncommitted => is_acyclic(&ww),
             Level::ReadCommitted => is_acyclic(&either(&ww, &wr)),
@@ -441,13 +435,9 @@ impl History<'_> {
                 let seen = either(&either(&ww, &wr), &time);
                 is_acyclic(&either(&seen, &then(&seen, &rw)))
             }
-            _ => is_acyclic(&either(&either(&ww, &wr), &either(&rw, &either(&time, &none)))),
+            _ => is_acyclic(&either(&either(&ww, &wr), &either(&rw, &time))),
         }
     }
-}
-
-fn session_reaches(session: &[(usize, usize)], one: usize, other: usize) -> bool {
-    session.contains(&(one, other))
 }
 
 fn either(one: &Matrix, other: &Matrix) -> Matrix {

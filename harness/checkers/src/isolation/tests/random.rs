@@ -11,6 +11,7 @@ use wrack_history::{Moment, Operation, Outcome, Value};
 
 use super::super::transactions::Style;
 use super::super::words;
+use crate::story::blank;
 
 struct Chance(ChaCha8Rng);
 
@@ -56,7 +57,17 @@ pub fn history(seed: u64, style: Style) -> Vec<Operation> {
             None if (operations.len() as u64) < count => {
                 let id = operations.len();
                 let argument = ask(&mut chance, style, keys, &mut next_value);
-                operations.push(operation(id, session, argument, at));
+                let (process, function) = (session as u32, "txn".into());
+                operations.push(Operation {
+                    id: id as u64,
+                    process,
+                    session: process,
+                    function,
+                    argument,
+                    outcome: Outcome::Ok,
+                    invoke: at,
+                    ..blank()
+                });
                 let snapshot = store.versions.iter().map(|(key, all)| (*key, all.len()));
                 open.insert(session, Open { operation: id, snapshot: snapshot.collect() });
             }
@@ -71,22 +82,6 @@ pub fn history(seed: u64, style: Style) -> Vec<Operation> {
         index += 1;
     }
     operations
-}
-
-fn operation(id: usize, session: u64, argument: Value, at: Moment) -> Operation {
-    Operation {
-        id: id as u64,
-        process: session as u32,
-        session: session as u32,
-        key: "".into(),
-        function: "txn".into(),
-        argument,
-        result: Value::Nil,
-        outcome: Outcome::Ok,
-        invoke: at,
-        complete: Moment::NEVER,
-        details: None,
-    }
 }
 
 fn micro(function: &str, key: i64, value: Value) -> Value {

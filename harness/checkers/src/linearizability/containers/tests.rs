@@ -16,7 +16,6 @@ use super::super::tests::is_shown;
 use super::{Order, decide};
 use crate::exhaustive::objects::ALL;
 use crate::exhaustive::random::{Random, XorShift};
-use crate::story::Case;
 
 const STATES_MAX: u64 = 100_000;
 
@@ -131,7 +130,7 @@ fn the_random_histories_are_valid_and_invalid_and_decided_in_every_way() {
 }
 
 fn check_story(model: &str, history: &str, story: &str) {
-    Case::new(model, history).rejected_by(&GUARANTEE, story);
+    GUARANTEE.on(model, history).rejects(story);
 }
 
 #[test]
@@ -174,15 +173,13 @@ fn nothing_is_found_only_where_nothing_is_inside() {
                        p3 dequeue q - 45..60 1
                        p4 dequeue q - 70..80 2";
     let found_nothing = |from, to| format!("{overlapping}\n p5 dequeue q - {from}..{to}");
-    Case::new("queue", &found_nothing(15, 50)).accepted_by(&GUARANTEE);
-    Case::new("queue", &found_nothing(25, 44)).rejected_by(
-        &GUARANTEE,
+    GUARANTEE.on("queue", &found_nothing(15, 50)).accepts();
+    GUARANTEE.on("queue", &found_nothing(25, 44)).rejects(
         "process 5 invoked dequeue of q and found nothing at 0.044 s, but enqueue 1 by process 1 \
          had already completed at 0.020 s, and dequeue of 1 by process 3 was invoked only at \
          0.045 s, after that",
     );
-    Case::new("queue", &found_nothing(25, 65)).rejected_by(
-        &GUARANTEE,
+    GUARANTEE.on("queue", &found_nothing(25, 65)).rejects(
         "process 5 invoked dequeue of q and found nothing at 0.065 s, but something was inside the \
          whole time: 1 from 0.020 s to 0.045 s and 2 from 0.040 s to 0.070 s",
     );
@@ -201,20 +198,18 @@ fn a_queue_keeps_turns() {
                     p2 enqueue q 2 21..30";
     let both = |first, second| format!("{enqueued}\n{first}\n{second}");
     let (early, late) = ("p3 dequeue q - 40..50 2", "p4 dequeue q - 51..60 1");
-    Case::new("queue", &both(early, "p4 dequeue q - 49..60 1")).accepted_by(&GUARANTEE);
-    Case::new("queue", &both(early, late)).rejected_by(
-        &GUARANTEE,
+    GUARANTEE.on("queue", &both(early, "p4 dequeue q - 49..60 1")).accepts();
+    GUARANTEE.on("queue", &both(early, late)).rejects(
         "enqueue 1 by process 1 had completed at 0.020 s, before enqueue 2 by process 2 began, but \
          process 3 invoked dequeue of q and received 2 at 0.050 s, before dequeue of 1 by process 4 \
          began",
     );
-    Case::new("queue", &both(early, "")).rejected_by(
-        &GUARANTEE,
+    GUARANTEE.on("queue", &both(early, "")).rejects(
         "enqueue 1 by process 1 had completed at 0.020 s, before enqueue 2 by process 2 began, but \
          process 3 invoked dequeue of q and received 2 at 0.050 s, and no client removed 1",
     );
-    Case::new("queue", &both(early, "p4 dequeue q - 35..?")).accepted_by(&GUARANTEE);
-    let too_late = Case::new("queue", &both(early, "p4 dequeue q - 55..?")).judge(&GUARANTEE);
+    GUARANTEE.on("queue", &both(early, "p4 dequeue q - 35..?")).accepts();
+    let too_late = GUARANTEE.on("queue", &both(early, "p4 dequeue q - 55..?")).judge();
     assert_eq!(too_late.verdict, Verdict::Invalid);
 }
 
@@ -231,7 +226,7 @@ fn a_stack_gives_what_lies_on_top() {
          was on top",
     );
     let popped = format!("{pushed}\n p4 pop s - 35..45 2");
-    Case::new("stack", &popped).accepted_by(&GUARANTEE);
+    GUARANTEE.on("stack", &popped).accepts();
 }
 
 /// ```text
@@ -251,7 +246,7 @@ fn a_stack_without_a_gap_has_one_bottom() {
              p6 pop  s - 60..70 3"
         )
     };
-    Case::new("stack", &three("15")).accepted_by(&GUARANTEE);
+    GUARANTEE.on("stack", &three("15")).accepts();
     check_story(
         "stack",
         &three("22"),

@@ -236,20 +236,21 @@ proptest! {
         let operations = run(seed);
         let happened: Vec<&Operation> = operations.iter().filter(|one| one.outcome != Outcome::Fail).collect();
         let expected = if is_linearizable(&Store::new(), &happened) { Verdict::Valid } else { Verdict::Invalid };
-        prop_assert_eq!(crate::check(operations.clone(), "etcd").verdict, expected, "{:#?}", operations);
+        prop_assert_eq!(crate::story::linearizability(operations.clone(), "etcd").verdict, expected, "{:#?}", operations);
     }
 }
 
 #[test]
 fn random_runs_are_valid_and_invalid() {
-    let is_valid = |seed: &u64| crate::check(run(*seed), "etcd").verdict == Verdict::Valid;
+    let is_valid =
+        |seed: &u64| crate::story::linearizability(run(*seed), "etcd").verdict == Verdict::Valid;
     assert!((40..90).contains(&(0..100).filter(is_valid).count()));
 }
 
 #[test]
 fn a_watch_without_any_request_is_unknown() {
     let alone = history("p2 watch - [a,true,2] 9..9 [[[a,x,2]]]").operations;
-    assert_eq!(crate::check(alone, "etcd").verdict, Verdict::Unknown);
+    assert_eq!(crate::story::linearizability(alone, "etcd").verdict, Verdict::Unknown);
 }
 
 #[test]
@@ -260,7 +261,7 @@ fn each_broken_promise_of_a_watch_is_named() {
                     p1 txn          - [[],[[put,b,z]],[]] 7..8 [4,true,[[0,[]]]]";
     let check = |responses: &str, expected: &str| {
         let text = format!("{requests}\n p2 watch - [a,true,2] 9..9 {responses}");
-        let judgement = crate::check(history(&text).operations, "etcd");
+        let judgement = crate::story::linearizability(history(&text).operations, "etcd");
         let found = judgement.anomalies.first().map_or("", |anomaly| &anomaly.explanation);
         let start =
             "the watch of the prefix \"a\" from revision 2, last answered at 0.009 s, is not ";

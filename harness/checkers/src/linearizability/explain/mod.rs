@@ -26,6 +26,7 @@ use wrack_history::{Anomaly, Operation, Value};
 
 use super::counterexample::counterexample;
 use super::shrink::Small;
+use crate::anomaly::named_key;
 use crate::words::{done_at, noun, of, sentence, span};
 
 const OPERATIONS_MAX: usize = 20;
@@ -65,7 +66,7 @@ pub(super) fn explain(
     Anomaly {
         explanation: text,
         at_ns: at.map(|operation| operation.complete.ns).max(),
-        key: Some(whole[0].key.clone()).filter(|key| !key.is_empty()),
+        key: named_key(&whole[0].key),
         operations: ids(&operations),
         counterexample: counterexample(*specification, small, whole),
         ..Anomaly::default()

@@ -95,16 +95,8 @@ fn no_walk_does_much_once_its_cap_is_spent() {
     for kind in kinds {
         for states_max in [100, 3_000] {
             let (clients, doubtful) = (200, 40);
-            let shape = Shape {
-                kind,
-                keys: 1,
-                clients,
-                operations: 8_000,
-                values: 6,
-                doubtful,
-                mutated: false,
-                seed: 5,
-            };
+            let shape =
+                Shape { clients, values: 6, doubtful, seed: 5, ..Shape::plain(kind, 8_000) };
             let history = generate(&shape).unwrap().history;
             let operations: Vec<&Operation> = history.operations.iter().collect();
             let open_max = u64::from(clients + doubtful);

@@ -66,7 +66,7 @@ fn known() -> impl Strategy<Value = (Vec<Operation>, bool)> {
 }
 
 fn verdict(operations: &[Operation]) -> Verdict {
-    crate::check(operations.to_vec(), CAS).verdict
+    crate::story::linearizability(operations.to_vec(), CAS).verdict
 }
 
 fn expected(linearizable: bool) -> Verdict {
@@ -225,16 +225,8 @@ fn a_cas_in_doubt_may_have_seen_what_a_window_has_left_behind_but_not_for_long()
 
 #[test]
 fn a_cap_is_met_with_unknown_and_the_result_does_not_depend_on_threads() {
-    let shape = Shape {
-        kind: Kind::CasRegister,
-        keys: 40,
-        clients: 400,
-        operations: 24_000,
-        values: 6,
-        doubtful: 0,
-        mutated: true,
-        seed: 5,
-    };
+    let plain = Shape::plain(Kind::CasRegister, 24_000);
+    let shape = Shape { keys: 40, clients: 400, values: 6, mutated: true, seed: 5, ..plain };
     let history = generate(&shape).unwrap().history;
     let judge = |states_max, threads| {
         let evidence = crate::Evidence { states_max, ..crate::Evidence::of_history(&history, CAS) };

@@ -8,6 +8,7 @@ use wrack_history::{Moment, Operation, Outcome, Setting, Settings, Value};
 
 use super::open;
 use crate::online::{Online, online};
+use crate::story::blank;
 
 /// Clients of atomic objects: an operation takes effect when it completes.
 struct World {
@@ -44,11 +45,8 @@ impl World {
             key: format!("k{key}").into(),
             function: function.into(),
             argument,
-            result: Value::Nil,
-            outcome: Outcome::Info,
             invoke: self.now(),
-            complete: Moment::NEVER,
-            details: None,
+            ..blank()
         };
         self.open.push_back(operation.clone());
         operation
