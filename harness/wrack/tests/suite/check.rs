@@ -4,55 +4,39 @@ use std::io::Write;
 use std::path::Path;
 use std::process::Stdio;
 
-use crate::program::{Ran, ran, root, run, short_scenario, wrack};
-
-const DATA: &str = "harness/importers/tests/data";
-
-fn check(file: &str, words: &[&str]) -> Ran {
-    let path = format!("{DATA}/{file}");
-    run(&[&["check", &path], words].concat())
-}
+use crate::program::{
+    DATA, Ran, check_data, check_text, ran, root, run, short_scenario, wrack, write,
+};
 
 #[test]
 fn the_exit_code_is_the_verdict() {
     let cas = ["--model", "cas-register"];
-    assert_eq!(check("etcd-fresh.log", &cas).code, 0);
-    assert_eq!(check("etcd-stale.log", &cas).code, 1);
-    assert_eq!(check("kv-stale.txt", &["--model", "kv"]).code, 1);
-    assert_eq!(check("queue-c4-n1000-ok.jsonl.zst", &["--model", "queue"]).code, 0);
-    assert_eq!(check("set20-c8-n1000-ok.jsonl", &["--model", "set"]).code, 0);
-    let bounded = check("etcd-robustness", &["--model", "etcd", "--max-states", "1"]);
-    assert_eq!(bounded.code, 2, "{}", bounded.out);
+    check_data("etcd-fresh.log", &cas).exits(0);
+    check_data("etcd-stale.log", &cas).exits(1);
+    check_data("kv-stale.txt", &["--model", "kv"]).exits(1);
+    check_data("queue-c4-n1000-ok.jsonl.zst", &["--model", "queue"]).exits(0);
+    check_data("set20-c8-n1000-ok.jsonl", &["--model", "set"]).exits(0);
+    check_data("etcd-robustness", &["--model", "etcd", "--max-states", "1"]).exits(2);
 }
 
 #[test]
 fn a_history_that_proves_nothing_is_unknown() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history.edn");
-    let judge = |lines: &str, words: &[&str]| {
-        std::fs::write(&path, lines).unwrap();
-        run(&[&["check", path.to_str().unwrap()], words].concat())
-    };
+    let judge = |lines: &str, words: &[&str]| check_text("history.edn", lines, words);
     let failed = "{:process 0 :type :invoke :f :write :value 1}\n{:process 0 :type :fail :f :write :value 1}\n";
-    let ran = judge(failed, &["--model", "register"]);
-    assert_eq!(ran.code, 2, "{}", ran.out);
-    assert!(ran.out.contains("no operation ended ok"), "{}", ran.out);
+    judge(failed, &["--model", "register"]).exits(2).prints("no operation ended ok");
     let queue = "{:process 0 :type :invoke :f :enqueue :value 1}\n{:process 0 :type :ok :f :enqueue :value 1}\n";
-    let ran = judge(queue, &["--model", "queue", "--guarantee", "CONS"]);
-    assert_eq!(ran.code, 2, "{}", ran.out);
-    assert!(ran.out.contains("it does not apply to these functions"), "{}", ran.out);
+    judge(queue, &["--model", "queue", "--guarantee", "CONS"])
+        .exits(2)
+        .prints("it does not apply to these functions");
 }
 
 #[test]
 fn every_guarantee_treats_the_empty_text_like_a_missing_key() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history.edn");
     let line = |kind, what: &str| format!("{{:process 0 :type :{kind} {what}}}\n");
     let written = line("invoke", ":f :write :value \"a\"") + &line("ok", ":f :write :value \"a\"");
     let read = line("invoke", ":f :read") + &line("ok", ":f :read :value \"\"");
     let judge = |text: &str, guarantee| {
-        std::fs::write(&path, text).unwrap();
-        run(&["check", path.to_str().unwrap(), "--model", "kv", "--guarantee", guarantee]).code
+        check_text("history.edn", text, &["--model", "kv", "--guarantee", guarantee]).code
     };
     assert_eq!(judge(&read, "CAUS"), 0);
     assert_eq!(judge(&(written + &read), "LOST"), 1);
@@ -60,7 +44,7 @@ fn every_guarantee_treats_the_empty_text_like_a_missing_key() {
 
 #[test]
 fn a_contradiction_is_explained_step_by_step() {
-    let ran = check("etcd-stale.log", &["--model", "cas-register", "--explain"]);
+    let ran = check_data("etcd-stale.log", &["--model", "cas-register", "--explain"]);
     for line in [
         "counterexample: linearizable",
         "(1) process 2 invoked write 179 and received ok",
@@ -68,14 +52,14 @@ fn a_contradiction_is_explained_step_by_step() {
         "this operation cannot come next: (3) process 5 read 179",
         "of the failed cas, 4 observed another value",
     ] {
-        assert!(ran.out.contains(line), "{line}: {}", ran.out);
+        ran.prints(line);
     }
 }
 
 #[test]
 fn json_has_the_documented_fields() {
-    let ran = check("etcd-stale.log", &["--model", "cas-register", "--format", "json"]);
-    let json: serde_json::Value = serde_json::from_str(&ran.out).unwrap();
+    let ran = check_data("etcd-stale.log", &["--model", "cas-register", "--format", "json"]);
+    let json = ran.json();
     assert_eq!(json["verdict"], "invalid");
     assert_eq!(json["anomalies"][0]["code"], "LIN");
     assert_eq!(json["anomalies"][0]["counterexample"]["state"], "196");
@@ -88,20 +72,18 @@ fn json_has_the_documented_fields() {
 fn every_file_is_judged_even_if_one_cannot_be_read() {
     let good = format!("{DATA}/etcd-fresh.log");
     let readme = format!("{DATA}/README.md");
-    let ran = run(&["check", &readme, &good, "--model", "cas-register", "--from", "jepsen-log"]);
-    assert!(ran.out.contains("etcd-fresh.log: valid"), "{}{}", ran.out, ran.err);
-    let ran = run(&["check", &readme, &good, "--model", "cas-register"]);
-    assert_eq!(ran.code, 65, "{}", ran.err);
-    assert!(ran.err.contains("README.md:1:1"), "{}", ran.err);
-    assert!(ran.out.contains("etcd-fresh.log: valid"), "{}", ran.out);
+    run(&["check", &readme, &good, "--model", "cas-register", "--from", "jepsen-log"])
+        .prints("etcd-fresh.log: valid");
+    run(&["check", &readme, &good, "--model", "cas-register"])
+        .exits(65)
+        .eprints("README.md:1:1")
+        .prints("etcd-fresh.log: valid");
 }
 
 #[test]
 fn invalid_options_exit_64() {
     let refused = |words: &[&str], says: &str| {
-        let ran = check("etcd-fresh.log", words);
-        assert_eq!(ran.code, 64, "{words:?}: {}", ran.err);
-        assert!(ran.err.contains(says), "{words:?}: {}", ran.err);
+        check_data("etcd-fresh.log", words).exits(64).eprints(says);
     };
     refused(&["--model", "abacus"], "there is no model \"abacus\"");
     refused(&["--model", "queue", "--initial", "0"], "does not accept the initial value 0");
@@ -114,7 +96,7 @@ fn the_report_is_one_file_without_requests() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("check.html");
     let words = ["--model", "cas-register", "--report", path.to_str().unwrap()];
-    assert_eq!(check("etcd-stale.log", &words).code, 1);
+    check_data("etcd-stale.log", &words).exits(1);
     let html = std::fs::read_to_string(path).unwrap();
     assert!(html.contains("Minimal counterexample: 3 of 66 operations"));
     let again =
@@ -145,7 +127,7 @@ fn encoding_and_line_endings_do_not_change_the_verdict() {
     let words = ["check", "-", "--model", "cas-register", "--failed-cas", "observed"];
     let text = std::fs::read_to_string(root().join(DATA).join("etcd-stale.edn")).unwrap();
     let plain = piped(&words, text.as_bytes());
-    assert_eq!(plain.code, 1, "{}{}", plain.out, plain.err);
+    plain.exits(1);
     let mut lines: Vec<&str> = text.lines().collect();
     lines.sort_unstable_by_key(|line| line.len());
     let saved = [
@@ -160,7 +142,7 @@ fn encoding_and_line_endings_do_not_change_the_verdict() {
     }
     let shuffled = piped(&words, lines.join("\n").as_bytes());
     assert_eq!(shuffled.out.lines().next(), plain.out.lines().next(), "{}", shuffled.err);
-    assert!(shuffled.out.contains("are sorted by their index"), "{}", shuffled.out);
+    shuffled.prints("are sorted by their index");
 }
 
 #[test]
@@ -171,12 +153,10 @@ fn a_scenario_is_read_from_a_pipe_in_any_encoding() {
     let text = std::fs::read_to_string(&path).unwrap();
     for (word, bytes) in [("-", text.clone().into_bytes()), ("/dev/stdin", wide(&text))] {
         let ran = piped(&["run", word, "--seed", "1", "--out", out.to_str().unwrap()], &bytes);
-        assert_eq!(ran.code, 0, "{word}: {}{}", ran.out, ran.err);
+        ran.exits(0);
         assert!(ran.out.starts_with("valid"), "{}", ran.out);
     }
-    let ran = piped(&["run", "-"], b"title = \"caf\xe9\"");
-    assert_eq!(ran.code, 65, "{}", ran.err);
-    assert!(ran.err.contains("stdin:1:13: this is not UTF-8"), "{}", ran.err);
+    piped(&["run", "-"], b"title = \"caf\xe9\"").exits(65).eprints("stdin:1:13: this is not UTF-8");
 }
 
 #[test]
@@ -188,21 +168,15 @@ fn the_folder_of_a_jepsen_run_is_its_history() {
     std::fs::copy(history, run_folder.join("history.edn")).unwrap();
     std::fs::write(run_folder.join("test.jepsen"), b"JEPSEN\0\0\0\0").unwrap();
     let judge = |path: &Path| run(&["check", path.to_str().unwrap(), "--model", "cas-register"]);
-    let ran = judge(&run_folder);
-    assert_eq!(ran.code, 1, "{}{}", ran.out, ran.err);
-    assert!(ran.out.contains("history.edn: INVALID"), "{}", ran.out);
+    judge(&run_folder).exits(1).prints("history.edn: INVALID");
     // Its functions are those of a cas-register, too.
     let results = "{:configs ({:model #knossos.model.CASRegister{:value 3}}), :valid? false}";
     std::fs::write(run_folder.join("results.edn"), results).unwrap();
-    let ran = run(&["check", run_folder.to_str().unwrap()]);
-    assert_eq!(ran.code, 1, "{}{}", ran.out, ran.err);
-    assert!(ran.out.contains("the model is cas-register, according to results.edn"), "{}", ran.out);
-    let ran = judge(&run_folder.join("test.jepsen"));
-    assert_eq!(ran.code, 65);
-    assert!(ran.err.contains("use the history.edn"), "{}", ran.err);
-    let ran = judge(folder.path());
-    assert_eq!(ran.code, 65);
-    assert!(ran.err.contains("20261221T093000.000Z"), "{}", ran.err);
+    run(&["check", run_folder.to_str().unwrap()])
+        .exits(1)
+        .prints("the model is cas-register, according to results.edn");
+    judge(&run_folder.join("test.jepsen")).exits(65).eprints("use the history.edn");
+    judge(folder.path()).exits(65).eprints("20261221T093000.000Z");
 }
 
 #[test]
@@ -220,14 +194,9 @@ fn files_of_several_clients_are_merged_by_time() {
         ("one.jsonl", operation("write", 1, 1_000_000) + &operation("read", 1, 9_000_000)),
         ("two.jsonl", operation("write", 2, 5_000_000)),
     ];
-    let paths = files.map(|(name, text)| {
-        std::fs::write(folder.path().join(name), text).unwrap();
-        folder.path().join(name).to_str().unwrap().to_owned()
-    });
+    let paths = files.map(|(name, text)| write(&folder, name, text));
     let words = ["check", "--parts", &paths[0], &paths[1], "--model", "register", "--explain"];
-    let ran = run(&words);
-    assert_eq!(ran.code, 1, "{}{}", ran.out, ran.err);
-    assert!(ran.out.contains("2 files are merged by time"), "{}", ran.out);
+    run(&words).exits(1).prints("2 files are merged by time");
 }
 
 #[test]
@@ -236,24 +205,18 @@ fn clock_error_extends_every_operation() {
     let judge = |more: &[&str]| {
         piped(&[&["check", "-", "--model", "register"], more].concat(), text.as_bytes())
     };
-    assert_eq!(judge(&[]).code, 1);
-    assert_eq!(judge(&["--clock-error", "500us"]).code, 1);
-    let ran = judge(&["--clock-error", "5ms"]);
-    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
-    assert!(ran.out.contains("clocks may be wrong by 5ms"), "{}", ran.out);
-    let ran = check("etcd-fresh.log", &["--model", "cas-register", "--clock-error", "5ms"]);
+    judge(&[]).exits(1);
+    judge(&["--clock-error", "500us"]).exits(1);
+    judge(&["--clock-error", "5ms"]).exits(0).prints("clocks may be wrong by 5ms");
+    let ran = check_data("etcd-fresh.log", &["--model", "cas-register", "--clock-error", "5ms"]);
     assert_eq!(ran.code, 65, "it has no times: {}", ran.out);
 }
 
 #[test]
 fn the_model_is_chosen_by_the_functions_in_the_history() {
-    let ran = check("etcd-stale.edn", &[]);
-    assert_eq!(ran.code, 1, "{}{}", ran.out, ran.err);
-    assert!(
-        ran.out.contains("the model is cas-register, according to its functions"),
-        "{}",
-        ran.out
-    );
+    check_data("etcd-stale.edn", &[])
+        .exits(1)
+        .prints("the model is cas-register, according to its functions");
     let text = std::fs::read(root().join(DATA).join("etcd-stale.edn")).unwrap();
     let ran = piped(&["check", "-"], &text);
     assert_eq!(ran.code, 1, "a pipe is read once: {}{}", ran.out, ran.err);
@@ -284,20 +247,17 @@ fn levels_without_real_time_order_need_no_invocations() {
     let text = "[{:type :ok, :value [[:append :a 1] [:r :b [1]]]}\n\
         {:type :ok, :value [[:append :a 2] [:append :b 1]]}\n {:type :ok, :value [[:r :a [1 2]]]}]";
     let words = ["check", "-", "--model", "list-append", "--consistency"];
-    let ran = piped(&[&words[..], &["serializable"]].concat(), text.as_bytes());
-    assert_eq!(ran.code, 1, "{}{}", ran.out, ran.err);
-    let ran = piped(&[&words[..], &["read-uncommitted"]].concat(), text.as_bytes());
-    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
+    piped(&[&words[..], &["serializable"]].concat(), text.as_bytes()).exits(1);
+    piped(&[&words[..], &["read-uncommitted"]].concat(), text.as_bytes()).exits(0);
 }
 
 #[test]
 fn how_to_record_a_history_is_explained() {
-    let ran = run(&["explain", "history"]);
-    assert!(ran.out.contains("class Recorder"), "{}", ran.out);
+    run(&["explain", "history"]).prints("class Recorder");
     assert!(run(&["explain", "jepsen-edn"]).out.contains("format of histories"));
-    let ran = piped(&["check", "-", "--model", "register"], b"nothing of the kind");
-    assert_eq!(ran.code, 65);
-    assert!(ran.err.contains("`wrack explain history`"), "{}", ran.err);
+    piped(&["check", "-", "--model", "register"], b"nothing of the kind")
+        .exits(65)
+        .eprints("`wrack explain history`");
 }
 
 fn line(event: &str) -> String {
@@ -308,14 +268,7 @@ const END: &str = "\"end\",\"operations\":3";
 
 /// Runs `wrack check --follow` on a history whose last read returns this value.
 fn follow(last: i64, words: &[&str]) -> Ran {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history.jsonl");
-    std::fs::write(&path, history(last) + &line(END)).unwrap();
-    follow_file(&path, words)
-}
-
-fn follow_file(path: &Path, words: &[&str]) -> Ran {
-    run(&[&["check", path.to_str().unwrap(), "--follow"], words].concat())
+    check_text("history.jsonl", &(history(last) + &line(END)), &[&["--follow"], words].concat())
 }
 
 /// A history without its end event.
@@ -337,21 +290,16 @@ fn history(last: i64) -> String {
 #[test]
 fn a_history_is_followed_to_its_first_anomaly() {
     let register = ["--model", "register"];
-    let ran = follow(2, &register);
-    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
+    follow(2, &register).exits(0);
     let ran = follow(1, &register);
-    assert_eq!(ran.code, 1, "{}{}", ran.out, ran.err);
+    ran.exits(1);
     let why = "INVALID: not linearizable: process 1 read 1 of k at";
-    assert!(ran.out.contains(why), "{}", ran.out);
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("whole.jsonl");
-    std::fs::write(&path, history(1) + &line(END)).unwrap();
-    let whole = run(&["check", path.to_str().unwrap(), "--model", "register"]);
-    assert_eq!(whole.code, 1, "{}{}", whole.out, whole.err);
+    ran.prints(why);
+    check_text("whole.jsonl", &(history(1) + &line(END)), &register).exits(1);
     let json = ["--model", "register", "--guarantee", "RYW", "--format", "json"];
     let ran = follow(1, &json);
-    assert_eq!(ran.code, 0, "{}", ran.out);
-    let json: serde_json::Value = serde_json::from_str(&ran.out).unwrap();
+    ran.exits(0);
+    let json = ran.json();
     assert_eq!(
         (&json["verdict"], &json["judgements"][0]["code"]),
         (&"valid".into(), &"RYW".into())
@@ -360,19 +308,13 @@ fn a_history_is_followed_to_its_first_anomaly() {
 
 #[test]
 fn a_history_without_its_end_is_invalid_or_unknown() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history.jsonl");
-    let judge = |text: &str| {
-        std::fs::write(&path, text).unwrap();
-        follow_file(&path, &["--model", "register"])
-    };
-    let cut = judge(&history(2));
-    assert_eq!(cut.code, 2, "{}", cut.out);
-    assert!(cut.out.contains("no end event, so it may be incomplete"), "{}", cut.out);
-    assert_eq!(judge(&history(1)).code, 1);
-    let empty = judge(&format!("{}\n", history(2).lines().next().unwrap()));
-    assert_eq!(empty.code, 2, "{}", empty.out);
-    assert!(empty.out.contains("no operation ended ok"), "{}", empty.out);
+    let judge =
+        |text: &str| check_text("history.jsonl", text, &["--follow", "--model", "register"]);
+    judge(&history(2)).exits(2).prints("no end event, so it may be incomplete");
+    judge(&history(1)).exits(1);
+    judge(&format!("{}\n", history(2).lines().next().unwrap()))
+        .exits(2)
+        .prints("no operation ended ok");
 }
 
 /// Writes records, each as `process function value call`, and returns the path. Each takes 5 ms.
@@ -386,9 +328,7 @@ fn records(folder: &Path, name: &str, records: &[&str]) -> String {
             r#"{{"process":{process},"f":"{function}","value":{value},"call_ms":{call},"return_ms":{end}}}"#
         ) + "\n"
     };
-    let path = folder.join(name);
-    std::fs::write(&path, records.iter().map(record).collect::<String>()).unwrap();
-    path.display().to_string()
+    write(folder, name, records.iter().map(record).collect::<String>())
 }
 
 #[test]
@@ -442,12 +382,7 @@ fn each_of_several_histories_has_its_own_model() {
     for [one, two, three] in ORDERS.map(|order| order.map(|at| paths[at].as_str())) {
         let ran = run(&["check", one, two, three]);
         let has = |at: usize, verdict| ran.out.contains(&format!("{}: {verdict}", paths[at]));
-        assert!(
-            ran.code == 1 && has(0, "valid") && has(1, "INVALID") && has(2, "valid"),
-            "{}{}",
-            ran.out,
-            ran.err
-        );
+        assert!(ran.code == 1 && has(0, "valid") && has(1, "INVALID") && has(2, "valid"), "{ran}");
     }
 }
 
@@ -483,7 +418,7 @@ fn neither_the_order_nor_the_names_of_parts_matter() {
                 [0, 1, 2].map(|at| records(folder.path(), &at.to_string(), parts[order[at]]));
             let [one, two, three] = order.map(|at| paths[at].as_str());
             let ran = run(&["check", "--parts", one, two, three, "--guarantee", "RYW"]);
-            assert_eq!(ran.code, code, "{parts:?} {order:?}\n{}{}", ran.out, ran.err);
+            ran.exits(code);
             ran.out
         });
         assert!(outputs.iter().all(|one| *one == outputs[0]), "{outputs:#?}");

@@ -1,12 +1,10 @@
 //! The command line: exit codes, lists, descriptions, and the output of small commands.
 
-use crate::program::{ran, run, short_scenario, wrack};
+use crate::program::{Ran, run, short_scenario, wrack};
 
+#[track_caller]
 fn check(words: &[&str], code: i32, contains: &str) {
-    let ran = run(words);
-    let text = format!("{}{}", ran.out, ran.err);
-    assert_eq!(ran.code, code, "{words:?}: {text}");
-    assert!(text.contains(contains), "{words:?} prints {contains:?}: {text}");
+    run(words).exits(code).says(contains);
 }
 
 #[test]
@@ -53,13 +51,13 @@ fn a_printed_command_begins_as_the_program_was_started() {
         command
     };
     let path = started().get_program().to_str().unwrap().to_owned();
-    let output = ran(started().args(["explain", "raft/leader-isolated"]).output().unwrap()).out;
+    let output = Ran::of(started().args(["explain", "raft/leader-isolated"])).out;
     let copy = output.lines().last().unwrap().trim();
     assert_eq!(copy, format!("{path} new --copy scenarios/raft/leader-isolated.toml"));
     let folder = tempfile::tempdir().unwrap();
     let scenario = short_scenario(folder.path(), "short", &[]);
     let words = ["run", scenario.to_str().unwrap(), "--out", folder.path().to_str().unwrap()];
-    let output = ran(started().args(words).output().unwrap()).out;
+    let output = Ran::of(started().args(words)).out;
     assert!(output.contains(&format!("replay  {path} run ")), "{output}");
 }
 
@@ -89,8 +87,7 @@ fn list_shows_the_catalogue() {
 #[test]
 fn everything_in_the_catalogue_can_be_explained() {
     for kind in ["designs", "faults", "guarantees", "workloads", "models", "metrics"] {
-        let listed: serde_json::Value =
-            serde_json::from_str(&run(&["list", kind, "--format", "json"]).out).unwrap();
+        let listed = run(&["list", kind, "--format", "json"]).json();
         for row in listed.as_array().unwrap() {
             let name = row["name"].as_str().unwrap();
             check(&["explain", name], 0, name);
@@ -154,7 +151,7 @@ fn the_broken_variant_that_a_new_scenario_offers_shows_its_anomaly() {
 
 #[test]
 fn every_scenario_of_the_repository_is_valid_under_its_schema() {
-    let schema: serde_json::Value = serde_json::from_str(&run(&["schema"]).out).unwrap();
+    let schema = run(&["schema"]).json();
     let validator = jsonschema::validator_for(&schema).unwrap();
     let mut count = 0;
     for family in std::fs::read_dir(crate::program::root().join("scenarios")).unwrap() {
@@ -180,11 +177,10 @@ fn every_scenario_of_the_repository_is_valid_under_its_schema() {
 #[test]
 fn a_scenario_with_ten_mistakes_prints_ten_located_diagnostics_and_exits_65() {
     let ran = run(&["run", "harness/wrack/tests/suite/ten-mistakes.toml"]);
-    assert_eq!(ran.code, 65, "{}", ran.err);
+    ran.exits(65);
     let located = ran.err.matches("--> harness/wrack/tests/suite/ten-mistakes.toml:").count();
     assert_eq!(located, 10, "{}", ran.err);
-    assert!(ran.err.contains("did you mean"), "{}", ran.err);
-    assert!(ran.err.contains("10 errors"), "{}", ran.err);
+    ran.eprints("did you mean").eprints("10 errors");
 }
 
 #[test]

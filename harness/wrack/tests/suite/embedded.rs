@@ -2,23 +2,13 @@
 
 use std::path::Path;
 
-use crate::program::{Ran, ran, root, run, short_scenario, wrack};
-
-fn at(folder: &Path, words: &[&str]) -> Ran {
-    ran(wrack().args(words).current_dir(folder).output().unwrap())
-}
+use crate::program::{Ran, read_json, root, run, run_in, short_scenario};
 
 #[track_caller]
 fn check(folder: &Path, words: &[&str], code: i32, contains: &str) -> Ran {
-    let ran = at(folder, words);
-    let text = format!("{}{}", ran.out, ran.err);
-    assert_eq!(ran.code, code, "{words:?}: {text}");
-    assert!(text.contains(contains), "{words:?} prints {contains:?}: {text}");
+    let ran = run_in(folder, words);
+    ran.exits(code).says(contains);
     ran
-}
-
-fn json(path: &Path) -> serde_json::Value {
-    serde_json::from_str(&std::fs::read_to_string(path).unwrap()).unwrap()
 }
 
 const NAME: &str = "raft/leader-isolated";
@@ -51,10 +41,9 @@ fn a_built_in_scenario_runs_as_its_file_does() {
     let words = |scenario, out| ["run", scenario, "--variant", "stale_local_read", "--out", out];
     check(folder.path(), &words(NAME, "wrack-out"), 0, "INVALID: not linearizable");
     let of_file = folder.path().join("of-file");
-    let ran = run(&words("scenarios/raft/leader-isolated.toml", of_file.to_str().unwrap()));
-    assert_eq!(ran.code, 0, "{}", ran.err);
-    let built_in = json(&folder.path().join(RESULT).join("result.json"));
-    let file = json(&of_file.join("raft/leader-isolated/stale_local_read/0/result.json"));
+    run(&words("scenarios/raft/leader-isolated.toml", of_file.to_str().unwrap())).exits(0);
+    let built_in = read_json(folder.path().join(RESULT).join("result.json"));
+    let file = read_json(of_file.join("raft/leader-isolated/stale_local_read/0/result.json"));
     for key in ["scenario", "scenario_hash", "trace_hash", "scenario_source"] {
         assert_eq!(built_in[key], file[key], "{key}");
     }
@@ -64,12 +53,12 @@ fn a_built_in_scenario_runs_as_its_file_does() {
 fn all_scenarios_of_the_repository_are_built_in() {
     let folder = tempfile::tempdir().unwrap();
     let names = |ran: Ran| -> Vec<String> {
-        let rows: serde_json::Value = serde_json::from_str(&ran.out).unwrap();
+        let rows = ran.json();
         let name = |row: &serde_json::Value| row["name"].as_str().unwrap().to_owned();
         rows.as_array().unwrap().iter().map(name).collect()
     };
     let list = ["list", "scenarios", "--format", "json"];
-    let built_in = names(at(folder.path(), &list));
+    let built_in = names(run_in(folder.path(), &list));
     let files = names(run(&list));
     let path = |name: &String| format!("scenarios/{name}.toml");
     assert_eq!(built_in.iter().map(path).collect::<Vec<_>>(), files);
@@ -91,7 +80,7 @@ fn a_file_takes_precedence_over_a_built_in_scenario() {
     prints("using raft/leader-isolated.toml instead of the built-in raft/leader-isolated");
     check(path, &["run", "raft"], 0, "using raft instead of the built-in raft");
     let listed = check(path, &["list", "scenarios"], 0, "A short one (reference → valid)");
-    assert!(listed.out.contains("\nscenarios/raft/leader-isolated.toml "), "{}", listed.out);
+    listed.prints("\nscenarios/raft/leader-isolated.toml ");
     assert!(!listed.out.contains("\nraft/leader-isolated "), "{}", listed.out);
     // A folder without scenarios does not hide the built-in family of the same name.
     std::fs::create_dir(path.join("retries")).unwrap();

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::program::{Ran, run, short_scenario};
+use crate::program::{Ran, read_json, run, short_scenario};
 
 fn on(engine: &str, path: &Path, more: &[&str]) -> Ran {
     let path = path.to_str().unwrap();
@@ -14,8 +14,7 @@ const OTHERS: &[&str] = if cfg!(madsim) { &["turmoil", "madsim"] } else { &["tur
 
 fn result(out: &Path, path: &Path) -> serde_json::Value {
     let folder = path.parent().unwrap().file_name().unwrap();
-    let result = out.join(folder).join("short/reference/0/result.json");
-    serde_json::from_str(&std::fs::read_to_string(result).unwrap()).unwrap()
+    read_json(out.join(folder).join("short/reference/0/result.json"))
 }
 
 #[test]
@@ -25,11 +24,11 @@ fn isolated_leaders_give_the_expected_verdicts_and_reports_on_every_engine() {
         let folder = tempfile::tempdir().unwrap();
         let out = folder.path().to_str().unwrap();
         let good = on(engine, path, &["--out", out]);
-        assert_eq!(good.code, 0, "{engine}: {}{}", good.out, good.err);
+        good.exits(0);
         assert!(good.out.starts_with("valid: 1 seed"), "{engine}: {}", good.out);
-        assert!(good.out.contains("3 of 3 faults had an effect"), "{engine}: {}", good.out);
+        good.prints("3 of 3 faults had an effect");
         let broken = on(engine, path, &["--out", out, "--variant", "stale_local_read"]);
-        assert_eq!(broken.code, 0, "{engine}: {}{}", broken.out, broken.err);
+        broken.exits(0);
         let expected = "INVALID: not linearizable";
         assert!(broken.out.starts_with(expected), "{engine}: {}", broken.out);
         for variant in ["reference", "stale_local_read"] {
@@ -46,9 +45,9 @@ fn a_run_has_the_same_kinds_of_results_and_is_replayed_on_its_engine() {
         let folder = tempfile::tempdir().unwrap();
         let path = short_scenario(folder.path(), "short", &[]);
         let out = folder.path().join("out");
-        let ran = on(engine, &path, &["--out", out.to_str().unwrap()]);
-        assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
-        assert!(ran.out.contains(&format!("--engine {engine}")), "{}", ran.out);
+        on(engine, &path, &["--out", out.to_str().unwrap()])
+            .exits(0)
+            .prints(&format!("--engine {engine}"));
         let result = result(&out, &path);
         assert_eq!(result["engine"], *engine);
         assert_eq!(result["not_deterministic"], serde_json::Value::Null);
@@ -57,11 +56,10 @@ fn a_run_has_the_same_kinds_of_results_and_is_replayed_on_its_engine() {
         let name = folder.path().file_name().unwrap();
         let kept = out.join(name).join("short/reference/0");
         assert!(kept.join("report.html").exists() && kept.join("history.jsonl").exists());
-        let again = run(&["replay", kept.to_str().unwrap()]);
-        assert_eq!(again.code, 0, "{}{}", again.out, again.err);
-        let elsewhere = run(&["replay", kept.to_str().unwrap(), "--engine", "sim"]);
-        assert_eq!(elsewhere.code, 1, "{}", elsewhere.out);
-        assert!(elsewhere.out.contains("this is not the run of the result"), "{}", elsewhere.out);
+        run(&["replay", kept.to_str().unwrap()]).exits(0);
+        run(&["replay", kept.to_str().unwrap(), "--engine", "sim"])
+            .exits(1)
+            .prints("this is not the run of the result");
     }
 }
 
@@ -71,15 +69,12 @@ fn real_sockets_give_the_same_verdict_but_are_not_deterministic() {
     let path = short_scenario(folder.path(), "short", &[]);
     let out = folder.path().join("out");
     let ran = on("tokio", &path, &["--out", out.to_str().unwrap()]);
-    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
-    assert!(ran.out.contains("engine tokio is not deterministic"), "{}", ran.out);
+    ran.exits(0).prints("engine tokio is not deterministic");
     let result = result(&out, &path);
     assert_eq!((&result["engine"], &result["not_deterministic"]), (&"tokio".into(), &true.into()));
     let shown = path.to_str().unwrap();
     for words in [["verify-determinism", shown], ["gate", shown]] {
-        let ran = run(&[&words[..], &["--engine", "tokio"]].concat());
-        assert_eq!(ran.code, 64, "{words:?}: {}", ran.err);
-        assert!(ran.err.contains("not deterministic"), "{}", ran.err);
+        run(&[&words[..], &["--engine", "tokio"]].concat()).exits(64).eprints("not deterministic");
     }
 }
 
@@ -89,7 +84,7 @@ fn a_seed_gives_the_same_run_in_another_process() {
     let path = short_scenario(folder.path(), "short", &[]);
     for engine in OTHERS {
         let ran = run(&["verify-determinism", path.to_str().unwrap(), "--engine", engine]);
-        assert_eq!(ran.code, 0, "{engine}: {}{}", ran.out, ran.err);
+        ran.exits(0);
         assert!(ran.out.starts_with("same: "), "{engine}: {}", ran.out);
     }
 }
@@ -98,8 +93,7 @@ fn a_seed_gives_the_same_run_in_another_process() {
 fn an_unknown_engine_exits_64() {
     let folder = tempfile::tempdir().unwrap();
     let path = short_scenario(folder.path(), "short", &[]);
-    let ran = on("turmiol", &path, &[]);
-    assert!(ran.code == 64 && ran.err.contains("turmoil"), "{}", ran.err);
+    on("turmiol", &path, &[]).exits(64).eprints("turmoil");
 }
 
 #[cfg(not(madsim))]
@@ -117,12 +111,11 @@ fn a_build_without_madsim_names_the_command_that_adds_it() {
         &["gameday", "run", "scenarios/gamedays/leaders-go-away.toml"],
     ];
     for words in words {
-        let ran = run(&[words, &["--engine", "madsim"]].concat());
-        assert_eq!(ran.code, 64, "{words:?}: {}{}", ran.out, ran.err);
-        assert!(ran.err.contains("cargo mad run --release -p wrack -- run"), "{}", ran.err);
+        run(&[words, &["--engine", "madsim"]].concat())
+            .exits(64)
+            .eprints("cargo mad run --release -p wrack -- run");
     }
-    let listed = run(&["list", "engines"]);
-    assert!(listed.out.contains("cargo mad run"), "{}", listed.out);
+    run(&["list", "engines"]).prints("cargo mad run");
 }
 
 #[test]
@@ -130,10 +123,10 @@ fn more_nodes_than_turmoil_supports_are_a_located_error() {
     let folder = tempfile::tempdir().unwrap();
     let replace = [("nodes = 3", "nodes = 25")];
     let path = short_scenario(folder.path(), "many-nodes", &replace);
-    let ran = on("turmoil", &path, &[]);
-    assert_eq!(ran.code, 65, "{}{}", ran.out, ran.err);
-    assert!(ran.err.contains("25 nodes are too many for turmoil"), "{}", ran.err);
-    assert!(ran.err.contains("many-nodes.toml:7:"), "{}", ran.err);
+    on("turmoil", &path, &[])
+        .exits(65)
+        .eprints("25 nodes are too many for turmoil")
+        .eprints("many-nodes.toml:7:");
 }
 
 #[test]
@@ -142,13 +135,12 @@ fn the_matrix_shows_whether_a_verdict_depends_on_the_engine() {
     let path = short_scenario(folder.path(), "short", &[]);
     let engines = format!("sim,{}", OTHERS.join(","));
     let ran = run(&["matrix", path.to_str().unwrap(), "--engine", &engines, "--seeds", "0..2"]);
-    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
+    ran.exits(0);
     let expected = format!("on all {} engines", 1 + OTHERS.len());
-    assert!(ran.out.contains("reference  valid     2 of 2  2 of 2"), "{}", ran.out);
-    assert!(ran.out.contains(&expected), "{}", ran.out);
+    ran.prints("reference  valid     2 of 2  2 of 2").prints(&expected);
     let vague = [("open_in_fault = 5", "open_in_fault = 5000")];
     let path = short_scenario(folder.path(), "vague", &vague);
-    let ran = run(&["matrix", path.to_str().unwrap(), "--seeds", "0..1"]);
-    assert_eq!(ran.code, 1, "{}{}", ran.out, ran.err);
-    assert!(ran.out.contains("0 of 1 verdicts are the expected ones"), "{}", ran.out);
+    run(&["matrix", path.to_str().unwrap(), "--seeds", "0..1"])
+        .exits(1)
+        .prints("0 of 1 verdicts are the expected ones");
 }

@@ -2,16 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::program::{Ran, run, short_scenario};
+use crate::program::{Ran, read_json, run, short_results};
 
 const SLO: &str = "[minimum]\nopen_in_fault = 5\n\n[[slo]]\nmetric = \"availability\"\nat_least = \"59.5%\"\n\n[[slo]]\nmetric = \"latency\"\nfunction = \"read\"\nquantile = \"p90\"\nat_most = \"2500ms\"";
 
 fn result(folder: &Path, name: &str, replace: &[(&str, &str)]) -> PathBuf {
-    let path = short_scenario(folder, name, replace);
-    let out = folder.join("out");
-    let ran = run(&["run", path.to_str().unwrap(), "--out", out.to_str().unwrap()]);
-    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
-    out.join(folder.file_name().unwrap()).join(name).join("reference/0")
+    short_results(folder, name, replace, &[]).join("0")
 }
 
 fn export(kind: &str, result: &Path) -> Ran {
@@ -34,7 +30,7 @@ fn every_format_is_written_and_reproducible() {
         assert!(ran.out.starts_with(begins), "{kind}: {}", &ran.out[..200.min(ran.out.len())]);
         let file = folder.path().join("file");
         let words = ["export", kind, result.to_str().unwrap(), "--out", file.to_str().unwrap()];
-        assert_eq!(run(&words).code, 0);
+        run(&words).exits(0);
         assert_eq!(std::fs::read_to_string(&file).unwrap(), ran.out, "{kind}");
     }
 }
@@ -70,35 +66,25 @@ fn objectives_are_exported_to_openslo_and_read_back() {
     std::fs::write(&file, export("openslo", &with).out).unwrap();
     let from = [("title = ", "openslo = \"slos.yaml\"\ntitle = ")];
     let from = result(folder.path(), "from", &from);
-    let slos = |result: &Path| {
-        let text = std::fs::read_to_string(result.join("result.json")).unwrap();
-        let json: serde_json::Value = serde_json::from_str(&text).unwrap();
-        json["slos"].clone()
-    };
+    let slos = |result: &Path| read_json(result.join("result.json"))["slos"].take();
     assert_eq!(slos(&from), slos(&with));
     assert_eq!(slos(&from).as_array().unwrap().len(), 2);
     // The result contains the scenario and its objectives. A replay needs neither file.
     let replay = ["replay", from.to_str().unwrap()];
-    assert_eq!(run(&replay).code, 0);
+    run(&replay).exits(0);
     let changed = std::fs::read_to_string(&file).unwrap().replace("0.595", "0.5");
     std::fs::write(&file, changed).unwrap();
-    let ran = run(&replay);
-    assert_eq!(ran.code, 0, "{}", ran.err);
-    assert!(ran.err.contains("from.toml has changed: using the copy in the result"), "{}", ran.err);
+    run(&replay).exits(0).eprints("from.toml has changed: using the copy in the result");
     std::fs::write(&file, "kind: [").unwrap();
     let path = folder.path().join("from.toml");
-    let ran = run(&["run", path.to_str().unwrap()]);
-    assert_eq!(ran.code, 65);
-    assert!(ran.err.contains("slos.yaml:1:"), "{}", ran.err);
+    run(&["run", path.to_str().unwrap()]).exits(65).eprints("slos.yaml:1:");
 }
 
 #[test]
 fn a_failed_export_explains_why() {
     let folder = tempfile::tempdir().unwrap();
     let result = result(folder.path(), "short", &[]);
-    let ran = export("openslo", &result);
-    assert_eq!(ran.code, 65);
-    assert!(ran.err.contains("declares no objective: add an [[slo]]"), "{}", ran.err);
-    assert_eq!(export("csv", Path::new("nowhere")).code, 74);
-    assert_eq!(export("cvs", &result).code, 64);
+    export("openslo", &result).exits(65).eprints("declares no objective: add an [[slo]]");
+    export("csv", Path::new("nowhere")).exits(74);
+    export("cvs", &result).exits(64);
 }

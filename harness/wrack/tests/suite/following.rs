@@ -7,7 +7,7 @@ use std::process::Stdio;
 use serde_json::{Value as Json, json};
 use wrack::history::Verdict;
 
-use crate::program::{Ran, ran, run, wrack};
+use crate::program::{Ran, ran, run, wrack, write};
 
 const HEADER: &str = "{\"format\":\"wrack-history\",\"version\":1}\n";
 const MILLISECOND: u64 = 1_000_000;
@@ -143,16 +143,12 @@ fn own(acts: &[Act]) -> String {
 /// Checks each text, all in one run.
 fn verdicts(texts: &[String], words: &[&str]) -> Vec<Verdict> {
     let folder = tempfile::tempdir().unwrap();
-    let write = |(number, text): (usize, &String)| {
-        let path = folder.path().join(number.to_string());
-        std::fs::write(&path, text).unwrap();
-        path.to_str().unwrap().to_owned()
-    };
-    let paths: Vec<String> = texts.iter().enumerate().map(write).collect();
+    let file = |(number, text): (usize, &String)| write(&folder, &number.to_string(), text);
+    let paths: Vec<String> = texts.iter().enumerate().map(file).collect();
     let paths: Vec<&str> = paths.iter().map(String::as_str).collect();
     let ran = run(&[&["check", "--format", "json"], &REGISTER[..], words, &paths].concat());
     assert!(ran.code <= 2, "{}", ran.err);
-    let document: Json = serde_json::from_str(&ran.out).unwrap();
+    let document = ran.json();
     let verdict = |history: &Json| serde_json::from_value(history["verdict"].clone()).unwrap();
     document["histories"].as_array().unwrap().iter().map(verdict).collect()
 }
@@ -172,10 +168,6 @@ fn piped(text: &str, ends: bool, words: &[&str]) -> Ran {
 
 fn follow(text: &str, words: &[&str]) -> Ran {
     piped(text, true, &[&REGISTER, words].concat())
-}
-
-fn says(ran: &Ran, code: i32, words: &str) {
-    assert!(ran.code == code && ran.out.contains(words), "{words}: {}{}", ran.out, ran.err);
 }
 
 const FORMATS: [fn(&[Act]) -> String; 3] = [table, recorded, own];
@@ -226,7 +218,7 @@ fn following_gives_the_verdict_of_the_whole_check() {
             let code = [Verdict::Valid, Verdict::Invalid, Verdict::Unknown]
                 .iter()
                 .position(|one| *one == verdict);
-            says(&follow(text, words), code.unwrap() as i32, "-: ");
+            follow(text, words).exits(code.unwrap() as i32).prints("-: ");
         }
     }
 }
@@ -234,27 +226,26 @@ fn following_gives_the_verdict_of_the_whole_check() {
 #[test]
 fn operations_of_one_instant_are_concurrent_in_a_table_without_an_order() {
     let rows = "process,f,value,start_ms,end_ms\n0,write,3,7,8\n0,read,,5,5\n0,write,1,5,5\n0,read,3,9,9\n";
-    says(&follow(rows, &[]), 0, "each gets a new process");
+    follow(rows, &[]).exits(0).prints("each gets a new process");
 }
 
 #[test]
 fn session_guarantees_share_one_order_of_versions() {
     let text = own(&acts(&[(4, "write", 7), (4, "write", 8), (4, "read", 7)]));
-    says(&follow(&text, &["--guarantee", "RYW"]), 0, "valid");
-    says(
-        &piped(&text, false, &["--guarantee", "RYW", "--guarantee", "MW"]),
-        1,
-        "RYW and MW together",
-    );
+    follow(&text, &["--guarantee", "RYW"]).exits(0).prints("valid");
+    piped(&text, false, &["--guarantee", "RYW", "--guarantee", "MW"])
+        .exits(1)
+        .prints("RYW and MW together");
 }
 
 #[test]
 fn a_pipe_that_stays_open_is_followed_to_its_first_anomaly() {
     let stale = acts(&[(0, "write", 1), (0, "write", 2), (1, "read", 1)]);
     for text in [recorded(&stale), events(&stale)] {
-        let ran = piped(&text, false, &REGISTER);
-        says(&ran, 1, "INVALID: not linearizable: process 1 read 1");
-        says(&ran, 1, "later lines are not judged");
+        piped(&text, false, &REGISTER)
+            .exits(1)
+            .prints("INVALID: not linearizable: process 1 read 1")
+            .prints("later lines are not judged");
     }
 }
 
@@ -262,7 +253,7 @@ fn a_pipe_that_stays_open_is_followed_to_its_first_anomaly() {
 fn a_line_that_is_still_written_makes_a_valid_history_unknown() {
     let fresh = acts(&[(0, "write", 1), (1, "read", 1), (1, "read", 1)]);
     for text in [recorded(&fresh), events(&fresh)] {
-        says(&follow(&text[..text.len() - 9], &[]), 2, "the last line is incomplete");
+        follow(&text[..text.len() - 9], &[]).exits(2).prints("the last line is incomplete");
     }
 }
 
@@ -270,13 +261,11 @@ fn a_line_that_is_still_written_makes_a_valid_history_unknown() {
 fn a_client_may_continue_after_a_timeout_in_the_own_format() {
     let mut history = acts(&[(0, "write", 1), (0, "write", 2), (0, "read", 2)]);
     history[1].is_ok = false;
-    says(&follow(&own(&history), &[]), 0, "a new process in the same session");
+    follow(&own(&history), &[]).exits(0).prints("a new process in the same session");
     history[2].value = 0;
-    says(
-        &follow(&own(&history), &["--guarantee", "SEQ"]),
-        1,
-        "INVALID: not sequentially consistent",
-    );
+    follow(&own(&history), &["--guarantee", "SEQ"])
+        .exits(1)
+        .prints("INVALID: not sequentially consistent");
 }
 
 #[test]
@@ -285,9 +274,11 @@ fn a_long_history_is_judged_event_by_event_unless_its_times_go_back() {
     let long = |acts: &[Act]| own(acts).replace("k0", &"k".repeat(1 << 16));
     let pairs = (1..40).flat_map(|value| [(0, "write", value), (1, "read", value)]);
     let mut history = acts(&pairs.collect::<Vec<_>>());
-    says(&follow(&long(&history), &[]), 0, "items held in memory");
+    follow(&long(&history), &[]).exits(0).prints("items held in memory");
     history[75].value = 1;
-    says(&follow(&long(&history), &[]), 1, "the events after the first anomaly are not judged");
+    follow(&long(&history), &[])
+        .exits(1)
+        .prints("the events after the first anomaly are not judged");
     (history[77].begin, history[77].end) = (0, 1);
-    says(&follow(&long(&history), &[]), 2, "unknown: the time goes back at event 155");
+    follow(&long(&history), &[]).exits(2).prints("unknown: the time goes back at event 155");
 }

@@ -6,7 +6,9 @@ use std::process::Stdio;
 use std::sync::mpsc::channel;
 use std::time::Duration;
 
-use crate::program::{BLIND, Ran, TWO_SERVICES, root, run, short_scenario, wrack};
+use crate::program::{
+    BLIND, Ran, TWO_SERVICES, inside, root, run, run_in, short_scenario, wrack, write,
+};
 
 /// Writes a playlist with these steps, and three scenarios: `calm` is valid, `two` has a variant that loses updates,
 /// and `vacuous` never has enough data.
@@ -45,14 +47,10 @@ fn the_example_day_is_planned_run_and_written_up() {
     let out = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
     let go = |what: &str, out: &str| run(&["gameday", what, example, "--out", out]);
     let (first, second) = (out("first"), out("second"));
-    let before = go("brief", &first);
-    assert_eq!(before.code, 0, "{}", before.err);
-    let early = go("postmortem", &first);
-    assert_eq!(early.code, 74, "{}", early.err);
-    assert!(early.err.contains("run the day first: wrack gameday run"), "{}", early.err);
+    go("brief", &first).exits(0);
+    go("postmortem", &first).exits(74).eprints("run the day first: wrack gameday run");
     let day = go("run", &first);
-    assert_eq!(day.code, 0, "{}{}", day.out, day.err);
-    assert!(day.out.contains("seen: fencing violated, in 3 of 3 seeds"), "{}", day.out);
+    day.exits(0).prints("seen: fencing violated, in 3 of 3 seeds");
     for hidden in ["cut off", "leader-isolated", "stale_local_read", "linearizable"] {
         assert!(!day.out.contains(hidden), "{hidden} is in {}", day.out);
     }
@@ -61,7 +59,7 @@ fn the_example_day_is_planned_run_and_written_up() {
     let report = std::fs::read_to_string(format!("{first}/report.html")).unwrap();
     assert!(report.contains(&format!("wrack gameday postmortem {example} --out FOLDER")));
     let after = go("postmortem", &first);
-    assert_eq!(after.code, 0, "{}", after.err);
+    after.exits(0);
     let page = std::fs::read_to_string(format!("{first}/postmortem.html")).unwrap();
     for words in ["First anomaly", "after the first fault", "partition begins", "Re-test on"] {
         assert!(page.contains(words), "{words} is not in the post-mortem");
@@ -93,7 +91,7 @@ fn a_briefing_gives_symptoms_and_the_facilitator_has_the_answers() {
     let stop = "[[stop]]\nanomaly = \"LUPD\"\nbecause = \"an update is lost\"\n";
     let path =
         day(folder.path(), &[check, &step("two", &hidden), &step("calm", ""), stop].concat());
-    assert_eq!(go("brief", &path, &[]).code, 0);
+    go("brief", &path, &[]).exits(0);
     let (brief, facilitator) =
         (left(&path, "brief.html"), visible(&left(&path, "facilitator.html")));
     assert!(visible(&brief).contains("Why is it too low?"));
@@ -124,13 +122,7 @@ fn no_built_in_briefing_names_a_scenario_a_variant_or_a_fault() {
     let read = |path: PathBuf| std::fs::read_to_string(path).unwrap();
     for entry in std::fs::read_dir(root().join("scenarios/gamedays")).unwrap() {
         let path = entry.unwrap().path();
-        run(&[
-            "gameday",
-            "brief",
-            path.to_str().unwrap(),
-            "--out",
-            folder.path().to_str().unwrap(),
-        ]);
+        run(&["gameday", "brief", path.to_str().unwrap(), "--out", &inside(&folder, "")]);
         let brief = visible(&read(folder.path().join("brief.html")));
         let day: serde_json::Value = toml::from_str(&read(path)).unwrap();
         for step in day["step"].as_array().unwrap() {
@@ -151,9 +143,7 @@ fn a_check_that_is_not_as_expected_ends_the_day_before_anything_is_broken() {
     let check = "[[check]]\ntitle = \"Enough happens\"\nscenario = \"vacuous.toml\"\n";
     let path = day(folder.path(), &(check.to_owned() + &step("calm", "")));
     let ran = go("run", &path, &[]);
-    assert_eq!(ran.code, 2, "{}{}", ran.out, ran.err);
-    assert!(ran.out.contains("check   UNKNOWN: Enough happens"), "{}", ran.out);
-    assert!(ran.out.contains("step 1  not run: Run calm"), "{}", ran.out);
+    ran.exits(2).prints("check   UNKNOWN: Enough happens").prints("step 1  not run: Run calm");
     let json = json(&path);
     assert_eq!(json["stopped"]["after_step"], 0);
     assert_eq!(
@@ -170,10 +160,9 @@ fn a_stop_condition_ends_the_day_and_skipped_steps_are_listed() {
     let stop = "[[stop]]\nanomaly = \"LUPD\"\nbecause = \"enough seen\"\n";
     let path = day(folder.path(), &(lost + &step("calm", "") + stop));
     let ran = go("run", &path, &[]);
-    assert_eq!(ran.code, 2, "{}{}", ran.out, ran.err);
-    assert!(ran.out.contains("stopped: no-lost-updates violated: enough seen"), "{}", ran.out);
+    ran.exits(2).prints("stopped: no-lost-updates violated: enough seen");
     assert_eq!(json(&path)["stopped"]["after_step"], 1);
-    assert!(ran.out.contains("step 2  not run"), "{}", ran.out);
+    ran.prints("step 2  not run");
 }
 
 #[test]
@@ -181,8 +170,7 @@ fn a_day_runs_on_the_selected_engine() {
     let folder = tempfile::tempdir().unwrap();
     let path = day(folder.path(), &step("calm", ""));
     let on = |engine: &str| go("run", &path, &["--engine", engine]);
-    let ran = on("turmoil");
-    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
+    on("turmoil").exits(0);
     let results = json(&path);
     assert_eq!(results["engine"], "turmoil");
     assert!(results["replay"].as_str().unwrap().ends_with(" --engine turmoil"), "{results}");
@@ -190,11 +178,8 @@ fn a_day_runs_on_the_selected_engine() {
     let kept: serde_json::Value =
         serde_json::from_str(&left(&path, &format!("{kept}/result.json"))).unwrap();
     assert_eq!(kept["engine"], "turmoil");
-    let after = go("postmortem", &path, &[]);
-    assert_eq!(after.code, 0, "{}", after.err);
-    let ran = on("tokio");
-    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
-    assert!(ran.out.contains("on tokio: not deterministic"), "{}", ran.out);
+    go("postmortem", &path, &[]).exits(0);
+    on("tokio").exits(0).prints("on tokio: not deterministic");
 }
 
 #[test]
@@ -203,8 +188,8 @@ fn a_signal_that_is_not_seen_is_not_as_expected() {
     let signal = "[[step.signal]]\nanomaly = \"DUP\"\n[[step.signal]]\npeople = \"The team sees the alert.\"";
     let path = day(folder.path(), &step("calm", signal));
     let ran = go("run", &path, &["--format", "json"]);
-    assert_eq!(ran.code, 1, "{}{}", ran.out, ran.err);
-    let results: serde_json::Value = serde_json::from_str(&ran.out).unwrap();
+    ran.exits(1);
+    let results = ran.json();
     assert_eq!(results, json(&path));
     let signals = &results["steps"][0]["signals"];
     assert_eq!(signals[0]["standing"], "not-as-expected");
@@ -219,11 +204,7 @@ fn alerts_are_evaluated_for_broken_variants_too() {
     let path = day(folder.path(), &step("two", &format!("variant = \"blind_rmw\"\n{signal}")));
     let impatient = "[client]\nattempts = 1\ntimeout = \"6ms\"\n";
     let alert = "[alert]\nobjective = \"99.9999%\"\nevents = 10\n";
-    std::fs::write(
-        folder.path().join("two.toml"),
-        format!("{TWO_SERVICES}{BLIND}{impatient}{alert}"),
-    )
-    .unwrap();
+    write(&folder, "two.toml", format!("{TWO_SERVICES}{BLIND}{impatient}{alert}"));
     let ran = go("run", &path, &[]);
     let json = json(&path);
     let signal = &json["steps"][0]["signals"][0];
@@ -238,27 +219,21 @@ fn alerts_are_evaluated_for_broken_variants_too() {
 fn a_changed_playlist_must_run_again_before_its_post_mortem() {
     let folder = tempfile::tempdir().unwrap();
     let path = day(folder.path(), &step("calm", ""));
-    assert_eq!(go("run", &path, &[]).code, 0);
-    assert_eq!(go("postmortem", &path, &[]).code, 0);
+    go("run", &path, &[]).exits(0);
+    go("postmortem", &path, &[]).exits(0);
     short_scenario(folder.path(), "calm", &[("Nothing is wrong", "Nothing is slow")]);
-    let ran = go("postmortem", &path, &[]);
-    assert_eq!(ran.code, 65, "{}", ran.err);
-    assert!(ran.err.contains("has changed since the day was run"), "{}", ran.err);
+    go("postmortem", &path, &[]).exits(65).eprints("has changed since the day was run");
 }
 
 #[test]
 fn mistakes_are_located_in_the_playlist_and_in_its_scenarios() {
     let folder = tempfile::tempdir().unwrap();
     let path = day(folder.path(), &step("clam", ""));
-    let ran = go("run", &path, &[]);
-    assert_eq!(ran.code, 65, "{}", ran.err);
-    assert!(ran.err.contains("day.toml:5:12") && ran.err.contains("clam.toml"), "{}", ran.err);
+    go("run", &path, &[]).exits(65).eprints("day.toml:5:12").eprints("clam.toml");
     let path = day(folder.path(), &step("calm", "variant = \"referense\""));
-    let ran = go("brief", &path, &[]);
-    assert!(ran.err.contains("did you mean `reference`?"), "{}", ran.err);
+    go("brief", &path, &[]).eprints("did you mean `reference`?");
     std::fs::write(folder.path().join("calm.toml"), "title = 1").unwrap();
-    let ran = go("run", &day_again(&path), &[]);
-    assert!(ran.err.contains("calm.toml:1:9") && ran.err.contains("day.toml:5:12"), "{}", ran.err);
+    go("run", &day_again(&path), &[]).eprints("calm.toml:1:9").eprints("day.toml:5:12");
 }
 
 /// The same day, without writing its scenarios again.
@@ -276,35 +251,26 @@ fn running_a_folder_skips_its_playlists() {
     std::fs::remove_file(folder.path().join("two.toml")).unwrap();
     let out = folder.path().join("out");
     let words = ["run", folder.path().to_str().unwrap(), "--out", out.to_str().unwrap()];
-    let ran = run(&words);
-    assert_eq!(ran.code, 0, "{}", ran.err);
-    assert!(ran.err.contains("day.toml is a game day"), "{}", ran.err);
-    let ran = run(&["run", path.to_str().unwrap()]);
-    assert_eq!(ran.code, 65, "{}", ran.err);
-    assert!(ran.err.contains("run it with `wrack gameday run"), "{}", ran.err);
+    run(&words).exits(0).eprints("day.toml is a game day");
+    run(&["run", path.to_str().unwrap()]).exits(65).eprints("run it with `wrack gameday run");
 }
 
 #[test]
 fn a_new_game_day_is_ready_to_run() {
     let folder = tempfile::tempdir().unwrap();
-    let go = |words: &[&str]| {
-        let output = wrack().args(words).current_dir(folder.path()).output().unwrap();
-        crate::program::ran(output)
-    };
+    let go = |words: &[&str]| run_in(&folder, words);
     let new = go(&["new", "--gameday", "days/first"]);
-    assert_eq!(new.code, 0, "{}", new.err);
-    assert!(new.out.contains("wrack gameday run days/first.toml"), "{}", new.out);
-    assert_eq!(go(&["gameday", "brief", "days/first.toml"]).code, 0);
-    let day = go(&["gameday", "run", "days/first.toml"]);
-    assert_eq!(day.code, 0, "{}{}", day.out, day.err);
-    assert_eq!(go(&["gameday", "postmortem", "days/first.toml"]).code, 0);
-    assert_eq!(go(&["new", "--gameday", "days/first"]).code, 74);
+    new.exits(0).prints("wrack gameday run days/first.toml");
+    go(&["gameday", "brief", "days/first.toml"]).exits(0);
+    go(&["gameday", "run", "days/first.toml"]).exits(0);
+    go(&["gameday", "postmortem", "days/first.toml"]).exits(0);
+    go(&["new", "--gameday", "days/first"]).exits(74);
 }
 
 #[test]
 fn the_schema_accepts_every_playlist_of_the_repository() {
     let ran = run(&["schema", "gameday"]);
-    let schema: serde_json::Value = serde_json::from_str(&ran.out).unwrap();
+    let schema = ran.json();
     jsonschema::draft202012::meta::validate(&schema).unwrap();
     let validator = jsonschema::draft202012::new(&schema).unwrap();
     let mut seen = 0;

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::program::{Ran, TWO_SERVICES, ran, run, short_scenario, wrack};
+use crate::program::{Ran, TWO_SERVICES, read_json, run, run_in, short_scenario, write};
 
 /// A folder with one scenario, and a gate over it.
 struct Gated {
@@ -31,10 +31,8 @@ impl Gated {
         self.folder.path().join(name)
     }
 
-    fn write(&self, name: &str, text: &str) -> PathBuf {
-        let path = self.path(name);
-        std::fs::write(&path, text).unwrap();
-        path
+    fn write(&self, name: &str, text: &str) {
+        write(&self.folder, name, text);
     }
 
     fn read(&self, name: &str) -> String {
@@ -66,13 +64,6 @@ fn text(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
-#[track_caller]
-fn check(ran: &Ran, code: i32, contains: &str) {
-    let output = format!("{}{}", ran.out, ran.err);
-    assert_eq!(ran.code, code, "{output}");
-    assert!(output.contains(contains), "{contains:?} is in {output}");
-}
-
 const BASELINE: [&str; 2] = ["--baseline", "@baseline.json"];
 const WRITE: [&str; 2] = ["--write-baseline", "@baseline.json"];
 const POLICY: [&str; 2] = ["--policy", "@gate.toml"];
@@ -80,10 +71,10 @@ const POLICY: [&str; 2] = ["--policy", "@gate.toml"];
 #[test]
 fn a_valid_scenario_passes_and_its_baseline_is_reproduced_byte_for_byte() {
     let gated = Gated::good();
-    check(&gated.gate(&WRITE), 0, "pass: 1 of 1 group passed; 2 runs");
+    gated.gate(&WRITE).exits(0).says("pass: 1 of 1 group passed; 2 runs");
     let first = gated.read("baseline.json");
     let again = ["--write-baseline", "@again.json"];
-    check(&gated.gate(&[BASELINE, again].concat()), 0, "pass");
+    gated.gate(&[BASELINE, again].concat()).exits(0).says("pass");
     assert_eq!(gated.read("again.json"), first);
     for name in ["junit.xml", "wrack.sarif", "annotations.txt", "summary.md", "gate.json"] {
         assert!(gated.path("out").join(name).is_file(), "{name}");
@@ -97,14 +88,17 @@ fn a_valid_scenario_passes_and_its_baseline_is_reproduced_byte_for_byte() {
 #[test]
 fn an_anomaly_is_new_then_ongoing_and_passes_only_while_the_policy_allows_it() {
     let gated = Gated::bad();
-    let new = gated.gate(&WRITE);
-    check(&new, 1, "FAILURE: ");
-    check(&new, 1, "new no-lost-updates (LUPD)");
-    check(&new, 1, "--variant blind_rmw --seed 0");
+    gated
+        .gate(&WRITE)
+        .exits(1)
+        .says("FAILURE: ")
+        .says("new no-lost-updates (LUPD)")
+        .exits(1)
+        .says("--variant blind_rmw --seed 0");
     let junit = gated.read("out/junit.xml");
     let report = junit_parser::from_reader(junit.as_bytes()).unwrap();
     assert_eq!((report.tests, report.failures, report.errors), (2, 1, 0));
-    check(&gated.gate(&BASELINE), 1, "ongoing no-lost-updates");
+    gated.gate(&BASELINE).exits(1).says("ongoing no-lost-updates");
     let name = gated.folder.path().file_name().unwrap().to_str().unwrap().to_owned();
     let allow = |finding: &str| {
         format!(
@@ -115,9 +109,9 @@ fn an_anomaly_is_new_then_ongoing_and_passes_only_while_the_policy_allows_it() {
     let findings: Vec<String> = ["LUPD", "LIN", "LOST"].iter().map(|one| allow(one)).collect();
     gated.write("gate.toml", &findings.concat());
     let at = |day| gated.gate(&[&BASELINE[..], &POLICY[..], &["--today", day]].concat());
-    check(&at("2026-12-31"), 0, "allowed until 2026-12-31: we know");
-    check(&at("2027-01-01"), 1, "was allowed until 2026-12-31");
-    check(&gated.gate(&POLICY), 1, "the policy allows only findings that are in the baseline");
+    at("2026-12-31").exits(0).says("allowed until 2026-12-31: we know");
+    at("2027-01-01").exits(1).says("was allowed until 2026-12-31");
+    gated.gate(&POLICY).exits(1).says("the policy allows only findings that are in the baseline");
 }
 
 #[test]
@@ -125,23 +119,23 @@ fn an_anomaly_that_no_longer_occurs_is_resolved_or_rare() {
     let gated = Gated::good();
     gated.gate(&WRITE);
     gated.replace("\"findings\": {}", "\"findings\": { \"LIN\": 2 }");
-    check(&gated.gate(&BASELINE), 0, "note: ");
-    check(&gated.gate(&BASELINE), 0, "resolved linearizable");
+    gated.gate(&BASELINE).exits(0).says("note: ");
+    gated.gate(&BASELINE).exits(0).says("resolved linearizable");
     gated.replace("\"LIN\": 2", "\"LIN\": 1");
-    check(&gated.gate(&BASELINE), 2, "rare linearizable");
+    gated.gate(&BASELINE).exits(2).says("rare linearizable");
 }
 
 #[test]
 fn a_metric_that_is_worse_than_the_baseline_exits_3() {
     let gated = Gated::good();
     gated.gate(&WRITE);
-    let baseline: serde_json::Value = serde_json::from_str(&gated.read("baseline.json")).unwrap();
+    let baseline = read_json(gated.path("baseline.json"));
     let p99 = &baseline["groups"][0]["metrics"]["latency-p99"]["number"];
     let better = p99.as_u64().unwrap() - 1;
     gated.replace(&format!("\"number\": {p99}"), &format!("\"number\": {better}"));
-    check(&gated.gate(&BASELINE), 3, "metric latency-p99");
+    gated.gate(&BASELINE).exits(3).says("metric latency-p99");
     gated.write("gate.toml", "[[metric]]\nname = \"latency-p99\"\nfloor = \"1us\"\n");
-    check(&gated.gate(&[BASELINE, POLICY].concat()), 0, "pass");
+    gated.gate(&[BASELINE, POLICY].concat()).exits(0).says("pass");
 }
 
 #[test]
@@ -149,8 +143,7 @@ fn a_baseline_survives_what_does_not_change_the_runs() {
     let gated = Gated::good();
     gated.gate(&WRITE);
     // With a figure that differs, only the meaning of the file shows that the runs are the same.
-    let mut baseline: serde_json::Value =
-        serde_json::from_str(&gated.read("baseline.json")).unwrap();
+    let mut baseline = read_json(gated.path("baseline.json"));
     baseline["groups"][0]["metrics"]["attempts"]["number"] = 5_000.into();
     gated.write("baseline.json", &baseline.to_string());
     let edits = [
@@ -166,11 +159,11 @@ fn a_baseline_survives_what_does_not_change_the_runs() {
         ("\n", "\r\n"),
     ];
     let gated = Gated { scenario: short_scenario(gated.folder.path(), "moved", &edits), ..gated };
-    check(&gated.gate(&BASELINE), 0, "metric attempts: Was 5000, is ");
+    gated.gate(&BASELINE).exits(0).says("metric attempts: Was 5000, is ");
     short_scenario(gated.folder.path(), "short", &[("100/s", "120/s")]);
     let gated = Gated { scenario: gated.path("short.toml"), ..gated };
     let changed = gated.gate(&BASELINE);
-    check(&changed, 2, "The scenario has changed since the baseline");
+    changed.exits(2).says("The scenario has changed since the baseline");
     let row = changed.out.lines().find(|line| line.starts_with("    attempts ")).unwrap();
     assert!(row.contains("was 5000 ") && row.ends_with("better"), "{row}");
 }
@@ -184,7 +177,7 @@ fn a_baseline_of_an_earlier_release_passes_and_the_gate_says_what_it_left_out() 
     };
     with_objective("5%");
     gated.gate(&WRITE);
-    let mut old: serde_json::Value = serde_json::from_str(&gated.read("baseline.json")).unwrap();
+    let mut old = read_json(gated.path("baseline.json"));
     old.as_object_mut().unwrap().remove("definitions").unwrap();
     old["groups"][0].as_object_mut().unwrap().remove("meaning").unwrap();
     let metrics = old["groups"][0]["metrics"].as_object_mut().unwrap();
@@ -195,9 +188,9 @@ fn a_baseline_of_an_earlier_release_passes_and_the_gate_says_what_it_left_out() 
     }
     gated.write("baseline.json", &old.to_string());
     let left_out = "corrected after the baseline was written: availability;";
-    check(&gated.gate(&BASELINE), 0, left_out);
+    gated.gate(&BASELINE).exits(0).says(left_out);
     with_objective("6%");
-    check(&gated.gate(&BASELINE), 0, left_out);
+    gated.gate(&BASELINE).exits(0).says(left_out);
 }
 
 #[test]
@@ -212,7 +205,7 @@ fn the_figures_of_the_gate_show_a_store_that_is_frozen_for_half_of_the_run() {
     ];
     short_scenario(gated.folder.path(), "short", &edits);
     let ran = gated.gate(&["--format", "json"]);
-    let gate: serde_json::Value = serde_json::from_str(&ran.out).expect(&ran.err);
+    let gate = ran.json();
     let figure = |name: &str| gate["cases"][0]["metrics"][name]["number"].as_u64().unwrap();
     assert!(figure("ok-share") < 520_000 && figure("invoked-ok-share") > 600_000, "{}", ran.out);
     assert!(figure("latency-p99") > 1_000_000_000 && figure("service-time-p99") < 201_000_000);
@@ -222,7 +215,7 @@ fn the_figures_of_the_gate_show_a_store_that_is_frozen_for_half_of_the_run() {
 fn an_unknown_result_exits_2_and_is_an_error_in_junit() {
     let gated = Gated::good();
     gated.write("gate.toml", "minimum = { ok_operations = 1000000 }\n");
-    check(&gated.gate(&[POLICY, WRITE].concat()), 2, "at least 1000000 are needed");
+    gated.gate(&[POLICY, WRITE].concat()).exits(2).says("at least 1000000 are needed");
     let junit = gated.read("out/junit.xml");
     let report = junit_parser::from_reader(junit.as_bytes()).unwrap();
     assert_eq!((report.failures, report.errors), (0, 1));
@@ -237,7 +230,7 @@ fn an_unknown_result_exits_2_and_is_an_error_in_junit() {
         &[("open_in_fault = 5", "open_in_fault = 5000")],
     );
     let gated = Gated { scenario: vacuous, ..gated };
-    check(&gated.gate(&[]), 2, "operations were open during fault");
+    gated.gate(&[]).exits(2).says("operations were open during fault");
 }
 
 #[test]
@@ -246,7 +239,7 @@ fn no_scenario_at_all_exits_2() {
     let empty = gated.path("empty");
     std::fs::create_dir(&empty).unwrap();
     let gated = Gated { scenario: empty, ..gated };
-    check(&gated.gate(&[]), 2, "No scenario ran");
+    gated.gate(&[]).exits(2).says("No scenario ran");
     assert!(gated.read("out/junit.xml").contains("<error"));
 }
 
@@ -255,23 +248,22 @@ fn a_variant_that_only_the_baseline_contains_exits_2() {
     let gated = Gated::good();
     gated.gate(&WRITE);
     gated.replace("\"variant\": \"reference\"", "\"variant\": \"another\"");
-    check(&gated.gate(&BASELINE), 2, "another is in the baseline, but did not run");
+    gated.gate(&BASELINE).exits(2).says("another is in the baseline, but did not run");
 }
 
 #[test]
 fn invalid_files_exit_65_with_their_location_and_invalid_options_64() {
     let gated = Gated::good();
     gated.write("gate.toml", "twice = 1\nseedz = \"0..20\"\n");
-    check(&gated.gate(&POLICY), 65, "gate.toml:2:1");
+    gated.gate(&POLICY).exits(65).says("gate.toml:2:1");
     gated.write("gate.toml", "[[metric]]\nname = \"latency\"\nratio = 5\n");
-    check(&gated.gate(&POLICY), 65, "a number needs its unit: \"5%\"");
+    gated.gate(&POLICY).exits(65).says("a number needs its unit: \"5%\"");
     gated.write("baseline.json", "{ \"format\": 9 }");
-    check(&gated.gate(&BASELINE), 65, "format 9 is not known");
-    check(&gated.gate(&["--policy", "@nowhere.toml"]), 74, "nowhere.toml");
-    check(&gated.gate(&["--today", "soon"]), 64, "2027-01-31");
-    check(&run(&["gate"]), 64, "required");
-    let twice = gated.gate(&[text(&gated.scenario)]);
-    check(&twice, 65, "have the same name");
+    gated.gate(&BASELINE).exits(65).says("format 9 is not known");
+    gated.gate(&["--policy", "@nowhere.toml"]).exits(74).says("nowhere.toml");
+    gated.gate(&["--today", "soon"]).exits(64).says("2027-01-31");
+    run(&["gate"]).exits(64).says("required");
+    gated.gate(&[text(&gated.scenario)]).exits(65).says("have the same name");
 }
 
 #[test]
@@ -289,27 +281,26 @@ fn an_exhausted_error_budget_fails_and_shows_which_alerts_fire() {
     };
     with("[alert]\nobjective = \"99.99%\"\n");
     let spent = gated.gate(&[]);
-    check(&spent, 1, "slo error-budget");
+    spent.exits(1).says("slo error-budget");
     let out = gated.path("run");
-    let output = run(&["run", text(&gated.scenario), "--out", text(&out), "-v"]);
-    check(&output, 1, "MISSED  error-budget at most 100% spent");
-    check(&output, 1, "page    1h/5m at 14.4: ");
-    let json = run(&["run", text(&gated.scenario), "--out", text(&out), "--format", "json"]);
-    let value: serde_json::Value = serde_json::from_str(&json.out).unwrap();
+    run(&["run", text(&gated.scenario), "--out", text(&out), "-v"])
+        .exits(1)
+        .says("MISSED  error-budget at most 100% spent")
+        .says("page    1h/5m at 14.4: ");
+    let value =
+        run(&["run", text(&gated.scenario), "--out", text(&out), "--format", "json"]).json();
     let alerts = value["runs"][0]["alerts"].as_array().unwrap();
     assert_eq!((alerts.len(), &alerts[0]["windows"]), (4, &"1h/5m".into()));
     with("[alert]\nobjective = \"50%\"\nevents = 100000\n");
-    check(&gated.gate(&[]), 2, "No seed has enough data for slo error-budget");
+    gated.gate(&[]).exits(2).says("No seed has enough data for slo error-budget");
 }
 
 #[test]
 fn a_path_without_a_folder_names_the_same_scenario_in_the_second_process() {
     let gated = Gated::good();
-    let here = |words: &[&str]| {
-        ran(wrack().args(words).current_dir(gated.folder.path()).output().unwrap())
-    };
-    check(&here(&["gate", "short.toml", "--seeds", "0..1"]), 0, "pass: ");
-    check(&here(&["verify-determinism", "short.toml"]), 0, "same: short reference");
+    let here = |words: &[&str]| run_in(&gated.folder, words);
+    here(&["gate", "short.toml", "--seeds", "0..1"]).exits(0).says("pass: ");
+    here(&["verify-determinism", "short.toml"]).exits(0).says("same: short reference");
 }
 
 #[test]
@@ -333,5 +324,5 @@ fn the_policy_of_the_project_is_valid_under_its_schema() {
         toml::from_str(&std::fs::read_to_string(path).unwrap()).unwrap();
     assert!(jsonschema::draft202012::new(&schema).unwrap().is_valid(&policy));
     let gated = Gated::good();
-    check(&gated.gate(&["--policy", "ci/gate.toml"]), 2, "2 seeds ran: at least 20 are needed");
+    gated.gate(&["--policy", "ci/gate.toml"]).exits(2).says("2 seeds ran: at least 20 are needed");
 }

@@ -2,18 +2,11 @@
 
 use serde_json::{Value, json};
 
-use crate::program::{Ran, run};
-
-const DATA: &str = "harness/importers/tests/data";
-
-fn check(file: &str, words: &[&str]) -> Ran {
-    let path = format!("{DATA}/{file}");
-    run(&[&["check", &path], words].concat())
-}
+use crate::program::{DATA, check_data, run};
 
 fn levels(file: &str, model: &str) -> Value {
-    let ran = check(file, &["--model", model, "--format", "json"]);
-    let json: Value = serde_json::from_str(&ran.out).unwrap_or_else(|_| panic!("{}", ran.err));
+    let ran = check_data(file, &["--model", model, "--format", "json"]);
+    let json = ran.json();
     json["levels"].clone()
 }
 
@@ -48,8 +41,9 @@ fn without_times_strict_levels_can_only_be_refuted() {
     let lost = self::levels("lost-update.plume.txt", "rw-register");
     assert_eq!(lost["causal"], true);
     assert_eq!(lost["snapshot-isolation"], false);
-    let causal = check("not-causal.awdit.txt", &["--model", "rw-register", "--format", "json"]);
-    let json: Value = serde_json::from_str(&causal.out).unwrap();
+    let causal =
+        check_data("not-causal.awdit.txt", &["--model", "rw-register", "--format", "json"]);
+    let json = causal.json();
     assert_eq!(json["levels"]["read-atomic"], true);
     assert_eq!(json["levels"]["causal"], false);
 }
@@ -57,17 +51,13 @@ fn without_times_strict_levels_can_only_be_refuted() {
 #[test]
 fn the_selected_level_decides_the_verdict() {
     let words = |level: &'static str| ["--model", "rw-register", "--consistency", level];
-    assert_eq!(check("rw-write-skew-t0.jsonl", &words("snapshot-isolation")).code, 0);
-    assert_eq!(check("rw-write-skew-t0.jsonl", &words("serializable")).code, 1);
-    let strict = check("not-causal.awdit.txt", &words("strict-serializable"));
+    check_data("rw-write-skew-t0.jsonl", &words("snapshot-isolation")).exits(0);
+    check_data("rw-write-skew-t0.jsonl", &words("serializable")).exits(1);
+    let strict = check_data("not-causal.awdit.txt", &words("strict-serializable"));
     assert_eq!(strict.code, 2, "it has no times: {}", strict.out);
-    let wrong = check("rw-write-skew-t0.jsonl", &words("serializeable"));
-    assert_eq!(wrong.code, 64);
-    assert!(wrong.err.contains("serializable"), "{}", wrong.err);
+    check_data("rw-write-skew-t0.jsonl", &words("serializeable")).exits(64).eprints("serializable");
     let registers = ["--model", "register", "--consistency", "causal"];
-    let registers = check("etcd-fresh.log", &registers);
-    assert_eq!(registers.code, 64);
-    assert!(registers.err.contains("list-append or rw-register"), "{}", registers.err);
+    check_data("etcd-fresh.log", &registers).exits(64).eprints("list-append or rw-register");
 }
 
 #[test]
@@ -88,39 +78,30 @@ fn a_level_of_elle_is_judged_as_itself_or_refused_with_a_stronger_one() {
         ("consistent-view", 0),
         ("strong-session-snapshot-isolation", 0),
     ] {
-        assert_eq!(late(level).code, code, "{level}");
+        late(level).exits(code);
     }
     let claimed = std::fs::read_to_string(proof).unwrap().replace("strong-session-", "strong-");
     std::fs::write(proof, claimed).unwrap();
-    assert_eq!(run(&["verify-certificate", proof, path]).code, 1);
+    run(&["verify-certificate", proof, path]).exits(1);
     let skew = ["--consistency", "strong-snapshot-isolation", "--certificate", proof];
-    assert_eq!(
-        check("rw-write-skew-t0.jsonl", &[&skew[..], &["--model", "rw-register"]].concat()).code,
-        0
-    );
-    assert_eq!(
-        run(&["verify-certificate", proof, &format!("{DATA}/rw-write-skew-t0.jsonl")]).code,
-        0
-    );
+    check_data("rw-write-skew-t0.jsonl", &[&skew[..], &["--model", "rw-register"]].concat())
+        .exits(0);
+    run(&["verify-certificate", proof, &format!("{DATA}/rw-write-skew-t0.jsonl")]).exits(0);
     let (refused, unknown) = (late("update-serializable"), late("strong-serializabel"));
-    assert!(
-        refused.code == 64 && refused.err.contains("stronger level serializable"),
-        "{}",
-        refused.err
-    );
+    refused.exits(64).eprints("stronger level serializable");
     assert!(unknown.code == 64 && !unknown.err.contains("tip"), "{}", unknown.err);
 }
 
 #[test]
 fn a_lost_update_is_explained_step_by_step() {
-    let ran = check("lost-update.plume.txt", &["--model", "rw-register", "--explain"]);
-    assert_eq!(ran.code, 1);
+    let ran = check_data("lost-update.plume.txt", &["--model", "rw-register", "--explain"]);
+    ran.exits(1);
     for line in ["lost-update", "both overwrote it", "snapshot-isolation                 broken"] {
-        assert!(ran.out.contains(line), "{line}: {}", ran.out);
+        ran.prints(line);
     }
-    let skew = check("rw-write-skew-t0.jsonl", &["--model", "rw-register", "--explain"]);
+    let skew = check_data("rw-write-skew-t0.jsonl", &["--model", "rw-register", "--explain"]);
     for line in ["write-skew: T", " rw ", "before T", "counterexample: repeatable-read"] {
-        assert!(skew.out.contains(line), "{line}: {}", skew.out);
+        skew.prints(line);
     }
 }
 
@@ -130,15 +111,14 @@ fn a_certificate_is_verified_against_its_history() {
     let path = folder.path().join("certificate.json");
     let path = path.to_str().unwrap();
     let skew = ["--model", "rw-register", "--certificate", path];
-    assert_eq!(check("rw-write-skew-t0.jsonl", &skew).code, 1);
+    check_data("rw-write-skew-t0.jsonl", &skew).exits(1);
     let history = format!("{DATA}/rw-write-skew-t0.jsonl");
     let verified = run(&["verify-certificate", path, &history]);
-    assert_eq!(verified.code, 0, "{}{}", verified.out, verified.err);
-    assert!(verified.out.contains("strong-session-snapshot-isolation"), "{}", verified.out);
+    verified.exits(0).prints("strong-session-snapshot-isolation");
     assert!(!verified.out.contains("serializable"), "{}", verified.out);
-    let other = run(&["verify-certificate", path, &format!("{DATA}/lost-update.plume.txt")]);
-    assert_eq!(other.code, 1, "{}{}", other.out, other.err);
-    assert!(other.out.contains("REFUSED"), "{}", other.out);
+    run(&["verify-certificate", path, &format!("{DATA}/lost-update.plume.txt")])
+        .exits(1)
+        .prints("REFUSED");
     let written = std::fs::read_to_string(path).unwrap();
     let claimed = written.replace("snapshot-isolation", "serializable");
     std::fs::write(path, claimed).unwrap();
@@ -148,9 +128,7 @@ fn a_certificate_is_verified_against_its_history() {
         "the order does not satisfy this level"
     );
     std::fs::write(path, "{\"format\": 1}").unwrap();
-    let broken = run(&["verify-certificate", path, &history]);
-    assert_eq!(broken.code, 65);
-    assert!(broken.err.contains("certificate.json:1:"), "{}", broken.err);
+    run(&["verify-certificate", path, &history]).exits(65).eprints("certificate.json:1:");
 }
 
 #[test]

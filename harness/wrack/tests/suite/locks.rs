@@ -2,14 +2,7 @@
 
 use std::fmt::Write;
 
-use crate::program::{Ran, run};
-
-fn check(name: &str, text: &str, words: &[&str]) -> Ran {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join(name);
-    std::fs::write(&path, text).unwrap();
-    run(&[&["check", path.to_str().unwrap()], words].concat())
-}
+use crate::program::{Ran, check_text};
 
 /// Checks rows `process f key start_ms result`, separated by commas. Each operation lasts 2 ms, or
 /// until the end that follows its start after a dash. The result `?` is a timeout, `-` none.
@@ -28,14 +21,14 @@ fn lock(rows: &str, model: &str) -> Ran {
     }
     let words =
         if model.is_empty() { vec!["--explain"] } else { vec!["--explain", "--model", model] };
-    check("locks.csv", &text, &words)
+    check_text("locks.csv", &text, &words)
 }
 
 /// Asserts the exit code and a part of the output, whose lines may be wrapped.
 #[track_caller]
 fn says(ran: &Ran, code: i32, words: &str) {
     let all = format!("{}{}", ran.out, ran.err);
-    assert_eq!(ran.code, code, "{all}");
+    ran.exits(code);
     assert!(all.split_whitespace().collect::<Vec<_>>().join(" ").contains(words), "{words}: {all}");
 }
 
@@ -86,9 +79,7 @@ fn fencing_tokens_are_judged_or_refused() {
     for second in [8, 2, 0, -1] {
         says(&lock(&rows(second), ""), 1, &format!("received the fencing token {second}"));
     }
-    let refused = lock(&rows(2), "mutex");
-    assert_eq!(refused.code, 65, "{}", refused.out);
-    assert!(refused.err.contains("--field ignore=acquire.result"), "{}", refused.err);
+    lock(&rows(2), "mutex").exits(65).eprints("--field ignore=acquire.result");
 }
 
 /// 2,000 operations of 8 clients on a correct server, of which every 37th times out. `answer`
@@ -124,11 +115,11 @@ fn long_histories_of_a_lock_with_timeouts_are_decided() {
             [function.to_owned(), String::new(), result]
         });
         for model in ["lock", "lock:ttl=30s", "lock:ttl=30s,reentrant=true"] {
-            says(&check("h.csv", &text, &["--model", model]), 0, "valid");
+            says(&check_text("h.csv", &text, &["--model", model]), 0, "valid");
         }
         if !renames {
             let twice = "90,acquire,,,ok,90000,90001\n91,acquire,,,ok,90002,90003\n";
-            let ran = check("h.csv", &(text + twice), &["--model", "lock:ttl=30s"]);
+            let ran = check_text("h.csv", &(text + twice), &["--model", "lock:ttl=30s"]);
             says(&ran, 1, "(90.002 s to 90.003 s)");
         }
     }
@@ -146,7 +137,7 @@ fn long_histories_of_an_unordered_queue_with_timeouts_are_decided() {
             ["dequeue".to_owned(), String::new(), inside.pop().unwrap_or_default()]
         })
     };
-    let judge = |text: String| check("h.csv", &text, &["--model", "unordered-queue"]);
+    let judge = |text: String| check_text("h.csv", &text, &["--model", "unordered-queue"]);
     says(&judge(history(u64::MAX)), 0, "valid");
     says(&judge(history(13)), 0, "valid");
     let stays = "9000,enqueue,-1,,ok,90000,90001\n\
@@ -162,7 +153,7 @@ fn bank(operations: &[[&str; 3]], words: &[&str]) -> Ran {
             format!("{{:type :{kind} :process 0 :f :{function} :value {value}}}\n")
         })
     });
-    check("bank.edn", &lines.collect::<String>(), &[&["--explain"], words].concat())
+    check_text("bank.edn", &lines.collect::<String>(), &[&["--explain"], words].concat())
 }
 
 #[test]

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use crate::program::{Ran, ran, root, wrack};
+use crate::program::{Ran, root, run_in, wrack};
 
 /// Runs the node of `tests/maelstrom` with these flags, and with arguments after `--`.
 fn test(folder: &Path, flags: &str) -> Ran {
@@ -18,7 +18,7 @@ fn test(folder: &Path, flags: &str) -> Ran {
     let mut command = wrack();
     command.current_dir(folder).args(["maelstrom", "test", "--bin", "python3", "--rate", "50"]);
     command.args(["--time-limit", "3", "--concurrency", "4"]).args(flags.split_whitespace());
-    ran(command.arg("--").arg(node).args(arguments.split_whitespace()).output().unwrap())
+    Ran::of(command.arg("--").arg(node).args(arguments.split_whitespace()))
 }
 
 /// Checks the exit code, and that the first line contains this text.
@@ -26,7 +26,7 @@ fn test(folder: &Path, flags: &str) -> Ran {
 fn check(flags: &str, code: i32, expected: &str) {
     let folder = tempfile::tempdir().unwrap();
     let ran = test(folder.path(), flags);
-    assert_eq!(ran.code, code, "{flags}: {}{}", ran.out, ran.err);
+    ran.exits(code);
     let first = ran.out.lines().next().unwrap_or(&ran.err);
     assert!(first.contains(expected), "{flags}: {first}");
 }
@@ -96,7 +96,7 @@ fn harmless_mistakes_are_shown_once_with_their_line() {
     let remarks = |defect: &str| {
         let folder = tempfile::tempdir().unwrap();
         let ran = test(folder.path(), &format!("-w echo --node-count 1 -- {defect}"));
-        assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
+        ran.exits(0);
         assert!(ran.out.starts_with(VALID), "{}", ran.out);
         ran.out.split("\n\n").find_map(|part| part.strip_prefix("protocol\n")).map(str::to_owned)
     };
@@ -121,9 +121,7 @@ fn programs_that_are_no_nodes_are_explained() {
         let mut command = wrack();
         command.current_dir(folder.path()).args(["maelstrom", "test", "-w", "echo", "--bin"]);
         command.args([program, "--"]).args(Some(arguments).filter(|text| !text.is_empty()));
-        let ran = ran(command.output().unwrap());
-        assert_eq!(ran.code, code, "{program}: {}{}", ran.out, ran.err);
-        assert!(ran.err.contains(expected), "{program}: {}", ran.err);
+        Ran::of(&mut command).exits(code).eprints(expected);
     };
     let script = folder.path().join("script");
     fs::write(&script, "#!/no/such/interpreter\n").unwrap();
@@ -155,7 +153,7 @@ fn a_slow_machine_does_not_change_the_verdict() {
     let folder = tempfile::tempdir().unwrap();
     let operations = |defect: &str| {
         let ran = test(folder.path(), &format!("-w g-set --node-count 1 --rate 20 -- {defect}"));
-        assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
+        ran.exits(0);
         ran.out.split("\nnext").next().unwrap().to_owned()
     };
     assert_eq!(operations(""), operations("is-slow"));
@@ -205,7 +203,7 @@ fn a_broadcast_is_stable_after_the_latency_of_its_messages() {
 #[test]
 fn all_messages_are_listed_as_they_arrived() {
     let folder = tempfile::tempdir().unwrap();
-    assert_eq!(test(folder.path(), "-w broadcast --node-count 2").code, 0);
+    test(folder.path(), "-w broadcast --node-count 2").exits(0);
     let file = "wrack-out/maelstrom/broadcast/reference/0/members/messages.jsonl";
     let text = fs::read_to_string(folder.path().join(file)).unwrap();
     let messages: Vec<serde_json::Value> =
@@ -224,7 +222,7 @@ fn all_messages_are_listed_as_they_arrived() {
 fn a_client_stays_at_its_node_when_that_crashes() {
     let folder = tempfile::tempdir().unwrap();
     let flags = "-w echo --node-count 2 --nemesis crash --nemesis-interval 1";
-    assert_eq!(test(folder.path(), flags).code, 0);
+    test(folder.path(), flags).exits(0);
     let file = "wrack-out/maelstrom/echo/reference/0/members/messages.jsonl";
     let text = fs::read_to_string(folder.path().join(file)).unwrap();
     let mut nodes = BTreeMap::<String, BTreeSet<String>>::new();
@@ -244,10 +242,9 @@ fn a_client_stays_at_its_node_when_that_crashes() {
 fn a_node_that_depends_on_more_than_its_messages_is_named() {
     let folder = tempfile::tempdir().unwrap();
     let random = test(folder.path(), "-w unique-ids --node-count 2 -- draws-numbers");
-    assert_eq!(random.code, 0, "{}{}", random.out, random.err);
+    random.exits(0);
     let why = "the nodes do not repeat this run: they use random numbers or the time";
-    assert!(random.err.contains(why), "{}", random.err);
-    assert!(random.err.contains(" is the first that differs"), "{}", random.err);
+    random.eprints(why).eprints(" is the first that differs");
 }
 
 /// A clock that jumps to the next message would end the run before they fire, and blame a node that repeats lost messages.
@@ -255,14 +252,9 @@ fn a_node_that_depends_on_more_than_its_messages_is_named() {
 fn timers_are_found_and_follow_virtual_time() {
     let history = |kind: &str, why: &str| {
         let folder = tempfile::tempdir().unwrap();
-        let ran = test(folder.path(), &format!("-w echo --node-count 1 --time virtual -- {kind}"));
-        assert!(
-            ran.code == 0
-                && ran.err.contains(&format!("one thread at a time: n0 has a timer: {why}")),
-            "{}{}",
-            ran.out,
-            ran.err
-        );
+        test(folder.path(), &format!("-w echo --node-count 1 --time virtual -- {kind}"))
+            .exits(0)
+            .eprints(&format!("one thread at a time: n0 has a timer: {why}"));
         fs::read(folder.path().join("wrack-out/maelstrom/echo/reference/0/history.jsonl")).unwrap()
     };
     assert!(history("has-a-timer", "thread ") == history("has-a-timer", "thread "));
@@ -283,8 +275,7 @@ fn timers_of_a_runtime_are_none_of_the_program() {
     let folder = tempfile::tempdir().unwrap();
     let variables = "echo $GOGC $GOMEMLIMIT >&2";
     let words = ["maelstrom", "test", "-w", "echo", "--bin", "sh", "--", "-c", variables];
-    let ran = ran(wrack().current_dir(folder.path()).args(words).output().unwrap());
-    assert!(ran.err.contains("its standard error ends with: off 128MiB"), "{}", ran.err);
+    run_in(folder.path(), &words).eprints("its standard error ends with: off 128MiB");
 }
 
 /// Many people call their program `node`, as the runtime of JavaScript is called.
@@ -295,26 +286,23 @@ fn a_program_called_node_gets_its_own_arguments_only() {
     fs::write(&node, "#!/bin/sh\necho \"arguments: $*.\" >&2\n").unwrap();
     fs::set_permissions(&node, fs::Permissions::from_mode(0o755)).unwrap();
     let words = ["maelstrom", "test", "-w", "echo", "--bin", "./node", "--", "one"];
-    let ran = ran(wrack().current_dir(folder.path()).args(words).output().unwrap());
-    assert!(ran.err.contains("ends with: arguments: one."), "{}", ran.err);
+    run_in(folder.path(), &words).eprints("ends with: arguments: one.");
 }
 
 #[test]
 fn a_folder_does_not_hide_the_program_of_the_same_name() {
     let folder = tempfile::tempdir().unwrap();
     fs::create_dir(folder.path().join("python3")).unwrap();
-    let ran = test(folder.path(), "-w echo --node-count 1");
-    assert_eq!(ran.code, 0, "{}", ran.err);
+    test(folder.path(), "-w echo --node-count 1").exits(0);
 }
 
 /// The command and the folder name the whole seed: without its branches, they are those of another run.
 #[test]
 fn a_run_whose_seed_has_branches_is_replayed_with_them() {
     let folder = tempfile::tempdir().unwrap();
-    assert_eq!(test(folder.path(), "-w echo --node-count 1").code, 0);
+    test(folder.path(), "-w echo --node-count 1").exits(0);
     let words = ["run", "wrack-out/maelstrom/echo.toml", "--seed", "0@1.5s:903", "--out", "again"];
-    let ran = ran(wrack().current_dir(folder.path()).args(words).output().unwrap());
-    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
+    run_in(folder.path(), &words).exits(0);
     let result = folder.path().join("again/maelstrom/echo/reference/0@1.5s-903");
     assert!(result.join("members/n0.log").exists());
     let text = fs::read_to_string(result.join("result.json")).unwrap();
@@ -434,7 +422,7 @@ fn each_step_of_the_page_works() {
     let file = |name: &str| folder.path().join(name);
     let run = |command: &str| {
         let words = command.strip_prefix("wrack ").unwrap().split_whitespace();
-        ran(wrack().current_dir(folder.path()).args(words).output().unwrap())
+        run_in(&folder, &Vec::from_iter(words))
     };
     let mut programs = ["echo.py", "broadcast.py"].into_iter();
     let mut commands = 0;
@@ -453,14 +441,12 @@ fn each_step_of_the_page_works() {
                 commands += 1;
             }
             "sh" => {
-                let ran = run(block);
-                assert_eq!(ran.code, 0, "{block}\n{}{}", ran.out, ran.err);
+                run(block).exits(0);
                 commands += 1;
             }
             _ => {
                 fs::write(file("one-way.toml"), block).unwrap();
-                let ran = run("wrack run ./one-way.toml");
-                assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
+                run("wrack run ./one-way.toml").exits(0);
             }
         }
     }
@@ -481,8 +467,8 @@ fn programs_replace_a_design_and_their_runs_are_repeated() {
                     [workload]\nname = \"append-set\"\n[phases]\nfaults = \"5s\"\nquiet = \"1s\"\n";
     fs::write(folder.path().join("adds.toml"), scenario).unwrap();
     let run = |place: &Path, words: &[&str]| {
-        let ran = ran(wrack().current_dir(place).args(words).output().unwrap());
-        assert_eq!(ran.code, 0, "{words:?}: {}{}", ran.out, ran.err);
+        let ran = run_in(place, words);
+        ran.exits(0);
         ran
     };
     run(folder.path(), &["run", "./adds.toml", "--system", "nodes.toml"]);

@@ -8,7 +8,7 @@ use std::fs;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::program::{Ran, ran, root, wrack};
+use crate::program::{Ran, root, run_in, wrack};
 
 /// A run of `tests/maelstrom/alike.py`.
 struct Run {
@@ -25,7 +25,7 @@ fn run(workload: &'static str, flags: &str, habits: &str) -> Run {
     command.args(["-w", workload, "--rate", "20", "--time-limit", "1"]);
     command.args(flags.split_whitespace()).args(["--", "-S"]);
     command.arg(root().join("harness/wrack/tests/maelstrom/alike.py")).arg(workload);
-    let ran = ran(command.args(habits.split_whitespace()).output().unwrap());
+    let ran = Ran::of(command.args(habits.split_whitespace()));
     Run { folder, workload, ran }
 }
 
@@ -33,8 +33,7 @@ impl Run {
     /// Checks the exit code, and that the output contains this text.
     #[track_caller]
     fn ends(self, code: i32, expected: &str) -> Self {
-        let output = format!("{}{}", self.ran.out, self.ran.err);
-        assert!(self.ran.code == code && output.contains(expected), "{}: {output}", self.ran.code);
+        self.ran.exits(code).says(expected);
         self
     }
 
@@ -47,16 +46,20 @@ impl Run {
     fn again(self, change: impl Fn(String) -> String) -> Self {
         let path = self.folder.path().join(format!("wrack-out/maelstrom/{}.toml", self.workload));
         fs::write(&path, change(fs::read_to_string(&path).unwrap())).unwrap();
-        let output = wrack().current_dir(self.folder.path()).arg("run").arg(path).output();
-        Self { ran: ran(output.unwrap()), ..self }
+        Self { ran: run_in(&self.folder, &["run", path.to_str().unwrap()]), ..self }
     }
 
     /// The bodies of all messages of this type.
-    fn bodies(&self, kind: &str) -> Vec<Value> {
+    fn messages(&self, kind: &str) -> Vec<Value> {
         let file = format!("wrack-out/maelstrom/{}/reference/0/members", self.workload);
         let text = fs::read_to_string(self.folder.path().join(file).join("messages.jsonl"));
-        let body = |line| serde_json::from_str::<Value>(line).unwrap()["message"]["body"].take();
-        text.as_ref().unwrap().lines().map(body).filter(|body| body["type"] == kind).collect()
+        let message = |line| serde_json::from_str::<Value>(line).unwrap()["message"].take();
+        text.as_ref()
+            .unwrap()
+            .lines()
+            .map(message)
+            .filter(|one| one["body"]["type"] == kind)
+            .collect()
     }
 }
 
@@ -66,7 +69,7 @@ fn as_before(scenario: String) -> String {
 
 #[test]
 fn nodes_have_the_names_that_maelstrom_gives_them() {
-    let names = |run: &Run| run.bodies("init")[0]["node_ids"].clone();
+    let names = |run: &Run| run.messages("init")[0]["body"]["node_ids"].clone();
     let of_flags = |flags| names(&run("unique-ids", flags, "").passes());
     assert_eq!(of_flags(""), json!(["n1", "n2", "n3", "n4", "n5"]));
     assert_eq!(of_flags("-n n2 --nodes n1 --nodes-file names"), json!(["n0", "n1", "n2"]));
@@ -125,7 +128,7 @@ fn a_poll_is_an_explicit_operation_without_a_value() {
     let poll = r#"operation = [{ at = "1s", client = "client-1", function = "poll", key = "k4" }]"#;
     let run = run("kafka", "--node-count 1 --rate 0", "");
     let run = run.again(|scenario| scenario.replace("operation = []", poll));
-    assert_eq!(run.bodies("poll")[0]["offsets"], json!({"4": 0}));
+    assert_eq!(run.messages("poll")[0]["body"]["offsets"], json!({"4": 0}));
 }
 
 #[test]
@@ -149,7 +152,15 @@ fn only_a_write_brings_a_reader_of_seq_kv_up_to_date() {
 #[test]
 fn a_service_answers_the_sender_that_a_request_names() {
     let run = run("lin-kv", "--node-count 2 --concurrency 2n", "").passes();
-    assert!(run.bodies("write").iter().any(|write| write["value"] == 0));
+    assert!(run.messages("write").iter().any(|write| write["body"]["value"] == 0));
+    // The nodes pass each request on in the name of its client, and answer none themselves.
+    let answers = run.messages("write_ok");
+    let is_to_client = |one: &Value| one["dest"].as_str().unwrap().starts_with('c');
+    assert!(
+        !answers.is_empty()
+            && answers.iter().all(|one| one["src"] == "lin-kv" && is_to_client(one)),
+        "{answers:?}"
+    );
 }
 
 #[test]
@@ -157,7 +168,8 @@ fn transactions_keep_to_the_flags_for_their_length_and_their_keys() {
     let flags = "--node-count 1 --rate 50 --max-txn-length 3 --key-count 2 --max-writes-per-key 10";
     let run = run("txn-rw-register", flags, "").passes();
     let (mut writes, mut blind) = (BTreeMap::<u64, usize>::new(), 0);
-    for body in run.bodies("txn") {
+    for message in run.messages("txn") {
+        let body = &message["body"];
         let parts = body["txn"].as_array().unwrap();
         let key = |part: &Value| part[1].as_u64().unwrap();
         let written: BTreeSet<u64> = parts.iter().filter(|part| part[0] == "w").map(key).collect();
@@ -208,6 +220,6 @@ fn arguments_of_the_program_need_no_dashes() {
     let mut command = wrack();
     command.current_dir(folder.path()).args(["maelstrom", "test", "--bin", "python3"]).arg(node);
     command.args(["-w", "unique-ids", "unique-ids", "--node-count", "1", "--time-limit", "1"]);
-    let ran = ran(command.output().unwrap());
+    let ran = Ran::of(&mut command);
     assert!(ran.code == 0 && ran.err.starts_with("arguments of the program: "), "{}", ran.err);
 }

@@ -1,28 +1,18 @@
 //! Verdicts and numbers of runs: correct designs are not accused, exit codes have reasons, and runs have limits.
 
-use serde_json::Value;
-
-use crate::program::{Ran, run};
+use crate::program::{Ran, inside, run, write_scenario};
 
 /// Runs a command on a scenario with these sections.
 fn on(command: &str, sections: &str, words: &[&str]) -> Ran {
     let folder = tempfile::tempdir().unwrap();
-    let (path, out) = (folder.path().join("case.toml"), folder.path().join("out"));
-    std::fs::write(&path, format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{sections}"))
-        .unwrap();
-    let mut all = vec![command, path.to_str().unwrap()];
+    let (path, out) = (write_scenario(&folder, "case.toml", sections), inside(&folder, "out"));
+    let mut all = vec![command, &path];
     match command {
-        "run" => all.extend(["--keep", "none", "--out", out.to_str().unwrap()]),
-        "sweep" => all.extend(["--out", out.to_str().unwrap()]),
+        "run" => all.extend(["--keep", "none", "--out", &out]),
+        "sweep" => all.extend(["--out", &out]),
         _ => {}
     }
     run(&[&all, words].concat())
-}
-
-#[track_caller]
-fn says(ran: &Ran, code: i32, text: &str) {
-    let all = format!("{}{}", ran.out, ran.err);
-    assert!(ran.code == code && all.contains(text), "exit code {}: {all}", ran.code);
 }
 
 const SHORT: &str = "[phases]\nfaults = '500ms'\nquiet = '500ms'\n";
@@ -34,7 +24,7 @@ fn the_last_read_of_a_client_that_thinks_is_not_final() {
         "[design]\nname = 'crdt'\nobjects = 'counter'\n\
          [workload]\nname = 'counter'\npace = 'closed'\nclients = 20\nkeys = 1\nrate = '40/s'\n{SHORT}{LITTLE}"
     );
-    says(&on("run", &scenario, &["--seeds", "0..4"]), 0, "valid in 4 of 4 seeds");
+    on("run", &scenario, &["--seeds", "0..4"]).exits(0).says("valid in 4 of 4 seeds");
 }
 
 #[test]
@@ -44,7 +34,7 @@ fn final_reads_wait_for_gossip_over_slow_links() {
          [network]\npeer_latency = '900ms'\n[phases]\nfaults = '4s'\nquiet = '100ms'\n{LITTLE}\
          [[fault]]\nkind = 'loss'\nmessages = 'peers'\nshare = '100%'\nat = '0s'\nfor = '4s'\nmin_effect = 0\n"
     );
-    says(&on("run", &scenario, &["--seeds", "0..2"]), 0, "valid in 2 of 2 seeds");
+    on("run", &scenario, &["--seeds", "0..2"]).exits(0).says("valid in 2 of 2 seeds");
 }
 
 #[test]
@@ -52,7 +42,7 @@ fn work_that_slow_links_keep_pending_is_not_lost() {
     let scenario = format!(
         "[design]\nname = 'outbox'\n[workload]\nname = 'append-set'\n[network]\npeer_latency = '120ms'\n{SHORT}{LITTLE}"
     );
-    says(&on("run", &scenario, &[]), 2, "work was still pending");
+    on("run", &scenario, &[]).exits(2).says("work was still pending");
 }
 
 #[test]
@@ -61,7 +51,7 @@ fn final_reads_wait_for_a_client_that_waits_long() {
         "[design]\nname = 'crdt'\nobjects = 'counter'\n[workload]\nname = 'counter'\n[client]\ntimeout = '15s'\n\
          [[fault]]\nkind = 'loss'\nmessages = 'requests'\nshare = '20%'\nat = '0s'\nfor = '400ms'\nmin_effect = 0\n{SHORT}{LITTLE}"
     );
-    says(&on("run", &scenario, &["--seeds", "0..2"]), 0, "valid in 2 of 2 seeds");
+    on("run", &scenario, &["--seeds", "0..2"]).exits(0).says("valid in 2 of 2 seeds");
 }
 
 #[test]
@@ -74,11 +64,11 @@ fn settings_that_leave_no_time_for_progress_accuse_no_design() {
             &["--format", "json"],
         )
     };
-    says(&ran("[client]\ntimeout = '2ms'"), 2, "clients wait only 2ms");
+    ran("[client]\ntimeout = '2ms'").exits(2).says("clients wait only 2ms");
     let slow = "[client]\ntimeout = '20s'\n[network]\npeer_latency = '2s'\n";
-    says(&ran(slow), 2, "links and disks may be too slow for 5s");
+    ran(slow).exits(2).says("links and disks may be too slow for 5s");
     // The user's own deadline is a requirement.
-    says(&ran(&format!("{slow}[[guarantee]]\ncode = 'LIVE'\nwithin = '4s'")), 1, "within 4s");
+    ran(&format!("{slow}[[guarantee]]\ncode = 'LIVE'\nwithin = '4s'")).exits(1).says("within 4s");
 }
 
 #[test]
@@ -88,7 +78,7 @@ fn a_decrement_that_two_replicas_accepted_is_no_lost_write() {
          [client]\ntimeout = '50ms'\n[network]\npeer_latency = '200ms'\n{SHORT}{LITTLE}\
          [[fault]]\nkind = 'loss'\nmessages = 'responses'\nshare = '40%'\nat = '0s'\nfor = '400ms'\nmin_effect = 0\n"
     );
-    says(&on("run", &scenario, &["--seeds", "0..2"]), 0, "valid in 2 of 2 seeds");
+    on("run", &scenario, &["--seeds", "0..2"]).exits(0).says("valid in 2 of 2 seeds");
 }
 
 #[test]
@@ -97,8 +87,7 @@ fn all_of_many_keys_get_a_final_read() {
         "[design]\nname = 'optimistic-lock'\n[workload]\nname = 'counter'\nkeys = 400\n\
          [network]\nclient_latency = '100ms'\n{SHORT}{LITTLE}"
     );
-    let summary: Value =
-        serde_json::from_str(&on("run", &scenario, &["--format", "json"]).out).unwrap();
+    let summary = on("run", &scenario, &["--format", "json"]).json();
     assert_eq!(summary["runs"][0]["examined"]["LOST"]["final reads"], 400);
 }
 
@@ -115,28 +104,23 @@ fn several_seeds_that_are_not_as_expected_come_with_the_reason() {
     };
     for command in ["run", "sweep"] {
         let ran = |scenario: &str| on(command, scenario, &["--seeds", "3..5", "--variant", "all"]);
-        says(&ran(&base), 2, "2 unknown, the first with seed 3: only ");
-        says(&ran(&slow), 1, "2 missed an objective, the first with seed 3: failover-time p99 is ");
-        says(&ran(&missed("60%")), 1, "found in 0 of 2 seeds, but the scenario requires it in 60%");
-        says(&ran(&missed("10%")), 2, "in only 10% of the seeds: run at least 10");
+        ran(&base).exits(2).says("2 unknown, the first with seed 3: only ");
+        ran(&slow)
+            .exits(1)
+            .says("2 missed an objective, the first with seed 3: failover-time p99 is ");
+        ran(&missed("60%"))
+            .exits(1)
+            .says("found in 0 of 2 seeds, but the scenario requires it in 60%");
+        ran(&missed("10%")).exits(2).says("in only 10% of the seeds: run at least 10");
     }
-    says(&on("run", &missed("100%"), &["--variant", "blind_rmw"]), 1, "requires it in 100%");
+    on("run", &missed("100%"), &["--variant", "blind_rmw"]).exits(1).says("requires it in 100%");
     let board = |scenario: &str| {
         let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("case.toml");
-        std::fs::write(&path, format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{scenario}"))
-            .unwrap();
-        run(&[
-            "scoreboard",
-            "optimistic-lock",
-            "--scenarios",
-            path.to_str().unwrap(),
-            "--seeds",
-            "0..2",
-        ])
+        let path = write_scenario(&folder, "case.toml", scenario);
+        run(&["scoreboard", "optimistic-lock", "--scenarios", &path, "--seeds", "0..2"])
     };
-    says(&board(&missed("60%")), 1, "requires it in 60%");
-    says(&board(&base), 2, "no scenario that ran expects an anomaly of blind_rmw");
+    board(&missed("60%")).exits(1).says("requires it in 60%");
+    board(&base).exits(2).says("no scenario that ran expects an anomaly of blind_rmw");
 }
 
 fn large(workload: &str, length: &str) -> String {
@@ -153,23 +137,21 @@ fn a_run_that_is_too_long_or_too_large_is_refused() {
         ("operations = 10", "9000h", "the phases last longer than 366 days"),
         ("clients = 1\n[budget]\nmemory_gib = 64", "100h", "each client would have about"),
     ] {
-        let ran = on("run", &large(workload, length), &[]);
-        says(&ran, 65, text);
-        says(&ran, 65, "case.toml:");
+        on("run", &large(workload, length), &[]).exits(65).says(text).exits(65).says("case.toml:");
     }
     // Clients wait for their responses, however high the rate is.
     let eager =
         large("rate = '1000000/s'\nclients = 1\n[network]\nclient_latency = '200ms'", "12s")
             + "quiet = '1s'\n"
             + LITTLE;
-    says(&on("run", &eager, &[]), 0, "valid");
+    on("run", &eager, &[]).exits(0).says("valid");
 }
 
 #[test]
 fn a_run_that_will_exceed_its_events_is_stopped_early() {
     let scenario = "[design]\nname = 'optimistic-lock'\n[workload]\nname = 'counter'\nrate = '1/m'\n\
                     [phases]\nfaults = '8000h'\n[budget]\nevents = 200000\n";
-    says(&on("run", scenario, &[]), 2, "its budget is 200000 `events`");
+    on("run", scenario, &[]).exits(2).says("its budget is 200000 `events`");
 }
 
 #[cfg(target_os = "linux")]
@@ -177,15 +159,13 @@ fn a_run_that_will_exceed_its_events_is_stopped_early() {
 fn a_run_respects_the_memory_limit_of_the_process() {
     let folder = tempfile::tempdir().unwrap();
     let limited = |scenario: String| {
-        let path = folder.path().join("case.toml");
-        std::fs::write(&path, format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{scenario}"))
-            .unwrap();
+        write_scenario(&folder, "case.toml", &scenario);
         let mut shell = std::process::Command::new("sh");
         shell.args(["-c", "ulimit -v 500000; exec \"$0\" run case.toml --keep none"]);
         shell.arg(crate::program::wrack().get_program()).current_dir(folder.path());
-        crate::program::ran(shell.env("RAYON_NUM_THREADS", "1").output().unwrap())
+        Ran::of(shell.env("RAYON_NUM_THREADS", "1"))
     };
-    says(&limited(large("rate = '100/s'", "10h")), 65, "that this process can spare");
+    limited(large("rate = '100/s'", "10h")).exits(65).says("that this process can spare");
     // Few operations, but each read returns the whole set.
-    says(&limited(large("rate = '400/s'\nkeys = 1", "10m")), 2, "and was stopped at");
+    limited(large("rate = '400/s'\nkeys = 1", "10m")).exits(2).says("and was stopped at");
 }

@@ -6,7 +6,9 @@ use std::ops::RangeInclusive;
 use serde_json::Value;
 
 use crate::manual::scenarios;
-use crate::program::{ran, run, wrack};
+use crate::program::{run, write_scenario};
+
+mod shown;
 
 /// A metric, and the range of its true value: in seconds, percent or as a count. Quantiles are p100.
 type Truth = (&'static str, RangeInclusive<f64>);
@@ -70,24 +72,13 @@ fn objectives() -> String {
 fn measure(all: impl IntoIterator<Item = (String, String)>) -> BTreeMap<String, Figures> {
     let (folder, objectives) = (tempfile::tempdir().unwrap(), objectives());
     for (name, sections) in all {
-        let text = format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{sections}\n{objectives}");
-        std::fs::write(folder.path().join(format!("{name}.toml")), text).unwrap();
+        write_scenario(&folder, &format!("{name}.toml"), &format!("{sections}\n{objectives}"));
     }
     let out = tempfile::tempdir().unwrap();
     let [folder, out] = [&folder, &out].map(|one| one.path().to_str().unwrap());
-    let ran = run(&[
-        "run",
-        folder,
-        "--variant",
-        "all",
-        "--keep",
-        "none",
-        "--format",
-        "json",
-        "--out",
-        out,
-    ]);
-    let json: Value = serde_json::from_str(&ran.out).unwrap_or_else(|_| panic!("{}", ran.err));
+    let flags = ["--variant", "all", "--keep", "none", "--format", "json", "--out", out];
+    let ran = run(&[&["run", folder][..], &flags].concat());
+    let json = ran.json();
     let figure = |slo: &Value| {
         let number = slo["measured"]["number"].as_f64().filter(|_| slo["measured"]["events"] != 0);
         assert!(number.is_some() || slo["met"].is_null(), "judged without a figure: {slo}");
@@ -433,107 +424,4 @@ fn every_other_metric_has_the_value_that_its_scenario_implies() {
     ]));
     let metrics = wrack::Catalogue::builtin().names().metrics;
     assert_eq!(tested, metrics.iter().map(|info| info.name).collect());
-}
-
-/// Runs one scenario with these sections as a user would. Returns the exit code, the output, and the folder of the result.
-fn shown(sections: &str) -> (i32, String, tempfile::TempDir) {
-    let folder = tempfile::tempdir().unwrap();
-    let text = format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{sections}");
-    std::fs::write(folder.path().join("case.toml"), text).unwrap();
-    let ran =
-        ran(wrack().current_dir(&folder).args(["run", "./case.toml", "-v"]).output().unwrap());
-    (ran.code, ran.out, folder)
-}
-
-const RESULT: &str = "wrack-out/case/reference/0";
-const AVAILABLE: &str = "[[slo]]\nmetric = 'availability'\nat_least = '90%'\n";
-
-fn raft(workload: &str, rest: &str) -> String {
-    of("'raft'\nnodes = 3", "reference", &format!("'register'\n{workload}"), PHASES) + rest
-}
-
-/// The number behind the first occurrence of some words.
-#[track_caller]
-fn behind(text: &str, words: &str) -> f64 {
-    let (_, rest) = text.split_once(words).unwrap_or_else(|| panic!("no `{words}` in {text}"));
-    let end = rest.find(|letter: char| !letter.is_ascii_digit() && letter != '.').unwrap();
-    rest[..end].parse().unwrap()
-}
-
-#[test]
-fn terminal_report_and_exports_have_the_same_figures() {
-    let lost = fault("loss", "messages = 'requests'\nshare = '100%'");
-    let (code, out, folder) =
-        shown(&raft("", &format!("{lost}{AVAILABLE}[alert]\nobjective = '90%'")));
-    let (share, recovery) = (behind(&out, "at least 90%: "), behind(&out, "recovery      "));
-    assert!(code == 1 && (55.0..=65.0).contains(&share) && recovery < 0.7, "{out}");
-    assert_eq!(behind(&out, "observed recovery "), recovery);
-    assert!((behind(&out, "(objective 90%): ") - (100.0 - share) * 10.0).abs() <= 1.0, "{out}");
-    let page = std::fs::read_to_string(folder.path().join(RESULT).join("report.html")).unwrap();
-    assert!((behind(&page, "Unsuccessful operations</dt><dd><b>") + share - 100.0).abs() < 0.011);
-    assert!(page.contains(&format!("{recovery:.3} s from the heal at 8.000 s")));
-    let exported =
-        ran(wrack().current_dir(&folder).args(["export", "openmetrics", RESULT]).output().unwrap());
-    let total = |served: &str| -> f64 {
-        let of = exported
-            .out
-            .lines()
-            .filter(|line| line.starts_with("wrack_operations_due") && line.contains(served));
-        let last = BTreeMap::from_iter(of.filter_map(|line| line.split_once(' ')));
-        last.values().map(|sample| behind(sample, "")).sum()
-    };
-    let [served, all] = ["served=\"true\"", "served="].map(total);
-    assert!((100.0 * served / all - share).abs() < 0.001, "{served} of {all}");
-}
-
-#[test]
-fn surges_and_the_clocks_of_clients_move_the_times_at_which_operations_are_due() {
-    let cases = [
-        ("load-surge", "multiplier = 3"),
-        ("drift", "target = { some = 'clients' }\nppm = -300000"),
-        ("drift", "target = 'client-2'\nppm = 400000"),
-        ("pause", "target = 'client-2'\nclock = 'stops'"),
-    ];
-    let names = (0..).map(|place| format!("case-{place}"));
-    let all =
-        measure(names.zip(cases.map(|(kind, keys)| raft("rate = '20/s'", &fault(kind, keys)))));
-    let truths = [("availability", 100.0..=100.0), ("latency", 0.005..=0.5)];
-    assert_none(all.iter().flat_map(|(name, figures)| errors(name, figures, &truths)));
-    // Of 14 + 2 × 6 seconds' worth of operations, those of the first four seconds of the surge fail.
-    let frozen =
-        fault("load-surge", "multiplier = 3") + &fault("pause", "target = { some = 'all' }");
-    let all = measure([("surge".into(), raft("clients = 20\nrate = '20/s'", &frozen))]);
-    assert_none(errors("surge", &all["surge"], &[("availability", 40.0..=47.5)]));
-}
-
-#[test]
-fn an_outage_that_lasts_to_the_end_meets_no_objective() {
-    let slos = format!("{AVAILABLE}[[slo]]\nmetric = 'latency'\nat_most = '100ms'\n");
-    let frozen = "[[fault]]\nkind = 'pause'\ntarget = { some = 'all' }\nat = '5s'\nfor = '5s'\n";
-    let phases =
-        "[client]\ntimeout = '6s'\nattempts = 1\n[phases]\nfaults = '10s'\nquiet = '1ms'\n";
-    let (_, out, _) = shown(&(of("'raft'", "reference", "'register'", phases) + frozen + &slos));
-    assert!(out.contains("unknown availability") && out.contains("MISSED  latency"), "{out}");
-}
-
-#[test]
-fn a_closed_pace_tells_the_time_without_service() {
-    let frozen = fault("pause", "target = { some = 'all' }");
-    let sliced = format!("{AVAILABLE}slice = '1s'\n");
-    let (_, out, _) =
-        shown(&raft("pace = 'closed'", &format!("{frozen}{sliced}[client]\ntimeout = '9s'")));
-    assert!(out.contains("cannot show an outage"), "{out}");
-    assert!((41.0..=46.0).contains(&behind(&out, "closed pace, ")), "six of 14 seconds: {out}");
-    assert!((57.0..=65.0).contains(&behind(&out, "at least 90%: ")), "{out}");
-}
-
-#[test]
-fn clients_that_cannot_keep_the_rate_leave_the_objective_unknown() {
-    let slow = "[network]\nclient_latency = '50ms'\n";
-    let (code, out, _) = shown(&raft("rate = '100000/s'", &format!("{slow}{AVAILABLE}")));
-    assert!(code == 2 && out.contains("unknown availability"), "{out}");
-    assert!(out.contains("of 1,400,000 operations"), "{out}");
-    // An operation takes a little more than 100 ms.
-    let is_kept = |rate| !shown(&raft(&format!("rate = '{rate}/s'"), slow)).1.contains("too fast");
-    assert_eq!([40, 50].map(is_kept), [true, false]);
 }

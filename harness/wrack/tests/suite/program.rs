@@ -3,6 +3,7 @@
 //! The program is the one that cargo builds with the tests, unless the environment variable `WRACK` names another.
 //! As `ci/test.sh` builds it, or as a release build, it is ten times as fast.
 
+use std::fmt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
@@ -21,9 +22,59 @@ pub fn wrack() -> Command {
 
 /// The exit code and the output of the program.
 pub struct Ran {
+    /// The arguments, for the message of a failed assertion.
+    words: String,
     pub code: i32,
     pub out: String,
     pub err: String,
+}
+
+impl Ran {
+    /// Runs a command to its end.
+    pub fn of(command: &mut Command) -> Self {
+        let words = format!("{:?}", Vec::from_iter(command.get_args()));
+        Self { words, ..ran(command.output().unwrap()) }
+    }
+
+    /// Asserts the exit code.
+    #[track_caller]
+    pub fn exits(&self, code: i32) -> &Self {
+        assert!(self.code == code, "the exit code is not {code}: {self}");
+        self
+    }
+
+    /// Asserts that standard output contains this text.
+    #[track_caller]
+    pub fn prints(&self, text: &str) -> &Self {
+        assert!(self.out.contains(text), "standard output lacks {text:?}: {self}");
+        self
+    }
+
+    /// Asserts that standard error contains this text.
+    #[track_caller]
+    pub fn eprints(&self, text: &str) -> &Self {
+        assert!(self.err.contains(text), "standard error lacks {text:?}: {self}");
+        self
+    }
+
+    /// Asserts that one of the two contains this text.
+    #[track_caller]
+    pub fn says(&self, text: &str) -> &Self {
+        assert!(self.out.contains(text) || self.err.contains(text), "no {text:?}: {self}");
+        self
+    }
+
+    /// Standard output as a JSON document.
+    #[track_caller]
+    pub fn json(&self) -> serde_json::Value {
+        serde_json::from_str(&self.out).unwrap_or_else(|error| panic!("{error}: {self}"))
+    }
+}
+
+impl fmt::Display for Ran {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} exits with {}\n{}{}", self.words, self.code, self.out, self.err)
+    }
 }
 
 /// A scenario of two simulated seconds, in which two services increment the same counters. The variant `blind_rmw`
@@ -43,11 +94,55 @@ follows = [
 
 /// Runs the program with these arguments.
 pub fn run(words: &[&str]) -> Ran {
-    ran(wrack().args(words).output().unwrap())
+    Ran::of(wrack().args(words))
+}
+
+/// Runs the program in another folder.
+pub fn run_in(folder: impl AsRef<Path>, words: &[&str]) -> Ran {
+    Ran::of(wrack().args(words).current_dir(folder))
+}
+
+/// Runs `wrack check` on a file of this name and text.
+pub fn check_text(name: &str, text: &str, words: &[&str]) -> Ran {
+    let folder = tempfile::tempdir().unwrap();
+    run(&[&["check", &write(&folder, name, text)], words].concat())
+}
+
+/// Runs `wrack check` on a history of the importers' tests.
+pub fn check_data(file: &str, words: &[&str]) -> Ran {
+    run(&[&["check", &format!("{DATA}/{file}")], words].concat())
+}
+
+/// The histories of the importers' tests.
+pub const DATA: &str = "harness/importers/tests/data";
+
+/// The path of a file in a folder, as an argument.
+pub fn inside(folder: impl AsRef<Path>, name: &str) -> String {
+    folder.as_ref().join(name).to_str().unwrap().to_owned()
+}
+
+/// Writes a file, with the folders that lead to it, and returns its path as an argument.
+pub fn write(folder: impl AsRef<Path>, name: &str, text: impl AsRef<[u8]>) -> String {
+    let path = inside(folder, name);
+    std::fs::create_dir_all(Path::new(&path).parent().unwrap()).unwrap();
+    std::fs::write(&path, text).unwrap();
+    path
+}
+
+/// Writes a scenario of these sections, and returns its path as an argument.
+pub fn write_scenario(folder: impl AsRef<Path>, name: &str, sections: &str) -> String {
+    write(folder, name, format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{sections}"))
+}
+
+/// Reads a JSON file.
+#[track_caller]
+pub fn read_json(path: impl AsRef<Path>) -> serde_json::Value {
+    serde_json::from_str(&std::fs::read_to_string(path).unwrap()).unwrap()
 }
 
 pub fn ran(output: Output) -> Ran {
     Ran {
+        words: String::new(),
         code: output.status.code().unwrap_or(-1),
         out: String::from_utf8(output.stdout).unwrap(),
         err: String::from_utf8(output.stderr).unwrap(),
@@ -64,6 +159,19 @@ pub fn short_scenario(folder: &Path, name: &str, replace: &[(&str, &str)]) -> Pa
     let path = folder.join(format!("{name}.toml"));
     std::fs::write(&path, text).unwrap();
     path
+}
+
+/// Runs a [`short_scenario`] with these flags, and returns the folder with the result of each seed.
+pub fn short_results(
+    folder: &Path,
+    name: &str,
+    replace: &[(&str, &str)],
+    flags: &[&str],
+) -> PathBuf {
+    let (path, out) = (short_scenario(folder, name, replace), folder.join("out"));
+    run(&[&["run", path.to_str().unwrap(), "--out", out.to_str().unwrap()], flags].concat())
+        .exits(0);
+    out.join(folder.file_name().unwrap()).join(name).join("reference")
 }
 
 const SHORT: &str = r#"title = "A short one"

@@ -11,7 +11,7 @@ use wrack_history::Verdict;
 use wrack_importers::{Layout, Reading, Recorded};
 use wrack_runner::{Own, Question, STATES_MAX};
 
-use crate::program::{Ran, ran, run, wrack};
+use crate::program::{Ran, run, wrack};
 use recorders::Recorder;
 use world::{Dice, World};
 
@@ -77,14 +77,13 @@ fn check_all(texts: &[&str], options: &str) -> Ran {
         std::fs::write(folder.path().join(format!("f{nth}")), text).unwrap();
         command.arg(format!("f{nth}"));
     }
-    ran(command.output().unwrap())
+    Ran::of(&mut command)
 }
 
 /// Asserts the exit code and a part of the output for a file.
 #[track_caller]
 fn says(text: &str, options: &str, code: i32, words: &str) {
-    let Ran { code: found, out, err } = check_all(&[text], options);
-    assert!(found == code && (out.clone() + &err).contains(words), "{found}: {out}{err}");
+    check_all(&[text], options).exits(code).says(words);
 }
 
 #[test]
@@ -139,8 +138,7 @@ fn what_is_not_used_is_named_in_the_first_lines_and_in_json() {
         out.lines().collect::<Vec<_>>()[1..3],
         ["  not used: host", "  not used: extra.json"]
     );
-    let json: serde_json::Value =
-        serde_json::from_str(&run(&["check", path, "--format", "json"]).out).unwrap();
+    let json = run(&["check", path, "--format", "json"]).json();
     assert_eq!(json["unused"], serde_json::json!(["host", "extra.json"]));
 }
 
@@ -221,8 +219,8 @@ fn all_times_of_a_history_have_one_reading() {
     let held = "type,process,f,time\ninvoke,0,acquire,7\nok,0,acquire,7\ninvoke,1,acquire,7\nok,1,acquire,7\n";
     says(held, "--model lock", 1, "INVALID");
     says(held, "--model lock:ttl=1s", 2, "a finer clock");
-    let ran = check_all(&[&table("0.5,0.6", "0.7,0.8"), &table("1,2", "3,4")], "");
-    assert!(ran.err.contains("but like nanoseconds in another file"), "{}{}", ran.out, ran.err);
+    check_all(&[&table("0.5,0.6", "0.7,0.8"), &table("1,2", "3,4")], "")
+        .eprints("but like nanoseconds in another file");
 }
 
 #[test]
@@ -260,10 +258,11 @@ fn a_file_beyond_the_limits_is_refused_in_few_words() {
 fn a_check_that_runs_out_of_memory_is_unknown() {
     let judge = |input: &str| {
         let script = format!("{input} | (ulimit -c 0; ulimit -d 50000; exec \"$0\" check -)");
-        ran(Command::new("sh").args(["-c", &script]).arg(wrack().get_program()).output().unwrap())
+        Ran::of(Command::new("sh").args(["-c", &script]).arg(wrack().get_program()))
     };
     let header = "echo process,f,value,call,return";
-    assert_eq!(judge(&format!("({header}; echo 0,write,1,1,2; echo 1,read,,3,4)")).code, 1);
-    let ran = judge(&format!("({header}; yes 0,write,{},1,2)", "x".repeat(50_000)));
-    assert!(ran.code == 2 && ran.out.contains("memory limited to 51 MB"), "{}{}", ran.out, ran.err);
+    judge(&format!("({header}; echo 0,write,1,1,2; echo 1,read,,3,4)")).exits(1);
+    judge(&format!("({header}; yes 0,write,{},1,2)", "x".repeat(50_000)))
+        .exits(2)
+        .prints("memory limited to 51 MB");
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::program::{ran, root, wrack};
+use crate::program::{Ran, root, wrack};
 
 const PAGES: [&str; 4] =
     ["README.md", "docs/judge-a-history.md", "docs/game-days.md", "docs/search.md"];
@@ -32,7 +32,7 @@ fn execute(command: &str, folder: &Path) -> crate::program::Ran {
     let programs = ["cargo run --release -- ", "cargo run -- ", "cargo wrack ", "wrack "];
     let words = programs.iter().find_map(|program| command.strip_prefix(program));
     let words = words.unwrap_or_else(|| panic!("`{command}` is not a command of wrack"));
-    ran(wrack().args(words.split_whitespace()).current_dir(folder).output().unwrap())
+    Ran::of(wrack().args(words.split_whitespace()).current_dir(folder))
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Stdio;
 
-use crate::program::{TWO_SERVICES, run, short_scenario, wrack};
+use crate::program::{TWO_SERVICES, inside, run, short_results, short_scenario, wrack, write};
 
 /// Every file below a folder, by its path.
 fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
@@ -27,11 +27,12 @@ fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
 #[test]
 fn a_failed_run_of_several_seeds_tells_its_first_anomaly_its_report_and_its_command() {
     let folder = tempfile::tempdir().unwrap();
-    let (path, out) = (folder.path().join("blind.toml"), folder.path().join("out"));
-    std::fs::write(&path, TWO_SERVICES.replace("variants.reference", "variants.blind_rmw"))
-        .unwrap();
-    let words =
-        ["run", path.to_str().unwrap(), "--variant", "blind_rmw", "--out", out.to_str().unwrap()];
+    let path = write(
+        &folder,
+        "blind.toml",
+        TWO_SERVICES.replace("variants.reference", "variants.blind_rmw"),
+    );
+    let words = ["run", &path, "--variant", "blind_rmw", "--out", &inside(&folder, "out")];
     let go = |more: &[&str]| run(&[&words[..], &["--seeds", "4..6"], more].concat()).out;
     let told = go(&[]);
     let line = |begin: &str| told.lines().find_map(|line| line.strip_prefix(begin)).expect(&told);
@@ -56,8 +57,7 @@ fn one_seed_gives_the_same_bytes_in_two_processes() {
     let outcome = |name: &str| {
         let out = folder.path().join(name);
         let words = ["run", path.to_str().unwrap(), "--seeds", "3..5", "--out"];
-        let ran = run(&[&words[..], &[out.to_str().unwrap(), "--keep", "all"]].concat());
-        assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
+        run(&[&words[..], &[out.to_str().unwrap(), "--keep", "all"]].concat()).exits(0);
         files(&out)
     };
     let first = outcome("first");
@@ -72,7 +72,7 @@ fn json_output_is_one_document_and_equals_the_summary() {
     let out = folder.path().join("out");
     let words = ["run", path.to_str().unwrap(), "--format", "json", "--out", out.to_str().unwrap()];
     let ran = run(&words);
-    let json: serde_json::Value = serde_json::from_str(&ran.out).unwrap();
+    let json = ran.json();
     let summary = std::fs::read_to_string(out.join("summary.json")).unwrap();
     assert_eq!(json, serde_json::from_str::<serde_json::Value>(&summary).unwrap());
     let one = &json["runs"][0];
@@ -90,48 +90,32 @@ fn json_output_is_one_document_and_equals_the_summary() {
 #[test]
 fn a_report_is_rewritten_from_its_result() {
     let folder = tempfile::tempdir().unwrap();
-    let path = short_scenario(folder.path(), "short", &[]);
-    let out = folder.path().join("out");
-    run(&["run", path.to_str().unwrap(), "--out", out.to_str().unwrap()]);
-    let name = folder.path().file_name().unwrap();
-    let result = out.join(name).join("short/reference/0");
+    let result = short_results(folder.path(), "short", &[], &[]).join("0");
     let first = std::fs::read(result.join("report.html")).unwrap();
     std::fs::remove_file(result.join("report.html")).unwrap();
-    let ran = run(&["report", result.to_str().unwrap()]);
-    assert_eq!(ran.code, 0, "{}", ran.err);
+    run(&["report", result.to_str().unwrap()]).exits(0);
     assert_eq!(std::fs::read(result.join("report.html")).unwrap(), first);
 }
 
 #[test]
 fn a_report_can_be_compared_with_another_result() {
     let folder = tempfile::tempdir().unwrap();
-    let path = short_scenario(folder.path(), "short", &[]);
-    let out = folder.path().join("out");
-    let words = ["--seeds", "0..2", "--keep", "all", "--out", out.to_str().unwrap()];
-    run(&[&["run", path.to_str().unwrap()], &words[..]].concat());
-    let results = out.join(folder.path().file_name().unwrap()).join("short/reference");
+    let results = short_results(folder.path(), "short", &[], &["--seeds", "0..2", "--keep", "all"]);
     let [first, second] = ["0", "1"].map(|seed| results.join(seed).to_str().unwrap().to_owned());
-    let ran = run(&["report", &second, "--baseline", &first]);
-    assert_eq!(ran.code, 0, "{}", ran.err);
+    run(&["report", &second, "--baseline", &first]).exits(0);
     let page = std::fs::read_to_string(results.join("1/report.html")).unwrap();
     assert!(page.contains("<th scope=\"row\">Seed</th><td>0</td><td>1</td>"));
-    let ran = run(&["report", &second, "--baseline", "nowhere"]);
-    assert_eq!(ran.code, 74, "{}", ran.err);
+    run(&["report", &second, "--baseline", "nowhere"]).exits(74);
 }
 
 #[test]
 fn a_damaged_result_is_a_located_error() {
     let folder = tempfile::tempdir().unwrap();
-    let path = short_scenario(folder.path(), "short", &[]);
-    let out = folder.path().join("out");
-    run(&["run", path.to_str().unwrap(), "--out", out.to_str().unwrap()]);
-    let result = out.join(folder.path().file_name().unwrap()).join("short/reference/0");
+    let result = short_results(folder.path(), "short", &[], &[]).join("0");
     let history = result.join("history.jsonl");
     let bytes = std::fs::read(&history).unwrap();
     std::fs::write(&history, &bytes[..bytes.len() / 2]).unwrap();
-    let ran = run(&["report", result.to_str().unwrap()]);
-    assert_eq!(ran.code, 65, "{}", ran.err);
-    assert!(ran.err.contains("history.jsonl: line "), "{}", ran.err);
+    run(&["report", result.to_str().unwrap()]).exits(65).eprints("history.jsonl: line ");
 }
 
 /// With this many seeds, the commands would not end if they ran anything.
@@ -142,9 +126,9 @@ fn a_folder_that_cannot_be_written_is_reported_before_the_first_run() {
     let out = path.join("below-a-file");
     for command in ["run", "gate", "sweep"] {
         let words = [command, path.to_str().unwrap(), "--seeds", "0..1000000000"];
-        let ran = run(&[&words[..], &["--out", out.to_str().unwrap()]].concat());
-        assert_eq!(ran.code, 74, "{command}: {}", ran.err);
-        assert!(ran.err.contains("short.toml/below-a-file"), "{command}: {}", ran.err);
+        run(&[&words[..], &["--out", out.to_str().unwrap()]].concat())
+            .exits(74)
+            .eprints("short.toml/below-a-file");
     }
 }
 
@@ -154,27 +138,17 @@ fn a_run_that_is_killed_leaves_no_half_written_output() {
     let folder = tempfile::tempdir().unwrap();
     let path = short_scenario(folder.path(), "short", &[]);
     let whole = folder.path().join("whole");
-    let words = |out: &Path| {
-        let path = path.to_str().unwrap().to_owned();
-        let out = out.to_str().unwrap().to_owned();
-        [
-            "run".into(),
-            path,
-            "--seeds".into(),
-            "0..20".into(),
-            "--keep".into(),
-            "all".into(),
-            "--out".into(),
-            out,
-        ]
+    let command = |out: &Path| {
+        let mut command = wrack();
+        command.arg("run").arg(&path).args(["--seeds", "0..20", "--keep", "all", "--out"]).arg(out);
+        command
     };
-    assert!(wrack().args(words(&whole)).stdout(Stdio::null()).status().unwrap().success());
+    assert!(command(&whole).stdout(Stdio::null()).status().unwrap().success());
     let expected = files(&whole);
     let mut partial = 0;
     for step in 0..12u64 {
         let out = folder.path().join(format!("killed-{step}"));
-        let mut child =
-            wrack().args(words(&out)).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+        let mut child = command(&out).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
         // The number of files decides when the run is killed, so that the test does not depend on a clock.
         while files(&out).len() < (step * 5) as usize && child.try_wait().unwrap().is_none() {}
         let _ = child.kill();

@@ -5,11 +5,6 @@ use std::fmt::Write as _;
 
 use crate::program::{root, run};
 
-fn json(words: &[&str]) -> serde_json::Value {
-    let ran = run(words);
-    serde_json::from_str(&ran.out).unwrap_or_else(|_| panic!("exit {}: {}", ran.code, ran.err))
-}
-
 /// `scenarios/HASHES` contains the trace hash of every variant with seed 0. The hashes change if a change to the
 /// engine, a design or a scenario changes the events of a run. If that is intended, accept the new hashes with
 /// `WRACK_BLESS=1 cargo test -p wrack scenarios`. This also increments the revision that results contain.
@@ -20,7 +15,7 @@ fn every_variant_is_as_expected_and_has_its_golden_trace_hash() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().to_str().unwrap();
     let words = ["run", "scenarios", "--variant", "all", "--keep", "none", "--format", "json"];
-    let json = json(&[&words[..], &["--out", out]].concat());
+    let json = run(&[&words[..], &["--out", out]].concat()).json();
     let mut hashes = String::new();
     for one in json["runs"].as_array().unwrap() {
         assert_eq!(one["as_expected"], true, "{one:#}");
@@ -71,7 +66,7 @@ fn a_new_scenario_does_not_increment_the_revision() {
 #[test]
 fn the_scoreboard_shows_which_broken_variants_are_detected() {
     let words = ["scoreboard", "single-writer", "--seeds", "0..2", "--format"];
-    let json = json(&[&words[..], &["json"]].concat());
+    let json = run(&[&words[..], &["json"]].concat()).json();
     let scores = json["variants"].as_array().unwrap();
     let lost = scores.iter().find(|score| score["variant"] == "ack_early").unwrap();
     assert_eq!(
@@ -84,24 +79,13 @@ fn the_scoreboard_shows_which_broken_variants_are_detected() {
         table.lines().filter(|line| line.starts_with("| single-writer")).count(),
         scores.len()
     );
-    let unknown = run(&["scoreboard", "single-writr"]);
-    assert_eq!(unknown.code, 64);
-    assert!(unknown.err.contains("choose one of "), "{}", unknown.err);
+    run(&["scoreboard", "single-writr"]).exits(64).eprints("choose one of ");
 }
 
 #[test]
 fn unaided_searches_begin_at_the_first_seed() {
-    let json = json(&[
-        "scoreboard",
-        "sessions",
-        "--unaided",
-        "--searches",
-        "1",
-        "--seeds",
-        "7000..7001",
-        "--format",
-        "json",
-    ]);
+    let words = ["scoreboard", "sessions", "--unaided", "--searches", "1"];
+    let json = run(&[&words[..], &["--seeds", "7000..7001", "--format", "json"]].concat()).json();
     let rows = json["variants"].as_array().unwrap();
     assert_eq!(rows.len(), 2);
     for row in rows {

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::program::{BLIND, TWO_SERVICES, run};
+use crate::program::{BLIND, TWO_SERVICES, run, write};
 
 const CANARY: &str = "CANARY-7f3a";
 
@@ -22,9 +22,7 @@ fn scenario(folder: &Path) -> String {
     let blind = BLIND.replacen(because, &format!("{{ secret = \"{CANARY}-because\" }}"), 1);
     let text = format!("owner = {{ secret = '''{CANARY}-owner''' }}\n{text}{blind}");
     assert!(text.matches(CANARY).count() == 5, "{text}");
-    let path = folder.join("leaky.toml");
-    std::fs::write(&path, text).unwrap();
-    path.to_str().unwrap().to_owned()
+    write(folder, "leaky.toml", text)
 }
 
 /// Writes a scenario with explicit operations on a secret key.
@@ -43,9 +41,7 @@ fn with_secret_key(folder: &Path) -> String {
         "operation = [\n{}\n]\ntitle = \"Keys\"\nstory = \"…\"\nhypothesis = \"…\"\n[design]\nname = \"raft\"\nnodes = 3\n[variants.reference]\nexpect = \"valid\"\n[workload]\nname = \"register\"\nclients = 1\n[minimum]\nok_operations = 1\nreads = 1\noverlapping_pairs = 0\n[phases]\nfaults = \"2s\"\nquiet = \"1s\"\n",
         operations.join(",\n")
     );
-    let path = folder.join("keys.toml");
-    std::fs::write(&path, text).unwrap();
-    path.to_str().unwrap().to_owned()
+    write(folder, "keys.toml", text)
 }
 
 /// Asserts that no file below the folder contains the canary, and counts the files.
@@ -73,12 +69,11 @@ fn secrets_are_in_no_report_trace_history_or_output() {
     let (runs, sweep, day) = (place("run"), place("sweep"), place("day"));
     let lost = format!("{runs}/{family}/leaky/blind_rmw/0");
     let read = format!("{runs}/{family}/keys/reference/0");
-    let playlist = folder.path().join("day.toml");
+
     let text = format!(
         "title = {{ secret = \"{CANARY} day\" }}\nobjective = \"…\"\n[[role]]\nname = \"on call\"\ntask = \"…\"\nperson = {{ secret = \"{CANARY} person\" }}\n[[step]]\nscenario = \"leaky.toml\"\nvariant = \"blind_rmw\"\n"
     );
-    std::fs::write(&playlist, text).unwrap();
-    let playlist = playlist.to_str().unwrap().to_owned();
+    let playlist = write(&folder, "day.toml", text);
     let (shrunk, kept) = (place("shrunk"), place("kept"));
     let mut commands: Vec<Vec<&str>> = vec![
         vec!["run", &two, "--variant", "all", "--keep", "all", "--out", &runs, "-v"],
@@ -114,16 +109,15 @@ fn secrets_are_in_no_report_trace_history_or_output() {
 #[test]
 fn an_error_message_does_not_contain_a_secret_beside_the_error() {
     let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("bad.toml");
+
     for text in [
         format!("title = {{ secret = \"{CANARY}\", extra = 1 }}\n"),
         format!("title = {{ secret = \"{CANARY} }}\nstory = \"\"\n"),
         format!("title = {{ secret = \"{CANARY}\" }}\nstory = \"{CANARY}\"\n"),
         format!("[[operation]]\nkey = {{ secret = \"{CANARY}\" }}\nkez = 1\n"),
     ] {
-        std::fs::write(&path, &text).unwrap();
-        let ran = run(&["run", path.to_str().unwrap()]);
-        assert_eq!(ran.code, 65, "{text}");
+        let ran = run(&["run", &write(&folder, "bad.toml", &text)]);
+        ran.exits(65);
         assert!(!ran.err.contains(CANARY), "{}", ran.err);
     }
 }

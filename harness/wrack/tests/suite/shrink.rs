@@ -5,24 +5,20 @@ use std::process::Stdio;
 
 use serde_json::Value;
 
-use crate::program::{Ran, root, run, short_scenario, wrack};
+use crate::program::{Ran, read_json, root, run, short_results, short_scenario, wrack};
 
 /// Runs a variant of a scenario of the repository, and returns the folder of its result.
 fn result(folder: &Path, scenario: &str, variant: &str, seed: u64) -> PathBuf {
     let (path, seed) = (format!("scenarios/{scenario}.toml"), seed.to_string());
     let words = ["run", &path, "--variant", variant, "--seed", &seed, "--out"];
     let ran = run(&[&words[..], &[folder.to_str().unwrap()]].concat());
-    assert!(matches!(ran.code, 0..=2), "{}{}", ran.out, ran.err);
+    assert!(matches!(ran.code, 0..=2), "{ran}");
     folder.join(scenario).join(variant).join(seed)
 }
 
 fn shrink(result: &Path, out: &Path, more: &[&str]) -> Ran {
     let words = ["shrink", result.to_str().unwrap(), "--out", out.to_str().unwrap()];
     run(&[&words[..], &["--format", "json"], more].concat())
-}
-
-fn json(text: &str) -> Value {
-    serde_json::from_str(text).unwrap_or_else(|_| panic!("not JSON: {text}"))
 }
 
 /// Runs the command in the first lines of a scenario file, and returns the run.
@@ -32,8 +28,8 @@ fn run_command_of(path: &Path, out: &Path) -> Value {
     let words: Vec<&str> = command.split(' ').collect();
     let more = ["--format", "json", "--keep", "none", "--out", out.to_str().unwrap()];
     let ran = run(&[&words[..], &more].concat());
-    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
-    json(&ran.out)["runs"][0].clone()
+    ran.exits(0);
+    ran.json()["runs"][0].clone()
 }
 
 fn codes(run: &Value) -> Vec<&str> {
@@ -48,8 +44,8 @@ fn check(scenario: &str, variant: &str, code: &str, seed: u64) {
     let out = folder.path().join("out");
     let result = result(folder.path(), scenario, variant, seed);
     let ran = shrink(&result, &out, &["--max-runs", "3000"]);
-    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
-    let json = json(&ran.out);
+    ran.exits(0);
+    let json = ran.json();
     let size = |what: &str, when: &str| json[what][when].as_u64().unwrap();
     assert!(size("operations", "before") > 500, "{json}");
     assert!(size("operations", "after") <= 8, "{json}");
@@ -99,8 +95,8 @@ fn with_max_runs_the_output_does_not_depend_on_the_number_of_jobs() {
     let text = |jobs: &str, runs: &str| {
         let out = folder.path().join(format!("out-{jobs}-{runs}"));
         let ran = shrink(&result, &out, &["--max-runs", runs, "--jobs", jobs]);
-        assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
-        let path = json(&ran.out)["scenario"].as_str().unwrap().to_owned();
+        ran.exits(0);
+        let path = ran.json()["scenario"].as_str().unwrap().to_owned();
         // The file contains its own path.
         std::fs::read_to_string(&path).unwrap().replace(&path, "FILE")
     };
@@ -111,29 +107,20 @@ fn with_max_runs_the_output_does_not_depend_on_the_number_of_jobs() {
 #[test]
 fn an_anomaly_that_is_not_reproduced_is_not_written() {
     let folder = tempfile::tempdir().unwrap();
-    let path = short_scenario(folder.path(), "short", &[]);
-    let out = folder.path().join("out");
-    run(&["run", path.to_str().unwrap(), "--out", out.to_str().unwrap()]);
-    let result = out.join(folder.path().file_name().unwrap()).join("short/reference/0");
+    let result = short_results(folder.path(), "short", &[], &[]).join("0");
     let shrunk = folder.path().join("shrunk");
     let ran = shrink(&result, &shrunk, &[]);
-    assert_eq!(ran.code, 1, "{}", ran.out);
-    assert!(ran.err.contains("has no anomaly"), "{}", ran.err);
+    ran.exits(1).eprints("has no anomaly");
     // A result with an anomaly that its run does not show.
     let file = result.join("result.json");
-    let text = std::fs::read_to_string(&file).unwrap();
-    let mut claimed = json(&text);
+    let mut claimed = read_json(&file);
     let anomaly = serde_json::json!([{ "code": "LIN", "explanation": "", "operations": [] }]);
     claimed["judgements"][0]["anomalies"] = anomaly;
     std::fs::write(&file, claimed.to_string()).unwrap();
     for command in ["shrink", "keep"] {
-        let ran = run(&[command, result.to_str().unwrap(), "--out", shrunk.to_str().unwrap()]);
-        assert_eq!(ran.code, 1, "{}", ran.out);
-        assert!(
-            ran.err.contains("LIN was not reproduced: variant reference, seed 0"),
-            "{}",
-            ran.err
-        );
+        run(&[command, result.to_str().unwrap(), "--out", shrunk.to_str().unwrap()])
+            .exits(1)
+            .eprints("LIN was not reproduced: variant reference, seed 0");
     }
     assert!(!shrunk.exists());
 }
@@ -141,26 +128,17 @@ fn an_anomaly_that_is_not_reproduced_is_not_written() {
 #[test]
 fn a_result_is_repeated_with_its_own_copy_of_the_scenario() {
     let folder = tempfile::tempdir().unwrap();
-    let path = short_scenario(folder.path(), "short", &[]);
-    let out = folder.path().join("out");
-    run(&["run", path.to_str().unwrap(), "--out", out.to_str().unwrap()]);
-    let result = out.join(folder.path().file_name().unwrap()).join("short/reference/0");
+    let result = short_results(folder.path(), "short", &[], &[]).join("0");
     let result = result.to_str().unwrap();
     let first = run(&["replay", result]);
     assert_eq!((first.code, first.err.as_str()), (0, ""));
     short_scenario(folder.path(), "short", &[("rate = \"100/s\"", "rate = \"90/s\"")]);
     let again = run(&["replay", result]);
-    assert_eq!((again.code, again.out), (0, first.out.clone()));
-    assert!(
-        again.err.contains("short.toml has changed: using the copy in the result"),
-        "{}",
-        again.err
-    );
-    let forced = run(&["replay", result, "--force"]);
-    assert_eq!(forced.code, 1, "{}{}", forced.out, forced.err);
-    assert!(forced.out.contains("this is not the run of the result"), "{}", forced.out);
+    assert_eq!((again.code, &again.out), (0, &first.out));
+    again.eprints("short.toml has changed: using the copy in the result");
+    run(&["replay", result, "--force"]).exits(1).prints("this is not the run of the result");
     // The result also contains the scenario if its file was deleted.
-    std::fs::remove_file(&path).unwrap();
+    std::fs::remove_file(folder.path().join("short.toml")).unwrap();
     assert_eq!(run(&["replay", result]).out, first.out);
 }
 
@@ -169,17 +147,17 @@ fn replay_shows_the_stored_history_of_an_older_revision() {
     let folder = tempfile::tempdir().unwrap();
     let result = result(folder.path(), "raft/leader-isolated", "stale_local_read", 0);
     let file = result.join("result.json");
-    let mut older = json(&std::fs::read_to_string(&file).unwrap());
+    let mut older = read_json(&file);
     // Results of the first revision do not contain the key.
     let now = older.as_object_mut().unwrap().remove("revision").unwrap();
     std::fs::write(&file, older.to_string()).unwrap();
-    assert_eq!(run(&["report", result.to_str().unwrap()]).code, 0);
+    run(&["report", result.to_str().unwrap()]).exits(0);
     older["revision"] = 0.into();
     // The scenario of an older result may no longer be readable.
     older["scenario_source"] = "title = 3".into();
     std::fs::write(&file, older.to_string()).unwrap();
     let shown = run(&["replay", result.to_str().unwrap()]);
-    assert_eq!(shown.code, 0, "{}", shown.err);
+    shown.exits(0);
     let revisions =
         format!("revision 0 of the engine wrote the result, and this is revision {now}");
     for line in [
@@ -188,20 +166,15 @@ fn replay_shows_the_stored_history_of_an_older_revision() {
         "partition begins: n4 and client-4",
         ": read under k4",
     ] {
-        assert!(shown.out.contains(line), "{line}: {}", shown.out);
+        shown.prints(line);
     }
     older["seed"] = 1.into();
     let other = folder.path().join("other");
     std::fs::create_dir(&other).unwrap();
     std::fs::write(other.join("result.json"), older.to_string()).unwrap();
     std::fs::copy(result.join("history.jsonl"), other.join("history.jsonl")).unwrap();
-    let differ = run(&["diff", result.to_str().unwrap(), other.to_str().unwrap()]);
-    assert!(
-        differ.out.contains("cannot repeat at least one of the runs"),
-        "{}{}",
-        differ.out,
-        differ.err
-    );
+    run(&["diff", result.to_str().unwrap(), other.to_str().unwrap()])
+        .prints("cannot repeat at least one of the runs");
 }
 
 #[test]
@@ -212,19 +185,19 @@ fn a_regression_repeats_the_original_run() {
     let regressions = folder.path().join("regressions");
     let words = ["keep", result.to_str().unwrap(), "--out", regressions.to_str().unwrap()];
     let ran = run(&words);
-    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
+    ran.exits(0);
     let first = regressions.join("001-rolling-crashes.toml");
     let again = run_command_of(&first, folder.path());
     assert!(codes(&again).contains(&"RAFT"), "{again:#}");
     assert_eq!(again["as_expected"], true, "{again:#}");
     // The file specifies its seed, which replaces a range of seeds, but not a single one from the command line.
-    let found = json(&std::fs::read_to_string(result.join("result.json")).unwrap());
+    let found = read_json(result.join("result.json"));
     assert_eq!(again["trace_hash"], found["trace_hash"]);
     let file = first.to_str().unwrap();
     let runs = |more: &[&str]| {
         let out = ["--format", "json", "--keep", "none", "--out", folder.path().to_str().unwrap()];
         let ran = run(&[&["run", file, "--variant", variant][..], more, &out].concat());
-        let runs = json(&ran.out)["runs"].as_array().unwrap().clone();
+        let runs = ran.json()["runs"].as_array().unwrap().clone();
         (runs.iter().map(|run| run["seed"].as_u64().unwrap()).collect::<Vec<_>>(), ran.err)
     };
     assert_eq!(
@@ -234,14 +207,10 @@ fn a_regression_repeats_the_original_run() {
     assert_eq!(runs(&["--seed", "5"]), (vec![5], String::new()));
     let out = folder.path().join("gate");
     let words = ["gate", regressions.to_str().unwrap(), "--seeds", "5..9", "--out"];
-    let gate = run(&[&words[..], &[out.to_str().unwrap()]].concat());
-    assert_eq!(gate.code, 0, "{}{}", gate.out, gate.err);
-    let second = run(&[
-        &["keep", result.to_str().unwrap(), "--name", "votes", "--out"],
-        &[regressions.to_str().unwrap()][..],
-    ]
-    .concat());
-    assert!(second.out.contains("002-votes.toml"), "{}", second.out);
+    run(&[&words[..], &[out.to_str().unwrap()]].concat()).exits(0);
+    let words = ["keep", result.to_str().unwrap(), "--out", regressions.to_str().unwrap()];
+    let second = run(&[&words[..], &["--name", "votes"]].concat());
+    second.prints("002-votes.toml");
 }
 
 #[test]
@@ -267,8 +236,7 @@ fn is_kept(scenario: &str, variant: &str, code: &str) {
     let folder = tempfile::tempdir().unwrap();
     let result = result(folder.path(), scenario, variant, 0);
     let out = folder.path().join("regressions");
-    let ran = run(&["keep", result.to_str().unwrap(), "--out", out.to_str().unwrap()]);
-    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
+    run(&["keep", result.to_str().unwrap(), "--out", out.to_str().unwrap()]).exits(0);
     let file = std::fs::read_dir(&out).unwrap().next().unwrap().unwrap().path();
     let again = run_command_of(&file, folder.path());
     assert!(codes(&again).contains(&code), "{again:#}");
@@ -290,9 +258,7 @@ fn the_story_of_a_delayed_duplicate_contains_its_arrival() {
     let result = result(folder.path(), "ledger/late-duplicate", "short_key_ttl", 0);
     let out = folder.path().join("out");
     let words = ["shrink", result.to_str().unwrap(), "--out", out.to_str().unwrap()];
-    let ran = run(&[&words[..], &["--max-runs", "500"]].concat());
-    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
-    assert!(ran.out.contains(" reaches payments again."), "{}", ran.out);
+    run(&[&words[..], &["--max-runs", "500"]].concat()).exits(0).prints(" reaches payments again.");
 }
 
 #[test]
@@ -306,7 +272,7 @@ fn a_replay_of_a_split_brain_shows_both_owners() {
         "owner-2 considers itself owner in epoch 1",
         "store accepts a write to store by owner-2 in epoch 1",
     ] {
-        assert!(ran.out.contains(line), "{line}: {}", ran.out);
+        ran.prints(line);
     }
 }
 
@@ -316,15 +282,11 @@ fn a_replay_shows_the_steps_around_the_anomaly_and_is_reproducible() {
     let result = result(folder.path(), "raft/leader-isolated", "stale_local_read", 0);
     let result = result.to_str().unwrap();
     let first = run(&["replay", result]);
-    assert_eq!(first.code, 0, "{}{}", first.out, first.err);
+    first.exits(0);
     assert!(first.out.starts_with(
         "raft/leader-isolated, variant stale_local_read, seed 0: invalid\nnot linearizable: "
     ));
-    assert!(
-        first.out.contains("partition begins: n4 and client-4 from the others"),
-        "{}",
-        first.out
-    );
+    first.prints("partition begins: n4 and client-4 from the others");
     assert_eq!(first.out, run(&["replay", result]).out);
     let path = "scenarios/raft/leader-isolated.toml";
     let words = ["replay", path, "--variant", "stale_local_read", "--seed", "0"];
@@ -342,21 +304,17 @@ fn a_replay_shows_the_steps_around_the_anomaly_and_is_reproducible() {
 #[test]
 fn a_diff_shows_the_first_difference_of_two_runs() {
     let folder = tempfile::tempdir().unwrap();
-    let path = short_scenario(folder.path(), "short", &[]);
-    let out = folder.path().join("out");
-    let words = ["run", path.to_str().unwrap(), "--keep", "all", "--seeds", "0..2", "--out"];
-    run(&[&words[..], &[out.to_str().unwrap()]].concat());
-    let results = out.join(folder.path().file_name().unwrap()).join("short/reference");
+    let results = short_results(folder.path(), "short", &[], &["--seeds", "0..2", "--keep", "all"]);
     let (one, other) = (results.join("0"), results.join("1"));
     let (one, other) = (one.to_str().unwrap(), other.to_str().unwrap());
     let same = run(&["diff", one, one]);
     assert_eq!((same.code, same.out.as_str()), (0, "the same run\n"));
     let ran = run(&["diff", one, other]);
-    assert_eq!(ran.code, 1, "{}", ran.err);
+    ran.exits(1);
     for line in
         ["seed: 0 | 1", "operation 0 of client 1: ", "is the first that differs", "  other: "]
     {
-        assert!(ran.out.contains(line), "{line}: {}", ran.out);
+        ran.prints(line);
     }
 }
 
@@ -364,9 +322,7 @@ fn a_diff_shows_the_first_difference_of_two_runs() {
 fn invalid_options_and_files_are_located_errors() {
     let folder = tempfile::tempdir().unwrap();
     let expect = |words: &[&str], code: i32, contains: &str| {
-        let ran = run(words);
-        assert_eq!(ran.code, code, "{words:?}: {}{}", ran.out, ran.err);
-        assert!(ran.err.contains(contains), "{words:?}: {}", ran.err);
+        run(words).exits(code).eprints(contains);
     };
     expect(&["shrink", "nowhere"], 74, "nowhere/result.json");
     expect(&["shrink", "nowhere", "--max-runs", "0"], 64, "0 is not in 1..");

@@ -3,25 +3,11 @@
 mod bounds;
 mod crossed;
 
-use std::path::Path;
-
-use crate::program::{Ran, run};
-
-fn write(path: &Path, text: &str) {
-    std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-    std::fs::write(path, text).unwrap();
-}
-
-#[track_caller]
-fn says(ran: &Ran, code: i32, words: &str) {
-    assert_eq!(ran.code, code, "{}{}", ran.out, ran.err);
-    assert!(ran.out.contains(words), "{words}: {}{}", ran.out, ran.err);
-}
+use crate::program::{run, write};
 
 #[test]
 fn the_output_has_the_smallest_bound_of_puts_deletes_and_cas() {
     let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("sessions.jsonl");
     let operations = [
         (r#""f":"put","key":"ann","value":"in""#, 0),
         (r#""f":"put","key":"bob","value":"in""#, 100),
@@ -35,25 +21,20 @@ fn the_output_has_the_smallest_bound_of_puts_deletes_and_cas() {
     let line = |(what, at): (&str, u32)| {
         format!("{{\"client\":1,{what},\"start_ms\":{at},\"end_ms\":{}}}\n", at + 10)
     };
-    write(&path, &operations.map(line).concat());
+    let path = write(&folder, "sessions.jsonl", operations.map(line).concat());
     for code in ["STALE", "DELTA"] {
-        let check = |bound| {
-            run(&["check", path.to_str().unwrap(), "--guarantee", &format!("{code}:bound={bound}")])
-        };
-        says(&check("3s"), 0, "3.000 s would hold");
-        says(&check("2s"), 1, "3.000 s would hold; broken: 1 of 2 keys (ann)");
-        says(
-            &check("500ms"),
-            1,
-            "had replaced that value by 0.210 s, 1.000 s before the read began",
-        );
+        let check = |bound| run(&["check", &path, "--guarantee", &format!("{code}:bound={bound}")]);
+        check("3s").exits(0).prints("3.000 s would hold");
+        check("2s").exits(1).prints("3.000 s would hold; broken: 1 of 2 keys (ann)");
+        check("500ms")
+            .exits(1)
+            .prints("had replaced that value by 0.210 s, 1.000 s before the read began");
     }
 }
 
 #[test]
 fn sets_counters_and_concurrent_values_of_a_recorded_history_have_a_smallest_bound() {
     let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("replicas.jsonl");
     for (change, [old, new]) in
         [("add", ["[4]", "[4,5]"]), ("increment", ["4", "9"]), ("write", ["[4]", "[4,5]"])]
     {
@@ -67,12 +48,12 @@ fn sets_counters_and_concurrent_values_of_a_recorded_history_have_a_smallest_bou
             let times = format!("\"start_ms\":{at},\"end_ms\":{}", at + 10);
             format!("{{\"client\":\"{client}\",\"f\":\"{function}\",\"value\":{value},{times}}}\n")
         };
-        write(&path, &operations.map(line).concat());
-        let check = |guarantee| run(&["check", path.to_str().unwrap(), "--guarantee", guarantee]);
-        says(&check("STALE:bound=3s"), 0, "2.500 s would hold");
-        says(&check("DELTA:bound=2s"), 1, "acknowledged 2.500 s before the read began");
-        says(&check("RYW"), 1, "although its session had made that change at 1.000 s");
-        says(&check("MR"), 0, "examined 2 reads");
+        let path = write(&folder, "replicas.jsonl", operations.map(line).concat());
+        let check = |guarantee| run(&["check", &path, "--guarantee", guarantee]);
+        check("STALE:bound=3s").exits(0).prints("2.500 s would hold");
+        check("DELTA:bound=2s").exits(1).prints("acknowledged 2.500 s before the read began");
+        check("RYW").exits(1).prints("although its session had made that change at 1.000 s");
+        check("MR").exits(0).prints("examined 2 reads");
     }
 }
 
@@ -95,20 +76,22 @@ fn a_report_of_etcd_is_judged_with_its_leases_and_watches() {
         ),
         operation(r#""Type":"leaseRevoke","LeaseRevoke":{"LeaseID":3}"#, "", 3),
     ];
-    write(&folder.path().join("client-0/operations.json"), &operations.join("\n"));
-    write(&folder.path().join("server-a/member/wal/0.wal"), "");
-    write(&folder.path().join("client-0/notes.txt"), "");
+    write(&folder, "client-0/operations.json", operations.join("\n"));
+    write(&folder, "server-a/member/wal/0.wal", "");
+    write(&folder, "client-0/notes.txt", "");
     let check = |events: &str| {
         let responses = format!(
             r#"{{"Events":[{events}],"Time":40}},{{"IsProgressNotify":true,"Revision":3,"Time":50}}"#
         );
         let watch =
             format!(r#"{{"Request":{{"Key":"lock","Revision":1}},"Responses":[{responses}]}}"#);
-        write(&folder.path().join("client-1/watch.json"), &watch);
+        write(&folder, "client-1/watch.json", watch);
         run(&["check", folder.path().to_str().unwrap()])
     };
     let locked = r#"{"Type":"put-operation","Key":"lock","Value":{"Value":"me"},"Revision":2}"#;
     let freed = r#"{"Type":"delete-operation","Key":"lock","Revision":3}"#;
-    says(&check(&format!("{locked},{freed}")), 0, "not used: client-0/notes.txt, server-a/");
-    says(&check(locked), 1, "is not reliable: it reached revision 3 without the deletion of lock");
+    check(&format!("{locked},{freed}")).exits(0).prints("not used: client-0/notes.txt, server-a/");
+    check(locked)
+        .exits(1)
+        .prints("is not reliable: it reached revision 3 without the deletion of lock");
 }

@@ -45,8 +45,7 @@ fn written(folder: &Path, more: &str) -> String {
 
 /// The faults in the result of one seed.
 fn faults(scenario: &str, seed: &str, out: &Path) -> Vec<Value> {
-    let ran = run(&["run", scenario, "--seed", seed, "--out", out.to_str().unwrap()]);
-    assert_eq!(ran.code, 0, "{}", ran.out);
+    run(&["run", scenario, "--seed", seed, "--out", out.to_str().unwrap()]).exits(0);
     let name = Path::new(scenario).parent().unwrap().file_name().unwrap().to_str().unwrap();
     let result =
         out.join(name).join("short/reference").join(seed.replace(':', "-")).join("result.json");
@@ -72,9 +71,7 @@ fn a_branch_repeats_the_run_until_its_moment_and_draws_new_faults() {
     assert!(!before(&first).is_empty());
     assert_eq!(before(&first), before(&branch));
     assert_ne!(first, branch);
-    let refused = run(&["run", &scenario, "--seed", "3@1s"]);
-    assert_eq!(refused.code, 64);
-    assert!(refused.err.contains("such as 17@12.4s:903"), "{}", refused.err);
+    run(&["run", &scenario, "--seed", "3@1s"]).exits(64).eprints("such as 17@12.4s:903");
 }
 
 /// The first run of the general search that shows the bug, when it became likely, and the sweep in plain words.
@@ -87,23 +84,20 @@ fn a_design_is_searched_without_a_scenario() {
             ["sweep", "search/sharding", "--guided", "--seeds", "0..40", "--variant", variant];
         run(&[&words[..], &["--out", out.to_str().unwrap()]].concat())
     };
-    let reference = sweep("reference", &folder.path().join("reference"));
-    assert_eq!(reference.code, 0, "{}", reference.out);
-    assert!(reference.out.contains("tried: append-set, counter, register"), "{}", reference.out);
-    assert!(reference.out.contains("roles such as leader"), "{}", reference.out);
+    sweep("reference", &folder.path().join("reference"))
+        .exits(0)
+        .prints("tried: append-set, counter, register")
+        .prints("roles such as leader");
     let words = ["sweep", "search/single-writer", "--seeds", "0..3", "--variant", "token_volatile"];
-    let missed =
-        run(&[&words[..], &["--out", folder.path().join("few").to_str().unwrap()]].concat());
-    assert!(missed.out.contains("the bug of this variant was not found"), "{}", missed.out);
+    run(&[&words[..], &["--out", folder.path().join("few").to_str().unwrap()]].concat())
+        .prints("the bug of this variant was not found");
     let found = sweep("stale_map", &out);
     assert!(!found.out.contains("was not found"), "{}", found.out);
-    assert_eq!(found.code, 1, "{}", found.out);
+    found.exits(1);
     let example = found.out.lines().filter_map(|line| line.split_once(", such as ")).next_back();
     let (_, example) = example.expect("the sweep names a stored run");
     let result = out.join(example);
-    let causes = run(&["replay", result.to_str().unwrap(), "--causes"]);
-    assert_eq!(causes.code, 0, "{}{}", causes.out, causes.err);
-    assert!(causes.out.contains("100% of 100"), "{}", causes.out);
+    run(&["replay", result.to_str().unwrap(), "--causes"]).exits(0).prints("100% of 100");
     let report = std::fs::read_to_string(result.join("report.html")).unwrap();
     assert!(report.contains("When it became likely"));
 }
@@ -140,14 +134,13 @@ fn a_sweep_without_a_required_situation_is_unknown() {
         run(&["sweep", &scenario, "--seeds", seeds, "--out", out.to_str().unwrap()])
     };
     let reached = sweep("0..40", "a", "reach = [\"a write meets a newer version\"]\n");
-    assert_eq!(reached.code, 0, "{}", reached.out);
-    assert!(reached.out.contains("combinations of fault and role occurred"), "{}", reached.out);
-    let never = sweep("0..3", "b", "reach = [\"a request met too many conflicts\"]\n");
-    assert_eq!(never.code, 2, "{}", never.out);
-    assert!(never.out.contains("no seed reached \"a request met too many conflicts\""));
-    let wrong = sweep("0..3", "c", "reach = [\"a write meets a newer versoin\"]\n");
-    assert_eq!(wrong.code, 65);
-    assert!(wrong.err.contains("did you mean `a write meets a newer version`?"));
+    reached.exits(0).prints("combinations of fault and role occurred");
+    sweep("0..3", "b", "reach = [\"a request met too many conflicts\"]\n")
+        .exits(2)
+        .prints("no seed reached \"a request met too many conflicts\"");
+    sweep("0..3", "c", "reach = [\"a write meets a newer versoin\"]\n")
+        .exits(65)
+        .eprints("did you mean `a write meets a newer version`?");
 }
 
 #[test]
@@ -161,19 +154,18 @@ fn a_failure_of_a_swarm_is_reduced_to_a_scenario_without_a_swarm() {
     std::fs::write(&scenario, text.replace("[variants.reference]\nexpect = \"valid\"", blind))
         .unwrap();
     let (out, shrunk) = (out.to_str().unwrap(), folder.path().join("shrunk"));
-    let found = run(&["run", &scenario, "--variant", "blind_rmw", "--out", out]);
-    assert_eq!(found.code, 0, "{}", found.out);
+    run(&["run", &scenario, "--variant", "blind_rmw", "--out", out]).exits(0);
     let name = folder.path().file_name().unwrap().to_str().unwrap();
     let result = format!("{out}/{name}/short/blind_rmw/0");
     let shrink = ["shrink", &result, "--max-runs", "100", "--out", shrunk.to_str().unwrap()];
     let output = run(&[&shrink[..], &["--format", "json"]].concat());
-    assert_eq!(output.code, 0, "{}", output.err);
-    let output: Value = serde_json::from_str(&output.out).unwrap();
+    output.exits(0);
+    let output = output.json();
     let story = output["scenario"].as_str().unwrap();
     assert!(!std::fs::read_to_string(story).unwrap().contains("[swarm]"));
-    let again = run(&["run", story, "--variant", "blind_rmw", "--out", out]);
-    assert_eq!(again.code, 0, "{}", again.out);
-    assert!(again.out.contains("blind_rmw breaks no-lost-updates"), "{}", again.out);
+    run(&["run", story, "--variant", "blind_rmw", "--out", out])
+        .exits(0)
+        .prints("blind_rmw breaks no-lost-updates");
 }
 
 #[test]
@@ -192,7 +184,7 @@ fn a_guided_sweep_does_not_depend_on_the_number_of_jobs_and_can_be_resumed() {
     let runs = read(&one, "runs.jsonl");
     assert_eq!(runs, read(&two, "runs.jsonl"));
     // The summary states no bound for all seeds, because the seeds were not chosen at random.
-    assert!(once.out.contains("valid in 600 of 600 seeds"), "{}", once.out);
+    once.prints("valid in 600 of 600 seeds");
     let seeds =
         runs.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()["seed"].clone());
     let seeds: BTreeSet<String> = seeds.map(|seed| seed.to_string()).collect();
@@ -202,11 +194,11 @@ fn a_guided_sweep_does_not_depend_on_the_number_of_jobs_and_can_be_resumed() {
     std::fs::create_dir(&cut).unwrap();
     std::fs::copy(one.join("sweep.json"), cut.join("sweep.json")).unwrap();
     std::fs::write(cut.join("runs.jsonl"), &runs[..runs.len() / 2]).unwrap();
-    assert_eq!(sweep(&cut, "2", &["--resume"]).code, 0);
+    sweep(&cut, "2", &["--resume"]).exits(0);
     assert_eq!(runs, read(&cut, "runs.jsonl"));
     assert_eq!(read(&one, "summary.json"), read(&cut, "summary.json"));
 
-    let refused = run(&["sweep", "scenarios/raft/leader-isolated.toml", "--guided"]);
-    assert_eq!(refused.code, 64);
-    assert!(refused.err.contains("there is none in raft/leader-isolated"), "{}", refused.err);
+    run(&["sweep", "scenarios/raft/leader-isolated.toml", "--guided"])
+        .exits(64)
+        .eprints("there is none in raft/leader-isolated");
 }

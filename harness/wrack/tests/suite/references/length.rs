@@ -1,19 +1,17 @@
 //! Long runs: their histories grow with their length, and still show what an old key has lost.
 
-use crate::program::run;
+use crate::program::{inside, run, write_scenario};
 
 /// Runs a scenario of 30 operations a second on one key. Returns the output, and the size of the history.
 fn ran(design: &str, workload: &str, rest: &str) -> (String, u64) {
     let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("long.toml");
     let text = format!(
-        "title = 't'\nstory = 's'\nhypothesis = 'h'\n[design]\nname = '{design}'\n\
+        "[design]\nname = '{design}'\n\
          [workload]\nname = '{workload}'\nrate = '30/s'\nkeys = 1\n{rest}"
     );
-    std::fs::write(&path, text).unwrap();
-    let [path, out] = [&path, folder.path()].map(|path| path.to_str().unwrap());
-    let ran = run(&["run", path, "--keep", "all", "--format", "json", "--out", out]);
-    let json: serde_json::Value = serde_json::from_str(&ran.out).expect(&ran.err);
+    let (path, out) = (write_scenario(&folder, "long.toml", &text), inside(&folder, ""));
+    let ran = run(&["run", &path, "--keep", "all", "--format", "json", "--out", &out]);
+    let json = ran.json();
     let history = folder.path().join(json["runs"][0]["history"].as_str().unwrap());
     (json["runs"][0].to_string(), std::fs::metadata(history).unwrap().len())
 }

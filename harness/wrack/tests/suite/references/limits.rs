@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
 use wrack::{Catalogue, Tolerance};
 
-use crate::program::{Ran, run};
+use crate::program::{Ran, inside, run, write_scenario};
 
 /// A design and a workload, each with its settings, and faults as inline tables.
 #[derive(Clone, Copy, Debug)]
@@ -19,33 +18,29 @@ impl Case<'_> {
         // A copy must be cut off for longer than the bound of its guarantee.
         let seconds = if faults.contains("'drift'") { 12 } else { 3 };
         let text = format!(
-            "title = 't'\nstory = 's'\nhypothesis = 'h'\nfault = [{faults}]\n\
+            "fault = [{faults}]\n\
              [design]\nname = '{design}'\n{parameters}\n[workload]\nname = '{workload}'\n{load}\n\
              [minimum]\nopen_in_fault = 0\noverlapping_pairs = 0\n\
              [phases]\nfaults = '{seconds}s'\nquiet = '4s'\n{phases}"
         );
         let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("limit.toml");
-        std::fs::write(&path, text).unwrap();
-        let [path, out] = [&path, folder.path()].map(|path| path.to_str().unwrap());
-        run(&["run", path, "--seeds", seeds, "--keep", "none", "--format", "json", "--out", out])
+        let (path, out) = (write_scenario(&folder, "limit.toml", &text), inside(&folder, ""));
+        run(&["run", &path, "--seeds", seeds, "--keep", "none", "--format", "json", "--out", &out])
     }
 
     fn holds(self) {
-        let ran = self.run("", "0..2");
-        assert_eq!(ran.code, 0, "{self:?}: {}{}", ran.out, ran.err);
+        self.run("", "0..2").exits(0);
     }
 
     fn is_refused(self, words: &str) {
-        let ran = self.run("", "0..1");
-        assert!(ran.code == 65 && ran.err.contains(words), "{self:?}: {}", ran.err);
+        self.run("", "0..1").exits(65).eprints(words);
     }
 
     /// Asserts that one of the first seeds shows this anomaly.
     fn breaks(self, phases: &str, code: &str) {
         let shows = |seed: u32| {
             let ran = self.run(phases, &format!("{seed}..{}", seed + 1));
-            let json: Value = serde_json::from_str(&ran.out).expect(&ran.err);
+            let json = ran.json();
             json["runs"][0]["anomalies"].as_array().unwrap().iter().any(|one| one["code"] == code)
         };
         assert!((0..12).any(shows), "{self:?} never shows {code}");

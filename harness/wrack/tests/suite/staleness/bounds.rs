@@ -7,7 +7,6 @@ use wrack_history::picture::{Picture, series};
 use wrack_history::{Judgement, Run, Verdict};
 use wrack_runner::{Case, Catalogue};
 
-use super::says;
 use crate::program::{root, run};
 
 fn scenario(design: &str) -> String {
@@ -102,7 +101,7 @@ fn the_terminal_and_the_report_show_the_smallest_bound() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().to_str().unwrap();
     let ran = run(&["run", "outbox/stale-in-a-partition", "--out", out]);
-    says(&ran, 0, "bounded-staleness: bound 12s; observed 10.");
+    ran.exits(0).prints("bounded-staleness: bound 12s; observed 10.");
     let report = ran.out.split_whitespace().find(|word| word.ends_with("report.html")).unwrap();
     assert!(std::fs::read_to_string(report).unwrap().contains("promised bound, 12s"));
     let stored = |name| std::fs::read_to_string(report.replace("report.html", name)).unwrap();

@@ -4,7 +4,7 @@ use wrack_history::catalogue::{DesignInfo, ParameterKind, WorkloadInfo};
 use wrack_history::{Judgement, Verdict};
 use wrack_runner::{Case, Catalogue};
 
-use crate::program::run;
+use crate::program::{run, write};
 
 /// The designs whose reads lag, and the guarantees that they violate even without faults.
 const WEAKER: &[(&[&str], &[&str])] = &[
@@ -150,7 +150,7 @@ fn every_guarantee_is_refused_or_judged_and_misreads_no_reference() {
 #[test]
 fn a_guarantee_or_workload_that_cannot_be_judged_is_a_located_error() {
     let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("t.toml");
+
     let cases = [
         ("register", "KST", "t.toml:11:8", "you can add `delta-atomicity`"),
         ("register", "LIN", "t.toml:11:8", "return all concurrent values"),
@@ -163,9 +163,7 @@ fn a_guarantee_or_workload_that_cannot_be_judged_is_a_located_error() {
              [workload]\nname = \"register\"\nmix = {{ read = 1, write = 1 }}\n{}",
             named(code)
         );
-        super::write(&path, &text);
-        let ran = run(&["run", path.to_str().unwrap(), "--keep", "none"]);
-        assert_eq!(ran.code, 65, "{}", ran.out);
-        assert!(ran.err.contains(place) && ran.err.contains(words), "{}", ran.err);
+        let path = write(&folder, "t.toml", text);
+        run(&["run", &path, "--keep", "none"]).exits(65).eprints(place).eprints(words);
     }
 }
