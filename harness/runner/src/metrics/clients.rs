@@ -7,7 +7,7 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::run::Slo;
 use wrack_history::served::{self, Demand, Due, Pacing, due, time_without_service};
 use wrack_history::{Run, Value};
-use wrack_plain_text::traffic;
+use wrack_plain_text::traffic::without_service;
 use wrack_scenario::{Scenario, Slices};
 use wrack_sequential::only_observes;
 
@@ -33,23 +33,35 @@ pub(crate) fn doubt(scenario: &Scenario, run: &Run) -> Option<String> {
 }
 
 /// Says what an objective over this metric cannot show, and withdraws a "met" that would be in vain.
-pub(super) fn qualified(mut slo: Slo, metric: &str, run: &Run) -> Slo {
-    if is_unknown(metric, run) {
-        return Slo { met: None, measured: None, observed: TOO_FAST.to_string(), ..slo };
+pub(super) fn qualified(slo: Slo, metric: &str, run: &Run) -> Slo {
+    if !FROM_DUE.contains(&metric) {
+        return slo;
     }
-    let remark = match Demand::pacing_of(run) {
-        _ if !FROM_DUE.contains(&metric) => return slo,
-        Some(Pacing::Closed) => format!("closed pace, {}", traffic::without_service(run)),
-        _ if metric == "latency" => return slo,
-        _ if slo.met.is_none() && due(run).any(|one| !one.is_counted) => {
-            format!("operations that are due within one deadline of the end do not count: {LONGER}")
+    match Demand::pacing_of(run) {
+        Some(Pacing::TooFast) => {
+            Slo { met: None, measured: None, observed: TOO_FAST.into(), ..slo }
         }
-        _ if slo.met == Some(true) && hides_a_fault(run) => {
-            slo.met = None;
-            format!("but a harmful fault began within one deadline of the end: {LONGER}")
+        Some(Pacing::Closed) => remark(slo, &format!("closed pace, {}", without_service(run))),
+        _ if metric == "latency" => slo,
+        _ => with_last_deadline(slo, run),
+    }
+}
+
+/// Qualifies a share, which leaves out the operations that are due within one deadline of the end.
+fn with_last_deadline(slo: Slo, run: &Run) -> Slo {
+    let what = match slo.met {
+        None if due(run).any(|one| !one.is_counted) => {
+            "operations that are due within one deadline of the end do not count"
+        }
+        Some(true) if hides_a_fault(run) => {
+            "but a harmful fault began within one deadline of the end"
         }
         _ => return slo,
     };
+    remark(Slo { met: None, ..slo }, &format!("{what}: {LONGER}"))
+}
+
+fn remark(slo: Slo, remark: &str) -> Slo {
     Slo { observed: format!("{}; {remark}", slo.observed), ..slo }
 }
 
