@@ -171,19 +171,15 @@ mod tests {
 
     #[test]
     fn a_read_finds_what_was_acknowledged_and_may_find_what_overlaps_it() {
-        GUARANTEE
-            .on(
-                "counter",
-                "p1 add  k 1  10..20
-             p2 add  k 2  30..?
-             p3 read k -  15..16 1
-             p3 read k -  25..26 1
-             p3 read k -  35..36 3
-             p4 add  k -5 40..50
-             p3 read k -  45..46 -4
-             p3 read k -  55..56 -2",
-            )
-            .accepts();
+        let history = "p1 add  k 1  10..20
+                       p2 add  k 2  30..?
+                       p3 read k -  15..16 1
+                       p3 read k -  25..26 1
+                       p3 read k -  35..36 3
+                       p4 add  k -5 40..50
+                       p3 read k -  45..46 -4
+                       p3 read k -  55..56 -2";
+        GUARANTEE.on("counter", history).accepts();
         let started = "p1 add k 1 10..20\n p3 read k - 25..26 8";
         GUARANTEE.on("counter", started).initial(7.into()).accepts();
     }

@@ -128,24 +128,20 @@ mod tests {
 
     #[test]
     fn operations_before_the_end_of_the_time_to_recover_do_not_count() {
-        case(
-            "p1 write k 1 500..?
-             p2 write k 1 1199..?
-             p3 write k 1 1200..1210
-             p4 write k 1 1900..?
-             p5 write k 1 2000..?",
-        )
-        .accepts();
+        let history = "p1 write k 1 500..?
+                       p2 write k 1 1199..?
+                       p3 write k 1 1200..1210
+                       p4 write k 1 1900..?
+                       p5 write k 1 2000..?";
+        case(history).accepts();
     }
 
     #[test]
     fn a_service_that_stays_overloaded_is_an_anomaly() {
-        case(
-            "p1 write k 1 1200..1210
-             p2 write k 1 1300..?
-             p3 write k 1 1400..1500 fail",
-        )
-        .rejects(
+        let history = "p1 write k 1 1200..1210
+                       p2 write k 1 1300..?
+                       p3 write k 1 1400..1500 fail";
+        case(history).rejects(
             "of 3 operations invoked from 1.200 s on (200ms after the heal), 33.3333% completed \
              with ok instead of at least 50%",
         );

@@ -321,23 +321,19 @@ mod tests {
 
     #[test]
     fn operations_that_complete_soon_and_to_the_end_are_progress() {
-        case(
-            "p1 write k 1 500..?
-             p2 write k 1 1100..1199
-             p2 write k 1 1900..1910
-             p3 write k 1 1910..?",
-        )
-        .accepts();
+        let history = "p1 write k 1 500..?
+                       p2 write k 1 1100..1199
+                       p2 write k 1 1900..1910
+                       p3 write k 1 1910..?";
+        case(history).accepts();
     }
 
     #[test]
     fn a_first_completion_after_the_bound_is_an_anomaly() {
-        case(
-            "p1 write k 1 500..1001
-             p2 write k 1 1100..1301
-             p2 write k 1 1900..1910",
-        )
-        .rejects(
+        let history = "p1 write k 1 500..1001
+                       p2 write k 1 1100..1301
+                       p2 write k 1 1900..1910";
+        case(history).rejects(
             "of 1 operation invoked from 1.100 s on, after the heal at 1.000 s, none was answered \
              within 200ms",
         );
@@ -345,12 +341,10 @@ mod tests {
 
     #[test]
     fn refusals_alone_are_no_progress() {
-        case(
-            "p1 write k 1 1100..1101 fail
-             p2 write k 1 1200..1201 fail
-             p2 write k 1 1320..1330",
-        )
-        .rejects(
+        let history = "p1 write k 1 1100..1101 fail
+                       p2 write k 1 1200..1201 fail
+                       p2 write k 1 1320..1330";
+        case(history).rejects(
             "of 2 operations invoked from 1.100 s on, after the heal at 1.000 s, none succeeded \
              within 200ms",
         );
@@ -358,22 +352,18 @@ mod tests {
 
     #[test]
     fn the_bound_starts_at_the_first_invocation() {
-        case(
-            "p1 write k 1 1500..1699
-             p1 write k 1 1900..1910",
-        )
-        .accepts();
+        let history = "p1 write k 1 1500..1699
+                       p1 write k 1 1900..1910";
+        case(history).accepts();
     }
 
     #[test]
     fn each_key_needs_a_response() {
-        case(
-            "p1 write k 1 1100..1110
-             p2 write j 1 1120..1170 info
-             p2 write j 1 1180..1230 info
-             p1 write k 2 1900..1910",
-        )
-        .rejects(
+        let history = "p1 write k 1 1100..1110
+                       p2 write j 1 1120..1170 info
+                       p2 write j 1 1180..1230 info
+                       p1 write k 2 1900..1910";
+        case(history).rejects(
             "of 2 operations of j invoked from 1.120 s on, after the heal at 1.000 s, none was \
              answered within 200ms",
         );
@@ -405,22 +395,18 @@ mod tests {
 
     #[test]
     fn a_client_that_stops_early_is_not_judged() {
-        case(
-            "p1@1 write k 1 1100..1110
-             p2@2 write k 1 1120..1130 info
-             p1@1 write k 2 1900..1910",
-        )
-        .accepts();
+        let history = "p1@1 write k 1 1100..1110
+                       p2@2 write k 1 1120..1130 info
+                       p1@1 write k 2 1900..1910";
+        case(history).accepts();
     }
 
     #[test]
     fn a_design_that_stalls_again_is_an_anomaly() {
-        case(
-            "p2 write k 1 1100..1101
-             p2 write k 1 1800..?
-             p3 write k 1 1900..1910 fail",
-        )
-        .rejects(
+        let history = "p2 write k 1 1100..1101
+                       p2 write k 1 1800..?
+                       p3 write k 1 1900..1910 fail";
+        case(history).rejects(
             "of 2 operations invoked in the last quarter of the quiet phase, from 1.750 s on, none \
              completed ok",
         );

@@ -379,29 +379,20 @@ mod tests {
 
     #[test]
     fn overlapping_writes_may_take_effect_in_either_order() {
-        GUARANTEE
-            .on(
-                "register",
-                "p1 write k 1 10..20
-             p2 write k 2 15..25
-             p3 write k 3 30..?
-             p4 read  k - 100..110 1",
-            )
-            .phases(50, 90, 120)
-            .accepts();
+        let history = "p1 write k 1 10..20
+                       p2 write k 2 15..25
+                       p3 write k 3 30..?
+                       p4 read  k - 100..110 1";
+        GUARANTEE.on("register", history).phases(50, 90, 120).accepts();
     }
 
     #[test]
     fn a_write_that_began_after_the_returned_one_completed_is_lost() {
-        GUARANTEE.on(
-            "register",
-            "p1 write k 1 10..20
-             p2 write k 2 25..35
-             p4 read  k - 40..50  2
-             p4 read  k - 100..110 1",
-        )
-        .phases(50, 90, 120)
-        .rejects(
+        let history = "p1 write k 1 10..20
+                       p2 write k 2 25..35
+                       p4 read  k - 40..50  2
+                       p4 read  k - 100..110 1";
+        GUARANTEE.on("register", history).phases(50, 90, 120).rejects(
             "write 2 by process 2 of k was acknowledged by 0.035 s, but the final read at 0.110 s \
              returned 1, the value of an earlier write that had completed at 0.020 s",
         );
@@ -409,17 +400,12 @@ mod tests {
 
     #[test]
     fn a_final_initial_value_means_that_all_writes_are_lost() {
-        GUARANTEE
-            .on(
-                "register",
-                "p1 write k 1 10..20
-             p4 read  k - 100..110",
-            )
-            .phases(50, 90, 120)
-            .rejects(
-                "write 1 by process 1 of k was acknowledged by 0.020 s, but the final read at \
+        let history = "p1 write k 1 10..20
+                       p4 read  k - 100..110";
+        GUARANTEE.on("register", history).phases(50, 90, 120).rejects(
+            "write 1 by process 1 of k was acknowledged by 0.020 s, but the final read at \
              0.110 s returned nil, the initial value",
-            );
+        );
     }
 
     #[test]
@@ -427,19 +413,15 @@ mod tests {
         let case = |result: &'static str| {
             GUARANTEE.on("register", result).phases(50, 90, 120).initial(0.into())
         };
-        case(
-            "p1 write k 1 10..20
-             p4 read  k - 100..110 0",
-        )
-        .rejects(
+        let history = "p1 write k 1 10..20
+                       p4 read  k - 100..110 0";
+        case(history).rejects(
             "write 1 by process 1 of k was acknowledged by 0.020 s, but the final read at \
              0.110 s returned 0, the initial value",
         );
-        case(
-            "p1 write k 1 10..20
-             p4 read  k - 100..110",
-        )
-        .doubts("the final read nil by process 4 of k is not the value of a write");
+        let history = "p1 write k 1 10..20
+                       p4 read  k - 100..110";
+        case(history).doubts("the final read nil by process 4 of k is not the value of a write");
     }
 
     #[test]
@@ -498,15 +480,10 @@ mod tests {
 
     #[test]
     fn a_deleted_key_is_not_lost() {
-        GUARANTEE
-            .on(
-                "kv",
-                "p1 write  k 1 10..20
-             p1 delete k - 21..22
-             p4 read   k - 100..110",
-            )
-            .phases(50, 90, 120)
-            .accepts();
+        let history = "p1 write  k 1 10..20
+                       p1 delete k - 21..22
+                       p4 read   k - 100..110";
+        GUARANTEE.on("kv", history).phases(50, 90, 120).accepts();
     }
 
     #[test]

@@ -231,8 +231,8 @@ impl<'a> Sum<'a> {
         let Self { read, doubtful, .. } = self;
         let adds = count(self.ok, "increment");
         let explanation = format!(
-            "the final{}{} at {} should have returned {bound}: {adds} acknowledged, \
-                 {doubtful} with unknown outcome",
+            "the final {}{} at {} should have returned {bound}: {adds} acknowledged, \
+             {doubtful} with unknown outcome",
             noun(read),
             of(read),
             done_at(read),
@@ -266,42 +266,29 @@ mod tests {
 
     #[test]
     fn sums_that_follow_each_other_are_valid() {
-        GUARANTEE
-            .on(
-                "counter",
-                "p1 add  k 1  10..20 1
-             p2 add  k 1  11..21 2
-             p3 add  k 5  12..?
-             p5 add  k 9  12..13 fail
-             p4 read k -  100..110 7",
-            )
-            .phases(50, 90, 120)
-            .accepts();
+        let history = "p1 add  k 1  10..20 1
+                       p2 add  k 1  11..21 2
+                       p3 add  k 5  12..?
+                       p5 add  k 9  12..13 fail
+                       p4 read k -  100..110 7";
+        GUARANTEE.on("counter", history).phases(50, 90, 120).accepts();
     }
 
     #[test]
     fn a_deleted_key_has_its_initial_value_again() {
-        GUARANTEE
-            .on(
-                "kv",
-                "p1 cas    k [-,1] 1..2 true
-             p1 delete k -     3..4
-             p1 cas    k [-,2] 5..6 true",
-            )
-            .accepts();
+        let history = "p1 cas    k [-,1] 1..2 true
+                       p1 delete k -     3..4
+                       p1 cas    k [-,2] 5..6 true";
+        GUARANTEE.on("kv", history).accepts();
     }
 
     #[test]
     fn a_final_sum_below_the_acknowledged_adds_has_lost_one() {
-        GUARANTEE.on(
-            "counter",
-            "p1 add  k 1 10..20
-             p2 add  k 1 11..21
-             p3 add  k -5 12..?
-             p4 read k - 100..110 -4",
-        )
-        .phases(50, 90, 120)
-        .rejects(
+        let history = "p1 add  k 1 10..20
+                       p2 add  k 1 11..21
+                       p3 add  k -5 12..?
+                       p4 read k - 100..110 -4";
+        GUARANTEE.on("counter", history).phases(50, 90, 120).rejects(
             "the final read -4 by process 4 of k at 0.110 s should have returned at least -3: 2 \
              increments acknowledged, 1 with unknown outcome",
         );
@@ -309,12 +296,9 @@ mod tests {
 
     #[test]
     fn two_adds_from_one_sum_are_a_lost_update() {
-        GUARANTEE.on(
-            "counter",
-            "p1 add k 1 10..20 1
-             p2 add k 2 11..21 2",
-        )
-        .rejects(
+        let history = "p1 add k 1 10..20 1
+                       p2 add k 2 11..21 2";
+        GUARANTEE.on("counter", history).rejects(
             "process 1 invoked add 1 of k and received 1 at 0.020 s, and process 2 invoked add 2 \
              of k and received 2 at 0.021 s: both updated the value 0, so one of the updates is \
              lost",
@@ -323,38 +307,27 @@ mod tests {
 
     #[test]
     fn a_sum_that_may_recur_proves_nothing() {
-        GUARANTEE
-            .on(
-                "counter",
-                "p1 add k 1 10..20 1
-             p2 add k -1 30..?
-             p3 add k 1 40..50 1",
-            )
-            .accepts();
+        let history = "p1 add k 1 10..20 1
+                       p2 add k -1 30..?
+                       p3 add k 1 40..50 1";
+        GUARANTEE.on("counter", history).accepts();
     }
 
     #[test]
     fn two_cas_of_one_version_are_a_lost_update() {
-        GUARANTEE.on(
-            "cas-register",
-            "p1 write k 1     10..20
-             p2 cas   k [1,2] 30..40 true
-             p3 cas   k [1,3] 31..41 true",
-        )
-        .rejects(
+        let history = "p1 write k 1     10..20
+                       p2 cas   k [1,2] 30..40 true
+                       p3 cas   k [1,3] 31..41 true";
+        GUARANTEE.on("cas-register", history).rejects(
             "process 2 invoked cas 1 to 2 of k and received true at 0.040 s, and process 3 invoked \
              cas 1 to 3 of k and received true at 0.041 s: both updated the value 1, so one of the \
              updates is lost",
         );
-        GUARANTEE
-            .on(
-                "cas-register",
-                "p1 write k 1     10..20
-             p2 cas   k [1,2] 30..40 true
-             p9 write k 1     10..?
-             p3 cas   k [1,3] 31..41 true",
-            )
-            .accepts();
+        let history = "p1 write k 1     10..20
+                       p2 cas   k [1,2] 30..40 true
+                       p9 write k 1     10..?
+                       p3 cas   k [1,3] 31..41 true";
+        GUARANTEE.on("cas-register", history).accepts();
     }
 
     #[test]

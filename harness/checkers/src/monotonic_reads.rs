@@ -13,7 +13,7 @@
 
 use wrack_history::catalogue::GuaranteeInfo;
 
-use crate::profile::{Needs, Profile};
+use crate::profile::Profile;
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
 use crate::words::{done_at, short};
 use crate::{Guarantee, Judge};
@@ -37,16 +37,8 @@ pub const GUARANTEE: Guarantee = Guarantee {
     judge: Judge::Evidence(|evidence, settings| sessions::judge(evidence, settings, RULE.code)),
 };
 
-pub const PROFILE: Profile = Profile {
-    name: "monotonic-reads",
-    broken: "reads go back in time",
-    needs: Needs::Sessions,
-    compares_clocks: false,
-    applies: |all| all.can_lag(),
-    is_final: true,
-    is_relaxed: true,
-    ..Profile::USUAL
-};
+pub const PROFILE: Profile =
+    Profile { name: "monotonic-reads", broken: "reads go back in time", ..sessions::PROFILE };
 
 pub(crate) const RULE: Rule = Rule {
     code: "MR",
@@ -75,26 +67,22 @@ mod tests {
 
     #[test]
     fn a_session_that_reads_ever_newer_versions_may_lag_behind() {
-        case(
-            "p1@1 write k 1 10..20
-             p1@1 write k 2 30..40
-             p2@2 read  k - 50..60
-             p2@2 read  k - 61..62 1
-             p3@3 read  k - 65..66 2
-             p2@2 read  k - 70..75 1",
-        )
-        .accepts();
+        let history = "p1@1 write k 1 10..20
+                       p1@1 write k 2 30..40
+                       p2@2 read  k - 50..60
+                       p2@2 read  k - 61..62 1
+                       p3@3 read  k - 65..66 2
+                       p2@2 read  k - 70..75 1";
+        case(history).accepts();
     }
 
     #[test]
     fn a_session_that_reads_an_older_version_than_before_is_an_anomaly() {
-        case(
-            "p1@1 write k 1 10..20
-             p1@1 write k 2 30..40
-             p2@2 read  k - 50..60 2
-             p4@2 read  k - 61..62 1",
-        )
-        .rejects(
+        let history = "p1@1 write k 1 10..20
+                       p1@1 write k 2 30..40
+                       p2@2 read  k - 50..60 2
+                       p4@2 read  k - 61..62 1";
+        case(history).rejects(
             "process 4 read 1 of k at 0.062 s, but its session had already read the newer version \
              2 at 0.060 s",
         );

@@ -14,7 +14,7 @@
 
 use wrack_history::catalogue::GuaranteeInfo;
 
-use crate::profile::{Needs, Profile};
+use crate::profile::Profile;
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
 use crate::words::{done_at, noun, of, short};
 use crate::{Guarantee, Judge};
@@ -43,12 +43,7 @@ pub const GUARANTEE: Guarantee = Guarantee {
 pub const PROFILE: Profile = Profile {
     name: "monotonic-writes",
     broken: "a session's writes are out of order",
-    needs: Needs::Sessions,
-    compares_clocks: false,
-    applies: |all| all.can_lag(),
-    is_final: true,
-    is_relaxed: true,
-    ..Profile::USUAL
+    ..sessions::PROFILE
 };
 
 pub(crate) const RULE: Rule = Rule {

@@ -180,17 +180,13 @@ mod tests {
 
     #[test]
     fn earlier_writes_and_writes_with_unknown_outcome_may_be_read() {
-        GUARANTEE
-            .on(
-                "register",
-                "p1 write k 1 10..?
-             p1 write k 2 11..12 fail
-             p3 write k 2 13..50
-             p2 read  k - 20..30 1
-             p2 read  k - 31..32 2
-             p2 read  k - 33..34",
-            )
-            .accepts();
+        let history = "p1 write k 1 10..?
+                       p1 write k 2 11..12 fail
+                       p3 write k 2 13..50
+                       p2 read  k - 20..30 1
+                       p2 read  k - 31..32 2
+                       p2 read  k - 33..34";
+        GUARANTEE.on("register", history).accepts();
     }
 
     #[test]
@@ -232,12 +228,10 @@ mod tests {
 
     #[test]
     fn each_element_of_a_set_is_judged() {
+        let history = "p1 add  k 1 10..?
+                       p2 read k - 20..30 [1,7]";
         GUARANTEE
-            .on(
-                "set",
-                "p1 add  k 1 10..?
-             p2 read k - 20..30 [1,7]",
-            )
+            .on("set", history)
             .rejects("process 2 read 7 of k at 0.030 s, but no client wrote it");
     }
 }

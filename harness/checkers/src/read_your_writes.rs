@@ -12,7 +12,7 @@
 
 use wrack_history::catalogue::GuaranteeInfo;
 
-use crate::profile::{Needs, Profile};
+use crate::profile::Profile;
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
 use crate::words::{done_at, noun};
 use crate::{Guarantee, Judge};
@@ -40,12 +40,7 @@ pub const PROFILE: Profile = Profile {
     name: "read-your-writes",
     synonyms: &["read-my-writes"],
     broken: "a session misses its own write",
-    needs: Needs::Sessions,
-    compares_clocks: false,
-    applies: |all| all.can_lag(),
-    is_final: true,
-    is_relaxed: true,
-    ..Profile::USUAL
+    ..sessions::PROFILE
 };
 
 pub(crate) const RULE: Rule = Rule {
@@ -73,24 +68,20 @@ mod tests {
 
     #[test]
     fn a_session_reads_its_write_or_a_newer_one() {
-        case(
-            "p1@1 write k 1 10..20
-             p2@2 write k 2 12..22
-             p1@1 read  k - 30..40 2
-             p3@1 read  k - 50..60 1
-             p4@3 read  k - 61..62",
-        )
-        .accepts();
+        let history = "p1@1 write k 1 10..20
+                       p2@2 write k 2 12..22
+                       p1@1 read  k - 30..40 2
+                       p3@1 read  k - 50..60 1
+                       p4@3 read  k - 61..62";
+        case(history).accepts();
     }
 
     #[test]
     fn a_read_older_than_the_own_write_is_an_anomaly_also_in_another_process() {
-        case(
-            "p2@2 write k 1 12..22
-             p1@1 write k 2 15..25
-             p9@1 read  k - 30..40 1",
-        )
-        .rejects(
+        let history = "p2@2 write k 1 12..22
+                       p1@1 write k 2 15..25
+                       p9@1 read  k - 30..40 1";
+        case(history).rejects(
             "process 9 read 1 of k at 0.040 s, which is older than its session's own write 2 by \
              process 1, acknowledged at 0.025 s",
         );
@@ -98,11 +89,9 @@ mod tests {
 
     #[test]
     fn a_read_that_overlaps_the_write_may_miss_it() {
-        case(
-            "p1@1 write k 1 10..20
-             p2@2 write k 2 15..35
-             p9@2 read  k - 30..40 1",
-        )
-        .accepts();
+        let history = "p1@1 write k 1 10..20
+                       p2@2 write k 2 15..35
+                       p9@2 read  k - 30..40 1";
+        case(history).accepts();
     }
 }

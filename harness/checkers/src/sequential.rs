@@ -213,52 +213,40 @@ mod tests {
 
     #[test]
     fn two_consistent_keys_may_be_inconsistent_together() {
-        GUARANTEE
-            .on(
-                "register",
-                "p1 write x 1 1..2
-             p1 read  y - 3..4
-             p2 write y 1 1..2
-             p2 read  x - 3..4",
-            )
-            .rejects(
-                "CyclicOrder: each operation must precede the next, and the last must precede the \
+        let history = "p1 write x 1 1..2
+                       p1 read  y - 3..4
+                       p2 write y 1 1..2
+                       p2 read  x - 3..4";
+        GUARANTEE.on("register", history).rejects(
+            "CyclicOrder: each operation must precede the next, and the last must precede the \
              first: process 1 read nil of y at 0.004 s, process 2 invoked write 1 of y and \
              received ok at 0.002 s, process 2 read nil of x at 0.004 s and process 1 invoked \
              write 1 of x and received ok at 0.002 s",
-            );
+        );
     }
 
     #[test]
     fn where_values_are_not_unique_the_search_finds_that_there_is_no_order() {
         let behind = "p1 write x 1 1..2\n p2 write x 1 3..4\n p3 read x - 5..6";
         GUARANTEE.on("register", behind).accepts();
-        GUARANTEE
-            .on(
-                "register",
-                "p1 write x 1 1..2
-             p1 write x 1 3..4
-             p1 read  x - 5..6",
-            )
-            .rejects(
-                "no legal order of all operations respects the order of each process: the longest \
+        let history = "p1 write x 1 1..2
+                       p1 write x 1 3..4
+                       p1 read  x - 5..6";
+        GUARANTEE.on("register", history).rejects(
+            "no legal order of all operations respects the order of each process: the longest \
              valid beginning contains 2 operations of 3, and none of these can follow it: process \
              1 read nil of x",
-            );
+        );
     }
 
     #[test]
     fn of_two_writes_with_unknown_outcome_only_the_second_may_have_taken_effect() {
-        GUARANTEE
-            .on(
-                "register",
-                "p0 write y 1 0..?
-             p0 write x 2 2..?
-             p1 read  x - 4..5 2
-             p1 read  y - 6..7
-             p1 write y 3 8..9",
-            )
-            .accepts();
+        let history = "p0 write y 1 0..?
+                       p0 write x 2 2..?
+                       p1 read  x - 4..5 2
+                       p1 read  y - 6..7
+                       p1 write y 3 8..9";
+        GUARANTEE.on("register", history).accepts();
     }
 
     #[test]

@@ -34,6 +34,7 @@ use wrack_history::{Anomaly, Judgement, Operation, Settings, Value, Verdict, dur
 
 use crate::anomaly::{anomaly_of, named_key};
 use crate::changes::{Kind, Objects, Seen, Sight};
+use crate::profile::{Needs, Profile};
 use crate::register::is_read;
 use crate::tally::{KeepFirst, Tally, some_ids};
 use crate::timing::Clocks;
@@ -53,6 +54,16 @@ pub(crate) const ORDER: ParameterInfo = ParameterInfo::choice(
     "Evidence for the order of versions: with `any` only a successful cas, with `acknowledged` \
      also a write that was acknowledged before another one began.",
 );
+
+/// What the profiles of the four session guarantees share.
+pub(crate) const PROFILE: Profile = Profile {
+    needs: Needs::Sessions,
+    compares_clocks: false,
+    applies: |all| all.can_lag(),
+    is_final: true,
+    is_relaxed: true,
+    ..Profile::USUAL
+};
 const ACKNOWLEDGED: &str = "acknowledged";
 
 /// A session guarantee, and the texts for its explanations.

@@ -355,13 +355,10 @@ mod tests {
 
     #[test]
     fn an_element_that_the_last_reads_miss_is_lost() {
-        GUARANTEE.on(
-            "set",
-            "p1 add  k 1 10..?
-             p2 read k - 30..40 [1]
-             p2 read k - 50..60 []",
-        )
-        .rejects(
+        let history = "p1 add  k 1 10..?
+                       p2 read k - 30..40 [1]
+                       p2 read k - 50..60 []";
+        GUARANTEE.on("set", history).rejects(
             "1 of k was known to be in the set at 0.040 s, but the read of process 2 that began at \
              0.050 s did not return it, and it was last returned to process 2 at 0.040 s",
         );

@@ -98,14 +98,10 @@ mod tests {
 
     #[test]
     fn identifiers_that_differ_are_valid_in_any_order() {
-        GUARANTEE
-            .on(
-                "unique-ids",
-                "p1 generate ids - 10..20 7
-             p2 generate ids - 11..21 3
-             p3 generate ids - 12..?",
-            )
-            .accepts();
+        let history = "p1 generate ids - 10..20 7
+                       p2 generate ids - 11..21 3
+                       p3 generate ids - 12..?";
+        GUARANTEE.on("unique-ids", history).accepts();
     }
 
     #[test]

@@ -17,7 +17,7 @@
 
 use wrack_history::catalogue::GuaranteeInfo;
 
-use crate::profile::{Needs, Profile};
+use crate::profile::Profile;
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
 use crate::words::{done_at, of, short};
 use crate::{Guarantee, Judge};
@@ -46,12 +46,7 @@ pub const GUARANTEE: Guarantee = Guarantee {
 pub const PROFILE: Profile = Profile {
     name: "writes-follow-reads",
     broken: "a write precedes what its session had read",
-    needs: Needs::Sessions,
-    compares_clocks: false,
-    applies: |all| all.can_lag(),
-    is_final: true,
-    is_relaxed: true,
-    ..Profile::USUAL
+    ..sessions::PROFILE
 };
 
 pub(crate) const RULE: Rule = Rule {

@@ -31,15 +31,12 @@ fn concurrent_writes_may_be_read_in_either_order() {
 
 #[test]
 fn a_session_that_observed_a_write_does_not_read_an_overwritten_value() {
-    GUARANTEE.on(
-        "register",
-        "p1@1 write x 1 1..2
-         p2@2 read  x - 3..4 1
-         p2@2 write x 2 5..6
-         p3@3 read  x - 7..8 2
-         p3@3 read  x - 9..10 1",
-    )
-    .rejects(
+    let history = "p1@1 write x 1 1..2
+                   p2@2 read  x - 3..4 1
+                   p2@2 write x 2 5..6
+                   p3@3 read  x - 7..8 2
+                   p3@3 read  x - 9..10 1";
+    GUARANTEE.on("register", history).rejects(
         "WriteCORead: the second write overwrote the first and causally precedes the read, but the \
          read returned the first: process 1 invoked write 1 of x and received ok at 0.002 s, \
          process 2 invoked write 2 of x and received ok at 0.006 s and process 3 read 1 of x at \
@@ -92,15 +89,11 @@ fn a_value_that_was_never_written_and_an_effect_before_its_cause_are_anomalies()
     GUARANTEE
         .on("register", "p1 read x - 1..2 7")
         .rejects("ThinAirRead: the value was never written: process 1 read 7 of x at 0.002 s");
-    let judgement = GUARANTEE
-        .on(
-            "register",
-            "p1@1 read  x - 1..2 1
-         p1@1 write y 1 3..4
-         p2@2 read  y - 1..2 1
-         p2@2 write x 1 3..4",
-        )
-        .judge();
+    let history = "p1@1 read  x - 1..2 1
+                   p1@1 write y 1 3..4
+                   p2@2 read  y - 1..2 1
+                   p2@2 write x 1 3..4";
+    let judgement = GUARANTEE.on("register", history).judge();
     assert!(judgement.anomalies[0].explanation.starts_with("CyclicCO: "), "{judgement:?}");
     assert_eq!(judgement.anomalies[0].operations, [0, 1, 2, 3]);
 }

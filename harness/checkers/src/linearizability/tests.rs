@@ -19,29 +19,22 @@ use crate::story::{history, value};
 
 #[test]
 fn a_read_may_see_a_write_that_it_overlaps_or_not() {
-    GUARANTEE
-        .on(
-            "register",
-            "p1 write k 1  10..30
-         p2 read  k -  12..20 1
-         p3 read  k -  22..28 1
-         p4 read  k -  11..19",
-        )
-        .accepts();
+    let history = "p1 write k 1  10..30
+                   p2 read  k -  12..20 1
+                   p3 read  k -  22..28 1
+                   p4 read  k -  11..19";
+    GUARANTEE.on("register", history).accepts();
 }
 
 #[test]
 fn a_read_of_what_was_overwritten_before_it_began_is_stale() {
-    GUARANTEE.on(
-        "register",
-        "p1 write k1 4  10..20
-         p1 write k1 5  11..12
-         p2 write k1 7  30..40
-         p9 write k2 7  30..40
-         p4 read  k1 -  45..50 7
-         p3 read  k1 -  51..60 4",
-    )
-    .rejects(
+    let history = "p1 write k1 4  10..20
+                   p1 write k1 5  11..12
+                   p2 write k1 7  30..40
+                   p9 write k2 7  30..40
+                   p4 read  k1 -  45..50 7
+                   p3 read  k1 -  51..60 4";
+    GUARANTEE.on("register", history).rejects(
         "process 3 read 4 of k1 at 0.060 s, but write 7 by process 2 had overwritten 4 at 0.040 s",
     );
 }
@@ -49,12 +42,11 @@ fn a_read_of_what_was_overwritten_before_it_began_is_stale() {
 /// The cas did not overwrite the value that was read, but a later one.
 #[test]
 fn a_cas_that_found_a_newer_value_shows_that_a_read_is_stale() {
+    let history = "p1 write k 23    10..?
+                   p2 cas   k [23,35] 30..40 true
+                   p3 read  k -     51..60";
     GUARANTEE.on(
-        "cas-register",
-        "p1 write k 23    10..?
-         p2 cas   k [23,35] 30..40 true
-         p3 read  k -     51..60",
-    )
+        "cas-register",history)
     .rejects(
         "process 3 read nil of k at 0.060 s, but cas 23 to 35 by process 2 had already found the newer value 23 \
          at 0.040 s",
@@ -85,14 +77,11 @@ fn a_counterexample_shows_operations_as_their_clients_invoked_them() {
 
 #[test]
 fn a_read_never_goes_back() {
-    GUARANTEE.on(
-        "register",
-        "p1 write k 1  10..20
-         p2 write k 2  30..?
-         p3 read  k -  31..35 2
-         p4 read  k -  36..40 1",
-    )
-    .rejects(
+    let history = "p1 write k 1  10..20
+                   p2 write k 2  30..?
+                   p3 read  k -  31..35 2
+                   p4 read  k -  36..40 1";
+    GUARANTEE.on("register", history).rejects(
         "process 4 read 1 of k at 0.040 s, but process 3 had already found the newer value 2 at \
          0.035 s",
     );
@@ -103,19 +92,14 @@ fn a_read_returns_a_value_that_was_written_before() {
     GUARANTEE
         .on("register", "p1 read k - 10..20 9")
         .rejects("process 1 read 9 of k at 0.020 s, but no client wrote 9");
+    let history = "p1 write k 9 1..5 fail
+                   p2 read k - 10..20 9";
     GUARANTEE
-        .on(
-            "register",
-            "p1 write k 9 1..5 fail
-         p2 read k - 10..20 9",
-        )
+        .on("register", history)
         .rejects("process 2 read 9 of k at 0.020 s, but write 9 by process 1 had failed");
-    GUARANTEE.on(
-        "register",
-        "p2 read k - 10..20 9
-         p1 write k 9 21..25",
-    )
-    .rejects(
+    let history = "p2 read k - 10..20 9
+                   p1 write k 9 21..25";
+    GUARANTEE.on("register", history).rejects(
         "process 2 read 9 of k at 0.020 s, but write 9 by process 1 was invoked only at 0.021 s, \
          after that",
     );
@@ -123,18 +107,14 @@ fn a_read_returns_a_value_that_was_written_before() {
 
 #[test]
 fn two_cas_from_one_value_are_a_lost_update() {
-    GUARANTEE
-        .on(
-            "cas-register",
-            "p1 write k 1     10..20
-         p2 cas   k [1,2] 21..30 true
-         p3 cas   k [1,3] 22..31 true",
-        )
-        .rejects(
-            "process 2 invoked cas 1 to 2 of k and received true at 0.030 s, and process 3 invoked \
+    let history = "p1 write k 1     10..20
+                   p2 cas   k [1,2] 21..30 true
+                   p3 cas   k [1,3] 22..31 true";
+    GUARANTEE.on("cas-register", history).rejects(
+        "process 2 invoked cas 1 to 2 of k and received true at 0.030 s, and process 3 invoked \
          cas 1 to 3 of k and received true at 0.031 s: both replaced 1, but write 1 by process 1 \
          is the only operation that wrote it",
-        );
+    );
 }
 
 #[test]
@@ -151,23 +131,18 @@ fn a_refused_cas_found_another_value() {
 
 #[test]
 fn a_pending_write_is_absorbed_by_a_later_write_but_never_by_a_cas() {
-    GUARANTEE
-        .on(
-            "cas-register",
-            "p1 write k 1     10..20
-         p2 write k 5     11..50
-         p3 cas   k [1,2] 21..30 true
-         p4 read  k -     51..60 2",
-        )
-        .accepts();
+    let history = "p1 write k 1     10..20
+                   p2 write k 5     11..50
+                   p3 cas   k [1,2] 21..30 true
+                   p4 read  k -     51..60 2";
+    GUARANTEE.on("cas-register", history).accepts();
+    let history = "p1 write k 1     10..20
+                   p4 read  k -     21..22 1
+                   p2 write k 5     23..50
+                   p3 cas   k [1,2] 24..30 true
+                   p4 read  k -     51..60 2";
     GUARANTEE.on(
-        "cas-register",
-        "p1 write k 1     10..20
-         p4 read  k -     21..22 1
-         p2 write k 5     23..50
-         p3 cas   k [1,2] 24..30 true
-         p4 read  k -     51..60 2",
-    )
+        "cas-register",history)
     .rejects(
         "no order of these 4 operations is legal: process 1 invoked write 1 of k and received ok \
          (0.010 s to 0.020 s); process 2 invoked write 5 of k and received ok (0.023 s to 0.050 s); \
@@ -178,40 +153,26 @@ fn a_pending_write_is_absorbed_by_a_later_write_but_never_by_a_cas() {
 
 #[test]
 fn a_set_read_finds_what_had_been_added() {
-    GUARANTEE
-        .on(
-            "set",
-            "p1 add  k 1 10..20
-         p2 add  k 2 15..?
-         p3 read k - 30..40 [1]
-         p3 read k - 41..42 [2,1]",
-        )
-        .accepts();
-    GUARANTEE.on(
-        "set",
-        "p1 add  k 1 10..20
-         p2 add  k 2 15..16
-         p3 read k - 30..40 [1]",
-    )
-    .rejects(
+    let history = "p1 add  k 1 10..20
+                   p2 add  k 2 15..?
+                   p3 read k - 30..40 [1]
+                   p3 read k - 41..42 [2,1]";
+    GUARANTEE.on("set", history).accepts();
+    let history = "p1 add  k 1 10..20
+                   p2 add  k 2 15..16
+                   p3 read k - 30..40 [1]";
+    GUARANTEE.on("set", history).rejects(
         "the read of k by process 3 at 0.040 s did not find 2, but add 2 by process 2 had already \
          completed at 0.016 s",
     );
-    GUARANTEE
-        .on(
-            "set",
-            "p1 add  k 1 10..20
-         p2 read k - 30..40 [1,1]",
-        )
-        .rejects("the read of k by process 2 at 0.040 s found 1 twice");
-    GUARANTEE.on(
-        "set",
-        "p1 add  k 1 10..50
-         p2 add  k 2 10..50
-         p3 read k - 30..40 [1]
-         p4 read k - 30..40 [2]",
-    )
-    .rejects(
+    let history = "p1 add  k 1 10..20
+                   p2 read k - 30..40 [1,1]";
+    GUARANTEE.on("set", history).rejects("the read of k by process 2 at 0.040 s found 1 twice");
+    let history = "p1 add  k 1 10..50
+                   p2 add  k 2 10..50
+                   p3 read k - 30..40 [1]
+                   p4 read k - 30..40 [2]";
+    GUARANTEE.on("set", history).rejects(
         "the read of k by process 3 at 0.040 s found 1 and not 2, but the read of k by process 4 \
          at 0.040 s found 2 and not 1: one of these reads is wrong for either order of the adds",
     );
@@ -236,12 +197,9 @@ fn an_element_is_present_until_a_client_removes_it() {
         "process 4 found 1 of k at 0.095 s, but remove 1 by process 2 had already completed at \
          0.080 s, and no client added it since",
     );
-    GUARANTEE.on(
-        "set",
-        "p1 add k 1 10..20 true
-         p2 add k 1 15..25 true",
-    )
-    .rejects(
+    let history = "p1 add k 1 10..20 true
+                   p2 add k 1 15..25 true";
+    GUARANTEE.on("set", history).rejects(
         "no order of these 2 operations is legal: process 1 invoked add 1 of k and received true \
          (0.010 s to 0.020 s); process 2 invoked add 1 of k and received true (0.015 s to 0.025 \
          s)",
@@ -266,32 +224,22 @@ fn a_set_may_start_with_elements() {
 
 #[test]
 fn a_counter_loses_no_add() {
-    GUARANTEE
-        .on(
-            "counter",
-            "p1 add  k 1 10..20 1
-         p2 add  k 2 15..30 3
-         p3 add  k 5 16..?
-         p4 read k - 40..50 8",
-        )
-        .accepts();
-    GUARANTEE.on(
-        "counter",
-        "p1 add  k 1 10..20 1
-         p2 add  k 1 15..30 1
-         p3 add  k 5 16..?",
-    )
-    .rejects(
+    let history = "p1 add  k 1 10..20 1
+                   p2 add  k 2 15..30 3
+                   p3 add  k 5 16..?
+                   p4 read k - 40..50 8";
+    GUARANTEE.on("counter", history).accepts();
+    let history = "p1 add  k 1 10..20 1
+                   p2 add  k 1 15..30 1
+                   p3 add  k 5 16..?";
+    GUARANTEE.on("counter", history).rejects(
         "process 1 invoked add 1 of k and received 1 at 0.020 s, and process 2 invoked add 1 of \
          k and received 1 at 0.030 s: both added to 0, so one of them is lost",
     );
-    GUARANTEE.on(
-        "counter",
-        "p1 add  k 1 10..20
-         p2 add  k 1 15..30
-         p3 read k - 40..50 1",
-    )
-    .rejects(
+    let history = "p1 add  k 1 10..20
+                   p2 add  k 1 15..30
+                   p3 read k - 40..50 1";
+    GUARANTEE.on("counter", history).rejects(
         "process 3 read 1 of k at 0.050 s, so the sum of k was 1 before it, but 2 increments of 2 \
          in all had already completed",
     );
@@ -486,9 +434,10 @@ fn an_object_may_start_anywhere() {
 
 #[test]
 fn a_counterexample_shows_the_longest_legal_order_and_what_stops_it() {
-    let history = "p1 write k 1 1..2p2 write k 2 3..4
-         p3 read  k - 3..9 2
-         p4 read  k - 10..11 1";
+    let history = "p1 write k 1 1..2
+                   p2 write k 2 3..4
+                   p3 read  k - 3..9 2
+                   p4 read  k - 10..11 1";
     let judgement = GUARANTEE.on("register", history).judge();
     let found = judgement.anomalies[0].counterexample.as_ref().expect("it is small");
     let texts: Vec<&str> = found.operations.iter().map(|step| step.text.as_str()).collect();

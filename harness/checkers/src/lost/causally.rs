@@ -75,13 +75,11 @@ mod tests {
 
     fn case(deliveries: &[Delivery<'_>]) -> Case<'static> {
         let order = Setting::Choice("causal".into());
+        let history = "p1 write k 1 10..20
+                       p2 write k 2 25..35
+                       p4 read  k - 100..110 1";
         GUARANTEE
-            .on(
-                "register",
-                "p1 write k 1 10..20
-             p2 write k 2 25..35
-             p4 read  k - 100..110 1",
-            )
+            .on("register", history)
             .phases(50, 90, 120)
             .settings(Settings::default().with("order", order))
             .facts(delivered(deliveries))

@@ -75,7 +75,12 @@ struct Seen {
     doubted: u32,
 }
 
-impl Reference<'_> {
+impl<'a> Reference<'a> {
+    /// The guarantee with its defaults, for objects that start empty. A violation of it stays.
+    fn new(code: &'a str, model: &'a str) -> Self {
+        Self { code, model, initial: Value::Nil, settings: Settings::default(), for_good: true }
+    }
+
     fn offline(&self, history: &History) -> Verdict {
         let evidence =
             Evidence { initial: &self.initial, ..Evidence::of_history(history, self.model) };
@@ -84,13 +89,7 @@ impl Reference<'_> {
 
     /// If the online checker reports an anomaly, the history is invalid, and was not before. If it
     /// reports none and is not inconclusive, the history is valid.
-    fn agrees(&self, history: &History, seen: &Cell<Seen>) -> Result<(), TestCaseError> {
-        let mut checker =
-            online(self.code, self.model, &self.initial, &self.settings).expect("it has a form");
-        self.agrees_with(&mut *checker, history, seen)
-    }
-
-    fn agrees_with(
+    fn agrees(
         &self,
         checker: &mut dyn Online,
         history: &History,
@@ -128,9 +127,23 @@ impl Reference<'_> {
         raw: &impl Strategy<Value = T>,
         history: impl Fn(&T) -> History,
     ) -> Seen {
+        let usual =
+            || online(self.code, self.model, &self.initial, &self.settings).expect("it has a form");
+        self.agrees_with(usual, cases, raw, history)
+    }
+
+    /// The same for a checker with other limits.
+    fn agrees_with<T: std::fmt::Debug>(
+        &self,
+        checker: impl Fn() -> Box<dyn Online + Send>,
+        cases: u32,
+        raw: &impl Strategy<Value = T>,
+        history: impl Fn(&T) -> History,
+    ) -> Seen {
         let config = Config { failure_persistence: None, ..Config::with_cases(cases) };
         let seen = Cell::new(Seen::default());
-        let same = TestRunner::new(config).run(raw, |raw| self.agrees(&history(&raw), &seen));
+        let same = TestRunner::new(config)
+            .run(raw, |raw| self.agrees(&mut *checker(), &history(&raw), &seen));
         same.unwrap_or_else(|error| panic!("{error}"));
         seen.get()
     }

@@ -7,48 +7,32 @@ use crate::story::value;
 
 #[test]
 fn a_list_keeps_its_entries_in_their_places() {
-    GUARANTEE
-        .on(
-            "list",
-            "p1 append k 1 10..40
-         p2 append k 2 10..40
-         p3 read   k - 20..30 [2]
-         p3 read   k - 41..50 [2,1]",
-        )
-        .accepts();
-    GUARANTEE
-        .on(
-            "list",
-            "p1 append k 1 10..40
-         p2 append k 2 10..40
-         p3 read   k - 41..50 [2,1]
-         p4 read   k - 42..51 [1,2]",
-        )
-        .rejects(
-            "the read of k by process 3 at 0.050 s found [2, 1], but the read of k by process 4 at \
+    let history = "p1 append k 1 10..40
+                   p2 append k 2 10..40
+                   p3 read   k - 20..30 [2]
+                   p3 read   k - 41..50 [2,1]";
+    GUARANTEE.on("list", history).accepts();
+    let history = "p1 append k 1 10..40
+                   p2 append k 2 10..40
+                   p3 read   k - 41..50 [2,1]
+                   p4 read   k - 42..51 [1,2]";
+    GUARANTEE.on("list", history).rejects(
+        "the read of k by process 3 at 0.050 s found [2, 1], but the read of k by process 4 at \
          0.051 s found [1, 2]: neither begins with the other, and entries never move",
-        );
-    GUARANTEE
-        .on(
-            "list",
-            "p1 append k 1 10..20
-         p2 append k 2 30..40
-         p3 read   k - 10..50 [2,1]",
-        )
-        .rejects(
-            "the read of k by process 3 at 0.050 s found 2 before 1, but append 1 by process 1 had \
+    );
+    let history = "p1 append k 1 10..20
+                   p2 append k 2 30..40
+                   p3 read   k - 10..50 [2,1]";
+    GUARANTEE.on("list", history).rejects(
+        "the read of k by process 3 at 0.050 s found 2 before 1, but append 1 by process 1 had \
          completed at 0.020 s, before append 2 by process 2 began",
-        );
-    GUARANTEE
-        .on(
-            "list",
-            "p1 append k 1 10..20
-         p3 read   k - 21..50",
-        )
-        .rejects(
-            "the read of k by process 3 at 0.050 s did not find 1, but append 1 by process 1 had \
+    );
+    let history = "p1 append k 1 10..20
+                   p3 read   k - 21..50";
+    GUARANTEE.on("list", history).rejects(
+        "the read of k by process 3 at 0.050 s did not find 1, but append 1 by process 1 had \
          already completed at 0.020 s",
-        );
+    );
     GUARANTEE
         .on("list", "p3 read k - 21..50 [7]")
         .rejects("the read of k by process 3 at 0.050 s found 7, but no client appended it");
@@ -82,21 +66,14 @@ fn an_explanation_is_true_of_the_whole_history() {
 
 #[test]
 fn a_log_gives_an_offset_once() {
-    GUARANTEE
-        .on(
-            "log",
-            "p1 append k 7     10..20 1
-         p2 append k 8     10..20 0
-         p3 read   k 1     30..40 [7]
-         p3 read   k [0,1] 41..50 [8]",
-        )
-        .accepts();
-    GUARANTEE.on(
-        "log",
-        "p1 append k 7 10..20 0
-         p2 append k 8 11..21 0",
-    )
-    .rejects(
+    let history = "p1 append k 7     10..20 1
+                   p2 append k 8     10..20 0
+                   p3 read   k 1     30..40 [7]
+                   p3 read   k [0,1] 41..50 [8]";
+    GUARANTEE.on("log", history).accepts();
+    let history = "p1 append k 7 10..20 0
+                   p2 append k 8 11..21 0";
+    GUARANTEE.on("log", history).rejects(
         "process 1 invoked append 7 of k and received 0 at 0.020 s, and process 2 invoked append 8 \
          of k and received 0 at 0.021 s: two entries at one offset",
     );
@@ -104,53 +81,37 @@ fn a_log_gives_an_offset_once() {
 
 #[test]
 fn a_text_loses_no_append() {
-    GUARANTEE
-        .on(
-            "kv",
-            "p1 append k a. 10..40
-         p2 write  k w. 15..30
-         p3 read   k -  16..50 w.a.
-         p4 append k b. 51..?
-         p3 read   k -  60..70 w.a.",
-        )
-        .accepts();
-    GUARANTEE.on(
-        "kv",
-        "p1 append k a. 10..20
-         p2 append k b. 21..30
-         p3 read   k -  40..50 a.",
-    )
-    .rejects(
+    let history = "p1 append k a. 10..40
+                   p2 write  k w. 15..30
+                   p3 read   k -  16..50 w.a.
+                   p4 append k b. 51..?
+                   p3 read   k -  60..70 w.a.";
+    GUARANTEE.on("kv", history).accepts();
+    let history = "p1 append k a. 10..20
+                   p2 append k b. 21..30
+                   p3 read   k -  40..50 a.";
+    GUARANTEE.on("kv", history).rejects(
         "the read of k by process 3 at 0.050 s did not find \"b.\", but append \"b.\" by process \
          2 had already completed at 0.030 s",
     );
-    GUARANTEE.on(
-        "kv",
-        "p1 append k a. 10..20
-         p2 append k b. 30..40
-         p3 read   k -  41..50 b.a.",
-    )
-    .rejects(
+    let history = "p1 append k a. 10..20
+                   p2 append k b. 30..40
+                   p3 read   k -  41..50 b.a.";
+    GUARANTEE.on("kv", history).rejects(
         "the read of k by process 3 at 0.050 s found \"b.\" before \"a.\", but append \"a.\" by \
          process 1 had completed at 0.020 s, before append \"b.\" by process 2 began",
     );
-    GUARANTEE.on(
-        "kv",
-        "p1 write  k w. 10..20
-         p1 append k a. 21..30
-         p3 read   k -  40..50 w.",
-    )
-    .rejects(
+    let history = "p1 write  k w. 10..20
+                   p1 append k a. 21..30
+                   p3 read   k -  40..50 w.";
+    GUARANTEE.on("kv", history).rejects(
         "the read of k by process 3 at 0.050 s did not find \"a.\", but append \"a.\" by process \
          1 had already completed at 0.030 s",
     );
-    GUARANTEE.on(
-        "kv",
-        "p1 write k 1 10..20
-         p2 write k 2 21..30
-         p3 read  k - 40..50 1",
-    )
-    .rejects(
+    let history = "p1 write k 1 10..20
+                   p2 write k 2 21..30
+                   p3 read  k - 40..50 1";
+    GUARANTEE.on("kv", history).rejects(
         "process 3 read 1 of k at 0.050 s, but write 2 by process 2 had overwritten 1 at 0.030 s",
     );
     GUARANTEE.on("kv", "p1 append k a. 1..2 fail\n p3 read k - 40..50 a.").rejects(

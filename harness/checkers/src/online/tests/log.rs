@@ -1,12 +1,9 @@
 //! Logs.
 
-use std::cell::Cell;
-
 use proptest::prelude::*;
-use proptest::test_runner::{Config, TestRunner};
-use wrack_history::{History, Settings, Value};
+use wrack_history::{History, Value};
 
-use super::{Reference, Seen, first};
+use super::{Reference, first};
 use crate::online::Online;
 use crate::online::log::Logs;
 use crate::story;
@@ -76,8 +73,7 @@ fn log(raws: &[Raw]) -> History {
 }
 
 fn reference() -> Reference<'static> {
-    let settings = Settings::default();
-    Reference { code: "LOG", model: "log", initial: Value::Nil, settings, for_good: false }
+    Reference { for_good: false, ..Reference::new("LOG", "log") }
 }
 
 #[test]
@@ -88,14 +84,8 @@ fn a_log_is_judged_alike() {
 
 #[test]
 fn a_checker_that_forgets_entries_early_reports_no_false_anomaly() {
-    let seen = Cell::new(Seen::default());
-    let config = Config { failure_persistence: None, ..Config::with_cases(6_000) };
-    let same = TestRunner::new(config).run(&raws(40), |raws| {
-        let mut checker = Logs::holding(&Value::Nil, 3);
-        reference().agrees_with(&mut checker, &log(&raws), &seen)
-    });
-    same.unwrap_or_else(|error| panic!("{error}"));
-    let seen = seen.get();
+    let forgetful = || Box::new(Logs::holding(&Value::Nil, 3)) as _;
+    let seen = reference().agrees_with(forgetful, 6_000, &raws(40), |raws| log(raws));
     assert!(seen.invalid > 500 && seen.doubted > 500, "{seen:?}");
 }
 

@@ -1,12 +1,9 @@
 //! Session guarantees.
 
-use std::cell::Cell;
-
 use proptest::prelude::*;
-use proptest::test_runner::{Config, TestRunner};
-use wrack_history::{History, Operation, Outcome, Settings, Value};
+use wrack_history::{History, Operation, Outcome, Value};
 
-use super::{Reference, Seen};
+use super::Reference;
 use crate::online::sessions::Sessions;
 use crate::register::{found, left};
 use crate::story;
@@ -66,20 +63,10 @@ fn sessions(raws: &Raw) -> History {
     history
 }
 
-fn reference(code: &'static str) -> Reference<'static> {
-    Reference {
-        code,
-        model: "cas-register",
-        initial: Value::Nil,
-        settings: Settings::default(),
-        for_good: true,
-    }
-}
-
 #[test]
 fn all_four_are_judged_alike() {
     for code in ["RYW", "MR", "MW", "WFR"] {
-        let seen = reference(code).agrees_on(5_000, &raws(), sessions);
+        let seen = Reference::new(code, "cas-register").agrees_on(5_000, &raws(), sessions);
         assert!(seen.valid > 300 && seen.invalid > 20, "{code}: {seen:?}");
         assert!(seen.doubted < seen.valid, "{code}: {seen:?}");
     }
@@ -88,14 +75,9 @@ fn all_four_are_judged_alike() {
 #[test]
 fn a_checker_that_forgets_versions_early_reports_no_false_anomaly() {
     for code in ["RYW", "MR", "MW", "WFR"] {
-        let seen = Cell::new(Seen::default());
-        let config = Config { failure_persistence: None, ..Config::with_cases(4_000) };
-        let same = TestRunner::new(config).run(&raws(), |raws| {
-            let mut checker = Sessions::holding(code, &Value::Nil, 2);
-            reference(code).agrees_with(&mut checker, &sessions(&raws), &seen)
-        });
-        same.unwrap_or_else(|error| panic!("{code}: {error}"));
-        let seen = seen.get();
+        let forgetful = || Box::new(Sessions::holding(code, &Value::Nil, 2)) as _;
+        let seen =
+            Reference::new(code, "cas-register").agrees_with(forgetful, 4_000, &raws(), sessions);
         assert!(seen.invalid > 10 && seen.doubted > 50, "{code}: {seen:?}");
     }
 }

@@ -51,13 +51,7 @@ fn set((adds, reads): &Raw, removes: bool) -> History {
 fn a_set_that_only_grows_is_judged_alike() {
     let [none, some] = [Value::Nil, Value::list([4.into()])];
     for (model, initial) in [("g-set", none), ("set", some)] {
-        let reference = Reference {
-            code: "LIN",
-            model,
-            initial,
-            settings: Settings::default(),
-            for_good: true,
-        };
+        let reference = Reference { initial, ..Reference::new("LIN", model) };
         let seen = reference.agrees_on(6_000, &raws(), |raw| set(raw, false));
         assert!(seen.valid > 500 && seen.invalid > 500, "{seen:?}");
     }
