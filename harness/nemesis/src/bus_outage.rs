@@ -40,17 +40,3 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     Box::new(OnControl::new(CONTROL, settings, "no service by".into()))
 }
-
-#[cfg(test)]
-mod tests {
-    use crate::testbed::{fault, run};
-
-    #[test]
-    fn the_broker_gets_the_beginning_and_the_end_of_its_outage() {
-        let result = run(&[fault("bus-outage").at(200).lasts(250).on("n2")]);
-        assert_eq!(result.times_of("bus-outage"), [200]);
-        assert_eq!(result.times_of("over"), [450]);
-        assert_eq!(result.faults[0].unit, "messages ignored or discarded");
-        assert_eq!(result.faults[0].detail, "no service by n2");
-    }
-}

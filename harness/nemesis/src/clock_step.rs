@@ -78,11 +78,7 @@ impl FaultBehaviour for ClockStep {
     fn inject(&mut self, context: &mut FaultContext<'_>) -> Result<Injected, NoTarget> {
         self.nodes = context.resolve(&self.target)?;
         self.step(context);
-        let offset = Setting::Offset(self.offset_ns);
-        Ok(Injected {
-            detail: format!("{offset} at {}", context.name(&self.nodes)),
-            nodes: self.nodes.clone(),
-        })
+        Ok(context.injected(&format!("{} at", Setting::Offset(self.offset_ns)), &self.nodes))
     }
 
     fn period_ns(&self) -> Option<u64> {

@@ -163,6 +163,11 @@ impl FaultContext<'_> {
             [ref others @ .., last] => format!("{} and {last}", others.join(", ")),
         }
     }
+
+    /// Reports a fault at these members. Their names follow the words of `what`.
+    pub fn injected(&self, what: &str, nodes: &[NodeId]) -> Injected {
+        Injected { detail: format!("{what} {}", self.name(nodes)), nodes: nodes.to_vec() }
+    }
 }
 
 fn ids(range: std::ops::Range<usize>) -> Vec<NodeId> {

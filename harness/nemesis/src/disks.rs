@@ -48,10 +48,7 @@ impl FaultBehaviour for OnDisks {
             };
             context.world.add_disk_fault(context.handle, *node, fault);
         }
-        Ok(Injected {
-            detail: format!("{} {}", self.what, context.name(&self.nodes)),
-            nodes: self.nodes.clone(),
-        })
+        Ok(context.injected(&self.what, &self.nodes))
     }
 
     fn heal(&mut self, context: &mut FaultContext<'_>) {

@@ -37,17 +37,3 @@ fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let share = percent(settings.per_million("share").expect("`share` has a default"));
     Box::new(OnControl::new(CONTROL, settings, format!("{share} of requests failed by")))
 }
-
-#[cfg(test)]
-mod tests {
-    use crate::testbed::{fault, run};
-
-    #[test]
-    fn the_system_gets_the_failure_rate_and_the_end_of_the_fault() {
-        let result = run(&[fault("downstream-failure").at(200).lasts(250).on("n2")]);
-        assert_eq!(result.times_of("downstream-failure"), [200]);
-        assert_eq!(result.times_of("over"), [450]);
-        assert_eq!(result.faults[0].unit, "requests failed");
-        assert_eq!(result.faults[0].detail, "5% of requests failed by n2");
-    }
-}

@@ -60,10 +60,7 @@ impl FaultBehaviour for Drift {
             context.world.set_drift(context.handle, *node, self.ppm);
             context.world.watch_clock(context.handle, *node, ClockUse::Any);
         }
-        Ok(Injected {
-            detail: format!("{:+} ppm at {}", self.ppm, context.name(&self.nodes)),
-            nodes: self.nodes.clone(),
-        })
+        Ok(context.injected(&format!("{:+} ppm at", self.ppm), &self.nodes))
     }
 
     fn heal(&mut self, context: &mut FaultContext<'_>) {

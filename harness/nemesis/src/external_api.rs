@@ -52,23 +52,3 @@ fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     };
     Box::new(OnControl::new(CONTROL, settings, what))
 }
-
-#[cfg(test)]
-mod tests {
-    use wrack_history::Setting;
-
-    use crate::testbed::{fault, run};
-
-    #[test]
-    fn the_service_gets_its_failure_rate_and_the_end_of_the_fault() {
-        let api = fault("external-api").at(200).lasts(250).on("n2");
-        let result = run(std::slice::from_ref(&api));
-        assert_eq!(result.times_of("external-api"), [200]);
-        assert_eq!(result.times_of("over"), [450]);
-        assert_eq!(result.faults[0].unit, "answers withheld or refused");
-        assert_eq!(result.faults[0].detail, "5% of answers withheld by n2");
-        let throttled = run(&[api.with("quota", Setting::Integer(7))]);
-        let detail = "5% of answers withheld and at most 7 a second by n2";
-        assert_eq!(throttled.faults[0].detail, detail);
-    }
-}

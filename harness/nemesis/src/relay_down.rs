@@ -75,12 +75,11 @@ mod tests {
 
     #[test]
     fn all_relays_are_down_until_the_fault_is_healed() {
-        let claims = vec![
+        let testbed = Testbed::claiming(&[
             Claim { at_ms: 50, node: 1, role: "relay", epoch: 0 },
             Claim { at_ms: 50, node: 2, role: "standby", epoch: 0 },
             Claim { at_ms: 50, node: 3, role: "relay", epoch: 0 },
-        ];
-        let testbed = Testbed { claims, ..Testbed::default() };
+        ]);
         let result = testbed.run(&[fault("relay-down").at(200).lasts(100)]);
         assert_eq!(result.faults[0].nodes, ["n2", "n4"]);
         assert_eq!(result.faults[0].healed_ns, Some(300 * MS));
@@ -96,10 +95,7 @@ mod tests {
 
     #[test]
     fn the_fault_waits_for_a_relay() {
-        let testbed = Testbed {
-            claims: vec![Claim { at_ms: 250, node: 1, role: "relay", epoch: 0 }],
-            ..Testbed::default()
-        };
+        let testbed = Testbed::claiming(&[Claim { at_ms: 250, node: 1, role: "relay", epoch: 0 }]);
         let result = testbed.run(&[fault("relay-down").at(200).lasts(200)]);
         assert_eq!(result.times_of("crashed"), [250]);
     }

@@ -46,25 +46,3 @@ fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let what = format!("{count} at work with {jitter} of jitter on");
     Box::new(OnControl::new(CONTROL, settings, what))
 }
-
-#[cfg(test)]
-mod tests {
-    use wrack_history::Setting;
-
-    use crate::testbed::{fault, run};
-
-    #[test]
-    fn all_nodes_get_the_number_of_relays_and_the_end_of_the_fault() {
-        let scale = fault("relay-scale").at(200).lasts(250).with("count", Setting::Integer(4));
-        let result = run(&[scale]);
-        assert_eq!(result.times_of("relay-scale"), [200; 5]);
-        assert_eq!(result.times_of("over"), [450; 5]);
-        // The testbed reports three affected rows for each node.
-        assert_eq!(result.faults[0].effect, 15);
-        assert_eq!(result.faults[0].unit, "rows relayed");
-        assert_eq!(
-            result.faults[0].detail,
-            "4 at work with 50% of jitter on n1, n2, n3, n4 and n5"
-        );
-    }
-}

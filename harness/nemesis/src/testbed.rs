@@ -225,6 +225,11 @@ pub(crate) fn run(faults: &[Scheduled]) -> Outcome {
 }
 
 impl Testbed {
+    /// A cluster whose nodes claim these roles.
+    pub fn claiming(claims: &[Claim]) -> Self {
+        Self { claims: claims.to_vec(), ..Self::default() }
+    }
+
     pub fn run(&self, faults: &[Scheduled]) -> Outcome {
         let schedule = faults.iter().map(|fault| fault.0.clone()).collect::<Vec<_>>();
         let mut nemesis = Nemesis::new(&schedule, self.seed, HEAL_MS * MS, &self.stays_down);
@@ -235,7 +240,12 @@ impl Testbed {
         let durable = durable.collect();
         let recording = engine.finish();
         let faults = nemesis.finish(&recording.effects);
-        Outcome::new(&mut log.borrow_mut(), recording, faults, durable)
+        let Log { heard, sent, beats } = log.take();
+        let beats = beats.into_iter().map(|node| (node, 0)).collect();
+        let mut outcome =
+            Outcome { heard, sent, beats, syncs: Vec::new(), faults, recording, durable };
+        outcome.add_true_times();
+        outcome
     }
 
     fn boot(&self, log: &Rc<RefCell<Log>>) -> Box<dyn Fn(NodeId, u32) -> Chatter> {
@@ -266,25 +276,6 @@ impl Testbed {
 }
 
 impl Outcome {
-    fn new(
-        log: &mut Log,
-        recording: Recording,
-        faults: Vec<ResolvedFault>,
-        durable: Vec<usize>,
-    ) -> Self {
-        let mut outcome = Self {
-            heard: std::mem::take(&mut log.heard),
-            sent: std::mem::take(&mut log.sent),
-            beats: log.beats.iter().map(|node| (*node, 0)).collect(),
-            syncs: Vec::new(),
-            faults,
-            recording,
-            durable,
-        };
-        outcome.add_true_times();
-        outcome
-    }
-
     /// Adds true times, which nodes do not know, from the recorded facts.
     fn add_true_times(&mut self) {
         for record in &self.recording.facts {

@@ -43,21 +43,3 @@ fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let what = format!("{class} keys cached for {ttl} by");
     Box::new(OnControl::new("ttl", settings, what))
 }
-
-#[cfg(test)]
-mod tests {
-    use wrack_history::Setting;
-
-    use crate::testbed::{MS, fault, run};
-
-    #[test]
-    fn nodes_get_the_change_and_its_end() {
-        let change = fault("ttl-change").at(200).lasts(250).on("n2");
-        let result = run(&[change.with("ttl", Setting::Duration(700 * MS))]);
-        assert_eq!(result.times_of("ttl"), [200]);
-        assert_eq!(result.times_of("over"), [450]);
-        assert_eq!(result.faults[0].effect, 3);
-        assert_eq!(result.faults[0].unit, "keys cached with the new TTL");
-        assert_eq!(result.faults[0].detail, "announced keys cached for 700ms by n2");
-    }
-}

@@ -39,13 +39,10 @@ fn separated_meanwhile(result: &Outcome) -> BTreeSet<(u16, u16)> {
 
 #[test]
 fn an_isolated_leader_keeps_one_client_on_its_side() {
-    let testbed = Testbed {
-        claims: vec![
-            Claim { at_ms: 100, node: 3, role: "leader", epoch: 1 },
-            Claim { at_ms: 150, node: 1, role: "leader", epoch: 2 },
-        ],
-        ..Testbed::default()
-    };
+    let testbed = Testbed::claiming(&[
+        Claim { at_ms: 100, node: 3, role: "leader", epoch: 1 },
+        Claim { at_ms: 150, node: 1, role: "leader", epoch: 2 },
+    ]);
     let isolate = partition("isolate").target(Target::Role("leader".into()));
     let result = testbed.run(&[isolate.with("clients_with_target", Setting::Integer(1))]);
     // The second server leads. The second client, which normally uses it, stays on its side.

@@ -66,10 +66,7 @@ fn deleting_a_fault_leaves_the_draws_of_the_others_as_they_were() {
 
 #[test]
 fn a_fault_waits_until_a_node_has_the_role() {
-    let testbed = Testbed {
-        claims: vec![Claim { at_ms: 150, node: 2, role: "leader", epoch: 1 }],
-        ..Testbed::default()
-    };
+    let testbed = Testbed::claiming(&[Claim { at_ms: 150, node: 2, role: "leader", epoch: 1 }]);
     let result = testbed.run(&[pause("n1").at(120).target(leader())]);
     assert_eq!(starts(&result.faults), [Some(150)]);
     assert_eq!(result.times_of("resumed"), [170]);
@@ -78,10 +75,7 @@ fn a_fault_waits_until_a_node_has_the_role() {
 
 #[test]
 fn a_fault_is_given_up_if_no_node_takes_the_role_in_time() {
-    let testbed = Testbed {
-        claims: vec![Claim { at_ms: 350, node: 2, role: "leader", epoch: 1 }],
-        ..Testbed::default()
-    };
+    let testbed = Testbed::claiming(&[Claim { at_ms: 350, node: 2, role: "leader", epoch: 1 }]);
     let result = testbed.run(&[pause("n1").at(120).target(leader())]);
     assert_eq!(starts(&result.faults), [None]);
     assert_eq!(result.faults[0].detail, "no node was leader within 100ms");
@@ -91,14 +85,11 @@ fn a_fault_is_given_up_if_no_node_takes_the_role_in_time() {
 
 #[test]
 fn the_claim_with_the_highest_epoch_counts_and_a_crash_ends_it() {
-    let testbed = Testbed {
-        claims: vec![
-            Claim { at_ms: 50, node: 0, role: "leader", epoch: 7 },
-            Claim { at_ms: 60, node: 4, role: "leader", epoch: 9 },
-            Claim { at_ms: 70, node: 3, role: "leader", epoch: 8 },
-        ],
-        ..Testbed::default()
-    };
+    let testbed = Testbed::claiming(&[
+        Claim { at_ms: 50, node: 0, role: "leader", epoch: 7 },
+        Claim { at_ms: 60, node: 4, role: "leader", epoch: 9 },
+        Claim { at_ms: 70, node: 3, role: "leader", epoch: 8 },
+    ]);
     let crash = fault("crash").at(100).target(leader()).every(100, 3);
     let result = testbed.run(&[crash.lasts(50)]);
     let nodes = result.faults.iter().map(|fault| fault.nodes[0].as_str());
@@ -131,14 +122,11 @@ fn targets_resolve_to_the_right_number_of_nodes() {
 
 #[test]
 fn the_nth_fact_triggers_a_fault_at_its_node() {
-    let testbed = Testbed {
-        claims: vec![
-            Claim { at_ms: 100, node: 0, role: "leader", epoch: 1 },
-            Claim { at_ms: 200, node: 3, role: "leader", epoch: 2 },
-            Claim { at_ms: 300, node: 1, role: "leader", epoch: 3 },
-        ],
-        ..Testbed::default()
-    };
+    let testbed = Testbed::claiming(&[
+        Claim { at_ms: 100, node: 0, role: "leader", epoch: 1 },
+        Claim { at_ms: 200, node: 3, role: "leader", epoch: 2 },
+        Claim { at_ms: 300, node: 1, role: "leader", epoch: 3 },
+    ]);
     let second = pause("n1").on_fact("role.leader", 2, None).target(Target::Source);
     let result = testbed.run(&[second]);
     assert_eq!(starts(&result.faults), [Some(200)]);
@@ -147,13 +135,10 @@ fn the_nth_fact_triggers_a_fault_at_its_node() {
 
 #[test]
 fn only_facts_of_the_given_node_count() {
-    let testbed = Testbed {
-        claims: vec![
-            Claim { at_ms: 100, node: 0, role: "leader", epoch: 1 },
-            Claim { at_ms: 200, node: 3, role: "leader", epoch: 2 },
-        ],
-        ..Testbed::default()
-    };
+    let testbed = Testbed::claiming(&[
+        Claim { at_ms: 100, node: 0, role: "leader", epoch: 1 },
+        Claim { at_ms: 200, node: 3, role: "leader", epoch: 2 },
+    ]);
     let by = |by| {
         let pause = pause("n1").on_fact("beat", 3, Some(by)).target(Target::Source);
         let result = testbed.run(&[pause]);
