@@ -91,6 +91,13 @@ impl<D: Design> Bench<D> {
         self.call(|node, cx| node.on_message(NodeId(from), Wire::Peer(peer), cx))
     }
 
+    /// Delivers a message from another node, and completes the syncs that follow.
+    pub fn receive_and_sync(&mut self, from: u16, peer: D::Peer) -> Sent<D> {
+        let mut sent = self.receive(from, peer);
+        sent.extend(self.synced());
+        sent
+    }
+
     /// Delivers a request from a client.
     pub fn ask(&mut self, request: &Arc<Request>) -> Sent<D> {
         let message = Wire::Request(Arc::clone(request));
@@ -189,4 +196,9 @@ pub fn peers<P: Payload>(sent: Vec<(NodeId, Wire<P>)>) -> Vec<(NodeId, P)> {
         _ => None,
     };
     sent.into_iter().filter_map(peer).collect()
+}
+
+/// The messages to other nodes, without their receivers.
+pub fn contents<P: Payload>(sent: Vec<(NodeId, Wire<P>)>) -> Vec<P> {
+    peers(sent).into_iter().map(|(_, peer)| peer).collect()
 }

@@ -212,8 +212,7 @@ fn the_database_announces_what_is_durable_to_every_app() {
 fn a_restarted_database_rebuilds_its_announcements_and_recognises_retries() {
     let mut database = Bench::<Cache>::new("reference", DATABASE);
     for number in [1, 2] {
-        database.receive(APP, Peer::Commit(write(number)));
-        database.synced();
+        database.receive_and_sync(APP, Peer::Commit(write(number)));
     }
     database.receive(APP, Peer::Commit(write(3)));
     database.restart();

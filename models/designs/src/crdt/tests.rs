@@ -3,12 +3,13 @@
 use std::cmp::Ordering;
 
 use wrack_history::{Fact, Value};
-use wrack_sim::{Idempotency, NodeId, Request, Tag};
+use wrack_sim::Idempotency;
 
 use super::message::{Form, Shipment};
 use super::object::Kind;
 use super::store::{Rules, Store, merge_of};
 use super::types::VersionVector;
+use crate::bench::request;
 
 fn rules(form: Form, variant: &str) -> Rules {
     Rules {
@@ -24,22 +25,10 @@ fn stores(form: Form, variant: &str) -> [Store; 2] {
     [0, 1].map(|id| Store::new(rules(form, variant), id))
 }
 
-/// The command with this number in one session, on the key `k`.
-fn request(number: u64, function: &str, argument: i64) -> Request {
-    Request {
-        tag: Tag::of(number),
-        client: NodeId(9),
-        number,
-        idempotency: Some(Idempotency { session: 1, sequence: number }),
-        key: "k".into(),
-        function: function.into(),
-        argument: argument.into(),
-    }
-}
-
 /// Executes a client's command at a replica. Returns the shipment that the replica logs.
-fn execute(store: &mut Store, number: u64, function: &str, argument: i64) -> Shipment {
-    let shipment = store.accept(&request(number, function, argument), 0).expect("a cart takes it");
+fn execute(store: &mut Store, number: u64, function: &'static str, argument: i64) -> Shipment {
+    let request = request(number, function, argument.into());
+    let shipment = store.accept(&request, 0).expect("a cart takes it");
     store.integrate(&shipment);
     shipment
 }

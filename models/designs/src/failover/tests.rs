@@ -6,16 +6,14 @@ use wrack_sim::Reply;
 use super::Failover;
 use super::log::{Entry, Place};
 use super::message::Peer;
-use crate::bench::{Bench, peers, read, replies, told, write};
+use crate::bench::{Bench, contents, read, replies, told, write};
 use crate::test_run::check_failpoints;
 
 const MONITOR: u16 = 3;
 
 /// Delivers a message, and returns what the database sends then and after its sync.
 fn receive(database: &mut Bench<Failover>, from: u16, peer: Peer) -> Vec<Peer> {
-    let mut sent = database.receive(from, peer);
-    sent.extend(database.synced());
-    peers(sent).into_iter().map(|(_, peer)| peer).collect()
+    contents(database.receive_and_sync(from, peer))
 }
 
 /// db-1 as primary of epoch 1. Its log contains the start of the epoch.

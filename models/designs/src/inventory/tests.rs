@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use wrack_history::duration::SECOND;
 use wrack_history::{Fact, Setting, Value};
 
 use super::message::Peer;
 use super::{Inventory, PAYMENTS, REGIONS};
-use crate::bench::{Bench, peers, request, told};
-
-const SECOND: u64 = 1_000_000_000;
+use crate::bench::{Bench, contents, peers, request, told};
 
 /// The region that owns the item `k`, with three pieces, and the other one.
 fn regions(variant: &str) -> [Bench<Inventory>; 2] {
@@ -21,14 +20,13 @@ fn regions(variant: &str) -> [Bench<Inventory>; 2] {
 fn buy(region: &mut Bench<Inventory>, number: u64, pieces: i64) -> (Vec<Value>, Vec<Peer>) {
     let mut sent = region.ask(&request(number, "buy", pieces.into()));
     sent.extend(region.synced());
-    (told(&sent), peers(sent).into_iter().map(|(_, peer)| peer).collect())
+    (told(&sent), contents(sent))
 }
 
 /// The decision of the payment service about the order with this number.
 fn paid(region: &mut Bench<Inventory>, number: u64, pieces: i64, paid: bool) -> Vec<Value> {
     let order = request(number, "buy", pieces.into());
-    let mut sent = region.receive(PAYMENTS.0, Peer::Paid(order, paid));
-    sent.extend(region.synced());
+    let sent = region.receive_and_sync(PAYMENTS.0, Peer::Paid(order, paid));
     told(&sent)
 }
 
@@ -59,8 +57,7 @@ fn the_pieces_of_a_reservation_return_when_its_payment_is_void() {
         let [mut owner, _] = regions(variant);
         buy(&mut owner, 1, 2);
         owner.now_ns += 2 * SECOND;
-        let mut sent = owner.receive(PAYMENTS.0, Peer::Stock(BTreeMap::new()));
-        sent.extend(owner.synced());
+        let sent = owner.receive_and_sync(PAYMENTS.0, Peer::Stock(BTreeMap::new()));
         let voids = peers(sent).iter().any(|(_, peer)| matches!(peer, Peer::Void(_)));
         let sells = buy(&mut owner, 2, 2).0.is_empty();
         (voids, sells, owner)
@@ -77,8 +74,7 @@ fn the_pieces_of_a_reservation_return_when_its_payment_is_void() {
 fn the_first_decision_about_a_payment_is_final() {
     let mut payments = Bench::<Inventory>::new("reference", PAYMENTS.0);
     let mut decide = |peer| {
-        let mut sent = payments.receive(0, peer);
-        sent.extend(payments.synced());
+        let sent = payments.receive_and_sync(0, peer);
         matches!(peers(sent)[..], [(_, Peer::Paid(_, true))])
     };
     let order = |number| request(number, "buy", 1.into());

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use wrack_history::Value;
+use wrack_history::duration::SECOND;
 use wrack_sim::{NodeId, Reply};
 
 use super::message::{Answer, Change, Held, Peer, Question};
 use super::{Locks, SERVICE, STORE};
 use crate::bench::{Bench, peers, replies, request};
 
-const SECOND: u64 = 1_000_000_000;
 const WORKER: u16 = 2;
 
 /// The lock service after its boot.
@@ -72,8 +72,7 @@ fn a_service_that_restarted_grants_nothing_until_earlier_locks_have_run_out() {
 
 /// The answer of the store, once its disk has synced.
 fn answer(store: &mut Bench<Locks>, question: Question) -> Answer {
-    let mut sent = store.receive(WORKER, Peer::Ask { id: 1, job: 1, question });
-    sent.extend(store.synced());
+    let sent = store.receive_and_sync(WORKER, Peer::Ask { id: 1, job: 1, question });
     match &peers(sent)[..] {
         [(NodeId(WORKER), Peer::Answer { id: 1, answer })] => answer.clone(),
         other => panic!("{other:?}"),

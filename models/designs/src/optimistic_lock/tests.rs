@@ -3,46 +3,28 @@
 use std::sync::Arc;
 
 use wrack_design_kit::Cell;
-use wrack_history::Value;
-use wrack_sim::chance::Purpose;
-use wrack_sim::node::{Context, Effect, Effects, LazyStream};
-use wrack_sim::{Disk, Idempotency, Node, NodeId, Reply, Request, Tag, Wire};
+use wrack_history::Setting;
+use wrack_sim::{NodeId, Reply, Wire};
 
+use super::OptimisticLock;
 use super::message::{Message, Peer, Versioned, Write};
-use super::service::{Service, VersionCheck};
+use crate::bench::{Bench, CLIENT, Sent, request};
 
 const STORE: NodeId = NodeId(3);
-const CLIENT: NodeId = NodeId(9);
-
-fn request(function: &'static str) -> Arc<Request> {
-    Arc::new(Request {
-        tag: Tag::of(0),
-        client: CLIENT,
-        number: 0,
-        idempotency: Some(Idempotency { session: 0, sequence: 0 }),
-        key: "k".into(),
-        function: function.into(),
-        argument: Value::Integer(1),
-    })
-}
 
 fn found(version: u64, sum: i64) -> Versioned {
     Versioned { version, cell: Cell::Counter(sum) }
 }
 
 /// The messages that a service sends after it receives this one.
-fn receive(version_check: VersionCheck, message: Message) -> Vec<(NodeId, Message)> {
-    let mut effects = Effects::default();
-    let mut stream = LazyStream::new(1, Purpose::Node, 0, 0);
-    let mut service = Service { store: STORE, version_check, conflicts_max: 2 };
-    let disk = Disk::default();
-    let mut cx = Context::new(NodeId(0), (0, 0), &mut stream, &disk, &mut effects);
-    service.on_message(STORE, message, &mut cx);
-    let sent = effects.list.into_iter().filter_map(|effect| match effect {
-        Effect::Send { to, message } => Some((to, effects.messages.take(message))),
-        _ => None,
-    });
-    sent.collect()
+fn receive(variant: &str, peer: Peer) -> Sent<OptimisticLock> {
+    Bench::<OptimisticLock>::with(variant, 0, &[("conflicts", Setting::Integer(2))])
+        .receive(STORE.0, peer)
+}
+
+/// The store's answer to the first step of an operation: the counter is 5, in version 7.
+fn got(function: &'static str) -> Peer {
+    Peer::Got(request(0, function, 1.into()), found(7, 5))
 }
 
 /// The one write that the service sends to the store.
@@ -55,26 +37,20 @@ fn write(sent: Vec<(NodeId, Message)>) -> Arc<Write> {
 
 #[test]
 fn a_write_contains_the_version_it_was_computed_from() {
-    let got = || Wire::Peer(Peer::Got(request("increment"), found(7, 5)));
-    let put = write(receive(VersionCheck::InWrite, got()));
+    let put = write(receive("reference", got("increment")));
     assert_eq!((put.base, put.conditional, &put.cell), (7, true, &Cell::Counter(6)));
-    assert!(!write(receive(VersionCheck::Never, got())).conditional);
-    let sent = receive(VersionCheck::BeforeWrite, got());
+    assert!(!write(receive("blind_rmw", got("increment"))).conditional);
+    let sent = receive("check_then_write", got("increment"));
     assert!(matches!(sent[..], [(STORE, Wire::Peer(Peer::Check(_)))]));
 }
 
 #[test]
 fn after_a_conflict_the_service_recomputes_from_the_new_value() {
-    let first = write(receive(
-        VersionCheck::InWrite,
-        Wire::Peer(Peer::Got(request("increment"), found(7, 5))),
-    ));
-    let second =
-        write(receive(VersionCheck::InWrite, Wire::Peer(Peer::Conflict(first, found(9, 8)))));
+    let first = write(receive("reference", got("increment")));
+    let second = write(receive("reference", Peer::Conflict(first, found(9, 8))));
     assert_eq!((second.base, second.conflicts, &second.cell), (9, 1, &Cell::Counter(9)));
     let last_attempt = Arc::new(Write { conflicts: 2, ..(*second).clone() });
-    let sent =
-        receive(VersionCheck::InWrite, Wire::Peer(Peer::Conflict(last_attempt, found(10, 9))));
+    let sent = receive("reference", Peer::Conflict(last_attempt, found(10, 9)));
     let [(CLIENT, Wire::Response(response))] = &sent[..] else {
         panic!("{sent:?}");
     };
@@ -83,7 +59,7 @@ fn after_a_conflict_the_service_recomputes_from_the_new_value() {
 
 #[test]
 fn a_read_is_answered_at_once() {
-    let sent = receive(VersionCheck::InWrite, Wire::Peer(Peer::Got(request("read"), found(7, 5))));
+    let sent = receive("reference", got("read"));
     let [(CLIENT, Wire::Response(response))] = &sent[..] else {
         panic!("{sent:?}");
     };

@@ -49,8 +49,7 @@ fn a_write_is_stamped_after_the_newest_of_a_majority_and_stored_at_one() {
 fn the_answers_of_one_node_count_once() {
     let mut node = node("reference");
     let number = asked(node.ask(&write(1)));
-    node.receive(2, Peer::Held { number, cell: Cell::default() });
-    node.synced();
+    node.receive_and_sync(2, Peer::Held { number, cell: Cell::default() });
     let early = Peer::Held { number, cell: cell(9, 1) };
     assert!(node.receive(1, early).is_empty(), "the first phase is over");
     let mut alone = Bench::<Quorum>::new("reference", 0);

@@ -49,12 +49,23 @@ impl Bench {
         peers(self.0.synced())
     }
 
+    fn receive_and_sync(&mut self, from: u16, rpc: Rpc) -> Vec<(NodeId, Rpc)> {
+        peers(self.0.receive_and_sync(from, rpc))
+    }
+
+    /// Two followers report that they have the log up to this index.
+    fn stored_by_two(&mut self, index: u64) {
+        let term = self.node.hard.term;
+        for follower in [1, 2] {
+            self.receive(follower, Rpc::Appended { term, index, round: 0 });
+        }
+    }
+
     /// A leader of the last term appends entries of these terms to the log, from index 1 on.
     fn fill(&mut self, terms: &[u64]) {
         let last = *terms.last().expect("there is an entry");
         let entries = terms.iter().map(|term| Entry::empty(*term)).collect();
-        self.receive(1, append(last, (0, 0), entries, 0));
-        self.synced();
+        self.receive_and_sync(1, append(last, (0, 0), entries, 0));
     }
 
     fn terms(&self) -> Vec<u64> {
@@ -97,8 +108,7 @@ fn a_restarted_node_does_not_vote_twice_in_a_term() {
         bench.receive(1, ask(1, 0, 0));
         assert!(granted(&bench.synced()));
         bench.restart();
-        let mut answer = bench.receive(2, ask(1, 0, 0));
-        answer.extend(bench.synced());
+        let answer = bench.receive_and_sync(2, ask(1, 0, 0));
         assert_eq!(granted(&answer), twice, "{variant}");
     }
 }
@@ -111,8 +121,7 @@ fn a_candidate_with_an_older_log_gets_no_vote() {
     {
         let mut bench = Bench::new("reference");
         bench.fill(&[1, 1, 2]);
-        let mut answer = bench.receive(2, ask(5, last_index, last_term));
-        answer.extend(bench.synced());
+        let answer = bench.receive_and_sync(2, ask(5, last_index, last_term));
         assert_eq!(granted(&answer), expected, "{last_index} {last_term}");
     }
 }
@@ -161,8 +170,7 @@ fn figure_7_a_leader_repairs_every_follower() {
             entries.push(8);
             let entries = entries.iter().map(|term| Entry::empty(*term)).collect();
             let message = append(8, (previous as u64, previous_term), entries, 0);
-            let mut answers = bench.receive(2, message);
-            answers.extend(bench.synced());
+            let answers = bench.receive_and_sync(2, message);
             match answers.last() {
                 Some((_, Rpc::Appended { index, .. })) => {
                     assert_eq!(*index, 11);
@@ -203,7 +211,7 @@ fn elected(variant: &str, log: &[u64]) -> Bench {
 }
 
 fn elect(mut bench: Bench) -> Bench {
-    bench.call(|node, cx| node.on_timer(Timer::Election, cx));
+    bench.fire(Timer::Election);
     bench.synced();
     let term = bench.node.hard.term;
     bench.receive(2, ballot(Ask::Vote, term));
@@ -236,21 +244,15 @@ fn figure_8_an_entry_of_an_earlier_term_is_not_committed_by_counting() {
         bench.receive(4, ask(3, 1, 1));
         let mut bench = elect(bench);
         assert_eq!(bench.terms(), [1, 2, 4]);
-        let stored = |index| Rpc::Appended { term: 4, index, round: 0 };
-        for follower in [1, 2] {
-            bench.receive(follower, stored(2));
-        }
+        bench.stored_by_two(2);
         assert_eq!(bench.node.commit, expected, "(c), {variant}");
-        for follower in [1, 2] {
-            bench.receive(follower, stored(3));
-        }
+        bench.stored_by_two(3);
         assert_eq!(bench.node.commit, 3, "(e), {variant}");
     }
     for (log, votes_for_s5) in [(&[1, 2][..], true), (&[1, 2, 4], false)] {
         let mut s3 = Bench::new("reference");
         s3.fill(log);
-        let mut answer = s3.receive(4, ask(5, 2, 3));
-        answer.extend(s3.synced());
+        let answer = s3.receive_and_sync(4, ask(5, 2, 3));
         assert_eq!(granted(&answer), votes_for_s5, "{log:?}");
     }
 }
@@ -327,9 +329,7 @@ fn a_leader_counts_itself_only_once_its_disk_has_the_entry() {
     let term = bench.node.hard.term;
     bench.call(|node, cx| node.append_as_leader(Entry::empty(term), cx));
     bench.call(|node, cx| node.flush(cx));
-    for follower in [1, 2] {
-        bench.receive(follower, Rpc::Appended { term, index: 2, round: 0 });
-    }
+    bench.stored_by_two(2);
     assert_eq!(bench.node.commit, 1, "two of five have it on disk, and the leader's first entry");
     bench.synced();
     assert_eq!(bench.node.commit, 2);
@@ -340,9 +340,7 @@ fn a_leader_counts_itself_only_once_its_disk_has_the_entry() {
 fn a_read_waits_for_a_majority_that_still_follows() {
     let mut bench = elected("reference", &[]);
     let term = bench.node.hard.term;
-    for follower in [1, 2] {
-        bench.receive(follower, Rpc::Appended { term, index: 1, round: 0 });
-    }
+    bench.stored_by_two(1);
     let sent = peers(bench.ask(&read(1)));
     let Some((_, Rpc::Append(Append { round, .. }))) = sent.first() else { panic!("{sent:?}") };
     let answer = |round| Rpc::Appended { term, index: 1, round };
@@ -402,8 +400,7 @@ fn a_snapshot_replaces_the_log_before_it() {
     bench.synced();
     assert_eq!((bench.node.log.base(), bench.node.log.last_index()), (4, 6));
     assert_eq!(bench.disk.len(), 0, "the checkpoint holds the end of the log, too");
-    bench.receive(1, append(1, (6, 1), vec![Entry::empty(1)], 5));
-    bench.synced();
+    bench.receive_and_sync(1, append(1, (6, 1), vec![Entry::empty(1)], 5));
     bench.restart();
     assert_eq!((bench.node.hard.term, bench.node.commit), (1, 4));
     assert_eq!((bench.node.log.base(), bench.node.log.last_index()), (4, 7));
@@ -443,9 +440,7 @@ fn figure_13_a_snapshot_replaces_what_a_follower_lacks() {
 fn a_leader_sends_its_snapshot_to_a_follower_that_needs_removed_entries() {
     let mut bench = elected("reference", &[1, 1, 1, 1, 1]);
     let term = bench.node.hard.term;
-    for follower in [1, 2] {
-        bench.receive(follower, Rpc::Appended { term, index: 6, round: 0 });
-    }
+    bench.stored_by_two(6);
     bench.call(|node, cx| node.flush(cx));
     bench.synced();
     assert_eq!(bench.node.log.base(), 4);
@@ -460,7 +455,7 @@ fn a_leader_sends_its_snapshot_to_a_follower_that_needs_removed_entries() {
 fn a_node_asks_for_pre_votes_before_an_election() {
     let mut bench = Bench::with("reference", &[("pre_vote", Setting::Flag(true))]);
     for _ in 0..3 {
-        let sent = bench.call(|node, cx| node.on_timer(Timer::Election, cx));
+        let sent = peers(bench.fire(Timer::Election));
         let before = |rpc: &Rpc| matches!(rpc, Rpc::RequestVote(r) if r.ask == Ask::Before);
         assert!(sent.len() == 4 && sent.iter().all(|(_, rpc)| before(rpc)), "{sent:?}");
         assert_eq!(bench.node.hard.term, 0);
@@ -502,14 +497,12 @@ fn a_leader_without_followers_steps_down() {
     let mut bench = elected("reference", &[]);
     let term = bench.node.hard.term;
     for _ in 0..2 {
-        for follower in [1, 2] {
-            bench.receive(follower, Rpc::Appended { term, index: 1, round: 0 });
-        }
-        bench.call(|node, cx| node.on_timer(Timer::Election, cx));
+        bench.stored_by_two(1);
+        bench.fire(Timer::Election);
         assert!(bench.node.is_leader());
     }
     bench.receive(1, Rpc::Appended { term, index: 1, round: 0 });
-    bench.call(|node, cx| node.on_timer(Timer::Election, cx));
+    bench.fire(Timer::Election);
     assert!(!bench.node.is_leader());
     assert_eq!(bench.node.hard.term, term);
 }
@@ -523,14 +516,13 @@ fn a_leader_transfers_its_leadership_to_a_follower_with_the_whole_log() {
     let term = bench.node.hard.term;
     let stored = |index| Rpc::Appended { term, index, round: 0 };
     bench.receive(3, stored(0));
-    let sent = bench.call(|node, cx| node.on_timer(Timer::Transfer, cx));
+    let sent = peers(bench.fire(Timer::Transfer));
     assert!(sent.is_empty(), "n4 lacks the first entry of the term");
     let sent = bench.receive(3, stored(1));
     assert!(matches!(sent[..], [(NodeId(3), Rpc::TimeoutNow { term: 1 })]), "{sent:?}");
 
     let mut successor = Bench::with("reference", &[("pre_vote", Setting::Flag(true))]);
-    successor.receive(1, append(term, (0, 0), vec![Entry::empty(term)], 0));
-    successor.synced();
+    successor.receive_and_sync(1, append(term, (0, 0), vec![Entry::empty(term)], 0));
     successor.receive(1, Rpc::TimeoutNow { term });
     let sent = successor.synced();
     assert!(
@@ -546,7 +538,7 @@ fn a_leader_also_hands_over_after_the_last_entry_is_committed() {
     let term = bench.node.hard.term;
     let stored = |index| Rpc::Appended { term, index, round: 0 };
     bench.receive(3, stored(0));
-    bench.call(|node, cx| node.on_timer(Timer::Transfer, cx));
+    bench.fire(Timer::Transfer);
     bench.receive(1, stored(1));
     bench.receive(2, stored(1));
     assert_eq!(bench.node.commit, 1);
@@ -564,7 +556,7 @@ fn under_lease(variant: &str) -> Bench {
     let stored = |round| Rpc::Appended { term, index: 1, round };
     bench.receive(1, stored(0));
     bench.receive(2, stored(0));
-    bench.call(|node, cx| node.on_timer(Timer::Heartbeat, cx));
+    bench.fire(Timer::Heartbeat);
     bench.now_ns = 40 * MILLISECOND;
     let round = bench.node.reads.round();
     bench.receive(1, stored(round));
@@ -588,7 +580,7 @@ fn the_refusal_of_an_older_term_answers_no_round() {
 fn a_leader_that_hands_over_has_no_lease() {
     for (variant, waiting) in [("reference", 1), ("lease_outlives_transfer", 0)] {
         let mut bench = under_lease(variant);
-        let sent = bench.call(|node, cx| node.on_timer(Timer::Transfer, cx));
+        let sent = peers(bench.fire(Timer::Transfer));
         assert!(matches!(sent[..], [(_, Rpc::TimeoutNow { .. })]), "{sent:?}");
         bench.ask(&read(1));
         assert_eq!(bench.node.reads.waiting(), waiting, "{variant}");
@@ -680,14 +672,14 @@ fn the_single_server_bug_a_change_waits_for_a_commit_of_the_leaders_own_term() {
         let stored = |index| Rpc::Appended { term, index, round: 0 };
         let members = |bench: &Bench| bench.node.membership.current().to_vec();
         bench.receive(2, stored(1));
-        bench.call(|node, cx| node.on_timer(Timer::Reconfigure, cx));
+        bench.fire(Timer::Reconfigure);
         let (all, without_n2) = ([0, 1, 2, 3].map(NodeId), [0, 2, 3].map(NodeId));
         let expected = if changes_at_once { &without_n2[..] } else { &all };
         assert_eq!(members(&bench), expected, "{variant}: two are no majority of four");
 
         bench.receive(2, stored(1));
         bench.receive(3, stored(1));
-        bench.call(|node, cx| node.on_timer(Timer::Reconfigure, cx));
+        bench.fire(Timer::Reconfigure);
         assert_eq!(members(&bench), without_n2, "{variant}: its first entry is committed");
     }
 }
@@ -703,8 +695,7 @@ fn a_configuration_is_a_part_of_the_log() {
     assert_eq!((bench.node.membership.current().len(), bench.node.majority), (3, 2));
     bench.receive(2, append(2, (1, 1), vec![Entry::empty(2)], 1));
     assert_eq!((bench.node.membership.current().len(), bench.node.majority), (4, 3));
-    bench.receive(2, append(2, (2, 2), vec![Entry::empty(2), Entry::empty(2)], 4));
-    bench.synced();
+    bench.receive_and_sync(2, append(2, (2, 2), vec![Entry::empty(2), Entry::empty(2)], 4));
     bench.restart();
     assert_eq!((bench.node.log.base(), bench.node.log.last_index()), (4, 4));
     assert_eq!((bench.node.membership.current().len(), bench.node.majority), (4, 3));

@@ -2,7 +2,7 @@
 
 use ::raft::eraftpb::{Message, MessageType};
 use wrack_history::Setting;
-use wrack_sim::{Design, Node};
+use wrack_sim::Design;
 
 use super::{RaftTikv, Rpc, Timer};
 use crate::bench::{Bench, peers};
@@ -42,8 +42,7 @@ fn a_vote_that_is_sent_before_the_sync_is_given_twice() {
         }
         assert_eq!(granted(first), [2], "{variant}");
         bench.restart();
-        let mut second = bench.receive(2, ask(1, 3));
-        second.extend(bench.synced());
+        let second = bench.receive_and_sync(2, ask(1, 3));
         assert_eq!(granted(second), again, "{variant}");
     }
 }
@@ -63,7 +62,7 @@ fn a_node_starts_no_election_before_its_snapshot_is_durable() {
     metadata.set_conf_state((vec![1, 2, 3, 4, 5], vec![]).into());
     bench.receive(1, Rpc(message));
     let wait = |bench: &mut Bench<RaftTikv>| {
-        let tick = |_| bench.call(|node, cx| node.on_timer(Timer::Tick, cx));
+        let tick = |_| bench.fire(Timer::Tick);
         (0..100).flat_map(tick).count()
     };
     assert_eq!(wait(&mut bench), 0);
@@ -76,8 +75,7 @@ fn every_variant_boots_without_check_quorum() {
     for variant in RaftTikv::INFO.variants {
         let parameters = [("check_quorum", Setting::Flag(false))];
         let mut bench = Bench::<RaftTikv>::with(variant.name, 0, &parameters);
-        let mut answer = bench.receive(1, ask(1, 2));
-        answer.extend(bench.synced());
+        let answer = bench.receive_and_sync(1, ask(1, 2));
         assert_eq!(granted(answer), [2], "{}", variant.name);
     }
 }

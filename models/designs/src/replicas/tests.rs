@@ -139,8 +139,7 @@ fn a_client_receives_the_value_of_the_answer() {
 fn a_disk_error_does_not_delete_the_record_of_durable_writes() {
     let mut primary = Bench::<Replicas>::new("reference", PRIMARY.0);
     let ask = |number| Peer::Ask { request: write(number), boot: 4, at_least: 0 };
-    primary.receive(GATEWAY.0, ask(1));
-    primary.synced();
+    primary.receive_and_sync(GATEWAY.0, ask(1));
     primary.receive(GATEWAY.0, ask(2));
     primary.sync_fails();
     let copy = peers(primary.receive(GATEWAY.0, ask(1)));

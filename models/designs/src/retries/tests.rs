@@ -5,7 +5,7 @@ use wrack_history::duration::SECOND;
 
 use super::Retries;
 use super::message::Peer;
-use crate::bench::{Bench, peers, read};
+use crate::bench::{Bench, contents, peers, read};
 use crate::test_run::check_failpoints;
 
 #[test]
@@ -18,7 +18,7 @@ fn calls(variant: &str) -> Vec<Peer> {
     let mut backend = Bench::<Retries>::with(variant, 0, &[("queue", Setting::Integer(2))]);
     let call = |number| Peer::Call { number, request: read(number) };
     let sent = (1..=5).flat_map(|number| backend.receive(1, call(number))).collect();
-    peers(sent).into_iter().map(|(_, peer)| peer).collect()
+    contents(sent)
 }
 
 #[test]

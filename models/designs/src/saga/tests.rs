@@ -15,9 +15,7 @@ fn order(number: u64) -> Arc<Request> {
 
 /// Delivers a message, and returns what the node sends until its disk has synced.
 fn sent(node: &mut Bench<Saga>, from: NodeId, peer: Peer) -> Sent<Saga> {
-    let mut sent = node.receive(from.0, peer);
-    sent.extend(node.synced());
-    sent
+    node.receive_and_sync(from.0, peer)
 }
 
 /// The receivers of the steps and of the compensations in these messages.

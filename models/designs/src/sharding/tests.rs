@@ -38,8 +38,7 @@ fn owner(variant: &str) -> (Bench<Sharding>, Peer) {
 fn a_delayed_copy_changes_nothing() {
     for (variant, expected) in [("reference", 5), ("backfill_overwrites", 1)] {
         let (mut shard, copy) = owner(variant);
-        shard.receive(1, copy);
-        shard.synced();
+        shard.receive_and_sync(1, copy);
         assert_eq!(told(&shard.ask(&read(1))), [Value::Integer(expected)], "{variant}");
     }
 }

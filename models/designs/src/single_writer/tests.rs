@@ -23,8 +23,7 @@ fn a_command_that_a_crash_interrupted_is_finished_from_the_journal() {
 /// Whether the store accepts a write, a `Confirm` and a `Load` of epoch 1 after a `Load` of epoch 2.
 fn answers_a_former_owner(variant: &str) -> [bool; 3] {
     let mut store = Bench::<SingleWriter>::new(variant, STORE.0);
-    store.receive(1, Peer::Load { epoch: 2 });
-    store.synced();
+    store.receive_and_sync(1, Peer::Load { epoch: 2 });
     let request = write(1);
     let identity = request.idempotency.unwrap_or(Idempotency { session: 1, sequence: 1 });
     let command = Command { identity, request };
@@ -34,8 +33,7 @@ fn answers_a_former_owner(variant: &str) -> [bool; 3] {
         Peer::Load { epoch: 1 },
     ];
     questions.map(|question| {
-        let mut sent = store.receive(0, question);
-        sent.extend(store.synced());
+        let sent = store.receive_and_sync(0, question);
         let answer = peers(sent).pop().expect("the store answers").1;
         !matches!(answer, Peer::Fenced { .. })
     })

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use wrack_history::{SmolStr, Value};
-use wrack_sim::{Idempotency, Reply, Request, Tag, Wire};
+use wrack_sim::{Idempotency, Reply, Request, Tag};
 
 use super::SnapshotStore;
 use super::message::{Attempt, Commit, Peer};
@@ -42,8 +42,7 @@ fn commit(sequence: u64, snapshot: u64, reads: &[&str], writes: &[&str]) -> Peer
 fn check(variant: &str, commits: &[Peer], expected: &[bool]) {
     let mut store = Bench::<SnapshotStore>::new(variant, STORE);
     let committed = commits.iter().map(|peer| {
-        let mut sent = store.receive(0, peer.clone());
-        sent.extend(store.synced());
+        let sent = store.receive_and_sync(0, peer.clone());
         match &peers(sent)[..] {
             [(_, Peer::Done(..))] => true,
             [(_, Peer::Conflict(_))] => false,
@@ -71,8 +70,7 @@ fn what_was_read_or_written_must_be_as_it_was_in_the_snapshot() {
 fn a_snapshot_never_changes() {
     let mut store = Bench::<SnapshotStore>::new("reference", STORE);
     for (sequence, snapshot) in [(1, 0), (2, 1)] {
-        store.receive(0, commit(sequence, snapshot, &[], &["x"]));
-        store.synced();
+        store.receive_and_sync(0, commit(sequence, snapshot, &[], &["x"]));
     }
     store.restart();
     let mut found = |snapshot| {
@@ -113,15 +111,7 @@ fn reads_are_answered_at_once_and_only_the_variant_reuses_a_snapshot() {
         gateway.receive(STORE, Peer::Began(attempt(0, &[]), 7));
         let answered = gateway.receive(STORE, Peer::Found(Arc::clone(&reads), 7, Vec::new()));
         assert_eq!(told(&answered)[0].to_string(), r#"[["r", "x", nil]]"#);
-        let sent = gateway.call(|node, cx| {
-            wrack_sim::Node::on_message(
-                node,
-                CLIENT,
-                Wire::Request(Arc::clone(&reads.request)),
-                cx,
-            );
-        });
-        peers(sent).pop().unwrap().1
+        peers(gateway.ask(&reads.request)).pop().unwrap().1
     };
     assert!(matches!(begin("reference"), Peer::Begin(_)));
     assert!(matches!(begin("cached_snapshot"), Peer::Read(_, 7)));

@@ -3,13 +3,12 @@
 use std::sync::Arc;
 
 use wrack_history::Value;
+use wrack_history::duration::SECOND;
 use wrack_sim::{Idempotency, Reply, Tag};
 
 use super::TwoPhaseCommit;
 use super::message::{Part, Peer, Vote};
-use crate::bench::{Bench, peers};
-
-const SECOND: u64 = 1_000_000_000;
+use crate::bench::{Bench, contents, peers};
 
 fn part(sequence: u64, change: i64) -> Arc<Part> {
     Arc::new(Part {
@@ -22,9 +21,7 @@ fn part(sequence: u64, change: i64) -> Arc<Part> {
 
 /// Sends a message to a shard, and returns its answers once its disk has synced.
 fn answers(bench: &mut Bench<TwoPhaseCommit>, peer: Peer) -> Vec<Peer> {
-    let mut sent = bench.receive(0, peer);
-    sent.extend(bench.synced());
-    peers(sent).into_iter().map(|(_, peer)| peer).collect()
+    contents(bench.receive_and_sync(0, peer))
 }
 
 fn vote(sent: &[Peer]) -> Vote {
@@ -42,8 +39,7 @@ fn a_prepared_part_survives_a_crash_and_the_shard_asks_for_the_decision() {
     // Its account is still locked.
     assert_eq!(vote(&answers(&mut shard, Peer::Prepare(8, part(2, -5)))), Vote::Busy);
     shard.now_ns += SECOND;
-    let asked = shard.call(|node, cx| wrack_sim::Node::on_timer(node, 0, cx));
-    let asked = peers(asked);
+    let asked = peers(shard.fire(0_u64));
     assert!(asked.iter().all(|(to, peer)| to.0 == 0 && matches!(peer, Peer::Inquire(7))));
     let sent = answers(&mut shard, Peer::Decision(7, true));
     assert!(matches!(sent[..], [Peer::Acknowledge(7)]), "{sent:?}");
