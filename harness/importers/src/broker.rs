@@ -6,6 +6,7 @@ use wrack_history::value::Value;
 use super::Assumption;
 use super::records::is_success;
 use super::vocabulary::{Function, PUBLISH, Vocabulary};
+use crate::assume;
 
 /// The argument of a receive whose consumer does not keep the message.
 const ABANDON: &str = "abandon";
@@ -34,11 +35,7 @@ pub fn deliveries(functions: &[&Function]) -> Option<Assumption> {
             "the history has no acknowledge, so a message is delivered when a consumer receives it",
         ),
     };
-    let said = Assumption {
-        name: wrack_history::check::DELIVERIES,
-        value: value.into(),
-        words: words.into(),
-    };
+    let said = assume(wrack_history::check::DELIVERIES, value, words);
     functions.iter().any(|function| is_of_broker(function)).then_some(said)
 }
 

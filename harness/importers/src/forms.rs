@@ -152,29 +152,13 @@ impl<'s, 'a> Forms<'s, 'a> {
     fn tag(&mut self) -> Result<bool, Stop> {
         let place = self.source.place();
         self.skip(1);
-        self.text.clear();
-        loop {
-            let chunk = self.source.chunk()?;
-            let end = chunk.iter().position(|byte| is_boundary(*byte));
-            let count = end.unwrap_or(chunk.len());
-            let discards = self.text.is_empty() && chunk.starts_with(b"_");
-            let count = if discards { 1 } else { count };
-            let done = end.is_some() || chunk.is_empty() || discards;
-            self.text.extend_from_slice(&chunk[..count]);
-            self.skip(count);
-            if discards {
-                return Ok(true);
-            }
-            if self.text.len() > FORM_BYTES_MAX {
-                return Err(too_long(place));
-            }
-            if done && self.text.is_empty() {
-                return Err(not_an_operation(place));
-            }
-            if done {
-                return Ok(false);
-            }
+        if self.source.chunk()?.starts_with(b"_") {
+            self.skip(1);
+            return Ok(true);
         }
+        self.text.clear();
+        self.gather_atom(place)?;
+        if self.text.is_empty() { Err(not_an_operation(place)) } else { Ok(false) }
     }
 
     /// Copies the form that starts with this byte to `text`.

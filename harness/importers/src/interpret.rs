@@ -35,6 +35,7 @@ use super::spelling::Values;
 use super::unused::Account;
 use super::vocabulary::{Function, Gives, Keys, Takes, Vocabulary};
 use super::{Assumption, Format, Imported, Reading, Stop, example, sessions, transactions};
+use crate::assume;
 
 /// Converts a recorded history to the form that a model expects.
 pub fn interpret(
@@ -235,9 +236,7 @@ fn separate(
     operations: &mut [Operation],
     mut beside: Vec<Value>,
 ) -> Option<Assumption> {
-    let said = |value: &str, words: &str| {
-        Some(Assumption { name: "keys", value: value.into(), words: words.into() })
-    };
+    let said = |value, words| Some(assume("keys", value, words));
     if !beside.is_empty() {
         beside.resize(operations.len(), Value::Nil);
         name_keys(operations, beside);
@@ -312,9 +311,7 @@ fn nil_reads(
         Takes::Cas => operation.argument.as_pair().is_some_and(|(_, new)| new.is_nil()),
         _ => function.name == "delete",
     };
-    let said = |value: &str, words: String| {
-        Some(Assumption { name: "nil_reads", value: value.into(), words })
-    };
+    let said = |value, words| Some(assume("nil_reads", value, words));
     if initial.is_nil() || operations.iter().zip(functions).any(writes_nil) {
         return said(
             "observed",
@@ -364,9 +361,6 @@ fn nil_micros(
             (operation.argument, operation.result) = (Value::list(asked), Value::list(learned));
         }
     }
-    (count > 0).then(|| Assumption {
-        name: "nil_reads",
-        value: "unknown".into(),
-        words: format!("{count} reads that returned nil have no result and are omitted"),
-    })
+    let words = format!("{count} reads that returned nil have no result and are omitted");
+    (count > 0).then(|| assume("nil_reads", "unknown", words))
 }

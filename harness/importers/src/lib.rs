@@ -333,6 +333,11 @@ fn some_of(names: &[impl AsRef<str>]) -> String {
     }
 }
 
+/// An assumption whose value is one word.
+fn assume(name: &'static str, value: &str, words: impl Into<String>) -> Assumption {
+    Assumption { name, value: value.into(), words: words.into() }
+}
+
 impl From<CodecError> for Stop {
     fn from(error: CodecError) -> Self {
         match error {

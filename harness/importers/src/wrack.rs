@@ -8,7 +8,8 @@ use wrack_history::value::Value;
 
 use super::forms::{Forms, Notation, first_object};
 use super::source::{BUFFER_BYTES, Place, Source};
-use super::{Assumption, Format, Plain, Read, Stop, contains, order};
+use super::{Format, Plain, Read, Stop, contains, order};
+use crate::assume;
 
 pub const FORMAT: Format = Format {
     name: "wrack",
@@ -39,23 +40,25 @@ fn read(source: &mut Source<'_>) -> Result<Plain, Stop> {
             .suggest("the history is truncated; to check the existing part, add the line {\"event\":\"end\",\"operations\":N}"));
     }
     let (mut history, mut assumed) = (recorded.history, Vec::new());
-    let mut assume = |name, value: &str, words: &str| {
-        assumed.push(Assumption { name, value: value.into(), words: words.into() });
-    };
+
     if !names_sessions && !history.operations.is_sorted_by(|a, b| a.process == b.process) {
         if is_one_client(&history.operations) {
             let words = "no line has a session: the processes replace each other in one session";
-            assume("sessions", "one", words);
+            assumed.push(assume("sessions", "one", words));
         } else {
             history.operations.iter_mut().for_each(|one| one.session = one.process);
-            assume("sessions", "processes", "no line has a session: each process is a session");
+            assumed.push(assume(
+                "sessions",
+                "processes",
+                "no line has a session: each process is a session",
+            ));
         }
     }
     if !is_in_order {
         order::by_time(&mut history, 0);
         let words = "the lines are out of order, and are sorted by their time; equal times of \
                      different clients are concurrent";
-        assume("order", "time", words);
+        assumed.push(assume("order", "time", words));
     }
     if !is_in_order || history.operations.iter().any(Operation::is_info) {
         let count = order::one_at_a_time(&mut history.operations);
@@ -64,7 +67,7 @@ fn read(source: &mut Source<'_>) -> Result<Plain, Stop> {
                 "{count} operations begin while the last one of their client may still be open: each \
                  gets a new process in the same session"
             );
-            assume("processes", "go-on", &words);
+            assumed.push(assume("processes", "go-on", words));
         }
     }
     Ok(Plain { history, assumed })

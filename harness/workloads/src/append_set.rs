@@ -6,11 +6,11 @@ use wrack_sim::Stream;
 use wrack_sim::client::Argument;
 
 use crate::generations::WRITES_PER_KEY;
-use crate::{Entry, Question, read_key, start_at_nil};
+use crate::{Entry, Question};
 
 /// The workload `append-set`.
-pub const ENTRY: Entry = Entry {
-    info: &WorkloadInfo {
+pub const ENTRY: Entry = Entry::new(
+    &WorkloadInfo {
         name: "append-set",
         doc: "A growing set under each key. `add` adds an element that no other operation of the \
               run adds, and `read` returns all elements. Elements are never removed or overwritten: if \
@@ -22,31 +22,11 @@ pub const ENTRY: Entry = Entry {
         parameters: &[WRITES_PER_KEY],
     },
     argument,
-    initial: start_at_nil,
-    last_read: read_key,
-};
+);
 
 fn argument(question: &Question<'_>, _: &mut Stream) -> Argument {
     Argument::Value(match question.function {
         "add" => Value::Integer(question.unique),
         _ => Value::Nil,
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use wrack_history::Value;
-    use wrack_sim::client::Argument;
-
-    use super::ENTRY;
-    use crate::plan::tests::argument_of;
-
-    #[test]
-    fn every_element_is_unique() {
-        let check = |function, expected| {
-            assert_eq!(argument_of(&ENTRY, function), Argument::Value(expected));
-        };
-        check("add", 7.into());
-        check("read", Value::Nil);
-    }
 }

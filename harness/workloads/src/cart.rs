@@ -5,11 +5,11 @@ use wrack_history::catalogue::{ParameterInfo, WorkloadInfo};
 use wrack_sim::Stream;
 use wrack_sim::client::Argument;
 
-use crate::{Entry, Question, read_key, start_at_nil};
+use crate::{Entry, Question};
 
 /// The workload `cart`.
-pub const ENTRY: Entry = Entry {
-    info: &WorkloadInfo {
+pub const ENTRY: Entry = Entry::new(
+    &WorkloadInfo {
         name: "cart",
         doc: "A sum and a set of elements under each key. `increment` adds a whole number from -2 to 3, \
               but not 0. `add` and `remove` change one of a few elements, so that clients access the \
@@ -27,9 +27,7 @@ pub const ENTRY: Entry = Entry {
         .drawn_from(1, 100)],
     },
     argument,
-    initial: start_at_nil,
-    last_read: read_key,
-};
+);
 
 fn argument(question: &Question<'_>, stream: &mut Stream) -> Argument {
     const DELTAS: [i64; 5] = [-2, -1, 1, 2, 3];

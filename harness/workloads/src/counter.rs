@@ -5,14 +5,14 @@ use wrack_history::catalogue::{ParameterInfo, WorkloadInfo};
 use wrack_sim::Stream;
 use wrack_sim::client::Argument;
 
-use crate::{Entry, Question, read_key, start_at_nil};
+use crate::{Entry, Question};
 
 /// Upper bound of the parameter `delta_max`.
 const DELTA_MAX: i64 = 1_000_000;
 
 /// The workload `counter`.
-pub const ENTRY: Entry = Entry {
-    info: &WorkloadInfo {
+pub const ENTRY: Entry = Entry::new(
+    &WorkloadInfo {
         name: "counter",
         doc: "A sum under each key. `increment` adds a whole number from 1 to `delta_max` and \
               returns the new sum; `read` returns the sum. The final sum shows how many increments took \
@@ -33,9 +33,7 @@ pub const ENTRY: Entry = Entry {
         ],
     },
     argument,
-    initial: start_at_nil,
-    last_read: read_key,
-};
+);
 
 fn argument(question: &Question<'_>, stream: &mut Stream) -> Argument {
     let delta_max = question.settings.integer("delta_max").unwrap_or(1);

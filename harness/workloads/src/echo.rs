@@ -29,16 +29,3 @@ fn last_read(_: &Settings) -> (&'static str, Value) {
 fn argument(question: &Question<'_>, _: &mut Stream) -> Argument {
     Argument::Value(Value::Text(format!("Please echo {}", question.unique).into()))
 }
-
-#[cfg(test)]
-mod tests {
-    use wrack_sim::client::Argument;
-
-    use super::ENTRY;
-    use crate::plan::tests::argument_of;
-
-    #[test]
-    fn every_text_is_unique() {
-        assert_eq!(argument_of(&ENTRY, "echo"), Argument::Value("Please echo 7".into()));
-    }
-}

@@ -109,7 +109,8 @@ pub fn entry(name: &str) -> Option<&'static Entry> {
 mod tests {
     use wrack_history::catalogue::defaults;
 
-    use super::{ALL, entry};
+    use super::{ALL, Argument, Value, entry};
+    use crate::plan::tests::argument_of;
 
     #[test]
     fn workloads_are_sorted_and_found_by_name() {
@@ -120,5 +121,25 @@ mod tests {
             assert!(known.info.functions.contains(&last_read));
         }
         assert!(entry("tickets").is_none());
+    }
+
+    #[test]
+    fn what_is_written_is_unique_and_a_cas_starts_from_what_was_seen() {
+        let check = |workload, function, expected| {
+            assert_eq!(
+                argument_of(entry(workload).unwrap(), function),
+                expected,
+                "{workload} {function}"
+            );
+        };
+        check("append-set", "add", Argument::Value(7.into()));
+        check("append-set", "read", Argument::Value(Value::Nil));
+        check("echo", "echo", Argument::Value("Please echo 7".into()));
+        check("log", "append", Argument::Value(7.into()));
+        check("log", "poll", Argument::Value(Value::Nil));
+        check("register", "read", Argument::Value(Value::Nil));
+        check("register", "write", Argument::Value(7.into()));
+        check("register", "cas", Argument::FromSeen(7.into()));
+        check("unique-ids", "generate", Argument::Value(Value::Nil));
     }
 }

@@ -35,18 +35,3 @@ fn argument(question: &Question<'_>, _: &mut Stream) -> Argument {
 fn last_read(_: &Settings) -> (&'static str, Value) {
     ("poll", Value::Integer(0))
 }
-
-#[cfg(test)]
-mod tests {
-    use wrack_history::Value;
-    use wrack_sim::client::Argument;
-
-    use super::ENTRY;
-    use crate::plan::tests::argument_of;
-
-    #[test]
-    fn every_entry_is_unique() {
-        assert_eq!(argument_of(&ENTRY, "append"), Argument::Value(7.into()));
-        assert_eq!(argument_of(&ENTRY, "poll"), Argument::Value(Value::Nil));
-    }
-}

@@ -5,14 +5,14 @@ use wrack_history::catalogue::{ParameterInfo, WorkloadInfo};
 use wrack_sim::Stream;
 use wrack_sim::client::Argument;
 
-use crate::{Entry, Question, read_key, start_at_nil};
+use crate::{Entry, Question};
 
 /// Upper bound of the parameter `amount_max`.
 const AMOUNT_MAX: i64 = 1_000_000;
 
 /// The workload `payments`.
-pub const ENTRY: Entry = Entry {
-    info: &WorkloadInfo {
+pub const ENTRY: Entry = Entry::new(
+    &WorkloadInfo {
         name: "payments",
         doc: "Each key is a customer. `charge` adds an amount from 1 to `amount_max`, and `read` \
               returns the sum that the customer has paid. Amounts repeat, as in real purchases, so two \
@@ -28,9 +28,7 @@ pub const ENTRY: Entry = Entry {
         .drawn_from(1, 100)],
     },
     argument,
-    initial: start_at_nil,
-    last_read: read_key,
-};
+);
 
 fn argument(question: &Question<'_>, stream: &mut Stream) -> Argument {
     let amount_max = question.settings.integer("amount_max").unwrap_or(20);

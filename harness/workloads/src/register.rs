@@ -5,11 +5,11 @@ use wrack_history::catalogue::WorkloadInfo;
 use wrack_sim::Stream;
 use wrack_sim::client::Argument;
 
-use crate::{Entry, Question, read_key, start_at_nil};
+use crate::{Entry, Question};
 
 /// The workload `register`.
-pub const ENTRY: Entry = Entry {
-    info: &WorkloadInfo {
+pub const ENTRY: Entry = Entry::new(
+    &WorkloadInfo {
         name: "register",
         doc: "One value under each key. `write` writes a value that no other operation of the run \
               writes, so each read identifies the write that it observed. `cas` replaces the value that \
@@ -22,31 +22,12 @@ pub const ENTRY: Entry = Entry {
         parameters: &[],
     },
     argument,
-    initial: start_at_nil,
-    last_read: read_key,
-};
+);
 
 fn argument(question: &Question<'_>, _: &mut Stream) -> Argument {
     match question.function {
         "write" => Argument::Value(Value::Integer(question.unique)),
         "cas" => Argument::FromSeen(Value::Integer(question.unique)),
         _ => Argument::Value(Value::Nil),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use wrack_history::Value;
-    use wrack_sim::client::Argument;
-
-    use super::ENTRY;
-    use crate::plan::tests::argument_of;
-
-    #[test]
-    fn writes_are_unique_and_a_cas_starts_from_what_was_seen() {
-        let check = |function, expected| assert_eq!(argument_of(&ENTRY, function), expected);
-        check("read", Argument::Value(Value::Nil));
-        check("write", Argument::Value(7.into()));
-        check("cas", Argument::FromSeen(7.into()));
     }
 }

@@ -6,11 +6,11 @@ use wrack_sim::Stream;
 use wrack_sim::client::Argument;
 
 use crate::generations::WRITES_PER_KEY;
-use crate::{Entry, Question, read_key, start_at_nil};
+use crate::{Entry, Question};
 
 /// The workload `text`.
-pub const ENTRY: Entry = Entry {
-    info: &WorkloadInfo {
+pub const ENTRY: Entry = Entry::new(
+    &WorkloadInfo {
         name: "text",
         doc: "A text under each key that many clients edit concurrently. `add` inserts a word that no other \
               operation of the run inserts; the design defines its position. `remove` deletes a word \
@@ -23,9 +23,7 @@ pub const ENTRY: Entry = Entry {
         parameters: &[WRITES_PER_KEY],
     },
     argument,
-    initial: start_at_nil,
-    last_read: read_key,
-};
+);
 
 fn argument(question: &Question<'_>, stream: &mut Stream) -> Argument {
     Argument::Value(match question.function {

@@ -29,17 +29,3 @@ fn last_read(_: &Settings) -> (&'static str, Value) {
 fn argument(_: &Question<'_>, _: &mut Stream) -> Argument {
     Argument::Value(Value::Nil)
 }
-
-#[cfg(test)]
-mod tests {
-    use wrack_history::Value;
-    use wrack_sim::client::Argument;
-
-    use super::ENTRY;
-    use crate::plan::tests::argument_of;
-
-    #[test]
-    fn a_request_has_no_argument() {
-        assert_eq!(argument_of(&ENTRY, "generate"), Argument::Value(Value::Nil));
-    }
-}

@@ -7,7 +7,7 @@ use wrack_history::value::Value;
 
 use super::Recorder;
 use crate::records::Notes;
-use crate::{Assumption, clock, faults, merge, order, some_of};
+use crate::{Assumption, assume, clock, faults, merge, order, some_of};
 
 impl Recorder {
     /// Prepares another file of the same history: a name gets the number that it has here.
@@ -105,11 +105,7 @@ impl Recorder {
         self.assumed.extend(clients(&self.named()));
         if self.unnamed > 0 {
             let words = "the file contains no processes: each operation gets its own process";
-            self.assumed.push(Assumption {
-                name: "processes",
-                value: "none".into(),
-                words: words.into(),
-            });
+            self.assumed.push(assume("processes", "none", words));
         }
     }
 }
