@@ -258,6 +258,7 @@ mod tests {
     use wrack_history::{History, Moment, Operation, Outcome, Value};
 
     use super::*;
+    use crate::metrics::clients::tests::read;
 
     const ALERTING: Alerting = Alerting {
         objective_per_million: 999_000,
@@ -269,21 +270,7 @@ mod tests {
     fn run(seconds: u64, fails: impl Fn(u64) -> bool) -> Run {
         let operation = |index: u64| {
             let ns = index * 10_000_000;
-            let outcome = if fails(ns) { Outcome::Fail } else { Outcome::Ok };
-            let moment = Moment { index, ns };
-            Operation {
-                id: index,
-                process: 0,
-                session: 0,
-                key: "k".into(),
-                function: "read".into(),
-                argument: Value::Nil,
-                result: Value::Nil,
-                outcome,
-                invoke: moment,
-                complete: moment,
-                details: None,
-            }
+            read(index, if fails(ns) { Outcome::Fail } else { Outcome::Ok }, ns)
         };
         let operations = (0..seconds * 100).map(operation).collect();
         Run {

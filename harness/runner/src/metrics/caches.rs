@@ -115,22 +115,7 @@ mod tests {
     use wrack_history::{Fact, FactRecord, History, Moment, Operation, Outcome, Value};
 
     use super::Caches;
-
-    fn read(id: u64, result: i64) -> Operation {
-        Operation {
-            id,
-            process: 0,
-            session: 0,
-            key: "k".into(),
-            function: "read".into(),
-            argument: Value::Nil,
-            result: result.into(),
-            outcome: Outcome::Ok,
-            invoke: Moment::NEVER,
-            complete: Moment::NEVER,
-            details: None,
-        }
-    }
+    use crate::metrics::clients::tests::read;
 
     fn effect(position: u64) -> Fact {
         let value = Value::Integer(position as i64);
@@ -138,7 +123,8 @@ mod tests {
     }
 
     fn measure(facts: &[(u64, u16, Fact)]) -> Caches {
-        let history = History { operations: vec![read(1, 1), read(2, 1)], ..History::default() };
+        let reads = [1, 2].map(|id| Operation { result: 1.into(), ..read(id, Outcome::Ok, 0) });
+        let history = History { operations: reads.into(), ..History::default() };
         let record = |(ns, node, fact): &(u64, u16, Fact)| FactRecord {
             ns: *ns,
             node: *node,

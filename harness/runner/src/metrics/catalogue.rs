@@ -8,7 +8,8 @@ pub const ALL: &[&MetricInfo] = &[
         name: "write-success",
         doc: "Authoritative write success: the share of writes that were served, as `availability` counts it, and not \
               lost. Writes that a rule refused, such as a failed cas, are not counted. Losses are those that the \
-              guarantee LOST finds; for a counter, the fewest adds that explain its sum.",
+              guarantee LOST finds; for a counter, the fewest adds that explain its sum. A loss counts \
+              even if its write was due within one deadline of the end.",
         higher_is_better: true,
         kind: ParameterKind::PerMillion,
     },

@@ -137,7 +137,7 @@ pub(super) fn service_time(run: &Run, function: Option<&str>, quantile: f64) -> 
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use wrack_history::duration::MILLISECOND;
     use wrack_history::{Moment, Operation, Outcome, Run, Value};
     use wrack_scenario::Slices;
@@ -145,6 +145,24 @@ mod tests {
     use super::good_time;
 
     /// Three slices of a second: all operations ok, half of them, none. In the fourth there are no operations.
+    /// A read that ends in the moment in which it begins.
+    pub fn read(id: u64, outcome: Outcome, ns: u64) -> Operation {
+        let moment = Moment { index: id, ns };
+        Operation {
+            id,
+            process: 0,
+            session: 0,
+            key: "k".into(),
+            function: "read".into(),
+            argument: Value::Nil,
+            result: Value::Nil,
+            outcome,
+            invoke: moment,
+            complete: moment,
+            details: None,
+        }
+    }
+
     #[test]
     fn slices_without_operations_do_not_count() {
         let mut run = Run::default();
@@ -152,21 +170,7 @@ mod tests {
         for (ms, outcome) in
             [(0, Outcome::Ok), (1_100, Outcome::Ok), (1_900, Outcome::Info), (2_000, Outcome::Fail)]
         {
-            let moment = |ns| Moment { index: ns, ns };
-            let operation = Operation {
-                id: ms,
-                process: 0,
-                session: 0,
-                key: "".into(),
-                function: "read".into(),
-                argument: Value::Nil,
-                result: Value::Nil,
-                outcome,
-                invoke: moment(ms * MILLISECOND),
-                complete: moment(ms * MILLISECOND + 1),
-                details: None,
-            };
-            run.history.operations.push(operation);
+            run.history.operations.push(read(ms, outcome, ms * MILLISECOND));
         }
         let share = |good_per_million| {
             let slices = Slices { length_ns: 1_000_000_000, good_per_million };
