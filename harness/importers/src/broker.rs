@@ -3,10 +3,9 @@
 use wrack_history::operation::Operation;
 use wrack_history::value::Value;
 
-use super::Assumption;
 use super::records::is_success;
 use super::vocabulary::{Function, PUBLISH, Vocabulary};
-use crate::assume;
+use super::{Assumption, assume};
 
 /// The argument of a receive whose consumer does not keep the message.
 const ABANDON: &str = "abandon";

@@ -34,8 +34,7 @@ use super::source::Place;
 use super::spelling::Values;
 use super::unused::Account;
 use super::vocabulary::{Function, Gives, Keys, Takes, Vocabulary};
-use super::{Assumption, Format, Imported, Reading, Stop, example, sessions, transactions};
-use crate::assume;
+use super::{Assumption, Format, Imported, Reading, Stop, assume, example, sessions, transactions};
 
 /// Converts a recorded history to the form that a model expects.
 pub fn interpret(

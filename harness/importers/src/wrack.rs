@@ -8,8 +8,7 @@ use wrack_history::value::Value;
 
 use super::forms::{Forms, Notation, first_object};
 use super::source::{BUFFER_BYTES, Place, Source};
-use super::{Format, Plain, Read, Stop, contains, order};
-use crate::assume;
+use super::{Format, Plain, Read, Stop, assume, contains, order};
 
 pub const FORMAT: Format = Format {
     name: "wrack",
