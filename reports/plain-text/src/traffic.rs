@@ -7,6 +7,9 @@ use wrack_history::served::{
 
 use crate::text;
 
+/// Why the figures of a run with the pace [`Pacing::TooFast`] describe its clients, and not the system.
+pub const TOO_FAST: &str = "the clients cannot keep the rate, even without faults";
+
 /// One line each for what needs attention. With programs as nodes, also messages, availability and latencies.
 pub fn lines(run: &Run) -> Vec<String> {
     let recovery = longest_recovery(&run.history).filter(|one| one.clients > 0);
@@ -25,8 +28,8 @@ pub fn pace(run: &Run) -> Option<(&'static str, String)> {
             Some((
                 "too fast",
                 format!(
-                    "the clients cannot keep the rate, even without faults: they started {} of {}, because each waits \
-                 for its last one; add `clients`, or lower the `rate`",
+                    "{TOO_FAST}: they started {} of {}, because each waits for its last one; add `clients`, or \
+                     lower the `rate`",
                     text::count(started),
                     text::counted(all, "operations"),
                 ),

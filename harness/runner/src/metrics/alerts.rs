@@ -255,7 +255,7 @@ impl<'a> Traffic<'a> {
 mod tests {
     use wrack_history::fault::ResolvedFault;
     use wrack_history::run::Phases;
-    use wrack_history::{History, Moment, Operation, Outcome, Value};
+    use wrack_history::{History, Outcome};
 
     use super::*;
     use crate::metrics::clients::tests::read;

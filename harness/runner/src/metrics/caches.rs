@@ -112,7 +112,7 @@ impl<'a> Sweep<'a> {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Fact, FactRecord, History, Moment, Operation, Outcome, Value};
+    use wrack_history::{Fact, FactRecord, History, Operation, Outcome, Value};
 
     use super::Caches;
     use crate::metrics::clients::tests::read;

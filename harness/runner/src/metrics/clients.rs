@@ -7,7 +7,7 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::run::Slo;
 use wrack_history::served::{self, Demand, Due, Pacing, due, time_without_service};
 use wrack_history::{Run, Value};
-use wrack_plain_text::traffic::without_service;
+use wrack_plain_text::traffic::{TOO_FAST, without_service};
 use wrack_scenario::{Scenario, Slices};
 use wrack_sequential::only_observes;
 
@@ -16,7 +16,6 @@ use super::{Observed, Wait, is_write};
 /// The metrics that depend on when operations were due.
 const FROM_DUE: [&str; 4] = ["availability", "error-budget", "latency", "write-success"];
 
-const TOO_FAST: &str = "the clients cannot keep the rate, even without faults";
 const LONGER: &str = "lengthen `quiet`, or lower `timeout` or `attempts`";
 
 /// Whether a metric would measure the clients of the run, and not the system.
