@@ -27,29 +27,33 @@ const STORIES_MAX: usize = 3;
 impl Case<'_> {
     /// Whether its runs are repeated only to tell them.
     pub(crate) fn is_run_again(self) -> bool {
-        self.design.abilities.can_branch && !self.design.abilities.is_costly
+        self.design.abilities.repeats && !self.design.abilities.is_costly
     }
 }
 
-/// The charts and stories of a run, from a second run. Empty if the second run differs, because the
-/// scenario or the program has changed, or if there is no memory for it.
+/// The charts, stories and causes of a run. Only a second run gives charts.
 pub(crate) fn of(run: &Run, case: Case<'_>) -> Picture {
+    let has_second_run = case.is_run_again() && !memory::was_too_large(&run.doubts);
+    let picture = has_second_run.then(|| of_second_run(run, case)).flatten();
+    let picture = picture.unwrap_or_else(|| of_own_record(run, case));
+    Picture { logs: run.picture.logs.clone(), ..picture }
+}
+
+/// A costly run is repeated only for the messages around an anomaly, if it lacks them.
+fn of_own_record(run: &Run, case: Case<'_>) -> Picture {
+    if run.picture.space_time.is_some() || run.anomalies().next().is_none() {
+        return run.picture.clone();
+    }
+    let abilities = case.design.abilities;
+    let lacks_trace = abilities.repeats && abilities.is_costly && run.trace.is_none();
+    let again = lacks_trace.then(|| case.traced(run.seed, TraceLevel::Texts));
+    let traced = again.as_ref().filter(|again| again.trace_hash == run.trace_hash).unwrap_or(run);
+    of_hosts(run, traced.trace.as_ref().unwrap_or(&Trace::default()))
+}
+
+/// `None` if the second run differs, because the scenario or the program has changed.
+fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
     let Case { scenario, design: entry, variant } = case;
-    if !case.is_run_again() {
-        // The repetition of a run has usually left its picture.
-        if run.picture.space_time.is_some() || explained(run).is_empty() {
-            return run.picture.clone();
-        }
-        let lacks_trace =
-            entry.abilities.repeats && entry.abilities.is_costly && run.trace.is_none();
-        let again = lacks_trace.then(|| case.traced(run.seed, TraceLevel::Texts));
-        let traced =
-            again.as_ref().filter(|again| again.trace_hash == run.trace_hash).unwrap_or(run);
-        return of_hosts(run, traced.trace.as_ref().unwrap_or(&Trace::default()));
-    }
-    if memory::was_too_large(&run.doubts) {
-        return Picture::default();
-    }
     let drawn = swarm::draw(scenario, entry, run.seed);
     let scenario = drawn.as_ref();
     let explained = explained(run);
@@ -63,13 +67,13 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Picture {
     let order = Order { trace, frame, ..Order::of(scenario, entry, variant, run.seed, &codes) };
     let execution = (entry.execute)(&order);
     if format!("{:016x}", execution.recording.trace_hash) != run.trace_hash {
-        return Picture::default();
+        return None;
     }
     let facts = &execution.recording.facts;
     let mut series = series::of(facts, run, step_ns);
     series.extend(staleness::of(&order, entry, &execution, step_ns));
     series.extend(series::of_samples(execution.samples));
-    Picture {
+    Some(Picture {
         series,
         metrics: metrics::others(run, facts),
         budget: alerting(scenario).and_then(|(alerting, declared)| {
@@ -77,10 +81,10 @@ pub(crate) fn of(run: &Run, case: Case<'_>) -> Picture {
         }),
         why: why::of(run, Case { scenario, ..case }),
         ..told(&Timeline::new(run, facts, &execution.recording.trace), &explained)
-    }
+    })
 }
 
-/// What the hosts of a system in virtual time sent to each other around its first anomaly.
+/// What a run and its trace tell without another run.
 pub(crate) fn of_hosts(run: &Run, trace: &Trace) -> Picture {
     let timeline = Timeline::new(run, &run.facts, trace);
     Picture { why: why::untested(&timeline), ..told(&timeline, &explained(run)) }

@@ -168,7 +168,10 @@ pub fn anomalies(run: &Run) -> Vec<String> {
         more => {
             let keys =
                 summary::keys(run, group).map(|keys| format!("; {keys}")).unwrap_or_default();
-            format!("{} (and {more} more with this cause{keys})", summary::finding(group[0]))
+            let why =
+                cause::of(run, group[0]).filter(|why| !why.text.starts_with(cause::NOT_FOUND));
+            let alike = if why.is_some() { "with this cause" } else { "like it" };
+            format!("{} (and {more} more {alike}{keys})", summary::finding(group[0]))
         }
     };
     // Many early anomalies of one guarantee must not hide another guarantee.

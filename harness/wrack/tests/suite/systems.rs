@@ -5,6 +5,7 @@
 
 mod described;
 mod needs;
+mod sections;
 #[cfg(target_arch = "x86_64")]
 mod virtual_time;
 mod workloads;

@@ -74,12 +74,11 @@ pub(super) fn sentence(scene: &Scene<'_>, blame: &Blame, told: &[usize]) -> (Str
                     text::counted(count as u64, "other faults")
                 ),
             };
-            match breaks_anyway {
-                true => format!(
-                    "The guarantee also breaks without faults, but this anomaly needs the {list}{others}"
-                ),
-                false => format!("It needs the {list}{others}"),
-            }
+            let subject = match breaks_anyway {
+                true => "The guarantee also breaks without faults, but this anomaly",
+                false => "It",
+            };
+            format!("{subject} needs the {list}{others}")
         }
         Blame::Several { enough: Some(_) } => {
             format!("No single fault is needed: the {list} is enough, but others lead to it, too")

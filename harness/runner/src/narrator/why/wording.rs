@@ -157,9 +157,8 @@ impl<'s> Wording<'s> {
                     difference.reference.filter(|one| one.ns() == step.ns()).unwrap_or(step),
                 );
                 let deeds = self.deeds(deeds, self.own);
-                format!(
-                    "{opening}, and after its next sync {deeds}. The {reference} instead at once {does}"
-                )
+                let own = format!("{opening}, and after its next sync {deeds}");
+                format!("{own}. The {reference} instead at once {does}")
             }
             (None, true) => {
                 format!("{} and sends nothing. The {reference} {does}{later}", self.opening(step))
@@ -175,9 +174,8 @@ impl<'s> Wording<'s> {
         let merged = merged.min_by_key(|(deed, _)| !deed.has_key_of(self.scene.anomaly));
         if let Some((deed, key)) = merged.filter(|_| !difference.is_decision()) {
             let merges = self.deeds([deed], self.own);
-            return format!(
-                "{merges}. That gives {key} another value than the {reference} has after the same updates"
-            );
+            let result = format!("another value than the {reference} has after the same updates");
+            return format!("{merges}. That gives {key} {result}");
         }
         let Some((deed, twin, [part, twin_part])) = self.contrast(&own, &other) else {
             let label = self.differing_label(difference);

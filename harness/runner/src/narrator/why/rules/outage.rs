@@ -21,9 +21,8 @@ pub fn no_leader(scene: &Scene<'_>) -> Option<Told> {
     let (count, role) = (timeline.takeovers(from_ns..=scene.at_ns).count(), text::label(last.name));
     if count >= 3 {
         let (from, until) = (moment(from_ns), moment(scene.at_ns));
-        return told([plain(format!(
-            "A node became {role} {count} times between {from} and {until}, so none could finish its work"
-        ))]);
+        let often = format!("A node became {role} {count} times between {from} and {until}");
+        return told([plain(often + ", so none could finish its work")]);
     }
     let leads = |node| timeline.role(node, scene.at_ns).is_some_and(|role| role.is_exclusive());
     (count == 0 && !timeline.takeovers(0..=scene.at_ns).any(|one| leads(one.node))).then_some(())?;

@@ -1,0 +1,105 @@
+//! Each kind of run tells an anomaly in the same sections, in the terminal and in its report.
+
+use std::fs;
+
+use super::described::{MINIMUM, decided, together};
+use super::needs::{Need, lacks};
+use super::{program, run};
+use crate::program::{BLIND, TWO_SERVICES, root};
+
+const HEAD: &str = r#"
+title = "t"
+story = "s"
+hypothesis = "h"
+workload = { name = "register", clients = 2, keys = 20, rate = "100/s" }
+phases = { faults = "1s", quiet = "1s" }
+"#;
+
+/// A node for Maelstrom that forgets some values.
+const PROGRAMS: &str = r#"
+[system]
+nodes = 1
+protocol = "maelstrom"
+requests = "lin-kv"
+command = "python3 {here}/node.py forgets-keys"
+time = "virtual"
+"#;
+
+/// A store that logs each request, and forgets all values when it crashes.
+const SYSTEM: &str = r#"
+fault = [{ kind = "crash", target = "n1", at = "600ms", for = "100ms" }]
+[system]
+nodes = 1
+command = "python3 {here}/store.py"
+[system.client]
+url = "http://{address}:8080"
+read = { request = "GET /{key}" }
+write = { request = "PUT /{key}/{value}" }
+"#;
+
+struct Kind<'a> {
+    command: &'a str,
+    /// What its cause says about faults.
+    faults: &'a str,
+    has_messages: bool,
+    has_logs: bool,
+}
+
+fn check(kind: &Kind<'_>) {
+    let folder = tempfile::tempdir().unwrap();
+    let read = |path| fs::read_to_string(root().join(path)).unwrap();
+    let store = read("harness/benchmarks/virtual/store.py")
+        .replace("if words[2:]", "if False")
+        .replace("        with lock:", "        print(self.path, flush=True)\n        with lock:");
+    for (name, text) in [
+        ("design.toml", format!("{TWO_SERVICES}{BLIND}")),
+        ("node.py", read("harness/wrack/tests/maelstrom/node.py")),
+        ("programs.toml", format!("{HEAD}{PROGRAMS}{MINIMUM}")),
+        ("system.toml", format!("{HEAD}{SYSTEM}{MINIMUM}")),
+        ("store.py", store),
+    ] {
+        fs::write(folder.path().join(name), text).unwrap();
+    }
+    let words = Vec::from_iter(kind.command.split(' '));
+    let ran = decided(|| run(program(folder.path(), false), &words));
+    let said = format!("{}\n{}{}", kind.command, ran.out, ran.err);
+    let after = |label| ran.out.lines().find_map(|line| line.strip_prefix(label)).expect(&said);
+    let report = fs::read_to_string(folder.path().join(after("  report  "))).unwrap();
+    assert!(after("  cause: ").contains(kind.faults), "{said}");
+    assert_eq!(report.contains("Logs of the members"), kind.has_logs, "{said}");
+    for (in_terminal, in_report, is_there) in [
+        ("INVALID: ", ">Anomalies<", true),
+        ("\n  cause: ", "<b>Cause:</b>", true),
+        ("\nstory\n", "Sequence of events", true),
+        (", answered by ", ", answered by ", true),
+        ("\nlast messages\n", "Messages around the anomaly", kind.has_messages),
+        ("\n  replay  wrack ", "wrack run ", true),
+    ] {
+        assert_eq!(ran.out.contains(in_terminal), is_there, "{in_terminal}: {said}");
+        assert_eq!(report.contains(in_report), is_there, "{in_report}: {said}");
+    }
+}
+
+#[test]
+fn each_kind_of_run_tells_its_anomaly_in_the_same_sections() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let design = Kind {
+        command: "run ./design.toml --variant blind_rmw -v",
+        faults: "No fault was needed.",
+        has_messages: true,
+        has_logs: false,
+    };
+    let programs = Kind { command: "run ./programs.toml -v", ..design };
+    let real_time = Kind {
+        command: "run ./system.toml -v",
+        faults: "It was not tested which faults the anomaly needs.",
+        has_messages: false,
+        has_logs: true,
+    };
+    let virtual_time =
+        Kind { command: "run ./system.toml -v --time virtual", has_messages: true, ..real_time };
+    let virtual_time = cfg!(target_arch = "x86_64").then_some(virtual_time);
+    together(&Vec::from_iter([design, programs, real_time].into_iter().chain(virtual_time)), check);
+}
