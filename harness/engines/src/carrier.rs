@@ -7,7 +7,7 @@ use wrack_sim::NodeId;
 use crate::cluster::SharedCluster;
 
 /// The time and transport functions that a runtime provides for one member.
-pub trait Carrier {
+pub(crate) trait Carrier {
     /// Nanoseconds since the run began.
     fn now_ns(&self) -> u64;
     /// Waits until the given time. A carrier with a coarse clock may return later, but never
@@ -25,7 +25,7 @@ const NEVER_NS: u64 = 1 << 60;
 
 /// Runs a member until the caller drops the future, when the member crashes. The sockets of
 /// `carrier` must already be open.
-pub async fn run_member(cluster: &SharedCluster, member: NodeId, mut carrier: impl Carrier) {
+pub(crate) async fn run_member(cluster: &SharedCluster, member: NodeId, mut carrier: impl Carrier) {
     cluster.listen(member);
     // The timer changes only if the next due time does, which most messages do not affect.
     let mut timer = pin!(carrier.sleep_until(NEVER_NS));

@@ -1,9 +1,12 @@
 //! The available engines and their properties.
 
+use wrack_driver::{Driver, Start};
 use wrack_history::catalogue::EngineInfo;
-use wrack_sim::{Controller, Engine, Node, Observer};
+use wrack_sim::Node;
+use wrack_sim::engine::Boot;
 
-use crate::cluster::{Delivered, RunSetup, SharedCluster};
+use crate::carried::OnCarrier;
+use crate::simulated::OnSimulator;
 use crate::turmoil::NODES_MAX;
 use crate::{sockets, turmoil};
 
@@ -77,25 +80,31 @@ pub fn flag(engine: &EngineInfo) -> String {
     }
 }
 
-/// Runs a cluster on an engine until `is_over` returns true, on the current thread: see
+/// The members of a run: its servers, followed by its clients.
+pub struct Members<N> {
+    /// Creates a member when it boots.
+    pub boot: Boot<N>,
+    /// Whether a client has operations left.
+    pub is_busy: fn(&N) -> bool,
+}
+
+/// Boots the members on an engine. All engines but the simulator need a new thread: see
 /// [`alone`](crate::thread::alone).
 ///
 /// # Panics
-/// If the engine is the simulator, which needs no carrier, or is missing from this build; if there
-/// are more nodes than it supports; or if code outside of a node panics.
-pub fn carry<N: Node + 'static, C: Controller + 'static, O: Observer + 'static>(
+/// If the engine is missing from this build, or if there are more nodes than it supports.
+pub fn start<N: Node + 'static>(
     engine: &EngineInfo,
-    setup: RunSetup<N, C, O>,
-    is_over: impl Fn(&Engine<N>) -> bool + 'static,
-) -> Delivered<C, O> {
-    let run = match engine.name {
-        "turmoil" => turmoil::run,
-        "tokio" => sockets::run,
+    start: Start,
+    members: Members<N>,
+) -> Box<dyn Driver> {
+    let runtime = match engine.name {
+        "sim" => return Box::new(OnSimulator::start(start, members)),
+        "turmoil" => turmoil::start,
+        "tokio" => sockets::start,
         #[cfg(madsim)]
-        "madsim" => crate::madsim::run,
+        "madsim" => crate::madsim::start,
         name => unreachable!("{name} has no carrier"),
     };
-    let cluster = SharedCluster::new(setup, Box::new(is_over));
-    let end_ns = run(cluster.clone());
-    cluster.finish(end_ns)
+    Box::new(OnCarrier::start(start, members, runtime))
 }

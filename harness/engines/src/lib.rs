@@ -1,4 +1,5 @@
-//! Carriers: run the same nodes and clients on turmoil, on madsim and on real sockets.
+//! Runs the same nodes and clients on the simulator, and on carriers: turmoil, madsim and real
+//! sockets.
 //!
 //! A [`Node`](wrack_sim::Node) cannot detect which carrier runs it, and this crate tests that. The
 //! effects of nodes and faults are executed by the simulator's own code
@@ -17,18 +18,17 @@
 //!
 //! Sources of nondeterminism and their countermeasures: see [`thread`] and `docs/engines.md`.
 
-pub mod carrier;
-pub mod cluster;
+mod carried;
+mod carrier;
+mod cluster;
 pub mod engines;
 #[cfg(madsim)]
-pub mod madsim;
-pub mod sockets;
+mod madsim;
+mod simulated;
+mod sockets;
 pub mod thread;
-pub mod tick;
-pub mod turmoil;
+mod tick;
+mod turmoil;
 
 #[cfg(test)]
 mod tests;
-
-pub use carrier::Carrier;
-pub use cluster::{Delivered, RunSetup};

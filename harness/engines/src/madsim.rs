@@ -20,6 +20,7 @@ use ::madsim::time::{TimeHandle, sleep};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use wrack_sim::NodeId;
 
+use crate::carried;
 use crate::carrier::{self, Carrier};
 use crate::cluster::SharedCluster;
 
@@ -36,50 +37,59 @@ thread_local! {
     static CLUSTER: RefCell<Option<Rc<SharedCluster>>> = const { RefCell::new(None) };
 }
 
-/// Runs a cluster on madsim, and returns the virtual time at the end in nanoseconds.
-///
-/// # Panics
-/// If code outside of a node panics.
-pub fn run(cluster: Rc<SharedCluster>) -> u64 {
+/// Creates the nodes of a cluster.
+pub(crate) fn start(cluster: Rc<SharedCluster>) -> Box<dyn carried::Runtime> {
     let mut settings = ::madsim::Config::default();
     // Links are simulated by the cluster, so madsim delivers messages immediately.
     settings.net.send_latency = Duration::ZERO..Duration::from_nanos(1);
     let runtime = Runtime::with_seed_and_config(cluster.config.seed, settings);
     CLUSTER.set(Some(Rc::clone(&cluster)));
-    let end_ns = runtime.block_on(supervise(&runtime, &cluster));
-    CLUSTER.set(None);
-    end_ns
+    let names = (0..).zip(&cluster.config.names);
+    let nodes = names.map(|(id, name)| boot(&runtime, NodeId(id), name)).collect();
+    Box::new(Nodes { cluster, nodes, runtime })
 }
 
-async fn supervise(runtime: &Runtime, cluster: &SharedCluster) -> u64 {
-    let names = cluster.config.names.iter();
-    let started = (0..).zip(names).map(|(id, name)| start(runtime, NodeId(id), name));
-    let nodes: Vec<NodeHandle> = started.collect();
-    while !cluster.is_over() {
-        let now_ns = elapsed_ns();
-        for change in cluster.manage(now_ns) {
-            let node = nodes[change.member.index()].id();
-            match change.is_up {
-                true => Handle::current().restart(node),
-                false => Handle::current().kill(node),
+struct Nodes {
+    cluster: Rc<SharedCluster>,
+    nodes: Vec<NodeHandle>,
+    runtime: Runtime,
+}
+
+impl carried::Runtime for Nodes {
+    fn run(&mut self) {
+        self.runtime.block_on(async {
+            loop {
+                let now_ns = elapsed_ns();
+                for change in self.cluster.manage(now_ns) {
+                    let node = self.nodes[change.member.index()].id();
+                    match change.is_up {
+                        true => Handle::current().restart(node),
+                        false => Handle::current().kill(node),
+                    }
+                }
+                if self.cluster.must_wait(now_ns) {
+                    return;
+                }
+                let next_ns = self.cluster.next_managed_ns().min(now_ns + CHECK_NS);
+                sleep(Duration::from_nanos(next_ns.saturating_sub(now_ns))).await;
             }
-        }
-        let next_ns = cluster.next_managed_ns().min(now_ns + CHECK_NS);
-        sleep(Duration::from_nanos(next_ns.saturating_sub(now_ns))).await;
+        });
     }
-    let end_ns = elapsed_ns();
-    for node in nodes {
-        Handle::current().kill(node.id());
+
+    fn stop(self: Box<Self>) {
+        self.runtime.block_on(async {
+            self.nodes.iter().for_each(|node| Handle::current().kill(node.id()));
+            // A killed task drops its reference to the cluster only when it is scheduled again.
+            sleep(Duration::from_millis(1)).await;
+        });
+        CLUSTER.set(None);
     }
-    // A killed task is dropped, with its reference to the cluster, only when it is scheduled again.
-    sleep(Duration::from_millis(1)).await;
-    end_ns
 }
 
 /// Starts a member on its own node.
-fn start(runtime: &Runtime, member: NodeId, name: &str) -> NodeHandle {
+fn boot(runtime: &Runtime, member: NodeId, name: &str) -> NodeHandle {
     let run = move || async move {
-        let cluster = CLUSTER.with_borrow(Clone::clone).expect("`run` has set the cluster");
+        let cluster = CLUSTER.with_borrow(Clone::clone).expect("`start` has set the cluster");
         carrier::run_member(&cluster, member, Mailbox::bind(member).await).await;
     };
     runtime.create_node().name(name).ip(address(member).ip()).init(run).build()

@@ -16,6 +16,7 @@ use tokio::task::{JoinHandle, LocalSet, spawn_local};
 use tokio::time::{Instant, sleep};
 use wrack_sim::NodeId;
 
+use crate::carried::Runtime;
 use crate::carrier::{self, Carrier};
 use crate::cluster::SharedCluster;
 
@@ -25,45 +26,62 @@ const FRAME_BYTES_MAX: u32 = 1 << 30;
 /// Maximum time between two checks for crashes and the end of the run.
 const CHECK_NS: u64 = 1_000_000;
 
-/// Runs a cluster on real sockets until the run is over, and returns its duration, in nanoseconds.
+/// Opens the sockets of a cluster.
 ///
 /// # Panics
-/// If the system provides no sockets on loopback, or code outside of a node panics.
-pub fn run(cluster: Rc<SharedCluster>) -> u64 {
+/// If the system provides no sockets on loopback.
+pub(crate) fn start(cluster: Rc<SharedCluster>) -> Box<dyn Runtime> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.expect("the system supports asynchronous I/O");
-    LocalSet::new().block_on(&runtime, supervise(&cluster))
-}
-
-async fn supervise(cluster: &Rc<SharedCluster>) -> u64 {
+    let (runtime, local) =
+        (runtime.expect("the system supports asynchronous I/O"), LocalSet::new());
     let members = cluster.config.names.len();
     let network = Network::new(members);
-    let mut tasks = Vec::new();
-    for member in (0..members as u16).map(NodeId) {
-        tasks.push(Some(start(cluster, member, &network).await));
+    let boot = |member| Some(local.block_on(&runtime, boot(&cluster, NodeId(member), &network)));
+    let tasks = (0..members as u16).map(boot).collect();
+    Box::new(Loopback { cluster, network, tasks, local, runtime })
+}
+
+struct Loopback {
+    cluster: Rc<SharedCluster>,
+    network: Rc<Network>,
+    /// The task of each member that is up.
+    tasks: Vec<Option<JoinHandle<()>>>,
+    local: LocalSet,
+    runtime: tokio::runtime::Runtime,
+}
+
+impl Runtime for Loopback {
+    fn run(&mut self) {
+        let Self { cluster, network, tasks, local, runtime } = self;
+        local.block_on(runtime, async {
+            loop {
+                let now_ns = network.now_ns();
+                for change in cluster.manage(now_ns) {
+                    let task = &mut tasks[change.member.index()];
+                    if let Some(running) = task.take() {
+                        stop(running).await;
+                    }
+                    if change.is_up {
+                        *task = Some(boot(cluster, change.member, network).await);
+                    }
+                }
+                if cluster.must_wait(now_ns) {
+                    return;
+                }
+                network.sleep_until(cluster.next_managed_ns().min(now_ns + CHECK_NS)).await;
+            }
+        });
     }
-    while !cluster.is_over() {
-        let now_ns = network.now_ns();
-        for change in cluster.manage(now_ns) {
-            let task = &mut tasks[change.member.index()];
-            if let Some(running) = task.take() {
-                stop(running).await;
-            }
-            if change.is_up {
-                *task = Some(start(cluster, change.member, &network).await);
-            }
+
+    fn stop(self: Box<Self>) {
+        for task in self.tasks.into_iter().flatten() {
+            self.local.block_on(&self.runtime, stop(task));
         }
-        let next_ns = cluster.next_managed_ns().min(now_ns + CHECK_NS);
-        network.sleep_until(next_ns).await;
     }
-    for task in tasks.into_iter().flatten() {
-        stop(task).await;
-    }
-    network.now_ns()
 }
 
 /// Starts the task of a member. Its sockets are bound when this returns.
-async fn start(
+async fn boot(
     cluster: &Rc<SharedCluster>,
     member: NodeId,
     network: &Rc<Network>,

@@ -1,17 +1,19 @@
 //! Tests for all carriers: crashes, pauses, message order, disk faults, panics and endless loops.
 
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use wrack_driver::{Doubt, Start};
+use wrack_history::catalogue::EngineInfo;
 use wrack_history::load::Environment;
 use wrack_history::setting::Delay;
 use wrack_history::{Fact, FactRecord};
-use wrack_sim::engine::EVENTS_MAX;
 use wrack_sim::network::{LinkAction, LinkRule, Messages};
 use wrack_sim::world::{DiskFault, DiskTrouble, TailChance};
-use wrack_sim::{
-    Controller, Cx, Engine, EngineConfig, LimitError, Node, NodeId, TraceLevel, World,
-};
+use wrack_sim::{Controller, Cx, EngineConfig, Node, NodeId, Recording, TraceLevel, World};
 
-use crate::cluster::{Delivered, RunSetup};
-use crate::{engines, thread};
+use crate::engines::{self, Members};
+use crate::thread;
 
 const MS: u64 = 1_000_000;
 const END_NS: u64 = 400 * MS;
@@ -80,23 +82,27 @@ impl Controller for Script {
     }
 }
 
-/// Runs the script on every carrier, and passes each result to `check`.
-fn on_each(
-    mode: Mode,
-    script: &[Action],
-    check: impl Fn(&'static str, &Delivered<Script, ()>) + Sync,
-) {
-    for engine in [engines::TURMOIL, engines::TOKIO, engines::MADSIM] {
-        if engine.missing.is_none() {
-            thread::alone(|| {
-                let is_over = |engine: &Engine<Chatter>| engine.now_ns() >= END_NS;
-                check(engine.name, &engines::carry(&engine, setup(mode, script), is_over));
-            });
-        }
+/// Runs the script on every carrier, and passes each recording to `check`.
+fn on_each(mode: Mode, script: &[Action], check: impl Fn(&'static str, &Recording)) {
+    for engine in carriers() {
+        let run = || run(engine, start(script), mode);
+        check(engine.name, &thread::alone(run).expect("it reaches no limit"));
     }
 }
 
-fn setup(mode: Mode, script: &[Action]) -> RunSetup<Chatter, Script, ()> {
+fn carriers() -> impl Iterator<Item = &'static EngineInfo> {
+    engines::ALL.into_iter().skip(1).filter(|engine| engine.missing.is_none())
+}
+
+fn run(engine: &EngineInfo, start: Start, mode: Mode) -> Result<Recording, Doubt> {
+    let boot = Box::new(move |id, _| Chatter { id, beats: 0, mode });
+    let mut driver = engines::start(engine, start, Members { boot, is_busy: |_| false });
+    let advanced = driver.advance(END_NS / 2).and_then(|()| driver.advance(END_NS));
+    let recording = driver.stop().recording;
+    advanced.map(|()| recording)
+}
+
+fn start(script: &[Action]) -> Start {
     let latency = Delay::uniform(3 * MS, 5 * MS);
     let config = EngineConfig {
         seed: 1,
@@ -110,23 +116,20 @@ fn setup(mode: Mode, script: &[Action]) -> RunSetup<Chatter, Script, ()> {
         trace: TraceLevel::Hash,
         keep_all_facts: true,
     };
-    let boot = move |id, _| Chatter { id, beats: 0, mode };
-    let (controller, observer) = (Script(script.to_vec()), ());
-    let (boot, events_max) = (Box::new(boot), EVENTS_MAX);
-    RunSetup { config, boot, controller, observer, operations: 0, events_max }
+    Start { nemesis: Rc::new(RefCell::new(Script(script.to_vec()))), ..Start::of(config) }
 }
 
 /// Times at which a node recorded facts of this kind, in milliseconds.
-fn times(delivered: &Delivered<Script, ()>, node: u16, kind: &str) -> Vec<u64> {
-    let facts = delivered.recording.facts.iter();
+fn times(recording: &Recording, node: u16, kind: &str) -> Vec<u64> {
+    let facts = recording.facts.iter();
     let wanted = facts.filter(|fact| fact.node == node && fact.fact.is_named(kind));
     wanted.map(|fact| fact.ns / MS).collect()
 }
 
 /// Number of messages that a node received in this period. The tests require only low numbers,
 /// because real sockets are slow on a busy machine.
-fn heard_between(delivered: &Delivered<Script, ()>, node: u16, from: u64, to: u64) -> usize {
-    times(delivered, node, "heard").into_iter().filter(|ms| (from..to).contains(ms)).count()
+fn heard_between(recording: &Recording, node: u16, from: u64, to: u64) -> usize {
+    times(recording, node, "heard").into_iter().filter(|ms| (from..to).contains(ms)).count()
 }
 
 fn crash(world: &mut dyn World) {
@@ -145,26 +148,26 @@ fn release(world: &mut dyn World) {
 
 #[test]
 fn a_member_that_crashed_is_silent_and_boots_with_its_disk() {
-    on_each(Mode::Chats, &[(100, crash), (200, release)], |engine, delivered| {
-        let crashed = delivered.recording.facts.iter().filter(|fact| fact.fact == Fact::Crashed);
+    on_each(Mode::Chats, &[(100, crash), (200, release)], |engine, recording| {
+        let crashed = recording.facts.iter().filter(|fact| fact.fact == Fact::Crashed);
         assert_eq!(crashed.count(), 1, "{engine}");
-        assert_eq!(heard_between(delivered, 1, 110, 195), 0, "{engine}");
-        let kept = delivered.recording.facts.iter().filter_map(|fact| match &fact.fact {
+        assert_eq!(heard_between(recording, 1, 110, 195), 0, "{engine}");
+        let kept = recording.facts.iter().filter_map(|fact| match &fact.fact {
             Fact::Custom { name, value } if name == "kept" && fact.node == 1 => value.as_integer(),
             _ => None,
         });
         let kept: Vec<_> = kept.collect();
         assert!(kept.len() == 2 && kept[0] == 0 && kept[1] >= 3, "{engine}: {kept:?}");
-        assert!(heard_between(delivered, 1, 210, 400) > 5, "{engine}");
-        assert!(heard_between(delivered, 0, 300, 400) > 3, "{engine}: its messages arrive again");
+        assert!(heard_between(recording, 1, 210, 400) > 5, "{engine}");
+        assert!(heard_between(recording, 0, 300, 400) > 3, "{engine}: its messages arrive again");
     });
 }
 
 #[test]
 fn a_paused_member_receives_all_messages_when_it_resumes() {
-    on_each(Mode::Chats, &[(100, pause), (200, release)], |engine, delivered| {
-        assert_eq!(heard_between(delivered, 1, 110, 195), 0, "{engine}");
-        assert!(heard_between(delivered, 1, 195, 250) > 5, "{engine}");
+    on_each(Mode::Chats, &[(100, pause), (200, release)], |engine, recording| {
+        assert_eq!(heard_between(recording, 1, 110, 195), 0, "{engine}");
+        assert!(heard_between(recording, 1, 195, 250) > 5, "{engine}");
     });
 }
 
@@ -177,20 +180,20 @@ fn messages_of_a_pair_stay_in_order_unless_they_are_reordered() {
         let (from, to, messages) = (everyone.clone(), everyone, Messages::All);
         world.add_rule(fault, LinkRule { id: 0, from, to, messages, action });
     }
-    let from_first = |delivered: &Delivered<Script, ()>| {
-        let facts = delivered.recording.facts.iter();
+    let from_first = |recording: &Recording| {
+        let facts = recording.facts.iter();
         let told = facts.filter_map(|fact| match &fact.fact {
             Fact::Custom { name, value } if name == "heard" && fact.node == 1 => value.as_integer(),
             _ => None,
         });
         told.filter(|told| told >> 32 == 0).map(|told| told as u32).collect::<Vec<_>>()
     };
-    on_each(Mode::Chats, &[], |engine, delivered| {
-        let told = from_first(delivered);
+    on_each(Mode::Chats, &[], |engine, recording| {
+        let told = from_first(recording);
         assert!(told.len() > 8 && told.is_sorted(), "{engine}: {told:?}");
     });
-    on_each(Mode::Chats, &[(0, reorder)], |engine, delivered| {
-        let told = from_first(delivered);
+    on_each(Mode::Chats, &[(0, reorder)], |engine, recording| {
+        let told = from_first(recording);
         assert!(told.len() > 8 && !told.is_sorted(), "{engine}: {told:?}");
     });
 }
@@ -206,8 +209,8 @@ fn falsely_confirmed_syncs_are_lost_on_every_carrier() {
         world.release(1, NodeId(1));
     }
     let script: [Action; 3] = [(0, lie), (100, crash), (150, release_crashed)];
-    on_each(Mode::Chats, &script, |engine, delivered| {
-        let kept = delivered.recording.facts.iter().filter(|fact| {
+    on_each(Mode::Chats, &script, |engine, recording| {
+        let kept = recording.facts.iter().filter(|fact| {
             fact.node == 1 && fact.fact == Fact::Custom { name: "kept".into(), value: 0.into() }
         });
         assert_eq!(kept.count(), 2, "{engine}");
@@ -216,28 +219,24 @@ fn falsely_confirmed_syncs_are_lost_on_every_carrier() {
 
 #[test]
 fn a_panic_of_a_design_is_a_fact_and_the_others_continue() {
-    on_each(Mode::Panics, &[], |engine, delivered| {
+    on_each(Mode::Panics, &[], |engine, recording| {
         let failed = |fact: &&FactRecord| matches!(fact.fact, Fact::AssertionFailed { .. });
-        let failed: Vec<_> = delivered.recording.facts.iter().filter(failed).collect();
+        let failed: Vec<_> = recording.facts.iter().filter(failed).collect();
         assert!(failed.len() == 1 && failed[0].node == 1, "{engine}: {failed:?}");
-        assert!(heard_between(delivered, 0, 300, 400) > 2, "{engine}");
+        assert!(heard_between(recording, 0, 300, 400) > 2, "{engine}");
     });
 }
 
 #[test]
 fn a_node_that_spins_without_letting_time_pass_is_named() {
-    on_each(Mode::Spins, &[], |engine, delivered| match &delivered.limit {
-        Some(LimitError::Spin { nodes, .. }) => assert_eq!(nodes, "n2", "{engine}"),
-        limit => panic!("{engine}: {limit:?}"),
-    });
+    for engine in carriers() {
+        let doubt = thread::alone(|| run(engine, start(&[]), Mode::Spins)).unwrap_err();
+        assert!(doubt.to_string().ends_with("were caused by n2"), "{}: {doubt}", engine.name);
+    }
 }
 
 #[test]
 fn a_run_that_needs_more_events_than_it_may_is_ended() {
-    let limit = thread::alone(|| {
-        let setup = RunSetup { events_max: 100, ..setup(Mode::Chats, &[]) };
-        let is_over = |engine: &Engine<Chatter>| engine.now_ns() >= END_NS;
-        engines::carry(&engines::TURMOIL, setup, is_over).limit
-    });
-    assert!(matches!(limit, Some(LimitError::Spin { ns, .. }) if ns < END_NS), "{limit:?}");
+    let run = || run(&engines::TURMOIL, Start { events_max: 100, ..start(&[]) }, Mode::Chats);
+    assert!(matches!(thread::alone(run), Err(Doubt::TooLong(_))));
 }

@@ -12,7 +12,7 @@ const LONGEST_NS: u64 = 5_000_000;
 
 /// Half of the typical latency of a message, in whole milliseconds from 1 to 5. Every host runs in
 /// every tick, so shorter ticks cost time, and longer ones delay messages.
-pub fn for_environment(environment: &Environment) -> Duration {
+pub(crate) fn for_environment(environment: &Environment) -> Duration {
     let quickest =
         typical_ns(&environment.peer_latency).min(typical_ns(&environment.client_latency));
     let tick_ns = (quickest / 2).clamp(SHORTEST_NS, LONGEST_NS);

@@ -4,12 +4,10 @@
 //! turmoil runs one host after the other in each tick, so time has the resolution of a tick.
 //! Members need no timers: before each tick, the carrier wakes those that have events due. The cost
 //! grows faster than the square of the number of hosts.
-//!
-//! [`builder`] and [`steps`] work for any hosts.
 
 use std::cell::{Cell, RefCell};
 use std::net::{Ipv4Addr, SocketAddr};
-use std::ops::{ControlFlow, Range};
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -19,14 +17,15 @@ use tokio::task::JoinSet;
 use wrack_sim::NodeId;
 use wrack_sim::clock::WALL_EPOCH_NS;
 
+use crate::carried::Runtime;
 use crate::carrier::{self, Carrier};
 use crate::cluster::SharedCluster;
 use crate::tick;
 
 /// With more hosts, runs become too slow.
-pub const HOSTS_MAX: usize = 25;
+const HOSTS_MAX: usize = 25;
 /// One host is reserved for the clients.
-pub const NODES_MAX: usize = HOSTS_MAX - 1;
+pub(crate) const NODES_MAX: usize = HOSTS_MAX - 1;
 /// The host of all clients, which never crash.
 const CLIENTS: &str = "clients";
 /// The port of nodes and of the first client. The other clients use the following ports.
@@ -34,18 +33,24 @@ const PORT: u16 = 7_000;
 /// Maximum number of datagrams that may wait for a member. Further ones are lost.
 const DATAGRAMS_WAITING_MAX: usize = 1 << 16;
 
-/// Runs a cluster on turmoil, and returns the virtual time at the end in nanoseconds.
+/// Creates the hosts of a cluster.
 ///
 /// # Panics
-/// If there are more than [`NODES_MAX`] nodes, or code outside of a node panics.
-pub fn run(cluster: Rc<SharedCluster>) -> u64 {
+/// If there are more than [`NODES_MAX`] nodes.
+pub(crate) fn start(cluster: Rc<SharedCluster>) -> Box<dyn Runtime> {
     let (names, servers) = (&cluster.config.names, cluster.config.servers);
     assert!(servers <= NODES_MAX, "turmoil carries at most {NODES_MAX} nodes, not {servers}");
     let tick = tick::for_environment(&cluster.config.environment);
-    // Links are simulated by the cluster, so turmoil delivers datagrams in the next tick.
-    let mut builder = builder(cluster.config.seed, tick);
-    builder.min_message_latency(Duration::ZERO).max_message_latency(Duration::ZERO);
-    let mut sim = builder.build();
+    let mut sim = Builder::new()
+        .rng_seed(cluster.config.seed)
+        .epoch(UNIX_EPOCH + Duration::from_nanos(WALL_EPOCH_NS))
+        .tick_duration(tick)
+        .simulation_duration(Duration::MAX)
+        .udp_capacity(DATAGRAMS_WAITING_MAX)
+        // Links are simulated by the cluster, so turmoil delivers datagrams in the next tick.
+        .min_message_latency(Duration::ZERO)
+        .max_message_latency(Duration::ZERO)
+        .build();
     let addresses = (0..names.len()).map(|index| match index.checked_sub(servers) {
         None => SocketAddr::new(sim.lookup(names[index].as_str()), PORT),
         Some(client) => SocketAddr::new(sim.lookup(CLIENTS), PORT + client as u16),
@@ -57,22 +62,37 @@ pub fn run(cluster: Rc<SharedCluster>) -> u64 {
         let (cluster, network) = (Rc::clone(&cluster), Rc::clone(&network));
         sim.host(host, move || run_host(Rc::clone(&cluster), first..end, Rc::clone(&network)));
     }
-    let end_ns = steps(&mut sim, |sim, now_ns| {
-        network.now_ns.set(now_ns);
-        for change in cluster.manage(now_ns) {
-            let name = names[change.member.index()].as_str();
-            match change.is_up {
-                true => sim.bounce(name),
-                false => sim.crash(name),
+    Box::new(Hosts { sim, cluster, network })
+}
+
+struct Hosts {
+    sim: Sim<'static>,
+    cluster: Rc<SharedCluster>,
+    network: Rc<Network>,
+}
+
+impl Runtime for Hosts {
+    fn run(&mut self) {
+        let Self { sim, cluster, network } = self;
+        loop {
+            let now_ns = sim.elapsed().as_nanos() as u64;
+            network.now_ns.set(now_ns);
+            for change in cluster.manage(now_ns) {
+                let name = cluster.config.names[change.member.index()].as_str();
+                match change.is_up {
+                    true => sim.bounce(name),
+                    false => sim.crash(name),
+                }
             }
+            cluster.wake_due(now_ns);
+            if cluster.must_wait(now_ns) {
+                return;
+            }
+            sim.step().expect("no host fails, because panics of nodes are caught");
         }
-        cluster.wake_due(now_ns);
-        match cluster.is_over() {
-            true => ControlFlow::Break(()),
-            false => ControlFlow::Continue(()),
-        }
-    });
-    end_ns.expect("no host fails, because panics of nodes are caught")
+    }
+
+    fn stop(self: Box<Self>) {}
 }
 
 async fn run_host(
@@ -93,35 +113,6 @@ async fn run_host(
         ended??;
     }
     std::future::pending().await
-}
-
-/// A simulation that depends only on its seed, with a fixed epoch and no time limit.
-pub fn builder(seed: u64, tick: Duration) -> Builder {
-    let mut builder = Builder::new();
-    builder
-        .rng_seed(seed)
-        .epoch(UNIX_EPOCH + Duration::from_nanos(WALL_EPOCH_NS))
-        .tick_duration(tick)
-        .simulation_duration(Duration::MAX)
-        .udp_capacity(DATAGRAMS_WAITING_MAX);
-    builder
-}
-
-/// Steps a simulation until `between`, which is called before every step, breaks. Returns the
-/// virtual time at the end, in nanoseconds.
-///
-/// Errors: the software of a host returned an error, or its main task panicked.
-pub fn steps(
-    sim: &mut Sim<'_>,
-    mut between: impl FnMut(&mut Sim<'_>, u64) -> ControlFlow<()>,
-) -> Result<u64, Box<dyn std::error::Error>> {
-    loop {
-        let now_ns = sim.elapsed().as_nanos() as u64;
-        if between(sim, now_ns).is_break() {
-            return Ok(now_ns);
-        }
-        sim.step()?;
-    }
 }
 
 /// Data shared by all members of a run.

@@ -1,18 +1,23 @@
 //! Raft on every carrier. The leader and one client are repeatedly separated from the others, and
 //! the checker of the simulator's runs judges the history.
 
+use std::cell::RefCell;
+use std::rc::Rc;
+
 use wrack_checkers::{Evidence, by_code};
 use wrack_designs::raft::RaftDesign;
-use wrack_engines::{RunSetup, engines, thread};
+use wrack_driver::Start;
+use wrack_engines::engines::{self, Members};
+use wrack_engines::thread;
 use wrack_history::catalogue::{EngineInfo, defaults};
 use wrack_history::load::{Environment, KeyDistribution, Pace, RetryKey, RetryPolicy, Workload};
 use wrack_history::setting::Delay;
 use wrack_history::{Fact, Setting, Settings, SmolStr, Verdict};
 use wrack_sim::client::{Client, ClientPlan};
-use wrack_sim::engine::{Boot, EVENTS_MAX};
+use wrack_sim::engine::Boot;
 use wrack_sim::network::{LinkAction, LinkRule, Messages, NodeSet, RuleId};
 use wrack_sim::{
-    Cluster, Controller, Design, Engine, EngineConfig, Member, NodeId, Recording, TraceLevel, World,
+    Cluster, Controller, Design, EngineConfig, Member, NodeId, Recording, TraceLevel, World,
 };
 
 const MILLISECOND: u64 = 1_000_000;
@@ -87,18 +92,12 @@ fn check_twice(engine: &EngineInfo) {
 /// Separates the leader and one client three times for 10 s.
 fn isolate_leader(engine: &EngineInfo, variant: &str, seed: u64) -> Recording {
     thread::alone(|| {
-        let setup = RunSetup {
-            config: config(seed),
-            boot: boot(variant, seed),
-            controller: Isolation { next_ns: 2 * SECOND, rules: Vec::new() },
-            observer: (),
-            operations: 0,
-            events_max: EVENTS_MAX,
-        };
-        let is_over = |engine: &Engine<RaftMember>| engine.now_ns() >= DURATION_NS;
-        let delivered = engines::carry(engine, setup, is_over);
-        assert_eq!(delivered.limit, None);
-        delivered.recording
+        let nemesis = Rc::new(RefCell::new(Isolation { next_ns: 2 * SECOND, rules: Vec::new() }));
+        let members = Members { boot: boot(variant, seed), is_busy: |_| false };
+        let mut driver =
+            engines::start(engine, Start { nemesis, ..Start::of(config(seed)) }, members);
+        driver.advance(DURATION_NS).unwrap();
+        driver.stop().recording
     })
 }
 

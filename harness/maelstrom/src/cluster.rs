@@ -1,4 +1,4 @@
-//! A cluster of programs on the simulator, in virtual or in real time.
+//! The driver of programs: their cluster on the simulator, in virtual or in real time.
 
 use std::cell::RefCell;
 use std::ops::Range;
@@ -8,14 +8,12 @@ use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use tempfile::TempDir;
+use wrack_driver::{Doubt, Driver, Refusal, Simulator, Start, Stopped, has_finished};
 use wrack_history::FactRecord;
-use wrack_scenario::System;
-use wrack_sim::client::ClientPlan;
+use wrack_scenario::{Secrets, System};
+use wrack_sim::chance::Digest;
 use wrack_sim::network::FaultHandle;
-use wrack_sim::{
-    Client, Controller, Engine, EngineConfig, LimitError, NodeId, Observer, Recording, Watched,
-    World,
-};
+use wrack_sim::{Client, Controller, Engine, NodeId, Watched, World};
 
 use crate::SERVICES;
 use crate::command::{Command, Place};
@@ -36,24 +34,12 @@ const SHORT: Duration = Duration::from_micros(100);
 /// Maelstrom waits as long for the answer to `init`.
 const STARTS_WITHIN: Duration = Duration::from_secs(10);
 
-/// What a cluster consists of.
-pub struct Setup {
-    /// The description of the programs.
-    pub system: System,
-    /// The simulation: the names of programs and clients, then those of the services.
-    pub config: EngineConfig,
-    /// The clients.
-    pub clients: Vec<ClientPlan>,
-    /// Where the programs keep their files and logs. What is there is deleted. If absent, they are kept in a temporary
-    /// folder until the run ends.
-    pub folder: Option<PathBuf>,
-}
-
 /// A running cluster.
 pub struct Programs {
     engine: Engine<Member>,
     hub: Rc<Hub>,
-    servers: usize,
+    start: Start,
+    secrets: Secrets,
     /// When the run began; only in real time.
     began: Option<Instant>,
     /// The longest time by which an event was late, in nanoseconds.
@@ -111,12 +97,19 @@ fn room(folder: Option<PathBuf>) -> io::Result<(PathBuf, Option<TempDir>)> {
 }
 
 impl Programs {
-    /// Starts all programs, and waits until they are ready.
+    /// Starts all programs, and waits until they are ready. The names end with the [`SERVICES`].
+    ///
+    /// The programs keep their files and logs in `folder`, and what is there is deleted. Without
+    /// one, they get a temporary folder until the run ends.
     ///
     /// Errors: a program did not start, or did not answer its first messages.
-    pub fn start(setup: Setup, observer: &mut dyn Observer) -> Result<Self, String> {
-        let Setup { system, config, clients, folder } = setup;
+    pub fn start(
+        mut start: Start,
+        system: &System,
+        folder: Option<PathBuf>,
+    ) -> Result<Self, Refusal> {
         sleep_exactly();
+        let (config, clients) = (start.config.clone(), std::mem::take(&mut start.clients));
         let servers = config.servers;
         let own = system.programs.as_ref().expect("its members are programs");
         let (folder, temporary) = room(folder).map_err(|error| error.to_string())?;
@@ -126,7 +119,7 @@ impl Programs {
         };
         let hub = Rc::new(Hub::new(own, &config.names, servers, journal));
         let links = Links::of(own, &config);
-        let starter = Starter { system, folder, hub: Rc::clone(&hub) };
+        let starter = Starter { system: system.clone(), folder, hub: Rc::clone(&hub) };
         // All programs start at the same time, although the simulator boots one after the other.
         let ids = (0..servers as u16).map(NodeId);
         let first: Vec<_> = ids.map(|id| starter.start(id)).collect();
@@ -150,79 +143,28 @@ impl Programs {
                 Member::Program(Program::new(Rc::clone(&own), id, process))
             }
         });
-        let mut engine = Engine::new(config, boot, observer);
+        let mut engine = Engine::new(config, boot, &mut start.observer);
         if let Some(mut links) = links {
-            engine.run(1, &mut links, observer).map_err(|error| error.to_string())?;
+            engine.run(1, &mut links, &mut start.observer).map_err(|error| error.to_string())?;
         }
+        let (secrets, began) = (system.secrets.clone(), None);
         let mut cluster =
-            Self { engine, hub, servers, began: None, late_ns_max: 0, _temporary: temporary };
-        cluster.wait_until_ready(observer);
+            Self { engine, hub, start, secrets, began, late_ns_max: 0, _temporary: temporary };
+        cluster.wait_until_ready();
         cluster.hub.has_begun.set(true);
-        match cluster.hub.trouble() {
-            Some(why) => Err(why),
-            None => Ok(cluster),
-        }
+        cluster.can_go_on()?;
+        cluster.start.configure(&mut cluster.engine);
+        cluster.engine.count_all_effects();
+        Ok(cluster)
     }
 
-    /// The simulation.
-    pub fn engine(&mut self) -> &mut Engine<Member> {
-        &mut self.engine
-    }
-
-    /// The simulation, to look at.
-    pub fn engine_ref(&self) -> &Engine<Member> {
-        &self.engine
-    }
-
-    /// Ends the programs, and returns the recording with a digest of everything that they wrote.
-    pub fn finish(self) -> (Recording, u64) {
-        let mut recording = self.engine.finish();
-        // Remarks bypass the trace, so that a new kind of them leaves the hashes of stored runs as they are.
-        recording.facts.extend(self.hub.remarks.take().into_values());
-        recording.facts.sort_by_key(|record| record.ns);
-        let peer_messages = Some(self.hub.peer_messages.get());
-        (Recording { peer_messages, ..recording }, self.hub.digest.get())
-    }
-
-    /// Why a valid verdict would be vacuous: like Maelstrom, Wrack wants each type of request to succeed once.
-    pub fn doubts(&self) -> Vec<String> {
-        let unserved = self.hub.unserved().into_iter().filter(|_| self.hub.dialect.like_maelstrom);
-        unserved.map(|kind| format!("no `{kind}` request succeeded")).collect()
-    }
-
-    /// The longest time by which an event was late, in nanoseconds; 0 with virtual time.
-    pub fn late_ns_max(&self) -> u64 {
-        self.late_ns_max
-    }
-
-    /// Executes all events that are due before `until_ns`.
-    ///
-    /// Errors: the run reached a limit of the engine, or a program does not keep to virtual time.
-    pub fn run(
-        &mut self,
-        until_ns: u64,
-        controller: &mut dyn Controller,
-        observer: &mut dyn Observer,
-    ) -> Result<(), LimitError> {
-        let controller = &mut NotBefore { ns: self.engine.now_ns(), controller };
-        if self.hub.is_real {
-            return self.follow(until_ns, controller, observer);
-        }
-        let outcome = self.engine.run(until_ns, controller, observer);
-        self.programs().for_each(Program::refuse_alarm);
-        match self.hub.trouble() {
-            Some(why) => Err(LimitError::Outside(why)),
-            None => outcome,
-        }
+    /// Errors: a program does not keep to virtual time, or cannot be served.
+    fn can_go_on(&self) -> Result<(), Refusal> {
+        self.hub.trouble().map_or(Ok(()), |refusal| Err(refusal.map(|why| self.secrets.mask(why))))
     }
 
     /// Runs until the clock of the machine has reached `until_ns`.
-    fn follow(
-        &mut self,
-        until_ns: u64,
-        controller: &mut dyn Controller,
-        observer: &mut dyn Observer,
-    ) -> Result<(), LimitError> {
+    fn follow(&mut self, until_ns: u64, controller: &mut dyn Controller) -> Result<(), Doubt> {
         // Programs that use services before they are ready need some time of the simulation.
         let passed = Duration::from_nanos(self.engine.now_ns());
         let now = Instant::now();
@@ -231,11 +173,9 @@ impl Programs {
             let now_ns = began.elapsed().as_nanos() as u64;
             let due_ns = self.engine.next_ns();
             self.late_ns_max = self.late_ns_max.max(now_ns.min(until_ns).saturating_sub(due_ns));
-            self.engine.run(now_ns.min(until_ns), controller, observer)?;
+            self.engine.run(now_ns.min(until_ns), controller, &mut self.start.observer)?;
             self.read_all();
-            if let Some(why) = self.hub.trouble() {
-                return Err(LimitError::Outside(why));
-            }
+            self.can_go_on()?;
             if now_ns >= until_ns {
                 return Ok(());
             }
@@ -251,13 +191,17 @@ impl Programs {
         }
     }
 
+    fn servers(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (0..self.start.config.servers as u16).map(NodeId)
+    }
+
     fn processes(&self) -> impl Iterator<Item = &Process> {
         self.programs().filter_map(Program::process)
     }
 
     /// The programs that are neither paused nor crashed.
     fn programs(&self) -> impl Iterator<Item = &Program> {
-        let ids = (0..self.servers as u16).map(NodeId);
+        let ids = self.servers();
         ids.filter(|id| !self.engine.is_paused(*id)).filter_map(|id| {
             match self.engine.member(id)? {
                 Member::Program(program) => Some(program),
@@ -268,7 +212,7 @@ impl Programs {
 
     /// Pauses and resumes programs as the simulator does, and passes on what they have written.
     fn read_all(&mut self) {
-        for id in (0..self.servers as u16).map(NodeId) {
+        for id in self.servers() {
             let is_paused = self.engine.is_paused(id);
             if let Some(Member::Program(program)) = self.engine.member_mut(id)
                 && let Some(process) = program.process_mut()
@@ -281,9 +225,10 @@ impl Programs {
 
     /// Waits until every program has answered its first messages. Programs can use services before that, so the
     /// simulation goes on, but clients wait.
-    fn wait_until_ready(&mut self, observer: &mut dyn Observer) {
+    fn wait_until_ready(&mut self) {
         let began = Instant::now();
-        let clients = self.servers as u16..(self.hub.members() - SERVICES.len()) as u16;
+        let clients =
+            self.start.config.servers as u16..(self.hub.members() - SERVICES.len()) as u16;
         let mut gate = Gate { clients, at_ns: None, held: None };
         while let Some(id) = self.hub.unready().filter(|_| self.hub.trouble().is_none()) {
             if self.hub.is_topology_due(id) {
@@ -297,7 +242,7 @@ impl Programs {
             let next_ns = self.engine.next_message_ns();
             let is_going_on = next_ns < u64::MAX;
             if is_going_on && (!self.hub.is_real || next_ns <= began.elapsed().as_nanos() as u64) {
-                self.step(next_ns, &mut gate, observer);
+                self.step(next_ns, &mut gate);
             }
             if began.elapsed() > STARTS_WITHIN || !(is_going_on || self.hub.is_real) {
                 self.hub.give_up_on(id);
@@ -307,17 +252,64 @@ impl Programs {
             }
         }
         if gate.held.is_some() {
-            self.step(self.engine.now_ns(), &mut gate, observer);
+            self.step(self.engine.now_ns(), &mut gate);
         }
     }
 
     /// Executes the events at one moment, and opens or closes the gate before them.
-    fn step(&mut self, at_ns: u64, gate: &mut Gate, observer: &mut dyn Observer) {
+    fn step(&mut self, at_ns: u64, gate: &mut Gate) {
         let (is_ready, is_open) = (self.hub.unready().is_none(), gate.held.is_none());
         gate.at_ns = (is_ready != is_open).then(|| self.engine.now_ns());
-        if let Err(error) = self.engine.run(at_ns + 1, gate, observer) {
+        if let Err(error) = self.engine.run(at_ns + 1, gate, &mut self.start.observer) {
             self.hub.give_up(error.to_string());
         }
+    }
+}
+
+impl Driver for Programs {
+    fn now_ns(&self) -> u64 {
+        self.engine.now_ns()
+    }
+
+    fn advance(&mut self, until_ns: u64) -> Result<(), Doubt> {
+        let controller = &mut self.start.nemesis.clone();
+        let controller = &mut NotBefore { ns: self.engine.now_ns(), controller };
+        if self.hub.is_real {
+            return self.follow(until_ns, controller);
+        }
+        let outcome = self.engine.run(until_ns, controller, &mut self.start.observer);
+        self.programs().for_each(Program::refuse_alarm);
+        self.can_go_on()?;
+        Ok(outcome?)
+    }
+
+    fn apply(&mut self, fault: &mut dyn FnMut(&mut dyn World)) {
+        self.engine.apply(fault);
+    }
+
+    fn has_finished(&self) -> bool {
+        let is_busy = |member: &_| matches!(member, Member::Client(client) if !client.is_done());
+        has_finished(&self.engine, self.start.config.servers, is_busy)
+    }
+
+    fn simulator(&mut self) -> Option<&mut dyn Simulator> {
+        Some(&mut self.engine)
+    }
+
+    fn stop(self: Box<Self>) -> Stopped {
+        let (hub, end_ns) = (&self.hub, self.engine.now_ns());
+        let mut recording = self.engine.finish();
+        // Remarks bypass the trace, so that a new kind of them leaves stored hashes as they are.
+        recording.facts.extend(hub.remarks.take().into_values());
+        recording.facts.sort_by_key(|record| record.ns);
+        recording.peer_messages = Some(hub.peer_messages.get());
+        // The trace has only the numbers of messages, and their contents must be equal, too.
+        recording.trace_hash = Digest::mix([recording.trace_hash, hub.digest.get(), 0]);
+        // Like Maelstrom, Wrack wants each type of request to succeed once.
+        let unserved = hub.unserved().into_iter().filter(|_| hub.dialect.like_maelstrom);
+        let doubts = unserved.map(|kind| Doubt::Untested(format!("no `{kind}` request succeeded")));
+        let (doubts, late_ns) = (doubts.collect(), self.late_ns_max);
+        Stopped { doubts, late_ns, ..Stopped::new(recording, end_ns) }
     }
 }
 

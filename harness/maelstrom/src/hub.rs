@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 use serde_json::{Value as Json, json};
+use wrack_driver::Refusal;
 use wrack_history::{FactRecord, SmolStr, Value};
 use wrack_scenario::system::{Programs, Requests, Time};
 use wrack_sim::{NodeId, Reply, Request, Response};
@@ -39,7 +40,7 @@ pub(crate) struct Hub {
     /// Each type of request that clients have sent, and whether one of them has succeeded.
     served: RefCell<BTreeMap<&'static str, bool>>,
     stages: RefCell<Vec<Stage>>,
-    trouble: RefCell<Option<String>>,
+    trouble: RefCell<Option<Refusal>>,
     /// The first violation of the protocol by each program.
     objections: RefCell<BTreeMap<NodeId, String>>,
     /// The first finding of each kind that breaks no guarantee.
@@ -147,8 +148,8 @@ impl Hub {
     }
 
     /// Records why the run cannot go on. The first reason counts.
-    pub fn give_up(&self, why: String) {
-        self.trouble.borrow_mut().get_or_insert(why);
+    pub fn give_up(&self, why: impl Into<Refusal>) {
+        self.trouble.borrow_mut().get_or_insert(why.into());
     }
 
     /// Records a violation of the protocol. The first one of each program counts.
@@ -164,7 +165,7 @@ impl Hub {
     }
 
     /// Why the run cannot go on.
-    pub fn trouble(&self) -> Option<String> {
+    pub fn trouble(&self) -> Option<Refusal> {
         self.trouble.borrow().clone()
     }
 

@@ -29,9 +29,7 @@ mod request;
 mod service;
 mod topology;
 
-pub use cluster::{Programs, Setup};
-pub use line::Line;
-pub use member::Member;
+pub use cluster::Programs;
 pub use operations::adapted;
 pub use process::threads_max;
 

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use wrack_driver::Refusal;
 use wrack_history::{Fact, FactRecord, Value};
-use wrack_scenario::system::{CONNECTED, NEEDS_N0, NEEDS_REAL_TIME};
+use wrack_scenario::system::CONNECTED;
 use wrack_sim::chance::Digest;
 use wrack_sim::{Cx, Node, NodeId, Wire};
 
@@ -141,16 +142,16 @@ impl Program {
 
     fn refuse_timer(&self, what: &str) {
         let name = self.hub.name(self.id);
-        self.hub.give_up(format!("{name} has a timer: {what}: {NEEDS_REAL_TIME}"));
+        self.hub.give_up(Refusal::NeedsTimers(format!("{name} has a timer: {what}")));
     }
 
     /// Whether the run cannot go on, because this program does not wait for its next message, or for another reason.
     fn works_too_long(&self, began: &mut Option<Instant>) -> bool {
         if began.get_or_insert_with(Instant::now).elapsed() > WORKS_MAX {
             let (name, limit) = (self.hub.name(self.id), WORKS_MAX.as_secs());
-            self.hub.give_up(format!(
-                "{name} has been working for {limit} s on one message: {NEEDS_REAL_TIME}"
-            ));
+            self.hub.give_up(Refusal::NeedsTimers(format!(
+                "{name} has been working for {limit} s on one message"
+            )));
         }
         self.hub.trouble().is_some()
     }
@@ -234,8 +235,9 @@ impl Program {
             // Programs for Maelstrom's `--node-count` can rely on this name.
             None if dest == "n0" => {
                 let name = self.hub.name(self.id);
-                self.hub
-                    .give_up(format!("{name} writes to n0, but the first node is n1: {NEEDS_N0}"));
+                self.hub.give_up(Refusal::NeedsN0(format!(
+                    "{name} writes to n0, but the first node is n1"
+                )));
             }
             None if !self.hub.is_wrack(dest) => {
                 self.object(PLACES, format!("{}: there is no {dest}", quoted(line)), cx);

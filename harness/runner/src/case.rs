@@ -3,11 +3,12 @@
 use wrack_history::picture::Picture;
 use wrack_history::{Run, Seed};
 use wrack_scenario::{Expectation, Scenario};
+use wrack_sim::TraceLevel;
 
 use crate::catalogue::DesignEntry;
-use crate::execute::{Order, TraceLevel};
 use crate::group::Group;
 use crate::judge::{Purpose, replay_command, run_case};
+use crate::order::Order;
 use crate::picture;
 use crate::states::Moment;
 
@@ -66,7 +67,7 @@ impl Case<'_> {
     /// The command that runs it with a seed.
     pub fn command(self, seed: &Seed) -> String {
         let scenario = Scenario { branches: seed.branches.clone(), ..self.scenario.clone() };
-        replay_command(&Order::of(&scenario, self.design, self.variant, seed.first, &[]))
+        replay_command(&Order::of(Case { scenario: &scenario, ..self }, seed.first))
     }
 
     /// The charts and stories for one of its runs.

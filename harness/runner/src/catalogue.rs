@@ -10,8 +10,9 @@ use wrack_sequential::{Model, OwnModel};
 use wrack_sim::{Design, Registry};
 use wrack_workloads::Entry;
 
-use crate::execute::{Execution, Order, execute};
-use crate::metrics;
+use crate::order::Order;
+use crate::record::Record;
+use crate::{design, metrics};
 
 #[cfg(feature = "designs")]
 use wrack_designs as designs;
@@ -50,7 +51,7 @@ pub struct DesignEntry {
     /// Its description.
     pub info: &'static DesignInfo,
     /// Runs it.
-    pub execute: fn(&Order<'_>) -> Execution,
+    pub execute: fn(&Order<'_>) -> Record,
     /// The engine that runs its nodes.
     pub engine: &'static EngineInfo,
     /// What Wrack can do with it on that engine.
@@ -110,7 +111,7 @@ impl Own {
 
 impl Registry for Catalogue {
     fn add<D: Design>(&mut self) {
-        self.enter(D::INFO, &Abilities::DESIGN, &engines::SIM, execute::<D>);
+        self.enter(D::INFO, &Abilities::DESIGN, &engines::SIM, design::execute::<D>);
     }
 }
 
@@ -136,7 +137,7 @@ impl Catalogue {
         let nodes_max = Some(wrack_tokio_service::HOSTS_MAX as u32);
         let engine =
             Box::leak(Box::new(EngineInfo { nodes_max, ..*engine_of(&Abilities::SERVICE) }));
-        self.enter(S::INFO, &Abilities::SERVICE, engine, crate::service::on_turmoil::<S>);
+        self.enter(S::INFO, &Abilities::SERVICE, engine, crate::service::execute::<S>);
         self
     }
 
@@ -144,19 +145,9 @@ impl Catalogue {
     #[cfg(feature = "systems")]
     #[must_use]
     pub fn system(mut self, system: &wrack_scenario::System) -> Self {
-        let execute = match system.programs {
-            _ if system.is_supervised => crate::supervised::execute,
-            Some(_) => crate::programs::on_programs,
-            None => crate::system::on_system,
-        };
+        let execute = crate::system::execute;
         self.enter(system.info(), system.abilities(), engine_of(system.abilities()), execute);
         self
-    }
-
-    /// A catalogue with these additions, and no designs.
-    #[cfg(feature = "systems")]
-    pub(crate) fn only(own: &Own) -> Self {
-        Self { designs: Vec::new(), own: Arc::new(own.clone()) }
     }
 
     /// Adds an entry; it replaces one of the same name.
@@ -165,7 +156,7 @@ impl Catalogue {
         info: &'static DesignInfo,
         abilities: &'static Abilities,
         engine: &'static EngineInfo,
-        execute: fn(&Order<'_>) -> Execution,
+        execute: fn(&Order<'_>) -> Record,
     ) {
         let info = with_codes(info);
         self.designs.retain(|entry| entry.info.name != info.name);

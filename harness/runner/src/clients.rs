@@ -5,31 +5,50 @@ pub(crate) mod keys;
 use std::ops::Range;
 
 use wrack_history::SmolStr;
-use wrack_history::catalogue::DesignInfo;
 use wrack_history::load::{Pace, RetryPolicy};
 use wrack_scenario::Scenario;
+use wrack_sim::NodeId;
 use wrack_sim::client::{ClientPlan, Operations, SURGE, SurgePlan};
-use wrack_sim::{Cluster, NodeId};
 
-use crate::ending::final_reads_after_ns;
-use crate::execute::{Execution, Order};
+use crate::order::Order;
+use crate::record::Record;
+use crate::timing;
 
 /// The names of final readers begin with this.
 const READER: &str = "final-reader";
 
+/// Who takes part in a run.
+pub(crate) struct Cast {
+    /// Names of the nodes, followed by those of the clients.
+    pub names: Vec<SmolStr>,
+    pub clients: Vec<ClientPlan>,
+    /// Those of the clients that make the final reads, as indices of `names`.
+    pub readers: Range<u16>,
+    /// The longest time for which these reads wait for pending work.
+    pub settles_within_ns: u64,
+}
+
+impl Cast {
+    /// The nodes, the clients of the workload and the final readers, which call these entries.
+    pub fn of(order: &Order<'_>, entries: &[NodeId]) -> Self {
+        let readers = final_readers(order, entries);
+        let clients = client_plans(order, entries, &readers);
+        let names = names_of(&order.scenario.nodes, clients.len() - readers.len(), readers.len());
+        let readers = (names.len() - readers.len()) as u16..names.len() as u16;
+        let settles_within_ns = timing::settles_within_ns(&order.scenario.environment);
+        Self { names, clients, readers, settles_within_ns }
+    }
+}
+
 /// The nodes of each final reader: one reader for all, or one per node if all replicas must agree.
 /// None if the scenario or its workload has no final reads.
-pub(crate) fn final_readers(
-    order: &Order<'_>,
-    design: &DesignInfo,
-    entries: &[NodeId],
-) -> Vec<Vec<NodeId>> {
+fn final_readers(order: &Order<'_>, entries: &[NodeId]) -> Vec<Vec<NodeId>> {
     let (scenario, workload) = (order.scenario, order.workload());
     let (last_read, _) = (workload.last_read)(&scenario.workload.settings);
     if !scenario.final_reads || !workload.info.functions.contains(&last_read) {
         return Vec::new();
     }
-    if design.guarantees.iter().any(|name| wrack_checkers::code_of(name) == "CONV") {
+    if order.design.info.guarantees.iter().any(|name| wrack_checkers::code_of(name) == "CONV") {
         return entries.iter().map(|entry| vec![*entry]).collect();
     }
     vec![entries.to_vec()]
@@ -37,8 +56,8 @@ pub(crate) fn final_readers(
 
 /// The sessions of the final readers. A session is the index of its client, and the names that
 /// [`names_of`] gave the clients are also in a stored result.
-pub(crate) fn final_sessions(execution: &Execution) -> Range<u32> {
-    let clients = &execution.names[execution.names.len() - execution.clients as usize..];
+pub(crate) fn final_sessions(record: &Record) -> Range<u32> {
+    let clients = &record.names[record.names.len() - record.clients as usize..];
     let first = clients.iter().take_while(|name| !name.starts_with(READER)).count();
     let readers = clients[first..].iter().take_while(|name| name.starts_with(READER)).count();
     first as u32..(first + readers) as u32
@@ -87,7 +106,7 @@ pub(crate) fn client_plans(
         .zip(plans)
         .map(|(client, operations)| plan(client, operations, pace, policy_of(client)))
         .collect();
-    let reads = keys::final_reads(order, duration_ns + final_reads_after_ns(scenario));
+    let reads = keys::final_reads(order, timing::final_reads_ns(scenario));
     let policy = patient(&scenario.client);
     all.extend((first_reader..).zip(readers).map(|(client, entries)| ClientPlan {
         entries: entries.clone(),
@@ -122,12 +141,12 @@ fn patient(policy: &RetryPolicy) -> RetryPolicy {
     }
 }
 
-pub(crate) fn names_of(cluster: &Cluster, clients: usize, readers: usize) -> Vec<SmolStr> {
+pub(crate) fn names_of(nodes: &[SmolStr], clients: usize, readers: usize) -> Vec<SmolStr> {
     let client = |number| SmolStr::from(format!("client-{number}"));
     let reader = |number| match readers {
         1 => SmolStr::new_static(READER),
         _ => format!("{READER}-{number}").into(),
     };
     let clients = (1..=clients).map(client).chain((1..=readers).map(reader));
-    cluster.names.iter().cloned().chain(clients).collect()
+    nodes.iter().cloned().chain(clients).collect()
 }

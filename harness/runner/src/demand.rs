@@ -7,7 +7,7 @@ use wrack_history::{Operation, Run, SmolStr};
 use wrack_sim::client::SURGE;
 use wrack_workloads::Planner;
 
-use crate::execute::Order;
+use crate::order::Order;
 
 /// Of the operations that never started, a result stores about this many at most.
 const UNSTARTED_MAX: u64 = 20_000;

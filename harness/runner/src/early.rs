@@ -11,6 +11,8 @@
 use wrack_checkers::online::{Online, online};
 use wrack_history::{History, Moment, Operation, Outcome, Settings, Value};
 
+use crate::order::Order;
+
 /// The guarantee for which runs can stop early.
 pub(crate) const CODE: &str = "LIN";
 pub(crate) const CHECK_EVERY_NS: u64 = 100_000_000;
@@ -24,9 +26,11 @@ pub(crate) struct Early {
 }
 
 impl Early {
-    /// `None` if this model cannot be checked while a run continues.
-    pub fn of(model: &str, initial: &Value) -> Option<Self> {
-        let checker = online(CODE, model, initial, &Settings::default())?;
+    /// `None` unless the order allows it, and its model can be checked while a run continues.
+    pub fn of(order: &Order<'_>) -> Option<Self> {
+        let workload = order.early.then(|| order.workload())?;
+        let initial = (workload.initial)(&order.scenario.workload.settings);
+        let checker = online(CODE, workload.info.model, &initial, &Settings::default())?;
         Some(Self { checker, seen: 0, open: Vec::new() })
     }
 

@@ -4,29 +4,34 @@ use std::collections::BTreeMap;
 
 use wrack_checkers::profile::End;
 use wrack_checkers::{Derived, Evidence, Guarantee, Judge};
-use wrack_engines::{engines, thread};
+use wrack_driver::{Doubt, Refusal};
+use wrack_engines::engines;
 use wrack_history::catalogue::{DesignInfo, defaults};
 use wrack_history::fact::Observed;
 use wrack_history::run::{RESULT_FORMAT, Run};
 use wrack_history::served::Demand;
-use wrack_history::{Fact, FactRecord, Judgement, Settings, SmolStr, Verdict, shell};
+use wrack_history::{Fact, FactRecord, Judgement, Settings, SmolStr, Value, Verdict, shell};
 use wrack_plain_text::fact::is_remark;
-use wrack_scenario::{Expectation, Scenario, nearest};
+use wrack_scenario::{Scenario, nearest};
+use wrack_sim::TraceLevel;
 
-use crate::VIRTUAL;
 use crate::case::Case;
-use crate::catalogue::{DesignEntry, Own};
+use crate::catalogue::DesignEntry;
 use crate::clients::final_sessions;
-use crate::execute::{Execution, Order, TraceLevel};
+use crate::order::Order;
+use crate::record::Record;
 use crate::states::Moment;
-use crate::{demand, determinism, early, memory, metrics, swarm, timing, vacuity};
+use crate::{demand, determinism, early, metrics, swarm, timing, vacuity};
 
 /// The default limit of checkers, in configurations per key.
 pub const STATES_MAX: u64 = 1_000_000;
 
 /// Why a guarantee about the end of a run is unknown.
-pub(crate) const PENDING: &str = "work was still pending when the final reads started";
+const PENDING: &str = "work was still pending when the final reads started";
 const OVERLAPPED: &str = "a client's change completed after the final reads had started";
+
+/// The custom fact by which a run that did not begin says why.
+const REFUSAL: &str = "wrack.refusal";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
@@ -48,73 +53,72 @@ pub(crate) fn run_case(
     trace: TraceLevel,
     purpose: Purpose,
 ) -> (Run, Vec<Moment>) {
-    let here = || run_here(case, seed, trace, purpose);
-    match case.design.engine.name {
-        name if name == engines::SIM.name || name == VIRTUAL => here(),
-        _ => thread::alone(here),
-    }
-}
-
-fn run_here(case: Case<'_>, seed: u64, trace: TraceLevel, purpose: Purpose) -> (Run, Vec<Moment>) {
-    let Case { scenario, design: entry, variant } = case;
-    let drawn = swarm::draw(scenario, entry, seed);
-    let scenario = drawn.as_ref();
-    let mut promises = promises(scenario, entry);
-    let codes: Vec<SmolStr> = promises.iter().map(|(code, _)| code.clone()).collect();
-    let looked_for = variant.anomaly.as_ref().is_none_or(|code| code == early::CODE);
-    let early =
-        purpose == Purpose::Finding && looked_for && codes.iter().any(|code| code == early::CODE);
+    let scenario = &swarm::draw(case.scenario, case.design, seed);
+    let mut promises = promises(scenario, case.design);
+    let looked_for = case.variant.anomaly.as_ref().is_none_or(|code| code == early::CODE);
+    let is_promised = promises.iter().any(|(code, _)| code == early::CODE);
     let order = Order {
         trace,
         observed: purpose == Purpose::Observation,
         states: purpose == Purpose::Search,
-        early,
-        ..Order::of(scenario, entry, variant, seed, &codes)
+        early: purpose == Purpose::Finding && looked_for && is_promised,
+        ..Order::of(Case { scenario, ..case }, seed)
     };
-    let mut execution = (entry.execute)(&order);
-    execution.doubts.extend(undeclared(entry.info, &execution.recording.sometimes));
-    if !scenario.branches.is_empty() && ![engines::SIM.name, VIRTUAL].contains(&entry.engine.name) {
+    let mut record = order.execute();
+    record.doubts.extend(undeclared(case.design.info, &record.recording.sometimes));
+    if !scenario.branches.is_empty() && !case.design.abilities.can_branch {
         let message = "only the simulator can branch: the first seed determined the whole run";
-        execution.doubts.push(message.into());
+        record.doubts.push(Doubt::Unsupported(message.into()));
     }
-    // A system that did not start leaves nothing to judge, and a run that is too large no memory.
-    if execution.ended_early && scenario.subject.is_some()
-        || memory::was_too_large(&execution.doubts)
-    {
-        execution.ended_early = true;
-        return (describe(&order, execution, Vec::new()), Vec::new());
+    if record.is_void() {
+        return (describe(&order, record, Vec::new()), Vec::new());
     }
-    if execution.ended_early {
+    if record.ended_early {
         promises.retain(|(code, _)| code == early::CODE);
     }
-    let states = std::mem::take(&mut execution.samples.states);
-    let judgements = judge(&order, &promises, &mut execution);
+    let states = std::mem::take(&mut record.samples.states);
+    let judgements = judge(&order, &promises, &record);
     let is_broken = judgements.iter().any(|judgement| judgement.verdict == Verdict::Invalid);
-    if execution.ended_early && !is_broken {
-        return run_here(case, seed, trace, Purpose::Result);
+    if record.ended_early && !is_broken {
+        return run_case(case, seed, trace, Purpose::Result);
     }
     #[cfg(feature = "systems")]
     if is_broken
-        && entry.engine.name == VIRTUAL
         && trace == TraceLevel::Hash
         && !matches!(purpose, Purpose::Trial | Purpose::Finding)
-        && let Some(trace) = crate::supervised::witness::repeat(&order, &mut execution)
     {
-        let mut run = describe(&order, execution, judgements);
-        run.picture = crate::picture::of_hosts(&run, &trace);
-        return (run, states);
+        crate::supervised::witness::repeat(&order, &mut record);
     }
-    (describe(&order, execution, judgements), states)
+    (describe(&order, record, judgements), states)
+}
+
+/// Why the run did not begin, if it did not.
+pub fn refusal(run: &Run) -> Option<Refusal> {
+    match &run.facts.last()?.fact {
+        Fact::Custom { name, value: Value::Text(json) } if name == REFUSAL => {
+            serde_json::from_str(json).ok()
+        }
+        _ => None,
+    }
+}
+
+/// The fact that [`refusal`] reads. A `Run` has only the words of its doubts.
+fn refusal_fact(record: &Record) -> Option<FactRecord> {
+    let (0, [Doubt::Refused(refusal), ..]) = (record.phases.end_ns, &record.doubts[..]) else {
+        return None;
+    };
+    let value = Value::Text(serde_json::to_string(refusal).ok()?.into());
+    Some(FactRecord { ns: 0, node: 0, fact: Fact::Custom { name: REFUSAL.into(), value } })
 }
 
 /// Reports undeclared situations, which a sweep could not report as missing.
-fn undeclared(design: &DesignInfo, reached: &BTreeMap<SmolStr, u64>) -> Vec<String> {
+fn undeclared(design: &DesignInfo, reached: &BTreeMap<SmolStr, u64>) -> Vec<Doubt> {
     let declared: Vec<&str> = design.situations.iter().map(|situation| situation.name).collect();
     let undeclared = reached.keys().filter(|name| !declared.contains(&name.as_str()));
     let line = |name: &SmolStr| {
         let near = nearest(name, &declared).map(|near| format!(": did you mean \"{near}\"?"));
         let of = format!("`{}` reaches a situation that it does not declare", design.name);
-        format!("{of}, \"{name}\"{}", near.unwrap_or_default())
+        Doubt::Mishap(format!("{of}, \"{name}\"{}", near.unwrap_or_default()))
     };
     undeclared.map(line).collect()
 }
@@ -124,11 +128,10 @@ fn undeclared(design: &DesignInfo, reached: &BTreeMap<SmolStr, u64>) -> Vec<Stri
 pub fn promises(scenario: &Scenario, design: &DesignEntry) -> Vec<(SmolStr, Settings)> {
     let mut promises: Vec<(SmolStr, Settings)> = Vec::new();
     // What a system promises depends on the workload of the scenario.
-    let is_promised =
-        |code| match scenario.subject.as_ref().and_then(|one| one.system.promises.as_ref()) {
-            Some(codes) => codes.iter().any(|one| one == code),
-            None => design.info.guarantees.contains(&code),
-        };
+    let is_promised = |code| match scenario.system().and_then(|system| system.promises.as_ref()) {
+        Some(codes) => codes.iter().any(|one| one == code),
+        None => design.info.guarantees.contains(&code),
+    };
     for guarantee in design.own.guarantees() {
         let code = guarantee.info.code;
         let bounded = scenario.guarantees.iter().find(|promise| promise.code == code);
@@ -145,70 +148,52 @@ pub fn promises(scenario: &Scenario, design: &DesignEntry) -> Vec<(SmolStr, Sett
 pub fn applies(guarantee: &Guarantee, scenario: &Scenario, design: &DesignEntry) -> bool {
     let mix = scenario.workload.mix.iter().filter(|(_, weight)| *weight > 0);
     let functions: Vec<&str> = mix.map(|(function, _)| function.as_str()).collect();
-    guarantee.applies(model(scenario, &design.own), &functions)
-}
-
-fn model(scenario: &Scenario, own: &Own) -> &'static str {
-    workload(scenario, own).info.model
-}
-
-fn workload(scenario: &Scenario, own: &Own) -> &'static wrack_workloads::Entry {
-    own.workload(&scenario.workload.name).expect("the reader knows the workload")
+    let workload = design.own.workload(&scenario.workload.name);
+    guarantee.applies(workload.expect("the reader knows the workload").info.model, &functions)
 }
 
 pub(crate) fn judge(
     order: &Order<'_>,
     promises: &[(SmolStr, Settings)],
-    execution: &mut Execution,
+    record: &Record,
 ) -> Vec<Judgement> {
-    let settings = &order.scenario.workload.settings;
-    let initial = (workload(order.scenario, order.own).initial)(settings);
-    let readers = final_sessions(execution);
-    let is_still = vacuity::is_still(&execution.recording.history, &readers);
+    let (own, workload) = (&order.design.own, order.workload());
+    let initial = (workload.initial)(&order.scenario.workload.settings);
+    let readers = final_sessions(record);
+    let is_still = vacuity::is_still(&record.recording.history, &readers);
     let evidence = Evidence {
-        history: &execution.recording.history,
-        facts: &execution.recording.facts,
-        nodes: &execution.names,
-        phases: execution.phases,
-        model: model(order.scenario, order.own),
-        own_models: order.own.models(),
+        history: &record.recording.history,
+        facts: &record.recording.facts,
+        nodes: &record.names,
+        phases: record.phases,
+        model: workload.info.model,
+        own_models: own.models(),
         initial: &initial,
         states_max: STATES_MAX,
         real_time: true,
         derived: Derived::with_final_sessions(readers)
-            .of_black_box(order.scenario.subject.is_some()),
+            .of_black_box(order.design.abilities.is_black_box),
     };
-    let invariants = &mut execution.invariants;
-    let (is_settled, stalled) = (execution.is_settled, &execution.stalled);
-    promises
-        .iter()
-        .filter_map(|(code, settings)| {
-            let guarantee = order.own.guarantee(code)?;
-            match guarantee.judge {
-                Judge::Evidence(judge) => {
-                    let obstacle = match wrack_checkers::profile(code).end {
-                        End::Any => stalled.as_deref().filter(|_| code == "LIVE"),
-                        _ if !is_settled => Some(PENDING),
-                        End::Still if !is_still => Some(OVERLAPPED),
-                        _ => None,
-                    };
-                    if let Some(reason) = obstacle {
-                        return Some(undecided(code, reason));
-                    }
-                    let judgement = judge(&evidence, settings);
-                    let excuse = (judgement.verdict == Verdict::Invalid)
-                        .then(|| timing::excuse(order.scenario, code, settings));
-                    Some(excuse.flatten().map_or(judgement, |reason| undecided(code, &reason)))
-                }
-                Judge::Facts(_) => invariants.iter_mut().find(|(watched, _)| watched == code).map(
-                    |(_, invariant)| {
-                        invariant.configure(settings);
-                        invariant.judgement(&execution.names)
-                    },
-                ),
-            }
-        })
-        .collect()
+    let spoiled = record.doubts.iter().find(|doubt| doubt.spoils_times()).map(Doubt::to_string);
+    let judge = |(code, settings): &(SmolStr, Settings)| {
+        let Judge::Evidence(judge) = own.guarantee(code)?.judge else {
+            return record.watched.iter().find(|watched| watched.code == *code).cloned();
+        };
+        let obstacle = match wrack_checkers::profile(code).end {
+            End::Any => spoiled.as_deref().filter(|_| code == "LIVE"),
+            _ if !record.is_settled => Some(PENDING),
+            End::Still if !is_still => Some(OVERLAPPED),
+            _ => None,
+        };
+        if let Some(reason) = obstacle {
+            return Some(undecided(code, reason));
+        }
+        let judgement = judge(&evidence, settings);
+        let excuse =
+            (judgement.verdict == Verdict::Invalid).then(|| timing::excuse(order, code, settings));
+        Some(excuse.flatten().map_or(judgement, |reason| undecided(code, &reason)))
+    };
+    promises.iter().filter_map(judge).collect()
 }
 
 /// The judgement of a guarantee about which the run proves nothing.
@@ -218,26 +203,32 @@ fn undecided(code: &str, reason: &str) -> Judgement {
     judgement
 }
 
-/// Creates the result of an execution.
-pub(crate) fn describe(order: &Order<'_>, execution: Execution, judgements: Vec<Judgement>) -> Run {
+/// A line for each guarantee that is unknown.
+pub(crate) fn undecided_lines(judgements: &[Judgement]) -> impl Iterator<Item = String> {
+    let unknown = judgements.iter().filter(|judgement| judgement.verdict == Verdict::Unknown);
+    unknown.map(|Judgement { code, reason, .. }| {
+        format!("{code}: {}", reason.as_deref().unwrap_or("a limit was reached"))
+    })
+}
+
+/// Creates the result of a run from its record.
+pub(crate) fn describe(order: &Order<'_>, record: Record, judgements: Vec<Judgement>) -> Run {
+    let Order { scenario, design, variant, .. } = *order;
     #[cfg(feature = "systems")]
-    let (execution, judgements) = match order.scenario.subject {
-        Some(_) => crate::system::name_members(execution, judgements),
-        None => (execution, judgements),
+    let (record, judgements) = {
+        let (mut record, mut judgements) = (record, judgements);
+        if design.abilities.is_black_box {
+            crate::system::name_members(&mut record, &mut judgements);
+        }
+        (record, judgements)
     };
-    let Execution {
-        recording, mut faults, phases, names, clients, limit, doubts, unsettled, ..
-    } = execution;
-    let is_whole = !execution.ended_early;
-    let (scenario, variant) = (order.scenario, order.variant);
+    let (is_whole, refusal) = (!record.ended_early && !record.is_void(), refusal_fact(&record));
+    let Record { recording, mut faults, phases, names, clients, doubts, logs, .. } = record;
     vacuity::count_open_operations(&recording.history, &mut faults, phases.end_ns);
-    let mut doubts: Vec<String> = limit.iter().map(ToString::to_string).chain(doubts).collect();
-    doubts.extend(still_pending(&unsettled));
-    doubts.extend(judgements.iter().filter_map(|judgement| {
-        let unknown = judgement.verdict == Verdict::Unknown;
-        let reason = judgement.reason.as_deref().unwrap_or("a limit was reached");
-        unknown.then(|| format!("{}: {reason}", judgement.code))
-    }));
+    // A stall concerns only the guarantees about time, which name it.
+    let doubts = doubts.iter().filter(|doubt| !matches!(doubt, Doubt::Stalled(_)));
+    let mut doubts: Vec<String> =
+        doubts.map(Doubt::to_string).chain(undecided_lines(&judgements)).collect();
     if is_whole {
         doubts.extend(vacuity::doubts(scenario, &recording.history, &faults, &recording.sometimes));
     }
@@ -259,8 +250,8 @@ pub(crate) fn describe(order: &Order<'_>, execution: Execution, judgements: Vec<
         variant: variant.variant.to_string(),
         seed: order.seed,
         branches: scenario.branches.clone(),
-        engine: order.engine.name.into(),
-        not_deterministic: !order.engine.deterministic,
+        engine: design.engine.name.into(),
+        not_deterministic: !design.engine.deterministic,
         expected: variant.expected().into(),
         verdict,
         doubts,
@@ -278,10 +269,15 @@ pub(crate) fn describe(order: &Order<'_>, execution: Execution, judgements: Vec<
         trace_hash: format!("{:016x}", recording.trace_hash),
         replay: replay_command(order),
         history: recording.history,
-        trace: (order.trace > TraceLevel::Hash).then_some(recording.trace),
         ..Run::default()
     };
     run.facts = recording.facts;
+    if order.trace > TraceLevel::Hash {
+        run.trace = Some(recording.trace);
+    } else if !recording.trace.events.is_empty() {
+        run.picture = crate::picture::of_trace(&run, &recording.trace);
+    }
+    run.picture.logs = crate::picture::around_first_anomaly(&run, logs);
     if is_whole {
         measure(order, &mut run);
     }
@@ -290,11 +286,8 @@ pub(crate) fn describe(order: &Order<'_>, execution: Execution, judgements: Vec<
         run.facts = facts.filter(|one| is_for_the_report(one) || is_remark(one, &run)).collect();
         run.facts.shrink_to_fit();
     }
-    compare(&mut run, variant);
-    if only_promises_count(scenario) {
-        run.as_expected =
-            run.foreign.is_empty() && (variant.anomaly.is_some() || run.verdict == Verdict::Valid);
-    }
+    run.facts.extend(refusal);
+    compare(&mut run, order);
     run
 }
 
@@ -308,11 +301,11 @@ fn measure(order: &Order<'_>, run: &mut Run) {
     if order.variant.anomaly.is_some() && !order.observed {
         return;
     }
-    run.slos = metrics::judge(order.scenario, order.design, run, &run.facts);
+    run.slos = metrics::judge(order.scenario, order.design.info, run, &run.facts);
     let (budget, alerts) = metrics::alerts::judge(order.scenario, run);
     run.slos.extend(budget);
     run.alerts = alerts;
-    if !only_promises_count(order.scenario)
+    if order.design.abilities.objectives_decide
         && let Some(doubt) = metrics::doubt(order.scenario, run)
     {
         run.doubts.push(doubt);
@@ -320,27 +313,8 @@ fn measure(order: &Order<'_>, run: &mut Run) {
     }
 }
 
-/// In real time an objective also measures the machine, so it does not decide whether a run is as expected.
-fn only_promises_count(scenario: &Scenario) -> bool {
-    scenario
-        .subject
-        .as_ref()
-        .is_some_and(|subject| subject.system.programs.is_none() && !subject.system.is_supervised)
-}
-
-/// The doubt about work that was still pending at the timeout, with the first three items.
-fn still_pending(unsettled: &[String]) -> Option<String> {
-    let first = unsettled.iter().take(3).map(String::as_str).collect::<Vec<_>>().join(", ");
-    let others = match unsettled.len() {
-        0 => return None,
-        1..=3 => String::new(),
-        count => format!(" and {} others", count - 3),
-    };
-    Some(format!("work was still pending long after the clients stopped: {first}{others}"))
-}
-
-pub(crate) fn replay_command(Order { scenario, variant, seed, engine, .. }: &Order<'_>) -> String {
-    let engine = engines::flag(engine);
+pub(crate) fn replay_command(Order { scenario, design, variant, seed, .. }: &Order<'_>) -> String {
+    let engine = engines::flag(design.engine);
     let (program, path) = (shell::program(), shell::word(&scenario.path));
     let seed = scenario.whole_seed(*seed);
     if let Some(subject) = &scenario.subject {
@@ -349,7 +323,7 @@ pub(crate) fn replay_command(Order { scenario, variant, seed, engine, .. }: &Ord
     format!("{program} run {path} --variant {} --seed {seed}{engine}", variant.variant)
 }
 
-fn compare(run: &mut Run, variant: &Expectation) {
+fn compare(run: &mut Run, Order { variant, design, .. }: &Order<'_>) {
     let follows = |code: &SmolStr| variant.follows.iter().any(|follow| follow.code == *code);
     let mut foreign: Vec<SmolStr> = run
         .anomalies()
@@ -359,7 +333,7 @@ fn compare(run: &mut Run, variant: &Expectation) {
     foreign.sort();
     foreign.dedup();
     let good = variant.anomaly.is_some() || run.verdict == Verdict::Valid;
-    let judged = variant.anomaly.is_none();
+    let judged = variant.anomaly.is_none() && design.abilities.objectives_decide;
     let slos = !judged || run.slos.iter().all(|slo| slo.met != Some(false));
     run.as_expected = foreign.is_empty() && good && slos;
     run.foreign = foreign;

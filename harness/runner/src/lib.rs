@@ -7,6 +7,7 @@
 #[cfg(test)]
 extern crate self as wrack_runner;
 
+mod budget;
 mod case;
 pub mod catalogue;
 pub mod causes;
@@ -14,30 +15,30 @@ pub mod certificate;
 pub mod check;
 mod clients;
 mod demand;
+mod design;
 pub mod determinism;
 pub mod difference;
+mod drive;
 mod early;
-mod ending;
-pub mod execute;
 pub mod gameday;
 pub mod group;
 pub mod guide;
 pub mod judge;
-mod memory;
 pub mod metrics;
 mod narrator;
+mod order;
 pub mod outdated;
 pub mod parallel;
 pub mod picture;
 #[cfg(feature = "systems")]
 mod programs;
+mod record;
 pub mod regression;
 pub mod resolve;
 mod routes;
 #[cfg(feature = "service")]
-pub mod service;
+mod service;
 pub mod shrink;
-mod simulation;
 pub mod states;
 #[cfg(feature = "systems")]
 pub mod supervised;
@@ -48,21 +49,20 @@ pub mod system;
 mod timing;
 pub mod undirected;
 pub mod vacuity;
+mod watch;
 
+pub use budget::lack_of_memory;
 pub use case::Case;
 pub use catalogue::{Catalogue, Own};
 pub use check::{
     Asked, CheckOptions, Progress, Question, asked, check, check_beside, verify_model,
 };
-pub use execute::{Execution, TraceLevel};
 pub use group::{Group, GroupSummary, Outcome};
-pub use judge::STATES_MAX;
-pub use memory::lack_of_memory;
+pub use judge::{STATES_MAX, refusal};
 pub use narrator::replay;
 use narrator::{story, why};
 pub use wrack_checkers::{ANOMALIES, is_transactional, level_names};
+pub use wrack_driver::Refusal;
 pub use wrack_engines::engines;
 pub use wrack_history::run::{EXTERNAL, VIRTUAL};
-
-/// The beginning of the reason why a run did not start on this machine.
-pub const NO_VIRTUAL_TIME: &str = "virtual time is not available";
+pub use wrack_sim::TraceLevel;

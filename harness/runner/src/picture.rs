@@ -10,15 +10,15 @@ mod staleness;
 
 use std::collections::BTreeSet;
 
-use wrack_history::picture::Picture;
+use wrack_history::picture::{Mark, Picture};
 use wrack_history::{Anomaly, Run, Trace};
 use wrack_plain_text::summary;
 use wrack_scenario::{Alerting, Bound, Objective, Scenario};
 
 use crate::case::Case;
-use crate::execute::{Frame, Order, TraceLevel};
 use crate::narrator::{Timeline, messages, story, why};
-use crate::{judge, memory, metrics, swarm};
+use crate::order::{Frame, Order};
+use crate::{TraceLevel, metrics, swarm};
 
 /// The number of samples over the length of a run.
 const SAMPLES: u64 = 240;
@@ -33,7 +33,7 @@ impl Case<'_> {
 
 /// The charts, stories and causes of a run. Only a second run gives charts.
 pub(crate) fn of(run: &Run, case: Case<'_>) -> Picture {
-    let has_second_run = case.is_run_again() && !memory::was_too_large(&run.doubts);
+    let has_second_run = case.is_run_again() && !run.judgements.is_empty();
     let picture = has_second_run.then(|| of_second_run(run, case)).flatten();
     let picture = picture.unwrap_or_else(|| of_own_record(run, case));
     Picture { logs: run.picture.logs.clone(), ..picture }
@@ -48,31 +48,29 @@ fn of_own_record(run: &Run, case: Case<'_>) -> Picture {
     let lacks_trace = abilities.repeats && abilities.is_costly && run.trace.is_none();
     let again = lacks_trace.then(|| case.traced(run.seed, TraceLevel::Texts));
     let traced = again.as_ref().filter(|again| again.trace_hash == run.trace_hash).unwrap_or(run);
-    of_hosts(run, traced.trace.as_ref().unwrap_or(&Trace::default()))
+    of_trace(run, traced.trace.as_ref().unwrap_or(&Trace::default()))
 }
 
 /// `None` if the second run differs, because the scenario or the program has changed.
 fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
-    let Case { scenario, design: entry, variant } = case;
+    let Case { scenario, design: entry, .. } = case;
     let drawn = swarm::draw(scenario, entry, run.seed);
     let scenario = drawn.as_ref();
     let explained = explained(run);
     let step_ns = (run.phases.end_ns / SAMPLES).max(1);
     let windows = explained.iter().flat_map(|anomaly| messages::windows(run, anomaly));
     let frame = Frame { windows: messages::joined(windows.collect()), step_ns };
-    let codes: Vec<_> =
-        judge::promises(scenario, entry).into_iter().map(|(code, _)| code).collect();
     let trace = if frame.windows.is_empty() { TraceLevel::Hash } else { TraceLevel::Texts };
     let frame = Some(&frame);
-    let order = Order { trace, frame, ..Order::of(scenario, entry, variant, run.seed, &codes) };
-    let execution = (entry.execute)(&order);
-    if format!("{:016x}", execution.recording.trace_hash) != run.trace_hash {
+    let order = Order { trace, frame, ..Order::of(Case { scenario, ..case }, run.seed) };
+    let record = order.execute();
+    if format!("{:016x}", record.recording.trace_hash) != run.trace_hash {
         return None;
     }
-    let facts = &execution.recording.facts;
+    let facts = &record.recording.facts;
     let mut series = series::of(facts, run, step_ns);
-    series.extend(staleness::of(&order, entry, &execution, step_ns));
-    series.extend(series::of_samples(execution.samples));
+    series.extend(staleness::of(&order, entry, &record, step_ns));
+    series.extend(series::of_samples(record.samples));
     Some(Picture {
         series,
         metrics: metrics::others(run, facts),
@@ -80,14 +78,27 @@ fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
             metrics::alerts::budget(&alerting, declared, run, step_ns)
         }),
         why: why::of(run, Case { scenario, ..case }),
-        ..told(&Timeline::new(run, facts, &execution.recording.trace), &explained)
+        ..told(&Timeline::new(run, facts, &record.recording.trace), &explained)
     })
 }
 
 /// What a run and its trace tell without another run.
-pub(crate) fn of_hosts(run: &Run, trace: &Trace) -> Picture {
+pub(crate) fn of_trace(run: &Run, trace: &Trace) -> Picture {
     let timeline = Timeline::new(run, &run.facts, trace);
     Picture { why: why::untested(&timeline), ..told(&timeline, &explained(run)) }
+}
+
+/// The lines of logs that are closest to the first anomaly, in their order.
+pub(crate) fn around_first_anomaly(run: &Run, mut lines: Vec<Mark>) -> Vec<Mark> {
+    const SHOWN_MAX: usize = 80;
+    let Some(anomaly) = summary::first_anomaly(run).filter(|_| !lines.is_empty()) else {
+        return Vec::new();
+    };
+    let around_ns = *crate::replay::View::around(run, Some(anomaly)).window.end();
+    lines.sort_by_key(|line| line.ns.abs_diff(around_ns));
+    lines.truncate(SHOWN_MAX);
+    lines.sort_by_key(|line| line.ns);
+    lines
 }
 
 /// The stories of these anomalies, and the messages around the first.

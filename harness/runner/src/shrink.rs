@@ -27,9 +27,9 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::{Anomaly, Catalogue, Run, SmolStr};
 use wrack_scenario::{Diagnostics, Expectation, Minimum, Remarks, Scenario, System};
 
+use crate::TraceLevel;
 use crate::case::Case;
 use crate::catalogue::DesignEntry;
-use crate::execute::TraceLevel;
 use crate::regression::{self, Story};
 use crate::{parallel, resolve, story};
 

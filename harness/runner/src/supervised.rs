@@ -1,8 +1,8 @@
-//! Executes a scenario on a system in virtual time.
+//! Executes a run in virtual time.
 //!
-//! Each run takes two more processes of this program, in namespaces of their own: the supervisor of [`wrack_virtual_time`],
-//! and under it the director, which executes the scenario as it would in real time. The director gets the scenario as
-//! the text of a file. So a file that `wrack keep` writes gives the same run.
+//! Each run takes two more processes of this program, in namespaces of their own: the supervisor of
+//! [`wrack_virtual_time`], and under it the director. That gets the order, drives the system or the
+//! programs as it would in real time, and returns the record.
 
 mod director;
 pub(crate) mod witness;
@@ -12,146 +12,110 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::{env, fs};
 
-use wrack_history::duration::{format, seconds};
-use wrack_history::fact::Observed;
-use wrack_history::run::Phases;
-use wrack_history::{FactRecord, SmolStr, Trace, TraceEvent, TraceKind, TracedMessage};
-use wrack_running_systems::with_lines;
-use wrack_scenario::{Remarks, Scenario, Secrets};
+use serde::de::DeserializeOwned;
+use wrack_driver::{Doubt, Refusal};
+use wrack_history::duration::format;
+use wrack_history::picture::Mark;
+use wrack_history::{SmolStr, Trace, TraceEvent, TraceKind, TracedMessage};
+use wrack_running_systems::{Visited, with_lines};
+use wrack_scenario::{Scenario, Secrets, Subject};
 use wrack_sim::TraceLevel;
 use wrack_sim::chance::Digest;
-use wrack_virtual_time::{Report, Segment, Setup, Stall, UNAVAILABLE};
+use wrack_virtual_time::{FOLDER, Report, Segment, Setup, Stall, UNAVAILABLE};
 
 pub use director::begin;
-use director::{Done, Job, SUPERVISOR, Task};
+use director::{Job, Ran, SUPERVISOR, Task};
 pub use witness::changed_programs;
 
-use crate::execute::{Execution, Order, Watch};
-use crate::{Case, Catalogue, NO_VIRTUAL_TIME, swarm, system};
+use crate::order::Order;
+use crate::record::Record;
+use crate::system::{members_folder, subject};
+use crate::{Case, swarm};
 
 /// Executes a run on the system to which the scenario was fitted.
-pub(crate) fn execute(order: &Order<'_>) -> Execution {
-    let subject = order.scenario.subject.as_deref().expect("it was fitted to a system");
-    let (mut done, report) = match perform(order, Task::Run) {
+pub(crate) fn execute(order: &Order<'_>) -> Record {
+    let (Ran { mut record, files }, report) = match perform(order, Task::Run) {
         Ok(both) => both,
-        Err(GivenUp { at_ns, why }) => {
-            let nodes = &order.scenario.nodes;
-            // A run that has begun is unknown by itself, and other seeds can follow.
-            let phases = Phases { end_ns: at_ns, ..Phases::default() };
-            return Execution { phases, ..Execution::nothing(nodes.clone(), nodes.len(), why) };
-        }
+        Err(refusal) => return Record::refused(&order.scenario.nodes, refusal),
     };
-    let logs = std::mem::take(&mut done.logs);
-    let mut execution = done.execution();
-    let Execution { recording, phases, doubts, names, .. } = &mut execution;
-    let saved =
-        system::members_folder(order).map_or(Ok(()), |folder| save(&folder, &logs, &report, names));
-    recording.trace_hash = Digest::of(&(recording.trace_hash, &report.calls));
-    let programs = witness::programs(&report).into_iter().map(Observed::into);
-    recording.facts.extend(programs.map(|fact| FactRecord { ns: phases.end_ns, node: 0, fact }));
+    let Subject { system, missed, .. } = subject(order);
+    record.recording.trace_hash = Digest::of(&(record.recording.trace_hash, &report.calls));
+    record.note(witness::programs(&report));
     if !report.segments.is_empty() {
-        recording.trace = trace(&report.segments, names, &subject.system.secrets);
+        record.recording.trace = trace(&report.segments, &record.names, &system.secrets);
     }
-    doubts.extend(
-        subject
-            .missed
-            .iter()
-            .cloned()
-            .chain(saved.err().map(|error| format!("the logs were not saved: {error}"))),
-    );
-    // What the system did without the missing part may be correct or not, but its times say nothing.
-    let unmodelled = (!report.unmodelled.is_empty())
-        .then(|| format!("not modelled: {}", report.unmodelled.join("; ")));
-    doubts.extend(unmodelled.clone());
-    let mut watch = Watch::over(order.codes, order.own);
-    wrack_sim::Observer::facts(&mut watch, &recording.facts);
-    (execution.stalled, execution.invariants, execution.samples.report) =
-        (unmodelled, watch.invariants, Some(report));
-    execution
+    record.doubts.extend(missed.iter().cloned().map(Doubt::Unsupported));
+    let stalls = stalls(&report);
+    let saved = members_folder(order).map(|folder| save(&folder, &files, &stalls, &record.names));
+    if let Some(Err(error)) = saved {
+        record.doubts.push(Doubt::Mishap(format!("the logs were not saved: {error}")));
+    }
+    let servers = order.scenario.nodes.len();
+    record.logs.extend(stalls.into_iter().filter(|line| usize::from(line.node) < servers));
+    record.logs.sort_by_key(|line| line.ns);
+    if !report.unmodelled.is_empty() {
+        record.doubts.push(Doubt::Unmodelled(report.unmodelled.clone()));
+    }
+    record.samples.report = Some(report);
+    record
 }
 
-/// Starts the system of a case, and returns the exchanges of its rehearsal.
-pub(crate) fn rehearse(order: &Order<'_>) -> Result<String, String> {
-    answer(order, Task::Rehearse).map(|(exchanges, _)| exchanges)
+/// Starts the system of an order, and returns the exchanges of its rehearsal.
+pub(crate) fn rehearse(order: &Order<'_>) -> Result<String, Refusal> {
+    perform(order, Task::Rehearse).map(|(exchanges, _)| exchanges)
 }
 
-/// Runs a case up to a time, and then a command for a shell on the host of a client. Returns its output, and whether it succeeded.
+/// Runs a case up to a time, and then a command for a shell on the host of a client.
 ///
 /// Errors: why the run did not get there.
-pub fn visit(
-    Case { scenario, design, variant }: Case<'_>,
-    seed: u64,
-    at_ns: u64,
-    command: &str,
-) -> Result<(String, bool), String> {
-    let scenario = swarm::draw(scenario, design, seed);
-    answer(&Order::of(&scenario, design, variant, seed, &[]), Task::Visit(at_ns, command.into()))
+pub fn visit(case: Case<'_>, seed: u64, at_ns: u64, command: &str) -> Result<Visited, Refusal> {
+    let scenario = &swarm::draw(case.scenario, case.design, seed);
+    let task = Task::Visit { at_ns, command: command.into() };
+    perform(&Order::of(Case { scenario, ..case }, seed), task).map(|(visited, _)| visited)
 }
 
-/// Why a run has no outcome, and its time until then.
-struct GivenUp {
-    at_ns: u64,
-    why: String,
-}
-
-impl From<String> for GivenUp {
-    fn from(why: String) -> Self {
-        Self { at_ns: 0, why }
-    }
-}
-
-fn answer(order: &Order<'_>, task: Task) -> Result<(String, bool), String> {
-    perform(order, task).map_err(|given_up| given_up.why)?.0.answer()
-}
-
-fn perform(order: &Order<'_>, task: Task) -> Result<(Done, Report), GivenUp> {
+/// The director's answer to a task, and what the supervisor saw meanwhile.
+fn perform<T: DeserializeOwned>(order: &Order<'_>, task: Task) -> Result<(T, Report), Refusal> {
     if let Some(why) = UNAVAILABLE {
-        return Err(format!("{NO_VIRTUAL_TIME}: {why}").into());
+        return Err(Refusal::NoVirtualTime(why.into()));
     }
-    let scenario = order.scenario;
-    let system = &scenario.subject.as_deref().expect("it was fitted to a system").system;
+    let Order { scenario, seed, .. } = *order;
+    let is_traced = order.trace == TraceLevel::Texts;
     let setup = Setup {
-        seed: order.seed,
+        seed,
         branches: scenario.branches.iter().map(|branch| (branch.at_ns, branch.seed)).collect(),
         environment: scenario.environment.clone(),
-        is_traced: order.trace == TraceLevel::Texts,
+        is_traced,
     };
-    let executed = Scenario {
-        seed: None,
-        branches: Vec::new(),
-        slos: Vec::new(),
-        alert: None,
-        ..scenario.clone()
-    };
-    let job = Job {
-        scenario: wrack_scenario::write(
-            &executed,
-            &Catalogue::only(order.own).names(),
-            &Remarks::default(),
-        ),
-        seed: order.seed,
-        is_traced: setup.is_traced,
-        secrets: system.secrets.clone(),
-        helpers: system
-            .helpers
-            .iter()
-            .map(|(path, text)| ((*path).into(), (*text).into()))
-            .collect(),
-        task,
-    };
+    let job = Job { scenario: for_director(order), seed, is_traced, task };
+    let job = serde_json::to_string(&job).map_err(|error| error.to_string())?;
     let mut report =
-        supervise(&(setup, job)).map_err(|error| format!("{NO_VIRTUAL_TIME}: {error}"))?;
-    let output = report.output.take().ok_or_else(|| {
-        let at_ns = report.span_ns.1 - report.span_ns.0;
-        let why = system.secrets.mask(report.failure.as_deref().unwrap_or_default());
-        GivenUp { at_ns, why: format!("the run was given up at {}: {why}", seconds(at_ns)) }
+        supervise(&(setup, job)).map_err(|error| Refusal::NoVirtualTime(error.to_string()))?;
+    let output = report.output.take().ok_or_else(|| Refusal::GivenUp {
+        at_ns: report.span_ns.1 - report.span_ns.0,
+        why: subject(order).system.secrets.mask(report.failure.as_deref().unwrap_or_default()),
     })?;
-    let done: Result<Done, String> =
+    let answer: Result<T, Refusal> =
         serde_json::from_slice(&output).map_err(|error| error.to_string())?;
-    Ok((done?, report))
+    Ok((answer?, report))
 }
 
-fn supervise(input: &(Setup, Job)) -> io::Result<Report> {
+/// Programs see the paths of their folders. These are the same for every name of the scenario and
+/// every output folder, so a file that `wrack keep` writes gives the same run.
+fn for_director(order: &Order<'_>) -> Scenario {
+    let mut system = subject(order).system.clone();
+    system.path = std::path::absolute(&system.path).unwrap_or(system.path);
+    Scenario {
+        name: "run".into(),
+        subject: Some(Subject::new(system, Path::new(FOLDER).join("out")).into()),
+        variants: vec![order.variant.clone()],
+        // The supervisor makes them.
+        branches: Vec::new(),
+        ..order.scenario.clone()
+    }
+}
+
+fn supervise(input: &(Setup, String)) -> io::Result<Report> {
     let mut command = Command::new("/proc/self/exe");
     #[cfg(unix)]
     std::os::unix::process::CommandExt::arg0(&mut command, SUPERVISOR);
@@ -172,26 +136,31 @@ fn supervise(input: &(Setup, Job)) -> io::Result<Report> {
     postcard::from_bytes(&output.stdout).map_err(|_| complaint())
 }
 
-/// Writes the logs of the hosts, with a line for each stall of a thread.
-fn save(
-    folder: &Path,
-    logs: &[(String, String)],
-    report: &Report,
-    hosts: &[SmolStr],
-) -> io::Result<()> {
+/// A line for each stall of a thread on a host.
+fn stalls(report: &Report) -> Vec<Mark> {
     let line = |Stall { call, previous, ns }: &Stall| {
         let [program, previous, next] =
             [call.program, *previous, call.name].map(|name| &report.names[usize::from(name)]);
         let span = format(*ns);
         let text = format!("wrack: {program} stalls for {span} between {previous} and {next}");
-        (call.ns - report.span_ns.0, text)
+        let (ns, node) = (call.ns - report.span_ns.0, call.host.checked_sub(1)?);
+        Some(Mark { ns, node, text: text.into() })
     };
+    report.stalls.iter().filter_map(line).collect()
+}
+
+/// Writes the logs of the hosts, with their stalls.
+fn save(
+    folder: &Path,
+    files: &[(String, String)],
+    stalls: &[Mark],
+    hosts: &[SmolStr],
+) -> io::Result<()> {
     fs::create_dir_all(folder)?;
-    logs.iter().try_for_each(|(file, text)| {
-        let is_here = |host: &SmolStr| *file == format!("{host}.log");
-        let stalls =
-            report.stalls.iter().filter(|one| one.call.host_in(hosts).is_some_and(is_here));
-        fs::write(folder.join(file), with_lines(text, stalls.map(line)))
+    files.iter().try_for_each(|(file, text)| {
+        let host = hosts.iter().position(|host| *file == format!("{host}.log"));
+        let stalls = stalls.iter().filter(|line| Some(usize::from(line.node)) == host);
+        fs::write(folder.join(file), with_lines(text, stalls))
     })
 }
 

@@ -7,7 +7,7 @@ use wrack_checkers::guards;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{History, ScheduledFault, SmolStr};
 use wrack_scenario::system::CONNECTED;
-use wrack_scenario::{Scenario, Subject};
+use wrack_scenario::{Scenario, System};
 use wrack_sequential::{is_acknowledged_change, observes, only_observes};
 
 /// The situations that a run reached, and how often.
@@ -72,8 +72,8 @@ fn kinds(mix: &[(SmolStr, u32)]) -> (bool, bool) {
 
 /// Whether a fault affects messages between programs that never send each other any.
 fn cannot_matter(scenario: &Scenario, entry: &ScheduledFault, reached: &Situations) -> bool {
-    let is_program = |subject: &Subject| subject.system.programs.is_some();
-    scenario.subject.as_deref().is_some_and(is_program)
+    let can = scenario.system().map(System::abilities);
+    can.is_some_and(|can| can.is_black_box && can.has_simulated_links)
         && entry.fault.settings.choice("messages").as_deref() == Some("peers")
         && !reached.contains_key(CONNECTED)
 }

@@ -23,8 +23,9 @@
 mod ask;
 mod callers;
 mod client;
+mod driver;
+mod final_reads;
 mod invariants;
-mod last;
 mod leaders;
 mod log;
 mod members;
@@ -38,7 +39,7 @@ mod rehearsal;
 mod requests;
 mod response;
 mod route;
-mod run;
+mod setup;
 mod shapes;
 mod shared;
 mod tally;
@@ -48,9 +49,9 @@ mod upgrade;
 mod values;
 mod world;
 
-pub use last::Last;
-pub use log::{logged, with_lines};
-pub use run::{Delivered, Order, Stop, Workload, rehearse, run};
+pub use driver::{RunningSystem, Visited};
+pub use log::with_lines;
+pub use setup::{Setup, Workload};
 
 #[cfg(test)]
 mod tests {

@@ -24,8 +24,6 @@ const LINE_MAX: u64 = 16 * 1_024;
 const COMPLETE_WITHIN: Duration = Duration::from_secs(1);
 /// In place of the time of lines that were written before the run began.
 const START: &str = "start";
-/// The number of lines that a report shows.
-const SHOWN_MAX: usize = 80;
 
 /// The log of a process. A thread copies the output of the process into the file.
 pub(crate) struct Log {
@@ -88,8 +86,8 @@ fn timed(ns: Option<u64>, text: &str) -> String {
 }
 
 /// A log with further lines, each at its time of the run.
-pub fn with_lines(log: &str, further: impl Iterator<Item = (u64, String)>) -> String {
-    let further: String = further.map(|(ns, text)| timed(Some(ns), &text)).collect();
+pub fn with_lines<'a>(log: &str, further: impl Iterator<Item = &'a Mark>) -> String {
+    let further: String = further.map(|line| timed(Some(line.ns), &line.text)).collect();
     let mut lines: Vec<_> =
         log.split_inclusive('\n').chain(further.split_inclusive('\n')).collect();
     lines.sort_by_cached_key(|line| split(line)?.0);
@@ -106,10 +104,8 @@ fn split(line: &str) -> Option<(Option<u64>, &str)> {
     Some((Some((time * SECOND as f64) as u64), text))
 }
 
-/// The lines that members logged closest to a time, in their order.
-///
-/// `folder` contains the logs, and `names` are those of the members.
-pub fn logged(folder: &Path, names: &[SmolStr], around_ns: u64) -> Vec<Mark> {
+/// The lines that the members with these names logged in a folder during the run, in their order.
+pub(crate) fn lines(folder: &Path, names: &[SmolStr]) -> Vec<Mark> {
     let mut lines = Vec::new();
     for (node, name) in names.iter().enumerate() {
         let text = fs::read_to_string(folder.join(format!("{name}.log"))).unwrap_or_default();
@@ -119,8 +115,6 @@ pub fn logged(folder: &Path, names: &[SmolStr], around_ns: u64) -> Vec<Mark> {
         };
         lines.extend(text.lines().filter_map(mark));
     }
-    lines.sort_by_key(|line| line.ns.abs_diff(around_ns));
-    lines.truncate(SHOWN_MAX);
     lines.sort_by_key(|line| line.ns);
     lines
 }
@@ -129,7 +123,7 @@ pub fn logged(folder: &Path, names: &[SmolStr], around_ns: u64) -> Vec<Mark> {
 mod tests {
     use wrack_history::duration::MILLISECOND;
 
-    use super::{SHOWN_MAX, logged, split, with_lines};
+    use super::{Mark, lines, split, with_lines};
 
     #[test]
     fn a_line_has_its_time() {
@@ -141,21 +135,20 @@ mod tests {
     #[test]
     fn further_lines_stand_at_their_times() {
         let log = "     start  up\n   2.000 s  b\n   2.000 s  a\n  10.000 s  d\n";
-        let merged = with_lines(log, [(3_000 * MILLISECOND, "c".to_owned())].into_iter());
+        let merged =
+            with_lines(log, [Mark { ns: 3_000 * MILLISECOND, node: 0, text: "c".into() }].iter());
         assert_eq!(merged, log.replace("a\n", "a\n   3.000 s  c\n"));
     }
 
     #[test]
-    fn the_closest_lines_of_all_members_are_merged_by_time() {
+    fn the_lines_of_all_members_are_merged_by_time() {
         let folder = tempfile::tempdir().unwrap();
         let folder = folder.path();
         let log = |name: &str, text: &str| std::fs::write(folder.join(name), text).unwrap();
-        let many = "   7.000 s  late\n".repeat(SHOWN_MAX - 3);
-        log("n1.log", &format!("     start  up\n   0.500 s  early\n   3.000 s  third\n{many}"));
+        log("n1.log", "     start  up\n   0.500 s  early\n   3.000 s  third\n");
         log("n2.log", "   1.000 s  first\n   2.000 s  second\n");
-        let lines = logged(folder, &["n1".into(), "n2".into(), "n3".into()], 4_000 * MILLISECOND);
-        assert_eq!(lines.len(), SHOWN_MAX);
+        let lines = lines(folder, &["n1".into(), "n2".into(), "n3".into()]);
         let lines: Vec<_> = lines.iter().map(|line| (line.node, line.text.as_str())).collect();
-        assert_eq!(lines[..4], [(1, "first"), (1, "second"), (0, "third"), (0, "late")]);
+        assert_eq!(lines, [(0, "early"), (1, "first"), (1, "second"), (0, "third")]);
     }
 }

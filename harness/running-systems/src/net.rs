@@ -15,7 +15,7 @@ use wrack_sim::NodeId;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
 use wrack_virtual_time::{Request, Trapped};
 
-use crate::Order;
+use crate::Setup;
 use crate::places::Places;
 use crate::process::{Launch, Plain, Running};
 
@@ -97,14 +97,14 @@ pub(crate) const OFTEN: Intervals =
     Intervals { facts: Duration::from_millis(5), leaders: Duration::from_millis(50) };
 
 /// Creates the hosts and links that the system of a run needs.
-pub(crate) fn create(order: &Order) -> Result<Net, String> {
-    let (subject, system) = (&order.subject, &order.subject.system);
+pub(crate) fn create(setup: &Setup) -> Result<Net, String> {
+    let (subject, system) = (&setup.subject, &setup.subject.system);
     Ok(if system.abilities().isolation == Isolation::OfRun {
-        Arc::new(supervised::Supervised::create(order)?)
+        Arc::new(supervised::Supervised::create(setup)?)
     } else if subject.has_isolated_hosts() {
-        Arc::new(isolated::Isolated::create(order)?)
+        Arc::new(isolated::Isolated::create(setup)?)
     } else if system.is_proxied() {
-        Arc::new(proxies::Proxies::open(system, order.names.len(), order.seed)?)
+        Arc::new(proxies::Proxies::open(system, setup.config.names.len(), setup.config.seed)?)
     } else {
         Arc::new(Open::default())
     })

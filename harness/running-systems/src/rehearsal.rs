@@ -11,12 +11,12 @@ use wrack_history::{Outcome, SmolStr, Value};
 use wrack_scenario::system::{Carrier, PREPARE, Shape};
 use wrack_sim::NodeId;
 
-use crate::Stop;
 use crate::ask::{Answer, Gap, Line, Question, Transcript};
 use crate::invariants::{Sample, Sampler};
 use crate::members::Members;
 use crate::places::Places;
 use crate::ready::PAUSE;
+use wrack_driver::Refusal;
 
 /// The keys of the rehearsal, which no workload uses. If one shows no change, the system may have lost it, so the next
 /// one is tried before the description is blamed.
@@ -74,7 +74,7 @@ impl<'a> Rehearsal<'a> {
         places: &'a Places,
         members: &'a mut Members,
         until: Instant,
-    ) -> Result<Self, Stop> {
+    ) -> Result<Self, Refusal> {
         let (keys, is_own) = (&places.workload.keys, has_own_key(places));
         let (line, (key, is_hasty, count, told, recorded)) =
             (Line::new(places.clone()), Default::default());
@@ -102,7 +102,7 @@ impl<'a> Rehearsal<'a> {
     }
 
     /// Begins anew with this key.
-    fn prepare(&mut self, key: &str) -> Result<(), Stop> {
+    fn prepare(&mut self, key: &str) -> Result<(), Refusal> {
         (self.key, self.told) = (key.into(), String::new());
         if self.places.system.has(PREPARE) {
             self.succeed(self.places.system.client.to[0], (PREPARE, &Value::Nil), &|_| Ok(()))?;
@@ -110,12 +110,12 @@ impl<'a> Rehearsal<'a> {
         Ok(())
     }
 
-    fn on_own_keys(&mut self) -> Result<(), Stop> {
+    fn on_own_keys(&mut self) -> Result<(), Refusal> {
         let [others @ .., last] = KEYS;
         self.is_hasty = true;
         for key in others {
             match self.prepare(key).and_then(|()| self.operations()) {
-                Err(Stop::Unfit(_)) => {}
+                Err(Refusal::Unfit(_)) => {}
                 done => return done,
             }
         }
@@ -123,7 +123,7 @@ impl<'a> Rehearsal<'a> {
         self.prepare(last).and_then(|()| self.operations())
     }
 
-    fn operations(&mut self) -> Result<(), Stop> {
+    fn operations(&mut self) -> Result<(), Refusal> {
         let (workload, to) = (&self.places.workload, &self.places.system.client.to);
         let is_own = self.is_own;
         let read = workload.read.as_ref().map(|(function, argument)| (function.as_str(), argument));
@@ -169,7 +169,7 @@ impl<'a> Rehearsal<'a> {
         readers.iter().try_for_each(|member| self.succeed(*member, read, &shows).map(drop))
     }
 
-    fn invariants(&mut self) -> Result<(), Stop> {
+    fn invariants(&mut self) -> Result<(), Refusal> {
         for invariant in &self.places.system.invariants {
             let (mut sampler, began) = (Sampler::new(self.places, invariant), Instant::now());
             loop {
@@ -200,7 +200,7 @@ impl<'a> Rehearsal<'a> {
         Ok(())
     }
 
-    fn pause(&mut self) -> Result<(), Stop> {
+    fn pause(&mut self) -> Result<(), Refusal> {
         thread::sleep(PAUSE);
         Ok(self.members.are_running()?)
     }
@@ -211,7 +211,7 @@ impl<'a> Rehearsal<'a> {
         member: usize,
         operation: (&str, &Value),
         accept: Accept<'_>,
-    ) -> Result<Value, Stop> {
+    ) -> Result<Value, Refusal> {
         loop {
             match self.attempt(member, operation, accept)? {
                 Ok(result) => return Ok(result),
@@ -235,7 +235,7 @@ impl<'a> Rehearsal<'a> {
         member: usize,
         (function, argument): (&str, &Value),
         accept: Accept<'_>,
-    ) -> Result<Result<Value, SmolStr>, Stop> {
+    ) -> Result<Result<Value, SmolStr>, Refusal> {
         let places = self.places;
         let patience = PATIENCE + Duration::from_nanos(places.workload.staleness_ns);
         let is_read = places
@@ -342,8 +342,8 @@ fn exchanges(places: &Places, heading: &str, transcript: &mut Transcript) -> Str
         + &transcript.0.take().into_iter().flatten().map(line).collect::<String>()
 }
 
-fn unfit(exchanges: &str, what: &str, gap: &Gap) -> Stop {
-    Stop::Unfit(format!(
+fn unfit(exchanges: &str, what: &str, gap: &Gap) -> Refusal {
+    Refusal::Unfit(format!(
         "{exchanges}  {:<10}{}\n  {:<10}in {what}, {}",
         "but", gap.why, "to do", gap.advice
     ))

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use wrack_driver::Doubt;
 use wrack_history::fact::Observed;
 use wrack_history::{FactRecord, SmolStr, Value};
 
@@ -56,10 +57,11 @@ impl Tally {
     }
 
     /// Names the members that were asked, and served nothing.
-    pub fn doubts(&self, names: &[SmolStr]) -> Vec<String> {
+    pub fn doubts(&self, names: &[SmolStr]) -> Vec<Doubt> {
         let silent = self.asked.iter().filter(|(_, has_served)| !**has_served);
         silent
             .map(|(member, _)| format!("{} served no operation of its clients", names[*member]))
+            .map(Doubt::Untested)
             .collect()
     }
 

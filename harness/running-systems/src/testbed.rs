@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::sync::mpsc::Sender;
 use std::time::Duration;
 
+use wrack_driver::Doubt;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::{Fact, FactRecord, SmolStr};
 use wrack_isolated_hosts::Disk;
 use wrack_sim::network::FaultHandle;
 use wrack_sim::world::World;
-use wrack_sim::{Control, NodeId};
+use wrack_sim::{Control, EngineConfig, NodeId};
 
-use crate::Order;
 use crate::leaders::Claim;
 use crate::members::Members;
 use crate::net::{Net, OFTEN};
@@ -59,12 +59,12 @@ pub(crate) struct Testbed {
     pub boots: Vec<u32>,
     /// Facts that the nemesis has not received yet.
     pub fresh: Vec<FactRecord>,
-    pub doubts: BTreeSet<String>,
+    pub doubts: BTreeSet<Doubt>,
 }
 
 impl Testbed {
     pub fn new(
-        order: &Order,
+        config: &EngineConfig,
         members: Members,
         shared: Arc<Shared>,
         controls: Vec<Sender<(FaultHandle, Control)>>,
@@ -75,8 +75,8 @@ impl Testbed {
             places: members.places.clone(),
             members,
             shared,
-            names: order.names.clone(),
-            seed: order.seed,
+            names: config.names.clone(),
+            seed: config.seed,
             controls,
             claims: vec![None; count],
             down: vec![BTreeSet::new(); count],
@@ -157,7 +157,7 @@ impl Testbed {
             // A doubt is one line. The other lines are in the log.
             let mut lines = how.lines().map(str::trim);
             let told: Vec<&str> = lines.next().into_iter().chain(lines.next_back()).collect();
-            self.doubts.insert(told.join("; its log ends with: "));
+            self.mishap(&told.join("; its log ends with: "));
         }
         self.attend_links();
     }
@@ -168,7 +168,7 @@ impl Testbed {
     }
 
     pub fn attend_links(&mut self) {
-        self.doubts.extend(self.net.attend(&self.places));
+        self.net.attend(&self.places).iter().for_each(|why| self.mishap(why));
     }
 
     /// Starts a member again.
@@ -181,6 +181,11 @@ impl Testbed {
     }
 
     pub fn failed(&mut self, member: usize, what: &str, error: &std::io::Error) {
-        self.doubts.insert(format!("{} could not be {what}: {error}", self.names[member]));
+        self.mishap(&format!("{} could not be {what}: {error}", self.names[member]));
+    }
+
+    /// Records that something went wrong that no fault explains.
+    pub fn mishap(&mut self, what: &str) {
+        self.doubts.insert(Doubt::Mishap(self.places.mask(what)));
     }
 }

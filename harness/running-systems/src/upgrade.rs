@@ -75,8 +75,7 @@ impl Testbed {
                 };
                 let is_late = waited > Duration::from_nanos(places.system.starts_within_ns);
                 if is_late && !is_ready {
-                    self.doubts
-                        .insert(format!("{} was not ready after its upgrade", self.names[member]));
+                    self.mishap(&format!("{} was not ready after its upgrade", self.names[member]));
                 }
                 (!is_ready && !is_late && self.members.runs(member)).then_some((
                     member,

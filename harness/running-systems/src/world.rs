@@ -1,5 +1,6 @@
 //! Injects the nemesis's faults into a running system.
 
+use wrack_driver::Doubt;
 use wrack_history::history::NemesisEvent;
 use wrack_history::{Fact, SmolStr};
 use wrack_isolated_hosts::Disk;
@@ -22,7 +23,9 @@ impl Testbed {
             let _ = self.controls[member - self.claims.len()].send((fault, control));
         } else if control.name != UPGRADE {
             let done = self.net.on(node, || command(places, member, control.name, is_injected));
-            self.doubts.extend(done.flatten().err());
+            if let Err(why) = done.flatten() {
+                self.mishap(&why);
+            }
         } else if places.system.kind_of(member).upgrade.is_some() {
             self.upgrades.add(member, is_injected);
         }
@@ -74,7 +77,8 @@ impl World for Testbed {
     }
 
     fn cannot(&mut self, fault: &str) {
-        self.doubts.insert(format!("a running system does not support this fault: {fault}"));
+        let why = format!("a running system does not support this fault: {fault}");
+        self.doubts.insert(Doubt::Unsupported(why));
     }
 
     fn open_fault(&mut self) -> FaultHandle {

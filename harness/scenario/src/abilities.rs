@@ -4,6 +4,7 @@
 //! is a row here and a driver.
 
 use wrack_history::catalogue::EngineInfo;
+use wrack_history::duration::SECOND;
 use wrack_history::run::{EXTERNAL, VIRTUAL};
 
 use crate::system::{System, Time};
@@ -35,6 +36,8 @@ pub struct Abilities {
     pub is_costly: bool,
     /// Whether its messages travel on the links of the simulator, which have routes.
     pub has_simulated_links: bool,
+    /// The time that it needs before the final reads, for work that cannot be seen to be pending.
+    pub rests_ns: u64,
     /// What keeps its processes off the network of this machine.
     pub isolation: Isolation,
     /// The faults that can be injected, in lists; all faults if absent.
@@ -85,6 +88,7 @@ impl Abilities {
         objectives_decide: true,
         is_costly: false,
         has_simulated_links: true,
+        rests_ns: 0,
         isolation: Isolation::None,
         faults: None,
     };
@@ -114,6 +118,8 @@ impl Abilities {
         can_branch: false,
         runs_alone: true,
         is_costly: true,
+        // They may exchange their state every few seconds.
+        rests_ns: 10 * SECOND,
         ..Self::PROGRAMS
     };
     const PROGRAMS_WITH_TIMERS: Self = Self {
@@ -128,6 +134,7 @@ impl Abilities {
         has_rehearsal: true,
         objectives_decide: false,
         has_simulated_links: false,
+        rests_ns: 0,
         isolation: Isolation::OfCommand,
         ..Self::PROGRAMS_IN_REAL_TIME
     };

@@ -9,11 +9,12 @@ use wrack_history::{History, SmolStr};
 use crate::disk::Disk;
 use crate::node::{Node, NodeId, TimerCode};
 use crate::record::{Recording, TraceLevel};
-use crate::world::{Controller, Observer};
+use crate::world::{Controller, Observer, World};
 
 use budget::Budget;
 use driver::{AnyDriver, Driver};
 use nodes::NodesOf;
+use outside::Outside;
 use state::State;
 
 mod apply;
@@ -192,6 +193,11 @@ impl<N: Node> Engine<N> {
         if !self.is_paused(node) {
             self.driver().interrupt(node, timer.code());
         }
+    }
+
+    /// Acts on the run as a controller would now, before the events that are due now.
+    pub fn apply(&mut self, act: &mut dyn FnMut(&mut dyn World)) {
+        act(&mut Outside { driver: self.driver() });
     }
 
     /// Executes all events that are due before `until_ns`, and sets the time to `until_ns`.

@@ -1,5 +1,8 @@
 //! The interface through which the nemesis acts on a run.
 
+use std::cell::RefCell;
+use std::rc::Rc;
+
 use serde::{Deserialize, Serialize};
 use wrack_history::history::NemesisEvent;
 use wrack_history::setting::Delay;
@@ -268,6 +271,24 @@ impl Controller for () {
     fn act(&mut self, _: &mut dyn World) {}
 }
 
+impl<C: Controller + ?Sized> Controller for Rc<RefCell<C>> {
+    fn next_ns(&self) -> Option<u64> {
+        self.borrow().next_ns()
+    }
+
+    fn act(&mut self, world: &mut dyn World) {
+        self.borrow_mut().act(world);
+    }
+
+    fn watched(&self) -> Watched {
+        self.borrow().watched()
+    }
+
+    fn on_fact(&mut self, record: &FactRecord, world: &mut dyn World) {
+        self.borrow_mut().on_fact(record, world);
+    }
+}
+
 /// Receives all facts in order.
 pub trait Observer {
     /// Receives the next facts, soon after they were recorded and before the run returns.
@@ -276,4 +297,10 @@ pub trait Observer {
 
 impl Observer for () {
     fn facts(&mut self, _: &[FactRecord]) {}
+}
+
+impl<O: Observer + ?Sized> Observer for Rc<RefCell<O>> {
+    fn facts(&mut self, records: &[FactRecord]) {
+        self.borrow_mut().facts(records);
+    }
 }

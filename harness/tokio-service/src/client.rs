@@ -12,6 +12,7 @@ use wrack_sim::record::traced;
 use wrack_sim::{NodeId, Reply, Request, Response};
 
 use crate::Service;
+use crate::driver::TICK;
 use crate::state::Shared;
 
 /// Timeout of a call. The client gives up much earlier.
@@ -38,6 +39,9 @@ pub(crate) async fn run<S: Service>(plan: ClientPlan, id: NodeId, seed: u64, sta
             biased;
             Some((from, response)) = inbox.recv() => task.react::<S>(Event::Response(from, response)),
             () = tokio::time::sleep(Duration::from_nanos(wait_ns)) => {
+                while task.state.borrow().holds(id, now_ns()) {
+                    tokio::time::sleep(TICK).await;
+                }
                 if let Some(timer) = task.driver.take_due(now_ns()) {
                     task.react::<S>(Event::Timer(timer));
                 }

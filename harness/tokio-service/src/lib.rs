@@ -19,8 +19,8 @@
 
 mod client;
 pub mod clock;
+mod driver;
 mod panics;
-mod simulate;
 mod state;
 mod watcher;
 mod world;
@@ -33,7 +33,7 @@ use wrack_history::SmolStr;
 use wrack_history::catalogue::DesignInfo;
 use wrack_sim::{Cluster, NodeId, Reply, Request};
 
-pub use simulate::{Delivered, HOSTS_MAX, Order, simulate};
+pub use driver::{HOSTS_MAX, start};
 
 /// A tokio service under test.
 pub trait Service: 'static {

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
+use wrack_driver::Doubt;
 use wrack_history::{Fact, FactRecord, SmolStr, TraceKind};
 use wrack_sim::chance::Digest;
 use wrack_sim::network::{FaultHandle, LinkRule};
@@ -35,7 +36,10 @@ pub(crate) struct RunState {
     /// Facts that the nemesis has not received yet.
     pub fresh: VecDeque<FactRecord>,
     /// Reasons why the run cannot be valid.
-    pub doubts: BTreeSet<String>,
+    pub doubts: BTreeSet<Doubt>,
+    /// Timers of clients wait from this time on, which a tick can pass, and while they are paused.
+    pub until_ns: u64,
+    pub paused: BTreeSet<NodeId>,
     /// Number of clients that have completed all their operations.
     pub done: usize,
 }
@@ -58,6 +62,8 @@ impl RunState {
             clocks: vec![BTreeSet::new(); members],
             fresh: VecDeque::new(),
             doubts: BTreeSet::new(),
+            until_ns: 0,
+            paused: BTreeSet::new(),
             done: 0,
         }
     }
@@ -66,6 +72,11 @@ impl RunState {
     pub fn at(&mut self, ns: u64) -> u64 {
         self.last_ns = self.last_ns.max(ns);
         self.last_ns
+    }
+
+    /// Whether the timers of a client wait at this time.
+    pub fn holds(&self, client: NodeId, ns: u64) -> bool {
+        ns >= self.until_ns || self.paused.contains(&client)
     }
 
     /// The index of the member with this name.

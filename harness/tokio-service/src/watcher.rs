@@ -10,7 +10,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};
-use tracing::subscriber::Interest;
+use tracing::subscriber::{DefaultGuard, Interest};
 use tracing::{Event, Level, Metadata, Subscriber};
 use wrack_sim::NodeId;
 
@@ -30,13 +30,23 @@ pub(crate) struct Watched {
     pub addresses: Vec<IpAddr>,
 }
 
-/// Receives the events of a run on this thread while `work` is running.
-pub(crate) fn watch<R>(watched: Watched, work: impl FnOnce() -> R) -> R {
-    WATCHED.with(|here| *here.borrow_mut() = Some(watched));
-    let result = tracing::subscriber::with_default(Watcher, work);
-    WATCHED.with(|here| here.borrow_mut().take());
-    clock::set_current(None);
-    result
+/// Receives the events of a run on this thread, until it is dropped.
+pub(crate) struct Watching {
+    _subscribed: DefaultGuard,
+}
+
+impl Watching {
+    pub fn begin(watched: Watched) -> Self {
+        WATCHED.set(Some(watched));
+        Self { _subscribed: tracing::subscriber::set_default(Watcher) }
+    }
+}
+
+impl Drop for Watching {
+    fn drop(&mut self) {
+        WATCHED.set(None);
+        clock::set_current(None);
+    }
 }
 
 fn with<R: Default>(ask: impl FnOnce(&Watched) -> R) -> R {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use turmoil::Sim;
+use wrack_driver::Doubt;
 use wrack_history::history::NemesisEvent;
 use wrack_history::{Fact, SmolStr, TraceKind};
 use wrack_sim::network::{FaultHandle, LinkAction, LinkRule, Messages, RuleId};
@@ -113,9 +114,14 @@ impl World for Hosts<'_, '_> {
         state.recorder.open_ns(now)
     }
 
+    fn under_way(&mut self) -> Vec<String> {
+        let open = self.state.borrow().recorder.open_operations();
+        Vec::from_iter((open > 0).then(|| format!("{open} open operations")))
+    }
+
     fn cannot(&mut self, fault: &str) {
         let doubt = format!("the engine turmoil does not support this fault for services: {fault}");
-        self.state.borrow_mut().doubts.insert(doubt);
+        self.state.borrow_mut().doubts.insert(Doubt::Unsupported(doubt));
     }
 
     fn open_fault(&mut self) -> FaultHandle {
@@ -181,8 +187,16 @@ impl World for Hosts<'_, '_> {
         }
     }
 
+    fn pause(&mut self, _: FaultHandle, node: NodeId, _: bool) {
+        if node.index() < self.servers() {
+            return self.cannot("a pause");
+        }
+        self.state.borrow_mut().paused.insert(node);
+    }
+
     fn release(&mut self, fault: FaultHandle, node: NodeId) {
         let state = &mut *self.state.borrow_mut();
+        state.paused.remove(&node);
         if state.down[node.index()].remove(&fault) && state.down[node.index()].is_empty() {
             state.boots.push(node);
         }

@@ -92,13 +92,7 @@ pub fn folder_of(run: &Run) -> PathBuf {
 }
 
 /// Writes a result: `result.json`, `history.jsonl`, `report.html`, and `picture.json` if there is one.
-///
-/// The picture gets the lines that the members of a running system logged around the first reported anomaly.
 pub fn write(run: &mut Run, folder: &Path) -> Result<(), Failure> {
-    #[cfg(feature = "systems")]
-    if let Some(anomaly) = summary::first_anomaly(run) {
-        run.picture.logs = wrack_runner::system::logged(run, anomaly, folder);
-    }
     let picture = folder.join("picture.json");
     if !run.picture.is_empty() {
         write_file(&picture, |to| Ok(serde_json::to_writer(to, &run.picture)?))?;

@@ -8,11 +8,12 @@ use std::hint::black_box;
 
 use criterion::{BenchmarkGroup, Criterion, SamplingMode, Throughput};
 use criterion::{criterion_group, criterion_main, measurement::WallTime};
-use wrack_engines::{RunSetup, engines, thread};
+use wrack_driver::Start;
+use wrack_engines::engines::{self, Members};
+use wrack_engines::thread;
 use wrack_history::catalogue::EngineInfo;
 use wrack_history::load::Environment;
 use wrack_history::setting::Delay;
-use wrack_sim::engine::EVENTS_MAX;
 use wrack_sim::{Controller, Engine, EngineConfig, NodeId, TraceLevel};
 
 use gossip::Gossip;
@@ -132,20 +133,14 @@ fn second_on_sim() -> u64 {
     engine.messages_sent()
 }
 
-fn setup() -> RunSetup<Ping, (), ()> {
-    RunSetup {
-        config: config(SERVERS, 1, TraceLevel::Hash),
-        boot: Box::new(|id, _| Ping::member(id, ENDLESS)),
-        controller: (),
-        observer: (),
-        operations: 0,
-        events_max: EVENTS_MAX,
-    }
-}
-
 fn second_on(engine: &EngineInfo) -> u64 {
-    let is_over = |engine: &Engine<Ping>| engine.now_ns() >= SECOND;
-    thread::alone(|| engines::carry(engine, setup(), is_over).recording.messages)
+    thread::alone(|| {
+        let boot = Box::new(|id, _| Ping::member(id, ENDLESS));
+        let start = Start::of(config(SERVERS, 1, TraceLevel::Hash));
+        let mut driver = engines::start(engine, start, Members { boot, is_busy: |_| false });
+        driver.advance(SECOND).expect("the run reaches no limit");
+        driver.stop().recording.messages
+    })
 }
 
 fn gossip(nodes: u16) -> u64 {

@@ -11,7 +11,7 @@ use wrack_workloads::{Generations, Planner};
 
 use super::surplus_ns;
 use crate::Catalogue;
-use crate::execute::{Order, phases};
+use crate::order::{Order, phases};
 
 /// The planner of a run that generates its operations.
 pub(crate) fn planner(order: &Order<'_>) -> Planner {

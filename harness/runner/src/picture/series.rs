@@ -8,7 +8,7 @@ use wrack_history::picture::{Series, series};
 use wrack_history::{Fact, FactRecord, NodeIndex, Run, SmolStr};
 
 use super::counts;
-use crate::execute::Samples;
+use crate::watch::Samples;
 
 /// The maximum number of nodes with their own series.
 const NODES_MAX: usize = 12;

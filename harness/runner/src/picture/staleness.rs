@@ -6,13 +6,14 @@ use wrack_history::gate::Unit;
 use wrack_history::picture::{Series, series};
 
 use crate::catalogue::DesignEntry;
-use crate::execute::{Execution, Order};
 use crate::judge;
+use crate::order::Order;
+use crate::record::Record;
 
 pub(super) fn of(
     order: &Order<'_>,
     design: &DesignEntry,
-    execution: &Execution,
+    execution: &Record,
     step_ns: u64,
 ) -> Vec<Series> {
     let promises = judge::promises(order.scenario, design);

@@ -7,11 +7,13 @@ use std::sync::{Mutex, PoisonError};
 
 use wrack_history::duration::seconds;
 use wrack_history::fact::Observed;
-use wrack_history::{FactRecord, Run, SmolStr, Trace};
+use wrack_history::{FactRecord, Run, SmolStr};
 use wrack_plain_text::text::count;
+use wrack_sim::TraceLevel;
 use wrack_virtual_time::{Call, Input, Report};
 
-use crate::execute::{Execution, Order, TraceLevel};
+use crate::order::Order;
+use crate::record::Record;
 
 /// The files that a run has executed and the variables that they inherited, with their hashes.
 pub(super) fn programs(report: &Report) -> Vec<Observed> {
@@ -55,29 +57,26 @@ pub fn changed_programs(run: &Run) -> BTreeSet<SmolStr> {
     then.symmetric_difference(&now).map(|(path, _)| path.clone()).collect()
 }
 
-/// Executes the order again, and notes in the first execution whether that repeats it. If so, returns the trace.
-pub(crate) fn repeat(order: &Order<'_>, first: &mut Execution) -> Option<Trace> {
-    let report = first.samples.report.as_ref()?;
-    let second = super::execute(&Order { trace: TraceLevel::Texts, ..*order });
-    let repeats = second.recording.trace_hash == first.recording.trace_hash;
+/// Executes the order of a supervised run again, and notes in its record whether that repeats it.
+/// If so, the record gets the messages.
+pub(crate) fn repeat(order: &Order<'_>, first: &mut Record) {
+    let Some(report) = &first.samples.report else { return };
+    let second = Order { trace: TraceLevel::Texts, ..*order }.execute();
     let note = match &second.samples.report {
-        Some(_) if repeats => {
-            format!(
-                "the run repeats: a second one made the same {} system calls",
-                count(report.calls.len() as u64)
-            )
+        Some(_) if second.recording.trace_hash == first.recording.trace_hash => {
+            first.recording.trace = second.recording.trace;
+            let calls = count(report.calls.len() as u64);
+            format!("the run repeats: a second one made the same {calls} system calls")
         }
         Some(again) => {
             format!("the run does NOT repeat: {}", difference([report, again], &first.names))
         }
-        None => format!("the run does NOT repeat: {}", second.doubts.join("; ")),
+        None => {
+            let doubts: Vec<_> = second.doubts.iter().map(ToString::to_string).collect();
+            format!("the run does NOT repeat: {}", doubts.join("; "))
+        }
     };
-    first.recording.facts.push(FactRecord {
-        ns: first.phases.end_ns,
-        node: 0,
-        fact: Observed::Note(note.into()).into(),
-    });
-    repeats.then_some(second.recording.trace)
+    first.note([Observed::Note(note.into())]);
 }
 
 /// The first call that differs between two runs, and the likely source.

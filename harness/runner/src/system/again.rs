@@ -1,32 +1,30 @@
 //! Judges the stored history of a running system again. The run itself cannot be repeated.
 
-use wrack_history::{Judgement, Run, Trace};
+use wrack_driver::Doubt;
+use wrack_history::{Judgement, Run, Trace, Verdict};
 use wrack_sim::{Observer, Recording};
 
-use super::STALLED;
 use crate::case::Case;
-use crate::execute::{Execution, Order, Samples, Watch};
-use crate::judge::{PENDING, describe, judge, promises};
+use crate::judge::{describe, judge, promises, undecided_lines};
+use crate::order::Order;
+use crate::record::Record;
+use crate::watch::Watch;
 use crate::{swarm, vacuity};
 
 /// Judges the history and the facts of a stored result, as if the system had just been run.
 ///
-/// Faults, and what was observed about the machine, are taken from the result.
+/// Faults, and what was observed about the machine, are taken from the result. A guarantee that
+/// the run gave no chance to examine stays unknown.
 pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
-    let Case { scenario, design, variant } = case;
-    let drawn = swarm::draw(scenario, design, stored.seed);
-    let scenario = drawn.as_ref();
-    let promises = promises(scenario, design);
-    let codes: Vec<_> = promises.iter().map(|(code, _)| code.clone()).collect();
-    let order = Order::of(scenario, design, variant, stored.seed, &codes);
-    let mut watch = Watch::over(&codes, order.own);
+    let scenario = &swarm::draw(case.scenario, case.design, stored.seed);
+    let order = Order::of(Case { scenario, ..case }, stored.seed);
+    let mut watch = Watch::of(&order);
     watch.facts(&stored.facts);
-    let is_because =
-        |reason: &str| stored.judgements.iter().any(|one| one.reason.as_deref() == Some(reason));
-    let guards = vacuity::doubts(scenario, &stored.history, &stored.faults, &stored.sometimes);
-    let is_of_run = |doubt: &&String| !is_of_judgement(doubt, stored) && !guards.contains(doubt);
-    let mut reasons = stored.judgements.iter().filter_map(|judgement| judgement.reason.clone());
-    let mut execution = Execution {
+    let (watched, samples) = watch.finish(&stored.nodes);
+    let mut derived = vacuity::doubts(scenario, &stored.history, &stored.faults, &stored.sometimes);
+    derived.extend(undecided_lines(&stored.judgements));
+    let of_the_run = stored.doubts.iter().filter(|doubt| !derived.contains(doubt));
+    let record = Record {
         recording: Recording {
             history: stored.history.clone(),
             facts: stored.facts.clone(),
@@ -39,24 +37,21 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
             effects: Vec::new(),
         },
         faults: stored.faults.clone(),
+        logs: stored.picture.logs.clone(),
         phases: stored.phases,
         names: stored.nodes.clone(),
         clients: stored.clients,
-        invariants: watch.invariants,
-        limit: None,
-        samples: Samples::default(),
-        doubts: stored.doubts.iter().filter(is_of_run).cloned().collect(),
-        is_settled: !is_because(PENDING),
-        unsettled: Vec::new(),
+        watched,
+        doubts: of_the_run.cloned().map(Doubt::Stored).collect(),
+        is_settled: true,
         ended_early: false,
-        stalled: reasons.find(|reason| reason.starts_with(STALLED)),
+        samples,
     };
-    let judgements = judge(&order, &promises, &mut execution);
-    describe(&order, execution, judgements)
-}
-
-/// Whether a doubt is the reason of a judgement, which is derived again.
-fn is_of_judgement(doubt: &str, stored: &Run) -> bool {
-    let is_its = |judgement: &Judgement| doubt.starts_with(&format!("{}: ", judgement.code));
-    stored.judgements.iter().any(is_its)
+    let is_withheld = |one: &&Judgement| one.verdict == Verdict::Unknown && one.examined.is_empty();
+    let mut judgements = judge(&order, &promises(scenario, case.design), &record);
+    for withheld in stored.judgements.iter().filter(is_withheld) {
+        let anew = judgements.iter_mut().filter(|one| one.code == withheld.code);
+        anew.for_each(|one| one.clone_from(withheld));
+    }
+    describe(&order, record, judgements)
 }

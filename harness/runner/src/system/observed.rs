@@ -3,16 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_checkers::Evidence;
+use wrack_driver::Doubt;
 use wrack_history::fact::Observed;
 use wrack_history::{FactRecord, History, Judgement, Operation, SmolStr, Verdict};
 
-use crate::execute::Execution;
+use crate::record::Record;
 
 /// The number of operations of an anomaly for which its explanation names the member.
 const NAMED_MAX: usize = 3;
 
 /// Names the functions that clients invoked, and that the system never executed.
-pub(super) fn never_executed(history: &History) -> Vec<String> {
+pub(super) fn never_executed(history: &History) -> Vec<Doubt> {
     let mut functions = BTreeMap::<&str, (bool, Vec<&Operation>)>::new();
     for operation in &history.operations {
         let (is_executed, all) = functions.entry(&operation.function).or_default();
@@ -22,7 +23,10 @@ pub(super) fn never_executed(history: &History) -> Vec<String> {
     let doubt = |(function, (_, all)): (&str, (bool, Vec<&Operation>))| {
         let last = all.last().and_then(|last| last.details.as_ref()?.error.clone());
         let last = last.unwrap_or_else(|| "it was declined".into());
-        format!("none of {} operations {function} succeeded; the last one: {last}", all.len())
+        let count = all.len();
+        Doubt::Untested(format!(
+            "none of {count} operations {function} succeeded; the last one: {last}"
+        ))
     };
     functions.into_iter().filter(|(_, (is_executed, _))| !is_executed).map(doubt).collect()
 }
@@ -46,15 +50,12 @@ pub(super) fn levels(history: &History, model: &str) -> Vec<Observed> {
 }
 
 /// Adds the members that answered to the explanations of anomalies. Forgets who answered other operations.
-pub(crate) fn name_members(
-    mut execution: Execution,
-    mut judgements: Vec<Judgement>,
-) -> (Execution, Vec<Judgement>) {
+pub(crate) fn name_members(record: &mut Record, judgements: &mut [Judgement]) {
     let answer = |record: &FactRecord| match Observed::of(&record.fact)? {
         Observed::Answer { operation } => Some((operation, usize::from(record.node))),
         _ => None,
     };
-    let (history, facts) = (&execution.recording.history, &mut execution.recording.facts);
+    let (history, facts) = (&record.recording.history, &mut record.recording.facts);
     let anomalies = judgements.iter().flat_map(|judgement| &judgement.anomalies);
     let named: BTreeSet<u64> =
         anomalies.flat_map(|anomaly| anomaly.operations.iter().copied()).collect();
@@ -62,7 +63,7 @@ pub(crate) fn name_members(
     let members: BTreeMap<u64, usize> = facts.iter().filter_map(answer).collect();
     let told = |id: &u64| {
         let (member, operation): (&SmolStr, _) =
-            (&execution.names[*members.get(id)?], history.operation(*id)?);
+            (&record.names[*members.get(id)?], history.operation(*id)?);
         let shown = [&operation.argument, &operation.result]
             .into_iter()
             .find_map(|value| value.as_integer());
@@ -80,5 +81,4 @@ pub(crate) fn name_members(
             anomaly.explanation += &format!(" ({})", all.join(", "));
         }
     }
-    (execution, judgements)
 }

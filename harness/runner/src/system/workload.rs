@@ -8,7 +8,7 @@ use wrack_sim::client::Argument;
 use wrack_workloads::Question;
 
 use crate::clients::keys;
-use crate::execute::Order;
+use crate::order::Order;
 
 /// The unique numbers of the rehearsal begin here. No run has this many operations, and the values that workloads derive
 /// from them still fit into 32 bits.

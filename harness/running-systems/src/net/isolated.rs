@@ -7,18 +7,19 @@ use wrack_sim::NodeId;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
 
 use super::Hosting;
-use crate::Order;
+use crate::Setup;
 use crate::process::{Launch, Running};
 
 pub(super) struct Isolated(Hosts);
 
 impl Isolated {
-    pub fn create(order: &Order) -> Result<Self, String> {
-        if order.steps_clocks {
+    pub fn create(setup: &Setup) -> Result<Self, String> {
+        if setup.steps_clocks {
             check_clocks().map_err(|error| error.to_string())?;
         }
-        let members = order.subject.system.nodes.len();
-        let hosts = Hosts::new(order.seed, &order.names, members, &order.environment);
+        let members = setup.subject.system.nodes.len();
+        let hosts =
+            Hosts::new(setup.config.seed, &setup.config.names, members, &setup.config.environment);
         hosts.map(Self).map_err(|error| format!("cannot create the isolated hosts: {error}"))
     }
 }

@@ -9,14 +9,14 @@ use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
 use wrack_virtual_time::{NO_CACHE, Request, SHARED, Trapped, ask};
 
 use super::{Hosting, Intervals, isolated};
-use crate::Order;
+use crate::Setup;
 use crate::process::{Launch, Running};
 
 pub(super) struct Supervised(Hosts);
 
 impl Supervised {
-    pub fn create(Order { subject, names, .. }: &Order) -> Result<Self, String> {
-        let servers = subject.system.nodes.len();
+    pub fn create(Setup { subject, config, .. }: &Setup) -> Result<Self, String> {
+        let (names, servers) = (&config.names, config.servers);
         let all = Hosts::unwired(names, servers);
         let all = all.map_err(|error| format!("cannot create the hosts: {error}"))?;
         let host = |host| (all.address(NodeId(host as u16)), subject.system.kind_name(host));

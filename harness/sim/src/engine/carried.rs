@@ -12,13 +12,14 @@
 use std::ops::{Index, IndexMut};
 
 use super::driver::AnyDriver;
+use super::outside::Outside;
 use super::state::{Flight, Timed};
 use super::{Boot, Engine, EngineConfig, LimitError, Node, NodeId};
 use crate::cause::Cause;
 use crate::chance::finish;
 use crate::node::{AnyEffects, Place};
 use crate::queue::{Due, Queue};
-use crate::world::{Controller, Observer};
+use crate::world::{Controller, Observer, World};
 
 /// Size of the header in front of a message: sender, cause, number and due time.
 const HEADER_BYTES: usize = 2 + 1 + 8 + 8;
@@ -231,6 +232,25 @@ impl<N: Node, C: Controller, O: Observer> Carried<N, C, O> {
     /// Sets the maximum number of events, counted from now on.
     pub fn allow_events(&mut self, events_max: u64) {
         self.engine.allow_events(events_max);
+    }
+
+    /// The engine, to change its settings.
+    pub fn engine(&mut self) -> &mut Engine<N> {
+        &mut self.engine
+    }
+
+    /// Acts on the run as the controller would now.
+    pub fn apply(&mut self, act: &mut dyn FnMut(&mut dyn World)) {
+        self.attempt(None, &mut |driver, controller, _| {
+            act(&mut Outside { driver });
+            driver.tell(controller);
+            Ok(())
+        });
+    }
+
+    /// The limit that the run has reached, if any.
+    pub fn limit(&self) -> Option<&LimitError> {
+        self.waiting.limit.as_ref()
     }
 
     /// Ends the run at `now_ns` and returns its parts.

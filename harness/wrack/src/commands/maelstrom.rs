@@ -14,8 +14,6 @@ use wrack_scenario::system::{NEEDS_N0, NEEDS_REAL_TIME};
 use super::files;
 use super::run::run;
 use super::system::{threads_max, with_programs};
-use wrack_runner::NO_VIRTUAL_TIME;
-
 use crate::Catalogue;
 use crate::cli::{self, Maelstrom, MaelstromTest, TimeKind};
 use crate::exit::{Exit, Failure};
@@ -58,7 +56,7 @@ fn fit_and_test(
         if let (false, Some(why)) = (options.has_timers, reason(NEEDS_REAL_TIME)) {
             anstream::eprintln!("running one thread at a time: {why}");
             options.has_timers = true;
-        } else if options.time.is_none() && message.starts_with(NO_VIRTUAL_TIME) {
+        } else if options.time.is_none() && message.starts_with("virtual time is not available") {
             anstream::eprintln!("running in real time: {message}");
             options.time = Some(TimeKind::Real);
         } else if let (None, Some(why)) = (&numbers, reason(NEEDS_N0)) {

@@ -22,7 +22,7 @@ use std::sync::Arc;
 
 use clap::ValueEnum;
 use wrack_history::{Run, SmolStr, shell};
-use wrack_runner::Case;
+use wrack_runner::{Case, Refusal};
 use wrack_scenario::{Scenario, Subject, System};
 
 use super::rerun::scenario_of;
@@ -36,19 +36,13 @@ pub use placement::Placement;
 ///
 /// Errors: the system did not start. If a member exited, the message contains its last log lines.
 pub fn started(run: Run) -> Result<Run, Failure> {
-    match run.phases.end_ns {
-        0 => Err(not_started(run.doubts.join("\n"))),
-        _ => Ok(run),
-    }
+    wrack_runner::refusal(&run).map_or(Ok(run), |refusal| Err(refused(refusal)))
 }
 
 /// A description that does not fit its system is a mistake in the input.
-fn not_started(message: String) -> Failure {
-    #[cfg(feature = "systems")]
-    if message.starts_with(wrack_runner::system::UNFIT) {
-        return Failure::input(message);
-    }
-    Failure { exit: Exit::Unknown, message }
+fn refused(refusal: Refusal) -> Failure {
+    let exit = if matches!(refusal, Refusal::Unfit(_)) { Exit::BadInput } else { Exit::Unknown };
+    Failure { exit, message: refusal.to_string() }
 }
 
 /// These options as a command line has them, each after a space.
@@ -87,7 +81,7 @@ pub fn rehearse(case: Case<'_>, seed: u64) -> Result<String, Failure> {
         let message = "--rehearse needs a running system with `[system.client]`: add --system";
         return Err(Failure::usage(message));
     }
-    if_built!(wrack_runner::system::rehearse(case, seed).map_err(not_started)?)
+    if_built!(wrack_runner::system::rehearse(case, seed).map_err(refused)?)
 }
 
 /// Runs a case up to a time, and then a command. Returns its output, and whether it succeeded.
@@ -99,8 +93,11 @@ pub fn visit(
     at_ns: u64,
     command: &str,
 ) -> Result<(String, bool), Failure> {
-    let unknown = |message| Failure { exit: Exit::Unknown, message };
-    if_built!(wrack_runner::supervised::visit(case, seed, at_ns, command).map_err(unknown)?)
+    if_built!({
+        let visited =
+            wrack_runner::supervised::visit(case, seed, at_ns, command).map_err(refused)?;
+        (visited.output, visited.is_ok)
+    })
 }
 
 /// Judges the stored history of a running system again.

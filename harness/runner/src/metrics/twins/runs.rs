@@ -11,9 +11,9 @@ use wrack_sim::client::ClientPlan;
 use super::{DEADLINE_NS, Twin};
 use crate::Catalogue;
 use crate::clients::client_plans;
-use crate::execute::Order;
 use crate::judge::{describe, judge, promises};
 use crate::metrics::{ALL, Counted, observe};
+use crate::order::Order;
 
 const CUT: &str = "kind = 'partition'\ntarget = { count = 1 }\nat = '700ms'\nfor = '1s'";
 const REGISTER: &str = "name = 'register'\nmix = { read = 1, write = 1 }";
@@ -122,11 +122,12 @@ fn run(
     let scenario = scenario.unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let entry = catalogue.of(&scenario);
     let promises = promises(&scenario, entry);
-    let order = Order::of(&scenario, entry, scenario.variants.last().unwrap(), 1, &[]);
-    let mut execution = (entry.execute)(&order);
-    let facts = execution.recording.facts.clone();
-    let judgements = judge(&order, &promises, &mut execution);
-    (describe(&order, execution, judgements), facts, client_plans(&order, &[NodeId(0)], &[]))
+    let variant = scenario.variants.last().unwrap();
+    let order = Order::of(crate::Case { scenario: &scenario, design: entry, variant }, 1);
+    let record = order.execute();
+    let facts = record.recording.facts.clone();
+    let judgements = judge(&order, &promises, &record);
+    (describe(&order, record, judgements), facts, client_plans(&order, &[NodeId(0)], &[]))
 }
 
 #[test]

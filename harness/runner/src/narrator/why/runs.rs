@@ -4,9 +4,9 @@ use wrack_history::Run;
 use wrack_scenario::Expectation;
 use wrack_sim::Recording;
 
+use crate::TraceLevel;
 use crate::case::Case;
-use crate::execute::{Frame, Order, TraceLevel};
-use crate::judge;
+use crate::order::{Frame, Order};
 
 /// The memory for the texts of one run. A run that would need more has no steps.
 const BYTES_MAX: u64 = 300 << 20;
@@ -20,12 +20,8 @@ const REFERENCES_MAX: usize = 3;
 
 /// The run with all its events, and with their texts if they fit into memory. `None` if it is not the same again.
 pub(super) fn again(case: Case<'_>, run: &Run) -> Option<Recording> {
-    let Case { scenario, design, variant } = case;
-    let codes = Vec::from_iter(judge::promises(scenario, design).into_iter().map(|(code, _)| code));
-    let execute = |trace, frame| {
-        let order = Order::of(scenario, design, variant, run.seed, &codes);
-        (design.execute)(&Order { trace, frame, ..order }).recording
-    };
+    let execute =
+        |trace, frame| Order { trace, frame, ..Order::of(case, run.seed) }.execute().recording;
     let (end_ns, every_ns) = (run.phases.end_ns, run.phases.end_ns / WINDOWS);
     let ends = (1..=WINDOWS).map(|number| number * every_ns);
     let windows = ends.map(|ns| (ns - every_ns / SAMPLED_ONE_IN, ns)).collect();

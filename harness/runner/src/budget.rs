@@ -1,18 +1,18 @@
-//! The memory limits of a run: the budget of its scenario, and what the process can get.
+//! The limits of a simulated run: the budget of its scenario, and the memory of the process.
 //!
-//! These are the only properties of the machine that a run reads. They can stop it, and do not
-//! change what happens until then.
+//! The memory is the only property of the machine that such a run reads. It can stop the run, and
+//! does not change what happens until then.
 
 use std::sync::LazyLock;
 
 use memory_stats::memory_stats;
-use wrack_history::duration::{MILLISECOND, seconds};
+use wrack_driver::Doubt;
+use wrack_history::duration::{MILLISECOND, SECOND, seconds};
 use wrack_scenario::Scenario;
 
-use crate::execute::phases;
-use crate::parallel;
+use crate::order::phases;
+use crate::{parallel, timing};
 
-/// The beginning of the doubt about a run that was stopped because of its memory.
 const TOO_LARGE: &str = "the run needs more memory than";
 const REMEDY: &str = "shorten the phases, or lower `rate` or `keys`";
 
@@ -22,6 +22,8 @@ const MESSAGES_FIRST: u64 = 10_000;
 const MESSAGES_EACH: u64 = 2_000;
 /// The number of operations between two chances to measure. One read can return a large set.
 const OPERATIONS_EACH: u64 = 500;
+/// Before this time, many messages may be a storm, which the engine reports as an anomaly.
+const STEADY_NS: u64 = 3_600 * SECOND;
 /// The least memory that an operation takes in a history.
 const OPERATION_BYTES: u64 = 160;
 
@@ -61,20 +63,16 @@ fn beyond_the_process() -> String {
     format!("{TOO_LARGE} the {} MiB that this process can spare", *ROOM >> 20)
 }
 
-/// Whether these doubts are those of a run that was stopped because of its memory.
-pub(crate) fn was_too_large(doubts: &[String]) -> bool {
-    doubts.iter().any(|doubt| doubt.starts_with(TOO_LARGE))
-}
-
-/// Watches the memory of a run.
+/// Watches the memory and the events of a run.
 ///
 /// Parallel runs share the process, and their memory cannot be told apart. A run therefore exceeds
 /// its budget only if all of them together exceed the sum of their budgets.
-pub(crate) struct Memory {
+pub(crate) struct Budget {
     /// The virtual time after which the run must ask again.
     pub step_ns: u64,
-    /// The time during which clients run operations.
+    /// The time until the final reads.
     length_ns: u64,
+    events: u64,
     gib: u64,
     /// The least memory that the process had during the run.
     before: u64,
@@ -82,21 +80,40 @@ pub(crate) struct Memory {
     look_at: u64,
 }
 
-impl Memory {
-    pub fn new(scenario: &Scenario) -> Self {
-        let length_ns = phases(scenario).quiet_end_ns;
+impl Budget {
+    pub fn of(scenario: &Scenario) -> Self {
         let steps = scenario.operations_expected() / OPERATIONS_EACH;
         Self {
-            step_ns: (length_ns / steps.max(1)).max(MILLISECOND),
-            length_ns,
+            step_ns: (phases(scenario).quiet_end_ns / steps.max(1)).max(MILLISECOND),
+            length_ns: timing::final_reads_ns(scenario),
+            events: scenario.budget.events,
             gib: scenario.budget.memory_gib,
             before: u64::MAX,
             look_at: MESSAGES_FIRST,
         }
     }
 
-    /// Measures the memory from time to time. Returns the doubt if it is too much.
-    pub fn excess(&mut self, messages: u64, now_ns: u64) -> Option<String> {
+    /// Errors: the run takes too much, or clearly will.
+    pub fn check(&mut self, messages: u64, now_ns: u64) -> Result<(), Doubt> {
+        let excess = self.too_large(messages, now_ns).or_else(|| self.too_long(messages, now_ns));
+        excess.map_or(Ok(()), Err)
+    }
+
+    /// The doubt if the messages alone would be twice the budget at the speed so far.
+    fn too_long(&self, messages: u64, now_ns: u64) -> Option<Doubt> {
+        let (at_end, events) = (self.at_end(messages, now_ns), self.events);
+        let is_clear = now_ns >= STEADY_NS && messages >= events / 100;
+        (is_clear && at_end > 2 * u128::from(events)).then(|| {
+            Doubt::TooLong(format!(
+                "the run would have about {at_end} messages, and its budget is {events} `events`, \
+                 so it was stopped at {}: shorten the phases",
+                seconds(now_ns)
+            ))
+        })
+    }
+
+    /// Measures the memory from time to time.
+    fn too_large(&mut self, messages: u64, now_ns: u64) -> Option<Doubt> {
         if messages < self.look_at {
             return None;
         }
@@ -112,24 +129,30 @@ impl Memory {
         } else {
             return None;
         };
-        Some(format!("{limit}, and was stopped at {}: {REMEDY}", seconds(now_ns)))
+        Some(Doubt::TooLarge(format!("{limit}, and was stopped at {}: {REMEDY}", seconds(now_ns))))
     }
 
     /// Whether the run has grown by more than is allowed, or clearly will: it has taken a quarter,
     /// and at this speed would take twice as much by its end.
     fn exceeds(&self, grown: u64, allowed: u64, now_ns: u64) -> bool {
-        let at_end = u128::from(grown) * u128::from(self.length_ns) / u128::from(now_ns.max(1));
-        grown > allowed || grown > allowed / 4 && at_end > 2 * u128::from(allowed)
+        grown > allowed
+            || grown > allowed / 4 && self.at_end(grown, now_ns) > 2 * u128::from(allowed)
+    }
+
+    /// What an amount will be at the end of the run, at the speed so far.
+    fn at_end(&self, amount: u64, now_ns: u64) -> u128 {
+        u128::from(amount) * u128::from(self.length_ns) / u128::from(now_ns.max(1))
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Memory;
+    use super::Budget;
 
     #[test]
     fn a_run_is_stopped_when_it_is_too_large_or_clearly_will_be() {
-        let memory = Memory { step_ns: 1, length_ns: 100, gib: 1, before: 0, look_at: 0 };
+        let memory =
+            Budget { step_ns: 1, length_ns: 100, events: 0, gib: 1, before: 0, look_at: 0 };
         assert!(memory.exceeds(1_001, 1_000, 100));
         assert!(memory.exceeds(300, 1_000, 10));
         assert!(!memory.exceeds(300, 1_000, 20), "it may grow more slowly later");

@@ -1,4 +1,4 @@
-//! Executes one run: hosts, clients and the nemesis on turmoil, through all phases.
+//! The driver of a service: its hosts, its clients and the nemesis on turmoil.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -6,22 +6,21 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use turmoil::{Builder, Sim};
-use wrack_history::load::Environment;
+use wrack_driver::{Doubt, Driver, Refusal, Start, Stopped};
 use wrack_history::setting::Delay;
 use wrack_history::{Fact, SmolStr};
-use wrack_sim::client::ClientPlan;
 use wrack_sim::clock::WALL_EPOCH_NS;
-use wrack_sim::{Cluster, Controller, NodeId, Recorder, Recording, TraceLevel};
+use wrack_sim::{Cluster, Controller, EngineConfig, NodeId, Observer, Recorder, World};
 
 use crate::state::{RunState, Shared};
-use crate::watcher::{Watched, watch};
+use crate::watcher::{Watched, Watching};
 use crate::world::Hosts;
 use crate::{Host, Service, client, clock, panics};
 
 /// With more hosts, clients included, runs become too slow.
 pub const HOSTS_MAX: usize = 25;
 /// Duration of a tick, in which all hosts run one after the other.
-const TICK: Duration = Duration::from_millis(1);
+pub(crate) const TICK: Duration = Duration::from_millis(1);
 /// Maximum number of TCP segments that may wait at a host.
 const SEGMENTS_WAITING_MAX: usize = 1 << 12;
 /// Interval between queries for the roles of hosts.
@@ -29,78 +28,93 @@ const ROLES_EVERY: Duration = Duration::from_millis(50);
 /// The host that sends these queries.
 const OBSERVER: &str = "wrack-observer";
 
-/// The configuration of a run.
-pub struct Order {
-    /// The seed of the run.
-    pub seed: u64,
-    /// Names of the servers, followed by those of the clients.
-    pub names: Vec<SmolStr>,
-    /// The cluster, as its hosts see it.
-    pub cluster: Cluster,
-    /// The behaviour of links without faults.
-    pub environment: Environment,
-    /// The operations of the clients, in the order of their names.
-    pub clients: Vec<ClientPlan>,
-    /// How much of the trace is recorded.
-    pub trace: TraceLevel,
-    /// The earliest and the latest end of the run, in virtual nanoseconds. Between them, it ends
-    /// when all clients have finished.
-    pub ends_ns: (u64, u64),
+struct OnTurmoil {
+    sim: Sim<'static>,
+    state: Shared,
+    start: Start,
+    _watching: Watching,
 }
 
-/// The results of a run.
-pub struct Delivered {
-    /// History, facts and trace.
-    pub recording: Recording,
-    /// When the run ended, in virtual nanoseconds.
-    pub end_ns: u64,
-    /// Reasons why the run cannot be valid.
-    pub doubts: Vec<String>,
-}
-
-/// Runs a service on the current thread, which must be a new one.
+/// Starts a service on the current thread, which must be a new one.
 ///
-/// Bounds: at most [`HOSTS_MAX`] hosts, clients included. With more, the run does not start, and
-/// the result contains the reason.
-pub fn simulate<S: Service>(order: &Order, controller: &mut dyn Controller) -> Delivered {
-    let servers = order.cluster.names.len();
-    let recorder = Recorder::new(order.trace, true);
-    let state = Rc::new(RefCell::new(RunState::new(recorder, order.names.clone(), servers)));
-    if order.names.len() > HOSTS_MAX {
-        let hosts = order.names.len();
-        let doubt = format!("turmoil supports at most {HOSTS_MAX} hosts and clients, not {hosts}");
-        state.borrow_mut().doubts.insert(doubt);
-        return deliver(state, 0);
+/// Errors: there are more than [`HOSTS_MAX`] hosts, clients included.
+pub fn start<S: Service>(start: Start, cluster: Cluster) -> Result<Box<dyn Driver>, Refusal> {
+    let EngineConfig { names, servers, trace, .. } = &start.config;
+    let hosts = names.len();
+    if hosts > HOSTS_MAX {
+        let why = format!("turmoil supports at most {HOSTS_MAX} hosts and clients, not {hosts}");
+        return Err(why.into());
     }
+    let mut recorder = Recorder::new(*trace, true);
+    if let Some(windows) = &start.windows {
+        recorder.keep_within(windows.clone());
+    }
+    let state = Rc::new(RefCell::new(RunState::new(recorder, names.clone(), *servers)));
     panics::keep();
     clock::reset();
-    let mut sim = builder(order).build();
-    let addresses = order.names.iter().map(|name| sim.lookup(name.as_str())).collect();
-    let end_ns = watch(Watched { state: state.clone(), addresses }, || {
-        start::<S>(&mut sim, order, &state);
-        let end_ns = steps(&mut sim, order, &state, controller);
+    let mut sim = builder(&start.config).build();
+    let addresses = names.iter().map(|name| sim.lookup(name.as_str())).collect();
+    let _watching = Watching::begin(Watched { state: state.clone(), addresses });
+    register::<S>(&mut sim, &start, cluster, &state);
+    Ok(Box::new(OnTurmoil { sim, state, start, _watching }))
+}
+
+impl Driver for OnTurmoil {
+    fn now_ns(&self) -> u64 {
+        self.sim.elapsed().as_nanos() as u64
+    }
+
+    fn advance(&mut self, until_ns: u64) -> Result<(), Doubt> {
+        self.state.borrow_mut().until_ns = until_ns;
+        while let now = self.now_ns()
+            && now < until_ns
+        {
+            clock::set_now(now);
+            act(self.start.nemesis.clone(), &mut self.hosts());
+            look(&self.state, now, self.sim.step().err());
+        }
+        Ok(())
+    }
+
+    fn apply(&mut self, fault: &mut dyn FnMut(&mut dyn World)) {
+        fault(&mut self.hosts());
+    }
+
+    fn has_finished(&self) -> bool {
+        self.state.borrow().done == self.start.clients.len()
+    }
+
+    fn stop(self: Box<Self>) -> Stopped {
+        let now_ns = self.now_ns();
+        let Self { sim, state, mut start, .. } = *self;
         drop(sim);
-        end_ns
-    });
-    deliver(state, end_ns)
+        let mut state = state.borrow_mut();
+        let end_ns = state.at(now_ns);
+        let recording = std::mem::take(&mut state.recorder).finish(end_ns);
+        start.observer.facts(&recording.facts);
+        Stopped {
+            doubts: state.doubts.iter().cloned().collect(),
+            ..Stopped::new(recording, end_ns)
+        }
+    }
 }
 
-fn deliver(state: Shared, end_ns: u64) -> Delivered {
-    let mut state = state.borrow_mut();
-    let end_ns = state.at(end_ns);
-    let recording = std::mem::take(&mut state.recorder).finish(end_ns);
-    Delivered { recording, end_ns, doubts: state.doubts.iter().cloned().collect() }
+impl OnTurmoil {
+    fn hosts(&mut self) -> Hosts<'_, 'static> {
+        let EngineConfig { names, seed, .. } = &self.start.config;
+        Hosts { sim: &mut self.sim, state: &self.state, names, seed: *seed }
+    }
 }
 
-fn builder(order: &Order) -> Builder {
-    let (min_ns, max_ns) = match order.environment.peer_latency {
+fn builder(config: &EngineConfig) -> Builder {
+    let (min_ns, max_ns) = match config.environment.peer_latency {
         Delay::Uniform { min_ns, max_ns } => (min_ns, max_ns),
         Delay::Exponential { min_ns, mean_ns } => (min_ns, min_ns + 3 * mean_ns),
         Delay::LogNormal { median_ns, .. } => (median_ns / 2, median_ns * 2),
     };
     let mut builder = Builder::new();
     builder
-        .rng_seed(order.seed)
+        .rng_seed(config.seed)
         .epoch(UNIX_EPOCH + Duration::from_nanos(WALL_EPOCH_NS))
         .tick_duration(TICK)
         .simulation_duration(Duration::MAX)
@@ -111,8 +125,8 @@ fn builder(order: &Order) -> Builder {
 }
 
 /// Registers all hosts and clients.
-fn start<S: Service>(sim: &mut Sim<'_>, order: &Order, state: &Shared) {
-    let cluster = Arc::new(order.cluster.clone());
+fn register<S: Service>(sim: &mut Sim<'_>, start: &Start, cluster: Cluster, state: &Shared) {
+    let cluster = Arc::new(cluster);
     let servers = cluster.names.len();
     for (place, name) in (0u16..).zip(&cluster.names) {
         let host = Host { name: name.clone(), cluster: Arc::clone(&cluster) };
@@ -128,10 +142,10 @@ fn start<S: Service>(sim: &mut Sim<'_>, order: &Order, state: &Shared) {
             }
         });
     }
-    for (place, plan) in (servers..).zip(&order.clients) {
-        let (id, seed) = (NodeId(place as u16), order.seed);
+    for (place, plan) in (servers..).zip(&start.clients) {
+        let (id, seed) = (NodeId(place as u16), start.config.seed);
         let (plan, state) = (plan.clone(), state.clone());
-        sim.host(order.names[place].as_str(), move || {
+        sim.host(start.config.names[place].as_str(), move || {
             let (plan, state) = (plan.clone(), state.clone());
             async move {
                 client::run::<S>(plan, id, seed, state).await;
@@ -170,35 +184,15 @@ async fn observe<S: Service>(
     }
 }
 
-/// Steps the simulation until the run ends, and returns the time of its end.
-fn steps(sim: &mut Sim<'_>, order: &Order, state: &Shared, controller: &mut dyn Controller) -> u64 {
-    let (ends_from_ns, ends_by_ns) = order.ends_ns;
-    loop {
-        let now = sim.elapsed().as_nanos() as u64;
-        clock::set_now(now);
-        let is_done = state.borrow().done == order.clients.len();
-        if now >= ends_by_ns || now >= ends_from_ns && is_done {
-            return now;
-        }
-        act(sim, order, state, controller);
-        let stepped = sim.step();
-        look(state, now, stepped.err());
-    }
-}
-
 /// Lets the nemesis act, and passes it new facts.
-fn act(sim: &mut Sim<'_>, order: &Order, state: &Shared, controller: &mut dyn Controller) {
-    let now = sim.elapsed().as_nanos() as u64;
-    let mut hosts = Hosts { sim, state, names: &order.names, seed: order.seed };
-    let watched = controller.watched();
+fn act(mut nemesis: impl Controller, hosts: &mut Hosts<'_, '_>) {
+    let (now, watched) = (hosts.now_ns(), nemesis.watched());
     loop {
-        let fresh = state.borrow_mut().fresh.pop_front();
+        let fresh = hosts.state.borrow_mut().fresh.pop_front();
         match fresh {
-            Some(record) if watched.covers(&record.fact) => controller.on_fact(&record, &mut hosts),
+            Some(record) if watched.covers(&record.fact) => nemesis.on_fact(&record, hosts),
             Some(_) => {}
-            None if controller.next_ns().is_some_and(|due| due <= now) => {
-                controller.act(&mut hosts)
-            }
+            None if nemesis.next_ns().is_some_and(|due| due <= now) => nemesis.act(hosts),
             None => break,
         }
         hosts.boot();
@@ -211,12 +205,14 @@ fn look(state: &Shared, now: u64, error: Option<Box<dyn std::error::Error>>) {
     let panicked = panics::take();
     // turmoil reports a panic in the main task of a host also as an error of the step.
     if let Some(error) = error.filter(|_| panicked.is_empty()) {
-        state.doubts.insert(format!("turmoil: {error}"));
+        state.doubts.insert(Doubt::Mishap(format!("turmoil: {error}")));
     }
     for (host, message) in panicked {
         match host {
             Some(host) => state.fail(now, host as u16, "panic", &message),
-            None => drop(state.doubts.insert(format!("a panic outside the hosts: {message}"))),
+            None => {
+                state.doubts.insert(Doubt::Mishap(format!("a panic outside the hosts: {message}")));
+            }
         }
     }
     for host in 0..state.names.len() {

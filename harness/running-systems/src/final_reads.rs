@@ -1,12 +1,15 @@
 //! The final reads: every key through every member, after the clients have stopped.
 //!
-//! A replica may still lag behind. A final read from it would report a write as lost although only this replica lacks
-//! it. So all members are read repeatedly until two consecutive rounds are equal and all members agree, or until a
-//! timeout. Only the round after that is recorded. Queues are drained instead.
+//! A replica may still lag behind. A final read from it would report a write as lost although only
+//! this replica lacks it. So work counts as pending until two rounds of reads are equal and all
+//! members agree. These rounds are not recorded. Queues are drained instead.
 
+use std::ops::Range;
+use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
+use wrack_driver::Doubt;
 use wrack_history::duration::SECOND;
 use wrack_history::{Moment, Operation, Outcome, SmolStr, Value};
 use wrack_sim::NodeId;
@@ -14,132 +17,122 @@ use wrack_sim::node::Completed;
 
 use crate::ask::{Answer, Line, Question};
 use crate::client::next_offset;
+use crate::members::Members;
 use crate::net::Net;
 use crate::places::Places;
 use crate::shared::Shared;
 
-/// If members still disagree after this time, the run reports it.
-const AGREE_WITHIN_NS: u64 = 30 * SECOND;
 /// The longest time for draining all queues, and for reading all pages of a log.
 const WHOLE_WITHIN_NS: u64 = 120 * SECOND;
 const BETWEEN_ROUNDS: Duration = Duration::from_millis(200);
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
 
-/// The final readers. Each member to which clients send requests has its own.
-#[derive(Clone, Copy, Debug)]
-pub struct Last {
-    /// The session of the first reader.
-    pub first_session: u32,
-    /// The number of sessions, including those of the readers.
-    pub sessions: u32,
-}
-
 /// The answers of one round, by member and then by key.
 type Round = Vec<Vec<Result<Value, SmolStr>>>;
 
-struct Reader<'a> {
+/// The final readers. Each member to which clients send requests has its own.
+pub(crate) struct Readers {
+    all: Vec<Reader>,
+    net: Net,
+    places: Places,
+    shared: Arc<Shared>,
+    /// Whether a read takes a message from a queue.
+    drains: bool,
+}
+
+struct Reader {
     host: NodeId,
     member: usize,
     line: Line,
-    shared: &'a Shared,
+    shared: Arc<Shared>,
     /// Its next operation, without key and times.
     next: Operation,
     sessions: u32,
 }
 
-/// Reads every key through every member, and records the last round.
-///
-/// Errors: members disagree, or a member does not answer.
-pub(crate) fn read(
-    net: &Net,
-    (places, shared): (&Places, &Shared),
-    last: Last,
-) -> Result<(), String> {
-    let (function, argument) = places.workload.read.clone().expect("there are final reads");
-    let reader = |(session, member): (u32, &usize)| Reader {
-        host: NodeId((places.names.len() as u32 + session) as u16),
-        member: *member,
-        line: Line::new(places.clone()),
-        shared,
-        next: operation(session.into(), session, (function.clone(), argument.clone())),
-        sessions: last.sessions,
-    };
-    let mut readers: Vec<Reader> =
-        (last.first_session..).zip(&places.system.client.to).map(reader).collect();
-    let mut round = |is_recorded| {
-        thread::scope(|scope| {
-            let threads = readers.iter_mut().map(|reader| {
-                scope.spawn(move || {
-                    net.enter(reader.host).map_err(|error| error.to_string())?;
-                    Ok(places
-                        .workload
-                        .keys
-                        .iter()
-                        .map(|key| reader.read(key, is_recorded))
-                        .collect())
-                })
-            });
-            let threads: Vec<_> = threads.collect();
-            threads.into_iter().map(|thread| thread.join().expect("it does not panic")).collect()
-        })
-    };
-    match function.as_str() {
-        "receive" => drain((places, shared), &mut round),
-        _ => converge((places, shared), &mut round),
+impl Readers {
+    /// The readers on these hosts, which are the last ones; `None` if there are none.
+    pub fn of(members: &Members, shared: &Arc<Shared>, hosts: Range<u16>) -> Option<Self> {
+        let (net, places) = (members.net.clone(), members.places.clone());
+        let read = places.workload.read.as_ref().filter(|_| !hosts.is_empty())?;
+        let session = |host: u16| u32::from(host) - places.names.len() as u32;
+        let sessions = session(hosts.end);
+        let reader = |(host, member): (u16, &usize)| Reader {
+            host: NodeId(host),
+            member: *member,
+            line: Line::new(places.clone()),
+            shared: Arc::clone(shared),
+            next: operation(session(host).into(), session(host), read.clone()),
+            sessions,
+        };
+        let all = hosts.zip(&places.system.client.to).map(reader).collect();
+        Some(Self { all, drains: read.0 == "receive", net, places, shared: Arc::clone(shared) })
     }
-}
 
-fn converge(
-    (places, shared): (&Places, &Shared),
-    round: &mut dyn FnMut(bool) -> Result<Round, String>,
-) -> Result<(), String> {
-    let until_ns = shared.now_ns() + AGREE_WITHIN_NS + places.workload.staleness_ns;
-    let mut before = round(false)?;
-    loop {
-        thread::sleep(BETWEEN_ROUNDS);
-        let now = round(false)?;
-        let disagreement = disagreement(&now, places);
-        if disagreement.is_none() && now == before {
-            return round(true).map(drop);
-        }
-        if shared.now_ns() > until_ns {
-            round(true)?;
-            let told = disagreement.unwrap_or_else(|| "the answers still change".into());
-            return Err(format!("the final reads did not converge: {told}"));
-        }
-        before = now;
-    }
-}
-
-/// Receives until all queues are empty. If messages are missing, they get the time to be delivered again.
-fn drain(
-    (places, shared): (&Places, &Shared),
-    round: &mut dyn FnMut(bool) -> Result<Round, String>,
-) -> Result<(), String> {
-    let redelivery_ns = places.workload.settings.duration("redelivery").unwrap_or_default();
-    let (until_ns, mut empty_since) = (shared.now_ns() + WHOLE_WITHIN_NS + redelivery_ns, None);
-    loop {
-        let began_ns = shared.now_ns();
-        let answers: Vec<_> = round(true)?.into_iter().flatten().collect();
-        let is_empty = answers.iter().all(|answer| answer == &Ok(Value::Nil));
-        empty_since = empty_since.or(Some(began_ns)).filter(|_| is_empty);
-        if empty_since
-            .is_some_and(|ns| began_ns - ns >= redelivery_ns || !shared.tally().owes_messages())
-        {
+    /// Reads every key through every member twice.
+    ///
+    /// Errors: members disagree, or one does not answer or changes its answer.
+    pub fn compare(&mut self) -> Result<(), Doubt> {
+        if self.drains {
             return Ok(());
         }
-        let failure = answers.into_iter().find_map(Result::err);
-        if began_ns > until_ns {
-            let why = failure.unwrap_or_else(|| "messages still arrive".into());
-            return Err(format!("the queues could not be drained: {why}"));
+        let before = self.round(false)?;
+        thread::sleep(BETWEEN_ROUNDS);
+        let now = self.round(false)?;
+        let changes = || (now != before).then(|| "the answers still change".into());
+        let why = disagreement(&now, &self.places).or_else(changes);
+        why.map_or(Ok(()), |why| Err(Doubt::Unconverged(self.places.mask(&why))))
+    }
+
+    /// Reads every key through every member, and records that.
+    ///
+    /// Errors: a queue does not get empty.
+    pub fn read(&mut self) -> Result<(), Doubt> {
+        if self.drains { self.drain() } else { self.round(true).map(drop) }
+    }
+
+    /// Receives until all queues are empty. Missing messages get the time to be delivered again.
+    fn drain(&mut self) -> Result<(), Doubt> {
+        let redelivery_ns =
+            self.places.workload.settings.duration("redelivery").unwrap_or_default();
+        let (until_ns, mut empty_since) =
+            (self.shared.now_ns() + WHOLE_WITHIN_NS + redelivery_ns, None);
+        loop {
+            let began_ns = self.shared.now_ns();
+            let answers: Vec<_> = self.round(true)?.into_iter().flatten().collect();
+            let is_empty = answers.iter().all(|answer| answer == &Ok(Value::Nil));
+            empty_since = empty_since.or(Some(began_ns)).filter(|_| is_empty);
+            if empty_since.is_some_and(|ns| {
+                began_ns - ns >= redelivery_ns || !self.shared.tally().owes_messages()
+            }) {
+                return Ok(());
+            }
+            let failure = answers.into_iter().find_map(Result::err);
+            if began_ns > until_ns {
+                let why = failure.unwrap_or_else(|| "messages still arrive".into());
+                return Err(Doubt::Undrained(self.places.mask(&why)));
+            }
+            if is_empty || failure.is_some() {
+                thread::sleep(BETWEEN_ROUNDS);
+            }
         }
-        if is_empty || failure.is_some() {
-            thread::sleep(BETWEEN_ROUNDS);
-        }
+    }
+
+    fn round(&mut self, is_recorded: bool) -> Result<Round, Doubt> {
+        let (net, keys) = (&self.net, &self.places.workload.keys);
+        let read_all = |reader: &mut Reader| {
+            net.enter(reader.host).map_err(|error| Doubt::Mishap(error.to_string()))?;
+            Ok(keys.iter().map(|key| reader.read(key, is_recorded)).collect())
+        };
+        thread::scope(|scope| {
+            let threads =
+                Vec::from_iter(self.all.iter_mut().map(|one| scope.spawn(|| read_all(one))));
+            threads.into_iter().map(|thread| thread.join().expect("it does not panic")).collect()
+        })
     }
 }
 
-impl Reader<'_> {
+impl Reader {
     fn read(&mut self, key: &SmolStr, is_recorded: bool) -> Result<Value, SmolStr> {
         let operation = Operation { key: key.clone(), ..self.next.clone() };
         if is_recorded {

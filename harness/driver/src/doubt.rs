@@ -1,0 +1,123 @@
+//! Why a run cannot be valid, and why it did not take place.
+
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+use wrack_history::duration::{format, seconds};
+use wrack_sim::LimitError;
+
+/// A reason why a valid verdict would be wrong. An invalid one stays.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Error)]
+pub enum Doubt {
+    /// The run did not begin, or was given up.
+    #[error(transparent)]
+    Refused(#[from] Refusal),
+    /// The run was stopped because of its memory.
+    #[error("{0}")]
+    TooLarge(String),
+    /// The run was stopped because of its number of events or messages.
+    #[error("{0}")]
+    TooLong(String),
+    /// This work was not done when the final reads began.
+    #[error("work was still pending long after the clients stopped: {}", first_three(.0))]
+    Pending(Vec<String>),
+    /// Members still gave different answers, or changed them, when the final reads began.
+    #[error("the final reads did not converge: {0}")]
+    Unconverged(String),
+    /// The final reads did not reach the end of a queue.
+    #[error("the queues could not be drained: {0}")]
+    Undrained(String),
+    /// This machine kept an event waiting for so many nanoseconds.
+    #[error("this machine stalled for {}", format(*.0))]
+    Stalled(u64),
+    /// Programs did what the supervisor of virtual time does not model.
+    #[error("not modelled: {}", .0.join("; "))]
+    Unmodelled(Vec<String>),
+    /// A part of the scenario could not be carried out, such as a fault.
+    #[error("{0}")]
+    Unsupported(String),
+    /// A part of the system was not tested: a member, a kind of request, or an invariant.
+    #[error("{0}")]
+    Untested(String),
+    /// Something went wrong that no fault of the scenario explains.
+    #[error("{0}")]
+    Mishap(String),
+    /// A doubt of a stored result, which has only its words.
+    #[error("{0}")]
+    Stored(String),
+}
+
+impl Doubt {
+    /// Whether the run leaves nothing to judge, or no memory for that.
+    pub fn voids_the_run(&self) -> bool {
+        matches!(self, Self::Refused(_) | Self::TooLarge(_))
+    }
+
+    /// Whether the times of the run prove nothing about what is tested.
+    pub fn spoils_times(&self) -> bool {
+        matches!(self, Self::Stalled(_) | Self::Unmodelled(_))
+    }
+}
+
+impl From<LimitError> for Doubt {
+    fn from(limit: LimitError) -> Self {
+        Self::TooLong(limit.to_string())
+    }
+}
+
+fn first_three(items: &[String]) -> String {
+    match items.split_at_checked(3) {
+        Some((first, others @ [_, ..])) => {
+            format!("{} and {} others", first.join(", "), others.len())
+        }
+        _ => items.join(", "),
+    }
+}
+
+/// Why a run did not begin, or was given up.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Error)]
+pub enum Refusal {
+    /// What is tested did not start. If a member exited, the text has its last log lines.
+    #[error("{0}")]
+    NotStarted(String),
+    /// The description does not fit the system. The text shows the exchange, and what to change.
+    #[error("the description does not fit the system, as its rehearsal shows:\n{0}")]
+    Unfit(String),
+    /// This machine cannot run programs in virtual time.
+    #[error("virtual time is not available: {0}")]
+    NoVirtualTime(String),
+    /// A program for Maelstrom does not only react to messages.
+    #[error("{0}: set `timers = true`, or use real time")]
+    NeedsTimers(String),
+    /// A program for Maelstrom expects that its nodes are numbered from 0.
+    #[error("{0}: use `numbered_from = 0`")]
+    NeedsN0(String),
+    /// The supervisor of virtual time could not go on.
+    #[error("the run was given up at {}: {why}", seconds(*at_ns))]
+    GivenUp {
+        /// The time of the run until then; 0 if it had not begun.
+        at_ns: u64,
+        /// What happened.
+        why: String,
+    },
+}
+
+impl Refusal {
+    /// The same with its own text changed, for example to remove secrets.
+    #[must_use]
+    pub fn map(mut self, change: impl FnOnce(&str) -> String) -> Self {
+        let (Self::NotStarted(why)
+        | Self::Unfit(why)
+        | Self::NoVirtualTime(why)
+        | Self::NeedsTimers(why)
+        | Self::NeedsN0(why)
+        | Self::GivenUp { why, .. }) = &mut self;
+        *why = change(why);
+        self
+    }
+}
+
+impl From<String> for Refusal {
+    fn from(why: String) -> Self {
+        Self::NotStarted(why)
+    }
+}

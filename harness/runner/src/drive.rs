@@ -1,0 +1,239 @@
+//! Takes whatever is tested through the phases of a run.
+//!
+//! 1. Clients run their operations, under faults and then in a quiet period.
+//! 2. Pending work is completed. A message on which an acknowledged write depends may still be in
+//!    flight when the clients stop. If the run were judged then, the write would seem lost.
+//! 3. Final reads record the resulting state.
+
+use std::cell::RefCell;
+use std::ops::Range;
+use std::rc::Rc;
+
+use wrack_driver::{Doubt, Driver, Pending, Refusal, Start, Stopped};
+use wrack_history::duration::{MILLISECOND, SECOND};
+use wrack_history::run::Phases;
+use wrack_nemesis::Nemesis;
+use wrack_sim::{EngineConfig, NodeId, TraceLevel};
+
+use crate::budget::Budget;
+use crate::clients::Cast;
+use crate::early::{self, Early};
+use crate::order::{Order, phases};
+use crate::record::Record;
+use crate::watch::Watch;
+use crate::{routes, timing};
+
+/// The time between two looks into a simulator, if nothing asks for more.
+const STEP_NS: u64 = 10 * SECOND;
+/// The time between two questions for pending work.
+const PENDING_EVERY_NS: u64 = 100 * MILLISECOND;
+/// The time between two questions whether the final reads are complete.
+const FINISHED_EVERY_NS: u64 = 50 * MILLISECOND;
+/// If this machine kept an event waiting for longer, times of the run prove nothing.
+const LATE_NS_MAX: u64 = 500 * MILLISECOND;
+/// The maximum number of operations for which memory is reserved in advance.
+const OPERATIONS_EXPECTED_MAX: usize = 1_000_000;
+
+/// Starts what is tested.
+pub(crate) type Starter = fn(&Order<'_>, Start) -> Result<Box<dyn Driver>, Refusal>;
+
+/// Executes an order: starts its driver, takes it through all phases, and stops it.
+pub(crate) fn drive(order: &Order<'_>, cast: Cast, starter: Starter) -> Record {
+    let (names, readers) = (cast.names.clone(), cast.readers.clone());
+    let settles_within_ns = cast.settles_within_ns;
+    let Prepared { start, nemesis, watch } = prepare(order, cast);
+    let refused = |refusal| Record::refused(&order.scenario.nodes, refusal);
+    let driver = match starter(order, start) {
+        Ok(driver) => driver,
+        Err(refusal) => return refused(refusal),
+    };
+    let mut course = Course {
+        order,
+        driver,
+        nemesis: &nemesis,
+        watch: &watch,
+        budget: Budget::of(order.scenario),
+        early: Early::of(order),
+        unsettled: None,
+        is_settled: false,
+    };
+    let cut = course.load().and_then(|()| course.end(readers, settles_within_ns)).err();
+    let Course { driver, unsettled, is_settled, .. } = course;
+    let Stopped { recording, logs, mut doubts, late_ns, end_ns } = driver.stop();
+    let ended_early = matches!(cut, Some(Cut::Anomaly));
+    match cut {
+        Some(Cut::Doubt(Doubt::Refused(refusal))) => return refused(refusal),
+        Some(Cut::Doubt(doubt)) => doubts.insert(0, doubt),
+        Some(Cut::Anomaly) | None => {}
+    }
+    doubts.extend(unsettled);
+    doubts.extend((late_ns > LATE_NS_MAX).then_some(Doubt::Stalled(late_ns)));
+    let (watched, samples) = taken_back(watch).finish(&names);
+    Record {
+        faults: taken_back(nemesis).finish(&recording.effects),
+        recording,
+        logs,
+        phases: Phases { end_ns, ..phases(order.scenario) },
+        clients: (names.len() - order.scenario.nodes.len()) as u32,
+        names,
+        watched,
+        doubts,
+        is_settled,
+        ended_early,
+        samples,
+    }
+}
+
+/// What a driver starts from, and the two parts that it shares.
+pub(crate) struct Prepared {
+    pub start: Start,
+    nemesis: Rc<RefCell<Nemesis>>,
+    watch: Rc<RefCell<Watch>>,
+}
+
+pub(crate) fn prepare(order: &Order<'_>, Cast { names, clients, .. }: Cast) -> Prepared {
+    let Order { scenario, seed, trace, frame, .. } = *order;
+    let Phases { heal_ns, quiet_end_ns, .. } = phases(scenario);
+    let nemesis = Nemesis::new(&scenario.faults, seed, heal_ns, &scenario.stays_down);
+    let (nemesis, watch) =
+        (Rc::new(RefCell::new(nemesis)), Rc::new(RefCell::new(Watch::of(order))));
+    let operations = match &scenario.operations {
+        Some(operations) => operations.len(),
+        None => wrack_workloads::expected_operations(&scenario.workload, quiet_end_ns),
+    };
+    let start = Start {
+        config: EngineConfig {
+            seed,
+            names,
+            servers: scenario.nodes.len(),
+            environment: scenario.environment.clone(),
+            trace,
+            keep_all_facts: trace == TraceLevel::Texts && frame.is_none(),
+        },
+        clients,
+        nemesis: nemesis.clone(),
+        observer: watch.clone(),
+        windows: frame.map(|frame| frame.windows.clone()),
+        events_max: scenario.budget.events,
+        operations: (operations + scenario.workload.keys as usize).min(OPERATIONS_EXPECTED_MAX),
+    };
+    Prepared { start, nemesis, watch }
+}
+
+fn taken_back<T>(shared: Rc<RefCell<T>>) -> T {
+    Rc::into_inner(shared).expect("the driver has stopped").into_inner()
+}
+
+/// Why a run does not go through all its phases.
+enum Cut {
+    /// It shows the anomaly that the order looks for.
+    Anomaly,
+    Doubt(Doubt),
+}
+
+/// A run in progress.
+struct Course<'a> {
+    order: &'a Order<'a>,
+    driver: Box<dyn Driver>,
+    nemesis: &'a RefCell<Nemesis>,
+    watch: &'a RefCell<Watch>,
+    budget: Budget,
+    early: Option<Early>,
+    /// Why the final reads do not show the final state.
+    unsettled: Option<Doubt>,
+    is_settled: bool,
+}
+
+impl Course<'_> {
+    /// Runs clients and faults, up to the last instant before the final reads are due.
+    fn load(&mut self) -> Result<(), Cut> {
+        let scenario = self.order.scenario;
+        if !scenario.routes.is_empty() {
+            self.driver.apply(&mut |world| routes::lay(&scenario.routes, world));
+        }
+        let until_ns = timing::final_reads_ns(scenario) - 1;
+        let step_ns = match self.order.frame {
+            Some(frame) => frame.step_ns.max(1),
+            None if self.order.early => early::CHECK_EVERY_NS,
+            None => STEP_NS,
+        };
+        let mut branches = scenario.branches.iter().peekable();
+        while let now_ns = self.driver.now_ns()
+            && now_ns < until_ns
+        {
+            let Some(simulator) = self.driver.simulator() else { return self.advance(until_ns) };
+            if let Some(branch) = branches.next_if(|branch| branch.at_ns <= now_ns) {
+                simulator.reseed(branch.seed);
+                self.nemesis.borrow_mut().reseed(branch.seed);
+            }
+            let branches_ns = branches.peek().map_or(until_ns, |branch| branch.at_ns);
+            self.advance((now_ns + step_ns).min(until_ns).min(branches_ns))?;
+            self.sample_clocks();
+        }
+        Ok(())
+    }
+
+    /// Waits for pending work, and then for the final reads.
+    fn end(&mut self, readers: Range<u16>, settles_within_ns: u64) -> Result<(), Cut> {
+        let mut deadline_ns = self.driver.now_ns() + settles_within_ns;
+        let mut pause = None;
+        let pending = loop {
+            let pending = self.driver.pending();
+            let now_ns = self.driver.now_ns();
+            match pending {
+                Pending::Nothing => break None,
+                Pending::Bounded => deadline_ns = now_ns + settles_within_ns,
+                Pending::Open(doubt) if now_ns > deadline_ns => break Some(doubt),
+                Pending::Open(_) => {}
+            }
+            if pause.is_none() {
+                self.driver.apply(&mut |world| {
+                    let fault = *pause.insert(world.open_fault());
+                    readers.clone().for_each(|reader| world.pause(fault, NodeId(reader), false));
+                });
+            }
+            self.advance(now_ns + PENDING_EVERY_NS)?;
+        };
+        if let Some(fault) = pause {
+            self.driver.apply(&mut |world| {
+                readers.clone().for_each(|reader| world.release(fault, NodeId(reader)));
+            });
+        }
+        self.unsettled = pending.or(self.driver.read_finally().err());
+        self.is_settled = self.unsettled.is_none();
+        let deadline_ns = self.driver.now_ns() + timing::final_reads_within_ns(self.order.scenario);
+        self.advance(self.driver.now_ns() + 1)?;
+        while !self.driver.has_finished() && self.driver.now_ns() < deadline_ns {
+            self.advance(self.driver.now_ns() + FINISHED_EVERY_NS)?;
+        }
+        Ok(())
+    }
+
+    /// Advances the driver. A simulator is held to its budget, and can stop at an anomaly.
+    fn advance(&mut self, until_ns: u64) -> Result<(), Cut> {
+        let step_ns = self.driver.simulator().map_or(until_ns, |_| self.budget.step_ns);
+        while self.driver.now_ns() < until_ns {
+            let to_ns = until_ns.min(self.driver.now_ns() + step_ns);
+            self.driver.advance(to_ns).map_err(Cut::Doubt)?;
+            if let Some(simulator) = self.driver.simulator() {
+                self.budget.check(simulator.messages_sent(), to_ns).map_err(Cut::Doubt)?;
+            }
+        }
+        let looking = self.early.as_mut().zip(self.driver.simulator());
+        match looking.is_some_and(|(early, simulator)| early.finds(simulator.history())) {
+            true => Err(Cut::Anomaly),
+            false => Ok(()),
+        }
+    }
+
+    fn sample_clocks(&mut self) {
+        let now_ns = self.driver.now_ns();
+        let Some(simulator) = self.driver.simulator() else { return };
+        for (points, node) in self.watch.borrow_mut().samples.clocks.iter_mut().zip(0..) {
+            points.push((now_ns, simulator.clock_offset_ns(NodeId(node))));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

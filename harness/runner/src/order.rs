@@ -1,0 +1,82 @@
+//! The order for a run: what to run, and what to keep of it.
+
+use wrack_history::run::Phases;
+use wrack_scenario::{Expectation, Scenario};
+use wrack_sim::{Cluster, TraceLevel};
+
+use crate::Case;
+use crate::catalogue::DesignEntry;
+use crate::record::Record;
+
+/// A run to execute.
+#[derive(Clone, Copy)]
+pub struct Order<'a> {
+    /// The scenario, with what its swarm drew.
+    pub scenario: &'a Scenario,
+    /// What is tested.
+    pub design: &'a DesignEntry,
+    /// The variant to run.
+    pub variant: &'a Expectation,
+    /// The seed.
+    pub seed: u64,
+    /// The part of the trace to keep.
+    pub trace: TraceLevel,
+    /// Whether to measure objectives and alerts for a broken variant, too.
+    pub observed: bool,
+    /// Measurements for the charts of a report, if needed.
+    pub frame: Option<&'a Frame>,
+    /// Whether to note the states of the cluster.
+    pub states: bool,
+    /// Whether the run can stop as soon as it is not linearizable.
+    pub early: bool,
+}
+
+/// Measurements for the charts of a report.
+#[derive(Clone, Debug, Default)]
+pub struct Frame {
+    /// The time windows in which the trace is kept; if empty, it is not kept.
+    pub windows: Vec<(u64, u64)>,
+    /// The interval between two samples of the clocks.
+    pub step_ns: u64,
+}
+
+impl<'a> Order<'a> {
+    /// An ordinary run with this seed: it keeps no trace and continues to its end.
+    pub(crate) fn of(Case { scenario, design, variant }: Case<'a>, seed: u64) -> Self {
+        Self {
+            scenario,
+            design,
+            variant,
+            seed,
+            trace: TraceLevel::Hash,
+            observed: false,
+            frame: None,
+            states: false,
+            early: false,
+        }
+    }
+
+    pub(crate) fn execute(&self) -> Record {
+        (self.design.execute)(self)
+    }
+
+    pub(crate) fn workload(&self) -> &'static wrack_workloads::Entry {
+        let name = &self.scenario.workload.name;
+        self.design.own.workload(name).expect("the reader knows the workload")
+    }
+
+    /// The cluster, as its nodes see it.
+    pub(crate) fn cluster(&self) -> Cluster {
+        let mut settings = self.scenario.parameters.clone();
+        settings.0.extend(self.variant.parameters.0.clone());
+        let variant = self.variant.variant.clone();
+        Cluster { names: self.scenario.nodes.clone(), settings, variant }
+    }
+}
+
+/// The end of each phase of a scenario. The run itself ends later.
+pub(crate) fn phases(scenario: &Scenario) -> Phases {
+    let heal_ns = scenario.phases.faults_ns;
+    let quiet_end_ns = heal_ns + scenario.phases.quiet_ns;
+    Phases { heal_ns, quiet_end_ns, end_ns: quiet_end_ns }
+}

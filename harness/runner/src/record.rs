@@ -1,0 +1,114 @@
+//! The record of a run: what every kind of run returns, before it is judged and told.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use wrack_driver::{Doubt, Refusal};
+use wrack_history::fault::ResolvedFault;
+use wrack_history::picture::Mark;
+use wrack_history::run::Phases;
+use wrack_history::{FactRecord, History, Judgement, SmolStr, Trace};
+use wrack_sim::record::FaultEffect;
+use wrack_sim::{Recorder, Recording};
+
+use crate::watch::Samples;
+
+/// What happened in a run.
+#[derive(Serialize, Deserialize)]
+pub struct Record {
+    /// Operations, facts, and the messages that the order asked for.
+    #[serde(with = "Recorded")]
+    pub recording: Recording,
+    /// The faults as they were injected.
+    pub faults: Vec<ResolvedFault>,
+    /// The lines that members logged, in order of time.
+    pub logs: Vec<Mark>,
+    /// The end of each phase.
+    pub phases: Phases,
+    /// Names of nodes, followed by those of clients.
+    pub names: Vec<SmolStr>,
+    /// The number of clients among them.
+    pub clients: u32,
+    /// The guarantees that were judged fact by fact, during the run.
+    pub watched: Vec<Judgement>,
+    /// Reasons why a valid verdict would be wrong.
+    pub doubts: Vec<Doubt>,
+    /// Whether the final reads began, with no work pending.
+    pub is_settled: bool,
+    /// Whether it stopped as soon as it was not linearizable.
+    pub ended_early: bool,
+    /// What the order asked to be measured.
+    #[serde(skip)]
+    pub samples: Samples,
+}
+
+impl Record {
+    /// The empty record of these nodes, if they did not start or cannot go on.
+    pub(crate) fn refused(nodes: &[SmolStr], refusal: Refusal) -> Self {
+        let end_ns = match refusal {
+            Refusal::GivenUp { at_ns, .. } => at_ns,
+            _ => 0,
+        };
+        Self {
+            recording: Recorder::default().finish(0),
+            faults: Vec::new(),
+            logs: Vec::new(),
+            phases: Phases { end_ns, ..Phases::default() },
+            names: nodes.to_vec(),
+            clients: 0,
+            watched: Vec::new(),
+            doubts: vec![refusal.into()],
+            is_settled: false,
+            ended_early: false,
+            samples: Samples::default(),
+        }
+    }
+
+    /// Whether there is nothing to judge.
+    pub(crate) fn is_void(&self) -> bool {
+        self.doubts.iter().any(Doubt::voids_the_run)
+    }
+
+    /// Adds facts about the run as a whole.
+    #[cfg(feature = "systems")]
+    pub(crate) fn note(&mut self, all: impl IntoIterator<Item = wrack_history::fact::Observed>) {
+        let ns = self.phases.end_ns;
+        let facts = all.into_iter().map(|one| FactRecord { ns, node: 0, fact: one.into() });
+        self.recording.facts.extend(facts);
+    }
+}
+
+/// A [`Recording`] on its way from another process.
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Recording")]
+struct Recorded {
+    #[serde(with = "json_lines")]
+    history: History,
+    facts: Vec<FactRecord>,
+    sometimes: BTreeMap<SmolStr, u64>,
+    trace: Trace,
+    trace_hash: u64,
+    messages: u64,
+    peer_messages: Option<u64>,
+    writes: u64,
+    /// The faults have them.
+    #[serde(skip)]
+    effects: Vec<FaultEffect>,
+}
+
+/// A history as the text of its file.
+mod json_lines {
+    use serde::{Deserialize, Deserializer, Serializer, de, ser};
+    use wrack_history::{History, codec};
+
+    pub fn serialize<S: Serializer>(history: &History, to: S) -> Result<S::Ok, S::Error> {
+        let mut text = Vec::new();
+        codec::write(history, &mut text).map_err(ser::Error::custom)?;
+        to.serialize_str(&String::from_utf8_lossy(&text))
+    }
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<History, D::Error> {
+        let text = String::deserialize(from)?;
+        codec::read(text.as_bytes()).map(|read| read.history).map_err(de::Error::custom)
+    }
+}

@@ -1,0 +1,83 @@
+//! Watches the facts of a run as they occur, since most of them are not kept.
+
+use wrack_checkers::{Invariant, Judge};
+use wrack_history::{Fact, FactRecord, Judgement, Settings, SmolStr};
+use wrack_sim::Observer;
+
+use crate::judge::promises;
+use crate::order::Order;
+use crate::states::{Moment, States};
+
+/// Samples that were taken during a run.
+#[derive(Clone, Debug, Default)]
+pub struct Samples {
+    /// For each node: times, and the offset of its wall clock from true time.
+    pub clocks: Vec<Vec<(u64, i64)>>,
+    /// For each node: times, and the highest index that it knew to be committed.
+    pub commits: Vec<Vec<(u64, i64)>>,
+    /// The states of the cluster, if they were requested.
+    pub states: Vec<Moment>,
+    /// What the supervisor saw, in virtual time.
+    #[cfg(feature = "systems")]
+    pub report: Option<wrack_virtual_time::Report>,
+}
+
+/// The guarantees that are judged fact by fact, and the samples that an order asks for.
+pub(crate) struct Watch {
+    invariants: Vec<(Box<dyn Invariant>, Settings)>,
+    /// The interval between two samples; `None` if nothing is sampled.
+    step_ns: Option<u64>,
+    pub samples: Samples,
+    states: Option<States>,
+}
+
+impl Watch {
+    pub fn of(order: &Order<'_>) -> Self {
+        let by_fact = |(code, settings): (SmolStr, Settings)| {
+            let Judge::Facts(make) = order.design.own.guarantee(&code)?.judge else { return None };
+            Some((make(), settings))
+        };
+        let invariants = promises(order.scenario, order.design).into_iter().filter_map(by_fact);
+        let servers = order.scenario.nodes.len();
+        let none = vec![Vec::new(); if order.frame.is_some() { servers } else { 0 }];
+        Self {
+            invariants: invariants.collect(),
+            step_ns: order.frame.map(|frame| frame.step_ns.max(1)),
+            samples: Samples { clocks: none.clone(), commits: none, ..Samples::default() },
+            states: order.states.then(|| States::new(servers)),
+        }
+    }
+
+    /// The judgements of the guarantees, and the samples.
+    pub fn finish(self, names: &[SmolStr]) -> (Vec<Judgement>, Samples) {
+        let judge = |(mut invariant, settings): (Box<dyn Invariant>, Settings)| {
+            invariant.configure(&settings);
+            invariant.judgement(names)
+        };
+        let states = self.states.map(|states| states.moments).unwrap_or_default();
+        (self.invariants.into_iter().map(judge).collect(), Samples { states, ..self.samples })
+    }
+}
+
+impl Observer for Watch {
+    fn facts(&mut self, records: &[FactRecord]) {
+        self.invariants.iter_mut().for_each(|(invariant, _)| invariant.observe_all(records));
+        if let Some(states) = &mut self.states {
+            records.iter().for_each(|record| states.observe(record));
+        }
+        if let Some(step_ns) = self.step_ns {
+            let commits = &mut self.samples.commits;
+            records.iter().for_each(|record| sample_commit(record, step_ns, commits));
+        }
+    }
+}
+
+/// Records the latest commit index of each interval.
+fn sample_commit(record: &FactRecord, step_ns: u64, commits: &mut [Vec<(u64, i64)>]) {
+    let Fact::Committed { index, .. } = record.fact else { return };
+    let Some(points) = commits.get_mut(usize::from(record.node)) else { return };
+    if points.last().is_some_and(|(ns, _)| ns / step_ns == record.ns / step_ns) {
+        points.pop();
+    }
+    points.push((record.ns, i64::try_from(index).unwrap_or(i64::MAX)));
+}

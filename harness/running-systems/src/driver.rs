@@ -1,0 +1,263 @@
+//! The driver of a running system: its clients and observers, each in a thread, and the nemesis.
+
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+use serde::{Deserialize, Serialize};
+use wrack_driver::{Doubt, Driver, Pending, Refusal, Start, Stopped};
+use wrack_history::{Fact, History, Moment, Operation, Value};
+use wrack_isolated_hosts::Health;
+use wrack_sim::{Controller, NodeId, Observer, Recorder, Recording, TraceLevel, Watched, World};
+use wrack_virtual_time::Request;
+
+use crate::client::Running;
+use crate::final_reads::{self, Readers};
+use crate::invariants::Sampler;
+use crate::leaders::{Claim, watch};
+use crate::places::Places;
+use crate::rehearsal::Rehearsed;
+use crate::setup::{Ready, Setup};
+use crate::shared::Shared;
+use crate::testbed::Testbed;
+use crate::{log, protocol, ready};
+
+/// The longest time for the command that looks into a run.
+const COMMAND_WITHIN: Duration = Duration::from_secs(30);
+
+/// A system with its clients.
+pub struct RunningSystem {
+    testbed: Testbed,
+    start: Start,
+    rehearsed: Vec<Rehearsed>,
+    /// The host from which the system is looked at. No fault cuts that of a final reader off.
+    observer: NodeId,
+    readers: Option<Readers>,
+    clients: Vec<JoinHandle<()>>,
+    /// The threads that ask the members for their roles, and the changes that they find.
+    watchers: Vec<JoinHandle<()>>,
+    claims: Receiver<(usize, Claim)>,
+    /// The threads that sample the invariants.
+    samplers: Vec<JoinHandle<Result<(), String>>>,
+}
+
+/// What came of a command that looked into a run.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Visited {
+    /// What it wrote.
+    pub output: String,
+    /// Whether it succeeded.
+    pub is_ok: bool,
+}
+
+impl RunningSystem {
+    /// Starts the members, rehearses, and starts the clients. For isolated hosts, this program must
+    /// be inside [`wrack_isolated_hosts::contain`].
+    ///
+    /// Errors: why the run did not begin.
+    pub fn start(setup: &Setup, mut start: Start) -> Result<Self, Refusal> {
+        let Ready { members, rehearsed, .. } = setup.start()?;
+        let (net, places) = (members.net.clone(), members.places.clone());
+        let (plans, seed) = (std::mem::take(&mut start.clients), start.config.seed);
+        let hosts = places.names.len() as u16..(places.names.len() + plans.len()) as u16;
+        let lines =
+            ready::connect(&net, hosts.clone(), &places).map_err(|why| places.mask(&why))?;
+        let shared = Arc::new(Shared::new(Recorder::new(TraceLevel::Hash, true)));
+        let _ = places.began.set(shared.began);
+        net.intervene(&Request::Begin);
+        let readers = Readers::of(&members, &shared, hosts.end..start.config.names.len() as u16);
+        let observer = NodeId(if readers.is_some() { hosts.end } else { 0 });
+        let parts = || (net.clone(), places.clone(), Arc::clone(&shared));
+        let (mut controls, mut clients) = (Vec::new(), Vec::new());
+        for ((id, plan), line) in hosts.map(NodeId).zip(plans).zip(lines) {
+            let ((control, inbox), (net, _, shared)) = (channel(), parts());
+            controls.push(control);
+            clients.push(thread::spawn(move || {
+                net.enter(id).expect("the hosts exist until the run ends");
+                Running::run(plan, (id, seed), line, &shared, &inbox);
+            }));
+        }
+        let (changes, claims) = channel();
+        let watchers = Vec::from_iter((0..places.names.len()).map(|member| {
+            let (changes, (net, places, shared)) = (changes.clone(), parts());
+            thread::spawn(move || watch(&net, member, (&places, &shared), &changes))
+        }));
+        let samplers = Vec::from_iter((0..places.system.invariants.len()).map(|invariant| {
+            let (net, places, shared) = parts();
+            thread::spawn(move || {
+                net.enter(observer).expect("the hosts exist until the run ends");
+                Sampler::new(&places, &places.system.invariants[invariant]).watch(&shared)
+            })
+        }));
+        let testbed = Testbed::new(&start.config, members, shared, controls);
+        Ok(Self {
+            testbed,
+            start,
+            rehearsed,
+            observer,
+            readers,
+            clients,
+            watchers,
+            claims,
+            samplers,
+        })
+    }
+
+    /// Runs a command in a shell, with the addresses of members in the place of `{n1}`.
+    pub fn visit(&self, command: &str) -> Visited {
+        let Testbed { net, places, .. } = &self.testbed;
+        let members = places.names.iter().zip(&places.addresses);
+        let command = members.fold(command.to_owned(), |text, (name, address)| {
+            text.replace(&format!("{{{name}}}"), address)
+        });
+        let words = ["sh".into(), "-c".into(), places.fill(0, &command)];
+        let run = || protocol::command::run(&words, Instant::now() + COMMAND_WITHIN);
+        match net.on(self.observer, || run().map_err(|error| error.to_string())).flatten() {
+            Ok(ended) => Visited {
+                output: places.mask(format!("{}\n{}", ended.out, ended.err).trim()),
+                is_ok: ended.status.success(),
+            },
+            Err(output) => Visited { output, is_ok: false },
+        }
+    }
+}
+
+impl Driver for RunningSystem {
+    fn now_ns(&self) -> u64 {
+        self.testbed.now_ns()
+    }
+
+    fn advance(&mut self, until_ns: u64) -> Result<(), Doubt> {
+        let (testbed, nemesis) = (&mut self.testbed, &mut self.start.nemesis);
+        while let now_ns = testbed.now_ns()
+            && now_ns < until_ns
+        {
+            let next_ns = nemesis.next_ns().map_or(until_ns, |due_ns| due_ns.min(until_ns));
+            let wait =
+                testbed.look_every().min(Duration::from_nanos(next_ns.saturating_sub(now_ns)));
+            match self.claims.recv_timeout(wait) {
+                Ok((member, claim)) => testbed.claim(member, claim),
+                Err(RecvTimeoutError::Disconnected) => thread::sleep(wait),
+                Err(RecvTimeoutError::Timeout) => {}
+            }
+            testbed.look_after();
+            testbed.count();
+            while !testbed.fresh.is_empty() {
+                for fact in std::mem::take(&mut testbed.fresh) {
+                    if nemesis.watched() != Watched::Nothing {
+                        nemesis.on_fact(&fact, testbed);
+                    }
+                }
+            }
+            if nemesis.next_ns().is_some_and(|due_ns| due_ns <= testbed.now_ns()) {
+                nemesis.act(testbed);
+            }
+        }
+        Ok(())
+    }
+
+    fn apply(&mut self, fault: &mut dyn FnMut(&mut dyn World)) {
+        fault(&mut self.testbed);
+    }
+
+    fn pending(&mut self) -> Pending {
+        if !self.has_finished() || !self.testbed.upgrades.is_done() {
+            return Pending::Bounded;
+        }
+        self.testbed.shared.quieten();
+        let disagreement = self.readers.as_mut().and_then(|readers| readers.compare().err());
+        disagreement.map_or(Pending::Nothing, Pending::Open)
+    }
+
+    fn read_finally(&mut self) -> Result<(), Doubt> {
+        // What a member serves to the final readers does not count.
+        let unserved = self.testbed.shared.tally().doubts(&self.testbed.names);
+        self.testbed.doubts.extend(unserved);
+        self.readers.as_mut().map_or(Ok(()), Readers::read)
+    }
+
+    fn has_finished(&self) -> bool {
+        self.clients.iter().all(JoinHandle::is_finished)
+    }
+
+    fn stop(self: Box<Self>) -> Stopped {
+        let Self {
+            mut testbed, mut start, rehearsed, readers, clients, watchers, samplers, ..
+        } = *self;
+        let (net, places, shared) =
+            (testbed.net.clone(), testbed.places.clone(), testbed.shared.clone());
+        drop(readers);
+        shared.quieten();
+        let unsampled = samplers.into_iter().filter_map(|sampler| joined(sampler).err());
+        testbed.doubts.extend(unsampled.map(|why| Doubt::Untested(places.mask(&why))));
+        testbed.look_after();
+        shared.end();
+        let mut doubts = Vec::from_iter(std::mem::take(&mut testbed.doubts));
+        drop(testbed);
+        clients.into_iter().chain(watchers).for_each(joined);
+        let end_ns = shared.now_ns();
+        let mut recording = std::mem::take(&mut *shared.lock()).finish(end_ns);
+        recording.facts.extend(shared.tally().facts(end_ns));
+        prepend(&mut recording.history, rehearsed);
+        mask(&mut recording, &places);
+        start.observer.facts(&recording.facts);
+        let Health { lost, frames, stall_ns_max: late_ns, .. } = net.health();
+        if lost > 0 {
+            doubts.push(Doubt::Mishap(format!(
+                "{lost} of {frames} frames were lost without a fault"
+            )));
+        }
+        Stopped {
+            recording,
+            logs: log::lines(&places.folder, &places.names),
+            doubts,
+            late_ns,
+            end_ns,
+        }
+    }
+}
+
+fn joined<T>(thread: JoinHandle<T>) -> T {
+    thread.join().expect("it does not panic")
+}
+
+/// Puts the operations of the rehearsal at the time 0, into the session of the first client, each with a new process.
+fn prepend(history: &mut History, rehearsed: Vec<Rehearsed>) {
+    let ends = history.operations.iter_mut().flat_map(|one| [&mut one.invoke, &mut one.complete]);
+    let moments = ends.chain(history.nemesis.iter_mut().map(|event| &mut event.at));
+    moments
+        .filter(|at| **at != Moment::NEVER)
+        .for_each(|at| at.index += 2 * rehearsed.len() as u64);
+    let id = history.operations.iter().map(|one| one.id + 1).max().unwrap_or(0);
+    let process = history.operations.iter().map(|one| one.process + 1).max().unwrap_or(1);
+    let first = (0..).zip(rehearsed).map(|(nth, one): (u32, Rehearsed)| {
+        let [invoke, complete] =
+            [0, 1].map(|end| Moment { index: u64::from(2 * nth + end), ns: 0 });
+        let Rehearsed { key, function, argument, outcome, result } = one;
+        let blank = final_reads::operation(id + u64::from(nth), 0, (function, argument));
+        Operation { process: process + nth, key, outcome, result, invoke, complete, ..blank }
+    });
+    history.operations.splice(..0, first);
+}
+
+/// Removes the secrets from all that the system has said.
+fn mask(recording: &mut Recording, places: &Places) {
+    fn masked(value: &Value, places: &Places) -> Value {
+        match value {
+            Value::Text(text) => places.mask(text).as_str().into(),
+            Value::List(values) => Value::list(values.iter().map(|value| masked(value, places))),
+            value => value.clone(),
+        }
+    }
+    for Operation { result, details, .. } in &mut recording.history.operations {
+        *result = masked(result, places);
+        let error = details.as_mut().and_then(|details| details.error.as_mut());
+        error.into_iter().for_each(|error| *error = places.mask(error).into());
+    }
+    for record in &mut recording.facts {
+        if let Fact::Custom { value, .. } = &mut record.fact {
+            *value = masked(value, places);
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! Brings a system up: its hosts, its members, and the rehearsal of its requests.
+
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use wrack_driver::Refusal;
+use wrack_history::{Settings, SmolStr, Value};
+use wrack_scenario::Subject;
+use wrack_sim::{EngineConfig, NodeId};
+
+use crate::members::Members;
+use crate::places::Places;
+use crate::rehearsal::{Rehearsal, Rehearsed};
+use crate::{net, protocol, ready};
+
+/// What a system is started from.
+#[derive(Debug)]
+pub struct Setup {
+    /// The system, and how it may be run.
+    pub subject: Subject,
+    /// The seed and the links. Its names are those of members, clients and final readers.
+    pub config: EngineConfig,
+    /// What the operations mean.
+    pub workload: Workload,
+    /// Whether each member gets its own disk, which faults can fill up, and which can lose power.
+    pub has_disks: bool,
+    /// Whether faults step the clocks of members.
+    pub steps_clocks: bool,
+    /// Where members keep their data and logs.
+    pub folder: PathBuf,
+}
+
+/// What clients must know about a workload beside its operations.
+#[derive(Clone, Debug, Default)]
+pub struct Workload {
+    /// The name of its model.
+    pub model: SmolStr,
+    /// Its settings.
+    pub settings: Settings,
+    /// All its keys; at least one.
+    pub keys: Vec<SmolStr>,
+    /// The value with which each key begins.
+    pub initial: Value,
+    /// The function and the argument that show the data of a key, if the system has one.
+    pub read: Option<(SmolStr, Value)>,
+    /// The other functions for the rehearsal, with values that no client writes.
+    pub changes: Vec<(SmolStr, Value)>,
+    /// Whether a guarantee depends on what reads return.
+    pub judges_values: bool,
+    /// Whether it writes other values than whole numbers.
+    pub has_texts: bool,
+    /// The timeout of an operation, in nanoseconds.
+    pub timeout_ns: u64,
+    /// The time for which its guarantees let reads be stale, in nanoseconds.
+    pub staleness_ns: u64,
+}
+
+impl Workload {
+    pub(crate) fn timeout(&self) -> Duration {
+        Duration::from_nanos(self.timeout_ns)
+    }
+}
+
+/// A system that is ready for clients.
+pub(crate) struct Ready {
+    pub members: Members,
+    /// The exchanges of the rehearsal, and its operations for the history.
+    told: String,
+    pub rehearsed: Vec<Rehearsed>,
+}
+
+impl Setup {
+    /// Starts the system, and returns the exchanges of its rehearsal.
+    ///
+    /// Errors: why a run would not begin.
+    pub fn rehearse(&self) -> Result<String, Refusal> {
+        self.start().map(|ready| ready.members.places.mask(&ready.told))
+    }
+
+    pub(crate) fn start(&self) -> Result<Ready, Refusal> {
+        let system = &self.subject.system;
+        if let Some(missing) = protocol::missing(system, &protocol::OPTIONAL) {
+            return Err(missing.to_owned().into());
+        }
+        let net = net::create(self)?;
+        let places = &Places::new(&self.subject, &self.workload, &*net, &self.folder);
+        let start = || {
+            let mut members = Members::start(&net, places, self.has_disks)?;
+            let until = Instant::now() + Duration::from_nanos(system.starts_within_ns);
+            let client = NodeId(system.nodes.len() as u16);
+            ready::wait(&mut members, client, until)?;
+            let Rehearsal { told, recorded, .. } =
+                Rehearsal::run(client, places, &mut members, until)?;
+            Ok(Ready { members, told, rehearsed: recorded })
+        };
+        start().map_err(|refusal: Refusal| refusal.map(|why| places.mask(why)))
+    }
+}
