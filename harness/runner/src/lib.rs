@@ -41,6 +41,8 @@ mod service;
 pub mod shrink;
 pub mod states;
 #[cfg(feature = "systems")]
+mod strace;
+#[cfg(feature = "systems")]
 pub mod supervised;
 pub mod swarm;
 pub mod sweep;

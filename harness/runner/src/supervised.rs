@@ -30,7 +30,7 @@ pub use witness::changed_programs;
 use crate::order::Order;
 use crate::record::Record;
 use crate::system::{members_folder, subject};
-use crate::{Case, swarm};
+use crate::{Case, strace, swarm};
 
 /// Executes a run on the system to which the scenario was fitted.
 pub(crate) fn execute(order: &Order<'_>) -> Record {
@@ -79,21 +79,27 @@ fn perform<T: DeserializeOwned>(order: &Order<'_>, task: Task) -> Result<(T, Rep
     if let Some(why) = UNAVAILABLE {
         return Err(Refusal::NoVirtualTime(why.into()));
     }
-    let Order { scenario, seed, .. } = *order;
+    let (Order { scenario, seed, .. }, system) = (*order, &subject(order).system);
     let is_traced = order.trace == TraceLevel::Texts;
     let setup = Setup {
         seed,
         branches: scenario.branches.iter().map(|branch| (branch.at_ns, branch.seed)).collect(),
         environment: scenario.environment.clone(),
         is_traced,
+        straced: strace::members(scenario, system)?,
     };
+    let folder = members_folder(order).filter(|_| matches!(task, Task::Run));
     let job = Job { scenario: for_director(order), seed, is_traced, task };
     let job = serde_json::to_string(&job).map_err(|error| error.to_string())?;
     let mut report =
         supervise(&(setup, job)).map_err(|error| Refusal::NoVirtualTime(error.to_string()))?;
+    if let Some(folder) = folder {
+        strace::save(&folder, &std::mem::take(&mut report.straces), scenario, system)
+            .map_err(|error| format!("the log of system calls was not saved: {error}"))?;
+    }
     let output = report.output.take().ok_or_else(|| Refusal::GivenUp {
         at_ns: report.span_ns.1 - report.span_ns.0,
-        why: subject(order).system.secrets.mask(report.failure.as_deref().unwrap_or_default()),
+        why: system.secrets.mask(report.failure.as_deref().unwrap_or_default()),
     })?;
     let answer: Result<T, Refusal> =
         serde_json::from_slice(&output).map_err(|error| error.to_string())?;

@@ -21,6 +21,8 @@ pub struct Setup {
     pub environment: Environment,
     /// Whether the report contains what hosts sent to each other.
     pub is_traced: bool,
+    /// The members whose system calls it contains as text.
+    pub straced: Vec<NodeId>,
 }
 
 /// What the director wants. The answer is `()` unless the variant names another one.

@@ -64,7 +64,7 @@ impl Machine {
             timers: Timers::default(),
             traps: Traps::default(),
             record: Record::default(),
-            strace: Strace::of(&[]),
+            strace: Strace::of(&setup.straced),
             threads: Threads::new(wrack_tracee::spawn(director, &calls::filter())?, readiness),
         };
         wrack_tracee::start_ticks()?;

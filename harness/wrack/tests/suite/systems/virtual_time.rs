@@ -171,6 +171,49 @@ fn a_seed_gives_the_same_bytes_and_another_seed_gives_others() {
 }
 
 #[test]
+fn a_variable_logs_the_calls_of_a_member_and_changes_nothing() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let secret = "time = \"virtual\"\nenvironment = { TOKEN = { secret = \"CANARY-7f3a\" } }";
+    let system = store("python3 {here}/store.py").replace("time = \"virtual\"", secret);
+    let calls = "import os, select\nos.path.exists('/' + os.environ['TOKEN'])\n\
+                 select.poll().poll(25)\n";
+    let folder = project(&system, &(calls.to_owned() + &store_in_python()), "");
+    let read = |file: &str| fs::read_to_string(folder.path().join(RESULT).join(file));
+    let run_with = |members: &str| {
+        let mut command = program(folder.path(), true);
+        command.env("WRACK_STRACE", members);
+        run(command, &RUN)
+    };
+    let hash = || {
+        let result: serde_json::Value =
+            serde_json::from_str(&read("result.json").unwrap()).unwrap();
+        result["trace_hash"].as_str().unwrap().to_owned()
+    };
+    assert_eq!(run_with("n1").code, 0);
+    let (logged, calls) = (hash(), read("members/n1.strace").unwrap());
+    let line = |part: &str| calls.lines().find(|line| line.contains(part)).expect(part);
+    let seconds = |part: &str| line(part).split(' ').next().unwrap().parse::<f64>().unwrap();
+    assert!(line("path=\"/secret-1\"").ends_with(" = -1 ENOENT") && !calls.contains("CANARY"));
+    assert!(line("/store.py\", flags=O_RDONLY").contains(" python3] openat(folder=AT_FDCWD, "));
+    assert!(line("bind(").ends_with(":8080, length=16) = 0"));
+    // The kernel has written these bytes: the value and its key.
+    let (count, result) =
+        line("write(fd=3<").rsplit_once("count=").unwrap().1.split_once(") = ").unwrap();
+    assert_eq!(count, result);
+    // The timeout, and the slack that Linux adds.
+    let waited = seconds("<... poll resumed> = 0") - seconds("timeout_ms=25) <unfinished ...>");
+    assert!((waited - 0.025_05).abs() < 2e-6, "{waited}");
+
+    check(folder.path(), &RUN, 0, "valid");
+    assert!(hash() == logged && read("members/n1.strace").is_err());
+    let refused = run_with("n1,n2");
+    let why = "WRACK_STRACE names n2, which is no member; write some of n1, or all";
+    assert!(refused.code != 0 && (refused.out + &refused.err).contains(why));
+}
+
+#[test]
 fn only_a_power_failure_loses_writes_and_only_those_that_were_not_synced() {
     if lacks(&[Need::Namespaces]) {
         return;
