@@ -56,7 +56,7 @@ pub struct DesignEntry {
     pub engine: &'static EngineInfo,
     /// What Wrack can do with it on that engine.
     pub abilities: &'static Abilities,
-    /// Whether it is a tokio service, which only runs on its own engine.
+    /// Whether it is a tokio service, which only runs on its own engine. Only users' programs read it.
     pub is_service: bool,
     /// Workloads, guarantees and models for its scenarios, beside the built-in ones.
     pub own: Arc<Own>,

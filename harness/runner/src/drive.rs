@@ -199,7 +199,8 @@ impl Course<'_> {
                 readers.clone().for_each(|reader| world.release(fault, NodeId(reader)));
             });
         }
-        self.unsettled = pending.or(self.driver.read_finally().err());
+        let unread = self.driver.read_finally().err();
+        self.unsettled = pending.or(unread);
         self.is_settled = self.unsettled.is_none();
         let deadline_ns = self.driver.now_ns() + timing::final_reads_within_ns(self.order.scenario);
         self.advance(self.driver.now_ns() + 1)?;

@@ -31,9 +31,7 @@ pub use client::{
 use functions::PROMISED;
 pub use functions::{SETTINGS, Shape, parts, promised};
 pub(crate) use programs::ANSWERS_WITHIN_NS;
-pub use programs::{
-    CONNECTED, NEEDS_N0, NEEDS_REAL_TIME, Programs, RECOVERS_WITHIN_NS, Requests, TOPOLOGIES, Time,
-};
+pub use programs::{CONNECTED, Programs, RECOVERS_WITHIN_NS, Requests, TOPOLOGIES, Time};
 pub use reach::is_near;
 
 /// The value of `here` for the helpers of the built-in systems.

@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 use std::thread;
 
 use wrack_history::gameday::Standing;
-use wrack_runner::GroupSummary;
+use wrack_runner::{GroupSummary, Refusal};
 use wrack_sim::wait_for_stuck;
 
 use crate::results::not_listed;
@@ -71,27 +71,42 @@ pub struct Failure {
     pub exit: Exit,
     /// What is wrong, and what to do instead.
     pub message: String,
+    /// Why a run did not take place, if that is the error.
+    pub refusal: Option<Refusal>,
+}
+
+/// A description that does not fit its system is a mistake in the input.
+impl From<Refusal> for Failure {
+    fn from(refusal: Refusal) -> Self {
+        let exit = if let Refusal::Unfit(_) = refusal { Exit::BadInput } else { Exit::Unknown };
+        Self { exit, message: refusal.to_string(), refusal: Some(refusal) }
+    }
 }
 
 impl Failure {
+    /// An error with this exit code.
+    pub fn new(exit: Exit, message: impl Into<String>) -> Self {
+        Self { exit, message: message.into(), refusal: None }
+    }
+
     /// The command line is invalid.
     pub fn usage(message: impl Into<String>) -> Self {
-        Self { exit: Exit::Usage, message: message.into() }
+        Self::new(Exit::Usage, message)
     }
 
     /// An input file is invalid.
     pub fn input(message: impl Into<String>) -> Self {
-        Self { exit: Exit::BadInput, message: message.into() }
+        Self::new(Exit::BadInput, message)
     }
 
     /// An error that only a bug in Wrack can cause.
     pub fn bug(message: impl std::fmt::Display) -> Self {
-        Self { exit: Exit::Bug, message: format!("this is a bug in Wrack: {message}") }
+        Self::new(Exit::Bug, format!("this is a bug in Wrack: {message}"))
     }
 
     /// A file that cannot be read or written.
     pub fn file(path: impl std::fmt::Display, error: impl std::fmt::Display) -> Self {
-        Self { exit: Exit::File, message: format!("{path}: {error}") }
+        Self::new(Exit::File, format!("{path}: {error}"))
     }
 }
 

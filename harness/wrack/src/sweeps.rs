@@ -178,7 +178,7 @@ pub fn union(folders: &[PathBuf]) -> Result<(Plan, Vec<Record>), Failure> {
             "{scenario} {variant} has two different results with seed {}: the run is not deterministic",
             pair[0].seed
         );
-        return Err(Failure { exit: Exit::NotAsExpected, message });
+        return Err(Failure::new(Exit::NotAsExpected, message));
     }
     Ok((whole, records))
 }

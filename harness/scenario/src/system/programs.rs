@@ -58,12 +58,6 @@ pub const TOPOLOGIES: &[&str] = &["grid", "line", "total", "tree2", "tree3", "tr
 /// The situation that a program has sent a message to another one.
 pub const CONNECTED: &str = "nodes send each other messages";
 
-/// The end of the reason why a program does not keep to virtual time.
-pub const NEEDS_REAL_TIME: &str = "set `timers = true`, or use real time";
-
-/// The end of the reason why programs cannot run without a node `n0`.
-pub const NEEDS_N0: &str = "use `numbered_from = 0`";
-
 /// How long a client waits for an answer, unless the scenario sets it: as long as Maelstrom's clients.
 pub(crate) const ANSWERS_WITHIN_NS: u64 = 5 * SECOND;
 

@@ -195,7 +195,7 @@ fn output_of(mut command: Command) -> Result<String, Failure> {
     }
     let message =
         complaints.rewind().and_then(|()| io::read_to_string(complaints)).map_err(failed)?;
-    Err(Failure { exit: Exit::Bug, message: format!("the second process: {message}") })
+    Err(Failure::new(Exit::Bug, format!("the second process: {message}")))
 }
 
 /// Changes the working folder of the second process, after it has read the scenarios and before it runs them.

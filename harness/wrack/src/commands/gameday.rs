@@ -63,10 +63,7 @@ fn postmortem(designs: &Catalogue, page: &GamedayPage) -> Result<Exit, Failure> 
     let command = format!("{} gameday run {playlist_word}", shell::program());
     let first = format!("run the day first: {command}");
     if !path.exists() {
-        return Err(Failure {
-            exit: Exit::File,
-            message: format!("{shown} does not exist: {first}"),
-        });
+        return Err(Failure::new(Exit::File, format!("{shown} does not exist: {first}")));
     }
     let text = read_text(&path)?;
     let day: GameDay = serde_json::from_str(&text).map_err(|error| {

@@ -8,8 +8,7 @@ use std::path::{Path, PathBuf};
 
 use wrack_history::seed::SEED_END;
 use wrack_runner::difference::first_event;
-use wrack_runner::{Case, TraceLevel};
-use wrack_scenario::system::{NEEDS_N0, NEEDS_REAL_TIME};
+use wrack_runner::{Case, Refusal, TraceLevel};
 
 use super::files;
 use super::run::run;
@@ -51,19 +50,21 @@ fn fit_and_test(
 ) -> Result<Exit, Failure> {
     loop {
         let outcome = test(designs, options, numbers.as_ref().unwrap_or(&flags::USUAL));
-        let Err(Failure { message, .. }) = &outcome else { return outcome };
-        let reason = |advice: &str| Some(message.split_once(&format!(": {advice}"))?.0);
-        if let (false, Some(why)) = (options.has_timers, reason(NEEDS_REAL_TIME)) {
-            anstream::eprintln!("running one thread at a time: {why}");
-            options.has_timers = true;
-        } else if options.time.is_none() && message.starts_with("virtual time is not available") {
-            anstream::eprintln!("running in real time: {message}");
-            options.time = Some(TimeKind::Real);
-        } else if let (None, Some(why)) = (&numbers, reason(NEEDS_N0)) {
-            anstream::eprintln!("numbering the nodes from n0: {why}");
-            *numbers = Some(0..flags::USUAL.len() as u8);
-        } else {
-            return outcome;
+        let Err(Failure { refusal: Some(refusal), .. }) = &outcome else { return outcome };
+        match refusal {
+            Refusal::NeedsTimers(why) if !options.has_timers => {
+                anstream::eprintln!("running one thread at a time: {why}");
+                options.has_timers = true;
+            }
+            Refusal::NoVirtualTime(_) if options.time.is_none() => {
+                anstream::eprintln!("running in real time: {refusal}");
+                options.time = Some(TimeKind::Real);
+            }
+            Refusal::NeedsN0(why) if numbers.is_none() => {
+                anstream::eprintln!("numbering the nodes from n0: {why}");
+                *numbers = Some(0..flags::USUAL.len() as u8);
+            }
+            _ => return outcome,
         }
     }
 }

@@ -16,12 +16,12 @@ pub fn merge(folders: &[PathBuf], out: &Path, format: Format) -> Result<Exit, Fa
     if !missing.is_empty() {
         let names: Vec<_> = missing.iter().map(|folder| folder.display().to_string()).collect();
         let message = format!("no sweep in {}: nothing was merged", names.join(", "));
-        return Err(Failure { exit: Exit::Unknown, message });
+        return Err(Failure::new(Exit::Unknown, message));
     }
     let (plan, records) = sweeps::union(folders)?;
     if records.is_empty() {
         let message = "the sweeps contain no runs: nothing was merged".to_owned();
-        return Err(Failure { exit: Exit::Unknown, message });
+        return Err(Failure::new(Exit::Unknown, message));
     }
     let mut tallies = plan.tallies();
     let mut log = Log::open(out, &plan, false)?;

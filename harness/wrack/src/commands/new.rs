@@ -88,7 +88,7 @@ fn file(name: &str) -> PathBuf {
 /// Errors: the file already exists.
 fn require_free(path: &Path) -> Result<(), Failure> {
     let message = format!("{} already exists: choose another name", path.display());
-    if path.exists() { Err(Failure { exit: Exit::File, message }) } else { Ok(()) }
+    if path.exists() { Err(Failure::new(Exit::File, message)) } else { Ok(()) }
 }
 
 fn write_new(path: &Path, text: &str, names: &Names) -> Result<(), Failure> {

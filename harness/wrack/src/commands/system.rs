@@ -22,11 +22,11 @@ use std::sync::Arc;
 
 use clap::ValueEnum;
 use wrack_history::{Run, SmolStr, shell};
-use wrack_runner::{Case, Refusal};
+use wrack_runner::Case;
 use wrack_scenario::{Scenario, Subject, System};
 
 use super::rerun::scenario_of;
-use crate::exit::{Exit, Failure};
+use crate::exit::Failure;
 use crate::{Catalogue, cli};
 
 pub use description::{all, system_of};
@@ -36,13 +36,7 @@ pub use placement::Placement;
 ///
 /// Errors: the system did not start. If a member exited, the message contains its last log lines.
 pub fn started(run: Run) -> Result<Run, Failure> {
-    wrack_runner::refusal(&run).map_or(Ok(run), |refusal| Err(refused(refusal)))
-}
-
-/// A description that does not fit its system is a mistake in the input.
-fn refused(refusal: Refusal) -> Failure {
-    let exit = if matches!(refusal, Refusal::Unfit(_)) { Exit::BadInput } else { Exit::Unknown };
-    Failure { exit, message: refusal.to_string() }
+    wrack_runner::refusal(&run).map_or(Ok(run), |refusal| Err(refusal.into()))
 }
 
 /// These options as a command line has them, each after a space.
@@ -81,7 +75,7 @@ pub fn rehearse(case: Case<'_>, seed: u64) -> Result<String, Failure> {
         let message = "--rehearse needs a running system with `[system.client]`: add --system";
         return Err(Failure::usage(message));
     }
-    if_built!(wrack_runner::system::rehearse(case, seed).map_err(refused)?)
+    if_built!(wrack_runner::system::rehearse(case, seed).map_err(Failure::from)?)
 }
 
 /// Runs a case up to a time, and then a command. Returns its output, and whether it succeeded.
@@ -95,7 +89,7 @@ pub fn visit(
 ) -> Result<(String, bool), Failure> {
     if_built!({
         let visited =
-            wrack_runner::supervised::visit(case, seed, at_ns, command).map_err(refused)?;
+            wrack_runner::supervised::visit(case, seed, at_ns, command).map_err(Failure::from)?;
         (visited.output, visited.is_ok)
     })
 }

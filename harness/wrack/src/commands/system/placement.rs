@@ -176,6 +176,6 @@ fn isolate(read: &[PathBuf]) -> Result<(), Failure> {
     match inner {
         Ok(None) => Ok(()),
         Ok(Some(code)) => std::process::exit(code.into()),
-        Err(error) => Err(Failure { exit: Exit::File, message: error.to_string() }),
+        Err(error) => Err(Failure::new(Exit::File, error.to_string())),
     }
 }

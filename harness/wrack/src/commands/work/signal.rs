@@ -46,7 +46,7 @@ pub fn has_arrived() -> bool {
 /// Errors: a signal has arrived.
 pub fn verify_none() -> Result<(), Failure> {
     match has_arrived() {
-        true => Err(Failure { exit: Exit::Interrupted, message: "interrupted".into() }),
+        true => Err(Failure::new(Exit::Interrupted, "interrupted")),
         false => Ok(()),
     }
 }

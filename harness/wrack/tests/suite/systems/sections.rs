@@ -66,13 +66,13 @@ fn check(kind: &Kind<'_>) {
     let after = |label| ran.out.lines().find_map(|line| line.strip_prefix(label)).expect(&said);
     let report = fs::read_to_string(folder.path().join(after("  report  "))).unwrap();
     assert!(after("  cause: ").contains(kind.faults), "{said}");
-    assert_eq!(report.contains("Logs of the members"), kind.has_logs, "{said}");
     for (in_terminal, in_report, is_there) in [
         ("INVALID: ", ">Anomalies<", true),
         ("\n  cause: ", "<b>Cause:</b>", true),
         ("\nstory\n", "Sequence of events", true),
         (", answered by ", ", answered by ", true),
         ("\nlast messages\n", "Messages around the anomaly", kind.has_messages),
+        ("\nlast log lines\n", "Logs of the members", kind.has_logs),
         ("\n  replay  wrack ", "wrack run ", true),
     ] {
         assert_eq!(ran.out.contains(in_terminal), is_there, "{in_terminal}: {said}");
