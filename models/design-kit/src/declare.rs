@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::pin::Pin;
 use std::task::Poll;
 
+use wrack_history::catalogue::numbered_nodes;
 pub use wrack_history::catalogue::{DesignInfo, ParameterInfo, Tolerance, VariantInfo};
 use wrack_history::{Setting, SmolStr};
 pub use wrack_history::{Settings, TracedMessage};
@@ -37,12 +38,14 @@ macro_rules! design {
         $(#[$doc])*
         $visibility struct $design;
 
-        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        enum Variant { Reference, $($($variant),*)? }
-
-        #[derive(Clone, Copy, Debug)]
-        #[allow(dead_code, reason = "a design may have no variants")]
-        struct Rules { variant: Variant, $($($parameter: $type),*)? }
+        $crate::declare_rules! {
+            variants { $($($(#[doc = $variant_doc])+ $variant = $variant_name),*)? }
+            parameters { $($(
+                $(#[doc = $parameter_doc])+
+                $parameter: $type = $kind($($argument),*) $(.$more($($more_argument),*))*
+            ),*)? }
+            nodes { $($name $(* $count)?),+ }
+        }
 
         #[allow(non_camel_case_types, clippy::upper_case_acronyms, reason = "it only numbers the constants")]
         enum Groups { $($group),+ }
@@ -54,40 +57,21 @@ macro_rules! design {
         const _: () = {
             use $crate::declare::*;
 
-            const PARAMETERS: &[ParameterInfo] = &[$($(
-                ParameterInfo::$kind(stringify!($parameter), $($argument,)* concat!($($parameter_doc),+).trim_ascii())
-                    $(.$more($($more_argument),*))*
-            ),*)?];
-
-            #[allow(unused_variables, reason = "a design may have no parameters")]
-            fn rules(variant: &str, settings: &Settings) -> Rules {
-                let variant = match variant { $($($variant_name => Variant::$variant,)*)? _ => Variant::Reference };
-                Rules { variant, $($($parameter: parameter(stringify!($parameter), settings, PARAMETERS)),*)? }
-            }
-
-            #[allow(unused_variables, reason = "a design may have only single nodes")]
-            fn layout(settings: &Settings) -> Layout {
-                let rules = rules("", settings);
-                Layout(vec![$(($name, None$(.or(Some(rules.$count)))?)),+])
-            }
-
             impl Design for $design {
                 type Peer = $crate::Message;
                 type Node = Flow<Wire<$crate::Message>>;
                 const INFO: &'static DesignInfo = &DesignInfo {
-                    variants: &[
-                        DesignInfo::BLANK.variants[0],
-                        $($(VariantInfo::broken($variant_name, concat!($($variant_doc),+).trim_ascii())),*)?
-                    ],
-                    parameters: PARAMETERS,
-                    nodes: |settings| layout(settings).names(),
+                    variants: <Rules as Declared>::INFO.variants,
+                    parameters: <Rules as Declared>::INFO.parameters,
+                    nodes: <Rules as Declared>::INFO.nodes,
                     ..$info
                 };
 
                 fn boot(cluster: &Cluster, id: NodeId) -> Self::Node {
                     let mains: &[for<'a> fn(&'a $crate::Node, Rules) -> Task<'a>] =
                         &[$(|node, rules| Box::pin($run(node, rules))),+];
-                    layout(&cluster.settings).boot(id, mains, rules(&cluster.variant, &cluster.settings))
+                    let rules = <Rules as Declared>::of(cluster);
+                    Declared::layout(&rules).boot(id, mains, rules)
                 }
 
                 fn kind(message: &$crate::Message) -> &'static str {
@@ -99,11 +83,99 @@ macro_rules! design {
                 }
 
                 fn entries(cluster: &Cluster) -> Vec<NodeId> {
-                    layout(&cluster.settings).ids().swap_remove($entries.0).map(NodeId).collect()
+                    let layout = Declared::layout(&<Rules as Declared>::of(cluster));
+                    layout.ids().swap_remove($entries.0).map(NodeId).collect()
                 }
             }
         };
     };
+}
+
+/// The half of [`design!`] that declares `Variant` and `Rules`, and implements [`Declared`]. Reference designs with
+/// messages and nodes of their own use it alone. Beyond the syntax of `design!`:
+///
+/// | syntax | meaning |
+/// |---|---|
+/// | a visibility before `variants` | that of `Variant`, `Rules` and its fields |
+/// | `reference = "…";` | the description of the reference |
+/// | `{ broken: false }` after a variant | it keeps the guarantees |
+/// | a parameter without a type | it gets no field, and the design reads it from the settings |
+/// | no `nodes` | `n1`, `n2` … |
+#[doc(hidden)]
+#[macro_export]
+macro_rules! declare_rules {
+    (
+        $visibility:vis variants {
+            $(reference = $reference_doc:literal;)?
+            $($(#[doc = $variant_doc:literal])+ $variant:ident = $variant_name:literal $({ broken: $broken:literal })?),* $(,)?
+        }
+        $(parameters { $(
+            $(#[doc = $parameter_doc:literal])+
+            $parameter:ident $(: $type:ty)? = $kind:ident($($argument:expr),*) $(.$more:ident($($more_argument:expr),*))*
+        ),* $(,)? })?
+        $(nodes { $($name:literal $(* $count:ident)?),+ })?
+    ) => {
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        $visibility enum Variant { Reference, $($variant),* }
+
+        #[derive(Clone, Copy, Debug)]
+        #[allow(dead_code, reason = "a design may have no variants")]
+        $visibility struct Rules { $visibility variant: Variant, $($($($visibility $parameter: $type,)?)*)? }
+
+        const _: () = {
+            use $crate::declare::*;
+
+            const PARAMETERS: &[ParameterInfo] = &[$($(
+                ParameterInfo::$kind(stringify!($parameter), $($argument,)* concat!($($parameter_doc),+).trim_ascii())
+                    $(.$more($($more_argument),*))*
+            ),*)?];
+
+            impl Declared for Rules {
+                const INFO: DesignInfo = DesignInfo {
+                    variants: &[
+                        VariantInfo { $(doc: $reference_doc,)? ..DesignInfo::BLANK.variants[0] },
+                        $(VariantInfo {
+                            $(broken: $broken,)?
+                            ..VariantInfo::broken($variant_name, concat!($($variant_doc),+).trim_ascii())
+                        }),*
+                    ],
+                    parameters: PARAMETERS,
+                    nodes: <Self as Declared>::names,
+                    ..DesignInfo::BLANK
+                };
+
+                #[allow(unused_variables, reason = "a design may have no parameters")]
+                fn read(variant: &str, settings: &Settings) -> Self {
+                    let variant = match variant { $($variant_name => Variant::$variant,)* _ => Variant::Reference };
+                    Self { variant, $($($($parameter: parameter::<$type>(stringify!($parameter), settings, PARAMETERS),)?)*)? }
+                }
+
+                fn layout(&self) -> Layout {
+                    Layout(vec![$($(($name, None$(.or(Some(self.$count)))?)),+)?])
+                }
+            }
+        };
+    };
+}
+
+/// The `Rules` of a design: its variant and its parameters.
+pub trait Declared: Sized {
+    /// The variants, parameters and nodes of the design. All other fields are blank.
+    const INFO: DesignInfo;
+
+    /// A parameter that the settings lack has its default.
+    fn read(variant: &str, settings: &Settings) -> Self;
+
+    fn layout(&self) -> Layout;
+
+    fn of(cluster: &Cluster) -> Self {
+        Self::read(&cluster.variant, &cluster.settings)
+    }
+
+    fn names(settings: &Settings) -> Vec<SmolStr> {
+        let layout = Self::read("", settings).layout();
+        if layout.0.is_empty() { numbered_nodes(settings) } else { layout.names() }
+    }
 }
 
 /// Runs futures side by side until all have ended. The parts of a node usually never do.
