@@ -31,14 +31,16 @@
 //! reader that misses fetches the row by itself, so a hot key causes many fetches at once. Clocks
 //! may be wrong, but they must not stop while the app runs, because a lease is a duration.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, Tolerance, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc, Tolerance};
 use wrack_history::duration::SECOND;
-use wrack_history::{Settings, SmolStr};
 use wrack_sim::{Cluster, Design, NodeId};
 
 use self::app::App;
-use self::database::{Announces, Database};
+use self::database::Database;
 use self::message::{Message, Peer};
+use crate::named;
 
 mod app;
 mod class;
@@ -66,40 +68,6 @@ const INFO: DesignInfo = DesignInfo {
           clocks that do not stop, and a disk that keeps synced data. A session that stays at one \
           app reads its own writes and never goes back to an older version. So a scenario whose \
           clients have no reason to move may promise RYW and MR.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "global_ttl",
-            "All keys share one time to live. An operator raises it for the announced keys, and \
-             rows of quiet keys then stay cached just as long. The price list of a partner is \
-             shown a quarter of an hour late.",
-        ),
-        VariantInfo::broken(
-            "invalidate_before_commit",
-            "The database sends the invalidation before it commits the write. An app that misses \
-             in between fetches the old row and keeps it. Most tutorials put the two lines in this \
-             order.",
-        ),
-        VariantInfo::broken(
-            "lost_invalidation",
-            "Invalidations are sent once, and apps do not request missed ones. After a lost \
-             packet, or a crash between commit and send, the old value stays cached until its time \
-             to live ends. Facebook's memcache had to derive invalidations from the commit log.",
-        ),
-        VariantInfo::broken(
-            "no_invalidation",
-            "There are no invalidations: only the time to live removes old rows. A deployment \
-             changes every row right after the caches were filled, and users see the old ones for \
-             fifteen minutes.",
-        ),
-        VariantInfo::broken(
-            "unversioned_fill",
-            "An app caches every fetched row without comparing versions. A slow response of the \
-             database arrives after the invalidation of the row that it contains, and the old row \
-             stays cached. Memcache introduced lease tokens against such stale sets.",
-        ),
-    ],
-    roles: &[],
     failpoints: &NamedDoc::all([
         ("database.received", "a write has arrived; nothing is written yet"),
         ("database.committed", "the write is durable; no invalidation is sent yet"),
@@ -124,32 +92,6 @@ const INFO: DesignInfo = DesignInfo {
         ("an invalidation was missed", "The number of the next one leaves a gap."),
     ]),
     functions: &["read", "write"],
-    parameters: &[
-        ParameterInfo::integer(
-            "apps",
-            (1, 100),
-            2,
-            "number of apps, which serve clients and cache rows; named app-1, app-2 …",
-        )
-        .drawn_from(1, 4),
-        ParameterInfo::duration("ttl", 900 * SECOND, "how long an app caches announced keys")
-            .drawn_from(2 * SECOND as i64, 900 * SECOND as i64),
-        ParameterInfo::duration(
-            "quiet_ttl",
-            2 * SECOND,
-            "how long an app caches quiet keys; never longer than `fresh`",
-        ),
-        ParameterInfo::flag(
-            "quiet_keys",
-            false,
-            "whether keys whose name ends in an odd digit are quiet",
-        ),
-        ParameterInfo::duration(
-            "fresh",
-            3 * SECOND,
-            "how long an app serves hits after its last answered request for missed invalidations",
-        ),
-    ],
     guarantees: &["ASSERT", "LIVE", "PHANTOM", "STALE"],
     // Any number of nodes may fail at once: all state that matters is on the database's disk, and
     // apps fetch the rest again. A lease is a duration, so clocks must run, and at one rate.
@@ -177,7 +119,6 @@ const INFO: DesignInfo = DesignInfo {
         "not failpoint.clock=stops",
         "not pause.clock=stops",
     ]),
-    nodes: names,
     sources: &[
         "Nishtala et al.: Scaling Memcache at Facebook, NSDI 2013, sections 3.2.1 and 4.1",
         "Gray and Cheriton: Leases: An Efficient Fault-Tolerant Mechanism, SOSP 1989",
@@ -185,14 +126,45 @@ const INFO: DesignInfo = DesignInfo {
          in an Application Data Cache, OSDI 2010",
         "Lu, Meta: Cache Made Consistent, 2022",
     ],
+    ..Rules::INFO
 };
 
-/// The apps, then the database.
-fn names(settings: &Settings) -> Vec<SmolStr> {
-    let apps = settings.integer("apps").unwrap_or(2);
-    let mut names: Vec<SmolStr> = (1..=apps).map(|number| format!("app-{number}").into()).collect();
-    names.push("database".into());
-    names
+declare_rules! {
+    variants {
+        /// All keys share one time to live. An operator raises it for the announced keys, and rows
+        /// of quiet keys then stay cached just as long. The price list of a partner is shown a
+        /// quarter of an hour late.
+        GlobalTtl = "global_ttl",
+        /// The database sends the invalidation before it commits the write. An app that misses in
+        /// between fetches the old row and keeps it. Most tutorials put the two lines in this
+        /// order.
+        InvalidateBeforeCommit = "invalidate_before_commit",
+        /// Invalidations are sent once, and apps do not request missed ones. After a lost packet,
+        /// or a crash between commit and send, the old value stays cached until its time to live
+        /// ends. Facebook's memcache had to derive invalidations from the commit log.
+        LostInvalidation = "lost_invalidation",
+        /// There are no invalidations: only the time to live removes old rows. A deployment changes
+        /// every row right after the caches were filled, and users see the old ones for fifteen
+        /// minutes.
+        NoInvalidation = "no_invalidation",
+        /// An app caches every fetched row without comparing versions. A slow response of the
+        /// database arrives after the invalidation of the row that it contains, and the old row
+        /// stays cached. Memcache introduced lease tokens against such stale sets.
+        UnversionedFill = "unversioned_fill",
+    }
+    parameters {
+        /// number of apps, which serve clients and cache rows; named app-1, app-2 …
+        apps: usize = integer((1, 100), 2).drawn_from(1, 4),
+        /// how long an app caches announced keys
+        ttl: u64 = duration(900 * SECOND).drawn_from(2 * SECOND as i64, 900 * SECOND as i64),
+        /// how long an app caches quiet keys; never longer than `fresh`
+        quiet_ttl: u64 = duration(2 * SECOND),
+        /// whether keys whose name ends in an odd digit are quiet
+        quiet_keys: bool = flag(false),
+        /// how long an app serves hits after its last answered request for missed invalidations
+        fresh: u64 = duration(3 * SECOND),
+    }
+    nodes { "app" * apps, "database" }
 }
 
 impl Design for Cache {
@@ -201,29 +173,11 @@ impl Design for Cache {
     const INFO: &'static DesignInfo = &INFO;
 
     fn boot(cluster: &Cluster, id: NodeId) -> Server {
-        let database = NodeId(cluster.names.len() as u16 - 1);
-        let variant = cluster.variant.as_str();
-        let quiet_keys = cluster.settings.flag("quiet_keys").unwrap_or(false);
-        if id == database {
-            let announces = match variant {
-                "invalidate_before_commit" => Announces::Early,
-                "no_invalidation" => Announces::Never,
-                _ => Announces::Committed,
-            };
-            let apps = Self::entries(cluster);
-            let rules = database::Rules { announces, quiet_keys, apps };
-            return Server::Database(Database::new(rules));
+        let (rules, database) = (Rules::of(cluster), named(cluster, "database"));
+        match id == database {
+            true => Server::Database(Database::new(rules)),
+            false => Server::App(App::new(rules, database)),
         }
-        Server::App(App::new(app::Rules {
-            database,
-            fresh_ns: cluster.duration("fresh"),
-            ttl_ns: cluster.duration("ttl"),
-            quiet_ttl_ns: cluster.duration("quiet_ttl"),
-            quiet_keys,
-            asks: !matches!(variant, "lost_invalidation" | "no_invalidation"),
-            compares: variant != "unversioned_fill",
-            one_ttl: variant == "global_ttl",
-        }))
     }
 
     fn kind(message: &Peer) -> &'static str {
@@ -236,7 +190,7 @@ impl Design for Cache {
 
     /// Clients talk to the apps only.
     fn entries(cluster: &Cluster) -> Vec<NodeId> {
-        cluster.servers().take(cluster.names.len() - 1).collect()
+        cluster.servers().take(Rules::of(cluster).apps).collect()
     }
 }
 

@@ -28,9 +28,10 @@
 //! The monitor is a single point of failure for failovers, not for data: without it, the last primary continues. Reads
 //! cost as much as writes. Read replicas for sessions are a design of their own, `replicas`.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_history::{Settings, SmolStr};
 use wrack_sim::{Cluster, Design, Flow, NodeId};
 
 use self::message::{Message, Peer};
@@ -61,36 +62,6 @@ const INFO: DesignInfo = DesignInfo {
           through crashes and restarts of any node, pauses of any length, clocks that step or drift, \
           and any network fault, also if the monitor is wrong about the primary. Disks must keep what \
           they synced.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "analytics_on_primary",
-            "Reports run on the primary, because its data are always current. It is too busy to answer \
-             the health check and is replaced. The report starts again on the next primary, which is \
-             replaced, too. At GitHub in September 2012, the load of a schema change moved from one \
-             MySQL server to the other in this way.",
-        ),
-        VariantInfo::broken(
-            "async_failover",
-            "The primary answers once a write is on its own disk, and replicas follow later. If it \
-             fails, the best replica lacks the last writes, and they are lost. This is the default of \
-             MySQL, PostgreSQL and Redis. GitHub's failover of October 2018 left such writes behind.",
-        ),
-        VariantInfo::broken(
-            "falls_back_to_async",
-            "If no replica reports for a second, the primary continues alone, to stay available. But a \
-             primary that is cut off has already been replaced, so there are two. MySQL's \
-             semi-synchronous replication does this after `rpl_semi_sync_source_timeout`, by default \
-             ten seconds.",
-        ),
-        VariantInfo::broken(
-            "replica_as_authority",
-            "Replicas answer reads from their own copy, to relieve the primary. An application that \
-             reads a balance or a permission there decides by a value that was replaced long ago. So \
-             do applications that use secondaries of MongoDB or hot standbys of PostgreSQL for such \
-             reads.",
-        ),
-    ],
     roles: &["leader", "follower"],
     failpoints: &NamedDoc::all([
         ("database.synced", "the log is durable; no other node is notified"),
@@ -110,82 +81,53 @@ const INFO: DesignInfo = DesignInfo {
         ("the primary is gone", "It has not answered the monitor for the time `patience`."),
     ]),
     functions: wrack_design_kit::FUNCTIONS,
-    parameters: &[
-        ParameterInfo::integer("databases", (3, 99), 3, "number of databases, named db-1, db-2 …")
-            .drawn_from(3, 5),
-        ParameterInfo::duration(
-            "patience",
-            SECOND,
-            "time without an answer after which the monitor replaces the primary",
-        )
-        .drawn_from(500 * MILLISECOND as i64, SECOND as i64),
-        ParameterInfo::duration(
-            "report",
-            2 * SECOND,
-            "time that a report takes, every five seconds; 0s for no reports",
-        )
-        .drawn_from(0, 2 * SECOND as i64),
-    ],
     guarantees: &["ASSERT", "DUP", "LIN", "LIVE", "LOST", "LUPD", "PHANTOM"],
     tolerates: crate::crash_recovery!("replica-lag"),
-    nodes: names,
     sources: &[
         "MySQL: Semisynchronous Replication; PostgreSQL: Log-Shipping Standby Servers, pg_rewind",
         "Apache Kafka, KIP-101: leader epochs in place of high watermarks for truncation",
         "Oki and Liskov: Viewstamped Replication, PODC 1988",
         "GitHub: October 21 post-incident analysis, 2018; GitHub availability this week, 2012",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
 
-/// The databases, then the monitor.
-fn names(settings: &Settings) -> Vec<SmolStr> {
-    let databases = settings.integer("databases").unwrap_or(3);
-    let mut names: Vec<SmolStr> =
-        (1..=databases).map(|number| format!("db-{number}").into()).collect();
-    names.push("monitor".into());
-    names
-}
-
-/// When a primary answers a request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Acknowledge {
-    /// Once a majority has it on disk.
-    Majority,
-    /// The variant `async_failover`: once the primary has it on disk.
-    Alone,
-    /// The variant `falls_back_to_async`: the same, if no replica has reported for a while.
-    AloneAfterTimeout,
-}
-
-/// The settings of the design, and how a variant differs from the reference.
-#[derive(Clone, Debug)]
-struct Rules {
-    databases: Vec<NodeId>,
-    patience_ns: u64,
-    report_ns: u64,
-    acknowledge: Acknowledge,
-    /// The variant `analytics_on_primary`.
-    reports_on_primary: bool,
-    /// The variant `replica_as_authority`.
-    replicas_answer: bool,
+declare_rules! {
+    variants {
+        /// Reports run on the primary, because its data are always current. It is too busy to
+        /// answer the health check and is replaced. The report starts again on the next primary,
+        /// which is replaced, too. At GitHub in September 2012, the load of a schema change moved
+        /// from one MySQL server to the other in this way.
+        AnalyticsOnPrimary = "analytics_on_primary",
+        /// The primary answers once a write is on its own disk, and replicas follow later. If it
+        /// fails, the best replica lacks the last writes, and they are lost. This is the default of
+        /// MySQL, PostgreSQL and Redis. GitHub's failover of October 2018 left such writes behind.
+        AsyncFailover = "async_failover",
+        /// If no replica reports for a second, the primary continues alone, to stay available. But
+        /// a primary that is cut off has already been replaced, so there are two. MySQL's
+        /// semi-synchronous replication does this after `rpl_semi_sync_source_timeout`, by default
+        /// ten seconds.
+        FallsBackToAsync = "falls_back_to_async",
+        /// Replicas answer reads from their own copy, to relieve the primary. An application that
+        /// reads a balance or a permission there decides by a value that was replaced long ago. So
+        /// do applications that use secondaries of MongoDB or hot standbys of PostgreSQL for such
+        /// reads.
+        ReplicaAsAuthority = "replica_as_authority",
+    }
+    parameters {
+        /// number of databases, named db-1, db-2 …
+        databases: usize = integer((3, 99), 3).drawn_from(3, 5),
+        /// time without an answer after which the monitor replaces the primary
+        patience: u64 = duration(SECOND).drawn_from(500 * MILLISECOND as i64, SECOND as i64),
+        /// time that a report takes, every five seconds; 0s for no reports
+        report: u64 = duration(2 * SECOND).drawn_from(0, 2 * SECOND as i64),
+    }
+    nodes { "db" * databases, "monitor" }
 }
 
 impl Rules {
-    fn of(cluster: &Cluster) -> Self {
-        let variant = cluster.variant.as_str();
-        Self {
-            databases: Failover::entries(cluster),
-            patience_ns: cluster.duration("patience"),
-            report_ns: cluster.duration("report"),
-            acknowledge: match variant {
-                "async_failover" => Acknowledge::Alone,
-                "falls_back_to_async" => Acknowledge::AloneAfterTimeout,
-                _ => Acknowledge::Majority,
-            },
-            reports_on_primary: variant == "analytics_on_primary",
-            replicas_answer: variant == "replica_as_authority",
-        }
+    fn database_ids(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (0..self.databases as u16).map(NodeId)
     }
 }
 
@@ -196,7 +138,7 @@ impl Design for Failover {
 
     fn boot(cluster: &Cluster, id: NodeId) -> Flow<Message> {
         let rules = Rules::of(cluster);
-        match rules.databases.contains(&id) {
+        match id.index() < rules.databases {
             true => Flow::new(move |cx| database::database(cx, rules)),
             false => Flow::new(move |cx| monitor::monitor(cx, rules)),
         }
@@ -211,7 +153,7 @@ impl Design for Failover {
 
     /// Clients talk to the databases only.
     fn entries(cluster: &Cluster) -> Vec<NodeId> {
-        cluster.servers().take(cluster.names.len() - 1).collect()
+        Rules::of(cluster).database_ids().collect()
     }
 }
 

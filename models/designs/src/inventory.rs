@@ -25,9 +25,10 @@
 //! While a region is down or cut off, nobody can buy the items that it owns. Regions that must sell alone divide the stock
 //! between them (escrow: O'Neil 1986). There are no returns, and regions never forget an order.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_history::{Settings, SmolStr};
 use wrack_sim::{Cluster, Design, Flow, NodeId};
 
 use self::message::{Message, Peer};
@@ -55,27 +56,6 @@ const INFO: DesignInfo = DesignInfo {
           is paid (MISS). They hold through crashes and restarts of any node, pauses, any clock and \
           any network fault. Disks must keep what they synced. What a product page shows may be \
           outdated.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "crdt_counter",
-            "Both regions sell every item, and merge their counters later. The merge is correct, \
-             and the stock is negative. Riak's counters accept every decrement in this way, on \
-             both sides of a partition: a convergent counter cannot promise a minimum.",
-        ),
-        VariantInfo::broken(
-            "replica_check",
-            "A region looks at its own copy, and tells the owner to subtract if there is enough. \
-             The shop selects the stock from a read replica and updates the primary without a \
-             condition. The replica lags by less than a second, which is enough on a day of sale.",
-        ),
-        VariantInfo::broken(
-            "unsafe_expiry",
-            "When the time of a reservation is over, its pieces return to the stock at once, while \
-             the customer may be paying for them. Shops that use Stripe must therefore expire the \
-             checkout session first, and restock when Stripe reports that it has expired.",
-        ),
-    ],
     failpoints: &NamedDoc::all([
         ("region.reserved", "the pieces are reserved; no payment is requested"),
         ("payments.decided", "the payment is final; the region does not know it"),
@@ -99,55 +79,43 @@ const INFO: DesignInfo = DesignInfo {
         ("a retried order is recognised", "The owner has decided it before."),
     ]),
     functions: &["buy", "read"],
-    parameters: &[
-        ParameterInfo::integer(
-            "stock",
-            (0, 1_000_000),
-            10,
-            "pieces of each item; the same as that of the workload",
-        ),
-        ParameterInfo::duration("hold", SECOND, "time after which an unpaid reservation ends")
-            .drawn_from(100 * MILLISECOND as i64, SECOND as i64),
-    ],
     guarantees: &["ASSERT", "CONS", "DUP", "LIVE", "MISS", "OVER"],
     tolerates: crate::crash_recovery!(),
-    nodes: names,
     sources: &[
         "O'Neil: The Escrow Transactional Method, TODS 1986",
         "Helland: Life beyond Distributed Transactions, CIDR 2007",
         "Balegas et al.: Putting Consistency Back into Eventual Consistency, EuroSys 2015",
         "Stripe: Manage Limited Inventory with Checkout",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
+
+declare_rules! {
+    variants {
+        /// Both regions sell every item, and merge their counters later. The merge is correct, and
+        /// the stock is negative. Riak's counters accept every decrement in this way, on both sides
+        /// of a partition: a convergent counter cannot promise a minimum.
+        CrdtCounter = "crdt_counter",
+        /// A region looks at its own copy, and tells the owner to subtract if there is enough. The
+        /// shop selects the stock from a read replica and updates the primary without a condition.
+        /// The replica lags by less than a second, which is enough on a day of sale.
+        ReplicaCheck = "replica_check",
+        /// When the time of a reservation is over, its pieces return to the stock at once, while
+        /// the customer may be paying for them. Shops that use Stripe must therefore expire the
+        /// checkout session first, and restock when Stripe reports that it has expired.
+        UnsafeExpiry = "unsafe_expiry",
+    }
+    parameters {
+        /// pieces of each item; the same as that of the workload
+        stock: i64 = integer((0, 1_000_000), 10),
+        /// time after which an unpaid reservation ends
+        hold: u64 = duration(SECOND).drawn_from(100 * MILLISECOND as i64, SECOND as i64),
+    }
+    nodes { "east", "west", "payments" }
+}
 
 const REGIONS: [NodeId; 2] = [NodeId(0), NodeId(1)];
 const PAYMENTS: NodeId = NodeId(2);
-
-fn names(_: &Settings) -> Vec<SmolStr> {
-    ["east", "west", "payments"].into_iter().map(SmolStr::new_static).collect()
-}
-
-/// How a region decides whether it can sell.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Check {
-    /// The owner checks its count.
-    AtOwner,
-    /// The variant `replica_check`: the region of the client checks its copy.
-    OnCopy,
-    /// The variant `crdt_counter`: each region checks and changes its own counter.
-    OnOwnCounter,
-}
-
-/// The settings of a region.
-#[derive(Clone, Copy, Debug)]
-struct Rules {
-    stock: i64,
-    hold_ns: u64,
-    check: Check,
-    /// The variant `unsafe_expiry`.
-    unsafe_expiry: bool,
-}
 
 impl Design for Inventory {
     type Peer = Peer;
@@ -155,17 +123,7 @@ impl Design for Inventory {
     const INFO: &'static DesignInfo = &INFO;
 
     fn boot(cluster: &Cluster, id: NodeId) -> Flow<Message> {
-        let variant = cluster.variant.as_str();
-        let rules = Rules {
-            stock: cluster.integer("stock"),
-            hold_ns: cluster.duration("hold"),
-            check: match variant {
-                "replica_check" => Check::OnCopy,
-                "crdt_counter" => Check::OnOwnCounter,
-                _ => Check::AtOwner,
-            },
-            unsafe_expiry: variant == "unsafe_expiry",
-        };
+        let rules = Rules::of(cluster);
         match id {
             PAYMENTS => Flow::new(payments::payments),
             _ => Flow::new(move |cx| region::region(cx, rules)),

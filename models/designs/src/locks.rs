@@ -25,9 +25,10 @@
 //! The lock service and the store are one node each, and must return after a crash. Where they are replicated, Raft or
 //! Paxos stands behind each of them. Reads take no lock, because the store returns all balances in one step.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_history::{Settings, SmolStr};
 use wrack_sim::{Cluster, Design, Flow, NodeId};
 
 use self::message::{Message, Peer};
@@ -56,30 +57,6 @@ const INFO: DesignInfo = DesignInfo {
           money is created or destroyed (CONS), no transfer takes effect twice (DUP), and nobody \
           waits for ever (LIVE). They hold through crashes and restarts of any node, pauses of any \
           length, any clock and any network fault. Disks must keep what they synced.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "no_ttl",
-            "A lock ends only when its holder releases it. The holder crashes, and everybody waits \
-             for a process that does not exist any more. Liquibase keeps such a lock in a table: \
-             if a deployment is killed during a migration, all later ones wait for the change log \
-             lock until somebody releases it by hand.",
-        ),
-        VariantInfo::broken(
-            "no_token",
-            "The store accepts every write. A worker takes a lock, pauses until the lock has run \
-             out, and then overwrites what the next holder has written. Redlock, the algorithm \
-             for locks in Redis, has this gap: its tokens are random, so no store can tell which \
-             one is newer.",
-        ),
-        VariantInfo::broken(
-            "unordered",
-            "A worker locks the payer first and then the payee. Two customers pay each other, and \
-             two workers wait for each other for ever. The time to live does not help, because \
-             both are alive and renew their locks, like Redisson's watchdog. A database would \
-             notice the cycle and abort one of them; a lock service does not.",
-        ),
-    ],
     failpoints: &NamedDoc::all([
         (
             "worker.locked_one",
@@ -104,30 +81,8 @@ const INFO: DesignInfo = DesignInfo {
         ("a retried transfer is recognised", "The store has saved it before."),
     ]),
     functions: &["read", "transfer"],
-    parameters: &[
-        ParameterInfo::integer(
-            "workers",
-            (1, 100),
-            3,
-            "number of workers, named worker-1, worker-2 …",
-        )
-        .drawn_from(1, 5),
-        ParameterInfo::duration(
-            "ttl",
-            2 * SECOND,
-            "time after which the locks of a silent job end",
-        )
-        .drawn_from(500 * MILLISECOND as i64, 2 * SECOND as i64),
-        ParameterInfo::integer(
-            "balance",
-            (0, 1_000_000),
-            100,
-            "initial balance of every account; the same as that of the workload",
-        ),
-    ],
     guarantees: &["ASSERT", "CONS", "DUP", "LIN", "LIVE", "SPLIT"],
     tolerates: crate::crash_recovery!(),
-    nodes: names,
     sources: &[
         "Gray and Cheriton: Leases: An Efficient Fault-Tolerant Mechanism, SOSP 1989",
         "Burrows: The Chubby Lock Service for Loosely-Coupled Distributed Systems, OSDI 2006",
@@ -135,19 +90,39 @@ const INFO: DesignInfo = DesignInfo {
         "Redis: Distributed Locks with Redis (delayed restarts)",
         "Coffman, Elphick and Shoshani: System Deadlocks, 1971",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
+
+declare_rules! {
+    variants {
+        /// A lock ends only when its holder releases it. The holder crashes, and everybody waits
+        /// for a process that does not exist any more. Liquibase keeps such a lock in a table: if a
+        /// deployment is killed during a migration, all later ones wait for the change log lock
+        /// until somebody releases it by hand.
+        NoTtl = "no_ttl",
+        /// The store accepts every write. A worker takes a lock, pauses until the lock has run out,
+        /// and then overwrites what the next holder has written. Redlock, the algorithm for locks
+        /// in Redis, has this gap: its tokens are random, so no store can tell which one is newer.
+        NoToken = "no_token",
+        /// A worker locks the payer first and then the payee. Two customers pay each other, and two
+        /// workers wait for each other for ever. The time to live does not help, because both are
+        /// alive and renew their locks, like Redisson's watchdog. A database would notice the cycle
+        /// and abort one of them; a lock service does not.
+        Unordered = "unordered",
+    }
+    parameters {
+        /// number of workers, named worker-1, worker-2 …
+        workers: usize = integer((1, 100), 3).drawn_from(1, 5),
+        /// time after which the locks of a silent job end
+        ttl: u64 = duration(2 * SECOND).drawn_from(500 * MILLISECOND as i64, 2 * SECOND as i64),
+        /// initial balance of every account; the same as that of the workload
+        balance: i64 = integer((0, 1_000_000), 100),
+    }
+    nodes { "locks", "store", "worker" * workers }
+}
 
 const SERVICE: NodeId = NodeId(0);
 const STORE: NodeId = NodeId(1);
-
-/// The lock service, the store, then the workers.
-fn names(settings: &Settings) -> Vec<SmolStr> {
-    let workers = settings.integer("workers").unwrap_or(3);
-    let mut names: Vec<SmolStr> = vec!["locks".into(), "store".into()];
-    names.extend((1..=workers).map(|number| SmolStr::from(format!("worker-{number}"))));
-    names
-}
 
 impl Design for Locks {
     type Peer = Peer;
@@ -155,21 +130,11 @@ impl Design for Locks {
     const INFO: &'static DesignInfo = &INFO;
 
     fn boot(cluster: &Cluster, id: NodeId) -> Flow<Message> {
-        let variant = cluster.variant.as_str();
-        let ttl_ns = cluster.duration("ttl");
+        let rules = Rules::of(cluster);
         match id {
-            SERVICE => {
-                let runs_out = variant != "no_ttl";
-                Flow::new(move |cx| service::service(cx, ttl_ns, runs_out))
-            }
-            STORE => {
-                let (balance, fenced) = (cluster.integer("balance"), variant != "no_token");
-                Flow::new(move |cx| store::store(cx, balance, fenced))
-            }
-            _ => {
-                let ordered = variant != "unordered";
-                Flow::new(move |cx| worker::worker(cx, ttl_ns / 10, ordered))
-            }
+            SERVICE => Flow::new(move |cx| service::service(cx, rules)),
+            STORE => Flow::new(move |cx| store::store(cx, rules)),
+            _ => Flow::new(move |cx| worker::worker(cx, rules)),
         }
     }
 

@@ -23,12 +23,14 @@
 //! too many conflicts, the service returns it to its client. The store is a single point of
 //! failure: the design makes no progress until the store is back.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
-use wrack_history::{Settings, SmolStr};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_sim::{Cluster, Design, Flow, NodeId};
 
 use self::message::{Message, Peer};
-use self::service::{Service, VersionCheck};
+use self::service::Service;
+use crate::named;
 
 mod message;
 mod service;
@@ -53,21 +55,6 @@ const INFO: DesignInfo = DesignInfo {
           restarts of any node, pauses, clocks that step or drift, and any network faults. It \
           needs a disk that keeps synced data. The metric `conflicts` counts the writes that met a \
           newer version: those that the store rejected and those that overwrote it.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "blind_rmw",
-            "The service writes the computed value without checking the version: read, modify, \
-             write, like an object mapper that saves a whole row. Of two concurrent updates one is \
-             lost, although both are acknowledged.",
-        ),
-        VariantInfo::broken(
-            "check_then_write",
-            "The service checks that the version is still the same, and then writes without a \
-             condition. Another write can come between the two steps: a SELECT of the version, \
-             followed by an UPDATE without it in its WHERE clause.",
-        ),
-    ],
     failpoints: &NamedDoc::all([
         ("service.received", "a command has arrived; nothing is read yet"),
         ("service.before_put", "the next value is computed; the store does not have it yet"),
@@ -92,43 +79,35 @@ const INFO: DesignInfo = DesignInfo {
         ("a write meets a newer version", "The store rejects it."),
     ]),
     functions: wrack_design_kit::FUNCTIONS,
-    parameters: &[
-        ParameterInfo::integer(
-            "services",
-            (1, 100),
-            3,
-            "number of services, named service-1, service-2 …",
-        )
-        .drawn_from(2, 5),
-        ParameterInfo::integer(
-            "conflicts",
-            (0, 1_000),
-            20,
-            "how many conflicts a request may have before the service returns it to its client",
-        ),
-    ],
     guarantees: &["ASSERT", "DUP", "LIN", "LIVE", "LOST", "LUPD", "PHANTOM"],
     tolerates: crate::crash_recovery!(),
-    nodes: names,
     sources: &[
         "Kung and Robinson: On Optimistic Methods for Concurrency Control, TODS 1981",
         "Herlihy: Wait-Free Synchronization, TOPLAS 1991 (compare-and-swap)",
         "Berenson et al.: A Critique of ANSI SQL Isolation Levels, SIGMOD 1995 (lost update)",
         "RFC 9110, section 13.1.1 (If-Match)",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
 
-/// The services, then the store.
-fn names(settings: &Settings) -> Vec<SmolStr> {
-    let services = settings.integer("services").unwrap_or(3);
-    let services = (1..=services).map(|number| format!("service-{number}").into());
-    services.chain(["store".into()]).collect()
-}
-
-/// The store comes last.
-fn store_of(cluster: &Cluster) -> NodeId {
-    NodeId(cluster.names.len() as u16 - 1)
+declare_rules! {
+    variants {
+        /// The service writes the computed value without checking the version: read, modify, write,
+        /// like an object mapper that saves a whole row. Of two concurrent updates one is lost,
+        /// although both are acknowledged.
+        BlindRmw = "blind_rmw",
+        /// The service checks that the version is still the same, and then writes without a
+        /// condition. Another write can come between the two steps: a SELECT of the version,
+        /// followed by an UPDATE without it in its WHERE clause.
+        CheckThenWrite = "check_then_write",
+    }
+    parameters {
+        /// number of services, named service-1, service-2 …
+        services: usize = integer((1, 100), 3).drawn_from(2, 5),
+        /// how many conflicts a request may have before the service returns it to its client
+        conflicts: usize = integer((0, 1_000), 20),
+    }
+    nodes { "service" * services, "store" }
 }
 
 impl Design for OptimisticLock {
@@ -137,22 +116,15 @@ impl Design for OptimisticLock {
     const INFO: &'static DesignInfo = &INFO;
 
     fn boot(cluster: &Cluster, id: NodeId) -> Server {
-        let store = store_of(cluster);
-        if id == store {
-            return Server::Store(Flow::new(store::store));
+        let store = named(cluster, "store");
+        match id == store {
+            true => Server::Store(Flow::new(store::store)),
+            false => Server::Service(Service { store, rules: Rules::of(cluster) }),
         }
-        let version_check = match cluster.variant.as_str() {
-            "blind_rmw" => VersionCheck::Never,
-            "check_then_write" => VersionCheck::BeforeWrite,
-            _ => VersionCheck::InWrite,
-        };
-        let conflicts_max = cluster.integer("conflicts") as u32;
-        Server::Service(Service { store, version_check, conflicts_max })
     }
 
     fn entries(cluster: &Cluster) -> Vec<NodeId> {
-        let store = store_of(cluster);
-        cluster.servers().filter(|id| *id != store).collect()
+        cluster.servers().take(Rules::of(cluster).services).collect()
     }
 }
 

@@ -28,14 +28,13 @@
 //! (`apply_as_it_comes` is the variant that does not). Then one slow row delays all rows behind it.
 //! The consumer remembers every row. A production consumer forgets rows that cannot arrive.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_history::{Settings, SmolStr};
 use wrack_sim::{Cluster, Design, Flow, NodeId};
 
 use self::message::{Message, Peer};
-use self::relay::Schedule;
-use self::table::Claims;
 
 mod broker;
 mod consumer;
@@ -63,52 +62,6 @@ const INFO: DesignInfo = DesignInfo {
           disks that keep synced data. The order of effects is not guaranteed, unless `order = \
           \"rows\"` makes the consumer wait for the next row. Then a scenario may also require \
           ORD.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "apply_as_it_comes",
-            "With `order = \"rows\"`: the consumer processes every event when it arrives. With one \
-             relay the events happen to arrive in order. With several relays, a cancellation \
-             overtakes the order that it cancels.",
-        ),
-        VariantInfo::broken(
-            "claimed_without_dedupe",
-            "The consumer does not recognise duplicates. Relays claim their rows, so duplicates \
-             seem impossible. But after a relay crashes between publishing and marking, another \
-             relay publishes the same rows again. Claims do not replace a consumer that recognises \
-             duplicates.",
-        ),
-        VariantInfo::broken(
-            "dead_relay",
-            "A claim never expires: after a relay crashed, its rows stay in the state \
-             `processing`. No other relay takes them, and the orders are never shipped. This \
-             happens to every table with a status column and no lease.",
-        ),
-        VariantInfo::broken(
-            "dual_write",
-            "There is no outbox: the service commits the order and then publishes it. After a \
-             crash or a lost message between the two steps, the order exists but is never \
-             announced. The customer has paid, and the warehouse does not know.",
-        ),
-        VariantInfo::broken(
-            "mark_before_publish",
-            "The relay marks its rows before it publishes them, so that no row is published twice. \
-             If the broker is unavailable, or the relay crashes in between, they are never \
-             published.",
-        ),
-        VariantInfo::broken(
-            "unclaimed_relays",
-            "Relays read the oldest rows without claiming them, and the consumer does not \
-             recognise duplicates. This works with one relay, until the deployment is scaled out \
-             and two relays read the same rows.",
-        ),
-        VariantInfo {
-            name: "unclaimed_with_dedupe",
-            doc: "Relays do not claim rows, but the consumer recognises duplicates: every row is \
-                  published several times and takes effect once. This is wasteful but correct.",
-            broken: false,
-        },
-    ],
     roles: &["relay", "standby"],
     failpoints: &NamedDoc::all([
         ("outbox.received", "an order has arrived; nothing is written yet"),
@@ -163,94 +116,72 @@ const INFO: DesignInfo = DesignInfo {
         "The consumer has already processed its row.",
     )],
     functions: &["read", "add"],
-    parameters: &[
-        ParameterInfo::integer("relays", (1, 100), 4, "number of relays, named relay-1, relay-2 …")
-            .drawn_from(2, 4),
-        ParameterInfo::integer(
-            "active",
-            (1, 100),
-            1,
-            "number of active relays; the others stand by",
-        )
-        .drawn_from(1, 2),
-        ParameterInfo::duration("poll", 100 * MILLISECOND, "how often a relay polls the outbox"),
-        ParameterInfo::share(
-            "jitter",
-            200_000,
-            "random variation of that interval, in both directions",
-        ),
-        ParameterInfo::duration("lease", 2 * SECOND, "how long a claim lasts")
-            .drawn_from(500 * MILLISECOND as i64, 2 * SECOND as i64),
-        ParameterInfo::choice(
-            "order",
-            &["none", "rows"],
-            "none",
-            "whether the consumer processes rows as they arrive, or in the order in which they \
-             were committed",
-        ),
-        ParameterInfo::duration(
-            "redelivery",
-            500 * MILLISECOND,
-            "how long the broker waits for an acknowledgement before it delivers an event again",
-        )
-        .drawn_from(200 * MILLISECOND as i64, 500 * MILLISECOND as i64),
-    ],
     guarantees: &["ASSERT", "DUP", "LIN", "LIVE", "LOST", "MISS", "PHANTOM"],
     tolerates: crate::crash_recovery!("bus-outage", "relay-down", "relay-scale"),
-    nodes: names,
     sources: &[
         "Richardson: Microservices Patterns, 2018, section 3.3 (transactional outbox)",
         "Helland: Life beyond Distributed Transactions, CIDR 2007",
         "Hohpe and Woolf: Enterprise Integration Patterns, 2003 (idempotent receiver)",
         "PostgreSQL manual: SELECT, FOR UPDATE SKIP LOCKED",
     ],
+    ..Rules::INFO
 };
 
-/// The order service, the broker and the consumer, then the relays.
-fn names(settings: &Settings) -> Vec<SmolStr> {
-    let relays = settings.integer("relays").unwrap_or(4);
-    let services = ["orders", "broker", "consumer"].into_iter().map(SmolStr::new_static);
-    services.chain((1..=relays).map(|number| format!("relay-{number}").into())).collect()
+declare_rules! {
+    variants {
+        /// With `order = "rows"`: the consumer processes every event when it arrives. With one
+        /// relay the events happen to arrive in order. With several relays, a cancellation
+        /// overtakes the order that it cancels.
+        ApplyAsItComes = "apply_as_it_comes",
+        /// The consumer does not recognise duplicates. Relays claim their rows, so duplicates seem
+        /// impossible. But after a relay crashes between publishing and marking, another relay
+        /// publishes the same rows again. Claims do not replace a consumer that recognises
+        /// duplicates.
+        ClaimedWithoutDedupe = "claimed_without_dedupe",
+        /// A claim never expires: after a relay crashed, its rows stay in the state `processing`.
+        /// No other relay takes them, and the orders are never shipped. This happens to every table
+        /// with a status column and no lease.
+        DeadRelay = "dead_relay",
+        /// There is no outbox: the service commits the order and then publishes it. After a crash
+        /// or a lost message between the two steps, the order exists but is never announced. The
+        /// customer has paid, and the warehouse does not know.
+        DualWrite = "dual_write",
+        /// The relay marks its rows before it publishes them, so that no row is published twice. If
+        /// the broker is unavailable, or the relay crashes in between, they are never published.
+        MarkBeforePublish = "mark_before_publish",
+        /// Relays read the oldest rows without claiming them, and the consumer does not recognise
+        /// duplicates. This works with one relay, until the deployment is scaled out and two relays
+        /// read the same rows.
+        UnclaimedRelays = "unclaimed_relays",
+        /// Relays do not claim rows, but the consumer recognises duplicates: every row is published
+        /// several times and takes effect once. This is wasteful but correct.
+        UnclaimedWithDedupe = "unclaimed_with_dedupe" { broken: false },
+    }
+    parameters {
+        /// number of relays, named relay-1, relay-2 …
+        relays: usize = integer((1, 100), 4).drawn_from(2, 4),
+        /// number of active relays; the others stand by
+        active: i64 = integer((1, 100), 1).drawn_from(1, 2),
+        /// how often a relay polls the outbox
+        poll: u64 = duration(100 * MILLISECOND),
+        /// random variation of that interval, in both directions
+        jitter: u32 = share(200_000),
+        /// how long a claim lasts
+        lease: u64 = duration(2 * SECOND).drawn_from(500 * MILLISECOND as i64, 2 * SECOND as i64),
+        /// whether the consumer processes rows as they arrive, or in the order in which they were
+        /// committed
+        order = choice(&["none", "rows"], "none"),
+        /// how long the broker waits for an acknowledgement before it delivers an event again
+        redelivery: u64 = duration(500 * MILLISECOND)
+            .drawn_from(200 * MILLISECOND as i64, 500 * MILLISECOND as i64),
+    }
+    nodes { "orders", "broker", "consumer", "relay" * relays }
 }
 
 const ORDERS: NodeId = NodeId(0);
 const BROKER: NodeId = NodeId(1);
 const CONSUMER: NodeId = NodeId(2);
 const FIRST_RELAY: NodeId = NodeId(3);
-
-/// The settings that variants change.
-#[derive(Clone, Copy, Debug)]
-struct Rules {
-    orders: NodeId,
-    broker: NodeId,
-    /// Whether an order and its announcement are in one transaction.
-    outbox: bool,
-    claims: Claims,
-    /// Whether a relay marks rows before it publishes them.
-    mark_first: bool,
-    consumer: consumer::Rules,
-}
-
-impl Rules {
-    fn of(cluster: &Cluster) -> Self {
-        let variant = cluster.variant.as_str();
-        Self {
-            orders: ORDERS,
-            broker: BROKER,
-            outbox: variant != "dual_write",
-            claims: Claims {
-                exclusive: !matches!(variant, "unclaimed_relays" | "unclaimed_with_dedupe"),
-                lease_ns: (variant != "dead_relay").then(|| cluster.duration("lease")),
-            },
-            mark_first: variant == "mark_before_publish",
-            consumer: consumer::Rules {
-                dedupe: !matches!(variant, "unclaimed_relays" | "claimed_without_dedupe"),
-                in_order: cluster.settings.choice("order").as_deref() == Some("rows")
-                    && variant != "apply_as_it_comes",
-            },
-        }
-    }
-}
 
 impl Design for Outbox {
     type Peer = Peer;
@@ -259,20 +190,13 @@ impl Design for Outbox {
 
     fn boot(cluster: &Cluster, id: NodeId) -> Flow<Message> {
         let rules = Rules::of(cluster);
-        let redelivery_ns = cluster.duration("redelivery");
+        let in_order = cluster.settings.choice("order").as_deref() == Some("rows")
+            && rules.variant != Variant::ApplyAsItComes;
         match id {
             ORDERS => Flow::new(move |cx| orders::orders(cx, rules)),
-            BROKER => Flow::new(move |cx| broker::broker(cx, CONSUMER, redelivery_ns)),
-            CONSUMER => Flow::new(move |cx| consumer::consumer(cx, rules.consumer)),
-            relay => {
-                let schedule = Schedule {
-                    number: i64::from(relay.0 - FIRST_RELAY.0),
-                    active: cluster.integer("active"),
-                    poll_ns: cluster.duration("poll"),
-                    jitter_per_million: cluster.settings.per_million("jitter").unwrap_or(0),
-                };
-                Flow::new(move |cx| relay::relay(cx, rules, schedule))
-            }
+            BROKER => Flow::new(move |cx| broker::broker(cx, rules.redelivery)),
+            CONSUMER => Flow::new(move |cx| consumer::consumer(cx, rules.variant, in_order)),
+            _ => Flow::new(move |cx| relay::relay(cx, rules)),
         }
     }
 

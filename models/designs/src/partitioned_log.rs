@@ -28,9 +28,10 @@
 //! The log accepts commits of a consumer that it has removed from the group, because they are
 //! correct: the events are processed.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_history::{Settings, SmolStr};
 use wrack_sim::{Cluster, Design, Flow, NodeId};
 
 use self::message::{Message, Peer};
@@ -61,33 +62,6 @@ const INFO: DesignInfo = DesignInfo {
           any network faults. It needs disks that keep synced data. Reads come from the database, \
           which lacks the events that are still in flight, so clients may read values from before \
           their latest writes.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "commit_first",
-            "A consumer commits its offset as soon as it has the events, and then processes them: \
-             `enable.auto.commit` with a worker thread. If it crashes in between, no consumer \
-             processes these events.",
-        ),
-        VariantInfo::broken(
-            "no_dedupe",
-            "The database does not recognise duplicates. If a consumer crashes after its work and \
-             before its commit, or is so slow that it loses its partitions, the next consumer \
-             sends the same events again. At-least-once delivery is mistaken for exactly-once.",
-        ),
-        VariantInfo::broken(
-            "random_partition",
-            "The service ignores the key and chooses a random partition, to spread the load \
-             evenly. The events of one entity are then in several partitions, and different \
-             consumers apply them in any order: the cancellation before the order.",
-        ),
-        VariantInfo::broken(
-            "short_retention",
-            "The log deletes events after `retention`, even if consumers still need them, to save \
-             disk space. A consumer that falls further behind continues with the oldest event left \
-             (`auto.offset.reset`), and no component reports the lost events.",
-        ),
-    ],
     failpoints: &NamedDoc::all([
         ("log.appended", "events are on the log, not yet synced"),
         ("log.synced", "events are durable; no client or consumer has a response yet"),
@@ -117,87 +91,54 @@ const INFO: DesignInfo = DesignInfo {
         ("an event comes again and is recognised", "The database has already applied it."),
     ]),
     functions: &["read", "add"],
-    parameters: &[
-        ParameterInfo::integer("partitions", (1, 1_000), 4, "number of partitions of the log")
-            .drawn_from(1, 9),
-        ParameterInfo::integer(
-            "consumers",
-            (1, 100),
-            2,
-            "number of consumers, named consumer-1, consumer-2 …",
-        )
-        .drawn_from(1, 5),
-        ParameterInfo::duration(
-            "poll",
-            20 * MILLISECOND,
-            "how long a consumer that got no events waits before its next fetch",
-        ),
-        ParameterInfo::duration(
-            "session",
-            SECOND,
-            "how long after its last fetch a consumer loses its partitions",
-        )
-        .drawn_from(300 * MILLISECOND as i64, SECOND as i64),
-        ParameterInfo::duration(
-            "retention",
-            SECOND,
-            "how long the variant `short_retention` keeps events",
-        ),
-    ],
     guarantees: &["ASSERT", "DUP", "LIVE", "LOST", "MISS", "ORD", "PHANTOM"],
     tolerates: crate::crash_recovery!(),
-    nodes: names,
     sources: &[
         "Kreps, Narkhede, Rao: Kafka: a Distributed Messaging System for Log Processing, NetDB 2011",
         "Wang et al.: Consistency and Completeness: Rethinking Distributed Stream Processing in Apache \
          Kafka, SIGMOD 2021",
         "Helland: Life beyond Distributed Transactions, CIDR 2007",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
 
-/// The service, the log and the database, then the consumers.
-fn names(settings: &Settings) -> Vec<SmolStr> {
-    let consumers = settings.integer("consumers").unwrap_or(2);
-    let services = ["service", "log", "database"].into_iter().map(SmolStr::new_static);
-    services.chain((1..=consumers).map(|number| format!("consumer-{number}").into())).collect()
+declare_rules! {
+    variants {
+        /// A consumer commits its offset as soon as it has the events, and then processes them:
+        /// `enable.auto.commit` with a worker thread. If it crashes in between, no consumer
+        /// processes these events.
+        CommitFirst = "commit_first",
+        /// The database does not recognise duplicates. If a consumer crashes after its work and
+        /// before its commit, or is so slow that it loses its partitions, the next consumer sends
+        /// the same events again. At-least-once delivery is mistaken for exactly-once.
+        NoDedupe = "no_dedupe",
+        /// The service ignores the key and chooses a random partition, to spread the load evenly.
+        /// The events of one entity are then in several partitions, and different consumers apply
+        /// them in any order: the cancellation before the order.
+        RandomPartition = "random_partition",
+        /// The log deletes events after `retention`, even if consumers still need them, to save
+        /// disk space. A consumer that falls further behind continues with the oldest event left
+        /// (`auto.offset.reset`), and no component reports the lost events.
+        ShortRetention = "short_retention",
+    }
+    parameters {
+        /// number of partitions of the log
+        partitions: usize = integer((1, 1_000), 4).drawn_from(1, 9),
+        /// number of consumers, named consumer-1, consumer-2 …
+        consumers: usize = integer((1, 100), 2).drawn_from(1, 5),
+        /// how long a consumer that got no events waits before its next fetch
+        poll: u64 = duration(20 * MILLISECOND),
+        /// how long after its last fetch a consumer loses its partitions
+        session: u64 = duration(SECOND).drawn_from(300 * MILLISECOND as i64, SECOND as i64),
+        /// how long the variant `short_retention` keeps events
+        retention: u64 = duration(SECOND),
+    }
+    nodes { "service", "log", "database", "consumer" * consumers }
 }
 
 const SERVICE: NodeId = NodeId(0);
 const LOG: NodeId = NodeId(1);
 const DATABASE: NodeId = NodeId(2);
-
-/// The parameters of the design and the settings that variants change.
-#[derive(Clone, Copy, Debug)]
-struct Rules {
-    partitions: u16,
-    poll_ns: u64,
-    session_ns: u64,
-    /// How long the log keeps an event; until it is committed, if absent.
-    retention_ns: Option<u64>,
-    /// Whether the service chooses a random partition instead of that of the key.
-    any_partition: bool,
-    /// Whether a consumer commits its offset before it processes the events.
-    commit_first: bool,
-    /// Whether the database ignores events that it has already applied.
-    dedupe: bool,
-}
-
-impl Rules {
-    fn of(cluster: &Cluster) -> Self {
-        let variant = cluster.variant.as_str();
-        let short = variant == "short_retention";
-        Self {
-            partitions: cluster.integer("partitions") as u16,
-            poll_ns: cluster.duration("poll"),
-            session_ns: cluster.duration("session"),
-            retention_ns: short.then(|| cluster.duration("retention")),
-            any_partition: variant == "random_partition",
-            commit_first: variant == "commit_first",
-            dedupe: variant != "no_dedupe",
-        }
-    }
-}
 
 impl Design for PartitionedLog {
     type Peer = Peer;

@@ -22,7 +22,9 @@
 //! Every message contains the whole state of a key. Competing proposers wait for random times,
 //! which usually resolves the conflict soon but guarantees nothing. The membership never changes.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_sim::{Cluster, Design, Flow, NodeId};
 
 use self::message::{Message, Peer};
@@ -49,20 +51,6 @@ const INFO: DesignInfo = DesignInfo {
           key one change is chosen at each position of its history (AGREE). This holds through \
           crashes and restarts of any node, pauses, clocks that step or drift, and any network \
           faults. It needs disks that keep synced data. A minority serves no requests.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "amnesiac_acceptor",
-            "Acceptors keep their promises and accepted states in memory only, because the cluster \
-             is replicated. An acceptor that restarts has lost them, and forms a majority with \
-             acceptors that never received the last change.",
-        ),
-        VariantInfo::broken(
-            "ignore_highest",
-            "A proposer continues from the first state that it receives, instead of the one with \
-             the highest ballot. Both are the same as long as no message is lost or delayed.",
-        ),
-    ],
     failpoints: &NamedDoc::all([
         ("acceptor.appended", "promises and states are on the log, not yet synced"),
         ("acceptor.synced", "they are durable; no proposer has a response yet"),
@@ -80,24 +68,29 @@ const INFO: DesignInfo = DesignInfo {
         "Another one has a higher ballot for the same key.",
     )],
     functions: wrack_design_kit::FUNCTIONS,
-    parameters: &[ParameterInfo::integer("nodes", (1, 99), 5, "number of nodes, named n1, n2 …")
-        .drawn_from(3, 5)],
     guarantees: &["AGREE", "ASSERT", "DUP", "LIN", "LIVE", "LUPD", "PHANTOM"],
     tolerates: crate::crash_recovery!(),
     sources: &[
         "Lamport: Paxos Made Simple, 2001",
         "Rystsov: CASPaxos: Replicated State Machines without Logs, 2018",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
 
-/// The parameters of the design and the settings that variants change.
-#[derive(Clone, Copy, Debug)]
-struct Rules {
-    nodes: u16,
-    majority: usize,
-    amnesiac: bool,
-    ignores_highest: bool,
+declare_rules! {
+    variants {
+        /// Acceptors keep their promises and accepted states in memory only, because the cluster is
+        /// replicated. An acceptor that restarts has lost them, and forms a majority with acceptors
+        /// that never received the last change.
+        AmnesiacAcceptor = "amnesiac_acceptor",
+        /// A proposer continues from the first state that it receives, instead of the one with the
+        /// highest ballot. Both are the same as long as no message is lost or delayed.
+        IgnoreHighest = "ignore_highest",
+    }
+    parameters {
+        /// number of nodes, named n1, n2 …
+        nodes: usize = integer((1, 99), 5).drawn_from(3, 5),
+    }
 }
 
 impl Design for Paxos {
@@ -106,13 +99,7 @@ impl Design for Paxos {
     const INFO: &'static DesignInfo = &INFO;
 
     fn boot(cluster: &Cluster, _: NodeId) -> Flow<Message> {
-        let nodes = cluster.names.len();
-        let rules = Rules {
-            nodes: nodes as u16,
-            majority: nodes / 2 + 1,
-            amnesiac: cluster.variant == "amnesiac_acceptor",
-            ignores_highest: cluster.variant == "ignore_highest",
-        };
+        let rules = Rules::of(cluster);
         Flow::new(move |cx| node::node(cx, rules))
     }
 

@@ -30,9 +30,10 @@
 //! send. The reconciler finds unfinished charges in the service's own log, and does not read the
 //! gateway's statement.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_history::{Settings, SmolStr};
 use wrack_sim::{Cluster, Design, Flow, NodeId};
 
 use self::message::{Message, Peer};
@@ -62,37 +63,6 @@ const INFO: DesignInfo = DesignInfo {
           gateway that times out after success or throttles, a ledger that fails, clocks that step \
           or drift, and any network faults. It needs disks that keep synced data, and clients that \
           send a new key with each charge.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "colliding_key",
-            "The service recognises a retry by its content: the same customer and the same amount. \
-             So the second coffee of the day is acknowledged and never charged.",
-        ),
-        VariantInfo::broken(
-            "key_elsewhere",
-            "The key is in a separate record, which is written after the charge is captured. A \
-             crash between the two leaves a charge without its key, and the retry charges again. \
-             This happens if keys are in a cache beside the database.",
-        ),
-        VariantInfo::broken(
-            "no_key",
-            "Every request is a new charge. If a response is lost, the client retries, and the \
-             customer pays twice.",
-        ),
-        VariantInfo::broken(
-            "no_reconcile",
-            "Each step is attempted once, by the request that needs it. If the ledger fails after \
-             the capture, or the gateway's response is lost, the books differ. This stays \
-             unnoticed until the end of the month.",
-        ),
-        VariantInfo::broken(
-            "short_key_ttl",
-            "Keys are deleted after `key_ttl`. A request that was stuck in a queue, or that a \
-             phone sends after a tunnel, arrives later than that and is charged again.",
-        ),
-    ],
-    roles: &[],
     failpoints: &NamedDoc::all([
         ("payments.received", "a charge has arrived; nothing is written yet"),
         ("payments.appended", "steps are on the log of the service, not yet synced"),
@@ -138,77 +108,50 @@ const INFO: DesignInfo = DesignInfo {
         "The gateway or the ledger has not confirmed it.",
     )],
     functions: &["read", "charge"],
-    parameters: &[
-        ParameterInfo::duration(
-            "reconcile",
-            500 * MILLISECOND,
-            "interval between two runs of the reconciler",
-        )
-        .drawn_from(200 * MILLISECOND as i64, 500 * MILLISECOND as i64),
-        ParameterInfo::duration(
-            "key_ttl",
-            SECOND,
-            "how long the variant `short_key_ttl` keeps a key",
-        ),
-    ],
     guarantees: &["ASSERT", "CONS", "DUP", "LIVE", "MISS"],
     tolerates: crate::crash_recovery!("downstream-failure", "external-api"),
-    nodes: names,
     sources: &[
         "Leach: Implementing Stripe-like Idempotency Keys in Postgres, 2017",
         "Helland: Life beyond Distributed Transactions, CIDR 2007",
         "Helland: Idempotence Is Not a Medical Condition, CACM 2012",
         "Pacioli: Summa de arithmetica, 1494 (double entry)",
     ],
+    ..Rules::INFO
 };
 
-fn names(_: &Settings) -> Vec<SmolStr> {
-    ["payments", "gateway", "ledger"].into_iter().map(SmolStr::new_static).collect()
+declare_rules! {
+    variants {
+        /// The service recognises a retry by its content: the same customer and the same amount. So
+        /// the second coffee of the day is acknowledged and never charged.
+        CollidingKey = "colliding_key",
+        /// The key is in a separate record, which is written after the charge is captured. A crash
+        /// between the two leaves a charge without its key, and the retry charges again. This
+        /// happens if keys are in a cache beside the database.
+        KeyElsewhere = "key_elsewhere",
+        /// Every request is a new charge. If a response is lost, the client retries, and the
+        /// customer pays twice.
+        NoKey = "no_key",
+        /// Each step is attempted once, by the request that needs it. If the ledger fails after the
+        /// capture, or the gateway's response is lost, the books differ. This stays unnoticed until
+        /// the end of the month.
+        NoReconcile = "no_reconcile",
+        /// Keys are deleted after `key_ttl`. A request that was stuck in a queue, or that a phone
+        /// sends after a tunnel, arrives later than that and is charged again.
+        ShortKeyTtl = "short_key_ttl",
+    }
+    parameters {
+        /// interval between two runs of the reconciler
+        reconcile: u64 = duration(500 * MILLISECOND)
+            .drawn_from(200 * MILLISECOND as i64, 500 * MILLISECOND as i64),
+        /// how long the variant `short_key_ttl` keeps a key
+        key_ttl: u64 = duration(SECOND),
+    }
+    nodes { "payments", "gateway", "ledger" }
 }
 
 const SERVICE: NodeId = NodeId(0);
 const GATEWAY: NodeId = NodeId(1);
 const LEDGER: NodeId = NodeId(2);
-
-/// How a retry is recognised.
-#[derive(Clone, Copy, Debug)]
-enum Recognise {
-    /// By the idempotency key of the client.
-    ByClientKey,
-    /// By the customer and the amount.
-    ByContent,
-    /// Not at all.
-    Nothing,
-}
-
-/// The settings that variants change.
-#[derive(Clone, Copy, Debug)]
-struct Rules {
-    recognise: Recognise,
-    /// How long a key is kept, in nanoseconds; without limit if absent.
-    key_ttl_ns: Option<u64>,
-    /// Whether the key is in a separate record.
-    key_elsewhere: bool,
-    reconciler: bool,
-    reconcile_ns: u64,
-}
-
-impl Rules {
-    fn of(cluster: &Cluster) -> Self {
-        let variant = cluster.variant.as_str();
-        Self {
-            recognise: match variant {
-                "colliding_key" => Recognise::ByContent,
-                "no_key" => Recognise::Nothing,
-                _ => Recognise::ByClientKey,
-            },
-            key_ttl_ns: (variant == "short_key_ttl").then(|| cluster.duration("key_ttl")),
-            key_elsewhere: variant == "key_elsewhere",
-            reconciler: variant != "no_reconcile",
-            reconcile_ns: cluster.duration("reconcile"),
-        }
-    }
-}
 
 impl Design for Payments {
     type Peer = Peer;

@@ -27,13 +27,15 @@
 //! promised. The owner is a single point of failure for writes. The owner of `single-writer` could
 //! take its place.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_history::{Settings, SmolStr};
 use wrack_sim::{Cluster, Design, Flow, NodeId};
 
 use self::message::{Message, Peer};
-use self::view::{Rules, View};
+use self::view::View;
+use crate::named;
 
 mod message;
 mod owner;
@@ -60,28 +62,6 @@ const INFO: DesignInfo = DesignInfo {
           staleness depends on the delays of the network and the reconciler, so each scenario sets \
           its bound. There are no session guarantees. LOST is not promised, because it checks the \
           final reads, which come from copies here. MISS and MONO check the owner instead.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "no_resync",
-            "A projection applies each event that is newer than the last one, without checking for \
-             a gap. A lost event leaves a wrong value until its key changes again. The reconciler \
-             does not detect this, because it compares offsets. Search indexes miss documents in \
-             this way until they are rebuilt.",
-        ),
-        VariantInfo::broken(
-            "polling",
-            "The owner publishes no events: each projection requests the new ones every `poll`. \
-             This is simple and correct, but slow to update, and the staleness grows when an \
-             operator raises the interval because the database is busy.",
-        ),
-        VariantInfo::broken(
-            "unordered_apply",
-            "A projection applies every event as if it were new. A delayed or duplicated event \
-             restores an old value: a webhook that was delivered again and reopened a closed \
-             order.",
-        ),
-    ],
     failpoints: &NamedDoc::all([
         ("owner.appended", "a command is on the log, not yet synced"),
         ("owner.committed", "the command is durable; no node has a response yet"),
@@ -107,47 +87,44 @@ const INFO: DesignInfo = DesignInfo {
         ("an old event is ignored", "The projection has already applied it."),
     ]),
     functions: &["read", "write", "cas", "increment"],
-    parameters: &[
-        ParameterInfo::integer(
-            "projections",
-            (1, 50),
-            3,
-            "number of projections, named projection-1, projection-2 …",
-        )
-        .drawn_from(2, 3),
-        ParameterInfo::duration(
-            "reconcile",
-            500 * MILLISECOND,
-            "interval between two comparisons with the owner",
-        )
-        .drawn_from(200 * MILLISECOND as i64, 500 * MILLISECOND as i64),
-        ParameterInfo::duration("poll", 12 * SECOND, "the same interval in the variant `polling`"),
-    ],
     guarantees: &[
         "ASSERT", "CONV", "DRIFT", "DUP", "LIVE", "MISS", "MONO", "ORD", "PHANTOM", "STALE",
     ],
     tolerates: crate::crash_recovery!(),
-    nodes: names,
     sources: &[
         "Kleppmann: Designing Data-Intensive Applications, 2017, chapter 11",
         "Fowler: What do you mean by “Event-Driven”?, 2017 (event-carried state transfer)",
         "Helland: Immutability Changes Everything, CIDR 2015",
         "Kreps: The Log, 2013",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
 
-/// The projections, then the owner, then the bus.
-fn names(settings: &Settings) -> Vec<SmolStr> {
-    let projections = settings.integer("projections").unwrap_or(3);
-    let projections = (1..=projections).map(|number| format!("projection-{number}").into());
-    projections.chain(["owner".into(), "bus".into()]).collect()
-}
-
-/// The owner and the bus, which come after the projections.
-fn services(cluster: &Cluster) -> (NodeId, NodeId) {
-    let nodes = cluster.names.len() as u16;
-    (NodeId(nodes - 2), NodeId(nodes - 1))
+declare_rules! {
+    variants {
+        /// A projection applies each event that is newer than the last one, without checking for a
+        /// gap. A lost event leaves a wrong value until its key changes again. The reconciler does
+        /// not detect this, because it compares offsets. Search indexes miss documents in this way
+        /// until they are rebuilt.
+        NoResync = "no_resync",
+        /// The owner publishes no events: each projection requests the new ones every `poll`. This
+        /// is simple and correct, but slow to update, and the staleness grows when an operator
+        /// raises the interval because the database is busy.
+        Polling = "polling",
+        /// A projection applies every event as if it were new. A delayed or duplicated event
+        /// restores an old value: a webhook that was delivered again and reopened a closed order.
+        UnorderedApply = "unordered_apply",
+    }
+    parameters {
+        /// number of projections, named projection-1, projection-2 …
+        projections: usize = integer((1, 50), 3).drawn_from(2, 3),
+        /// interval between two comparisons with the owner
+        reconcile: u64 = duration(500 * MILLISECOND)
+            .drawn_from(200 * MILLISECOND as i64, 500 * MILLISECOND as i64),
+        /// the same interval in the variant `polling`
+        poll: u64 = duration(12 * SECOND),
+    }
+    nodes { "projection" * projections, "owner", "bus" }
 }
 
 impl Design for Projection {
@@ -156,23 +133,17 @@ impl Design for Projection {
     const INFO: &'static DesignInfo = &INFO;
 
     fn boot(cluster: &Cluster, id: NodeId) -> Server {
-        let (owner, bus) = services(cluster);
-        let variant = cluster.variant.as_str();
-        let polling = variant == "polling";
+        let rules = Rules::of(cluster);
+        let (owner, bus) = (named(cluster, "owner"), named(cluster, "bus"));
         if id == owner {
-            let bus = (!polling).then_some(bus);
+            let bus = (rules.variant != Variant::Polling).then_some(bus);
             return Server::Service(Flow::new(move |cx| owner::owner(cx, bus)));
         }
         if id == bus {
             let projections = Self::entries(cluster);
             return Server::Service(Flow::new(move |cx| owner::bus(cx, projections)));
         }
-        Server::View(Box::new(View::new(Rules {
-            owner,
-            reconcile_ns: cluster.duration(if polling { "poll" } else { "reconcile" }),
-            resyncs: variant != "no_resync",
-            ignores_old: variant != "unordered_apply",
-        })))
+        Server::View(Box::new(View::new(rules, owner)))
     }
 
     fn kind(message: &Peer) -> &'static str {
@@ -185,8 +156,7 @@ impl Design for Projection {
     }
 
     fn entries(cluster: &Cluster) -> Vec<NodeId> {
-        let (owner, _) = services(cluster);
-        cluster.servers().filter(|id| *id < owner).collect()
+        cluster.servers().take(Rules::of(cluster).projections).collect()
     }
 }
 

@@ -26,10 +26,12 @@
 //! 1`), and requests must not be duplicated. Retries need consensus. For the same reason there is
 //! no compare-and-set. Nodes in a minority serve no requests.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, Tolerance, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc, Tolerance};
 use wrack_sim::{Cluster, Design, NodeId};
 
-use self::member::{Member, Rules};
+use self::member::Member;
 use self::message::Peer;
 
 mod member;
@@ -52,21 +54,6 @@ const INFO: DesignInfo = DesignInfo {
           version (KST). This holds through crashes and restarts of any node, pauses, arbitrarily \
           wrong clocks, and a network that loses, delays and reorders messages. Clients must try \
           each operation once, because a retried write is a second write.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "no_write_back",
-            "A read returns the newest value of a majority and does not store it. A value that \
-             only one node has appears in one read, is missing in the next, and then appears \
-             again. Cassandra's quorum reads behaved like this before they waited for read repair.",
-        ),
-        VariantInfo::broken(
-            "r1w1",
-            "A read or write needs only one node, and the others receive the value later (Dynamo \
-             with R = W = 1, the fast setting of such stores). A node that is cut off serves stale \
-             values.",
-        ),
-    ],
     failpoints: &[NamedDoc::new(
         "coordinator.stored",
         "the coordinator has stored the value; no other node has it yet",
@@ -83,8 +70,6 @@ const INFO: DesignInfo = DesignInfo {
         ),
     ]),
     functions: &["read", "write"],
-    parameters: &[ParameterInfo::integer("nodes", (1, 100), 3, "number of nodes, named n1, n2 …")
-        .drawn_from(3, 5)],
     guarantees: &["ASSERT", "KST", "LIN", "LIVE", "PHANTOM"],
     // Any number of nodes may fail at once: visible values are on disks, and others wait.
     tolerates: &Tolerance::any([
@@ -112,22 +97,32 @@ const INFO: DesignInfo = DesignInfo {
          Broadcasts, FTCS 1997 (several writers)",
         "DeCandia et al.: Dynamo: Amazon's Highly Available Key-value Store, SOSP 2007",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
+
+declare_rules! {
+    variants {
+        /// A read returns the newest value of a majority and does not store it. A value that only
+        /// one node has appears in one read, is missing in the next, and then appears again.
+        /// Cassandra's quorum reads behaved like this before they waited for read repair.
+        NoWriteBack = "no_write_back",
+        /// A read or write needs only one node, and the others receive the value later (Dynamo with
+        /// R = W = 1, the fast setting of such stores). A node that is cut off serves stale values.
+        R1W1 = "r1w1",
+    }
+    parameters {
+        /// number of nodes, named n1, n2 …
+        nodes: usize = integer((1, 100), 3).drawn_from(3, 5),
+    }
+}
 
 impl Design for Quorum {
     type Peer = Peer;
     type Node = Member;
     const INFO: &'static DesignInfo = &INFO;
 
-    fn boot(cluster: &Cluster, id: NodeId) -> Member {
-        let variant = cluster.variant.as_str();
-        let majority = cluster.names.len() / 2 + 1;
-        Member::new(Rules {
-            others: cluster.servers().filter(|other| *other != id).collect(),
-            quorum: if variant == "r1w1" { 1 } else { majority },
-            writes_back: variant != "no_write_back",
-        })
+    fn boot(cluster: &Cluster, _: NodeId) -> Member {
+        Member::new(Rules::of(cluster))
     }
 }
 

@@ -44,13 +44,14 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use wrack_design_kit::declare::Declared;
 use wrack_history::catalogue::DesignInfo;
 use wrack_history::setting::Delay;
 use wrack_history::{Fact, SmolStr};
 use wrack_sim::disk::DiskError;
 use wrack_sim::{Cluster, Cx, Design, Node, NodeId, Reply, Request, Wire};
 
-use self::info::{INFO, Variant};
+use self::info::{INFO, Rules, Variant};
 use self::log::{Log, Record};
 use self::machine::Machine;
 use self::membership::{Members, Membership};
@@ -122,23 +123,17 @@ pub struct Raft {
     /// A majority of the members.
     majority: usize,
     is_member: bool,
-    heartbeat_ns: u64,
+    rules: Rules,
     election_timeout: Delay,
     /// The timeout that was drawn for the current wait (§5.2: drawn again for each election).
     election_timeout_ns: u64,
     /// The shortest timeout of any node. The longest is how long a leader waits for a majority's answers.
     shortest_election_ns: u64,
     longest_election_ns: u64,
-    batch: usize,
-    pre_vote: bool,
-    check_quorum: bool,
     /// Whether it rejects vote requests while the leader is active. Pre-votes and leases need this.
     sticky: bool,
     /// How much earlier a lease ends; `None` if reads do not use leases.
     lease: Option<u64>,
-    transfer_every_ns: u64,
-    reconfigure_every_ns: u64,
-    variant: Variant,
     hard: HardState,
     log: Log,
     role: Role,
@@ -154,57 +149,44 @@ pub struct Raft {
     waiting: VecDeque<(u64, std::sync::Arc<Request>)>,
     /// The last snapshot that was taken or installed.
     snapshot: Option<Snapshot>,
-    /// Number of entries between snapshots; 0 disables them.
-    snapshot_every: u64,
     storage: Storage,
 }
 
 impl Raft {
     fn new(cluster: &Cluster, id: NodeId) -> Self {
         let peers = cluster.servers().filter(|peer| *peer != id).collect();
-        let first = match cluster.integer("members") {
-            0 => cluster.names.len(),
-            members => members as usize,
-        };
+        let rules = Rules::of(cluster);
+        let first = if rules.members == 0 { cluster.names.len() } else { rules.members };
         let members: Members = cluster.servers().take(first).collect();
-        let variant = Variant::named(&cluster.variant);
-        let flag = |name| cluster.settings.flag(name).expect("the parameter is declared");
         let election_timeout =
             cluster.settings.delay("election_timeout").expect("the parameter is declared");
         let (shortest_election_ns, longest_election_ns) = bounds(&election_timeout);
         let lease = (cluster.settings.choice("reads").expect("the parameter is declared")
             == "lease")
-            .then(|| cluster.duration("lease_guard"));
+            .then_some(rules.lease_guard);
         Self {
             id,
             peers,
             majority: members.len() / 2 + 1,
             is_member: members.contains(&id),
             membership: Membership::new(0, members),
-            heartbeat_ns: cluster.duration("heartbeat"),
+            rules,
             election_timeout,
             election_timeout_ns: 0,
             shortest_election_ns,
             longest_election_ns,
-            pre_vote: flag("pre_vote"),
-            check_quorum: flag("check_quorum"),
-            sticky: flag("pre_vote") || lease.is_some(),
+            sticky: rules.pre_vote || lease.is_some(),
             lease,
-            transfer_every_ns: cluster.duration("transfer_every"),
-            reconfigure_every_ns: cluster.duration("reconfigure_every"),
             leader_active_until_ns: 0,
             transferring: None,
-            batch: cluster.integer("batch") as usize,
-            variant,
             hard: HardState::default(),
             log: Log::default(),
             role: Role::Follower { leader: None },
             commit: 0,
-            machine: Machine::new(variant != Variant::NoClientDedupe),
+            machine: Machine::new(rules.variant != Variant::NoClientDedupe),
             reads: Reads::default(),
             waiting: VecDeque::new(),
             snapshot: None,
-            snapshot_every: cluster.integer("snapshot_every") as u64,
             storage: Storage::default(),
         }
     }

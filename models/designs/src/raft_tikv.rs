@@ -39,12 +39,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use ::raft::{RawNode, StateRole};
+use wrack_design_kit::declare::Declared;
 use wrack_history::catalogue::DesignInfo;
 use wrack_history::{Fact, SmolStr};
 use wrack_sim::{Cluster, Cx, Design, DiskError, Node, NodeId, Request, Wire};
 
 use self::durable::Durable;
-use self::info::{INFO, Variant};
+use self::info::{INFO, Rules};
 use self::message::Rpc;
 use self::store::Store;
 use crate::raft::machine::Machine;
@@ -82,8 +83,7 @@ wrack_sim::timers! {
 pub struct Server {
     settings: ticks::Ticks,
     members: Vec<u64>,
-    variant: Variant,
-    snapshot_every: u64,
+    rules: Rules,
     library: RawNode<Store>,
     durable: Durable,
     machine: Machine,
@@ -115,15 +115,14 @@ fn node_id(id: u64) -> Option<NodeId> {
 
 impl Server {
     fn new(cluster: &Cluster, id: NodeId) -> Self {
-        let settings = ticks::Ticks::new(cluster, id);
+        let rules = Rules::of(cluster);
+        let settings = ticks::Ticks::new(cluster, &rules, id);
         let members: Vec<u64> = cluster.servers().map(library_id).collect();
-        let variant = Variant::named(&cluster.variant);
         Self {
-            library: settings.library(Store::new(members.clone()), variant),
+            library: settings.library(Store::new(members.clone()), &rules),
             settings,
             members,
-            variant,
-            snapshot_every: cluster.integer("snapshot_every") as u64,
+            rules,
             durable: Durable::default(),
             machine: Machine::new(true),
             noted: (StateRole::Follower, 0),

@@ -23,11 +23,12 @@
 //! There is no failover: while the primary is down, writes fail, and so do reads of sessions that have seen more
 //! than the replicas have. Writes of other sessions may be seen late, by as much as the replicas lag.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
-use wrack_history::{Settings, SmolStr};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_sim::{Cluster, Design, NodeId};
 
-use self::gateway::{Gateway, Sessions};
+use self::gateway::Gateway;
 use self::message::{Message, Peer};
 use self::primary::Primary;
 use self::replica::Replica;
@@ -55,32 +56,6 @@ const INFO: DesignInfo = DesignInfo {
           guarantees hold through crashes and restarts of any node, pauses, any clock and any \
           network fault. A gateway that has lost its sessions in a restart sends their next \
           requests to the primary, and ignores answers to requests from before.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "forgets_what_it_read",
-            "A session's token is the position of its last write, like a cookie that is set by \
-             POST and not by GET. A user reads an answer on one replica, and then misses the \
-             question on another.",
-        ),
-        VariantInfo::broken(
-            "random_replica",
-            "A load balancer picks a random replica for every read. A comment that a user has just \
-             written appears, disappears and appears again.",
-        ),
-        VariantInfo::broken(
-            "sticky_only",
-            "Every session has a replica of its own, so it never reads an older state than before. \
-             Its writes go to the primary, and it may read from its replica before they arrive \
-             there.",
-        ),
-        VariantInfo::broken(
-            "unordered_replication",
-            "A replica applies writes as they arrive, and reports the last position as reached, \
-             like parallel appliers without commit order. It may have the second write of a \
-             session and not the first.",
-        ),
-    ],
     failpoints: &[NamedDoc::new(
         "primary.committed",
         "the write is durable; no replica or client is notified",
@@ -98,35 +73,43 @@ const INFO: DesignInfo = DesignInfo {
         ),
     ]),
     functions: &["read", "write"],
-    parameters: &[ParameterInfo::integer(
-        "replicas",
-        (1, 100),
-        2,
-        "number of replicas, named replica-1, replica-2 …",
-    )
-    .drawn_from(1, 4)],
     guarantees: &["ASSERT", "LIVE", "MR", "MW", "PHANTOM", "RYW", "WFR"],
     tolerates: crate::crash_recovery!("replica-lag"),
-    nodes: names,
     sources: &[
         "Terry, Demers, Petersen, Spreitzer, Theimer and Welch: Session Guarantees for Weakly Consistent \
          Replicated Data, PDIS 1994",
         "MongoDB: Causal Consistency and Read and Write Concerns",
         "MySQL: WAIT_FOR_EXECUTED_GTID_SET; replica_preserve_commit_order",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
+
+declare_rules! {
+    variants {
+        /// A session's token is the position of its last write, like a cookie that is set by POST
+        /// and not by GET. A user reads an answer on one replica, and then misses the question on
+        /// another.
+        ForgetsWhatItRead = "forgets_what_it_read",
+        /// A load balancer picks a random replica for every read. A comment that a user has just
+        /// written appears, disappears and appears again.
+        RandomReplica = "random_replica",
+        /// Every session has a replica of its own, so it never reads an older state than before.
+        /// Its writes go to the primary, and it may read from its replica before they arrive there.
+        StickyOnly = "sticky_only",
+        /// A replica applies writes as they arrive, and reports the last position as reached, like
+        /// parallel appliers without commit order. It may have the second write of a session and
+        /// not the first.
+        UnorderedReplication = "unordered_replication",
+    }
+    parameters {
+        /// number of replicas, named replica-1, replica-2 …
+        replicas: usize = integer((1, 100), 2).drawn_from(1, 4),
+    }
+    nodes { "gateway", "primary", "replica" * replicas }
+}
 
 const GATEWAY: NodeId = NodeId(0);
 const PRIMARY: NodeId = NodeId(1);
-
-/// The gateway, the primary, then the replicas.
-fn names(settings: &Settings) -> Vec<SmolStr> {
-    let replicas = settings.integer("replicas").unwrap_or(2);
-    let mut names: Vec<SmolStr> = vec!["gateway".into(), "primary".into()];
-    names.extend((1..=replicas).map(|number| SmolStr::from(format!("replica-{number}"))));
-    names
-}
 
 impl Design for Replicas {
     type Peer = Peer;
@@ -134,20 +117,12 @@ impl Design for Replicas {
     const INFO: &'static DesignInfo = &INFO;
 
     fn boot(cluster: &Cluster, id: NodeId) -> Server {
-        let variant = cluster.variant.as_str();
+        let variant = Rules::of(cluster).variant;
         let replicas = cluster.servers().skip(2).collect();
         match id {
-            GATEWAY => {
-                let sessions = match variant {
-                    "forgets_what_it_read" => Sessions::WrittenToken,
-                    "random_replica" => Sessions::Anywhere,
-                    "sticky_only" => Sessions::Sticky,
-                    _ => Sessions::Token,
-                };
-                Server::Gateway(Gateway::new(sessions, PRIMARY, replicas))
-            }
+            GATEWAY => Server::Gateway(Gateway::new(variant, replicas)),
             PRIMARY => Server::Primary(Primary::new(replicas)),
-            _ => Server::Replica(Replica::new(PRIMARY, variant == "unordered_replication")),
+            _ => Server::Replica(Replica::new(variant)),
         }
     }
 

@@ -23,9 +23,10 @@
 //! # Limits
 //! Requests have no priorities, whereas a production system under overload rejects the less important ones first.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_history::duration::MILLISECOND;
-use wrack_history::{Settings, SmolStr};
 use wrack_sim::{Cluster, Design, Flow, NodeId};
 
 use self::message::{Message, Peer};
@@ -53,38 +54,6 @@ const INFO: DesignInfo = DesignInfo {
           hold through crashes and restarts of any node, pauses, clocks that step or drift, and \
           any network fault. The backend needs spare capacity, and disks must keep what they \
           synced.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "backoff_only",
-            "Gateways wait before each retry, longer each time, but have no budget, and the \
-             backend accepts every call. Delays postpone retries without reducing their number: if \
-             the service is late for all requests, it receives all of their retries.",
-        ),
-        VariantInfo {
-            name: "breaker",
-            doc: "A circuit breaker instead of the budget and the bounded queue. After five failed \
-                  calls in a row a gateway answers at once without calling. Twice a second it lets \
-                  one call through, and a success closes the breaker.",
-            broken: false,
-        },
-        VariantInfo::broken(
-            "retries_only",
-            "Gateways retry at once, and the backend accepts every call, as with a hand-written \
-             loop around a call.",
-        ),
-        VariantInfo::broken(
-            "slow_breaker",
-            "The same breaker, but it waits a minute before it tries again. An outage of seconds \
-             becomes one of a minute.",
-        ),
-        VariantInfo::broken(
-            "unbounded_queue",
-            "Retries have a budget, but the backend accepts every call. After an outage it first \
-             works through calls whose callers have given up, while new requests time out behind \
-             them.",
-        ),
-    ],
     failpoints: &NamedDoc::all([
         ("backend.appended", "a command is in the log, not yet synced"),
         ("backend.done", "a call is done; its gateway has no answer yet"),
@@ -99,95 +68,54 @@ const INFO: DesignInfo = DesignInfo {
         ("there is no room for a call", "The backend rejects it at once."),
     ]),
     functions: wrack_design_kit::FUNCTIONS,
-    parameters: &[
-        ParameterInfo::integer(
-            "gateways",
-            (1, 100),
-            2,
-            "number of gateways, named gateway-1, gateway-2 …",
-        )
-        .drawn_from(1, 5),
-        ParameterInfo::duration(
-            "work",
-            10 * MILLISECOND,
-            "time that the backend needs for a call, without the sync of its disk",
-        )
-        .drawn_from(MILLISECOND as i64, 5 * MILLISECOND as i64),
-        ParameterInfo::integer(
-            "queue",
-            (1, 1_000_000),
-            12,
-            "maximum number of calls in the queue of the backend",
-        )
-        .drawn_from(3, 12),
-        ParameterInfo::duration(
-            "timeout",
-            250 * MILLISECOND,
-            "time that a gateway waits for an answer",
-        ),
-        ParameterInfo::integer(
-            "attempts",
-            (1, 100),
-            4,
-            "maximum number of calls for one request, the first one included",
-        ),
-    ],
     guarantees: &["ASSERT", "DUP", "LIN", "LIVE", "LOST", "LUPD", "PHANTOM"],
     tolerates: crate::crash_recovery!(),
-    nodes: names,
     sources: &[
         "Bronson, Aghayev, Charapko, Zhu: Metastable Failures in Distributed Systems, HotOS 2021",
         "Huang et al.: Metastable Failures in the Wild, OSDI 2022",
         "Beyer, Jones, Petoff, Murphy: Site Reliability Engineering, 2016, chapters 21 and 22",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
 
-/// The backend, then the gateways.
-fn names(settings: &Settings) -> Vec<SmolStr> {
-    let gateways = settings.integer("gateways").unwrap_or(2);
-    let backend = std::iter::once(SmolStr::new_static("backend"));
-    backend.chain((1..=gateways).map(|number| format!("gateway-{number}").into())).collect()
+declare_rules! {
+    variants {
+        /// Gateways wait before each retry, longer each time, but have no budget, and the backend
+        /// accepts every call. Delays postpone retries without reducing their number: if the
+        /// service is late for all requests, it receives all of their retries.
+        BackoffOnly = "backoff_only",
+        /// A circuit breaker instead of the budget and the bounded queue. After five failed calls
+        /// in a row a gateway answers at once without calling. Twice a second it lets one call
+        /// through, and a success closes the breaker.
+        Breaker = "breaker" { broken: false },
+        /// Gateways retry at once, and the backend accepts every call, as with a hand-written loop
+        /// around a call.
+        RetriesOnly = "retries_only",
+        /// The same breaker, but it waits a minute before it tries again. An outage of seconds
+        /// becomes one of a minute.
+        SlowBreaker = "slow_breaker",
+        /// Retries have a budget, but the backend accepts every call. After an outage it first
+        /// works through calls whose callers have given up, while new requests time out behind
+        /// them.
+        UnboundedQueue = "unbounded_queue",
+    }
+    parameters {
+        /// number of gateways, named gateway-1, gateway-2 …
+        gateways: usize = integer((1, 100), 2).drawn_from(1, 5),
+        /// time that the backend needs for a call, without the sync of its disk
+        work: u64 = duration(10 * MILLISECOND)
+            .drawn_from(MILLISECOND as i64, 5 * MILLISECOND as i64),
+        /// maximum number of calls in the queue of the backend
+        queue: usize = integer((1, 1_000_000), 12).drawn_from(3, 12),
+        /// time that a gateway waits for an answer
+        timeout: u64 = duration(250 * MILLISECOND),
+        /// maximum number of calls for one request, the first one included
+        attempts: usize = integer((1, 100), 4),
+    }
+    nodes { "backend", "gateway" * gateways }
 }
 
 const BACKEND: NodeId = NodeId(0);
-
-/// The settings of the design, and how a variant differs from the reference.
-#[derive(Clone, Copy, Debug)]
-struct Rules {
-    work_ns: u64,
-    queue: usize,
-    timeout_ns: u64,
-    attempts: u32,
-    /// Whether the queue of the backend is bounded.
-    bounded: bool,
-    /// Whether there is a delay before a retry.
-    backoff: bool,
-    /// Whether a retry needs budget.
-    budgeted: bool,
-    /// How long a circuit breaker stays open, if there is one.
-    open_ns: Option<u64>,
-}
-
-impl Rules {
-    fn of(cluster: &Cluster) -> Self {
-        let variant = cluster.variant.as_str();
-        Self {
-            work_ns: cluster.duration("work"),
-            queue: cluster.integer("queue") as usize,
-            timeout_ns: cluster.duration("timeout"),
-            attempts: cluster.integer("attempts") as u32,
-            bounded: variant == "reference",
-            backoff: variant != "retries_only",
-            budgeted: matches!(variant, "reference" | "unbounded_queue"),
-            open_ns: match variant {
-                "breaker" => Some(500 * MILLISECOND),
-                "slow_breaker" => Some(60_000 * MILLISECOND),
-                _ => None,
-            },
-        }
-    }
-}
 
 impl Design for Retries {
     type Peer = Peer;

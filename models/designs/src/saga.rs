@@ -23,13 +23,13 @@
 //! Steps are visible before the saga ends: there is no isolation. Every step can be undone, and undoing it never fails for
 //! good. The orchestrator is one node with a disk, and never forgets an order.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_history::{Settings, SmolStr};
 use wrack_sim::{Cluster, Design, Flow, NodeId};
 
 use self::message::{Message, Peer};
-use self::orchestrator::Rules;
 
 mod message;
 mod orchestrator;
@@ -52,21 +52,6 @@ const INFO: DesignInfo = DesignInfo {
           told (SAGA, CONS), and none is booked twice (DUP) or forgotten (MISS). They hold through \
           crashes and restarts of any node, pauses, any clock and any network fault. Disks must \
           keep what they synced. While a trip is being booked, others see a part of it.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "lossy_compensation",
-            "The order is marked as cancelled, and then a list in memory is cancelled step by \
-             step. A deployment restarts the orchestrator in between. The same happens to \
-             listeners that Spring calls after a commit, unless a registry stores their events.",
-        ),
-        VariantInfo::broken(
-            "non_commutative",
-            "A service acknowledges the cancellation of a step that it does not know, and forgets \
-             it. The request that was cancelled is still on its way, arrives later and books. \
-             Seata, a framework for such transactions, calls this a hanging branch.",
-        ),
-    ],
     failpoints: &NamedDoc::all([
         ("orchestrator.began", "the trip is logged; nothing is booked"),
         ("orchestrator.undoing", "the decision to cancel is durable; nothing is cancelled"),
@@ -93,44 +78,41 @@ const INFO: DesignInfo = DesignInfo {
         ("an orchestrator that comes back continues to cancel", "It crashed in the middle."),
     ]),
     functions: &["buy", "read"],
-    parameters: &[
-        ParameterInfo::integer(
-            "stock",
-            (0, 1_000_000),
-            10,
-            "seats and rooms for each trip; the same as that of the workload",
-        ),
-        ParameterInfo::integer(
-            "cars",
-            (0, 1_000_000),
-            5,
-            "cars for each trip; if there are fewer than seats, trips fail at the last step",
-        ),
-        ParameterInfo::duration(
-            "patience",
-            SECOND,
-            "how long a trip may take before the orchestrator cancels it",
-        )
-        .drawn_from(100 * MILLISECOND as i64, SECOND as i64),
-    ],
     guarantees: &["ASSERT", "CONS", "DUP", "LIVE", "MISS", "SAGA"],
     tolerates: crate::crash_recovery!(),
-    nodes: names,
     sources: &[
         "Garcia-Molina and Salem: Sagas, SIGMOD 1987",
         "Helland: Life beyond Distributed Transactions, CIDR 2007",
         "Apache Seata: TCC Mode (idempotence, empty rollback, hanging)",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
+
+declare_rules! {
+    variants {
+        /// The order is marked as cancelled, and then a list in memory is cancelled step by step. A
+        /// deployment restarts the orchestrator in between. The same happens to listeners that
+        /// Spring calls after a commit, unless a registry stores their events.
+        LossyCompensation = "lossy_compensation",
+        /// A service acknowledges the cancellation of a step that it does not know, and forgets it.
+        /// The request that was cancelled is still on its way, arrives later and books. Seata, a
+        /// framework for such transactions, calls this a hanging branch.
+        NonCommutative = "non_commutative",
+    }
+    parameters {
+        /// seats and rooms for each trip; the same as that of the workload
+        stock: i64 = integer((0, 1_000_000), 10),
+        /// cars for each trip; if there are fewer than seats, trips fail at the last step
+        cars: i64 = integer((0, 1_000_000), 5),
+        /// how long a trip may take before the orchestrator cancels it
+        patience: u64 = duration(SECOND).drawn_from(100 * MILLISECOND as i64, SECOND as i64),
+    }
+    nodes { "orchestrator", "flight", "hotel", "car" }
+}
 
 const ORCHESTRATOR: NodeId = NodeId(0);
 /// The services, in the order of the steps.
 const SERVICES: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
-
-fn names(_: &Settings) -> Vec<SmolStr> {
-    ["orchestrator", "flight", "hotel", "car"].into_iter().map(SmolStr::new_static).collect()
-}
 
 impl Design for Saga {
     type Peer = Peer;
@@ -138,20 +120,14 @@ impl Design for Saga {
     const INFO: &'static DesignInfo = &INFO;
 
     fn boot(cluster: &Cluster, id: NodeId) -> Flow<Message> {
-        let variant = cluster.variant.as_str();
-        let cars = cluster.integer("cars");
-        if id == ORCHESTRATOR {
-            let forgets = variant == "lossy_compensation";
-            let rules = Rules { patience_ns: cluster.duration("patience"), cars, forgets };
-            return Flow::new(move |cx| orchestrator::orchestrator(cx, rules));
-        }
+        let rules = Rules::of(cluster);
         let (name, pieces) = match id {
-            NodeId(1) => ("flight", cluster.integer("stock")),
-            NodeId(2) => ("hotel", cluster.integer("stock")),
-            _ => ("car", cars),
+            ORCHESTRATOR => return Flow::new(move |cx| orchestrator::orchestrator(cx, rules)),
+            NodeId(1) => ("flight", rules.stock),
+            NodeId(2) => ("hotel", rules.stock),
+            _ => ("car", rules.cars),
         };
-        let remembers = variant != "non_commutative";
-        Flow::new(move |cx| service::service(cx, (name, pieces), remembers))
+        Flow::new(move |cx| service::service(cx, name, pieces, rules.variant))
     }
 
     fn kind(message: &Peer) -> &'static str {

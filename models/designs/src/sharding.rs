@@ -24,9 +24,10 @@
 //! down, its slots are not served. A move cannot be cancelled after the old owner has stopped serving. Shards keep
 //! their old data of slots that they gave away.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_history::duration::MILLISECOND;
-use wrack_history::{Settings, SmolStr};
 use wrack_sim::{Cluster, Design, Flow, NodeId};
 
 use self::message::{Message, Peer};
@@ -54,31 +55,6 @@ const INFO: DesignInfo = DesignInfo {
           hold through crashes and restarts of any node, pauses of any length, clocks that step or \
           drift, and any network fault. Disks must keep what they synced. While a shard is down, \
           its slots are not served.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "backfill_overwrites",
-            "A shard stores all values of a copy that it receives, even over newer ones. A copy \
-             that arrives twice or late restores values that have been overwritten since the slot \
-             arrived.",
-        ),
-        VariantInfo::broken(
-            "old_owner_accepts",
-            "A shard serves its slot until it learns that the next shard has it. What it accepts \
-             after the handover is acknowledged, but not on the shard that serves the later \
-             requests.",
-        ),
-        VariantInfo::broken(
-            "retries_left_behind",
-            "The data move, but the answers by which retries are recognised do not. A command that \
-             was executed before the move, and whose answer was lost, is executed again after it.",
-        ),
-        VariantInfo::broken(
-            "stale_map",
-            "A shard serves every request that another shard forwards, because it relies on the \
-             map of that shard. If the map is outdated, the request is served from outdated data.",
-        ),
-    ],
     failpoints: &NamedDoc::all([
         ("shard.appended", "a record is in the log of a shard, not yet synced"),
         ("shard.accepted", "a command is durable; its client has no answer yet"),
@@ -110,79 +86,43 @@ const INFO: DesignInfo = DesignInfo {
         ),
     ]),
     functions: wrack_design_kit::FUNCTIONS,
-    parameters: &[
-        ParameterInfo::integer("shards", (1, 100), 4, "number of shards, named shard-1, shard-2 …")
-            .drawn_from(2, 7),
-        ParameterInfo::integer(
-            "filled",
-            (1, 100),
-            100,
-            "number of shards that have slots at first; the others are new and empty",
-        )
-        .drawn_from(1, 100),
-        ParameterInfo::integer(
-            "slots",
-            (1, 1_000),
-            16,
-            "number of slots that the keys are spread over",
-        )
-        .drawn_from(4, 16),
-        ParameterInfo::duration(
-            "pass",
-            500 * MILLISECOND,
-            "interval at which a shard moves one of its slots to the next shard",
-        )
-        .drawn_from(50 * MILLISECOND as i64, 500 * MILLISECOND as i64),
-    ],
     guarantees: &["ASSERT", "DUP", "LIN", "LIVE", "LOST", "LUPD", "PHANTOM", "SPLIT"],
     tolerates: crate::crash_recovery!(),
-    nodes: names,
     sources: &[
         "Redis Cluster specification (hash slots, configuration epochs)",
         "Corbett et al.: Spanner: Google's Globally-Distributed Database, OSDI 2012, section 2.2 (movedir)",
         "Das et al.: Albatross: Lightweight Elasticity in Shared Storage Databases, VLDB 2011",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
 
-fn names(settings: &Settings) -> Vec<SmolStr> {
-    let shards = settings.integer("shards").unwrap_or(4);
-    (1..=shards).map(|number| format!("shard-{number}").into()).collect()
-}
-
-/// The settings of the design, and how a variant differs from the reference.
-#[derive(Clone, Copy, Debug)]
-struct Rules {
-    shards: u16,
-    filled: u16,
-    slots: u16,
-    pass_ns: u64,
-    backfill_overwrites: bool,
-    old_owner_accepts: bool,
-    retries_left_behind: bool,
-    stale_map: bool,
-}
-
-impl Rules {
-    fn of(cluster: &Cluster) -> Self {
-        let variant = cluster.variant.as_str();
-        let shards = cluster.integer("shards") as u16;
-        Self {
-            shards,
-            filled: shards.min(cluster.integer("filled") as u16),
-            slots: cluster.integer("slots") as u16,
-            pass_ns: cluster.duration("pass"),
-            backfill_overwrites: variant == "backfill_overwrites",
-            old_owner_accepts: variant == "old_owner_accepts",
-            retries_left_behind: variant == "retries_left_behind",
-            stale_map: variant == "stale_map",
-        }
+declare_rules! {
+    variants {
+        /// A shard stores all values of a copy that it receives, even over newer ones. A copy that
+        /// arrives twice or late restores values that have been overwritten since the slot arrived.
+        BackfillOverwrites = "backfill_overwrites",
+        /// A shard serves its slot until it learns that the next shard has it. What it accepts
+        /// after the handover is acknowledged, but not on the shard that serves the later requests.
+        OldOwnerAccepts = "old_owner_accepts",
+        /// The data move, but the answers by which retries are recognised do not. A command that
+        /// was executed before the move, and whose answer was lost, is executed again after it.
+        RetriesLeftBehind = "retries_left_behind",
+        /// A shard serves every request that another shard forwards, because it relies on the map
+        /// of that shard. If the map is outdated, the request is served from outdated data.
+        StaleMap = "stale_map",
     }
-
-    /// The initial owner of a slot.
-    fn first_owner(&self, slot: u16) -> NodeId {
-        NodeId(slot % self.filled)
+    parameters {
+        /// number of shards, named shard-1, shard-2 …
+        shards: usize = integer((1, 100), 4).drawn_from(2, 7),
+        /// number of shards that have slots at first; the others are new and empty
+        filled: usize = integer((1, 100), 100).drawn_from(1, 100),
+        /// number of slots that the keys are spread over
+        slots: usize = integer((1, 1_000), 16).drawn_from(4, 16),
+        /// interval at which a shard moves one of its slots to the next shard
+        pass: u64 = duration(500 * MILLISECOND)
+            .drawn_from(50 * MILLISECOND as i64, 500 * MILLISECOND as i64),
     }
+    nodes { "shard" * shards }
 }
 
 impl Design for Sharding {

@@ -33,15 +33,16 @@
 //! The store and the lease service are single points of failure: both must return before the design can
 //! continue. If an owner never returns, no node serves until its lease has expired.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_history::{Settings, SmolStr};
 use wrack_sim::{Cluster, Design, Flow, NodeId};
 
 use self::blind::BlindWriter;
 use self::message::{Message, Peer};
-use self::owner::{Owner, Rules};
-use self::store::Fence;
+use self::owner::Owner;
+use crate::named;
 
 mod blind;
 mod journal;
@@ -75,47 +76,6 @@ const INFO: DesignInfo = DesignInfo {
           must keep what they synced. MISS is not among the guarantees, because here it would \
           repeat LOST for sets and registers, and LUPD for counters: a command that was \
           acknowledged and has no effect.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "ack_early",
-            "The owner answers once a command is appended, before its fsync. This is fast, and \
-             correct until a crash: then commands that were answered and not yet synced are lost \
-             (MongoDB before write concerns, and every database with fsync turned off).",
-        ),
-        VariantInfo::broken(
-            "blind_writers",
-            "There is no owner: each service reads a value, computes the next one and writes it \
-             back. If two services do so at the same time, one overwrites the other's update. This \
-             is what happens when a second service \"just updates that one field\".",
-        ),
-        VariantInfo::broken(
-            "dual_owner",
-            "The owner has missed a renewal, and a health check declares it failed. The standby is \
-             promoted under the same epoch while the lease is still running. Both nodes are owners \
-             now, and the store cannot distinguish them. Failover scripts have made two masters \
-             out of one slow link in this way (GitHub, October 2018).",
-        ),
-        VariantInfo::broken(
-            "no_fencing",
-            "The store accepts writes of any epoch. An owner pauses between the check of its lease \
-             and its write, loses the lease in the meantime, continues and writes (HBase before it \
-             fenced its region servers).",
-        ),
-        VariantInfo::broken(
-            "token_volatile",
-            "The store keeps the highest epoch in memory only. It rejects late writes until it \
-             restarts. Then it accepts whichever epoch writes first, as with a fencing token in a \
-             cache beside the database.",
-        ),
-        VariantInfo::broken(
-            "unchecked_token",
-            "Every write carries the epoch of its owner. The store compares epochs when an owner \
-             loads the state and when it asks for a confirmation of its ownership, but not when it \
-             writes. Most users of distributed locks have such tokens, which are passed along and \
-             never checked.",
-        ),
-    ],
     roles: &["owner", "standby"],
     failpoints: &NamedDoc::all([
         ("lease.granted", "the grant is durable; its holder has not received it"),
@@ -148,26 +108,8 @@ const INFO: DesignInfo = DesignInfo {
         ),
     ]),
     functions: wrack_design_kit::FUNCTIONS,
-    parameters: &[
-        ParameterInfo::integer(
-            "owners",
-            (1, 100),
-            2,
-            "number of nodes that can become owner, named owner-1, owner-2 …",
-        )
-        .drawn_from(1, 3),
-        ParameterInfo::duration("lease", 10 * SECOND, "length of a lease")
-            .drawn_from(500 * MILLISECOND as i64, 2 * SECOND as i64),
-        ParameterInfo::duration(
-            "guard",
-            SECOND,
-            "time before the end of its lease at which an owner stops, at most half of the lease",
-        )
-        .drawn_from(50 * MILLISECOND as i64, 200 * MILLISECOND as i64),
-    ],
     guarantees: &["ASSERT", "DUP", "LIN", "LIVE", "LOST", "LUPD", "PHANTOM", "SPLIT"],
     tolerates: crate::crash_recovery!(),
-    nodes: names,
     sources: &[
         "Gray and Cheriton: Leases: An Efficient Fault-Tolerant Mechanism, SOSP 1989",
         "Burrows: The Chubby Lock Service for Loosely-Coupled Distributed Systems, OSDI 2006",
@@ -175,22 +117,47 @@ const INFO: DesignInfo = DesignInfo {
         "Ongaro: Consensus: Bridging Theory and Practice, 2014, sections 6.3 and 6.4",
         "Helland: Life beyond Distributed Transactions, CIDR 2007",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
 
-/// The owners, then the lease service, then the store.
-fn names(settings: &Settings) -> Vec<SmolStr> {
-    let owners = settings.integer("owners").unwrap_or(2);
-    let mut names: Vec<SmolStr> =
-        (1..=owners).map(|number| format!("owner-{number}").into()).collect();
-    names.extend(["lease".into(), "store".into()]);
-    names
-}
-
-/// The lease service and the store, which are the last two nodes.
-fn services(cluster: &Cluster) -> (NodeId, NodeId) {
-    let nodes = cluster.names.len() as u16;
-    (NodeId(nodes - 2), NodeId(nodes - 1))
+declare_rules! {
+    variants {
+        /// The owner answers once a command is appended, before its fsync. This is fast, and
+        /// correct until a crash: then commands that were answered and not yet synced are lost
+        /// (MongoDB before write concerns, and every database with fsync turned off).
+        AckEarly = "ack_early",
+        /// There is no owner: each service reads a value, computes the next one and writes it back.
+        /// If two services do so at the same time, one overwrites the other's update. This is what
+        /// happens when a second service "just updates that one field".
+        BlindWriters = "blind_writers",
+        /// The owner has missed a renewal, and a health check declares it failed. The standby is
+        /// promoted under the same epoch while the lease is still running. Both nodes are owners
+        /// now, and the store cannot distinguish them. Failover scripts have made two masters out
+        /// of one slow link in this way (GitHub, October 2018).
+        DualOwner = "dual_owner",
+        /// The store accepts writes of any epoch. An owner pauses between the check of its lease
+        /// and its write, loses the lease in the meantime, continues and writes (HBase before it
+        /// fenced its region servers).
+        NoFencing = "no_fencing",
+        /// The store keeps the highest epoch in memory only. It rejects late writes until it
+        /// restarts. Then it accepts whichever epoch writes first, as with a fencing token in a
+        /// cache beside the database.
+        TokenVolatile = "token_volatile",
+        /// Every write carries the epoch of its owner. The store compares epochs when an owner
+        /// loads the state and when it asks for a confirmation of its ownership, but not when it
+        /// writes. Most users of distributed locks have such tokens, which are passed along and
+        /// never checked.
+        UncheckedToken = "unchecked_token",
+    }
+    parameters {
+        /// number of nodes that can become owner, named owner-1, owner-2 …
+        owners: usize = integer((1, 100), 2).drawn_from(1, 3),
+        /// length of a lease
+        lease: u64 = duration(10 * SECOND).drawn_from(500 * MILLISECOND as i64, 2 * SECOND as i64),
+        /// time before the end of its lease at which an owner stops, at most half of the lease
+        guard: u64 = duration(SECOND).drawn_from(50 * MILLISECOND as i64, 200 * MILLISECOND as i64),
+    }
+    nodes { "owner" * owners, "lease", "store" }
 }
 
 impl Design for SingleWriter {
@@ -199,37 +166,22 @@ impl Design for SingleWriter {
     const INFO: &'static DesignInfo = &INFO;
 
     fn boot(cluster: &Cluster, id: NodeId) -> Server {
-        let (lease, store) = services(cluster);
-        let ttl_ns = cluster.duration("lease");
-        let variant = cluster.variant.as_str();
+        let rules = Rules::of(cluster);
+        let (lease, store) = (named(cluster, "lease"), named(cluster, "store"));
         if id == lease {
-            let rules = lease::Rules { ttl_ns, promotes: variant == "dual_owner" };
             return Server::Service(Flow::new(move |cx| lease::lease(cx, rules)));
         }
         if id == store {
-            let fence = match variant {
-                "no_fencing" => Fence::Absent,
-                "token_volatile" => Fence::Volatile,
-                "unchecked_token" => Fence::Unchecked,
-                _ => Fence::Kept,
-            };
-            return Server::Service(Flow::new(move |cx| store::store(cx, fence)));
+            return Server::Service(Flow::new(move |cx| store::store(cx, rules.variant)));
         }
-        if variant == "blind_writers" {
+        if rules.variant == Variant::BlindWriters {
             return Server::Blind(BlindWriter { store });
         }
-        Server::Owner(Box::new(Owner::new(Rules {
-            lease,
-            store,
-            ttl_ns,
-            guard_ns: cluster.duration("guard"),
-            ack_early: variant == "ack_early",
-        })))
+        Server::Owner(Box::new(Owner::new(rules, lease, store)))
     }
 
     fn entries(cluster: &Cluster) -> Vec<NodeId> {
-        let (lease, _) = services(cluster);
-        cluster.servers().filter(|id| *id < lease).collect()
+        cluster.servers().take(Rules::of(cluster).owners).collect()
     }
 }
 

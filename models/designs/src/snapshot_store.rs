@@ -25,13 +25,15 @@
 //! Versions are never deleted, and there are no predicates: a transaction names its objects. The store is a
 //! single point of failure: it must return before the design can continue.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_history::duration::SECOND;
-use wrack_history::{Settings, SmolStr};
 use wrack_sim::{Cluster, Design, Flow, NodeId};
 
 use self::gateway::Gateway;
 use self::message::{Message, Peer};
+use crate::named;
 
 mod gateway;
 mod message;
@@ -54,27 +56,6 @@ const INFO: DesignInfo = DesignInfo {
           and snapshot isolated (SI). Each broken variant violates another one of these levels. \
           They hold through crashes and restarts of any node, pauses, clocks that step or drift, \
           and any network fault. The disk must keep what it synced.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "cached_snapshot",
-            "For transactions that only read, a gateway reuses the last snapshot that it received, \
-             for the time `cached`. Commits that clients already know of may be missing in it. \
-             Transactions are still serializable, but not in the order of real time.",
-        ),
-        VariantInfo::broken(
-            "last_writer_wins",
-            "The store commits every transaction. If two transactions read the same version and \
-             both write the next one, the second overwrites the first. This is a lost update, \
-             which snapshot isolation forbids.",
-        ),
-        VariantInfo::broken(
-            "write_skew",
-            "The store compares only what is written. Two doctors check who else is on call, see \
-             each other, and both go home: each has changed one row, and no row was changed twice. \
-             This is plain snapshot isolation, which many databases call serializable.",
-        ),
-    ],
     failpoints: &NamedDoc::all([
         ("gateway.received", "a transaction has arrived; nothing is read"),
         ("gateway.before_commit", "it is executed on its snapshot; the store has not received it"),
@@ -90,56 +71,40 @@ const INFO: DesignInfo = DesignInfo {
         ("a transaction met too many conflicts", "The gateway gives up."),
     ]),
     functions: &["txn"],
-    parameters: &[
-        ParameterInfo::integer(
-            "gateways",
-            (1, 100),
-            3,
-            "number of gateways, named gateway-1, gateway-2 …",
-        )
-        .drawn_from(1, 4),
-        ParameterInfo::integer(
-            "conflicts",
-            (0, 1_000),
-            20,
-            "number of conflicts after which a gateway gives up on a transaction",
-        )
-        .drawn_from(5, 20),
-        ParameterInfo::duration(
-            "cached",
-            SECOND,
-            "how long the variant `cached_snapshot` reuses a snapshot",
-        ),
-    ],
     guarantees: &["ASSERT", "DUP", "LIVE", "SER", "SI", "SSER"],
     tolerates: crate::crash_recovery!(),
-    nodes: names,
     sources: &[
         "Berenson et al.: A Critique of ANSI SQL Isolation Levels, SIGMOD 1995",
         "Kung, Robinson: On Optimistic Methods for Concurrency Control, TODS 1981",
         "Fekete et al.: Making Snapshot Isolation Serializable, TODS 2005",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
 
-fn names(settings: &Settings) -> Vec<SmolStr> {
-    let gateways = 1..=settings.integer("gateways").unwrap_or(3);
-    let gateways = gateways.map(|gateway| format!("gateway-{gateway}").into());
-    gateways.chain([SmolStr::new_static("store")]).collect()
-}
-
-fn store_of(cluster: &Cluster) -> NodeId {
-    NodeId(cluster.names.len() as u16 - 1)
-}
-
-#[derive(Clone, Copy, Debug)]
-enum Validate {
-    /// What was read and what is written.
-    All,
-    /// The variant `write_skew`: what is written.
-    Writes,
-    /// The variant `last_writer_wins`.
-    Nothing,
+declare_rules! {
+    variants {
+        /// For transactions that only read, a gateway reuses the last snapshot that it received,
+        /// for the time `cached`. Commits that clients already know of may be missing in it.
+        /// Transactions are still serializable, but not in the order of real time.
+        CachedSnapshot = "cached_snapshot",
+        /// The store commits every transaction. If two transactions read the same version and both
+        /// write the next one, the second overwrites the first. This is a lost update, which
+        /// snapshot isolation forbids.
+        LastWriterWins = "last_writer_wins",
+        /// The store compares only what is written. Two doctors check who else is on call, see each
+        /// other, and both go home: each has changed one row, and no row was changed twice. This is
+        /// plain snapshot isolation, which many databases call serializable.
+        WriteSkew = "write_skew",
+    }
+    parameters {
+        /// number of gateways, named gateway-1, gateway-2 …
+        gateways: usize = integer((1, 100), 3).drawn_from(1, 4),
+        /// number of conflicts after which a gateway gives up on a transaction
+        conflicts: usize = integer((0, 1_000), 20).drawn_from(5, 20),
+        /// how long the variant `cached_snapshot` reuses a snapshot
+        cached: u64 = duration(SECOND),
+    }
+    nodes { "gateway" * gateways, "store" }
 }
 
 impl Design for SnapshotStore {
@@ -148,27 +113,15 @@ impl Design for SnapshotStore {
     const INFO: &'static DesignInfo = &INFO;
 
     fn boot(cluster: &Cluster, id: NodeId) -> Server {
-        let store = store_of(cluster);
-        if id == store {
-            let validate = match cluster.variant.as_str() {
-                "write_skew" => Validate::Writes,
-                "last_writer_wins" => Validate::Nothing,
-                _ => Validate::All,
-            };
-            return Server::Store(Flow::new(move |cx| store::store(cx, validate)));
+        let (rules, store) = (Rules::of(cluster), named(cluster, "store"));
+        match id == store {
+            true => Server::Store(Flow::new(move |cx| store::store(cx, rules.variant))),
+            false => Server::Gateway(Gateway { store, rules, cached: None }),
         }
-        let caches = cluster.variant == "cached_snapshot";
-        Server::Gateway(Gateway {
-            store,
-            conflicts_max: cluster.integer("conflicts") as u32,
-            cached_ns: caches.then(|| cluster.duration("cached")),
-            cached: None,
-        })
     }
 
     fn entries(cluster: &Cluster) -> Vec<NodeId> {
-        let store = store_of(cluster);
-        cluster.servers().filter(|id| *id != store).collect()
+        cluster.servers().take(Rules::of(cluster).gateways).collect()
     }
 }
 

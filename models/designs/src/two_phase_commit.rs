@@ -31,10 +31,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
 use wrack_design_kit::is_read;
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, VariantInfo};
-use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_history::{Settings, SmolStr, Value};
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
+use wrack_history::duration::SECOND;
+use wrack_history::{SmolStr, Value};
 use wrack_sim::{Cluster, Design, Flow, NodeId, Request};
 
 use self::message::{Message, Part, Peer};
@@ -63,28 +65,6 @@ const INFO: DesignInfo = DesignInfo {
           restarts of any node, pauses, disks that fail or fill up, and any network fault. Disks \
           must keep what they synced. While the coordinator is down, no request is served and no \
           transaction is decided, which is the cost of the protocol.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "heuristic_abort",
-            "A shard that is in doubt for longer than `give_up` drops its part and unlocks its \
-             accounts, so that customers do not wait for a coordinator that is down. The other \
-             shard has received the commit: the money is taken and never arrives, or arrives and \
-             was never taken. Databases call this a heuristic decision.",
-        ),
-        VariantInfo::broken(
-            "no_prepare_fsync",
-            "A shard votes yes before its part is on the disk. It crashes and loses the part. Then \
-             it acknowledges the commit of a transaction that it does not know.",
-        ),
-        VariantInfo::broken(
-            "volatile_coordinator",
-            "The coordinator keeps its decisions in memory. After a crash it does not know the \
-             outcome of a transaction. It must not guess, because it may have notified a shard \
-             already. So its shards stay in doubt, and their accounts stay locked, until an \
-             operator intervenes.",
-        ),
-    ],
     failpoints: &NamedDoc::all([
         ("shard.prepared", "a shard has prepared its part; its vote is not sent"),
         ("shard.voted", "a shard has voted yes"),
@@ -122,29 +102,8 @@ const INFO: DesignInfo = DesignInfo {
         ("a transaction met locks too often", "The coordinator gives up, and answers the client."),
     ]),
     functions: &["read", "transfer"],
-    parameters: &[
-        ParameterInfo::integer(
-            "shards",
-            (2, 20),
-            3,
-            "number of shards; account n is on the shard n modulo this",
-        )
-        .drawn_from(2, 7),
-        ParameterInfo::integer(
-            "balance",
-            (0, 1_000_000),
-            100,
-            "initial balance of every account; the same as that of the workload",
-        ),
-        ParameterInfo::duration(
-            "give_up",
-            SECOND,
-            "time in doubt after which the variant `heuristic_abort` drops a part",
-        ),
-    ],
     guarantees: &["ASSERT", "ATOM", "BLOCK", "CONS", "DUP", "LIN", "LIVE"],
     tolerates: crate::crash_recovery!(),
-    nodes: names,
     sources: &[
         "Gray: Notes on Data Base Operating Systems, 1978",
         "Mohan, Lindsay, Obermarck: Transaction Management in the R* Distributed Database Management \
@@ -152,53 +111,43 @@ const INFO: DesignInfo = DesignInfo {
         "Bernstein, Hadzilacos, Goodman: Concurrency Control and Recovery in Database Systems, 1987, \
          chapter 7",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
 
-fn names(settings: &Settings) -> Vec<SmolStr> {
-    let shards = 1..=settings.integer("shards").unwrap_or(3);
-    let coordinator = std::iter::once(SmolStr::new_static("coordinator"));
-    coordinator.chain(shards.map(|shard| format!("shard-{shard}").into())).collect()
+declare_rules! {
+    variants {
+        /// A shard that is in doubt for longer than `give_up` drops its part and unlocks its
+        /// accounts, so that customers do not wait for a coordinator that is down. The other shard
+        /// has received the commit: the money is taken and never arrives, or arrives and was never
+        /// taken. Databases call this a heuristic decision.
+        HeuristicAbort = "heuristic_abort",
+        /// A shard votes yes before its part is on the disk. It crashes and loses the part. Then it
+        /// acknowledges the commit of a transaction that it does not know.
+        NoPrepareFsync = "no_prepare_fsync",
+        /// The coordinator keeps its decisions in memory. After a crash it does not know the
+        /// outcome of a transaction. It must not guess, because it may have notified a shard
+        /// already. So its shards stay in doubt, and their accounts stay locked, until an operator
+        /// intervenes.
+        VolatileCoordinator = "volatile_coordinator",
+    }
+    parameters {
+        /// number of shards; account n is on the shard n modulo this
+        shards: usize = integer((2, 20), 3).drawn_from(2, 7),
+        /// initial balance of every account; the same as that of the workload
+        balance: i64 = integer((0, 1_000_000), 100),
+        /// time in doubt after which the variant `heuristic_abort` drops a part
+        give_up: u64 = duration(SECOND),
+    }
+    nodes { "coordinator", "shard" * shards }
 }
 
 const COORDINATOR: NodeId = NodeId(0);
 
-/// The settings of the design, and how a variant differs from the reference.
-#[derive(Clone, Copy, Debug)]
-struct Rules {
-    shards: u16,
-    balance: i64,
-    volatile_coordinator: bool,
-    no_prepare_fsync: bool,
-    /// Time after which a shard drops a prepared part; never if absent.
-    give_up_ns: Option<u64>,
-    /// Interval at which the coordinator checks its timeouts.
-    tick_ns: u64,
-    /// How long the coordinator waits for votes, and for acknowledgements before it resends a decision.
-    prepare_ns: u64,
-    /// Interval at which a shard in doubt asks for the decision.
-    inquire_ns: u64,
-}
-
 impl Rules {
-    fn of(cluster: &Cluster) -> Self {
-        let variant = cluster.variant.as_str();
-        Self {
-            shards: cluster.integer("shards") as u16,
-            balance: cluster.integer("balance"),
-            volatile_coordinator: variant == "volatile_coordinator",
-            no_prepare_fsync: variant == "no_prepare_fsync",
-            give_up_ns: (variant == "heuristic_abort").then(|| cluster.duration("give_up")),
-            tick_ns: 20 * MILLISECOND,
-            prepare_ns: 300 * MILLISECOND,
-            inquire_ns: 200 * MILLISECOND,
-        }
-    }
-
     /// The part of each shard; `None` if the request is malformed.
     fn parts(&self, request: &Request) -> Option<BTreeMap<NodeId, Arc<Part>>> {
         let list = request.argument.as_list()?;
-        let mut parts = Parts { shards: self.shards, request, of_shard: BTreeMap::new() };
+        let mut parts = Parts { shards: self.shards as u16, request, of_shard: BTreeMap::new() };
         match (is_read(&request.function), list) {
             (true, accounts) => {
                 for account in accounts {

@@ -22,14 +22,16 @@
 //! While the cache is down, reads fail. A session may read an older value than before for up to `fresh`. The design
 //! `cache` is the alternative for local caches: apps cache what they read, and the database announces changes.
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, Tolerance, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc, Tolerance};
 use wrack_history::duration::SECOND;
-use wrack_history::{Settings, SmolStr};
 use wrack_sim::{Cluster, Design, Flow, NodeId};
 
-use self::app::{App, Writes};
+use self::app::App;
 use self::cache::Cache;
 use self::message::{Message, Peer};
+use crate::named;
 
 mod app;
 mod cache;
@@ -54,21 +56,6 @@ const INFO: DesignInfo = DesignInfo {
           lost, and none takes effect twice. This holds through crashes and restarts of any node, \
           evictions, and any network fault. It needs monotonic clocks that do not stop, and a disk \
           that keeps synced data.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "cache_only_write",
-            "Changes are made only in the cache, because a shopping cart seems too short-lived for the \
-             database. When memory is full, the cache evicts carts that customers still fill. Redis \
-             with the policy `allkeys-lru` and Memcached evict any key, also one without a copy.",
-        ),
-        VariantInfo::broken(
-            "set_before_commit",
-            "An app changes the row in the cache, and then sends the change to the database. If the \
-             database refuses it, the cache shows a value that never existed. Callbacks that run \
-             before the commit do this, such as `after_save` in Rails, where `after_commit` is meant.",
-        ),
-    ],
     failpoints: &NamedDoc::all([
         ("app.committed", "the database has the change; the cache and the client have no answer"),
         ("database.committed", "the change is durable; its app has no answer yet"),
@@ -83,16 +70,6 @@ const INFO: DesignInfo = DesignInfo {
         ("a row is too old for the cache", "The cache has learned of a newer one since."),
     ]),
     functions: wrack_design_kit::FUNCTIONS,
-    parameters: &[
-        ParameterInfo::integer("apps", (1, 100), 2, "number of apps, named app-1, app-2 …")
-            .drawn_from(1, 4),
-        ParameterInfo::duration(
-            "fresh",
-            3 * SECOND,
-            "how long the cache serves hits after its last answered reconciliation",
-        )
-        .drawn_from(SECOND as i64, 3 * SECOND as i64),
-    ],
     guarantees: &["ASSERT", "DUP", "LIVE", "LOST", "PHANTOM", "STALE"],
     // The time `fresh` is a duration, so clocks must run, and at one rate.
     tolerates: &Tolerance::any([
@@ -117,21 +94,33 @@ const INFO: DesignInfo = DesignInfo {
         "not failpoint.clock=stops",
         "not pause.clock=stops",
     ]),
-    nodes: names,
     sources: &[
         "Nishtala et al.: Scaling Memcache at Facebook, NSDI 2013",
         "Redis: Key Eviction; Memcached: User Internals",
         "Ruby on Rails Guides: Active Record Callbacks, transaction callbacks",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
 
-/// The apps, then the cache, then the database.
-fn names(settings: &Settings) -> Vec<SmolStr> {
-    let apps = settings.integer("apps").unwrap_or(2);
-    let mut names: Vec<SmolStr> = (1..=apps).map(|number| format!("app-{number}").into()).collect();
-    names.extend(["cache".into(), "database".into()]);
-    names
+declare_rules! {
+    variants {
+        /// Changes are made only in the cache, because a shopping cart seems too short-lived for
+        /// the database. When memory is full, the cache evicts carts that customers still fill.
+        /// Redis with the policy `allkeys-lru` and Memcached evict any key, also one without a
+        /// copy.
+        CacheOnlyWrite = "cache_only_write",
+        /// An app changes the row in the cache, and then sends the change to the database. If the
+        /// database refuses it, the cache shows a value that never existed. Callbacks that run
+        /// before the commit do this, such as `after_save` in Rails, where `after_commit` is meant.
+        SetBeforeCommit = "set_before_commit",
+    }
+    parameters {
+        /// number of apps, named app-1, app-2 …
+        apps: usize = integer((1, 100), 2).drawn_from(1, 4),
+        /// how long the cache serves hits after its last answered reconciliation
+        fresh: u64 = duration(3 * SECOND).drawn_from(SECOND as i64, 3 * SECOND as i64),
+    }
+    nodes { "app" * apps, "cache", "database" }
 }
 
 impl Design for WriteThrough {
@@ -140,25 +129,20 @@ impl Design for WriteThrough {
     const INFO: &'static DesignInfo = &INFO;
 
     fn boot(cluster: &Cluster, id: NodeId) -> Server {
-        let apps = cluster.names.len() as u16 - 2;
-        let (cache, database) = (NodeId(apps), NodeId(apps + 1));
+        let Rules { variant, fresh, .. } = Rules::of(cluster);
+        let (cache, database) = (named(cluster, "cache"), named(cluster, "database"));
         if id == cache {
-            return Server::Cache(Cache::new(database, cluster.duration("fresh")));
+            return Server::Cache(Cache::new(database, fresh));
         }
         if id == database {
             return Server::Database(Flow::new(database::database));
         }
-        let writes = match cluster.variant.as_str() {
-            "cache_only_write" => Writes::CacheOnly,
-            "set_before_commit" => Writes::CacheFirst,
-            _ => Writes::Through,
-        };
-        Server::App(App { writes, cache, database })
+        Server::App(App { variant, cache, database })
     }
 
     /// Clients talk to the apps only.
     fn entries(cluster: &Cluster) -> Vec<NodeId> {
-        cluster.servers().take(cluster.names.len() - 2).collect()
+        cluster.servers().take(Rules::of(cluster).apps).collect()
     }
 }
 

@@ -19,28 +19,9 @@ use wrack_sim::{Control, Cx, Node, NodeId, Reply, Request, Wire};
 
 use super::class::Class;
 use super::message::{Message, News, Peer};
+use super::{Rules, Variant};
 use crate::authority::{Change, Row};
 use crate::evictable::{Entry, Evictable};
-
-/// The settings of an app.
-#[derive(Clone, Copy, Debug)]
-pub struct Rules {
-    pub database: NodeId,
-    /// The maximum age of a hit, in nanoseconds.
-    pub fresh_ns: u64,
-    /// How long announced keys are cached, in nanoseconds.
-    pub ttl_ns: u64,
-    /// How long quiet keys are cached, in nanoseconds.
-    pub quiet_ttl_ns: u64,
-    /// Whether there are keys of the class [`Class::Quiet`].
-    pub quiet_keys: bool,
-    /// Whether the app requests missed invalidations.
-    pub asks: bool,
-    /// Whether the app compares versions before it caches a row; not in `unversioned_fill`.
-    pub compares: bool,
-    /// The variant `global_ttl`: all keys have the same time to live.
-    pub one_ttl: bool,
-}
 
 /// Which announcements the app has received.
 #[derive(Clone, Copy)]
@@ -62,6 +43,7 @@ wrack_sim::timers! {
 /// An app with its cache.
 pub struct App {
     rules: Rules,
+    database: NodeId,
     entries: Evictable<Row>,
     /// The newest version of each key that the app knows of.
     known: BTreeMap<SmolStr, u64>,
@@ -74,9 +56,10 @@ pub struct App {
 
 impl App {
     /// An app with an empty cache.
-    pub fn new(rules: Rules) -> Self {
+    pub(super) fn new(rules: Rules, database: NodeId) -> Self {
         Self {
             rules,
+            database,
             entries: Evictable::default(),
             known: BTreeMap::new(),
             followed: None,
@@ -85,8 +68,13 @@ impl App {
         }
     }
 
+    /// Whether the app requests missed invalidations.
+    fn asks(&self) -> bool {
+        !matches!(self.rules.variant, Variant::LostInvalidation | Variant::NoInvalidation)
+    }
+
     fn class(&self, key: &str) -> Class {
-        Class::of(key, self.rules.quiet_keys && !self.rules.one_ttl)
+        Class::of(key, self.rules.quiet_keys && self.rules.variant != Variant::GlobalTtl)
     }
 
     /// The time to live of a cached row of this class. An operator's setting never raises that of
@@ -94,8 +82,8 @@ impl App {
     fn ttl_ns(&self, class: Class) -> u64 {
         let asked = self.ttls_ns.get(&class).copied();
         match class {
-            Class::Announced => asked.unwrap_or(self.rules.ttl_ns),
-            Class::Quiet => asked.unwrap_or(self.rules.quiet_ttl_ns).min(self.rules.fresh_ns),
+            Class::Announced => asked.unwrap_or(self.rules.ttl),
+            Class::Quiet => asked.unwrap_or(self.rules.quiet_ttl).min(self.rules.fresh),
         }
     }
 
@@ -103,9 +91,8 @@ impl App {
     fn hit(&self, key: &str, now_ns: u64) -> Option<Value> {
         let (entry, class) = (self.entries.get(key)?, self.class(key));
         let is_young = now_ns < entry.asked_ns.saturating_add(self.ttl_ns(class));
-        let is_fresh = class == Class::Quiet
-            || !self.rules.asks
-            || now_ns <= self.fresh_at_ns + self.rules.fresh_ns;
+        let is_fresh =
+            class == Class::Quiet || !self.asks() || now_ns <= self.fresh_at_ns + self.rules.fresh;
         (is_young && is_fresh).then(|| entry.row.value.clone())
     }
 
@@ -117,7 +104,7 @@ impl App {
         match hit {
             Some(value) => cx.respond(&request, Reply::Ok(value)),
             None => {
-                cx.send(self.rules.database, Wire::Peer(Peer::Fetch { request, asked_ns }));
+                cx.send(self.database, Wire::Peer(Peer::Fetch { request, asked_ns }));
             }
         }
     }
@@ -134,10 +121,10 @@ impl App {
     /// Caches a fetched row, unless a newer version of its key is known.
     fn fill(&mut self, key: &SmolStr, fetched: (Entry<Row>, u64), cx: &mut Cx<'_, Self>) {
         let (entry, as_of) = fetched;
-        if self.rules.compares {
+        if self.rules.variant != Variant::UnversionedFill {
             let since = match self.followed {
                 Some(followed) => followed.since,
-                None if self.rules.asks => return,
+                None if self.asks() => return,
                 None => 0,
             };
             self.learn(&Change { key: key.clone(), version: entry.row.version });
@@ -184,7 +171,7 @@ impl App {
 
     fn ask(&self, cx: &mut Cx<'_, Self>) {
         let (after, asked_ns) = (self.followed.map(|followed| followed.upto), cx.now());
-        cx.send(self.rules.database, Wire::Peer(Peer::Watch { after, asked_ns }));
+        cx.send(self.database, Wire::Peer(Peer::Watch { after, asked_ns }));
     }
 
     fn change_ttl(&mut self, control: &Control) {
@@ -204,7 +191,7 @@ impl Node for App {
     type Timer = AppTimer;
 
     fn start(&mut self, cx: &mut Cx<'_, Self>) {
-        if self.rules.asks {
+        if self.asks() {
             self.on_timer(AppTimer::Watch, cx);
         }
     }
@@ -214,7 +201,7 @@ impl Node for App {
             Wire::Request(request) if is_read(&request.function) => self.read(request, cx),
             Wire::Request(request) => {
                 let request = keyed(request, || own_key(cx.random().word(), 0));
-                cx.send(self.rules.database, Wire::Peer(Peer::Commit(request)));
+                cx.send(self.database, Wire::Peer(Peer::Commit(request)));
             }
             Wire::Peer(Peer::Committed(request, version)) => {
                 self.learn(&Change { key: request.key.clone(), version });
@@ -237,7 +224,7 @@ impl Node for App {
         match timer {
             AppTimer::Watch => {
                 self.ask(cx);
-                cx.arm(AppTimer::Watch, self.rules.fresh_ns / 4);
+                cx.arm(AppTimer::Watch, self.rules.fresh / 4);
             }
         }
     }

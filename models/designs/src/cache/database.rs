@@ -14,29 +14,8 @@ use wrack_sim::{Cx, Node, NodeId, Request, Wire};
 
 use super::class::Class;
 use super::message::{Message, News, Peer};
+use super::{Rules, Variant};
 use crate::authority::{Authority, Change, Recall};
-
-/// When the database announces a change to the apps.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Announces {
-    /// After the commit.
-    Committed,
-    /// The variant `invalidate_before_commit`: before the commit.
-    Early,
-    /// The variant `no_invalidation`.
-    Never,
-}
-
-/// The settings of the database.
-#[derive(Clone, Debug)]
-pub struct Rules {
-    /// When it announces a change.
-    pub announces: Announces,
-    /// Whether there are keys of the class [`Class::Quiet`].
-    pub quiet_keys: bool,
-    /// The apps that receive the announcements.
-    pub apps: Vec<NodeId>,
-}
 
 pub struct Database {
     rules: Rules,
@@ -47,14 +26,14 @@ pub struct Database {
 
 impl Database {
     /// A database that has not read its disk yet.
-    pub fn new(rules: Rules) -> Self {
+    pub(super) fn new(rules: Rules) -> Self {
         Self { rules, authority: Authority::default(), announced: Vec::new() }
     }
 
     fn commit(&mut self, from: NodeId, request: Arc<Request>, cx: &mut Cx<'_, Self>) {
         match self.authority.recall(&request) {
             Recall::New => {
-                if self.rules.announces == Announces::Early {
+                if self.rules.variant == Variant::InvalidateBeforeCommit {
                     // The new version is unknown yet, so the current one is announced.
                     let version = self.authority.version();
                     self.announce(Change { key: request.key.clone(), version }, cx);
@@ -71,7 +50,7 @@ impl Database {
     }
 
     fn is_announced(&self, change: &Change) -> bool {
-        self.rules.announces != Announces::Never
+        self.rules.variant != Variant::NoInvalidation
             && Class::of(&change.key, self.rules.quiet_keys) == Class::Announced
     }
 
@@ -81,8 +60,8 @@ impl Database {
         }
         self.announced.push(change.clone());
         let number = self.announced.len() as u64;
-        for app in &self.rules.apps {
-            cx.send(*app, Wire::Peer(Peer::Invalidation(number, change.clone())));
+        for app in (0..self.rules.apps as u16).map(NodeId) {
+            cx.send(app, Wire::Peer(Peer::Invalidation(number, change.clone())));
         }
     }
 
@@ -126,7 +105,7 @@ impl Node for Database {
         for commit in self.authority.on_synced(result, cx) {
             let (key, version) = (commit.request.key.clone(), commit.version);
             cx.failpoint("database.committed");
-            if self.rules.announces == Announces::Committed {
+            if self.rules.variant != Variant::InvalidateBeforeCommit {
                 self.announce(Change { key, version }, cx);
             }
             cx.failpoint("database.announced");

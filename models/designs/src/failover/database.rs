@@ -16,11 +16,11 @@ use wrack_design_kit::is_read;
 use wrack_history::{Fact, SmolStr};
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
-use super::Rules;
 use super::log::{Entry, history};
 use super::message::{Message, Peer};
 use super::primary::{Primary, STREAM_NS};
 use super::state::State;
+use super::{Rules, Variant};
 use crate::recover;
 
 /// The cell that holds the newest epoch that the node has joined.
@@ -94,7 +94,7 @@ impl Database {
     }
 
     fn accept(&mut self, request: Arc<Request>) {
-        if self.rules.replicas_answer && is_read(&request.function) {
+        if self.rules.variant == Variant::ReplicaAsAuthority && is_read(&request.function) {
             return self.cx.respond(&request, self.read_from_replica(&request));
         }
         let place = self.log.len() + 1;
@@ -109,10 +109,9 @@ impl Database {
 
     /// The variant `replica_as_authority`: the primary sends reads to a replica, which answers from its own copy.
     fn read_from_replica(&self, request: &Request) -> Reply {
-        let databases = &self.rules.databases;
-        let any = self.cx.random(|stream| stream.below(databases.len() as u64));
+        let any = self.cx.random(|stream| stream.below(self.rules.databases as u64));
         match self.leading {
-            Some(_) => Reply::Redirect(Some(databases[any as usize])),
+            Some(_) => Reply::Redirect(Some(NodeId(any as u16))),
             None => Reply::Ok(self.state.table.read(&request.key)),
         }
     }
@@ -139,7 +138,7 @@ impl Database {
             }
             Peer::Report { epoch, due_ns, check } => {
                 if (epoch, due_ns) > self.reported {
-                    self.cx.sleep(self.rules.report_ns).await;
+                    self.cx.sleep(self.rules.report).await;
                     self.reported = (epoch, due_ns);
                 }
                 return Some(Peer::Done { check });
@@ -240,9 +239,9 @@ impl Database {
         if !primary.is_due((log.len(), committed), self.cx.now()) {
             return;
         }
-        for replica in self.rules.databases.iter().filter(|replica| **replica != self.cx.id()) {
-            let news = primary.stream(*replica, self.epoch, (log, committed));
-            self.cx.send(*replica, Wire::Peer(news));
+        for replica in self.rules.database_ids().filter(|replica| *replica != self.cx.id()) {
+            let news = primary.stream(replica, self.epoch, (log, committed));
+            self.cx.send(replica, Wire::Peer(news));
         }
     }
 }

@@ -14,8 +14,8 @@ use std::collections::BTreeMap;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_sim::{FlowContext, NodeId, Wire};
 
-use super::Rules;
 use super::message::{Message, Peer};
+use super::{Rules, Variant};
 use crate::ask::ask;
 
 /// The cell that holds the last epoch.
@@ -55,12 +55,12 @@ pub async fn monitor(cx: FlowContext<Message>, rules: Rules) {
 impl Monitor {
     /// Makes a majority join the new epoch, and returns the most advanced of these nodes.
     async fn fence(&self) -> Option<NodeId> {
-        for database in &self.rules.databases {
-            self.cx.send(*database, Wire::Peer(Peer::Fence { epoch: self.epoch }));
+        for database in self.rules.database_ids() {
+            self.cx.send(database, Wire::Peer(Peer::Fence { epoch: self.epoch }));
         }
         let majority = async {
             let mut joined = BTreeMap::new();
-            while joined.len() <= self.rules.databases.len() / 2 {
+            while joined.len() <= self.rules.databases / 2 {
                 if let (from, Wire::Peer(Peer::Joined { epoch, history })) = self.cx.recv().await
                     && epoch == self.epoch
                 {
@@ -77,7 +77,7 @@ impl Monitor {
     async fn watch(&mut self, primary: NodeId) {
         let epoch = self.epoch;
         let mut answered_ns = self.cx.now();
-        while self.cx.now() < answered_ns + self.rules.patience_ns {
+        while self.cx.now() < answered_ns + self.rules.patience {
             if self.asks(primary, |check| Peer::Lead { epoch, check }).await {
                 answered_ns = self.cx.now();
             }
@@ -89,11 +89,12 @@ impl Monitor {
     /// Requests a report when it is due, and again until it is complete.
     async fn report(&mut self, primary: NodeId) {
         let (epoch, due_ns) = (self.epoch, self.report_due_ns);
-        if self.rules.report_ns == 0 || self.cx.now() < due_ns {
+        if self.rules.report == 0 || self.cx.now() < due_ns {
             return;
         }
-        let replica = NodeId((primary.0 + 1) % self.rules.databases.len() as u16);
-        let reader = if self.rules.reports_on_primary { primary } else { replica };
+        let replica = NodeId((primary.0 + 1) % self.rules.databases as u16);
+        let reader =
+            if self.rules.variant == Variant::AnalyticsOnPrimary { primary } else { replica };
         if self.asks(reader, |check| Peer::Report { epoch, due_ns, check }).await {
             self.report_due_ns = self.cx.now() + REPORTS_NS;
         }

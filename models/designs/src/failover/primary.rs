@@ -8,7 +8,7 @@ use wrack_sim::{NodeId, Request};
 
 use super::log::{Entry, Place, common};
 use super::message::Peer;
-use super::{Acknowledge, Rules};
+use super::{Rules, Variant};
 
 /// Interval at which a primary sends to its replicas without news, in nanoseconds.
 pub const STREAM_NS: u64 = 50 * MILLISECOND;
@@ -44,17 +44,17 @@ impl Primary {
 
     /// How many entries of the log, which is durable here, are on enough disks.
     pub fn copied(&self, log: &[Entry], rules: &Rules, now_ns: u64) -> usize {
-        let alone = match rules.acknowledge {
-            Acknowledge::Majority => false,
-            Acknowledge::Alone => true,
-            Acknowledge::AloneAfterTimeout => self.heard_ns + ALONE_NS < now_ns,
+        let alone = match rules.variant {
+            Variant::AsyncFailover => true,
+            Variant::FallsBackToAsync => self.heard_ns + ALONE_NS < now_ns,
+            _ => false,
         };
         if alone {
             return log.len();
         }
         let mut copies: Vec<usize> = self.copies.values().copied().collect();
         copies.sort_unstable();
-        let others = rules.databases.len() / 2;
+        let others = rules.databases / 2;
         copies.iter().nth_back(others - 1).copied().unwrap_or(0)
     }
 

@@ -17,7 +17,7 @@ use wrack_history::{Fact, SmolStr, Value};
 use wrack_sim::{FlowContext, Idempotency, NodeId, Reply, Request, Wire};
 
 use super::message::{Message, Peer};
-use super::{Check, PAYMENTS, REGIONS, Rules};
+use super::{PAYMENTS, REGIONS, Rules, Variant};
 use crate::recover;
 
 /// Interval at which a region repeats questions without an answer, and sends its stock.
@@ -108,7 +108,7 @@ impl Region {
             Wire::Request(request) => {
                 let order = keyed(request, || own_key(self.cx.random(|stream| stream.word()), 0));
                 let owner = self.owner(&order.key);
-                let checked = self.rules.check == Check::OnCopy && self.has(&order);
+                let checked = self.rules.variant == Variant::ReplicaCheck && self.has(&order);
                 match owner == self.cx.id() {
                     true => self.reserve(owner, order, checked).await,
                     false => self.cx.send(owner, Wire::Peer(Peer::Reserve { order, checked })),
@@ -128,8 +128,8 @@ impl Region {
 
     /// The region that sells an item.
     fn owner(&self, item: &SmolStr) -> NodeId {
-        match self.rules.check {
-            Check::OnOwnCounter => self.cx.id(),
+        match self.rules.variant {
+            Variant::CrdtCounter => self.cx.id(),
             _ => REGIONS[item.bytes().map(usize::from).sum::<usize>() % REGIONS.len()],
         }
     }
@@ -176,7 +176,7 @@ impl Region {
             Some(State::Refused) if paid => {}
             _ => return,
         }
-        if paid && self.cx.now() >= self.orders[&identity].since_ns + self.rules.hold_ns {
+        if paid && self.cx.now() >= self.orders[&identity].since_ns + self.rules.hold {
             self.cx.sometimes("a payment was faster than its end");
         }
         let next = if paid { State::Sold } else { State::Refused };
@@ -208,9 +208,7 @@ impl Region {
         let now_ns = self.cx.now();
         let open = self.open.iter().map(|identity| &self.orders[identity]);
         let open: Vec<(Arc<Request>, bool)> = open
-            .map(|order| {
-                (Arc::clone(&order.request), now_ns >= order.since_ns + self.rules.hold_ns)
-            })
+            .map(|order| (Arc::clone(&order.request), now_ns >= order.since_ns + self.rules.hold))
             .collect();
         for (request, is_over) in open {
             if !is_over {
@@ -218,7 +216,7 @@ impl Region {
                 continue;
             }
             self.cx.sometimes("a reservation runs out");
-            if self.rules.unsafe_expiry {
+            if self.rules.variant == Variant::UnsafeExpiry {
                 self.write(Record(request, State::Refused)).await;
             } else {
                 self.cx.send(PAYMENTS, Wire::Peer(Peer::Void(request)));

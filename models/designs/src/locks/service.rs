@@ -12,6 +12,7 @@ use wrack_history::SmolStr;
 use wrack_sim::{FlowContext, NodeId, Wire};
 
 use super::message::{Answer, Message, Peer, Question};
+use super::{Rules, Variant};
 
 /// The cell that holds the number of the last boot.
 const BOOT: &str = "boot";
@@ -33,8 +34,9 @@ struct Service {
     token: u64,
 }
 
-/// The lock service as a flow. `runs_out` is false in the variant `no_ttl`.
-pub async fn service(cx: FlowContext<Message>, ttl_ns: u64, runs_out: bool) {
+/// The lock service as a flow.
+pub async fn service(cx: FlowContext<Message>, rules: Rules) {
+    let ttl_ns = rules.ttl;
     let boot = next_boot(&cx, ttl_ns / 10).await;
     if boot > 1 {
         // Jobs may still hold locks from before, until they have run out.
@@ -46,7 +48,7 @@ pub async fn service(cx: FlowContext<Message>, ttl_ns: u64, runs_out: bool) {
         if let Some((from, Wire::Peer(peer))) = this.cx.within(ttl_ns / 10, this.cx.recv()).await {
             this.receive(from, peer);
         }
-        if runs_out {
+        if rules.variant != Variant::NoTtl {
             this.end_silent_jobs(ttl_ns);
         }
     }

@@ -15,6 +15,7 @@ use wrack_history::{Fact, SmolStr};
 use wrack_sim::{FlowContext, NodeId, Reply, Wire};
 
 use super::message::{Answer, Change, Held, Message, Peer, Question};
+use super::{Rules, Variant};
 use crate::recover;
 
 /// One record of the log; the state is a fold over them.
@@ -36,11 +37,12 @@ struct Store {
     version: u64,
 }
 
-/// The store as a flow. `fenced` is false in the variant `no_token`.
-pub async fn store(cx: FlowContext<Message>, balance: i64, fenced: bool) {
+/// The store as a flow.
+pub async fn store(cx: FlowContext<Message>, rules: Rules) {
+    let fenced = rules.variant != Variant::NoToken;
     let mut this = Store {
         cx,
-        balance,
+        balance: rules.balance,
         balances: BTreeMap::new(),
         tokens: BTreeMap::new(),
         sessions: Sessions::default(),

@@ -15,7 +15,7 @@ use wrack_history::{SmolStr, Value};
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
 use super::message::{Answer, Change, Held, Message, Peer, Question};
-use super::{SERVICE, STORE};
+use super::{Rules, SERVICE, STORE, Variant};
 
 struct Worker {
     cx: FlowContext<Message>,
@@ -24,9 +24,9 @@ struct Worker {
     waiting: VecDeque<Arc<Request>>,
 }
 
-/// A worker as a flow. `ordered` is false in the variant `unordered`.
-pub async fn worker(cx: FlowContext<Message>, renew_ns: u64, ordered: bool) {
-    let mut this = Worker { cx, renew_ns, waiting: VecDeque::new() };
+/// A worker as a flow.
+pub async fn worker(cx: FlowContext<Message>, rules: Rules) {
+    let mut this = Worker { cx, renew_ns: rules.ttl / 10, waiting: VecDeque::new() };
     loop {
         let request = this.next().await;
         let Some(accounts) = accounts(&request) else {
@@ -38,7 +38,7 @@ pub async fn worker(cx: FlowContext<Message>, renew_ns: u64, ordered: bool) {
             true => this.read(&request, accounts).await,
             false => {
                 let mut order = accounts.clone();
-                if ordered {
+                if rules.variant != Variant::Unordered {
                     order.sort_unstable();
                 }
                 this.transfer(&request, &accounts, &order).await

@@ -16,23 +16,11 @@ use wrack_history::SmolStr;
 use wrack_sim::{Cx, Node, NodeId, Reply, Request, Wire};
 
 use super::message::{Message, Peer, Versioned, Write};
-
-/// When the version is checked, so that a write does not overwrite an unread change.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum VersionCheck {
-    /// Within the write: the store compares and writes in one step.
-    InWrite,
-    /// The variant `check_then_write`: in a message before the write.
-    BeforeWrite,
-    /// The variant `blind_rmw`: not at all.
-    Never,
-}
+use super::{Rules, Variant};
 
 pub struct Service {
     pub store: NodeId,
-    pub version_check: VersionCheck,
-    /// How many conflicts a request may have before the service returns it to its client.
-    pub conflicts_max: u32,
+    pub(super) rules: Rules,
 }
 
 impl Node for Service {
@@ -71,18 +59,18 @@ impl Service {
         if is_read(&request.function) {
             return cx.respond(&request, applied.reply);
         }
-        if conflicts > self.conflicts_max {
+        if conflicts as usize > self.rules.conflicts {
             cx.sometimes("a request met too many conflicts");
             // The outcome is unknown, because the network may deliver the request once more.
             let why = SmolStr::new_static("too many write conflicts");
             return cx.respond(&request, Reply::Unknown(why));
         }
-        let conditional = self.version_check == VersionCheck::InWrite;
+        let conditional = self.rules.variant == Variant::Reference;
         let write =
             Arc::new(Write { request, base: version, conditional, cell, applied, conflicts });
-        match self.version_check {
-            VersionCheck::BeforeWrite => cx.send(self.store, Wire::Peer(Peer::Check(write))),
-            VersionCheck::InWrite | VersionCheck::Never => self.put(write, cx),
+        match self.rules.variant {
+            Variant::CheckThenWrite => cx.send(self.store, Wire::Peer(Peer::Check(write))),
+            Variant::Reference | Variant::BlindRmw => self.put(write, cx),
         }
     }
 

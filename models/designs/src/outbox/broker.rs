@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use wrack_sim::{FlowContext, NodeId, Wire};
 
+use super::CONSUMER;
 use super::message::{Event, Message, Peer};
 use crate::recover;
 
@@ -24,7 +25,6 @@ enum Record {
 
 struct Broker {
     cx: FlowContext<Message>,
-    consumer: NodeId,
     redelivery_ns: u64,
     /// Events that are not acknowledged, each with the time of its next delivery.
     waiting: BTreeMap<u64, (Event, u64)>,
@@ -32,8 +32,8 @@ struct Broker {
     offset: u64,
 }
 
-pub async fn broker(cx: FlowContext<Message>, consumer: NodeId, redelivery_ns: u64) {
-    let mut broker = Broker { cx, consumer, redelivery_ns, waiting: BTreeMap::new(), offset: 0 };
+pub async fn broker(cx: FlowContext<Message>, redelivery_ns: u64) {
+    let mut broker = Broker { cx, redelivery_ns, waiting: BTreeMap::new(), offset: 0 };
     broker.recover();
     let mut sweep_ns = broker.cx.now();
     loop {
@@ -132,7 +132,7 @@ impl Broker {
         if let Some((event, again_ns)) = self.waiting.get_mut(&offset) {
             *again_ns = due_ns;
             let event = event.clone();
-            self.cx.send(self.consumer, Wire::Peer(Peer::Deliver { offset, event }));
+            self.cx.send(CONSUMER, Wire::Peer(Peer::Deliver { offset, event }));
         }
     }
 

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use wrack_history::Fact;
 use wrack_sim::{FlowContext, NodeId, Wire};
 
+use super::Variant;
 use super::message::{Event, Message, Peer};
 use crate::recover;
 
@@ -21,22 +22,15 @@ const HELD_MAX: usize = 10_000;
 /// A delivered event: the broker, the event's offset in the broker's log, and the event.
 type Delivered = (NodeId, u64, Event);
 
-/// The settings that variants of the consumer change.
-#[derive(Clone, Copy, Debug)]
-pub struct Rules {
-    /// Whether the consumer ignores rows that it has already processed.
-    pub dedupe: bool,
-    /// Whether the consumer processes rows in their order.
-    pub in_order: bool,
-}
-
 /// One record of the log: an effect, and the row by which a duplicate is recognised.
 #[derive(Serialize, Deserialize)]
 struct Record(Event);
 
 struct Consumer {
     cx: FlowContext<Message>,
-    rules: Rules,
+    variant: Variant,
+    /// Whether the consumer processes rows in their order.
+    in_order: bool,
     /// Every processed row. A production consumer forgets the rows that can no longer arrive.
     seen: BTreeSet<u64>,
     /// The number of effects, which is also the position of the last one.
@@ -46,9 +40,9 @@ struct Consumer {
 }
 
 /// The flow of the consumer: it processes one batch of messages at a time.
-pub async fn consumer(cx: FlowContext<Message>, rules: Rules) {
+pub async fn consumer(cx: FlowContext<Message>, variant: Variant, in_order: bool) {
     let (seen, held) = (BTreeSet::new(), BTreeMap::new());
-    let mut consumer = Consumer { cx, rules, seen, effects: 0, held };
+    let mut consumer = Consumer { cx, variant, in_order, seen, effects: 0, held };
     consumer.recover();
     loop {
         let batch = consumer.cx.recv_all().await;
@@ -70,7 +64,7 @@ impl Consumer {
                 delivered.push((from, offset, event));
             }
         }
-        if self.rules.in_order {
+        if self.in_order {
             delivered = self.in_turn(delivered);
         }
         let (mut records, mut redelivered) = (Vec::new(), false);
@@ -124,7 +118,8 @@ impl Consumer {
     }
 
     fn has_seen(&self, event: &Event) -> bool {
-        self.rules.dedupe && self.seen.contains(&event.row)
+        !matches!(self.variant, Variant::UnclaimedRelays | Variant::ClaimedWithoutDedupe)
+            && self.seen.contains(&event.row)
     }
 
     /// Applies a durable event, unless its row was applied before. Returns whether it was new.

@@ -14,9 +14,9 @@ use wrack_design_kit::is_read;
 use wrack_history::{Fact, SmolStr, Value};
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
-use super::Rules;
 use super::message::{Event, Message, Peer};
-use super::table::Table;
+use super::table::{Claims, Table};
+use super::{BROKER, Rules, Variant};
 use crate::recover;
 
 /// The name of the queue in the facts `queued` and `taken`.
@@ -59,12 +59,19 @@ struct Orders {
 
 /// The flow of the service: it processes one batch of messages at a time.
 pub async fn orders(cx: FlowContext<Message>, rules: Rules) {
+    let claims = Claims {
+        exclusive: !matches!(
+            rules.variant,
+            Variant::UnclaimedRelays | Variant::UnclaimedWithDedupe
+        ),
+        lease_ns: (rules.variant != Variant::DeadRelay).then_some(rules.lease),
+    };
     let mut service = Orders {
         cx,
         rules,
         orders: wrack_design_kit::Table::default(),
         sessions: BTreeMap::new(),
-        outbox: Table::new(rules.claims),
+        outbox: Table::new(claims),
         row: 0,
     };
     service.recover();
@@ -121,7 +128,11 @@ impl Orders {
         }
         self.cx.failpoint("outbox.received");
         let (request, placed_ns) = (Arc::clone(request), self.cx.wall());
-        Some(Record::Placed { request, placed_ns, outbox: self.rules.outbox })
+        Some(Record::Placed {
+            request,
+            placed_ns,
+            outbox: self.rules.variant != Variant::DualWrite,
+        })
     }
 
     fn is_known(&self, request: &Request) -> bool {
@@ -137,10 +148,10 @@ impl Orders {
             return;
         };
         self.cx.failpoint("outbox.committed_before_publish");
-        if !self.rules.outbox {
-            // The variant `dual_write`: the message is sent once, and its confirmation is ignored.
+        if self.rules.variant == Variant::DualWrite {
+            // The message is sent once, and its confirmation is ignored.
             let (number, events) = (event.row, vec![event]);
-            self.cx.send(self.rules.broker, Wire::Peer(Peer::Publish { number, events }));
+            self.cx.send(BROKER, Wire::Peer(Peer::Publish { number, events }));
         }
     }
 

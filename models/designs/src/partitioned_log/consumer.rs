@@ -9,18 +9,18 @@
 use wrack_sim::FlowContext;
 
 use super::message::{Batch, Message, Peer};
-use super::{DATABASE, LOG, Rules};
+use super::{DATABASE, LOG, Rules, Variant};
 use crate::ask::ask;
 
 pub async fn consumer(cx: FlowContext<Message>, rules: Rules) {
     loop {
         let batches = fetch(&cx).await;
         if batches.is_empty() {
-            cx.sleep(rules.poll_ns).await;
+            cx.sleep(rules.poll).await;
         }
         for batch in batches {
             cx.failpoint("consumer.fetched");
-            if rules.commit_first {
+            if rules.variant == Variant::CommitFirst {
                 commit(&cx, &batch).await;
                 cx.failpoint("consumer.halfway");
                 apply(&cx, batch).await;

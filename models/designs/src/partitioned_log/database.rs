@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 use wrack_design_kit::Table;
 use wrack_sim::{FlowContext, NodeId, Reply, Wire};
 
-use super::Rules;
 use super::message::{Batch, Message, Peer};
+use super::{Rules, Variant};
 use crate::recover;
 
 /// One record of the log: a transaction, with the offsets by which duplicates are recognised.
@@ -97,6 +97,7 @@ impl Database {
     }
 
     fn is_done(&self, partition: u16, offset: u64) -> bool {
-        self.rules.dedupe && self.done.get(&partition).is_some_and(|done| offset <= *done)
+        self.rules.variant != Variant::NoDedupe
+            && self.done.get(&partition).is_some_and(|done| offset <= *done)
     }
 }

@@ -17,8 +17,8 @@ use wrack_design_kit::{Recall, Sessions};
 use wrack_history::{Fact, SmolStr, Value};
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
-use super::Rules;
 use super::message::{Batch, Message, Peer};
+use super::{Rules, Variant};
 use crate::recover;
 
 /// The name of the queue in the facts `queued` and `taken`.
@@ -154,7 +154,7 @@ impl Log {
     /// Returns the next events of all partitions that are assigned to this consumer.
     fn fetch(&mut self, consumer: NodeId) -> Vec<Batch> {
         let now_ns = self.cx.now();
-        self.consumers.retain(|_, asked_ns| now_ns < *asked_ns + self.rules.session_ns);
+        self.consumers.retain(|_, asked_ns| now_ns < *asked_ns + self.rules.session);
         self.consumers.insert(consumer, now_ns);
         let place = self.consumers.keys().position(|other| *other == consumer);
         let share = (place.unwrap_or(0)..self.partitions.len()).step_by(self.consumers.len());
@@ -177,11 +177,11 @@ impl Log {
 
     /// The variant `short_retention`: removes old events, even if a consumer still needs them.
     fn forget_old(&mut self, partition: u16, now_ns: u64) {
-        let Some(retention_ns) = self.rules.retention_ns else {
+        if self.rules.variant != Variant::ShortRetention {
             return;
-        };
+        }
         let found = &self.partitions[usize::from(partition)];
-        let is_old = |(came_ns, _): &&(u64, _)| *came_ns + retention_ns <= now_ns;
+        let is_old = |(came_ns, _): &&(u64, _)| *came_ns + self.rules.retention <= now_ns;
         let old = found.events.iter().take_while(is_old).count() as u64;
         self.pass(partition, found.passed + old);
     }

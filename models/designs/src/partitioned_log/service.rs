@@ -9,7 +9,7 @@ use wrack_sim::chance::Digest;
 use wrack_sim::{FlowContext, Wire};
 
 use super::message::{Message, Peer};
-use super::{DATABASE, LOG, Rules};
+use super::{DATABASE, LOG, Rules, Variant};
 
 /// The flow of the service. It is stateless: the log and the database answer its clients.
 pub async fn service(cx: FlowContext<Message>, rules: Rules) {
@@ -21,10 +21,10 @@ pub async fn service(cx: FlowContext<Message>, rules: Rules) {
             cx.send(DATABASE, Wire::Peer(Peer::Read(request)));
             continue;
         }
-        let partition = if rules.any_partition {
-            cx.random(|stream| stream.below(rules.partitions.into())) as u16
+        let partition = if rules.variant == Variant::RandomPartition {
+            cx.random(|stream| stream.below(rules.partitions as u64)) as u16
         } else {
-            partition_of(&request.key, rules.partitions)
+            partition_of(&request.key, rules.partitions as u16)
         };
         let request = keyed(request, || own_key(cx.random(|stream| stream.word()), 0));
         cx.send(LOG, Wire::Peer(Peer::Append(partition, request)));

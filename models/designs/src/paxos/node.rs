@@ -17,10 +17,10 @@ use wrack_history::SmolStr;
 use wrack_history::duration::MILLISECOND;
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
-use super::Rules;
 use super::acceptor::{Acceptor, Record};
 use super::message::{Ballot, Message, Peer};
 use super::state::State;
+use super::{Rules, Variant};
 use crate::recover;
 
 const ATTEMPT_NS: u64 = 150 * MILLISECOND;
@@ -164,7 +164,7 @@ impl Node {
                     self.outbox.push((from, answer));
                     if let Some(record) = record {
                         self.acceptor.apply(&record);
-                        if !self.rules.amnesiac {
+                        if self.rules.variant != Variant::AmnesiacAcceptor {
                             self.cx.append(&record);
                             return true;
                         }
@@ -251,7 +251,8 @@ impl Node {
         ballot: Ballot,
         accepted: &Option<(Ballot, Arc<State>)>,
     ) {
-        let Rules { majority, ignores_highest, .. } = self.rules;
+        let majority = self.majority();
+        let ignores_highest = self.rules.variant == Variant::IgnoreHighest;
         let Some(proposal) = self.proposal(key, ballot) else {
             return;
         };
@@ -280,7 +281,7 @@ impl Node {
     }
 
     fn accepted(&mut self, from: NodeId, key: &SmolStr, ballot: Ballot) {
-        let majority = self.rules.majority;
+        let majority = self.majority();
         let Some(proposal) = self.proposal(key, ballot) else {
             return;
         };
@@ -305,7 +306,11 @@ impl Node {
         }
     }
 
+    fn majority(&self) -> usize {
+        self.rules.nodes / 2 + 1
+    }
+
     fn broadcast(&mut self, peer: &Peer) {
-        self.outbox.extend((0..self.rules.nodes).map(|node| (NodeId(node), peer.clone())));
+        self.outbox.extend((0..self.rules.nodes as u16).map(|node| (NodeId(node), peer.clone())));
     }
 }

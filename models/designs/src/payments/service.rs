@@ -19,7 +19,7 @@ use wrack_history::{Fact, SmolStr, Value};
 use wrack_sim::{FlowContext, Idempotency, NodeId, Reply, Request, Wire};
 
 use super::message::{Charge, Message, Peer};
-use super::{GATEWAY, LEDGER, Recognise, Rules};
+use super::{GATEWAY, LEDGER, Rules, Variant};
 use crate::recover;
 
 /// The queue in the facts `queued` and `taken`: the charges that the ledger has not confirmed.
@@ -93,11 +93,11 @@ pub async fn service(cx: FlowContext<Message>, rules: Rules) {
         waiting: BTreeMap::new(),
     };
     service.recover();
-    let mut next_ns = service.cx.now() + rules.reconcile_ns;
+    let mut next_ns = service.cx.now() + rules.reconcile;
     loop {
         let now_ns = service.cx.now();
         if now_ns >= next_ns {
-            next_ns = now_ns + rules.reconcile_ns;
+            next_ns = now_ns + rules.reconcile;
             service.reconcile();
         }
         let batch = service.cx.within(next_ns - now_ns, service.cx.recv_all()).await;
@@ -115,7 +115,7 @@ impl Service {
 
     /// Repeats the next step of all unfinished charges.
     fn reconcile(&self) {
-        if !self.rules.reconciler {
+        if self.rules.variant == Variant::NoReconcile {
             return;
         }
         for (number, payment) in &self.payments {
@@ -147,7 +147,7 @@ impl Service {
         if !self.write(&records).await {
             return;
         }
-        if self.rules.key_elsewhere {
+        if self.rules.variant == Variant::KeyElsewhere {
             self.cx.failpoint("payments.captured");
             if !self.write(&keys_of(&records)).await {
                 return;
@@ -214,7 +214,7 @@ impl Service {
                 let (request, at_ns, step) = (Arc::clone(request), *at_ns, Step::Started);
                 self.payments.insert(*number, Payment { request, at_ns, step });
                 self.number = self.number.max(*number);
-                if !self.rules.key_elsewhere {
+                if self.rules.variant != Variant::KeyElsewhere {
                     self.remember(*number);
                 }
             }
@@ -256,7 +256,7 @@ impl Service {
                 self.capture(*number);
             }
             Record::Captured { number } => {
-                if !self.rules.key_elsewhere {
+                if self.rules.variant != Variant::KeyElsewhere {
                     self.cx.failpoint("payments.captured");
                 }
                 for request in self.waiting.remove(number).unwrap_or_default() {
@@ -273,16 +273,17 @@ impl Service {
     fn known(&self, request: &Request) -> Option<u64> {
         let number = *self.keys.get(&self.key(request)?)?;
         let age_ns = self.cx.wall().saturating_sub(self.payments[&number].at_ns);
-        self.rules.key_ttl_ns.is_none_or(|ttl_ns| age_ns < ttl_ns).then_some(number)
+        (self.rules.variant != Variant::ShortKeyTtl || age_ns < self.rules.key_ttl)
+            .then_some(number)
     }
 
     fn key(&self, request: &Request) -> Option<Key> {
-        match self.rules.recognise {
-            Recognise::ByClientKey => request.idempotency.map(Key::Client),
-            Recognise::ByContent => {
+        match self.rules.variant {
+            Variant::CollidingKey => {
                 Some(Key::Content(request.key.clone(), request.argument.clone()))
             }
-            Recognise::Nothing => None,
+            Variant::NoKey => None,
+            _ => request.idempotency.map(Key::Client),
         }
     }
 

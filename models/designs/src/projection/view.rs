@@ -24,22 +24,10 @@ use wrack_sim::disk::DiskError;
 use wrack_sim::{Cx, Node, NodeId, Reply, Request, Wire};
 
 use super::message::{Event, Message, Peer};
+use super::{Rules, Variant};
 
 /// The maximum number of events after a gap; the owner sends others again.
 const HELD_MAX: usize = 10_000;
-
-/// The settings of a projection.
-#[derive(Clone, Copy, Debug)]
-pub struct Rules {
-    /// The owner of the data.
-    pub owner: NodeId,
-    /// The interval between two comparisons with the owner, in nanoseconds.
-    pub reconcile_ns: u64,
-    /// Whether the projection requests the missing events of a gap; not in `no_resync`.
-    pub resyncs: bool,
-    /// Whether the projection ignores events that it has already applied; not in `unordered_apply`.
-    pub ignores_old: bool,
-}
 
 wrack_sim::timers! {
     /// The timers of a projection.
@@ -51,7 +39,10 @@ wrack_sim::timers! {
 
 /// A projection.
 pub struct View {
-    rules: Rules,
+    variant: Variant,
+    owner: NodeId,
+    /// The interval between two comparisons with the owner.
+    reconcile_ns: u64,
     values: BTreeMap<SmolStr, Value>,
     /// The number of the last applied event.
     applied: u64,
@@ -73,7 +64,7 @@ impl Node for View {
     fn start(&mut self, cx: &mut Cx<'_, Self>) {
         self.recover(cx);
         self.compare(cx);
-        cx.arm(ViewTimer::Reconcile, self.rules.reconcile_ns);
+        cx.arm(ViewTimer::Reconcile, self.reconcile_ns);
     }
 
     fn on_message(&mut self, _: NodeId, message: Message, cx: &mut Cx<'_, Self>) {
@@ -101,7 +92,7 @@ impl Node for View {
         self.asked_ns = None;
         self.compare(cx);
         self.sync(cx);
-        cx.arm(ViewTimer::Reconcile, self.rules.reconcile_ns);
+        cx.arm(ViewTimer::Reconcile, self.reconcile_ns);
     }
 
     fn on_synced(&mut self, tag: u64, result: Result<(), DiskError>, cx: &mut Cx<'_, Self>) {
@@ -122,9 +113,15 @@ impl Node for View {
 
 impl View {
     /// An empty projection.
-    pub fn new(rules: Rules) -> Self {
+    pub(super) fn new(rules: Rules, owner: NodeId) -> Self {
         Self {
-            rules,
+            variant: rules.variant,
+            owner,
+            reconcile_ns: if rules.variant == Variant::Polling {
+                rules.poll
+            } else {
+                rules.reconcile
+            },
             values: BTreeMap::new(),
             applied: 0,
             held: BTreeMap::new(),
@@ -156,7 +153,7 @@ impl View {
     fn on_request(&mut self, request: Arc<Request>, cx: &mut Cx<'_, Self>) {
         if !is_read(&request.function) {
             let request = keyed(request, || own_key(cx.random().word(), 0));
-            cx.send(self.rules.owner, Wire::Peer(Peer::Command(request)));
+            cx.send(self.owner, Wire::Peer(Peer::Command(request)));
             return;
         }
         let value = self.values.get(&request.key).cloned();
@@ -165,11 +162,11 @@ impl View {
 
     /// Processes an event from the bus or the owner.
     fn receive(&mut self, event: Event, cx: &mut Cx<'_, Self>) {
-        if event.sequence <= self.applied && self.rules.ignores_old {
+        if event.sequence <= self.applied && self.variant != Variant::UnorderedApply {
             cx.sometimes("an old event is ignored");
             return;
         }
-        if event.sequence > self.applied + 1 && self.rules.resyncs {
+        if event.sequence > self.applied + 1 && self.variant != Variant::NoResync {
             cx.sometimes("a gap is noticed");
             if self.held.len() < HELD_MAX {
                 self.held.insert(event.sequence, event);
@@ -202,11 +199,11 @@ impl View {
 
     /// Requests missing events from the owner, unless a recent request is pending.
     fn compare(&mut self, cx: &mut Cx<'_, Self>) {
-        let asked = self.asked_ns.is_some_and(|asked| cx.now() < asked + self.rules.reconcile_ns);
+        let asked = self.asked_ns.is_some_and(|asked| cx.now() < asked + self.reconcile_ns);
         if !asked {
             self.asked_ns = Some(cx.now());
             let applied = self.applied;
-            cx.send(self.rules.owner, Wire::Peer(Peer::Compare { applied }));
+            cx.send(self.owner, Wire::Peer(Peer::Compare { applied }));
         }
     }
 

@@ -16,19 +16,10 @@ use wrack_sim::{Cx, Node, NodeId, Reply, Request, Wire};
 
 use super::message::{Cell, Message, Peer, Stamp};
 use super::store::{Store, Waiter};
+use super::{Rules, Variant};
 
 /// The situation in which a response arrives after its phase is complete.
 const LATE: &str = "an answer comes for a phase that is over";
-
-/// The settings of a node.
-#[derive(Clone, Debug)]
-pub struct Rules {
-    pub others: Vec<NodeId>,
-    /// How many nodes must respond, including this one: a majority, or 1 in `r1w1`.
-    pub quorum: usize,
-    /// Whether a read stores the newest cell before it answers; not in `no_write_back`.
-    pub writes_back: bool,
-}
 
 struct Open {
     number: u64,
@@ -57,7 +48,7 @@ pub struct Member {
 
 impl Member {
     /// A node that has not read its disk yet.
-    pub fn new(rules: Rules) -> Self {
+    pub(super) fn new(rules: Rules) -> Self {
         Self {
             rules,
             store: Store::default(),
@@ -68,9 +59,15 @@ impl Member {
         }
     }
 
+    /// How many nodes must respond, including this one.
+    fn quorum(&self) -> usize {
+        if self.rules.variant == Variant::R1W1 { 1 } else { self.rules.nodes / 2 + 1 }
+    }
+
     fn broadcast(&self, peer: &Peer, cx: &mut Cx<'_, Self>) {
-        for other in &self.rules.others {
-            cx.send(*other, Wire::Peer(peer.clone()));
+        let this = cx.id();
+        for other in (0..self.rules.nodes as u16).map(NodeId).filter(|other| *other != this) {
+            cx.send(other, Wire::Peer(peer.clone()));
         }
     }
 
@@ -121,11 +118,11 @@ impl Member {
     /// Starts the next phase of an operation, or finishes it, if enough nodes have responded.
     fn advance(&mut self, client: NodeId, cx: &mut Cx<'_, Self>) {
         let open = &self.open[&client];
-        if open.answered.len() < self.rules.quorum {
+        if open.answered.len() < self.quorum() {
             return;
         }
         let is_read = is_read(&open.request.function);
-        if open.is_storing || is_read && !self.rules.writes_back {
+        if open.is_storing || is_read && self.rules.variant == Variant::NoWriteBack {
             self.finish(client, cx);
         } else {
             self.store(client, is_read, cx);
@@ -134,10 +131,10 @@ impl Member {
 
     /// Starts the second phase: a read stores the newest cell, and a write its new one.
     fn store(&mut self, client: NodeId, is_read: bool, cx: &mut Cx<'_, Self>) {
-        let node = cx.id();
+        let (node, quorum) = (cx.id(), self.quorum());
         let open = self.open.get_mut(&client).expect("the operation is open");
         (open.is_storing, open.answered) = (true, BTreeSet::new());
-        if is_read && open.holders < self.rules.quorum {
+        if is_read && open.holders < quorum {
             cx.sometimes("a read writes back what a minority holds");
         }
         if !is_read {

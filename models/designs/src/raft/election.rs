@@ -22,7 +22,7 @@ impl Raft {
     pub(super) fn seek_leader(&mut self, cx: &mut Cx<'_, Self>) {
         if !self.is_member {
             self.await_leader(cx);
-        } else if self.pre_vote && self.majority > 1 {
+        } else if self.rules.pre_vote && self.majority > 1 {
             self.ask_votes(Ask::Before, self.hard.term + 1, cx);
         } else {
             self.stand_for_election(Ask::Vote, cx);
@@ -128,7 +128,7 @@ impl Raft {
     fn become_leader(&mut self, cx: &mut Cx<'_, Self>) {
         let next = self.log.last_index() + 1;
         let progress =
-            self.peers.iter().map(|peer| Progress::new(*peer, next, self.batch)).collect();
+            self.peers.iter().map(|peer| Progress::new(*peer, next, self.rules.batch)).collect();
         self.role = Role::Leader { progress };
         self.count_members(cx);
         cx.note(Fact::Role { role: SmolStr::new_static("leader"), epoch: self.hard.term });

@@ -1,8 +1,8 @@
 //! The description of the design, and its variants.
 
-use wrack_history::catalogue::{
-    DesignInfo, Extent, NamedDoc, ParameterInfo, Tolerance, VariantInfo,
-};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, Extent, NamedDoc, Tolerance};
 use wrack_history::duration::{MILLISECOND, SECOND};
 
 pub(super) const INFO: DesignInfo = DesignInfo {
@@ -16,76 +16,6 @@ pub(super) const INFO: DesignInfo = DesignInfo {
           single state machine (linearizability), no acknowledged command is lost, and no command \
           takes effect twice, as long as disks keep what they synced. A minority side is \
           unavailable.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described in the paper.", broken: false },
-        VariantInfo::broken(
-            "stale_local_read",
-            "A node that considers itself leader serves reads from its own state. A leader that \
-             was deposed behind a partition returns outdated values (etcd before 3.0 read like \
-             this).",
-        ),
-        VariantInfo::broken(
-            "vote_volatile",
-            "The vote is kept in memory only. A node that crashes after its vote votes again in \
-             the same term, and the term gets two leaders.",
-        ),
-        VariantInfo::broken(
-            "ack_before_majority",
-            "The leader counts a command as committed once its own disk has it. If the leader \
-             fails, its successor lacks commands that were acknowledged.",
-        ),
-        VariantInfo::broken(
-            "commit_prior_term",
-            "The leader commits entries of earlier terms by counting replicas, as in Figure 8 of \
-             the paper. A committed entry is overwritten.",
-        ),
-        VariantInfo::broken(
-            "no_client_dedupe",
-            "Sessions are ignored. A command whose answer was lost is applied a second time when \
-             the client retries.",
-        ),
-        VariantInfo::broken(
-            "lease_no_guard",
-            "With `reads = \"lease\"`: the lease is measured on the wall clock, from the arrival \
-             of the answers, and without a guard. A clock that is set back extends the lease, and \
-             a deposed leader returns outdated values.",
-        ),
-        VariantInfo::broken(
-            "truncate_committed",
-            "A follower truncates its log where the leader's message ends, as if there could be no \
-             later entries. A delayed message removes entries that the follower has acknowledged, \
-             and committed entries may be lost.",
-        ),
-        VariantInfo::broken(
-            "snapshot_without_sessions",
-            "A snapshot contains the keys, but not the sessions of clients. A node that starts \
-             from one executes a retried command again.",
-        ),
-        VariantInfo::broken(
-            "install_older_snapshot",
-            "A follower installs every snapshot that a leader sends. A delayed one removes entries \
-             that the follower has acknowledged, and committed entries may be lost.",
-        ),
-        VariantInfo::broken(
-            "reconfigure_before_commit",
-            "A leader changes the members before an entry of its own term is committed, as in the \
-             thesis before its bug was found (raft-dev, 2015). A leader of an older term has \
-             another change, and the two majorities share no node.",
-        ),
-        VariantInfo::broken(
-            "read_before_own_commit",
-            "A new leader answers reads before an entry of its own term is committed. It does not \
-             know yet that the last entries of its predecessor are committed, so it leaves out \
-             writes that were acknowledged (etcd and TiKV until February 2017).",
-        ),
-        VariantInfo::broken(
-            "lease_outlives_transfer",
-            "With `reads = \"lease\"`: a leader that has asked its successor to start an election \
-             keeps its lease. The successor does not wait for the end of the lease, and the old \
-             leader returns outdated values until it learns of the new term (TiKV until early \
-             2017).",
-        ),
-    ],
     roles: &["leader", "follower", "candidate"],
     failpoints: &NamedDoc::all([
         ("raft.vote_sent", "a vote was granted and sent"),
@@ -140,74 +70,6 @@ pub(super) const INFO: DesignInfo = DesignInfo {
         ("the wall clock goes back under a lease", "A lease on the wall clock would last longer."),
     ]),
     functions: &["read", "write", "cas", "add", "increment"],
-    parameters: &[
-        ParameterInfo::integer("nodes", (1, 1_000), 5, "number of nodes, named n1, n2 …")
-            .drawn_from(3, 5),
-        ParameterInfo::duration(
-            "heartbeat",
-            50 * MILLISECOND,
-            "interval between the heartbeats of a leader",
-        )
-        .drawn_from(20 * MILLISECOND as i64, 100 * MILLISECOND as i64),
-        ParameterInfo::delay(
-            "election_timeout",
-            (150 * MILLISECOND, 300 * MILLISECOND),
-            "how long a follower waits for a leader, drawn again for each wait",
-        ),
-        ParameterInfo::integer(
-            "batch",
-            (1, 10_000),
-            64,
-            "maximum number of entries in one message",
-        )
-        .drawn_from(1, 64),
-        ParameterInfo::flag(
-            "pre_vote",
-            true,
-            "a node asks for pre-votes first, and no node votes while its leader is active",
-        ),
-        ParameterInfo::flag(
-            "check_quorum",
-            true,
-            "a leader steps down if no majority answers it for an election timeout",
-        ),
-        ParameterInfo::choice(
-            "reads",
-            &["index", "lease"],
-            "index",
-            "a read waits for a majority's answers, or relies on those to the last heartbeat",
-        ),
-        ParameterInfo::duration(
-            "lease_guard",
-            15 * MILLISECOND,
-            "how much earlier a lease ends, for clocks with different rates; at least a tenth of it",
-        ),
-        ParameterInfo::duration(
-            "transfer_every",
-            0,
-            "interval at which a leader transfers its leadership to another node; 0s is never",
-        )
-        .drawn_from(0, SECOND as i64),
-        ParameterInfo::integer(
-            "members",
-            (0, 1_000),
-            0,
-            "number of nodes that are members at first; 0 is all",
-        ),
-        ParameterInfo::duration(
-            "reconfigure_every",
-            0,
-            "interval at which a leader removes a silent member, or adds a node; 0s is never",
-        )
-        .drawn_from(0, SECOND as i64),
-        ParameterInfo::integer(
-            "snapshot_every",
-            (0, 1_000_000_000),
-            1_000,
-            "number of entries after which a node replaces its log by a snapshot; 0 is never",
-        )
-        .drawn_from(0, 50),
-    ],
     guarantees: &["ASSERT", "DUP", "LIN", "LIVE", "LOST", "MISS", "PHANTOM", "RAFT"],
     tolerates: &[
         Tolerance { fault: "clock-step", nodes: Extent::Any },
@@ -237,42 +99,79 @@ pub(super) const INFO: DesignInfo = DesignInfo {
         "Ongaro and Ousterhout: In Search of an Understandable Consensus Algorithm, 2014",
         "Ongaro: Consensus: Bridging Theory and Practice, 2014",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Variant {
-    Reference,
-    StaleLocalRead,
-    VoteVolatile,
-    AckBeforeMajority,
-    CommitPriorTerm,
-    NoClientDedupe,
-    LeaseNoGuard,
-    TruncateCommitted,
-    SnapshotWithoutSessions,
-    InstallOlderSnapshot,
-    ReconfigureBeforeCommit,
-    ReadBeforeOwnCommit,
-    LeaseOutlivesTransfer,
-}
-
-impl Variant {
-    pub fn named(name: &str) -> Self {
-        match name {
-            "stale_local_read" => Self::StaleLocalRead,
-            "vote_volatile" => Self::VoteVolatile,
-            "ack_before_majority" => Self::AckBeforeMajority,
-            "commit_prior_term" => Self::CommitPriorTerm,
-            "no_client_dedupe" => Self::NoClientDedupe,
-            "lease_no_guard" => Self::LeaseNoGuard,
-            "truncate_committed" => Self::TruncateCommitted,
-            "snapshot_without_sessions" => Self::SnapshotWithoutSessions,
-            "install_older_snapshot" => Self::InstallOlderSnapshot,
-            "reconfigure_before_commit" => Self::ReconfigureBeforeCommit,
-            "read_before_own_commit" => Self::ReadBeforeOwnCommit,
-            "lease_outlives_transfer" => Self::LeaseOutlivesTransfer,
-            _ => Self::Reference,
-        }
+declare_rules! {
+    pub(super) variants {
+        reference = "As described in the paper.";
+        /// A node that considers itself leader serves reads from its own state. A leader that was
+        /// deposed behind a partition returns outdated values (etcd before 3.0 read like this).
+        StaleLocalRead = "stale_local_read",
+        /// The vote is kept in memory only. A node that crashes after its vote votes again in the
+        /// same term, and the term gets two leaders.
+        VoteVolatile = "vote_volatile",
+        /// The leader counts a command as committed once its own disk has it. If the leader fails,
+        /// its successor lacks commands that were acknowledged.
+        AckBeforeMajority = "ack_before_majority",
+        /// The leader commits entries of earlier terms by counting replicas, as in Figure 8 of the
+        /// paper. A committed entry is overwritten.
+        CommitPriorTerm = "commit_prior_term",
+        /// Sessions are ignored. A command whose answer was lost is applied a second time when the
+        /// client retries.
+        NoClientDedupe = "no_client_dedupe",
+        /// With `reads = "lease"`: the lease is measured on the wall clock, from the arrival of the
+        /// answers, and without a guard. A clock that is set back extends the lease, and a deposed
+        /// leader returns outdated values.
+        LeaseNoGuard = "lease_no_guard",
+        /// A follower truncates its log where the leader's message ends, as if there could be no
+        /// later entries. A delayed message removes entries that the follower has acknowledged, and
+        /// committed entries may be lost.
+        TruncateCommitted = "truncate_committed",
+        /// A snapshot contains the keys, but not the sessions of clients. A node that starts from
+        /// one executes a retried command again.
+        SnapshotWithoutSessions = "snapshot_without_sessions",
+        /// A follower installs every snapshot that a leader sends. A delayed one removes entries
+        /// that the follower has acknowledged, and committed entries may be lost.
+        InstallOlderSnapshot = "install_older_snapshot",
+        /// A leader changes the members before an entry of its own term is committed, as in the
+        /// thesis before its bug was found (raft-dev, 2015). A leader of an older term has another
+        /// change, and the two majorities share no node.
+        ReconfigureBeforeCommit = "reconfigure_before_commit",
+        /// A new leader answers reads before an entry of its own term is committed. It does not
+        /// know yet that the last entries of its predecessor are committed, so it leaves out writes
+        /// that were acknowledged (etcd and TiKV until February 2017).
+        ReadBeforeOwnCommit = "read_before_own_commit",
+        /// With `reads = "lease"`: a leader that has asked its successor to start an election keeps
+        /// its lease. The successor does not wait for the end of the lease, and the old leader
+        /// returns outdated values until it learns of the new term (TiKV until early 2017).
+        LeaseOutlivesTransfer = "lease_outlives_transfer",
+    }
+    parameters {
+        /// number of nodes, named n1, n2 …
+        nodes: usize = integer((1, 1_000), 5).drawn_from(3, 5),
+        /// interval between the heartbeats of a leader
+        heartbeat: u64 = duration(50 * MILLISECOND)
+            .drawn_from(20 * MILLISECOND as i64, 100 * MILLISECOND as i64),
+        /// how long a follower waits for a leader, drawn again for each wait
+        election_timeout = delay((150 * MILLISECOND, 300 * MILLISECOND)),
+        /// maximum number of entries in one message
+        batch: usize = integer((1, 10_000), 64).drawn_from(1, 64),
+        /// a node asks for pre-votes first, and no node votes while its leader is active
+        pre_vote: bool = flag(true),
+        /// a leader steps down if no majority answers it for an election timeout
+        check_quorum: bool = flag(true),
+        /// a read waits for a majority's answers, or relies on those to the last heartbeat
+        reads = choice(&["index", "lease"], "index"),
+        /// how much earlier a lease ends, for clocks with different rates; at least a tenth of it
+        lease_guard: u64 = duration(15 * MILLISECOND),
+        /// interval at which a leader transfers its leadership to another node; 0s is never
+        transfer_every: u64 = duration(0).drawn_from(0, SECOND as i64),
+        /// number of nodes that are members at first; 0 is all
+        members: usize = integer((0, 1_000), 0),
+        /// interval at which a leader removes a silent member, or adds a node; 0s is never
+        reconfigure_every: u64 = duration(0).drawn_from(0, SECOND as i64),
+        /// number of entries after which a node replaces its log by a snapshot; 0 is never
+        snapshot_every: usize = integer((0, 1_000_000_000), 1_000).drawn_from(0, 50),
     }
 }

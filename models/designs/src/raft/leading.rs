@@ -12,17 +12,17 @@ impl Raft {
     pub(super) fn begin_leading(&mut self, cx: &mut Cx<'_, Self>) {
         self.transferring = None;
         self.await_quorum(cx);
-        if self.transfer_every_ns > 0 {
-            cx.arm(Timer::Transfer, self.transfer_every_ns);
+        if self.rules.transfer_every > 0 {
+            cx.arm(Timer::Transfer, self.rules.transfer_every);
         }
-        if self.reconfigure_every_ns > 0 {
-            cx.arm(Timer::Reconfigure, self.reconfigure_every_ns);
+        if self.rules.reconfigure_every > 0 {
+            cx.arm(Timer::Reconfigure, self.rules.reconfigure_every);
         }
     }
 
     /// Starts the timer of the next check: by then a majority must have answered.
     fn await_quorum(&mut self, cx: &mut Cx<'_, Self>) {
-        if self.check_quorum || self.transfer_every_ns > 0 {
+        if self.rules.check_quorum || self.rules.transfer_every > 0 {
             cx.arm(Timer::Election, self.longest_election_ns);
         } else {
             cx.disarm(Timer::Election);
@@ -39,7 +39,7 @@ impl Raft {
         let answered =
             progress.iter().filter(|follower| follower.member && follower.answered).count();
         progress.iter_mut().for_each(|follower| follower.answered = false);
-        if self.check_quorum && answered < others {
+        if self.rules.check_quorum && answered < others {
             cx.sometimes("a leader notices that nobody follows it");
             self.become_follower(None, cx);
             return;
@@ -50,7 +50,7 @@ impl Raft {
 
     /// Thesis §3.10: transfers the leadership to the follower with the longest log.
     pub(super) fn transfer(&mut self, cx: &mut Cx<'_, Self>) {
-        cx.arm(Timer::Transfer, self.transfer_every_ns);
+        cx.arm(Timer::Transfer, self.rules.transfer_every);
         let Role::Leader { progress } = &self.role else {
             return;
         };
@@ -68,7 +68,7 @@ impl Raft {
         let last = self.log.last_index();
         if progress.iter().any(|follower| follower.peer == successor && follower.matched == last) {
             cx.sometimes("a leader hands over");
-            if self.variant != Variant::LeaseOutlivesTransfer {
+            if self.rules.variant != Variant::LeaseOutlivesTransfer {
                 self.reads.end_lease();
             }
             self.send_now(successor, Rpc::TimeoutNow { term: self.hard.term }, cx);

@@ -85,7 +85,7 @@ impl Raft {
                 follower.member = members.contains(&follower.peer);
             }
         }
-        if self.reconfigure_every_ns > 0 {
+        if self.rules.reconfigure_every > 0 {
             let members = members.iter().map(|member| Value::Integer(member.0.into()));
             let value = Value::list(members);
             cx.note(Fact::Custom { name: SmolStr::new_static("members"), value });
@@ -94,7 +94,7 @@ impl Raft {
 
     /// Checks which members answer, and changes the configuration if necessary.
     pub(super) fn reconfigure(&mut self, cx: &mut Cx<'_, Self>) {
-        cx.arm(Timer::Reconfigure, self.reconfigure_every_ns);
+        cx.arm(Timer::Reconfigure, self.rules.reconfigure_every);
         let wanted = self.wanted_members();
         let Role::Leader { progress } = &mut self.role else {
             return;
@@ -114,7 +114,7 @@ impl Raft {
         let last_is_committed = self.membership.index() <= self.commit;
         let own_term_is_committed = self.log.term(self.commit) == Some(self.hard.term);
         last_is_committed
-            && (own_term_is_committed || self.variant == Variant::ReconfigureBeforeCommit)
+            && (own_term_is_committed || self.rules.variant == Variant::ReconfigureBeforeCommit)
     }
 
     /// The members without the first one that does not answer or, if all answer, with another node.

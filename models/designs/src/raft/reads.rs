@@ -88,14 +88,14 @@ impl Reads {
 
 impl Raft {
     pub(super) fn read(&mut self, request: Arc<Request>, cx: &mut Cx<'_, Self>) {
-        if self.variant == Variant::StaleLocalRead {
+        if self.rules.variant == Variant::StaleLocalRead {
             let value = self.machine.read(&request.key);
             cx.respond(&request, Reply::Ok(value));
             return;
         }
         // §8: a leader knows what is committed only once it committed an entry of its own term.
         if self.log.term(self.commit) != Some(self.hard.term)
-            && self.variant != Variant::ReadBeforeOwnCommit
+            && self.rules.variant != Variant::ReadBeforeOwnCommit
         {
             cx.sometimes("a read waits for the first commit of a term");
             cx.respond(&request, Reply::Redirect(None));
@@ -176,14 +176,14 @@ impl Raft {
         }
         self.reads.wall_ns = wall_ns;
         let length_ns = self.shortest_election_ns;
-        self.reads.lease_until_ns = match self.variant {
+        self.reads.lease_until_ns = match self.rules.variant {
             Variant::LeaseNoGuard => wall_ns + length_ns,
             _ => self.reads.begun_ns + length_ns.saturating_sub(guard_ns.max(length_ns / 10)),
         };
     }
 
     fn holds_lease(&self, cx: &Cx<'_, Self>) -> bool {
-        let now = match self.variant {
+        let now = match self.rules.variant {
             Variant::LeaseNoGuard => cx.wall(),
             _ => cx.now(),
         };

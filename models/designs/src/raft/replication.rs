@@ -136,7 +136,7 @@ impl Raft {
     /// Sends all members the entries that they lack, or a heartbeat. Both show that the leader is active, so the
     /// next heartbeat is due only after a full interval without messages (§5.2: during idle periods).
     pub(super) fn broadcast(&mut self, cx: &mut Cx<'_, Self>) {
-        cx.arm(Timer::Heartbeat, self.heartbeat_ns);
+        cx.arm(Timer::Heartbeat, self.rules.heartbeat);
         let mut last = None;
         for place in 0..self.peers.len() {
             self.send_append(place, &mut last, cx);
@@ -166,7 +166,7 @@ impl Raft {
         let entries = match last {
             _ if !replicates => None,
             Some(same) if same.0 == next => same.1.clone(),
-            _ => last.insert((next, batch(&self.log, next, self.batch))).1.clone(),
+            _ => last.insert((next, batch(&self.log, next, self.rules.batch))).1.clone(),
         };
         follower.next += entries.as_ref().map_or(0, |entries| entries.len() as u64);
         let peer = follower.peer;
@@ -210,7 +210,7 @@ impl Raft {
         let last = previous_index + entries.len() as u64;
         let new = entries.get(known..).unwrap_or_default();
         self.take(previous_index + 1 + known as u64, new, cx);
-        if self.variant == Variant::TruncateCommitted {
+        if self.rules.variant == Variant::TruncateCommitted {
             self.cut_behind(last.max(self.log.base()), cx);
         }
         self.learn_commit(commit.min(last), cx);
@@ -290,7 +290,7 @@ impl Raft {
         (index, round): (u64, u64),
         cx: &mut Cx<'_, Self>,
     ) {
-        let (last_index, batch) = (self.log.last_index(), self.batch);
+        let (last_index, batch) = (self.log.last_index(), self.rules.batch);
         let Some((place, follower)) = self.answering(from, round) else {
             return;
         };
@@ -324,7 +324,7 @@ impl Raft {
         match next {
             Some(next) if next <= base => self.send_snapshot(position, cx),
             Some(next) => {
-                let entries = batch(&self.log, next, self.batch);
+                let entries = batch(&self.log, next, self.rules.batch);
                 self.send_entries(from, (next, entries), cx);
             }
             None => {}
@@ -335,7 +335,7 @@ impl Raft {
     /// §5.3, §5.4.2: an entry of the leader's own term is committed once a majority has it on disk, and all
     /// earlier entries with it.
     pub(super) fn advance_commit(&mut self, cx: &mut Cx<'_, Self>) {
-        let alone = self.variant == Variant::AckBeforeMajority;
+        let alone = self.rules.variant == Variant::AckBeforeMajority;
         let quorum = if alone { 1 } else { self.majority };
         let Role::Leader { progress } = &self.role else {
             return;
@@ -349,7 +349,7 @@ impl Raft {
         ahead.sort_unstable_by(|a, b| b.cmp(a));
         let candidate = ahead[quorum - 1];
         let own_term = self.log.term(candidate) == Some(self.hard.term);
-        if own_term || self.variant == Variant::CommitPriorTerm {
+        if own_term || self.rules.variant == Variant::CommitPriorTerm {
             self.learn_commit(candidate, cx);
         }
     }

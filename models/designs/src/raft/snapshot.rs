@@ -73,9 +73,9 @@ impl Raft {
     /// Takes a snapshot if the last entry that was applied makes one due.
     pub(super) fn snapshot_if_due(&mut self, cx: &mut Cx<'_, Self>) {
         let index = self.machine.applied();
-        if index.checked_rem(self.snapshot_every) == Some(0) {
+        if index.checked_rem(self.rules.snapshot_every as u64) == Some(0) {
             let term = self.log.term(index).expect("what was just applied is in the log");
-            let with_sessions = self.variant != Variant::SnapshotWithoutSessions;
+            let with_sessions = self.rules.variant != Variant::SnapshotWithoutSessions;
             let state = State(self.machine.encode(with_sessions).into());
             let members = Arc::clone(self.membership.at(index));
             self.keep(Snapshot { index, term, members, state }, cx);
@@ -128,7 +128,7 @@ impl Raft {
         }
         let index = snapshot.index;
         // An older snapshot is a delayed message, and the follower has its entries already.
-        if index > self.commit || self.variant == Variant::InstallOlderSnapshot {
+        if index > self.commit || self.rules.variant == Variant::InstallOlderSnapshot {
             // Figure 13, 6: if the log has the snapshot's last entry, it has all earlier ones, too.
             if self.log.term(index) == Some(snapshot.term) {
                 self.learn_commit(index, cx);

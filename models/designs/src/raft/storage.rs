@@ -108,7 +108,7 @@ impl Raft {
 
     /// Term and vote as they are written to the disk.
     pub(super) fn durable_hard_state(&self) -> HardState {
-        match self.variant {
+        match self.rules.variant {
             Variant::VoteVolatile => HardState { vote: None, ..self.hard },
             _ => self.hard,
         }

@@ -32,7 +32,7 @@ impl Server {
     }
 
     fn read(&mut self, request: Arc<Request>, cx: &mut Cx<'_, Self>) {
-        if self.variant == Variant::StaleLocalRead {
+        if self.rules.variant == Variant::StaleLocalRead {
             let value = self.machine.read(&request.key);
             cx.respond(&request, Reply::Ok(value));
             return;
@@ -68,7 +68,7 @@ impl Server {
         self.confirmed = rest;
         for (_, request) in ready {
             let value = self.machine.read(&request.key);
-            if self.variant == Variant::LeaseReads {
+            if self.rules.variant == Variant::LeaseReads {
                 cx.note(Fact::Custom { name: SmolStr::new_static("leased"), value: Value::Nil });
             }
             cx.failpoint("raft.read_confirmed");

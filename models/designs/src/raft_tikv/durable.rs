@@ -159,7 +159,7 @@ impl Server {
         let epoch = store.hard.term;
         cx.note(Fact::Role { role: SmolStr::new_static("follower"), epoch });
         self.noted.1 = epoch;
-        self.library = self.settings.library(store, self.variant);
+        self.library = self.settings.library(store, &self.rules);
         self.draw_timeout(cx);
     }
 
@@ -205,7 +205,7 @@ impl Server {
     /// Takes a snapshot if the last entry that was applied makes one due.
     pub(super) fn snapshot_if_due(&mut self, cx: &mut Cx<'_, Self>) {
         let index = self.machine.applied();
-        if index.checked_rem(self.snapshot_every) != Some(0) {
+        if index.checked_rem(self.rules.snapshot_every as u64) != Some(0) {
             return;
         }
         let state = self.machine.encode(true);

@@ -28,7 +28,7 @@ impl Server {
             }
             // A leader may send messages before its own disk has synced (thesis §10.2.1).
             self.send(ready.take_messages(), cx);
-            if self.variant == Variant::SendBeforeSync {
+            if self.rules.variant == Variant::SendBeforeSync {
                 self.note_vote(deferred.vote.take(), cx);
                 self.send(ready.take_persisted_messages(), cx);
             }

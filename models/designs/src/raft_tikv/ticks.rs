@@ -5,7 +5,7 @@ use slog::{Discard, Logger, o};
 use wrack_history::setting::Delay;
 use wrack_sim::{Cluster, Cx, NodeId};
 
-use super::info::Variant;
+use super::info::{Rules, Variant};
 use super::store::Store;
 use super::{Server, Timer, library_id};
 
@@ -18,22 +18,18 @@ pub struct Ticks {
     /// The shortest election timeout.
     pub shortest: u64,
     longest: u64,
-    check_quorum: bool,
-    pre_vote: bool,
-    message_bytes: u64,
 }
 
 impl Ticks {
-    pub fn new(cluster: &Cluster, id: NodeId) -> Self {
-        let tick_ns = cluster.duration("tick").max(1);
-        let flag = |name| cluster.settings.flag(name).expect("the parameter is declared");
+    pub fn new(cluster: &Cluster, rules: &Rules, id: NodeId) -> Self {
+        let tick_ns = rules.tick.max(1);
         let delay = cluster.settings.delay("election_timeout").expect("the parameter is declared");
         let (shortest_ns, longest_ns) = match delay {
             Delay::Uniform { min_ns, max_ns } => (min_ns, max_ns),
             Delay::Exponential { min_ns, mean_ns } => (min_ns, min_ns + 2 * mean_ns),
             Delay::LogNormal { median_ns, .. } => (median_ns, 2 * median_ns),
         };
-        let heartbeat = (cluster.duration("heartbeat") / tick_ns).max(1);
+        let heartbeat = (rules.heartbeat / tick_ns).max(1);
         // The library requires elections to take longer than heartbeats.
         let shortest = (shortest_ns / tick_ns).max(heartbeat + 1);
         Self {
@@ -42,14 +38,11 @@ impl Ticks {
             heartbeat,
             shortest,
             longest: (longest_ns / tick_ns).max(shortest),
-            check_quorum: flag("check_quorum"),
-            pre_vote: flag("pre_vote"),
-            message_bytes: cluster.integer("message_bytes") as u64,
         }
     }
 
     /// The library, with its log in `store`.
-    pub fn library(&self, store: Store, variant: Variant) -> RawNode<Store> {
+    pub fn library(&self, store: Store, rules: &Rules) -> RawNode<Store> {
         let config = Config {
             id: self.id,
             election_tick: self.shortest as usize,
@@ -57,11 +50,11 @@ impl Ticks {
             min_election_tick: self.shortest as usize,
             max_election_tick: self.longest as usize + 1,
             applied: store.base(),
-            max_size_per_msg: self.message_bytes,
+            max_size_per_msg: rules.message_bytes as u64,
             // The library accepts lease-based reads only with check-quorum.
-            check_quorum: self.check_quorum || variant == Variant::LeaseReads,
-            pre_vote: self.pre_vote,
-            read_only_option: match variant {
+            check_quorum: rules.check_quorum || rules.variant == Variant::LeaseReads,
+            pre_vote: rules.pre_vote,
+            read_only_option: match rules.variant {
                 Variant::LeaseReads => ReadOnlyOption::LeaseBased,
                 _ => ReadOnlyOption::Safe,
             },

@@ -16,23 +16,10 @@ use wrack_design_kit::{is_read, keyed, own_key};
 use wrack_sim::{Cx, Node, NodeId, Reply, Request, Wire};
 
 use super::message::{Message, Peer};
-
-/// The nodes that serve reads, and what advances the token of a session.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Sessions {
-    /// Any replica that has reached the position of the session.
-    Token,
-    /// The variant `forgets_what_it_read`: the same, but only writes advance the token.
-    WrittenToken,
-    /// The variant `random_replica`: any replica.
-    Anywhere,
-    /// The variant `sticky_only`: the session's own replica, at any position.
-    Sticky,
-}
+use super::{PRIMARY, Variant};
 
 pub struct Gateway {
-    sessions: Sessions,
-    primary: NodeId,
+    variant: Variant,
     replicas: Vec<NodeId>,
     /// The position that each client has seen.
     tokens: BTreeMap<NodeId, u64>,
@@ -42,21 +29,18 @@ pub struct Gateway {
 
 impl Gateway {
     /// A gateway without any session.
-    pub fn new(sessions: Sessions, primary: NodeId, replicas: Vec<NodeId>) -> Self {
-        Self { sessions, primary, replicas, tokens: BTreeMap::new(), boot: 0 }
+    pub(super) fn new(variant: Variant, replicas: Vec<NodeId>) -> Self {
+        Self { variant, replicas, tokens: BTreeMap::new(), boot: 0 }
     }
 
     /// The node that serves a read, and the position that it must have reached.
     fn route(&self, client: NodeId, cx: &mut Cx<'_, Self>) -> (NodeId, u64) {
         let replicas = self.replicas.len() as u64;
         let any = self.replicas[cx.random().below(replicas) as usize];
-        match self.sessions {
-            Sessions::Token | Sessions::WrittenToken => match self.tokens.get(&client) {
-                Some(token) => (any, *token),
-                None => (self.primary, 0),
-            },
-            Sessions::Anywhere => (any, 0),
-            Sessions::Sticky => (self.replicas[client.index() % self.replicas.len()], 0),
+        match self.variant {
+            Variant::RandomReplica => (any, 0),
+            Variant::StickyOnly => (self.replicas[client.index() % self.replicas.len()], 0),
+            _ => self.tokens.get(&client).map_or((PRIMARY, 0), |token| (any, *token)),
         }
     }
 
@@ -68,7 +52,7 @@ impl Gateway {
     /// The session has seen the state at this position.
     fn learn(&mut self, request: &Request, position: u64) {
         let token = self.tokens.entry(request.client).or_default();
-        if self.sessions != Sessions::WrittenToken || !is_read(&request.function) {
+        if self.variant != Variant::ForgetsWhatItRead || !is_read(&request.function) {
             *token = (*token).max(position);
         }
     }
@@ -90,10 +74,10 @@ impl Node for Gateway {
             }
             Wire::Request(request) => {
                 let request = keyed(request, || own_key(cx.random().word(), 0));
-                self.ask((self.primary, 0), request, cx);
+                self.ask((PRIMARY, 0), request, cx);
             }
             Wire::Peer(Peer::Behind { request, boot }) if boot == self.boot => {
-                self.ask((self.primary, 0), request, cx);
+                self.ask((PRIMARY, 0), request, cx);
             }
             Wire::Peer(Peer::Answer { request, boot, value, position }) if boot == self.boot => {
                 self.learn(&request, position);

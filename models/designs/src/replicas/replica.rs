@@ -8,6 +8,7 @@ use wrack_history::{Fact, SmolStr, Value};
 use wrack_sim::{Cx, Node, NodeId, Request, Wire};
 
 use super::message::{Message, Peer};
+use super::{PRIMARY, Variant};
 use crate::authority::Row;
 
 /// Interval at which a replica requests missing writes, in nanoseconds.
@@ -22,9 +23,7 @@ wrack_sim::timers! {
 
 /// A replica. All of its data are in memory, and it requests them again after a restart.
 pub struct Replica {
-    primary: NodeId,
-    /// The variant `unordered_replication`: it applies every write at once, even if earlier ones are missing.
-    unordered: bool,
+    variant: Variant,
     rows: BTreeMap<SmolStr, Row>,
     /// The position of the last write that it has.
     position: u64,
@@ -32,14 +31,14 @@ pub struct Replica {
 
 impl Replica {
     /// An empty replica.
-    pub fn new(primary: NodeId, unordered: bool) -> Self {
-        Self { primary, unordered, rows: BTreeMap::new(), position: 0 }
+    pub(super) fn new(variant: Variant) -> Self {
+        Self { variant, rows: BTreeMap::new(), position: 0 }
     }
 
     fn follow(&mut self, after: u64, writes: &[Arc<Request>], cx: &mut Cx<'_, Self>) {
         if after > self.position {
             cx.sometimes("a write came before the one in front of it");
-            if !self.unordered {
+            if self.variant != Variant::UnorderedReplication {
                 return;
             }
         }
@@ -88,7 +87,7 @@ impl Node for Replica {
     fn on_timer(&mut self, timer: ReplicaTimer, cx: &mut Cx<'_, Self>) {
         match timer {
             ReplicaTimer::Pull => {
-                cx.send(self.primary, Wire::Peer(Peer::Pull { after: self.position }));
+                cx.send(PRIMARY, Wire::Peer(Peer::Pull { after: self.position }));
                 cx.arm(ReplicaTimer::Pull, PULL_NS);
             }
         }

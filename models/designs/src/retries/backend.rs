@@ -12,8 +12,8 @@ use wrack_history::Fact;
 use wrack_history::duration::SECOND;
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
-use super::Rules;
 use super::message::{Message, Peer};
+use super::{Rules, Variant};
 use crate::recover;
 
 /// One record of the log: a command that was executed.
@@ -51,7 +51,7 @@ pub async fn backend(cx: FlowContext<Message>, rules: Rules) {
             this.finish().await;
         }
         if done_ns.is_none() && !this.queue.is_empty() {
-            done_ns = Some(this.cx.now() + rules.work_ns);
+            done_ns = Some(this.cx.now() + rules.work);
         }
     }
 }
@@ -70,7 +70,7 @@ impl Backend {
         let Wire::Peer(Peer::Call { number, request }) = message else {
             return;
         };
-        if self.rules.bounded && self.queue.len() >= self.rules.queue {
+        if self.rules.variant == Variant::Reference && self.queue.len() >= self.rules.queue {
             self.cx.sometimes("there is no room for a call");
             self.cx.send(from, Wire::Peer(Peer::Busy { number }));
         } else {

@@ -15,7 +15,7 @@ use wrack_sim::{FlowContext, Reply, Request, Wire};
 
 use super::breaker::Breaker;
 use super::message::{Message, Peer};
-use super::{BACKEND, Rules};
+use super::{BACKEND, Rules, Variant};
 
 /// What a request adds to the budget, what a retry costs, and the maximum of the budget.
 const SHARE: u64 = 1;
@@ -27,7 +27,7 @@ const BACKOFF_NS: u64 = 50 * MILLISECOND;
 /// A call without an answer.
 struct Call {
     request: Arc<Request>,
-    attempts: u32,
+    attempts: usize,
     /// When the current attempt times out or, if `waits` is set, when the next one is due.
     due_ns: u64,
     waits: bool,
@@ -88,10 +88,16 @@ impl Gateway {
     }
 
     fn attempt(&mut self, number: u64) {
-        if self.rules.open_ns.is_some_and(|ns| !self.breaker.allows(self.cx.now(), ns)) {
+        // How long a circuit breaker stays open, if there is one.
+        let open_ns = match self.rules.variant {
+            Variant::Breaker => Some(500 * MILLISECOND),
+            Variant::SlowBreaker => Some(60_000 * MILLISECOND),
+            _ => None,
+        };
+        if open_ns.is_some_and(|ns| !self.breaker.allows(self.cx.now(), ns)) {
             return self.give_up(number);
         }
-        let due_ns = self.cx.now() + self.rules.timeout_ns;
+        let due_ns = self.cx.now() + self.rules.timeout;
         if let Some(call) = self.calls.get_mut(&number) {
             (call.attempts, call.waits, call.due_ns) = (call.attempts + 1, false, due_ns);
             let request = Arc::clone(&call.request);
@@ -105,11 +111,14 @@ impl Gateway {
             return;
         };
         self.breaker.count(true);
-        let affordable = !self.rules.budgeted || self.budget >= RETRY;
+        let budgeted = matches!(self.rules.variant, Variant::Reference | Variant::UnboundedQueue);
+        let affordable = !budgeted || self.budget >= RETRY;
         if call.attempts < self.rules.attempts && affordable {
             self.budget = self.budget.saturating_sub(RETRY);
-            let longest_ns =
-                if self.rules.backoff { BACKOFF_NS << call.attempts.min(6) } else { 0 };
+            let longest_ns = match self.rules.variant {
+                Variant::RetriesOnly => 0,
+                _ => BACKOFF_NS << call.attempts.min(6),
+            };
             let wait_ns = self.cx.random(|stream| stream.between(longest_ns / 2, longest_ns));
             (call.waits, call.due_ns) = (true, self.cx.now() + wait_ns);
             return;

@@ -17,8 +17,8 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::{Fact, SmolStr};
 use wrack_sim::{FlowContext, Idempotency, NodeId, Reply, Request, Wire};
 
-use super::SERVICES;
 use super::message::{Message, Peer};
+use super::{Rules, SERVICES, Variant};
 use crate::recover;
 
 /// Interval at which a message without an answer is repeated.
@@ -45,15 +45,6 @@ struct Trip {
     step: usize,
     /// When this boot saw the trip first.
     since_ns: u64,
-}
-
-/// The settings of the orchestrator.
-#[derive(Clone, Copy, Debug)]
-pub struct Rules {
-    pub patience_ns: u64,
-    pub cars: i64,
-    /// The variant `lossy_compensation`: what is being cancelled is only in memory.
-    pub forgets: bool,
 }
 
 struct Orchestrator {
@@ -94,7 +85,7 @@ impl Orchestrator {
             self.cx.sometimes("an orchestrator that comes back continues to cancel");
             undoing.push(Arc::clone(&trip.request));
         }
-        if self.rules.forgets {
+        if self.rules.variant == Variant::LossyCompensation {
             undoing.into_iter().for_each(|order| self.apply(&Record(order, State::Cancelled)));
         }
     }
@@ -194,7 +185,7 @@ impl Orchestrator {
     async fn repeat(&mut self) {
         let open = self.open.iter().map(|identity| &self.trips[identity]);
         let late = |trip: &Trip| {
-            trip.state == State::Booking && self.cx.now() >= trip.since_ns + self.rules.patience_ns
+            trip.state == State::Booking && self.cx.now() >= trip.since_ns + self.rules.patience
         };
         let open: Vec<_> = open.map(|trip| (Arc::clone(&trip.request), late(trip))).collect();
         for (order, is_late) in open {

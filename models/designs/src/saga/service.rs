@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use wrack_history::{Fact, SmolStr};
 use wrack_sim::{FlowContext, Idempotency, Request, Wire};
 
+use super::Variant;
 use super::message::{Message, Peer};
 use crate::recover;
 
@@ -31,9 +32,8 @@ struct Service {
     entries: u64,
 }
 
-/// A service as a flow. `remembers` is false in the variant `non_commutative`.
-pub async fn service(cx: FlowContext<Message>, about: (&'static str, i64), remembers: bool) {
-    let (name, pieces) = about;
+/// A service as a flow.
+pub async fn service(cx: FlowContext<Message>, name: &'static str, pieces: i64, variant: Variant) {
     let (steps, booked) = (BTreeMap::new(), BTreeMap::new());
     let mut this = Service { cx, name, pieces, steps, booked, entries: 0 };
     recover(&this.cx).iter().for_each(|record| this.apply(record));
@@ -41,7 +41,7 @@ pub async fn service(cx: FlowContext<Message>, about: (&'static str, i64), remem
         let (from, message) = this.cx.recv().await;
         let answer = match message {
             Wire::Peer(Peer::Book(order)) => this.book(order).await,
-            Wire::Peer(Peer::Cancel(order)) => this.cancel(order, remembers).await,
+            Wire::Peer(Peer::Cancel(order)) => this.cancel(order, variant).await,
             _ => None,
         };
         if let Some(answer) = answer {
@@ -66,12 +66,12 @@ impl Service {
         Some(Peer::Booked(order, booked))
     }
 
-    async fn cancel(&mut self, order: Arc<Request>, remembers: bool) -> Option<Peer> {
+    async fn cancel(&mut self, order: Arc<Request>, variant: Variant) -> Option<Peer> {
         let known = self.steps.get(&order.idempotency?).copied();
         if known.is_none() {
             self.cx.sometimes("a service cancels a step that it does not know");
         }
-        if known == Some(true) || known.is_none() && remembers {
+        if known == Some(true) || known.is_none() && variant != Variant::NonCommutative {
             self.write(Record(Arc::clone(&order), false)).await?;
         }
         Some(Peer::Cancelled(order))

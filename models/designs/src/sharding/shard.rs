@@ -20,9 +20,9 @@ use wrack_history::{Fact, SmolStr};
 use wrack_sim::chance::Digest;
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
-use super::Rules;
 use super::message::{Handover, Message, Peer, Versioned};
 use super::slot::Slot;
+use super::{Rules, Variant};
 use crate::recover;
 
 /// How long a shard waits for an answer before it repeats the message.
@@ -71,8 +71,9 @@ struct Shard {
 
 /// A shard as a flow, which handles one message after the other, with periodic checks in between.
 pub async fn shard(cx: FlowContext<Message>, rules: Rules) {
-    let slots = (0..rules.slots).map(|slot| Slot::new(rules.first_owner(slot))).collect();
-    let pass_ns = cx.now() + cx.random(|stream| stream.between(0, rules.pass_ns));
+    let first_owner = |slot| NodeId((slot % rules.filled.min(rules.shards)) as u16);
+    let slots = (0..rules.slots).map(|slot| Slot::new(first_owner(slot))).collect();
+    let pass_ns = cx.now() + cx.random(|stream| stream.between(0, rules.pass));
     let mut this = Shard { cx, rules, slots, leaving: None, pass_ns };
     this.recover();
     loop {
@@ -126,8 +127,8 @@ impl Shard {
 
     /// Serves a request from its client, or from a shard that considers this one the owner of the slot.
     async fn serve(&mut self, request: Arc<Request>, forwarded: bool) {
-        let slot = slot_of(&request.key, self.rules.slots);
-        let trusts = self.rules.stale_map && forwarded;
+        let slot = slot_of(&request.key, self.rules.slots as u16);
+        let trusts = self.rules.variant == Variant::StaleMap && forwarded;
         let owner = self.slot(slot).owner;
         if owner != self.cx.id() && !trusts {
             if forwarded {
@@ -136,7 +137,7 @@ impl Shard {
             self.cx.send(owner, Wire::Peer(Peer::Forward(request)));
             return;
         }
-        if !self.rules.old_owner_accepts
+        if self.rules.variant != Variant::OldOwnerAccepts
             && let Some(leaving) = self.handing(slot)
         {
             leaving.waiting.push(request);
@@ -182,14 +183,14 @@ impl Shard {
         if self.leaving.is_some() || now_ns < self.pass_ns || self.rules.shards == 1 {
             return;
         }
-        self.pass_ns = now_ns + self.rules.pass_ns;
+        self.pass_ns = now_ns + self.rules.pass;
         let slots = (0..).zip(&self.slots).filter(|(_, slot)| slot.owner == this);
         let Some((slot, found)) = slots.min_by_key(|(_, slot)| slot.epoch) else {
             return;
         };
         let number = self.cx.random(|stream| stream.word());
         let (version, cells) = (found.version, found.since(0).into());
-        let to = NodeId((this.0 + 1) % self.rules.shards);
+        let to = NodeId((this.0 + 1) % self.rules.shards as u16);
         let step = Step::Copying { number, version, cells };
         self.leaving = Some(Leaving { slot, to, step, sent_ns: now_ns, waiting: Vec::new() });
         self.send_step();
@@ -228,7 +229,7 @@ impl Shard {
     fn leave(&mut self, slot: u16, to: NodeId, copied: u64) {
         self.arrived();
         let mut handover = self.slot(slot).handover(slot, copied);
-        if self.rules.retries_left_behind {
+        if self.rules.variant == Variant::RetriesLeftBehind {
             handover.sessions = Sessions::default();
         }
         let step = Step::Handing(Arc::new(handover));
@@ -248,7 +249,7 @@ impl Shard {
             self.cx.failpoint("shard.taken");
             self.cx.sometimes("a slot changes hands");
             let owner = self.cx.id();
-            for other in (0..self.rules.shards).map(NodeId).filter(|other| *other != owner) {
+            for other in (0..self.rules.shards as u16).map(NodeId).filter(|other| *other != owner) {
                 self.cx.send(other, Wire::Peer(Peer::Moved { slot, epoch, owner }));
             }
         }
@@ -295,7 +296,7 @@ impl Shard {
         match record {
             Record::Command(slot, request) => _ = self.execute(slot, &request),
             Record::Copied(slot, cells) => {
-                self.slot(slot).merge(&cells, rules.backfill_overwrites);
+                self.slot(slot).merge(&cells, rules.variant == Variant::BackfillOverwrites);
             }
             Record::Leaving(slot, to) => self.leave(slot, to, 0),
             Record::Taken(handover) => {

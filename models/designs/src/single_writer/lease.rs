@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use wrack_sim::{FlowContext, NodeId, Wire};
 
 use super::message::{Message, Peer};
+use super::{Rules, Variant};
 
 /// The cell that holds the last grant.
 const GRANT: &str = "grant";
@@ -37,15 +38,6 @@ enum Decision {
     Refuse(NodeId),
 }
 
-/// Settings of the service.
-#[derive(Clone, Copy, Debug)]
-pub struct Rules {
-    /// Length of a lease, in nanoseconds.
-    pub ttl_ns: u64,
-    /// Promotes a standby as soon as the holder misses a renewal (variant `dual_owner`).
-    pub promotes: bool,
-}
-
 /// The service as a flow, which handles one bid after the other.
 pub async fn lease(cx: FlowContext<Message>, rules: Rules) {
     let mut grant = recover(&cx);
@@ -56,9 +48,9 @@ pub async fn lease(cx: FlowContext<Message>, rules: Rules) {
         let Wire::Peer(Peer::Acquire { bid, sent_ns }) = message else {
             continue;
         };
-        let runs = cx.now() < renewed_ns + rules.ttl_ns;
-        let missed = cx.now() >= renewed_ns + rules.ttl_ns / 2;
-        let decision = match rules.promotes && missed {
+        let runs = cx.now() < renewed_ns + rules.lease;
+        let missed = cx.now() >= renewed_ns + rules.lease / 2;
+        let decision = match rules.variant == Variant::DualOwner && missed {
             true => promote(grant, (from, bid)),
             false => decide(grant, runs, (from, bid)),
         };

@@ -26,23 +26,10 @@ use super::journal::Journal;
 use super::message::{Message, Peer};
 use super::ownership::Ownership;
 use super::state::State;
+use super::{Rules, Variant};
 
 /// Interval at which an owner looks for messages that the store has not answered, in nanoseconds.
 const RESEND_NS: u64 = 200_000_000;
-
-/// Settings of an owner.
-#[derive(Clone, Copy, Debug)]
-pub struct Rules {
-    /// The lease service.
-    pub lease: NodeId,
-    pub store: NodeId,
-    /// Length of a lease.
-    pub ttl_ns: u64,
-    /// How long before its end an owner stops; at most half of the lease counts.
-    pub guard_ns: u64,
-    /// The variant `ack_early`.
-    pub ack_early: bool,
-}
 
 wrack_sim::timers! {
     pub enum OwnerTimer {
@@ -65,6 +52,8 @@ struct Held {
 /// An owner, or a standby.
 pub struct Owner {
     rules: Rules,
+    lease_service: NodeId,
+    store: NodeId,
     journal: Journal,
     bid: u64,
     held: Option<Held>,
@@ -119,9 +108,11 @@ impl Node for Owner {
 
 impl Owner {
     /// An owner that has not started yet.
-    pub fn new(rules: Rules) -> Self {
+    pub(super) fn new(rules: Rules, lease_service: NodeId, store: NodeId) -> Self {
         Self {
             rules,
+            lease_service,
+            store,
             journal: Journal::default(),
             bid: 0,
             held: None,
@@ -143,7 +134,7 @@ impl Owner {
         cx.failpoint("owner.received");
         let placed = self.journal.append(request, cx);
         ownership.execute(placed);
-        if self.rules.ack_early {
+        if self.rules.variant == Variant::AckEarly {
             ownership.answer_early(cx);
         }
     }
@@ -197,7 +188,7 @@ impl Owner {
     /// Asks for the lease or for its renewal, and schedules the next attempt in case there is no answer.
     fn bid(&mut self, cx: &mut Cx<'_, Self>) {
         let (bid, sent_ns) = (self.bid, cx.now());
-        cx.send(self.rules.lease, Wire::Peer(Peer::Acquire { bid, sent_ns }));
+        cx.send(self.lease_service, Wire::Peer(Peer::Acquire { bid, sent_ns }));
         let after_ns = self.pause_ns(cx);
         cx.arm(OwnerTimer::Bid, after_ns);
     }
@@ -205,13 +196,13 @@ impl Owner {
     /// The time between two bids: a random time of up to a twentieth of a lease, and at least half of
     /// that, so that standbys do not bid at the same time.
     fn pause_ns(&self, cx: &mut Cx<'_, Self>) -> u64 {
-        let longest_ns = self.rules.ttl_ns / 20;
+        let longest_ns = self.rules.lease / 20;
         cx.random().between(longest_ns / 2, longest_ns)
     }
 
     fn granted(&mut self, epoch: u64, sent_ns: u64, cx: &mut Cx<'_, Self>) {
-        let guard_ns = self.rules.guard_ns.min(self.rules.ttl_ns / 2);
-        let mut until_ns = sent_ns + self.rules.ttl_ns - guard_ns;
+        let guard_ns = self.rules.guard.min(self.rules.lease / 2);
+        let mut until_ns = sent_ns + self.rules.lease - guard_ns;
         if until_ns <= cx.now() {
             return;
         }
@@ -222,7 +213,7 @@ impl Owner {
         }
         let is_new = self.held.replace(Held { epoch, until_ns }).is_none();
         cx.arm(OwnerTimer::Expire, until_ns - cx.now());
-        cx.arm(OwnerTimer::Bid, self.rules.ttl_ns / 3);
+        cx.arm(OwnerTimer::Bid, self.rules.lease / 3);
         if is_new {
             self.resend(cx);
         }
@@ -235,7 +226,7 @@ impl Owner {
             return;
         }
         let state = Arc::unwrap_or_clone(state);
-        let mut ownership = Ownership::new(epoch, self.rules.store, state);
+        let mut ownership = Ownership::new(epoch, self.store, state);
         for placed in self.journal.take_unconfirmed() {
             if ownership.execute(placed) {
                 cx.sometimes("a command is finished from the journal");
@@ -253,7 +244,7 @@ impl Owner {
         };
         match &mut self.ownership {
             Some(ownership) => ownership.send_again(cx),
-            None => cx.send(self.rules.store, Wire::Peer(Peer::Load { epoch })),
+            None => cx.send(self.store, Wire::Peer(Peer::Load { epoch })),
         }
         cx.arm(OwnerTimer::Resend, RESEND_NS);
     }

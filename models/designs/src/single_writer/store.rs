@@ -3,8 +3,7 @@
 //! ```text
 //! gather ─▶ check the epoch ─▶ append ─▶ one sync for all ─▶ apply ─▶ answer
 //! ```
-//! - *Fence.* It durably keeps the highest epoch that has loaded the state, and rejects lower ones
-//!   ([`Fence`] lists the variants).
+//! - *Fence.* It durably keeps the highest epoch that has loaded the state, and rejects lower ones.
 //! - *Order.* It accepts the commands of an owner in its epoch by consecutive numbers. It ignores those
 //!   after a gap, and the owner sends them again. So duplicated and reordered messages have no effect.
 //! - *Durable before visible.* Nothing is applied, answered or loaded before it is on the disk.
@@ -21,25 +20,13 @@ use wrack_design_kit::Recall;
 use wrack_history::{Fact, SmolStr, Value};
 use wrack_sim::{FlowContext, NodeId, Request, Wire};
 
+use super::Variant;
 use super::message::{Command, Message, Overwrite, Peer};
 use super::state::State;
 use crate::recover;
 
 /// The name of the fenced resource in the fact `accepted`.
 const RESOURCE: SmolStr = SmolStr::new_static("store");
-
-/// How the store treats epochs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fence {
-    /// It keeps the highest one durably, and rejects lower ones.
-    Kept,
-    /// The variant `no_fencing`: it does not compare epochs at all.
-    Absent,
-    /// The variant `unchecked_token`: it does not compare the epochs of writes.
-    Unchecked,
-    /// The variant `token_volatile`: it keeps the highest one in memory only.
-    Volatile,
-}
 
 /// One record of the log; the state is a fold over them.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -73,14 +60,14 @@ type Appended = Vec<Record>;
 
 struct Store {
     cx: FlowContext<Message>,
-    fence: Fence,
+    variant: Variant,
     epochs: Epochs,
     state: State,
 }
 
 /// The store as a flow, which handles one batch after the other.
-pub async fn store(cx: FlowContext<Message>, fence: Fence) {
-    let mut store = Store { cx, fence, epochs: Epochs::default(), state: State::default() };
+pub async fn store(cx: FlowContext<Message>, variant: Variant) {
+    let mut store = Store { cx, variant, epochs: Epochs::default(), state: State::default() };
     store.recover();
     loop {
         let batch = store.cx.recv_all().await;
@@ -143,7 +130,7 @@ impl Store {
             Peer::Load { epoch } => {
                 if epoch > self.epochs.fence {
                     self.epochs.fence = epoch;
-                    if self.fence != Fence::Volatile {
+                    if self.variant != Variant::TokenVolatile {
                         self.append(Record::Fence { epoch }, appended);
                     }
                 }
@@ -170,10 +157,10 @@ impl Store {
 
     /// Whether a higher epoch has loaded the state. This comparison is the fence.
     fn is_over(&self, epoch: u64, message: &Peer) -> bool {
-        let compares = match self.fence {
-            Fence::Kept | Fence::Volatile => true,
-            Fence::Unchecked => !matches!(message, Peer::Write { .. }),
-            Fence::Absent => false,
+        let compares = match self.variant {
+            Variant::UncheckedToken => !matches!(message, Peer::Write { .. }),
+            Variant::NoFencing => false,
+            _ => true,
         };
         compares && epoch < self.epochs.fence
     }

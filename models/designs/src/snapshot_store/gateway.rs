@@ -15,16 +15,14 @@ use wrack_history::{SmolStr, Value};
 use wrack_sim::{Cx, Node, NodeId, Reply, Wire};
 
 use super::message::{Attempt, Commit, Message, Peer};
+use super::{Rules, Variant};
 use crate::micros::{Micro, micros};
 
 pub struct Gateway {
     /// The store of all objects.
     pub store: NodeId,
-    /// Number of conflicts after which it gives up on a request.
-    pub conflicts_max: u32,
-    /// The variant `cached_snapshot`: how long it reuses the last snapshot that it received.
-    pub cached_ns: Option<u64>,
-    /// That snapshot, and the time of its arrival.
+    pub(super) rules: Rules,
+    /// The last snapshot that it received, and the time of its arrival.
     pub cached: Option<(u64, u64)>,
 }
 
@@ -48,7 +46,7 @@ impl Node for Gateway {
             }
             Wire::Peer(Peer::Conflict(attempt)) => {
                 let (request, conflicts) = (Arc::clone(&attempt.request), attempt.conflicts + 1);
-                if conflicts > self.conflicts_max {
+                if conflicts as usize > self.rules.conflicts {
                     cx.sometimes("a transaction met too many conflicts");
                     // Never a final failure: the network may deliver the request again.
                     let why = SmolStr::new_static("too many conflicts with other transactions");
@@ -73,11 +71,12 @@ impl Gateway {
             return cx.respond(&attempt.request, Reply::Fail(why));
         };
         let reads_only = micros.iter().all(|(_, micro)| *micro == Micro::Read);
-        let fresh = self.cached.zip(self.cached_ns).filter(|((_, since_ns), cached_ns)| {
-            reads_only && cx.now() < since_ns.saturating_add(*cached_ns)
+        let reuses = reads_only && self.rules.variant == Variant::CachedSnapshot;
+        let fresh = self.cached.filter(|(_, since_ns)| {
+            reuses && cx.now() < since_ns.saturating_add(self.rules.cached)
         });
         match fresh {
-            Some(((snapshot, _), _)) => self.send(Peer::Read(attempt, snapshot), cx),
+            Some((snapshot, _)) => self.send(Peer::Read(attempt, snapshot), cx),
             None => self.send(Peer::Begin(attempt), cx),
         }
     }

@@ -18,7 +18,7 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::{Fact, Value};
 use wrack_sim::{FlowContext, Reply, Request, Wire};
 
-use super::Validate;
+use super::Variant;
 use super::message::{Attempt, Commit, Message, Peer};
 use crate::micros::micros;
 use crate::recover;
@@ -30,7 +30,7 @@ const PRIORITY_NS: u64 = 500 * MILLISECOND;
 
 struct Store {
     cx: FlowContext<Message>,
-    validate: Validate,
+    variant: Variant,
     /// The number of the last commit.
     last: u64,
     /// The values of each object, with the numbers of their commits, in order.
@@ -41,9 +41,9 @@ struct Store {
 }
 
 /// The store as a flow, which handles one message after the other.
-pub async fn store(cx: FlowContext<Message>, validate: Validate) {
+pub async fn store(cx: FlowContext<Message>, variant: Variant) {
     let (versions, sessions) = (BTreeMap::new(), Sessions::default());
-    let mut store = Store { cx, validate, last: 0, versions, sessions, priority: None };
+    let mut store = Store { cx, variant, last: 0, versions, sessions, priority: None };
     store.recover();
     loop {
         let (from, message) = store.cx.recv().await;
@@ -144,10 +144,10 @@ impl Store {
         };
         let reads = commit.reads.iter().any(newer);
         let writes = commit.writes.iter().any(|(object, _)| newer(object));
-        match self.validate {
-            Validate::All => reads || writes,
-            Validate::Writes => writes,
-            Validate::Nothing => false,
+        match self.variant {
+            Variant::WriteSkew => writes,
+            Variant::LastWriterWins => false,
+            _ => reads || writes,
         }
     }
 

@@ -14,13 +14,18 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wrack_design_kit::is_read;
+use wrack_history::duration::MILLISECOND;
 use wrack_history::{SmolStr, Value};
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
-use super::Rules;
 use super::message::{Message, Part, Peer, Vote};
+use super::{Rules, Variant};
 use crate::recover;
 
+/// Interval at which the coordinator checks its timeouts.
+const TICK_NS: u64 = 20 * MILLISECOND;
+/// How long the coordinator waits for votes, and for acknowledgements before it resends a decision.
+const PREPARE_NS: u64 = 300 * MILLISECOND;
 #[derive(Serialize, Deserialize)]
 enum Record {
     /// A boot: the numbers of its transactions start with this.
@@ -76,7 +81,7 @@ pub async fn coordinator(cx: FlowContext<Message>, rules: Rules) {
     };
     this.recover().await;
     loop {
-        let batch = this.cx.within(rules.tick_ns, this.cx.recv_all()).await;
+        let batch = this.cx.within(TICK_NS, this.cx.recv_all()).await;
         let mut ready = Vec::new();
         for (from, message) in batch.unwrap_or_default() {
             ready.extend(this.receive(from, message));
@@ -88,7 +93,7 @@ pub async fn coordinator(cx: FlowContext<Message>, rules: Rules) {
 
 impl Coordinator {
     async fn recover(&mut self) {
-        if self.rules.volatile_coordinator {
+        if self.rules.variant == Variant::VolatileCoordinator {
             // Without a log it cannot know which numbers were used, so it starts with a random one.
             self.epoch = self.cx.random(|stream| 1 + stream.below(1 << 30));
             return;
@@ -113,7 +118,7 @@ impl Coordinator {
             if self.cx.sync().await.is_ok() {
                 return;
             }
-            self.cx.sleep(self.rules.tick_ns).await;
+            self.cx.sleep(TICK_NS).await;
         }
     }
 
@@ -210,7 +215,7 @@ impl Coordinator {
                 .cx
                 .respond(&request, Reply::Unknown(SmolStr::new_static("accounts are busy")));
         }
-        let longest_ns = self.rules.tick_ns << tries.min(4);
+        let longest_ns = TICK_NS << tries.min(4);
         let wait_ns = self.cx.random(|stream| stream.between(longest_ns / 4, longest_ns));
         self.again.push((self.cx.now() + wait_ns, tries + 1, request));
     }
@@ -221,7 +226,7 @@ impl Coordinator {
             return;
         }
         self.cx.failpoint("coordinator.prepared");
-        if !self.rules.volatile_coordinator {
+        if self.rules.variant != Variant::VolatileCoordinator {
             for transaction in &ready {
                 let parties = self.running[transaction].parts.keys().copied().collect();
                 self.cx.append(&Record::Commit(*transaction, parties));
@@ -260,7 +265,7 @@ impl Coordinator {
         committed.waiting.remove(&from);
         if committed.waiting.is_empty() {
             self.committed.remove(&transaction);
-            if !self.rules.volatile_coordinator {
+            if self.rules.variant != Variant::VolatileCoordinator {
                 // This record is not synced. If it is lost, the decision is sent once more.
                 self.cx.append(&Record::End(transaction));
             }
@@ -271,7 +276,7 @@ impl Coordinator {
     fn answer(&self, from: NodeId, transaction: u64) {
         let committed = self.committed.contains_key(&transaction);
         let ours = transaction >> 32 == self.epoch;
-        let unknown = self.rules.volatile_coordinator && !ours;
+        let unknown = self.rules.variant == Variant::VolatileCoordinator && !ours;
         if !committed && (unknown || self.running.contains_key(&transaction)) {
             return;
         }
@@ -280,7 +285,7 @@ impl Coordinator {
 
     fn check_timeouts(&mut self) {
         let now_ns = self.cx.now();
-        let is_late = |running: &Running| now_ns >= running.began_ns + self.rules.prepare_ns;
+        let is_late = |running: &Running| now_ns >= running.began_ns + PREPARE_NS;
         let late = self.running.iter().filter(|(_, running)| is_late(running));
         let late: Vec<u64> = late.map(|(transaction, _)| *transaction).collect();
         late.into_iter().for_each(|transaction| self.try_again(transaction));
@@ -292,7 +297,7 @@ impl Coordinator {
         }
         let mut committed = std::mem::take(&mut self.committed);
         for (transaction, committed) in &mut committed {
-            if now_ns >= committed.sent_ns + self.rules.prepare_ns {
+            if now_ns >= committed.sent_ns + PREPARE_NS {
                 committed.sent_ns = now_ns;
                 self.send_decision(*transaction, committed);
             }

@@ -12,12 +12,16 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wrack_design_kit::{Recall, Sessions};
+use wrack_history::duration::MILLISECOND;
 use wrack_history::{Fact, SmolStr, Value};
 use wrack_sim::{FlowContext, Idempotency, NodeId, Reply, Wire};
 
 use super::message::{Message, Part, Peer, Vote};
-use super::{COORDINATOR, Rules};
+use super::{COORDINATOR, Rules, Variant};
 use crate::recover;
+
+/// Interval at which a shard in doubt asks for the decision.
+const INQUIRE_NS: u64 = 200 * MILLISECOND;
 
 /// One record of the log; the state is a fold over them.
 #[derive(Serialize, Deserialize)]
@@ -59,7 +63,7 @@ pub async fn shard(cx: FlowContext<Message>, rules: Rules) {
     };
     this.recover();
     loop {
-        let batch = this.cx.within(rules.inquire_ns, this.cx.recv_all()).await;
+        let batch = this.cx.within(INQUIRE_NS, this.cx.recv_all()).await;
         for (from, message) in batch.unwrap_or_default() {
             if let Wire::Peer(peer) = message {
                 this.receive(from, peer).await;
@@ -133,7 +137,7 @@ impl Shard {
         }
         let vote = Vote::Yes(self.found(&part));
         let record = Record::Prepared(transaction, Arc::clone(&part));
-        if self.rules.no_prepare_fsync {
+        if self.rules.variant == Variant::NoPrepareFsync {
             self.cx.append(&record);
             self.apply(&record);
         } else if !self.write(&record).await {
@@ -200,12 +204,13 @@ impl Shard {
         let now_ns = self.cx.now();
         let mut given_up = Vec::new();
         for (transaction, prepared) in &mut self.prepared {
-            if now_ns >= prepared.asked_ns + self.rules.inquire_ns {
+            if now_ns >= prepared.asked_ns + INQUIRE_NS {
                 prepared.asked_ns = now_ns;
                 self.cx.send(COORDINATOR, Wire::Peer(Peer::Inquire(*transaction)));
             }
-            let patient = self.rules.give_up_ns.is_none_or(|ns| now_ns < prepared.since_ns + ns);
-            if !patient {
+            if self.rules.variant == Variant::HeuristicAbort
+                && now_ns >= prepared.since_ns + self.rules.give_up
+            {
                 given_up.push(*transaction);
             }
         }

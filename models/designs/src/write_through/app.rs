@@ -7,22 +7,12 @@ use std::sync::Arc;
 use wrack_design_kit::{is_read, keyed, own_key};
 use wrack_sim::{Cx, Node, NodeId, Reply, Request, Wire};
 
+use super::Variant;
 use super::message::{Message, Peer};
-
-/// Where a change goes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Writes {
-    /// To the database, and then to the cache.
-    Through,
-    /// The variant `cache_only_write`: to the cache.
-    CacheOnly,
-    /// The variant `set_before_commit`: to the cache, and then to the database.
-    CacheFirst,
-}
 
 /// An app.
 pub struct App {
-    pub writes: Writes,
+    pub(super) variant: Variant,
     pub cache: NodeId,
     pub database: NodeId,
 }
@@ -30,9 +20,9 @@ pub struct App {
 impl App {
     fn change(&self, request: Arc<Request>, cx: &mut Cx<'_, Self>) {
         let request = keyed(request, || own_key(cx.random().word(), 0));
-        match self.writes {
-            Writes::Through => cx.send(self.database, Wire::Peer(Peer::Commit(request))),
-            Writes::CacheOnly | Writes::CacheFirst => {
+        match self.variant {
+            Variant::Reference => cx.send(self.database, Wire::Peer(Peer::Commit(request))),
+            Variant::CacheOnlyWrite | Variant::SetBeforeCommit => {
                 cx.send(self.cache, Wire::Peer(Peer::Execute(request)));
             }
         }
@@ -59,13 +49,13 @@ impl Node for App {
             }
             Wire::Peer(Peer::Committed(request, reply, row)) => {
                 cx.failpoint("app.committed");
-                if self.writes == Writes::Through {
+                if self.variant == Variant::Reference {
                     cx.send(self.cache, Wire::Peer(Peer::Set(row)));
                 }
                 cx.respond(&request, reply);
             }
-            Wire::Peer(Peer::Executed(request, reply)) => match self.writes {
-                Writes::CacheOnly => cx.respond(&request, reply),
+            Wire::Peer(Peer::Executed(request, reply)) => match self.variant {
+                Variant::CacheOnlyWrite => cx.respond(&request, reply),
                 _ => cx.send(self.database, Wire::Peer(Peer::Commit(request))),
             },
             _ => {}
