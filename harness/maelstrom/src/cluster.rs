@@ -309,7 +309,7 @@ impl Driver for Programs {
         let unserved = hub.unserved().into_iter().filter(|_| hub.dialect.like_maelstrom);
         let doubts = unserved.map(|kind| Doubt::Untested(format!("no `{kind}` request succeeded")));
         let (doubts, late_ns) = (doubts.collect(), self.late_ns_max);
-        Stopped { doubts, late_ns, ..Stopped::new(recording, end_ns) }
+        Stopped { logs: hub.logs.take(), doubts, late_ns, ..Stopped::new(recording, end_ns) }
     }
 }
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use rustc_hash::FxHashMap;
 use serde_json::{Value as Json, json};
 use wrack_driver::Refusal;
+use wrack_history::picture::Mark;
 use wrack_history::{FactRecord, SmolStr, Value};
 use wrack_scenario::system::{Programs, Requests, Time};
 use wrack_sim::{NodeId, Reply, Request, Response};
@@ -45,6 +46,8 @@ pub(crate) struct Hub {
     objections: RefCell<BTreeMap<NodeId, String>>,
     /// The first finding of each kind that breaks no guarantee.
     pub remarks: RefCell<BTreeMap<&'static str, FactRecord>>,
+    /// The lines that programs have logged.
+    pub logs: RefCell<Vec<Mark>>,
     /// Whether all programs were ready once.
     pub has_begun: Cell<bool>,
     /// Whether time is that of the machine.
@@ -111,6 +114,7 @@ impl Hub {
             trouble: RefCell::default(),
             objections: RefCell::default(),
             remarks: RefCell::default(),
+            logs: RefCell::default(),
             has_begun: Cell::default(),
             is_real: programs.time == Time::Real,
             digest: Cell::default(),

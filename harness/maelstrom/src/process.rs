@@ -5,10 +5,11 @@ mod alarm;
 mod guard;
 #[cfg_attr(not(target_os = "linux"), path = "process/idle_elsewhere.rs")]
 mod idle;
+mod log;
 #[cfg(target_os = "linux")]
 mod sleep;
 
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
@@ -23,13 +24,12 @@ use crate::command::Command;
 use guard::Group;
 pub(crate) use idle::Rest;
 use idle::Watched;
+use log::Log;
 
 /// Number of bytes that are read at once.
 const CHUNK: usize = 1 << 16;
 /// The longest line. A program that writes more without a line break is stopped.
 const LINE_MAX: usize = 1 << 26;
-/// The number of lines of its log that a message quotes.
-const LOG_LINES: usize = 5;
 
 /// A running program. It is killed with all its children when this is dropped.
 pub(crate) struct Process {
@@ -45,7 +45,7 @@ pub(crate) struct Process {
     line: usize,
     /// The length of the part of this line that has no line break.
     searched: usize,
-    log: PathBuf,
+    log: Log,
     /// Outside of the program, their placeholders stand for them.
     secrets: Secrets,
     /// Whether the last read got everything that the program had written.
@@ -58,7 +58,7 @@ impl Process {
     /// Starts a program in a folder, with a file for its standard error.
     pub fn start(command: &Command, folder: &Path, log: PathBuf) -> io::Result<Self> {
         fs::create_dir_all(folder)?;
-        let errors = File::options().create(true).append(true).open(&log)?;
+        let (log, errors) = Log::open(log, command.secrets.clone())?;
         let (group, mut child) = Group::spawn(
             std::process::Command::new(&command.words[0])
                 .args(&command.words[1..])
@@ -182,14 +182,12 @@ impl Process {
                 _ => break "it closed its standard output".to_owned(),
             }
         };
-        let log = fs::read(&self.log).unwrap_or_default();
-        let log = self.secrets.mask(&String::from_utf8_lossy(&log));
-        let lines: Vec<&str> = log.lines().filter(|line| !line.trim().is_empty()).collect();
-        let last = &lines[lines.len().saturating_sub(LOG_LINES)..];
-        match last.is_empty() {
-            true => format!("{status}; its standard error is empty"),
-            false => format!("{status}; its standard error ends with: {}", last.join(" | ")),
-        }
+        format!("{status}; {}", self.log.ending())
+    }
+
+    /// The next line that the program has logged, if there is a whole one.
+    pub fn logged(&mut self) -> Option<String> {
+        self.log.line()
     }
 
     /// What the program does now.
@@ -215,11 +213,6 @@ impl Drop for Process {
     fn drop(&mut self) {
         self.group.signal(Signal::KILL);
         let _ = self.child.wait();
-        if !self.secrets.is_empty()
-            && let Ok(log) = fs::read(&self.log)
-        {
-            let _ = fs::write(&self.log, self.secrets.mask(&String::from_utf8_lossy(&log)));
-        }
     }
 }
 

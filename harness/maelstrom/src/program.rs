@@ -6,6 +6,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use wrack_driver::Refusal;
+use wrack_history::picture::Mark;
 use wrack_history::{Fact, FactRecord, Value};
 use wrack_scenario::system::CONNECTED;
 use wrack_sim::chance::Digest;
@@ -107,6 +108,10 @@ impl Program {
                 }
             }
             let Some(process) = &mut self.process else { return };
+            while let Some(text) = process.logged() {
+                let line = Mark { ns: cx.now(), node: self.id.0, text: text.into() };
+                self.hub.logs.borrow_mut().push(line);
+            }
             if process.has_ended() {
                 let end = process.end();
                 self.process = None;

@@ -15,7 +15,7 @@ workload = { name = "register", clients = 2, keys = 20, rate = "100/s" }
 phases = { faults = "1s", quiet = "1s" }
 "#;
 
-/// A node for Maelstrom that forgets some values.
+/// A node for Maelstrom that logs each request, and forgets some values.
 const PROGRAMS: &str = r#"
 [system]
 nodes = 1
@@ -51,9 +51,11 @@ fn check(kind: &Kind<'_>) {
     let store = read("harness/benchmarks/virtual/store.py")
         .replace("if words[2:]", "if False")
         .replace("        with lock:", "        print(self.path, flush=True)\n        with lock:");
+    let node = read("harness/wrack/tests/maelstrom/node.py")
+        .replace("    reply = answer(", "    print(body, file=sys.stderr)\n    reply = answer(");
     for (name, text) in [
         ("design.toml", format!("{TWO_SERVICES}{BLIND}")),
-        ("node.py", read("harness/wrack/tests/maelstrom/node.py")),
+        ("node.py", node),
         ("programs.toml", format!("{HEAD}{PROGRAMS}{MINIMUM}")),
         ("system.toml", format!("{HEAD}{SYSTEM}{MINIMUM}")),
         ("store.py", store),
@@ -91,7 +93,7 @@ fn each_kind_of_run_tells_its_anomaly_in_the_same_sections() {
         has_messages: true,
         has_logs: false,
     };
-    let programs = Kind { command: "run ./programs.toml -v", ..design };
+    let programs = Kind { command: "run ./programs.toml -v", has_logs: true, ..design };
     let real_time = Kind {
         command: "run ./system.toml -v",
         faults: "It was not tested which faults the anomaly needs.",
