@@ -279,87 +279,54 @@ fn trim(state: &mut Vec<i128>) {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Operation, Value};
-
     use super::Bank;
-    use crate::testing::{check_refused, info, ok};
-    use crate::{Model, replay};
+    use crate::replay;
+    use crate::testing::{check_from, check_refused, operations, started};
 
-    fn accounts(balances: &[(&str, i64)]) -> Value {
-        Value::list(
-            balances
-                .iter()
-                .map(|(account, balance)| Value::pair((*account).into(), (*balance).into())),
-        )
-    }
+    const START: &str = "[[a, 5], [b, 0]]";
 
-    fn transfer(from: &str, to: &str, amount: i64) -> Operation {
-        let argument = Value::list([from.into(), to.into(), amount.into()]);
-        ok("transfer", argument, Value::Nil)
-    }
-
-    fn read(balances: &[(&str, i64)]) -> Operation {
-        ok("read", Value::Nil, accounts(balances))
-    }
-
-    fn bank(overdraft: bool) -> Bank {
-        let mut bank = Bank { overdraft, ..Bank::default() };
-        bank.start_at(&accounts(&[("a", 5), ("b", 0)])).unwrap();
-        bank
+    fn check(steps: &str, legal: bool) {
+        check_from::<Bank>(START, steps, legal);
     }
 
     #[test]
     fn transfers_neither_create_nor_destroy_money() {
-        let bank = bank(false);
-        let after = |found: &[(&str, i64)]| {
-            replay(bank.clone(), &[transfer("a", "b", 3), read(found)]).unwrap()
-        };
-        assert!(after(&[("a", 2), ("b", 3)]) && after(&[("b", 3)]) && after(&[]));
-        assert!(!after(&[("a", 5), ("b", 0)]) && !after(&[("a", 2), ("b", 2)]));
-        assert!(!after(&[("a", 2), ("a", 3)]));
-        assert_eq!(bank.total(), Some(5));
-        let doubtful = info("transfer", Value::list(["a".into(), "b".into(), 1.into()]));
-        assert_eq!(replay(bank, &[doubtful, read(&[("a", 4)])]), Ok(true));
+        check("transfer [a, b, 3]; read = [[a, 2], [b, 3]]; read = [[b, 3]]; read = []", true);
+        check("transfer [a, b, 3]; read = [[a, 5], [b, 0]]", false);
+        check("transfer [a, b, 3]; read = [[a, 2], [b, 2]]", false);
+        check("transfer [a, b, 3]; read = [[a, 2], [a, 3]]", false);
+        check("transfer [a, b, 1] = ?; read = [[a, 4]]", true);
+        assert_eq!(started::<Bank>(START).unwrap().total(), Some(5));
     }
 
     #[test]
     fn an_account_is_opened_with_new_money() {
-        let open = ok("open", Value::pair("c".into(), 7.into()), Value::Nil);
-        let after = |found: &[(&str, i64)]| {
-            replay(bank(false), &[open.clone(), transfer("c", "a", 3), read(found)]).unwrap()
-        };
-        assert!(after(&[("a", 8), ("b", 0), ("c", 4)]));
-        assert!(!after(&[("a", 5), ("b", 0), ("c", 7)]));
-        assert_eq!(replay(bank(false), [&open, &open]), Ok(false));
+        check("open [c, 7]; transfer [c, a, 3]; read = [[a, 8], [b, 0], [c, 4]]", true);
+        check("open [c, 7]; transfer [c, a, 3]; read = [[a, 5], [b, 0], [c, 7]]", false);
+        check("open [c, 7]; open [c, 7]", false);
     }
 
     #[test]
     fn an_account_is_overdrawn_only_where_that_is_allowed() {
-        let much = [transfer("a", "b", 6), read(&[("a", -1), ("b", 6)])];
-        assert_eq!(replay(bank(false), &much), Ok(false));
-        assert_eq!(replay(bank(true), &much), Ok(true));
-        let refused =
-            |amount: i64| Operation { result: false.into(), ..transfer("a", "b", amount) };
-        assert_eq!(replay(bank(false), &[refused(6), read(&[("a", 5)])]), Ok(true));
-        assert_eq!(replay(bank(false), &[refused(5)]), Ok(false));
-        assert_eq!(replay(bank(true), &[refused(6)]), Ok(false));
+        let much = "transfer [a, b, 6]; read = [[a, -1], [b, 6]]";
+        check(much, false);
+        check("transfer [a, b, 6] = false; read = [[a, 5]]", true);
+        check("transfer [a, b, 5] = false", false);
+        let bank = Bank { overdraft: true, ..started(START).unwrap() };
+        assert_eq!(replay(bank.clone(), &operations(much)), Ok(true));
+        assert_eq!(replay(bank, &operations("transfer [a, b, 6] = false")), Ok(false));
     }
 
     #[test]
     fn invalid_operations_are_refused() {
         check_refused::<Bank>(
-            transfer("a", "b", -1),
-            "operation 0: transfer needs [from, to, amount] with an amount that is not negative, \
-             not [\"a\", \"b\", -1]",
+            "transfer [a, b, -1]",
+            "transfer needs [from, to, amount] with an amount that is not negative, not \
+             [\"a\", \"b\", -1]",
         );
-        check_refused::<Bank>(
-            ok("read", Value::Nil, 7),
-            "operation 0: read needs a list of [account, balance] as its result, not 7",
-        );
-        check_refused::<Bank>(
-            ok("deposit", 7, Value::Nil),
-            "operation 0: the model bank has no function \"deposit\"",
-        );
-        assert!(Bank::default().start_at(&7.into()).is_err());
+        let why = "read needs a list of [account, balance] as its result, not 7";
+        check_refused::<Bank>("read = 7", why);
+        check_refused::<Bank>("deposit 7", "the model bank has no function \"deposit\"");
+        assert!(started::<Bank>("7").is_err());
     }
 }

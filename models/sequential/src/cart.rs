@@ -115,49 +115,27 @@ fn read(operation: &Operation, found: &Value) -> Result<Step, ModelError> {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::Value;
-
     use super::Cart;
-    use crate::testing::{check, check_refused, info, ok};
-
-    fn cart(sum: i64, elements: &[i64]) -> Value {
-        Value::pair(sum.into(), Value::list(elements.iter().map(|one| (*one).into())))
-    }
+    use crate::testing::{check, check_refused};
 
     #[test]
     fn both_halves_are_read_together() {
-        let changes = [
-            ok("increment", 2, Value::Nil),
-            ok("add", 7, Value::Nil),
-            ok("add", 5, Value::Nil),
-            ok("remove", 7, Value::Nil),
-            ok("increment", -3, Value::Nil),
-        ];
-        let read = |value| [&changes[..], &[ok("read", Value::Nil, value)]].concat();
-        check::<Cart>(&read(cart(-1, &[5])), true);
-        check::<Cart>(&read(cart(-1, &[5, 7])), false);
-        check::<Cart>(&read(cart(2, &[5])), false);
+        let changes = "increment 2; add 7; add 5; remove 7; increment -3";
+        check::<Cart>(&format!("{changes}; read = [-1, [5]]"), true);
+        check::<Cart>(&format!("{changes}; read = [-1, [5, 7]]"), false);
+        check::<Cart>(&format!("{changes}; read = [2, [5]]"), false);
     }
 
     #[test]
     fn a_read_with_unknown_result_is_always_legal() {
-        check::<Cart>(&[ok("increment", i64::MAX, Value::Nil), info("read", Value::Nil)], true);
-        check::<Cart>(&[ok("increment", i64::MAX, Value::Nil), info("increment", 1)], false);
+        check::<Cart>(&format!("increment {}; read = ?", i64::MAX), true);
+        check::<Cart>(&format!("increment {}; increment 1 = ?", i64::MAX), false);
     }
 
     #[test]
     fn invalid_operations_are_refused() {
-        check_refused::<Cart>(
-            ok("pop", Value::Nil, Value::Nil),
-            "operation 0: the model cart has no function \"pop\"",
-        );
-        check_refused::<Cart>(
-            ok("read", Value::Nil, 1),
-            "operation 0: read needs a sum and a list, not 1",
-        );
-        check_refused::<Cart>(
-            ok("increment", "a", Value::Nil),
-            "operation 0: increment needs a whole number, not \"a\"",
-        );
+        check_refused::<Cart>("pop", "the model cart has no function \"pop\"");
+        check_refused::<Cart>("read = 1", "read needs a sum and a list, not 1");
+        check_refused::<Cart>("increment a", "increment needs a whole number, not \"a\"");
     }
 }

@@ -120,53 +120,31 @@ impl CasRegister {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::Value;
-
     use super::CasRegister;
-    use crate::testing::{check, check_refused, info, ok};
-
-    fn cas(expected: i64, new: i64, result: bool) -> wrack_history::Operation {
-        ok("cas", Value::pair(expected.into(), new.into()), result)
-    }
+    use crate::testing::{check, check_refused};
 
     #[test]
     fn a_cas_succeeds_on_the_expected_value_alone() {
-        let nil = Value::Nil;
-        check::<CasRegister>(
-            &[
-                ok("read", nil.clone(), nil.clone()),
-                ok("write", 1, nil.clone()),
-                cas(1, 2, true),
-                cas(1, 3, false),
-                ok("read", nil, 2),
-            ],
-            true,
-        );
-        check::<CasRegister>(&[cas(1, 2, true)], false);
+        let steps = "read = nil; write 1; cas [1, 2] = true; cas [1, 3] = false; read = 2";
+        check::<CasRegister>(steps, true);
+        check::<CasRegister>("cas [1, 2] = true", false);
     }
 
     #[test]
     fn a_refused_cas_asserts_that_the_value_differed() {
-        check::<CasRegister>(&[ok("write", 1, Value::Nil), cas(1, 2, false)], false);
+        check::<CasRegister>("write 1; cas [1, 2] = false", false);
     }
 
     #[test]
     fn a_cas_with_unknown_outcome_that_took_effect_replaced_the_expected_value() {
-        let doubtful = info("cas", Value::pair(1.into(), 2.into()));
-        let write = ok("write", 1, Value::Nil);
-        check::<CasRegister>(&[write, doubtful.clone(), ok("read", Value::Nil, 2)], true);
-        check::<CasRegister>(&[doubtful], false);
+        check::<CasRegister>("write 1; cas [1, 2] = ?; read = 2", true);
+        check::<CasRegister>("cas [1, 2] = ?", false);
     }
 
     #[test]
     fn invalid_operations_are_refused() {
-        check_refused::<CasRegister>(
-            ok("append", 1, Value::Nil),
-            "operation 0: the model cas-register has no function \"append\"",
-        );
-        check_refused::<CasRegister>(
-            ok("cas", 1, true),
-            "operation 0: cas needs [expected, new], not 1",
-        );
+        let why = "the model cas-register has no function \"append\"";
+        check_refused::<CasRegister>("append 1", why);
+        check_refused::<CasRegister>("cas 1 = true", "cas needs [expected, new], not 1");
     }
 }

@@ -238,31 +238,21 @@ fn without(inside: &[u32], place: Option<usize>, step: Step) -> Option<Vec<u32>>
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Operation, Value};
-
     use crate::priority_queue::PriorityQueue;
     use crate::queue::Queue;
     use crate::stack::Stack;
-    use crate::testing::{check_refused, info, ok};
+    use crate::testing::{check_refused, operation, started};
     use crate::unordered_queue::UnorderedQueue;
     use crate::{Model, replay};
 
     /// `+1` inserts 1, `1` removes it, `nil` finds nothing, and the outcome of `?` is unknown.
-    fn operations((insert, remove): (&str, &str), steps: &str) -> Vec<Operation> {
-        let integer = |text: &str| Value::from(text.parse::<i64>().unwrap());
-        let operation = |step: &str| match step.strip_prefix('+') {
-            Some(value) => ok(insert, integer(value), Value::Nil),
-            None if step == "?" => info(remove, Value::Nil),
-            None if step == "nil" => ok(remove, Value::Nil, Value::Nil),
-            None => ok(remove, Value::Nil, integer(step)),
-        };
-        steps.split(' ').map(operation).collect()
-    }
-
     fn is_legal<M: Model + Default>(functions: (&str, &str), initial: &[i64], steps: &str) -> bool {
-        let mut model = M::default();
-        model.start_at(&Value::list(initial.iter().map(|value| Value::from(*value)))).unwrap();
-        replay(model, &operations(functions, steps)).unwrap()
+        let (insert, remove) = functions;
+        let operations = steps.split(' ').map(|step| match step.strip_prefix('+') {
+            Some(value) => operation(&format!("{insert} {value}")),
+            None => operation(&format!("{remove} = {step}")),
+        });
+        replay(started::<M>(&format!("{initial:?}")).unwrap(), &Vec::from_iter(operations)).unwrap()
     }
 
     #[test]
@@ -300,26 +290,17 @@ mod tests {
 
     #[test]
     fn containers_refuse_nil_and_foreign_functions_and_a_priority_queue_all_but_integers() {
-        let peek = || ok("peek", Value::Nil, Value::Nil);
-        let has_no = |model| format!("operation 0: the model {model} has no function \"peek\"");
-        check_refused::<Queue>(peek(), &has_no("queue"));
-        check_refused::<Stack>(peek(), &has_no("stack"));
-        check_refused::<UnorderedQueue>(peek(), &has_no("unordered-queue"));
-        let nil = ok("push", Value::Nil, Value::Nil);
-        check_refused::<Stack>(nil, "operation 0: push needs a value, not nil");
-        let text = ok("insert", "a", Value::Nil);
-        check_refused::<PriorityQueue>(text, "operation 0: insert needs an integer, not \"a\"");
-        let truth = ok("delete-min", Value::Nil, true);
-        let message = "operation 0: delete-min needs an integer, not true";
-        check_refused::<PriorityQueue>(truth, message);
-        let refuses = |result: Result<(), crate::ModelError>| result.unwrap_err().to_string();
-        assert_eq!(
-            refuses(Queue::default().start_at(&7.into())),
-            "the model queue does not accept the initial value 7"
-        );
-        assert_eq!(
-            refuses(PriorityQueue::default().start_at(&Value::list(["a".into()]))),
-            "the model priority-queue does not accept the initial value [\"a\"]"
-        );
+        let has_no = |model| format!("the model {model} has no function \"peek\"");
+        check_refused::<Queue>("peek", &has_no("queue"));
+        check_refused::<Stack>("peek", &has_no("stack"));
+        check_refused::<UnorderedQueue>("peek", &has_no("unordered-queue"));
+        check_refused::<Stack>("push nil", "push needs a value, not nil");
+        check_refused::<PriorityQueue>("insert a", "insert needs an integer, not \"a\"");
+        let why = "delete-min needs an integer, not true";
+        check_refused::<PriorityQueue>("delete-min = true", why);
+        let why = "the model queue does not accept the initial value 7";
+        assert_eq!(started::<Queue>("7").unwrap_err(), why);
+        let why = "the model priority-queue does not accept the initial value [\"a\"]";
+        assert_eq!(started::<PriorityQueue>("[a]").unwrap_err(), why);
     }
 }

@@ -127,42 +127,32 @@ fn integer(operation: &Operation, value: &Value) -> Result<i64, ModelError> {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::Value;
-
     use super::{Counter, Step};
     use crate::Model;
-    use crate::testing::{check, check_refused, info, ok};
+    use crate::testing::{check, check_refused, operation};
 
     #[test]
     fn a_read_returns_the_sum_of_the_adds() {
-        let read = |sum: i64| ok("read", Value::Nil, sum);
-        let add = ok("add", 1, Value::Nil);
-        check::<Counter>(&[read(0), add.clone(), ok("add", 2, 3), read(3)], true);
-        check::<Counter>(&[ok("read", Value::Nil, Value::Nil), info("add", -4), read(-4)], true);
-        check::<Counter>(&[add.clone(), ok("add", 2, 2)], false);
-        check::<Counter>(&[add, read(2)], false);
+        check::<Counter>("read = 0; add 1; add 2 = 3; read = 3", true);
+        check::<Counter>("read = nil; add -4 = ?; read = -4", true);
+        check::<Counter>("add 1; add 2 = 2", false);
+        check::<Counter>("add 1; read = 2", false);
     }
 
     #[test]
     fn a_passed_sum_is_out_of_reach_without_adds_of_the_opposite_sign() {
         let mut counter = Counter::default();
-        counter.compile(&ok("add", 1, Value::Nil)).unwrap();
+        counter.compile(&operation("add 1")).unwrap();
         assert!(counter.out_of_reach(&3, &Step::Read(Some(2))));
         assert!(!counter.out_of_reach(&2, &Step::Read(Some(2))));
         assert!(!counter.out_of_reach(&1, &Step::Read(Some(2))));
-        counter.compile(&info("add", -1)).unwrap();
+        counter.compile(&operation("add -1 = ?")).unwrap();
         assert!(!counter.out_of_reach(&3, &Step::Read(Some(2))));
     }
 
     #[test]
     fn only_whole_numbers_are_added() {
-        check_refused::<Counter>(
-            ok("add", "one", Value::Nil),
-            "operation 0: add needs a whole number, not \"one\"",
-        );
-        check_refused::<Counter>(
-            ok("push", 1, Value::Nil),
-            "operation 0: the model counter has no function \"push\"",
-        );
+        check_refused::<Counter>("add one", "add needs a whole number, not \"one\"");
+        check_refused::<Counter>("push 1", "the model counter has no function \"push\"");
     }
 }

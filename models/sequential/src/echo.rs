@@ -42,11 +42,11 @@ impl Model for Echo {
 #[cfg(test)]
 mod tests {
     use super::Echo;
-    use crate::testing::{check, ok};
+    use crate::testing::check;
 
     #[test]
     fn an_echo_returns_its_argument() {
-        check::<Echo>(&[ok("echo", 1, 1), ok("echo", "a", "a")], true);
-        check::<Echo>(&[ok("echo", 1, 2)], false);
+        check::<Echo>("echo 1 = 1; echo a = a", true);
+        check::<Echo>("echo 1 = 2", false);
     }
 }

@@ -360,100 +360,72 @@ impl Etcd {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Operation, Value};
-
     use super::Etcd;
-    use crate::testing::{check, check_refused, info, ok};
+    use crate::testing::check_refused;
 
-    fn parse(text: &str) -> Value {
-        wrack_importers::value("a value", text).unwrap()
+    /// Creates the key `a` at revision 2.
+    const FIRST: &str = "txn [[[a,0]], [[put,a,5]], [[range,a,\"\",0]]] = [2,true,[[0,[]]]]";
+
+    fn check(steps: &[&str], legal: bool) {
+        crate::testing::check::<Etcd>(&steps.join("; "), legal);
     }
 
-    fn put(key: &str, at: i64, value: &str, answer: &str) -> Operation {
-        let text =
-            format!(r#"[[["{key}",{at}]], [["put","{key}","{value}"]], [["range","{key}","",0]]]"#);
-        ok("txn", parse(&text), parse(answer))
-    }
-
-    fn range(at: i64, answer: &str) -> Operation {
-        ok("range", parse(&format!(r#"["a","z",2,{at}]"#)), parse(answer))
+    /// Writes a key if it does not exist, and reads it otherwise.
+    fn create(key: &str, value: i64, answer: &str) -> String {
+        format!("txn [[[{key},0]], [[put,{key},{value}]], [[range,{key},\"\",0]]] = {answer}")
     }
 
     #[test]
     fn every_change_has_a_revision_that_conditions_compare() {
-        let first = put("a", 0, "5", "[2,true,[[0,[]]]]");
-        let refused = put("a", 0, "6", r#"[2,false,[[1,[["a","5",2]]]]]"#);
-        let second = put("b", 0, "7", "[3,true,[[0,[]]]]");
-        let all = r#"[3,2,[["a","5",2],["b","7",3]]]"#;
-        let old = r#"[3,1,[["a","5",2]]]"#;
-        check::<Etcd>(
-            &[first.clone(), refused.clone(), second.clone(), range(0, all), range(2, old)],
-            true,
-        );
-        check::<Etcd>(&[refused, first.clone()], false);
-        check::<Etcd>(&[second.clone(), first.clone()], false);
-        check::<Etcd>(&[first.clone(), range(0, all)], false);
+        let refused = &create("a", 6, "[2,false,[[1,[[a,5,2]]]]]");
+        let second = &create("b", 7, "[3,true,[[0,[]]]]");
+        let all = "range [a,z,2,0] = [3,2,[[a,5,2],[b,7,3]]]";
+        check(&[FIRST, refused, second, all, "range [a,z,2,2] = [3,1,[[a,5,2]]]"], true);
+        check(&[refused, FIRST], false);
+        check(&[second, FIRST], false);
+        check(&[FIRST, all], false);
         // A future revision.
-        check::<Etcd>(&[first, range(3, r#"[2,1,[["a","5",2]]]"#), second], false);
+        check(&[FIRST, "range [a,z,2,3] = [2,1,[[a,5,2]]]", second], false);
     }
 
     #[test]
     fn a_read_of_keys_only_has_no_values() {
-        let first = put("a", 0, "5", "[2,true,[[0,[]]]]");
-        check::<Etcd>(&[first.clone(), range(0, r#"[2,1,[["a",null,2]]]"#)], true);
-        check::<Etcd>(&[first.clone(), range(0, r#"[2,1,[["a",null,1]]]"#)], false);
-        check::<Etcd>(&[first, range(0, r#"[2,1,[["b",null,2]]]"#)], false);
+        check(&[FIRST, "range [a,z,2,0] = [2,1,[[a,nil,2]]]"], true);
+        check(&[FIRST, "range [a,z,2,0] = [2,1,[[a,nil,1]]]"], false);
+        check(&[FIRST, "range [a,z,2,0] = [2,1,[[b,nil,2]]]"], false);
     }
 
     #[test]
     fn a_condition_may_be_on_how_often_a_key_was_written() {
-        let put = |version: i64, answer: &str| {
-            let text = format!(r#"[[["a",0,{version}]],[["put","a","5"]],[]]"#);
-            ok("txn", parse(&text), parse(answer))
-        };
-        let first = put(0, "[2,true,[[0,[]]]]");
-        check::<Etcd>(
-            &[first.clone(), put(1, "[3,true,[[0,[]]]]"), put(2, "[4,true,[[0,[]]]]")],
-            true,
-        );
-        check::<Etcd>(&[first.clone(), put(2, "[2,false,[]]")], true);
-        check::<Etcd>(&[first, put(2, "[3,true,[[0,[]]]]")], false);
+        let put = |version, answer| format!("txn [[[a,0,{version}]],[[put,a,5]],[]] = {answer}");
+        let first = &put(0, "[2,true,[[0,[]]]]");
+        check(&[first, &put(1, "[3,true,[[0,[]]]]"), &put(2, "[4,true,[[0,[]]]]")], true);
+        check(&[first, &put(2, "[2,false,[]]")], true);
+        check(&[first, &put(2, "[3,true,[[0,[]]]]")], false);
     }
 
     #[test]
     fn a_delete_has_a_revision_only_if_the_key_was_there() {
-        let delete = |answer: &str| ok("txn", parse(r#"[[],[["delete","a"]],[]]"#), parse(answer));
-        let first = put("a", 0, "5", "[2,true,[[0,[]]]]");
-        check::<Etcd>(
-            &[delete("[1,true,[[0,[]]]]"), first.clone(), delete("[3,true,[[1,[]]]]")],
-            true,
-        );
-        check::<Etcd>(&[first, delete("[2,true,[[1,[]]]]")], false);
+        let delete = |answer| format!("txn [[],[[delete,a]],[]] = {answer}");
+        check(&[&delete("[1,true,[[0,[]]]]"), FIRST, &delete("[3,true,[[1,[]]]]")], true);
+        check(&[FIRST, &delete("[2,true,[[1,[]]]]")], false);
     }
 
     #[test]
     fn a_range_counts_all_keys_and_returns_up_to_its_limit() {
-        let put =
-            |key: &str, revision: i64| put(key, 0, "1", &format!("[{revision},true,[[0,[]]]]"));
-        let found = r#"[4,3,[["a","1",4],["b","1",3]]]"#;
-        check::<Etcd>(&[put("c", 2), put("b", 3), put("a", 4), range(0, found)], true);
+        let put = |key, revision| create(key, 1, &format!("[{revision},true,[[0,[]]]]"));
+        let range = "range [a,z,2,0] = [4,3,[[a,1,4],[b,1,3]]]";
+        check(&[&put("c", 2), &put("b", 3), &put("a", 4), range], true);
     }
 
     #[test]
     fn a_transaction_with_unknown_outcome_may_have_taken_effect() {
-        let doubt = info("txn", parse(r#"[[["a",0]],[["put","a","5"]],[]]"#));
-        check::<Etcd>(&[doubt, put("b", 0, "1", "[3,true,[[0,[]]]]")], true);
+        check(&["txn [[[a,0]],[[put,a,5]],[]] = ?", &create("b", 1, "[3,true,[[0,[]]]]")], true);
     }
 
     #[test]
     fn invalid_operations_are_refused() {
-        check_refused::<Etcd>(
-            ok("get", Value::Nil, Value::Nil),
-            "operation 0: the model etcd has no function \"get\"",
-        );
-        check_refused::<Etcd>(
-            info("txn", 7),
-            "operation 0: txn needs what the model etcd describes, not 7",
-        );
+        check_refused::<Etcd>("get", "the model etcd has no function \"get\"");
+        check_refused::<Etcd>("txn 7 = ?", "txn needs what the model etcd describes, not 7");
     }
 }

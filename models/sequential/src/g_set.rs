@@ -72,25 +72,17 @@ impl Model for GrowingSet {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::Value;
-
     use super::GrowingSet;
-    use crate::testing::{check, check_refused, ok};
+    use crate::testing::{check, check_refused};
 
     #[test]
     fn what_was_added_stays() {
-        let read =
-            |found: &[i64]| ok("read", Value::Nil, Value::list(found.iter().map(|e| (*e).into())));
-        let add = |element: i64| ok("add", element, Value::Nil);
-        check::<GrowingSet>(&[read(&[]), add(1), add(2), add(1), read(&[2, 1])], true);
-        check::<GrowingSet>(&[add(1), read(&[1]), read(&[])], false);
+        check::<GrowingSet>("read = []; add 1; add 2; add 1; read = [2, 1]", true);
+        check::<GrowingSet>("add 1; read = [1]; read = []", false);
     }
 
     #[test]
     fn nothing_is_ever_removed() {
-        check_refused::<GrowingSet>(
-            ok("remove", 1, Value::Nil),
-            "operation 0: the model g-set has no function \"remove\"",
-        );
+        check_refused::<GrowingSet>("remove 1", "the model g-set has no function \"remove\"");
     }
 }

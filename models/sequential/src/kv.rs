@@ -159,59 +159,35 @@ fn compile_cas(operation: &Operation) -> Result<Step, ModelError> {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Operation, Value};
-
     use super::KeyValue;
-    use crate::testing::{check, check_refused, info, ok};
-    use crate::{Model, replay};
-
-    fn read(found: impl Into<Value>) -> Operation {
-        ok("read", Value::Nil, found)
-    }
-
-    fn append(text: &str) -> Operation {
-        ok("append", text, Value::Nil)
-    }
+    use crate::testing::{check, check_from, check_refused};
 
     #[test]
     fn a_text_grows_at_its_end_and_is_replaced_as_a_whole() {
-        let write = ok("write", "x", Value::Nil);
-        let delete = ok("delete", Value::Nil, Value::Nil);
-        check::<KeyValue>(&[append("ab"), append("c"), read("abc"), write, read("x")], true);
-        check::<KeyValue>(&[append("ab"), delete, read(Value::Nil), append("c"), read("c")], true);
-        check::<KeyValue>(&[append("ab"), append("c"), read("cab")], false);
-        check::<KeyValue>(&[info("append", "a"), append("b"), read("ab")], true);
+        check::<KeyValue>("append ab; append c; read = abc; write x; read = x", true);
+        check::<KeyValue>("append ab; delete; read = nil; append c; read = c", true);
+        check::<KeyValue>("append ab; append c; read = cab", false);
+        check::<KeyValue>("append a = ?; append b; read = ab", true);
     }
 
     #[test]
     fn a_missing_value_reads_as_nil_or_as_the_empty_text() {
-        check::<KeyValue>(&[read(Value::Nil), read("")], true);
-        check::<KeyValue>(&[read(0)], false);
-        let mut seven = KeyValue::default();
-        seven.start_at(&7.into()).unwrap();
-        assert_eq!(replay(seven, [&read(7)]), Ok(true));
+        check::<KeyValue>("read = nil; read = \"\"", true);
+        check::<KeyValue>("read = 0", false);
+        check_from::<KeyValue>("7", "read = 7", true);
     }
 
     #[test]
     fn a_cas_compares_the_whole_value() {
-        let cas = |expected: &str, new: &str, answer: bool| {
-            ok("cas", Value::pair(expected.into(), new.into()), answer)
-        };
-        check::<KeyValue>(&[append("a"), cas("a", "b", true), read("b")], true);
-        check::<KeyValue>(&[append("a"), cas("", "b", false), read("a")], true);
-        check::<KeyValue>(&[append("a"), cas("a", "b", false)], false);
+        check::<KeyValue>("append a; cas [a, b] = true; read = b", true);
+        check::<KeyValue>("append a; cas [\"\", b] = false; read = a", true);
+        check::<KeyValue>("append a; cas [a, b] = false", false);
     }
 
     #[test]
     fn only_texts_can_be_appended_to() {
-        check::<KeyValue>(&[ok("write", 7, Value::Nil), append("a")], false);
-        check_refused::<KeyValue>(
-            ok("append", 7, Value::Nil),
-            "operation 0: append needs a text, not 7",
-        );
-        check_refused::<KeyValue>(
-            ok("pop", 7, Value::Nil),
-            "operation 0: the model kv has no function \"pop\"",
-        );
+        check::<KeyValue>("write 7; append a", false);
+        check_refused::<KeyValue>("append 7", "append needs a text, not 7");
+        check_refused::<KeyValue>("pop 7", "the model kv has no function \"pop\"");
     }
 }

@@ -431,46 +431,7 @@ pub fn by_name(name: &str) -> Option<&'static ModelInfo> {
 }
 
 #[cfg(test)]
-mod testing {
-    use wrack_history::{Moment, Operation, Outcome, Value};
-
-    use crate::{Model, replay};
-
-    /// An ok operation.
-    pub fn ok(function: &str, argument: impl Into<Value>, result: impl Into<Value>) -> Operation {
-        Operation {
-            id: 0,
-            process: 0,
-            session: 0,
-            key: "k".into(),
-            function: function.into(),
-            argument: argument.into(),
-            result: result.into(),
-            outcome: Outcome::Ok,
-            invoke: Moment { index: 0, ns: 0 },
-            complete: Moment { index: 1, ns: 1 },
-            details: None,
-        }
-    }
-
-    /// An operation with unknown outcome.
-    pub fn info(function: &str, argument: impl Into<Value>) -> Operation {
-        Operation {
-            outcome: Outcome::Info,
-            complete: Moment::NEVER,
-            ..ok(function, argument, Value::Nil)
-        }
-    }
-
-    pub fn check<M: Model + Default>(operations: &[Operation], legal: bool) {
-        assert_eq!(replay(M::default(), operations), Ok(legal), "{operations:?}");
-    }
-
-    pub fn check_refused<M: Model + Default>(operation: Operation, message: &str) {
-        let error = replay(M::default(), [&operation]).expect_err("it is refused");
-        assert_eq!(error.to_string(), message);
-    }
-}
+mod testing;
 
 #[cfg(test)]
 mod tests {

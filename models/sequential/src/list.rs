@@ -65,45 +65,24 @@ impl Model for List {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Operation, Value};
-
     use super::List;
-    use crate::testing::{check, check_refused, info, ok};
-    use crate::{Model, replay};
-
-    fn append(element: i64) -> Operation {
-        ok("append", element, element)
-    }
-
-    fn read(found: &[i64]) -> Operation {
-        ok("read", Value::Nil, Value::list(found.iter().map(|element| Value::from(*element))))
-    }
+    use crate::testing::{check, check_from, check_refused};
 
     #[test]
     fn a_read_returns_the_elements_in_order() {
-        check::<List>(&[read(&[]), append(1), append(2), append(1), read(&[1, 2, 1])], true);
-        check::<List>(&[append(1), info("append", 2), read(&[1, 2])], true);
-        check::<List>(&[append(1), append(2), read(&[2, 1])], false);
-        check::<List>(&[append(1), append(2), read(&[1])], false);
-        check::<List>(&[ok("read", Value::Nil, Value::Nil)], true);
-        let mut list = List::default();
-        list.start_at(&Value::list([9.into()])).unwrap();
-        assert_eq!(replay(list, &[append(1), read(&[9, 1])]), Ok(true));
+        let steps = "read = []; append 1 = 1; append 2 = 2; append 1 = 1; read = [1, 2, 1]";
+        check::<List>(steps, true);
+        check::<List>("append 1 = 1; append 2 = ?; read = [1, 2]", true);
+        check::<List>("append 1 = 1; append 2 = 2; read = [2, 1]", false);
+        check::<List>("append 1 = 1; append 2 = 2; read = [1]", false);
+        check::<List>("read = nil", true);
+        check_from::<List>("[9]", "append 1 = 1; read = [9, 1]", true);
     }
 
     #[test]
     fn a_list_is_read_as_a_whole() {
-        check_refused::<List>(
-            ok("read", 2, Value::Nil),
-            "operation 0: read needs no argument, not 2",
-        );
-        check_refused::<List>(
-            ok("read", Value::Nil, 7),
-            "operation 0: read needs a list as its result, not 7",
-        );
-        check_refused::<List>(
-            ok("pop", Value::Nil, 1),
-            "operation 0: the model list has no function \"pop\"",
-        );
+        check_refused::<List>("read 2", "read needs no argument, not 2");
+        check_refused::<List>("read = 7", "read needs a list as its result, not 7");
+        check_refused::<List>("pop = 1", "the model list has no function \"pop\"");
     }
 }

@@ -96,40 +96,23 @@ impl Model for ListAppend {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::Value;
-
     use super::ListAppend;
-    use crate::testing::{check, check_refused, info, ok};
-
-    fn micro(function: &str, key: i64, value: Value) -> Value {
-        Value::list([function.into(), key.into(), value])
-    }
-
-    fn elements(elements: &[i64]) -> Value {
-        Value::list(elements.iter().map(|element| (*element).into()))
-    }
+    use crate::testing::{check, check_refused, txn};
 
     #[test]
     fn a_transaction_reads_earlier_appends_and_its_own() {
-        let append = Value::list([micro("append", 1, 7.into())]);
-        let read = Value::list([
-            micro("r", 1, elements(&[7])),
-            micro("append", 1, 8.into()),
-            micro("r", 1, elements(&[7, 8])),
-            micro("r", 2, elements(&[])),
-        ]);
-        let write = ok("txn", append.clone(), append.clone());
-        check::<ListAppend>(&[write.clone(), ok("txn", read.clone(), read.clone())], true);
-        check::<ListAppend>(&[ok("txn", read.clone(), read), write], false);
-        check::<ListAppend>(&[info("txn", append)], true);
+        let write = txn("[[append, 1, 7]]");
+        let read = txn("[[r, 1, [7]], [append, 1, 8], [r, 1, [7, 8]], [r, 2, []]]");
+        check::<ListAppend>(&format!("{write}; {read}"), true);
+        check::<ListAppend>(&format!("{read}; {write}"), false);
+        check::<ListAppend>("txn [[append, 1, 7]] = ?", true);
     }
 
     #[test]
     fn invalid_transactions_are_refused() {
         check_refused::<ListAppend>(
-            ok("txn", 1, 1),
-            "operation 0: txn needs a list of [\"append\", list, element] or [\"r\", list, \
-             elements], not 1",
+            "txn 1 = 1",
+            "txn needs a list of [\"append\", list, element] or [\"r\", list, elements], not 1",
         );
     }
 }

@@ -220,65 +220,45 @@ pub fn token(result: &Value) -> Option<i64> {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Moment, Operation, Value};
+    use wrack_history::{Moment, Operation};
 
     use super::Lock;
-    use crate::testing::{check_refused, ok};
-    use crate::{Model, replay};
-
-    fn by(session: u32, function: &str, answer: impl Into<Value>) -> Operation {
-        Operation { session, ..ok(function, Value::Nil, answer) }
-    }
-
-    fn check(settings: &[(&str, Value)], operations: &[Operation], legal: bool) {
-        let settings =
-            settings.iter().map(|(name, value)| Value::pair((*name).into(), value.clone()));
-        let mut lock = Lock::default();
-        lock.start_at(&Value::list(settings)).unwrap();
-        assert_eq!(replay(lock, operations), Ok(legal), "{operations:?}");
-    }
+    use crate::replay;
+    use crate::testing::{check, check_from, check_refused, operation, started};
 
     #[test]
     fn only_the_owner_releases_a_lock() {
-        let acquire = by(1, "acquire", Value::Nil);
-        check(&[], &[acquire.clone(), by(1, "release", Value::Nil), by(2, "acquire", true)], true);
-        check(&[], &[acquire.clone(), by(2, "release", Value::Nil)], false);
-        check(&[], &[acquire.clone(), by(2, "acquire", Value::Nil)], false);
-        check(&[], &[by(1, "release", Value::Nil)], false);
-        check(&[], &[acquire.clone(), by(2, "acquire", false), by(1, "extend", true)], true);
-        check(&[], &[acquire.clone(), by(1, "release", false), by(2, "acquire", true)], false);
-        check(&[], &[acquire, by(2, "extend", true)], false);
+        check::<Lock>("1: acquire; 1: release; 2: acquire = true", true);
+        check::<Lock>("1: acquire; 2: release", false);
+        check::<Lock>("1: acquire; 2: acquire", false);
+        check::<Lock>("1: release", false);
+        check::<Lock>("1: acquire; 2: acquire = false; 1: extend = true", true);
+        check::<Lock>("1: acquire; 1: release = false; 2: acquire = true", false);
+        check::<Lock>("1: acquire; 2: extend = true", false);
     }
 
     #[test]
     fn a_reentrant_lock_is_held_several_times_by_one_client() {
-        let twice = [by(1, "acquire", Value::Nil), by(1, "acquire", Value::Nil)];
-        check(&[], &twice, false);
-        check(&[("reentrant", 2.into())], &twice, true);
-        check(&[("reentrant", 2.into())], &[&twice[..], &twice[..1]].concat(), false);
-        check(&[("reentrant", true.into())], &[&twice[..], &twice[..1]].concat(), true);
-        let half =
-            [&twice[..], &[by(1, "release", Value::Nil), by(2, "acquire", Value::Nil)]].concat();
-        check(&[("reentrant", 2.into())], &half, false);
+        check::<Lock>("acquire; acquire", false);
+        check_from::<Lock>("{reentrant 2}", "acquire; acquire", true);
+        check_from::<Lock>("{reentrant 2}", "acquire; acquire; acquire", false);
+        check_from::<Lock>("{reentrant true}", "acquire; acquire; acquire", true);
+        check_from::<Lock>("{reentrant 2}", "acquire; acquire; release; 2: acquire", false);
     }
 
     /// The format of Jepsen's Hazelcast suite.
     #[test]
     fn tokens_rise_and_clients_are_named() {
-        let answer = |client: &str, fence: i64| {
-            Value::list([
-                Value::pair("client".into(), client.into()),
-                Value::pair("fence".into(), fence.into()),
-            ])
-        };
-        let acquire = |client, fence| ok("acquire", "some id", answer(client, fence));
-        let release = |client| ok("release", "some id", answer(client, 0));
-        check(&[], &[acquire("a", 1), release("a"), acquire("b", 2), release("b")], true);
-        check(&[], &[acquire("a", 2), release("a"), acquire("b", 2)], false);
-        check(&[], &[acquire("a", 2), release("b")], false);
-        check(&[], &[by(1, "acquire", 7), by(1, "release", true), by(2, "acquire", 6)], false);
-        check(&[("reentrant", 2.into())], &[acquire("a", 1), acquire("a", 1)], true);
-        check(&[("reentrant", 2.into())], &[acquire("a", 1), acquire("a", 2)], false);
+        let acquire = |client, fence| format!("acquire id = {{client {client}, fence {fence}}}");
+        let release = |client| format!("release id = {{client {client}, fence 0}}");
+        let steps = [acquire("a", 1), release("a"), acquire("b", 2), release("b")];
+        check::<Lock>(&steps.join("; "), true);
+        check::<Lock>(&[acquire("a", 2), release("a"), acquire("b", 2)].join("; "), false);
+        check::<Lock>(&[acquire("a", 2), release("b")].join("; "), false);
+        check::<Lock>("1: acquire = 7; 1: release = true; 2: acquire = 6", false);
+        let again = |fence| [acquire("a", 1), acquire("a", fence)].join("; ");
+        check_from::<Lock>("{reentrant 2}", &again(1), true);
+        check_from::<Lock>("{reentrant 2}", &again(2), false);
     }
 
     #[test]
@@ -286,26 +266,23 @@ mod tests {
         let at = |from: u64, to: u64, session| Operation {
             invoke: Moment { index: from, ns: from },
             complete: Moment { index: to, ns: to },
-            ..by(session, "acquire", Value::Nil)
+            session,
+            ..operation("acquire")
         };
         let release = |session| Operation { function: "release".into(), ..at(60, 61, session) };
-        let ttl = |ns: i64| [("ttl", Value::from(format!("{ns}ns").as_str()))];
-        check(&ttl(50), &[at(0, 10, 1), at(40, 60, 2)], true);
-        check(&ttl(50), &[at(0, 10, 1), at(40, 49, 2)], false);
-        check(&ttl(50), &[at(0, 10, 1), at(40, 60, 2), at(61, 99, 3)], false);
-        check(&ttl(50), &[at(0, 10, 1), at(40, 60, 2), release(1), at(61, 99, 3)], false);
-        check(&ttl(50), &[at(0, 10, 1), at(40, 60, 2), release(2), at(61, 99, 3)], true);
+        let lock: Lock = started("{ttl \"50ns\"}").unwrap();
+        let is_legal = |operations: &[Operation]| replay(lock.clone(), operations).unwrap();
+        assert!(is_legal(&[at(0, 10, 1), at(40, 60, 2)]));
+        assert!(!is_legal(&[at(0, 10, 1), at(40, 49, 2)]));
+        assert!(!is_legal(&[at(0, 10, 1), at(40, 60, 2), at(61, 99, 3)]));
+        assert!(!is_legal(&[at(0, 10, 1), at(40, 60, 2), release(1), at(61, 99, 3)]));
+        assert!(is_legal(&[at(0, 10, 1), at(40, 60, 2), release(2), at(61, 99, 3)]));
     }
 
     #[test]
     fn unknown_functions_and_settings_are_refused() {
-        check_refused::<Lock>(
-            ok("read", Value::Nil, true),
-            "operation 0: the model lock has no function \"read\"",
-        );
-        let wrong = Value::list([Value::pair("permits".into(), 2.into())]);
-        assert!(Lock::default().start_at(&wrong).is_err());
-        let without_unit = Value::list([Value::pair("ttl".into(), 30.into())]);
-        assert!(Lock::default().start_at(&without_unit).is_err());
+        check_refused::<Lock>("read = true", "the model lock has no function \"read\"");
+        assert!(started::<Lock>("{permits 2}").is_err());
+        assert!(started::<Lock>("{ttl 30}").is_err(), "it has no unit");
     }
 }

@@ -299,80 +299,57 @@ impl Read {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Operation, Value};
-
     use super::Log;
-    use crate::testing::{check, check_refused, ok};
-    use crate::{Model, replay};
-
-    fn append(entry: i64, offset: impl Into<Value>) -> Operation {
-        ok("append", entry, offset)
-    }
-
-    fn read(argument: impl Into<Value>, found: &[i64]) -> Operation {
-        ok("read", argument, Value::list(found.iter().map(|entry| Value::from(*entry))))
-    }
+    use crate::Model;
+    use crate::testing::{check, check_from, check_refused, operation, started};
 
     #[test]
     fn a_log_keeps_entries_in_order() {
-        let start = [append(7, 0), append(8, Value::Nil), append(7, 2)];
-        let with = |last: Operation, legal: bool| {
-            check::<Log>(&[start.as_slice(), &[last]].concat(), legal);
+        let with = |last: &str, legal: bool| {
+            check::<Log>(&format!("append 7 = 0; append 8; append 7 = 2; {last}"), legal);
         };
-        with(read(Value::Nil, &[7, 8, 7]), true);
-        with(read(1, &[8, 7]), true);
-        with(read(3, &[]), true);
-        with(read(9, &[]), true);
-        with(read(Value::pair(1.into(), 1.into()), &[8]), true);
-        with(read(Value::pair(1.into(), 0.into()), &[]), true);
-        with(read(Value::Nil, &[7, 8]), false);
-        with(read(2, &[]), false);
-        with(read(Value::pair(1.into(), 2.into()), &[8]), false);
-        with(read(Value::pair(1.into(), 1.into()), &[8, 7]), false);
-        with(read(Value::Nil, &[8, 7, 7]), false);
-        with(append(9, 2), false);
-        with(append(9, 4), false);
-        with(append(9, -1), false);
+        with("read = [7, 8, 7]", true);
+        with("read 1 = [8, 7]", true);
+        with("read 3 = []", true);
+        with("read 9 = []", true);
+        with("read [1, 1] = [8]", true);
+        with("read [1, 0] = []", true);
+        with("read = [7, 8]", false);
+        with("read 2 = []", false);
+        with("read [1, 2] = [8]", false);
+        with("read [1, 1] = [8, 7]", false);
+        with("read = [8, 7, 7]", false);
+        with("append 9 = 2", false);
+        with("append 9 = 4", false);
+        with("append 9 = -1", false);
     }
 
     #[test]
     fn equal_logs_are_equal_states_whatever_was_read() {
         let mut log = Log::default();
-        for operation in [read(Value::Nil, &[1, 2]), read(Value::Nil, &[1, 3])] {
-            log.compile(&operation).unwrap();
-        }
-        let [one, two, three] = [1, 2, 3].map(|e| log.compile(&append(e, Value::Nil)).unwrap());
+        let steps = ["read = [1, 2]", "read = [1, 3]", "append 1", "append 2", "append 3"];
+        let [.., one, two, three] = steps.map(|step| log.compile(&operation(step)).unwrap());
         let after = |steps: &[&super::Step]| {
             steps.iter().fold(log.initial(), |state, step| log.step(&state, step).unwrap())
         };
         assert_eq!(after(&[&one, &two, &two]).count(), 3);
         assert_ne!(after(&[&one, &two]), after(&[&one, &three]));
-        assert!(log.out_of_reach(&after(&[&two]), &log.clone().compile(&read(0, &[1])).unwrap()));
+        let read = log.clone().compile(&operation("read 0 = [1]")).unwrap();
+        assert!(log.out_of_reach(&after(&[&two]), &read));
     }
 
     #[test]
     fn a_log_may_start_with_entries() {
-        let mut log = Log::default();
-        log.start_at(&Value::list([5.into(), 6.into()])).unwrap();
-        let reads = [read(Value::Nil, &[5, 6]), append(7, 2), read(1, &[6, 7])];
-        assert_eq!(replay(log.clone(), &reads), Ok(true));
-        assert_eq!(replay(log, &[read(Value::Nil, &[])]), Ok(false));
-        assert!(Log::default().start_at(&7.into()).is_err());
+        check_from::<Log>("[5, 6]", "read = [5, 6]; append 7 = 2; read 1 = [6, 7]", true);
+        check_from::<Log>("[5, 6]", "read = []", false);
+        assert!(started::<Log>("7").is_err());
     }
 
     #[test]
     fn invalid_offsets_are_refused() {
-        check_refused::<Log>(
-            read(-1, &[]),
-            "operation 0: read needs nothing, an offset or [offset, limit], not -1",
-        );
-        check_refused::<Log>(
-            append(1, "end"),
-            "operation 0: append needs an offset as its result, not \"end\"",
-        );
-        check_refused::<Log>(
-            ok("pop", Value::Nil, 1),
-            "operation 0: the model log has no function \"pop\"",
-        );
+        let why = "read needs nothing, an offset or [offset, limit], not -1";
+        check_refused::<Log>("read -1 = []", why);
+        check_refused::<Log>("append 1 = end", "append needs an offset as its result, not \"end\"");
+        check_refused::<Log>("pop = 1", "the model log has no function \"pop\"");
     }
 }

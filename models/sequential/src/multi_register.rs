@@ -223,72 +223,42 @@ fn put(state: &mut Vec<u32>, register: u32, value: u32) {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Operation, Value};
-
     use super::MultiRegister;
-    use crate::testing::{check, check_refused, info, ok};
-    use crate::{Model, replay};
-
-    fn list(accesses: &[(&str, &str, Value)]) -> Value {
-        Value::list(accesses.iter().map(|(function, register, value)| {
-            Value::list([(*function).into(), (*register).into(), value.clone()])
-        }))
-    }
-
-    fn txn(accesses: &[(&str, &str, Value)]) -> Operation {
-        ok("txn", list(accesses), list(accesses))
-    }
+    use crate::testing::{check, check_from, check_refused, started, txn};
 
     #[test]
     fn all_is_read_and_written_at_once() {
-        let write = txn(&[("write", "x", 1.into()), ("write", "y", 2.into())]);
-        let both = |x: i64, y: i64| txn(&[("read", "x", x.into()), ("read", "y", y.into())]);
-        check::<MultiRegister>(&[txn(&[("read", "x", Value::Nil)])], true);
-        check::<MultiRegister>(&[write.clone(), both(1, 2)], true);
-        check::<MultiRegister>(&[write.clone(), both(1, 1)], false);
-        let swap = txn(&[("read", "x", 1.into()), ("write", "x", 3.into())]);
-        check::<MultiRegister>(&[write.clone(), swap.clone(), both(3, 2)], true);
-        check::<MultiRegister>(&[write, swap.clone(), swap], false);
-
-        let mut zeros = MultiRegister::default();
-        let pair = |name: &str| Value::pair(name.into(), 0.into());
-        zeros.start_at(&Value::list([pair("x"), pair("y")])).unwrap();
-        assert_eq!(replay(zeros, &[both(0, 0)]), Ok(true));
+        let write = txn("[[write, x, 1], [write, y, 2]]");
+        let both = |x: i64, y: i64| txn(&format!("[[read, x, {x}], [read, y, {y}]]"));
+        check::<MultiRegister>(&txn("[[read, x, nil]]"), true);
+        check::<MultiRegister>(&format!("{write}; {}", both(1, 2)), true);
+        check::<MultiRegister>(&format!("{write}; {}", both(1, 1)), false);
+        let swap = txn("[[read, x, 1], [write, x, 3]]");
+        check::<MultiRegister>(&format!("{write}; {swap}; {}", both(3, 2)), true);
+        check::<MultiRegister>(&format!("{write}; {swap}; {swap}"), false);
+        check_from::<MultiRegister>("[[x, 0], [y, 0]]", &both(0, 0), true);
     }
 
     #[test]
     fn an_operation_reads_its_own_writes() {
-        let own = |value: i64| txn(&[("write", "x", 1.into()), ("read", "x", value.into())]);
-        check::<MultiRegister>(&[own(1)], true);
-        check::<MultiRegister>(&[own(2)], false);
-        check::<MultiRegister>(
-            &[txn(&[("read", "x", Value::Nil), ("read", "x", 1.into())])],
-            false,
-        );
+        check::<MultiRegister>(&txn("[[write, x, 1], [read, x, 1]]"), true);
+        check::<MultiRegister>(&txn("[[write, x, 1], [read, x, 2]]"), false);
+        check::<MultiRegister>(&txn("[[read, x, nil], [read, x, 1]]"), false);
     }
 
     #[test]
     fn the_reads_of_an_operation_with_unknown_outcome_are_not_checked() {
-        let argument = list(&[("read", "x", Value::Nil), ("write", "y", 1.into())]);
-        let write = txn(&[("write", "x", 7.into())]);
-        check::<MultiRegister>(
-            &[write, info("txn", argument), txn(&[("read", "y", 1.into())])],
-            true,
-        );
+        let (write, read) = (txn("[[write, x, 7]]"), txn("[[read, y, 1]]"));
+        let doubtful = "txn [[read, x, nil], [write, y, 1]] = ?";
+        check::<MultiRegister>(&format!("{write}; {doubtful}; {read}"), true);
     }
 
     #[test]
     fn invalid_lists_are_refused() {
-        check_refused::<MultiRegister>(
-            ok("txn", 7, Value::Nil),
-            "operation 0: txn needs a list of [\"read\" or \"write\", register, value], not 7",
-        );
-        let append = list(&[("append", "x", 1.into())]);
-        check_refused::<MultiRegister>(
-            ok("txn", append, Value::Nil),
-            "operation 0: txn needs a list of [\"read\" or \"write\", register, value], \
-             not [[\"append\", \"x\", 1]]",
-        );
-        assert!(MultiRegister::default().start_at(&7.into()).is_err());
+        let needs = "txn needs a list of [\"read\" or \"write\", register, value]";
+        check_refused::<MultiRegister>("txn 7", &format!("{needs}, not 7"));
+        let why = format!("{needs}, not [[\"append\", \"x\", 1]]");
+        check_refused::<MultiRegister>("txn [[append, x, 1]]", &why);
+        assert!(started::<MultiRegister>("7").is_err());
     }
 }

@@ -86,38 +86,24 @@ impl Model for Mutex {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Outcome, Value};
-
     use super::Mutex;
-    use crate::testing::{check, check_refused, info, ok};
-    use crate::{Model, replay};
+    use crate::testing::{check, check_from, check_refused, started};
 
     #[test]
     fn a_mutex_is_acquired_and_released_in_turn() {
-        let acquire = ok("acquire", Value::Nil, Value::Nil);
-        let release = ok("release", Value::Nil, Value::Nil);
-        check::<Mutex>(&[acquire.clone(), release.clone(), acquire.clone()], true);
-        check::<Mutex>(&[acquire.clone(), acquire.clone()], false);
-        check::<Mutex>(std::slice::from_ref(&release), false);
-        check::<Mutex>(&[acquire.clone(), info("release", Value::Nil), acquire.clone()], true);
-
-        let mut refused = acquire.clone();
-        refused.outcome = Outcome::Fail;
-        check::<Mutex>(&[acquire.clone(), refused, release.clone()], true);
-
-        let mut held = Mutex::default();
-        held.start_at(&true.into()).unwrap();
-        assert_eq!(replay(held.clone(), [&release, &acquire]), Ok(true));
-        assert_eq!(replay(held, [&acquire]), Ok(false));
+        check::<Mutex>("acquire; release; acquire", true);
+        check::<Mutex>("acquire; acquire", false);
+        check::<Mutex>("release", false);
+        check::<Mutex>("acquire; release = ?; acquire", true);
+        check::<Mutex>("acquire; acquire = fail; release", true);
+        check_from::<Mutex>("true", "release; acquire", true);
+        check_from::<Mutex>("true", "acquire", false);
     }
 
     #[test]
     fn a_mutex_is_not_read() {
-        check_refused::<Mutex>(
-            ok("read", Value::Nil, true),
-            "operation 0: the model mutex has no function \"read\"",
-        );
-        let error = Mutex::default().start_at(&7.into()).expect_err("7 is no state");
-        assert_eq!(error.to_string(), "the model mutex does not accept the initial value 7");
+        check_refused::<Mutex>("read = true", "the model mutex has no function \"read\"");
+        let error = started::<Mutex>("7").unwrap_err();
+        assert_eq!(error, "the model mutex does not accept the initial value 7");
     }
 }

@@ -213,11 +213,10 @@ impl<V: Clone + Eq + Hash> Table<V> {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
-    use wrack_history::Value;
 
     use super::OwnModel;
     use crate::cas_register::CasRegister;
-    use crate::testing::ok;
+    use crate::testing;
     use crate::{Model, Specification, Visitor, replay};
 
     /// Returns whether the operations are legal one after the other, and the text of each state.
@@ -239,11 +238,11 @@ mod tests {
     }
 
     fn operation((function, a, b): (u8, i64, i64)) -> wrack_history::Operation {
-        match function {
-            0 => ok("read", Value::Nil, a),
-            1 => ok("write", a, Value::Nil),
-            _ => ok("cas", Value::pair(a.into(), b.into()), true),
-        }
+        testing::operation(&match function {
+            0 => format!("read = {a}"),
+            1 => format!("write {a}"),
+            _ => format!("cas [{a}, {b}] = true"),
+        })
     }
 
     proptest! {

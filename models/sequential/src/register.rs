@@ -57,30 +57,23 @@ impl Model for Register {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::Value;
-
     use super::Register;
-    use crate::testing::{check, check_refused, info, ok};
+    use crate::testing::{check, check_refused};
 
     #[test]
     fn a_read_returns_the_last_value_written() {
-        let read = |value: i64| ok("read", Value::Nil, value);
-        let write = |value: i64| ok("write", value, Value::Nil);
-        check::<Register>(&[write(1), write(2), read(2), read(2)], true);
-        check::<Register>(&[write(1), write(2), read(1)], false);
-        check::<Register>(&[ok("read", Value::Nil, Value::Nil)], true);
+        check::<Register>("write 1; write 2; read = 2; read = 2", true);
+        check::<Register>("write 1; write 2; read = 1", false);
+        check::<Register>("read = nil", true);
     }
 
     #[test]
     fn a_read_with_unknown_outcome_is_always_legal() {
-        check::<Register>(&[ok("write", 1, Value::Nil), info("read", Value::Nil)], true);
+        check::<Register>("write 1; read = ?", true);
     }
 
     #[test]
     fn a_register_has_no_cas() {
-        check_refused::<Register>(
-            ok("cas", Value::pair(1.into(), 2.into()), true),
-            "operation 0: the model register has no function \"cas\"",
-        );
+        check_refused::<Register>("cas [1,2] = true", "the model register has no function \"cas\"");
     }
 }

@@ -99,32 +99,22 @@ impl Model for RwRegister {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::Value;
-
     use super::RwRegister;
-    use crate::testing::{check, check_refused, info, ok};
-
-    fn micro(function: &str, key: i64, value: impl Into<Value>) -> Value {
-        Value::list([function.into(), key.into(), value.into()])
-    }
+    use crate::testing::{check, check_refused, txn};
 
     #[test]
     fn a_transaction_reads_earlier_writes_and_its_own() {
-        let write = Value::list([micro("w", 1, 7), micro("r", 1, 7)]);
-        let read = Value::list([micro("r", 1, 7), micro("r", 2, Value::Nil)]);
-        let [write_ok, read_ok] = [&write, &read].map(|list| ok("txn", list.clone(), list.clone()));
-        check::<RwRegister>(&[write_ok.clone(), read_ok.clone()], true);
-        check::<RwRegister>(&[read_ok, write_ok], false);
-        check::<RwRegister>(&[info("txn", write)], true);
+        let (write, read) = (txn("[[w, 1, 7], [r, 1, 7]]"), txn("[[r, 1, 7], [r, 2, nil]]"));
+        check::<RwRegister>(&format!("{write}; {read}"), true);
+        check::<RwRegister>(&format!("{read}; {write}"), false);
+        check::<RwRegister>("txn [[w, 1, 7], [r, 1, 7]] = ?", true);
     }
 
     #[test]
     fn invalid_transactions_are_refused() {
-        let cas = Value::list([micro("cas", 1, 1)]);
         check_refused::<RwRegister>(
-            ok("txn", cas.clone(), cas),
-            "operation 0: txn needs a list of [\"r\" or \"w\", register, value], not \
-             [[\"cas\", 1, 1]]",
+            &txn("[[cas, 1, 1]]"),
+            "txn needs a list of [\"r\" or \"w\", register, value], not [[\"cas\", 1, 1]]",
         );
     }
 }

@@ -96,27 +96,17 @@ impl Model for Semaphore {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::Value;
-
     use super::Semaphore;
-    use crate::testing::{check, check_refused, ok};
-    use crate::{Model, replay};
+    use crate::testing::{check, check_from, check_refused};
 
     #[test]
     fn no_more_permits_are_acquired_than_exist() {
-        let acquire = ok("acquire", Value::Nil, Value::Nil);
-        let release = ok("release", Value::Nil, Value::Nil);
-        check::<Semaphore>(&[acquire.clone(), release.clone(), acquire.clone()], true);
-        check::<Semaphore>(&[acquire.clone(), acquire.clone()], false);
-        check::<Semaphore>(std::slice::from_ref(&release), false);
-        let mut two = Semaphore::default();
-        two.start_at(&Value::list([Value::pair("permits".into(), 2.into())])).unwrap();
-        assert_eq!(replay(two.clone(), [&acquire, &acquire]), Ok(true));
-        assert_eq!(replay(two.clone(), [&acquire, &acquire, &acquire]), Ok(false));
-        assert_eq!(replay(two, [&ok("acquire", 2, true), &acquire]), Ok(false));
-        check_refused::<Semaphore>(
-            ok("read", Value::Nil, true),
-            "operation 0: the model semaphore has no function \"read\"",
-        );
+        check::<Semaphore>("acquire; release; acquire", true);
+        check::<Semaphore>("acquire; acquire", false);
+        check::<Semaphore>("release", false);
+        check_from::<Semaphore>("{permits 2}", "acquire; acquire", true);
+        check_from::<Semaphore>("{permits 2}", "acquire; acquire; acquire", false);
+        check_from::<Semaphore>("{permits 2}", "acquire 2 = true; acquire", false);
+        check_refused::<Semaphore>("read = true", "the model semaphore has no function \"read\"");
     }
 }

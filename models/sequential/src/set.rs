@@ -292,41 +292,29 @@ impl Elements {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Operation, Value};
-
     use super::{Set, Step};
-    use crate::testing::{check, check_refused, ok};
-    use crate::{Model, replay};
-
-    fn read(elements: &[i64]) -> Operation {
-        ok("read", Value::Nil, Value::list(elements.iter().map(|e| Value::from(*e))))
-    }
-
-    fn add(element: i64) -> Operation {
-        ok("add", element, Value::Nil)
-    }
+    use crate::Model;
+    use crate::testing::{check, check_from, check_refused, operation, started};
 
     #[test]
     fn a_read_returns_what_was_added_and_not_removed_in_any_order() {
-        let remove = ok("remove", 1, Value::Nil);
-        check::<Set>(&[read(&[]), add(1), add(2), read(&[2, 1])], true);
-        check::<Set>(&[add(1), add(2), remove.clone(), read(&[2]), remove, read(&[2])], true);
-        check::<Set>(&[add(1), add(1), read(&[1])], true);
-        check::<Set>(&[ok("read", Value::Nil, Value::Nil)], true);
-        check::<Set>(&[add(1), add(2), read(&[2])], false);
-        check::<Set>(&[add(1), read(&[1, 2])], false);
+        check::<Set>("read = []; add 1; add 2; read = [2, 1]", true);
+        check::<Set>("add 1; add 2; remove 1; read = [2]; remove 1; read = [2]", true);
+        check::<Set>("add 1; add 1; read = [1]", true);
+        check::<Set>("read = nil", true);
+        check::<Set>("add 1; add 2; read = [2]", false);
+        check::<Set>("add 1; read = [1, 2]", false);
     }
 
     #[test]
     fn no_set_holds_an_element_twice() {
-        check::<Set>(&[add(1), read(&[1, 1])], false);
+        check::<Set>("add 1; read = [1, 1]", false);
     }
 
     #[test]
     fn equal_sets_are_equal_states_whatever_was_removed() {
         let mut set = Set::default();
-        let far = set.compile(&add(1)).unwrap();
-        assert_eq!(far, Step::Add(0));
+        assert_eq!(set.compile(&operation("add 1")), Ok(Step::Add(0)));
         let grown = set.initial().with(200);
         assert_eq!(grown.without(200), set.initial());
         assert!(set.initial().is_subset(&grown) && !grown.is_subset(&set.initial()));
@@ -334,46 +322,28 @@ mod tests {
 
     #[test]
     fn an_answer_says_whether_the_set_changed() {
-        let change = |function, answer: bool| ok(function, 1, answer);
-        let contains = |answer: bool| ok("contains", 1, answer);
-        let (added, again) = (change("add", true), change("add", false));
-        let (removed, missing) = (change("remove", true), change("remove", false));
-        let all = [&contains(false), &missing, &added, &again, &contains(true), &removed, &missing];
-        check::<Set>(&all.map(Operation::clone), true);
-        check::<Set>(&[again], false);
-        check::<Set>(&[removed], false);
-        check::<Set>(&[added.clone(), added.clone()], false);
-        check::<Set>(&[added.clone(), missing], false);
-        check::<Set>(&[added, contains(false)], false);
-        check::<Set>(&[add(2), contains(true)], false);
+        let all = "contains 1 = false; remove 1 = false; add 1 = true; add 1 = false; \
+                   contains 1 = true; remove 1 = true; remove 1 = false";
+        check::<Set>(all, true);
+        check::<Set>("add 1 = false", false);
+        check::<Set>("remove 1 = true", false);
+        check::<Set>("add 1 = true; add 1 = true", false);
+        check::<Set>("add 1 = true; remove 1 = false", false);
+        check::<Set>("add 1 = true; contains 1 = false", false);
+        check::<Set>("add 2; contains 1 = true", false);
     }
 
     #[test]
     fn a_set_may_start_with_a_list_of_elements() {
-        let start = |elements: &[i64]| {
-            let mut set = Set::default();
-            let list = Value::list(elements.iter().map(|element| Value::from(*element)));
-            set.start_at(&list).map(|()| set)
-        };
-        let remove = ok("remove", 7, true);
-        assert_eq!(replay(start(&[7, 8]).unwrap(), &[remove, read(&[8])]), Ok(true));
-        let error = start(&[7, 7]).unwrap_err();
-        assert_eq!(error.to_string(), "the model set does not accept the initial value [7, 7]");
+        check_from::<Set>("[7, 8]", "remove 7 = true; read = [8]", true);
+        let error = started::<Set>("[7, 7]").unwrap_err();
+        assert_eq!(error, "the model set does not accept the initial value [7, 7]");
     }
 
     #[test]
     fn a_read_that_is_no_list_is_refused() {
-        check_refused::<Set>(
-            ok("read", Value::Nil, 1),
-            "operation 0: read needs a list as its result, not 1",
-        );
-        check_refused::<Set>(
-            ok("pop", Value::Nil, 1),
-            "operation 0: the model set has no function \"pop\"",
-        );
-        check_refused::<Set>(
-            ok("contains", 1, 1),
-            "operation 0: contains needs true or false as its result, not 1",
-        );
+        check_refused::<Set>("read = 1", "read needs a list as its result, not 1");
+        check_refused::<Set>("pop = 1", "the model set has no function \"pop\"");
+        check_refused::<Set>("contains 1 = 1", "contains needs true or false as its result, not 1");
     }
 }

@@ -95,34 +95,22 @@ impl Model for Stock {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Operation, Value};
-
     use super::Stock;
-    use crate::testing::{check_refused, info, ok};
-    use crate::{Model, replay};
+    use crate::testing::{check_from, check_refused, started};
 
     #[test]
     fn a_stock_is_sold_once() {
-        let check = |operations: &[Operation], legal| {
-            let mut stock = Stock::default();
-            stock.start_at(&3.into()).unwrap();
-            assert_eq!(replay(stock, operations), Ok(legal), "{operations:?}");
-        };
-        let two = ok("buy", 2, true);
-        check(&[two.clone(), ok("buy", 2, false), ok("read", Value::Nil, 1)], true);
-        check(&[two.clone(), two.clone()], false);
-        check(&[ok("buy", 2, false)], false);
+        check_from::<Stock>("3", "buy 2 = true; buy 2 = false; read = 1", true);
+        check_from::<Stock>("3", "buy 2 = true; buy 2 = true", false);
+        check_from::<Stock>("3", "buy 2 = false", false);
         // The outcome is unknown, and it took the last piece or nothing.
-        check(&[two.clone(), info("buy", 1), ok("read", Value::Nil, 0)], true);
-        check(&[two, info("buy", 2), ok("read", Value::Nil, 1)], true);
+        check_from::<Stock>("3", "buy 2 = true; buy 1 = ?; read = 0", true);
+        check_from::<Stock>("3", "buy 2 = true; buy 2 = ?; read = 1", true);
     }
 
     #[test]
-    fn nobody_buys_less_than_one_piece() {
-        check_refused::<Stock>(
-            ok("buy", 0, true),
-            "operation 0: buy needs a positive number, not 0",
-        );
-        assert!(Stock::default().start_at(&Value::Integer(-1)).is_err());
+    fn an_order_has_at_least_one_piece() {
+        check_refused::<Stock>("buy 0 = true", "buy needs a positive number, not 0");
+        assert!(started::<Stock>("-1").is_err());
     }
 }

@@ -63,20 +63,15 @@ impl Model for Timestamps {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::Value;
-
     use super::Timestamps;
-    use crate::testing::{check, check_refused, info, ok};
+    use crate::testing::{check, check_refused};
 
     #[test]
     fn timestamps_rise() {
-        let generate = |at: i64| ok("generate", Value::Nil, at);
-        check::<Timestamps>(&[generate(3), info("generate", Value::Nil), generate(5)], true);
-        check::<Timestamps>(&[generate(5), generate(3)], false);
-        check::<Timestamps>(&[generate(5), generate(5)], false);
-        check_refused::<Timestamps>(
-            ok("generate", Value::Nil, "a"),
-            "operation 0: generate needs a whole number as its result, not \"a\"",
-        );
+        check::<Timestamps>("generate = 3; generate = ?; generate = 5", true);
+        check::<Timestamps>("generate = 5; generate = 3", false);
+        check::<Timestamps>("generate = 5; generate = 5", false);
+        let why = "generate needs a whole number as its result, not \"a\"";
+        check_refused::<Timestamps>("generate = a", why);
     }
 }

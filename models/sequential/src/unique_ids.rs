@@ -71,20 +71,13 @@ impl Model for UniqueIds {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::Value;
-
     use super::UniqueIds;
-    use crate::testing::{check, check_refused, info, ok};
+    use crate::testing::{check, check_refused};
 
     #[test]
     fn no_identifier_is_returned_twice() {
-        let generate = |id: i64| ok("generate", Value::Nil, id);
-        let doubtful = info("generate", Value::Nil);
-        check::<UniqueIds>(&[generate(1), doubtful.clone(), generate(2), doubtful], true);
-        check::<UniqueIds>(&[generate(1), generate(2), generate(1)], false);
-        check_refused::<UniqueIds>(
-            ok("read", Value::Nil, Value::Nil),
-            "operation 0: the model unique-ids has no function \"read\"",
-        );
+        check::<UniqueIds>("generate = 1; generate = ?; generate = 2; generate = ?", true);
+        check::<UniqueIds>("generate = 1; generate = 2; generate = 1", false);
+        check_refused::<UniqueIds>("read", "the model unique-ids has no function \"read\"");
     }
 }
