@@ -3,14 +3,13 @@
 //! ```text
 //! a = 5, b = 0   transfer [a, b, 3] → a = 2, b = 3   transfer [a, b, 3] = false   read = [[a, 2], [b, 3]]
 //! ```
-//! With [`Bank::overdraft`] balances may be negative, and no transfer is refused.
 //! Source: the bank workload of Jepsen.
 
 use rustc_hash::FxHashMap;
 use wrack_history::catalogue::ModelInfo;
 use wrack_history::{Operation, Value};
 
-use crate::values::numbered;
+use crate::values::{number_in, numbered};
 use crate::{Effect, Model, ModelError, learned};
 
 /// `transfer` with `[from, to, amount]`, and `read` of `[account, balance]` pairs. At the start
@@ -18,8 +17,6 @@ use crate::{Effect, Model, ModelError, learned};
 /// [`Model::start_at`].
 #[derive(Clone, Debug, Default)]
 pub struct Bank {
-    /// Whether a balance may be negative.
-    pub overdraft: bool,
     numbers: FxHashMap<Value, u32>,
     initial: Vec<i128>,
     /// Whether the history opens accounts, so that the total grows.
@@ -103,16 +100,25 @@ impl Model for Bank {
                 legal.then(|| state.clone())
             }
             Step::Twice => None,
-            Step::Transfer { from, to, amount } => self.transferred(state, (*from, *to), *amount),
+            Step::Transfer { from, to, amount } => {
+                let amount = i128::from(*amount);
+                (balance(state, *from) >= amount).then(|| {
+                    let mut next = state.clone();
+                    *balance_mut(&mut next, *from) -= amount;
+                    *balance_mut(&mut next, *to) += amount;
+                    trim(&mut next);
+                    next
+                })
+            }
             Step::Open { account, amount } => (balance(state, *account) == 0).then(|| {
                 let mut next = state.clone();
                 *balance_mut(&mut next, *account) = i128::from(*amount);
                 trim(&mut next);
                 next
             }),
-            Step::Short { from, amount } => (!self.overdraft
-                && balance(state, *from) < i128::from(*amount))
-            .then(|| state.clone()),
+            Step::Short { from, amount } => {
+                (balance(state, *from) < i128::from(*amount)).then(|| state.clone())
+            }
         }
     }
 
@@ -152,7 +158,7 @@ impl Model for Bank {
         else {
             return true;
         };
-        !self.overdraft && (a == c || a == d || b == c)
+        a == c || a == d || b == c
     }
 }
 
@@ -168,11 +174,7 @@ impl Bank {
     }
 
     fn account(&mut self, name: &Value) -> u32 {
-        let next = self.numbers.len() as u32;
-        match self.numbers.get(name) {
-            Some(number) => *number,
-            None => *self.numbers.entry(name.clone()).or_insert(next),
-        }
+        number_in(&mut self.numbers, name)
     }
 
     fn compile_read(&mut self, operation: &Operation) -> Result<Step, ModelError> {
@@ -217,23 +219,6 @@ impl Bank {
             _ => Err(ModelError::wrong_value(operation, wanted, &operation.argument)),
         }
     }
-
-    fn transferred(
-        &self,
-        state: &[i128],
-        (from, to): (u32, u32),
-        amount: i64,
-    ) -> Option<Vec<i128>> {
-        let amount = i128::from(amount);
-        if !self.overdraft && balance(state, from) < amount {
-            return None;
-        }
-        let mut next = state.to_vec();
-        *balance_mut(&mut next, from) -= amount;
-        *balance_mut(&mut next, to) += amount;
-        trim(&mut next);
-        Some(next)
-    }
 }
 
 /// Converts a list of bare balances to `[position, balance]` pairs. Other values stay as they are.
@@ -251,12 +236,8 @@ pub fn as_pairs(balances: &Value) -> Value {
 /// The pairs of a list of `[account, balance]`; none for nil.
 fn balances(list: &Value) -> Option<Vec<(&Value, i64)>> {
     let pairs = if list.is_nil() { &[] } else { list.as_list()? };
-    let mut all = Vec::with_capacity(pairs.len());
-    for pair in pairs {
-        let (account, balance) = pair.as_pair()?;
-        all.push((account, balance.as_integer()?));
-    }
-    Some(all)
+    let pairs = pairs.iter().map(Value::as_pair);
+    pairs.map(|pair| Some((pair?.0, pair?.1.as_integer()?))).collect()
 }
 
 fn balance(state: &[i128], account: u32) -> i128 {
@@ -280,8 +261,7 @@ fn trim(state: &mut Vec<i128>) {
 #[cfg(test)]
 mod tests {
     use super::Bank;
-    use crate::replay;
-    use crate::testing::{check_from, check_refused, operations, started};
+    use crate::testing::{check_from, check_refused, started};
 
     const START: &str = "[[a, 5], [b, 0]]";
 
@@ -307,14 +287,10 @@ mod tests {
     }
 
     #[test]
-    fn an_account_is_overdrawn_only_where_that_is_allowed() {
-        let much = "transfer [a, b, 6]; read = [[a, -1], [b, 6]]";
-        check(much, false);
+    fn an_account_is_never_overdrawn() {
+        check("transfer [a, b, 6]; read = [[a, -1], [b, 6]]", false);
         check("transfer [a, b, 6] = false; read = [[a, 5]]", true);
         check("transfer [a, b, 5] = false", false);
-        let bank = Bank { overdraft: true, ..started(START).unwrap() };
-        assert_eq!(replay(bank.clone(), &operations(much)), Ok(true));
-        assert_eq!(replay(bank, &operations("transfer [a, b, 6] = false")), Ok(false));
     }
 
     #[test]

@@ -69,20 +69,12 @@ impl Model for Cart {
         let mut elements = elements.clone();
         let mut sum = *sum;
         match step {
-            Step::Read(None) => {}
             Step::Twice => return None,
-            Step::Read(Some(found)) => {
-                if *found != (sum, elements.clone()) {
-                    return None;
-                }
-            }
+            Step::Read(Some((total, found))) if (*total, found) != (sum, &elements) => return None,
+            Step::Read(_) => {}
             Step::Increment(delta) => sum = sum.checked_add(*delta)?,
-            Step::Add(element) => {
-                elements.insert(element.clone());
-            }
-            Step::Remove(element) => {
-                elements.remove(element);
-            }
+            Step::Add(element) => _ = elements.insert(element.clone()),
+            Step::Remove(element) => _ = elements.remove(element),
         }
         Some((sum, elements))
     }

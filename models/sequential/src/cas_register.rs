@@ -9,7 +9,7 @@ use wrack_history::catalogue::ModelInfo;
 use wrack_history::{Operation, Value};
 
 use crate::values::INITIAL;
-use crate::{Effect, Model, ModelError, Values, learned};
+use crate::{Effect, Model, ModelError, Values, is_refused, learned};
 
 /// `read`, `write`, and `cas` with `[expected, new]`; the initial value is nil.
 #[derive(Clone, Debug, Default)]
@@ -60,7 +60,15 @@ impl Model for CasRegister {
         match operation.function.as_str() {
             "read" => Ok(Step::Read(learned(operation).map(|value| self.values.number(value)))),
             "write" => Ok(Step::Write(self.values.number(&operation.argument))),
-            "cas" => self.compile_cas(operation),
+            "cas" => {
+                let (expected, new) = cas_values(operation)?;
+                let (expected, new) = (self.values.number(expected), self.values.number(new));
+                Ok(if is_refused(operation) {
+                    Step::Differs(expected)
+                } else {
+                    Step::Cas { expected, new }
+                })
+            }
             _ => Err(ModelError::unknown_function::<Self>(operation)),
         }
     }
@@ -101,20 +109,14 @@ impl Model for CasRegister {
     }
 }
 
-impl CasRegister {
-    fn compile_cas(&mut self, operation: &Operation) -> Result<Step, ModelError> {
-        let argument = &operation.argument;
-        let (expected, new) = argument
-            .as_pair()
-            .ok_or_else(|| ModelError::wrong_value(operation, "[expected, new]", argument))?;
-        let (expected, new) = (self.values.number(expected), self.values.number(new));
-        match learned(operation) {
-            None | Some(Value::Bool(true)) => Ok(Step::Cas { expected, new }),
-            Some(Value::Bool(false)) => Ok(Step::Differs(expected)),
-            Some(other) => {
-                Err(ModelError::wrong_value(operation, "the result true or false", other))
-            }
-        }
+/// The expected and the new value of a cas.
+///
+/// Errors: its argument is no pair, or its result is neither `true` nor `false`.
+pub(crate) fn cas_values(cas: &Operation) -> Result<(&Value, &Value), ModelError> {
+    match (cas.argument.as_pair(), learned(cas)) {
+        (None, _) => Err(ModelError::wrong_value(cas, "[expected, new]", &cas.argument)),
+        (Some(values), None | Some(Value::Bool(_))) => Ok(values),
+        (_, Some(other)) => Err(ModelError::wrong_value(cas, "the result true or false", other)),
     }
 }
 

@@ -183,36 +183,27 @@ impl Contents {
             true => Ok(()),
             false => Err(ModelError::wrong_value(operation, wanted, value)),
         };
-        let function = operation.function.as_str();
-        if function == C::INSERT {
-            check(&operation.argument)?;
-            Ok(Step::Insert(self.number(&operation.argument)))
-        } else if function == C::REMOVE {
-            self.compile_remove(learned(operation), check)
-        } else {
-            Err(ModelError::unknown_function::<C>(operation))
+        match (operation.function.as_str(), learned(operation)) {
+            (function, _) if function == C::INSERT => {
+                check(&operation.argument)?;
+                Ok(Step::Insert(self.number(&operation.argument)))
+            }
+            (function, _) if function != C::REMOVE => {
+                Err(ModelError::unknown_function::<C>(operation))
+            }
+            (_, None) => {
+                self.takes = true;
+                Ok(Step::Take)
+            }
+            (_, Some(Value::Nil)) => Ok(Step::Empty),
+            (_, Some(value)) => {
+                check(value)?;
+                let number = self.number(value);
+                self.removed.resize(self.values.len(), false);
+                self.removed[number as usize] = true;
+                Ok(Step::Remove(number))
+            }
         }
-    }
-
-    fn compile_remove(
-        &mut self,
-        found: Option<&Value>,
-        check: impl Fn(&Value) -> Result<(), ModelError>,
-    ) -> Result<Step, ModelError> {
-        let Some(value) = found else {
-            self.takes = true;
-            return Ok(Step::Take);
-        };
-        if value.is_nil() {
-            return Ok(Step::Empty);
-        }
-        check(value)?;
-        let number = self.number(value);
-        if self.removed.len() <= number as usize {
-            self.removed.resize(number as usize + 1, false);
-        }
-        self.removed[number as usize] = true;
-        Ok(Step::Remove(number))
     }
 }
 

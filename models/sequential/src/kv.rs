@@ -9,7 +9,8 @@
 use wrack_history::catalogue::ModelInfo;
 use wrack_history::{Operation, Value};
 
-use crate::{Effect, Model, ModelError, learned};
+use crate::cas_register::cas_values;
+use crate::{Effect, Model, ModelError, is_refused, learned};
 
 /// `read`, `write`, `append`, `delete`, and `cas` with `[expected, new]`. The initial value is
 /// missing, or the one given to [`Model::start_at`].
@@ -78,7 +79,10 @@ impl Model for KeyValue {
                 Value::Text(_) => Ok(Step::Append(argument.clone())),
                 _ => Err(ModelError::wrong_value(operation, "a text", argument)),
             },
-            "cas" => compile_cas(operation),
+            "cas" => Ok(match cas_values(operation)? {
+                (expected, _) if is_refused(operation) => Step::Differs(plain(expected)),
+                (expected, new) => Step::Cas { expected: plain(expected), new: plain(new) },
+            }),
             _ => Err(ModelError::unknown_function::<Self>(operation)),
         }
     }
@@ -140,20 +144,6 @@ fn concatenated(state: &Value, end: &Value) -> Option<Value> {
     match (state, end) {
         (Value::Text(text), Value::Text(end)) => Some(format!("{text}{end}").as_str().into()),
         _ => None,
-    }
-}
-
-fn compile_cas(operation: &Operation) -> Result<Step, ModelError> {
-    let argument = &operation.argument;
-    let (expected, new) = argument
-        .as_pair()
-        .ok_or_else(|| ModelError::wrong_value(operation, "[expected, new]", argument))?;
-    match learned(operation) {
-        None | Some(Value::Bool(true)) => {
-            Ok(Step::Cas { expected: plain(expected), new: plain(new) })
-        }
-        Some(Value::Bool(false)) => Ok(Step::Differs(plain(expected))),
-        Some(other) => Err(ModelError::wrong_value(operation, "the result true or false", other)),
     }
 }
 

@@ -304,6 +304,12 @@ pub fn learned(operation: &Operation) -> Option<&Value> {
     (operation.outcome == Outcome::Ok).then_some(&operation.result)
 }
 
+/// The elements of a result that must be a list; nil has none.
+fn listed<'a>(read: &Operation, result: &'a Value) -> Result<&'a [Value], ModelError> {
+    let elements = if result.is_nil() { Some(&[][..]) } else { result.as_list() };
+    elements.ok_or_else(|| ModelError::wrong_value(read, "a list as its result", result))
+}
+
 /// Whether the operation returned `false`: the object declined it.
 pub fn is_refused(operation: &Operation) -> bool {
     learned(operation) == Some(&Value::Bool(false))

@@ -13,6 +13,7 @@ use rustc_hash::FxHashMap;
 use wrack_history::catalogue::ModelInfo;
 use wrack_history::{Operation, Value};
 
+use crate::values::number_in;
 use crate::{Model, ModelError, Values, learned};
 
 /// Transactions of appends and reads; every list is initially empty.
@@ -60,8 +61,7 @@ impl Model for ListAppend {
             let Some([Value::Text(function), key, value]) = entry.as_list() else {
                 return Err(wrong());
             };
-            let next = self.keys.len() as u32;
-            let key = *self.keys.entry(key.clone()).or_insert(next);
+            let key = number_in(&mut self.keys, key);
             micros.push(match function.as_str() {
                 "append" => Micro::Append(key, self.values.number(value)),
                 "r" if known.is_none() => Micro::Read(key, None),

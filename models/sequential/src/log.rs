@@ -10,8 +10,8 @@ use rustc_hash::FxHashMap;
 use wrack_history::catalogue::ModelInfo;
 use wrack_history::{Operation, Value};
 
-use crate::values::numbered;
-use crate::{Effect, Model, ModelError, learned};
+use crate::values::{number_in, numbered};
+use crate::{Effect, Model, ModelError, learned, listed};
 
 /// `append` of one entry; `read` of all entries, from an offset on, or with `[offset, limit]`. The
 /// log is initially empty, or contains the entries given to [`Model::start_at`].
@@ -173,11 +173,7 @@ impl Log {
     }
 
     fn number(&mut self, entry: &Value) -> u32 {
-        let next = self.numbers.len() as u32;
-        match self.numbers.get(entry) {
-            Some(number) => *number,
-            None => *self.numbers.entry(entry.clone()).or_insert(next),
-        }
+        number_in(&mut self.numbers, entry)
     }
 
     /// Compiles an append that returns no offset.
@@ -199,13 +195,7 @@ impl Log {
         let Some(answer) = learned(operation) else {
             return Ok(Step::Read(None));
         };
-        let entries = match answer {
-            Value::Nil => &[],
-            list => list
-                .as_list()
-                .ok_or_else(|| ModelError::wrong_value(operation, "a list as its result", list))?,
-        };
-        let found = self.compile_found(from, entries);
+        let found = self.compile_found(from, listed(operation, answer)?);
         Ok(Step::Read(Some(Read { from, limit, found })))
     }
 

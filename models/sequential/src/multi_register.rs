@@ -10,7 +10,7 @@ use rustc_hash::FxHashMap;
 use wrack_history::catalogue::ModelInfo;
 use wrack_history::{Operation, Value};
 
-use crate::values::numbered;
+use crate::values::{number_in, numbered};
 use crate::{Effect, Model, ModelError, Values, learned};
 
 /// Lists of reads and writes. Every register is initially nil, or has the value in the list of
@@ -61,7 +61,7 @@ impl Model for MultiRegister {
         let wrong = || ModelError::wrong_initial::<Self>(initial);
         for pair in initial.as_list().ok_or_else(wrong)? {
             let (register, value) = pair.as_pair().ok_or_else(wrong)?;
-            let register = self.register(register);
+            let register = number_in(&mut self.numbers, register);
             let value = self.values.number(value);
             put(&mut self.initial, register, value);
         }
@@ -81,7 +81,7 @@ impl Model for MultiRegister {
             let [function, register, value] = entry.as_list().ok_or_else(wrong)? else {
                 return Err(wrong());
             };
-            let register = self.register(register);
+            let register = number_in(&mut self.numbers, register);
             let access = access(&mut all, register);
             match function {
                 Value::Text(read) if read == "read" => {
@@ -156,16 +156,6 @@ impl Model for MultiRegister {
     /// Two steps touch each other if one of them writes a register that both access.
     fn touches(&self, one: &Step, other: &Step) -> bool {
         meetings(one, other).any(|(one, other)| one.left.is_some() || other.left.is_some())
-    }
-}
-
-impl MultiRegister {
-    fn register(&mut self, name: &Value) -> u32 {
-        let next = self.numbers.len() as u32;
-        match self.numbers.get(name) {
-            Some(number) => *number,
-            None => *self.numbers.entry(name.clone()).or_insert(next),
-        }
     }
 }
 

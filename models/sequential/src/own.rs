@@ -28,7 +28,11 @@ pub struct OwnModel {
 impl OwnModel {
     /// The model `M`.
     pub const fn of<M: Model + Default + 'static>() -> Self {
-        Self { info: M::INFO, new: || Box::new(Numbers::<M>::default()) }
+        let new = || -> Box<dyn Numbered> {
+            let (states, steps, led) = Default::default();
+            Box::new(Numbers { model: M::default(), states, steps, led })
+        };
+        Self { info: M::INFO, new }
     }
 
     pub(crate) fn start(&self) -> AnyModel {
@@ -113,17 +117,6 @@ struct Numbers<M: Model> {
     steps: Table<M::Step>,
     /// The next state by state and step; `None` for an illegal step.
     led: RefCell<FxHashMap<(u32, u32), Option<u32>>>,
-}
-
-impl<M: Model + Default> Default for Numbers<M> {
-    fn default() -> Self {
-        Self {
-            model: M::default(),
-            states: RefCell::default(),
-            steps: Table::default(),
-            led: RefCell::default(),
-        }
-    }
 }
 
 impl<M: Model> Numbers<M> {

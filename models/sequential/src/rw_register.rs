@@ -13,6 +13,7 @@ use rustc_hash::FxHashMap;
 use wrack_history::catalogue::ModelInfo;
 use wrack_history::{Operation, Value};
 
+use crate::values::number_in;
 use crate::{Model, ModelError, Values, learned};
 
 /// Transactions of reads and writes; every register has the same initial value, nil by default.
@@ -66,8 +67,7 @@ impl Model for RwRegister {
             let Some([Value::Text(function), key, value]) = entry.as_list() else {
                 return Err(wrong());
             };
-            let next = self.keys.len() as u32;
-            let key = *self.keys.entry(key.clone()).or_insert(next);
+            let key = number_in(&mut self.keys, key);
             let initial = value.is_nil() || *value == self.initial;
             match function.as_str() {
                 "w" => micros.push(Micro::Write(key, self.values.number(value))),

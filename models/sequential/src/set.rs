@@ -9,7 +9,8 @@ use rustc_hash::FxHashMap;
 use wrack_history::catalogue::ModelInfo;
 use wrack_history::{Operation, Value};
 
-use crate::{Effect, Model, ModelError, learned};
+use crate::values::number_in;
+use crate::{Effect, Model, ModelError, learned, listed};
 
 /// `add`, `remove` and `contains` of one element, and `read` of all.
 #[derive(Clone, Debug, Default)]
@@ -88,8 +89,7 @@ impl Model for Set {
 
     /// The initial value is a list of elements without duplicates.
     fn start_at(&mut self, initial: &Value) -> Result<(), ModelError> {
-        let wrong =
-            || ModelError::WrongInitial { model: Self::INFO.name, initial: initial.clone() };
+        let wrong = || ModelError::wrong_initial::<Self>(initial);
         for element in initial.as_list().ok_or_else(wrong)? {
             let number = self.number(element);
             if !self.initial.insert(number) {
@@ -179,11 +179,7 @@ impl Set {
     }
 
     fn number(&mut self, element: &Value) -> u32 {
-        let next = self.numbers.len() as u32;
-        match self.numbers.get(element) {
-            Some(number) => *number,
-            None => *self.numbers.entry(element.clone()).or_insert(next),
-        }
+        number_in(&mut self.numbers, element)
     }
 
     /// A result other than `true` or `false` gives no information about the set.
@@ -209,14 +205,8 @@ impl Set {
     }
 
     fn compile_read(&mut self, operation: &Operation, list: &Value) -> Result<Step, ModelError> {
-        let elements = match list {
-            Value::Nil => &[],
-            list => list
-                .as_list()
-                .ok_or_else(|| ModelError::wrong_value(operation, "a list as its result", list))?,
-        };
         let mut found = Elements::default();
-        for element in elements {
+        for element in listed(operation, list)? {
             if !found.insert(self.number(element)) {
                 return Ok(Step::Twice);
             }
@@ -227,7 +217,7 @@ impl Set {
 
 impl Elements {
     /// Adds an element. Returns whether it was new.
-    fn insert(&mut self, element: u32) -> bool {
+    pub fn insert(&mut self, element: u32) -> bool {
         let (word, bit) = (element as usize / 64, 1 << (element % 64));
         if self.0.len() <= word {
             self.0.resize(word + 1, 0);
@@ -238,6 +228,7 @@ impl Elements {
     }
 
     /// Whether the set contains an element.
+    #[inline]
     pub fn has(&self, element: u32) -> bool {
         let word = self.0.get(element as usize / 64);
         word.is_some_and(|word| word & (1 << (element % 64)) != 0)

@@ -35,7 +35,7 @@ pub fn operation(step: &str) -> Operation {
     }
 }
 
-pub fn operations(steps: &str) -> Vec<Operation> {
+fn operations(steps: &str) -> Vec<Operation> {
     steps.split("; ").map(operation).collect()
 }
 

@@ -87,6 +87,15 @@ impl Values {
     }
 }
 
+/// The number of a value in a table; the next free one at its first occurrence.
+pub(crate) fn number_in(numbers: &mut FxHashMap<Value, u32>, value: &Value) -> u32 {
+    let next = numbers.len() as u32;
+    match numbers.get(value) {
+        Some(number) => *number,
+        None => *numbers.entry(value.clone()).or_insert(next),
+    }
+}
+
 /// The value with this number in a table, found by linear search; nil if there is none.
 pub(crate) fn numbered(numbers: &FxHashMap<Value, u32>, number: u32) -> Value {
     let found = numbers.iter().find(|(_, other)| **other == number);

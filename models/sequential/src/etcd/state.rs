@@ -85,12 +85,7 @@ impl State {
 
     /// The newest first.
     pub(super) fn changes(&self) -> impl Iterator<Item = &Change> {
-        let mut next = self.last.as_deref();
-        std::iter::from_fn(move || {
-            let change = next?;
-            next = change.before.as_deref();
-            Some(change)
-        })
+        std::iter::successors(self.last.as_deref(), |change| change.before.as_deref())
     }
 
     /// The value and the revision of a key, if it exists.
