@@ -10,16 +10,11 @@ use wrack_sequential::bank::{Bank, Step};
 use wrack_sequential::{Model, ModelError, Specification};
 
 use super::balances;
-use super::call::{Answer, Call, Core, calls};
-use super::search::{Hints, search};
+use super::call::{Answer, Call, Core, Decision, Task, calls};
+use super::search::by_search;
 
-pub(super) fn decide(
-    specification: Specification<'_>,
-    operations: &[&Operation],
-    states_max: u64,
-) -> Result<(Answer, &'static str), ModelError> {
-    let mut model: Bank = specification.start()?;
-    let mut calls = calls(&mut model, operations)?;
+pub(super) fn decide(task: Task<'_>) -> Result<Decision, ModelError> {
+    let (model, mut calls) = task.compile::<Bank>()?;
     let wrong = calls.iter().filter(|call| is_wrong(&model, call));
     if let Some(call) = wrong.min_by_key(|call| call.complete) {
         return Ok((Answer::Contradiction(Core::Among(vec![call.operation])), "totals"));
@@ -31,7 +26,7 @@ pub(super) fn decide(
     {
         return Ok((Answer::Contradiction(Core::Stuck(stuck)), "totals"));
     }
-    Ok((search(&model, &calls, &Hints::NONE, states_max), "just-in-time search"))
+    Ok(by_search(&model, &calls, task.states_max))
 }
 
 /// Reads of every account that occurs in the operations.
@@ -59,7 +54,7 @@ fn is_wrong(model: &Bank, call: &Call<Step>) -> bool {
     let initial = model.initial();
     let overdrawn = |(account, balance): &(u32, i64)| {
         let first = initial.get(*account as usize).copied().unwrap_or(0);
-        *balance < 0 && i128::from(*balance) < first && !model.overdraft
+        *balance < 0 && i128::from(*balance) < first
     };
     let total = model.total().filter(|_| found.len() == model.accounts());
     total.is_some_and(|total| sum != total) || found.iter().any(overdrawn)

@@ -1,7 +1,30 @@
 //! One key of a history in compact form.
 
 use wrack_history::{Operation, Outcome};
-use wrack_sequential::{Effect, Model, ModelError};
+use wrack_sequential::{Effect, Model, ModelError, Specification};
+
+/// The operations of one key, their model, and the bound of a search in configurations.
+#[derive(Clone, Copy)]
+pub(super) struct Task<'a> {
+    pub specification: Specification<'a>,
+    pub operations: &'a [&'a Operation],
+    pub states_max: u64,
+}
+
+impl Task<'_> {
+    /// The model with its initial value, and the [`calls`] that it makes of the operations.
+    pub fn compile<M: Model + Default>(self) -> Result<Compiled<M>, ModelError> {
+        let mut model = self.specification.start()?;
+        let calls = calls(&mut model, self.operations)?;
+        Ok((model, calls))
+    }
+}
+
+/// A model, and the calls with its steps.
+type Compiled<M> = (M, Vec<Call<<M as Model>::Step>>);
+
+/// The answer for one key, and the name of the algorithm that found it.
+pub(super) type Decision = (Answer, &'static str);
 
 /// An operation that took effect or may have taken effect.
 #[derive(Clone, Debug)]
@@ -51,6 +74,13 @@ pub(super) enum Answer {
     Linearizable,
     Contradiction(Core),
     Unknown(String),
+}
+
+impl Answer {
+    /// These operations, by their positions, contradict each other.
+    pub fn among(operations: Vec<u32>) -> Self {
+        Self::Contradiction(Core::Among(operations))
+    }
 }
 
 /// Where to look for a contradiction; operations are given by their positions within the key.

@@ -13,29 +13,23 @@
 //!
 //! Otherwise the general search decides: finding the adds of a sum is the subset sum problem.
 
-use wrack_history::Operation;
 use wrack_sequential::counter::{Counter, Step};
-use wrack_sequential::{Model, ModelError, Specification};
+use wrack_sequential::{Model, ModelError};
 
-use super::call::{Answer, Call, Core, calls};
-use super::search::{Hints, search};
+use super::call::{Answer, Call, Decision, Task};
+use super::search::by_search;
 use super::succession::{Part, Succession, follow};
 
-pub(super) fn decide(
-    specification: Specification<'_>,
-    operations: &[&Operation],
-    states_max: u64,
-) -> Result<(Answer, &'static str), ModelError> {
-    let mut model: Counter = specification.start()?;
-    let mut calls = calls(&mut model, operations)?;
+pub(super) fn decide(task: Task<'_>) -> Result<Decision, ModelError> {
+    let (model, mut calls) = task.compile::<Counter>()?;
     calls.retain(|call| call.step != Step::Add { delta: 0, sum: None });
     let start = model.initial();
     if let Some(call) = Bounds::new(&calls, start).first_outside(&calls) {
-        return Ok((Answer::Contradiction(Core::Among(vec![call.operation])), "bounds"));
+        return Ok((Answer::among(vec![call.operation]), "bounds"));
     }
     Ok(match Counting::new(&calls, start) {
         Some(counting) => (counting.decide(&calls), "counting"),
-        None => (search(&model, &calls, &Hints::NONE, states_max), "just-in-time search"),
+        None => by_search(&model, &calls, task.states_max),
     })
 }
 
@@ -145,7 +139,7 @@ impl Counting {
         let mut parts = Vec::with_capacity(calls.len());
         for (index, call) in calls.iter().enumerate() {
             let Some(count) = self.count(call) else {
-                return contradiction(vec![call.operation]);
+                return Answer::among(vec![call.operation]);
             };
             let changes = delta(call.step).is_some_and(|delta| delta != 0);
             parts.push(match count {
@@ -153,11 +147,11 @@ impl Counting {
                 Some(count) if !changes => Part::Look(count, count),
                 Some(count) => {
                     let Some(place) = told.get_mut(count as usize) else {
-                        return contradiction(vec![call.operation]);
+                        return Answer::among(vec![call.operation]);
                     };
                     if let Some(rival) = place.replace(index as u32) {
                         let rival = calls[rival as usize].operation;
-                        return contradiction(vec![rival, call.operation]);
+                        return Answer::among(vec![rival, call.operation]);
                     }
                     Part::Change(1 + index as u32)
                 }
@@ -172,12 +166,8 @@ impl Counting {
             Ok(()) => Answer::Linearizable,
             Err(stuck) => {
                 let among = stuck.rivals.into_iter().chain([stuck.goal]);
-                contradiction(among.map(|call| calls[call as usize].operation).collect())
+                Answer::among(among.map(|call| calls[call as usize].operation).collect())
             }
         }
     }
-}
-
-fn contradiction(among: Vec<u32>) -> Answer {
-    Answer::Contradiction(Core::Among(among))
 }

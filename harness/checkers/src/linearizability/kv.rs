@@ -40,46 +40,41 @@
 //!
 //! Source: the key-value stores that Porcupine checks; the reduction is ours.
 
-use wrack_history::{Operation, Value};
+use wrack_history::Value;
 use wrack_sequential::cas_register::{self, CasRegister};
 use wrack_sequential::kv::{KeyValue, Step};
-use wrack_sequential::{Model, ModelError, Specification, Values};
+use wrack_sequential::{Model, ModelError, Values};
 
-use super::call::{Answer, Call, calls};
+use super::call::{Call, Decision, Task};
 use super::register;
-use super::search::{Hints, search};
+use super::search::by_search;
 use pieces::{Kind, Pieces};
 use texts::Texts;
 
 pub(super) mod pieces;
 mod texts;
 
-pub(super) fn decide(
-    specification: Specification<'_>,
-    operations: &[&Operation],
-    states_max: u64,
-) -> Result<(Answer, &'static str), ModelError> {
-    let mut model: KeyValue = specification.start()?;
-    let calls = calls(&mut model, operations)?;
+pub(super) fn decide(task: Task<'_>) -> Result<Decision, ModelError> {
+    let (model, calls) = task.compile::<KeyValue>()?;
     let has = |of: fn(&Step) -> bool| calls.iter().any(|call| of(&call.step));
     if !has(|step| matches!(step, Step::Append(_))) {
-        return Ok(as_register(&model, &calls, states_max));
+        return Ok(as_register(&model, &calls, task.states_max));
     }
     let compares = has(|step| matches!(step, Step::Cas { .. } | Step::Differs(_)));
     let initial = model.initial();
     let pieces = if compares { None } else { Pieces::new(&initial, written(&calls)) };
     let texts = pieces.map(|pieces| Texts { calls: &calls, pieces });
-    let mut states_left = states_max;
+    let mut states_left = task.states_max;
     let decided =
         texts.filter(Texts::are_told_apart).and_then(|texts| texts.decide(&mut states_left));
     Ok(match decided {
         Some(answer) => (answer, "zones of recovered texts"),
-        None => (search(&model, &calls, &Hints::NONE, states_left), "just-in-time search"),
+        None => by_search(&model, &calls, states_left),
     })
 }
 
 /// Decides a key without appends.
-fn as_register(model: &KeyValue, calls: &[Call<Step>], states_max: u64) -> (Answer, &'static str) {
+fn as_register(model: &KeyValue, calls: &[Call<Step>], mut states_max: u64) -> Decision {
     let mut values = Values::default();
     values.start_at(&model.initial());
     let mut number = |value: &Value| values.number(value);
@@ -94,7 +89,7 @@ fn as_register(model: &KeyValue, calls: &[Call<Step>], states_max: u64) -> (Answ
     };
     let calls: Vec<Call<cas_register::Step>> =
         calls.iter().map(|call| call.with(step(&call.step), call.effect)).collect();
-    register::decide_calls(&CasRegister { values }, calls, states_max)
+    register::decide_calls(&CasRegister { values }, calls, &mut states_max)
 }
 
 /// The written and appended texts, and their calls.

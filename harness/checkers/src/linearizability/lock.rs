@@ -21,38 +21,31 @@
 
 use std::collections::BTreeMap;
 
-use wrack_history::Operation;
+use wrack_sequential::ModelError;
 use wrack_sequential::lock::{Action, Lock, POSSIBLE_MAX, Possible, Step};
-use wrack_sequential::{ModelError, Specification};
 
-use super::call::{Answer, Call, Core, Event, calls, events};
-use super::search::{Hints, search};
+use super::call::{Answer, Call, Decision, Event, Task, events};
+use super::search::{Hints, SEARCH, search};
 use super::walk::Guide;
 
 /// In the frugal search, an indeterminate call expires when this many further calls were invoked.
 const FRUGAL_LIFE: usize = 1_000;
 
-pub(super) fn decide(
-    specification: Specification<'_>,
-    operations: &[&Operation],
-    states_max: u64,
-) -> Result<(Answer, &'static str), ModelError> {
-    const SEARCH: &str = "just-in-time search";
-    let mut lock: Lock = specification.start()?;
-    let mut calls = calls(&mut lock, operations)?;
+pub(super) fn decide(task: Task<'_>) -> Result<Decision, ModelError> {
+    let (lock, mut calls) = task.compile::<Lock>()?;
     calls.retain(|call| call.step.action != Action::Refused);
     if let Some(pair) = tokens_out_of_order(&lock, &calls) {
-        return Ok((Answer::Contradiction(Core::Among(pair.to_vec())), "order of tokens"));
+        return Ok((Answer::among(pair.to_vec()), "order of tokens"));
     }
     if calls.iter().any(|call| !call.required) {
         let lock = lock.clone();
         let hints = Hints { guide: &Rules { lock: &lock, frugal: true }, few_states: false };
-        if search(&lock, &short_lived(&calls), &hints, states_max) == Answer::Linearizable {
+        if search(&lock, &short_lived(&calls), &hints, task.states_max) == Answer::Linearizable {
             return Ok((Answer::Linearizable, SEARCH));
         }
     }
     let hints = Hints { guide: &Rules { lock: &lock, frugal: false }, few_states: false };
-    let answer = match search(&lock, &calls, &hints, states_max) {
+    let answer = match search(&lock, &calls, &hints, task.states_max) {
         Answer::Contradiction(_) if lock.has_dropped_states() => Answer::Unknown(format!(
             "more than {POSSIBLE_MAX} ways in which sessions continue each other after timeouts: \
              name the client in each operation"

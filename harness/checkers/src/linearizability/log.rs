@@ -16,52 +16,33 @@
 //! Source: the version orders that Elle takes from the longest read of an append list (Kingsbury
 //! and Alvaro 2020); the rest is ours.
 
-use wrack_history::Operation;
+use wrack_sequential::ModelError;
 use wrack_sequential::list::List;
 use wrack_sequential::log::{Found, Log, Step};
-use wrack_sequential::{Model, ModelError, Specification};
 
-use super::call::{Answer, Call, Core, calls};
-use super::search::{Hints, search};
+use super::call::{Answer, Call, Decision, Task};
+use super::search::by_search;
 use super::succession::{Part, Succession, follow};
 
 const RECOVERED: &str = "recovered order";
 
-pub(super) fn decide(
-    specification: Specification<'_>,
-    operations: &[&Operation],
-    states_max: u64,
-) -> Result<(Answer, &'static str), ModelError> {
-    let mut model: Log = specification.start()?;
-    let calls = calls(&mut model, operations)?;
-    Ok(decide_calls(&model, &calls).unwrap_or_else(|| by_search(&model, &calls, states_max)))
+pub(super) fn decide(task: Task<'_>) -> Result<Decision, ModelError> {
+    let (model, calls) = task.compile::<Log>()?;
+    Ok(decide_calls(&model, &calls).unwrap_or_else(|| by_search(&model, &calls, task.states_max)))
 }
 
-pub(super) fn decide_list(
-    specification: Specification<'_>,
-    operations: &[&Operation],
-    states_max: u64,
-) -> Result<(Answer, &'static str), ModelError> {
-    let mut model: List = specification.start()?;
-    let calls = calls(&mut model, operations)?;
-    Ok(decide_calls(&model.0, &calls).unwrap_or_else(|| by_search(&model, &calls, states_max)))
-}
-
-fn by_search<M: Model>(
-    model: &M,
-    calls: &[Call<M::Step>],
-    states_max: u64,
-) -> (Answer, &'static str) {
-    (search(model, calls, &Hints::NONE, states_max), "just-in-time search")
+pub(super) fn decide_list(task: Task<'_>) -> Result<Decision, ModelError> {
+    let (model, calls) = task.compile::<List>()?;
+    Ok(decide_calls(&model.0, &calls).unwrap_or_else(|| by_search(&model, &calls, task.states_max)))
 }
 
 /// Decides by the recovered order; `None` if it has a gap.
-fn decide_calls(model: &Log, calls: &[Call<Step>]) -> Option<(Answer, &'static str)> {
+fn decide_calls(model: &Log, calls: &[Call<Step>]) -> Option<Decision> {
     let contradiction = |mut among: Vec<u32>| {
         among.retain(|operation| *operation != NO_OPERATION);
         among.sort_unstable();
         among.dedup();
-        (Answer::Contradiction(Core::Among(among)), RECOVERED)
+        (Answer::among(among), RECOVERED)
     };
     let mut order = Order::new(model, calls);
     match order.complete(calls) {

@@ -111,8 +111,8 @@ use wrack_sequential::{Model, ModelError, Specification, is_ok_observation};
 
 use crate::profile::Profile;
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
-use call::{Answer, calls};
-use search::{Hints, search};
+use call::{Answer, Decision, Task, calls};
+use search::by_search;
 pub use witness::{Witness, witnesses};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -228,7 +228,7 @@ pub fn verdicts(evidence: &Evidence<'_>) -> Vec<KeyVerdict> {
 }
 
 /// The answer for one key and the algorithm; the error states why the model cannot decide.
-type Decided = Result<(Answer, &'static str), String>;
+type Decided = Result<Decision, String>;
 type Key<'a> = (&'a SmolStr, &'a [&'a Operation]);
 
 fn decide_all<'a>(evidence: &'a Evidence<'_>) -> (Vec<Key<'a>>, Vec<Decided>) {
@@ -243,31 +243,26 @@ fn decide_all<'a>(evidence: &'a Evidence<'_>) -> (Vec<Key<'a>>, Vec<Decided>) {
 }
 
 fn decide(specification: Specification<'_>, operations: &[&Operation], states_max: u64) -> Decided {
+    let task = Task { specification, operations, states_max };
     let decided = match specification.model {
-        "bank" => bank::decide(specification, operations, states_max),
-        "register" => register::decide(specification, operations, states_max),
-        "cas-register" => register::decide_with_cas(specification, operations, states_max),
-        "counter" => counter::decide(specification, operations, states_max),
-        "etcd" => etcd::decide(specification, operations, states_max),
-        "g-set" => set::decide_growing(specification, operations, states_max),
-        "kv" => kv::decide(specification, operations, states_max),
-        "list" => log::decide_list(specification, operations, states_max),
-        "lock" => lock::decide(specification, operations, states_max),
-        "log" => log::decide(specification, operations, states_max),
-        "mutex" => mutex::decide(specification, operations),
-        "priority-queue" => {
-            containers::decide::<PriorityQueue>(specification, operations, states_max)
-        }
-        "queue" => containers::decide::<Queue>(specification, operations, states_max),
-        "set" => set::decide(specification, operations, states_max),
-        "stack" => containers::decide::<Stack>(specification, operations, states_max),
-        "timestamps" => timestamps::decide(specification, operations),
-        "unique-ids" => unique_ids::decide(specification, operations),
-        "unordered-queue" => unordered_queue::decide(specification, operations, states_max),
-        _ => specification
-            .any()
-            .and_then(|model| search_alone(model, operations, states_max))
-            .map(|answer| (answer, "just-in-time search")),
+        "bank" => bank::decide(task),
+        "register" | "cas-register" => register::decide(task),
+        "counter" => counter::decide(task),
+        "etcd" => etcd::decide(task),
+        "g-set" => set::decide_growing(task),
+        "kv" => kv::decide(task),
+        "list" => log::decide_list(task),
+        "lock" => lock::decide(task),
+        "log" => log::decide(task),
+        "mutex" => mutex::decide(task),
+        "priority-queue" => containers::decide::<PriorityQueue>(task),
+        "queue" => containers::decide::<Queue>(task),
+        "set" => set::decide(task),
+        "stack" => containers::decide::<Stack>(task),
+        "timestamps" => timestamps::decide(task),
+        "unique-ids" => unique_ids::decide(task),
+        "unordered-queue" => unordered_queue::decide(task),
+        _ => specification.any().and_then(|model| search_alone(model, operations, states_max)),
     };
     decided.map_err(|error| error.to_string())
 }
@@ -277,9 +272,9 @@ fn search_alone<M: Model>(
     mut model: M,
     operations: &[&Operation],
     states_max: u64,
-) -> Result<Answer, ModelError> {
+) -> Result<Decision, ModelError> {
     let calls = calls(&mut model, operations)?;
-    Ok(search(&model, &calls, &Hints::NONE, states_max))
+    Ok(by_search(&model, &calls, states_max))
 }
 
 /// Whether the operations of one key are linearizable for a model that the caller supplies. Returns
@@ -291,7 +286,7 @@ pub fn is_linearizable<M: Model>(
     operations: &[&Operation],
     states_max: u64,
 ) -> Result<Option<bool>, ModelError> {
-    Ok(match search_alone(model, operations, states_max)? {
+    Ok(match search_alone(model, operations, states_max)?.0 {
         Answer::Linearizable => Some(true),
         Answer::Contradiction(_) => Some(false),
         Answer::Unknown(_) => None,

@@ -3,22 +3,17 @@
 //! The kind of each place in a legal order is known: an acquire where the mutex is free, a release
 //! where it is held. That is a [succession](super::succession) of two classes, without an end.
 
-use wrack_history::Operation;
 use wrack_sequential::mutex::{Mutex, Step};
-use wrack_sequential::{Model, ModelError, Specification};
+use wrack_sequential::{Model, ModelError};
 
-use super::call::{Answer, Core, calls};
+use super::call::{Answer, Core, Decision, Task};
 use super::succession::{Part, Succession, follow};
 
 const ACQUIRE: u32 = 0;
 const RELEASE: u32 = 1;
 
-pub(super) fn decide(
-    specification: Specification<'_>,
-    operations: &[&Operation],
-) -> Result<(Answer, &'static str), ModelError> {
-    let mut model: Mutex = specification.start()?;
-    let calls = calls(&mut model, operations)?;
+pub(super) fn decide(task: Task<'_>) -> Result<Decision, ModelError> {
+    let (model, calls) = task.compile::<Mutex>()?;
     let part = |step: Step| match step {
         Step::Acquire => Part::Change(ACQUIRE),
         Step::Release => Part::Change(RELEASE),

@@ -56,9 +56,9 @@ use wrack_sequential::cas_register::{CasRegister, Step};
 use wrack_sequential::register::Register as PlainRegister;
 use wrack_sequential::{ModelError, Specification};
 
-use super::call::{Answer, Call, Core, calls};
+use super::call::{Answer, Call, Core, Decision, Task, calls};
 use super::plan::follows_plan;
-use super::search::{Hints, search_counted};
+use super::search::{Hints, SEARCH, search_counted};
 use super::sources::nowhere;
 use super::unique::is_evident;
 use super::walk::Guide;
@@ -72,64 +72,38 @@ use super::{
 
 const INITIAL: usize = wrack_sequential::INITIAL as usize;
 
-pub(super) fn decide(
-    specification: Specification<'_>,
-    operations: &[&Operation],
-    states_max: u64,
-) -> Result<(Answer, &'static str), ModelError> {
-    if is_evident(operations, specification.initial) {
+pub(super) fn decide(mut task: Task<'_>) -> Result<Decision, ModelError> {
+    if is_evident(task.operations, task.specification.initial) {
         return Ok((Answer::Linearizable, "zones"));
     }
-    let mut model: PlainRegister = specification.start()?;
-    let calls = calls(&mut model, operations)?;
-    Ok(decide_calls(&model.0, calls, states_max))
+    let (model, calls) = match task.specification.model {
+        "register" => task.compile().map(|(PlainRegister(model), calls)| (model, calls))?,
+        _ => task.compile::<CasRegister>()?,
+    };
+    Ok(decide_calls(&model, calls, &mut task.states_max))
 }
 
-pub(super) fn decide_with_cas(
-    specification: Specification<'_>,
-    operations: &[&Operation],
-    states_max: u64,
-) -> Result<(Answer, &'static str), ModelError> {
-    if is_evident(operations, specification.initial) {
-        return Ok((Answer::Linearizable, "zones"));
-    }
-    let mut model: CasRegister = specification.start()?;
-    let calls = calls(&mut model, operations)?;
-    Ok(decide_calls(&model, calls, states_max))
-}
-
+/// Subtracts the configurations that it visits from `states_left`.
 pub(super) fn decide_calls(
     model: &CasRegister,
     calls: Vec<Call<Step>>,
-    mut states_max: u64,
-) -> (Answer, &'static str) {
-    decide_within(model, calls, &mut states_max)
-}
-
-/// Like [`decide_calls`], but subtracts the visited configurations from `states_left`.
-pub(super) fn decide_within(
-    model: &CasRegister,
-    calls: Vec<Call<Step>>,
     states_left: &mut u64,
-) -> (Answer, &'static str) {
-    let mut register = Register::new(calls, model.values.count() + 1);
+) -> Decision {
+    let values = model.values.count() + 1;
+    let mut register = Register::new(calls, values);
     if let Some(contradiction) = register.reduce() {
         return (Answer::Contradiction(contradiction), "zones");
     }
     let calls = &register.calls;
     if register.has_unique_values() {
-        match zones(calls, model.values.count() + 1) {
-            Zones::Contradiction(among) => {
-                return (Answer::Contradiction(Core::Among(among)), "zones");
+        match zones(calls, values) {
+            Zones::Contradiction(among) => return (Answer::among(among), "zones"),
+            Zones::Plan(plan) if !register.refused || follows_plan(calls, &plan) => {
+                return (Answer::Linearizable, "zones");
             }
-            Zones::Plan(plan) => {
-                if !register.refused || follows_plan(calls, &plan) {
-                    return (Answer::Linearizable, "zones");
-                }
-            }
+            Zones::Plan(_) => (),
         }
     }
-    let values = model.values.count() + 1;
     let since = since_of(calls);
     if let Some(contradiction) = nowhere(calls, &since, values) {
         return (Answer::Contradiction(contradiction), "sources");
@@ -138,7 +112,7 @@ pub(super) fn decide_within(
     let hints = Hints { guide: &holds, few_states: true };
     let (answer, states) = search_counted(model, calls, &hints, *states_left);
     *states_left = states_left.saturating_sub(states);
-    (answer, "just-in-time search")
+    (answer, SEARCH)
 }
 
 /// The changes of a register with unique values, by the positions of their operations, in an order

@@ -15,7 +15,7 @@
 
 use wrack_sequential::Model;
 
-use super::call::{Answer, Call, Core, Event, events};
+use super::call::{Answer, Call, Core, Decision, Event, events};
 use super::depth::InDepth;
 use super::open::{Classes, Open};
 use super::walk::{End, Guide, NoGuide, Walk};
@@ -60,6 +60,14 @@ pub(super) fn search<M: Model>(
     states_max: u64,
 ) -> Answer {
     search_counted(model, calls, hints, states_max).0
+}
+
+/// The name of the search in a verdict.
+pub(super) const SEARCH: &str = "just-in-time search";
+
+/// Decides by the [`search`] without hints.
+pub(super) fn by_search<M: Model>(model: &M, calls: &[Call<M::Step>], states_max: u64) -> Decision {
+    (search(model, calls, &Hints::NONE, states_max), SEARCH)
 }
 
 /// Like [`search`]; also returns the number of visited configurations.

@@ -31,52 +31,40 @@
 mod elements;
 mod part;
 
-use wrack_history::Operation;
 use wrack_sequential::g_set::GrowingSet;
 use wrack_sequential::set::{Elements, Set, Step};
-use wrack_sequential::{Model, ModelError, Specification};
+use wrack_sequential::{Model, ModelError};
 
-use super::call::{Answer, Call, Core, calls};
-use super::search::{Hints, search};
+use super::call::{Answer, Call, Decision, Task};
+use super::search::by_search;
 
 pub(super) use part::{Cut, expects, leaves, without_elements};
 
-pub(super) fn decide(
-    specification: Specification<'_>,
-    operations: &[&Operation],
-    states_max: u64,
-) -> Result<(Answer, &'static str), ModelError> {
-    let mut model: Set = specification.start()?;
-    let calls = calls(&mut model, operations)?;
+pub(super) fn decide(task: Task<'_>) -> Result<Decision, ModelError> {
+    let (model, calls) = task.compile::<Set>()?;
     if !calls.iter().any(|call| matches!(call.step, Step::Read(_) | Step::Twice)) {
-        return elements::decide(&model, &calls, operations, states_max);
+        return elements::decide(&model, &calls, task);
     }
-    Ok(decide_calls(&model, &calls, states_max))
+    Ok(decide_calls(&model, &calls, task.states_max))
 }
 
-pub(super) fn decide_growing(
-    specification: Specification<'_>,
-    operations: &[&Operation],
-    states_max: u64,
-) -> Result<(Answer, &'static str), ModelError> {
-    let mut model: GrowingSet = specification.start()?;
-    let calls = calls(&mut model, operations)?;
-    Ok(decide_calls(&model.0, &calls, states_max))
+pub(super) fn decide_growing(task: Task<'_>) -> Result<Decision, ModelError> {
+    let (model, calls) = task.compile::<GrowingSet>()?;
+    Ok(decide_calls(&model.0, &calls, task.states_max))
 }
 
-fn decide_calls(model: &Set, calls: &[Call<Step>], states_max: u64) -> (Answer, &'static str) {
+fn decide_calls(model: &Set, calls: &[Call<Step>], states_max: u64) -> Decision {
     if let Some(call) = calls.iter().find(|call| call.step == Step::Twice) {
-        let twice = Core::Among(vec![call.operation]);
-        return (Answer::Contradiction(twice), "phases");
+        return (Answer::among(vec![call.operation]), "phases");
     }
     if !calls.iter().all(|call| matches!(call.step, Step::Add(_) | Step::Read(_))) {
-        return (search(model, calls, &Hints::NONE, states_max), "just-in-time search");
+        return by_search(model, calls, states_max);
     }
     let answer = match Phases::new(calls, model).check() {
         Ok(()) => Answer::Linearizable,
         Err(mut among) => {
             among.retain(|operation| *operation != NO_OPERATION);
-            Answer::Contradiction(Core::Among(among))
+            Answer::among(among)
         }
     };
     (answer, "phases")

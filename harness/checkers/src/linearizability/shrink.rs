@@ -31,7 +31,7 @@ use super::call::{Answer, Core};
 use super::{bank, containers, decide, set};
 use crate::register::{is_refused, left};
 pub(super) use objects::in_doubt;
-use register::VisibleChanges;
+use register::{VisibleChanges, as_write};
 
 /// Configurations for one decision: a constant, and an amount per operation.
 pub(super) const STATES_MAX: (u64, u64) = (100_000, 10);
@@ -273,28 +273,16 @@ fn without_values(all: &[Operation], kept: &[bool]) -> Option<Vec<Operation>> {
         return None;
     }
     let relax = |operation: &Operation| {
-        let left = left(operation);
-        if left.is_some_and(|value| gone.contains(value)) {
+        if left(operation).is_some_and(|value| gone.contains(value)) {
             return None;
         }
         match (operation.function.as_str(), operation.argument.as_pair()) {
             ("read", _) if gone.contains(&operation.result) => None,
-            ("cas", Some((expected, _))) if gone.contains(expected) => {
-                left.map(|value| as_write(operation, value))
-            }
+            ("cas", Some((expected, _))) if gone.contains(expected) => as_write(operation),
             _ => Some(operation.clone()),
         }
     };
     Some(selected(all, kept).filter_map(relax).collect())
-}
-
-fn as_write(cas: &Operation, value: &Value) -> Operation {
-    Operation {
-        function: "write".into(),
-        argument: value.clone(),
-        result: Value::Nil,
-        ..cas.clone()
-    }
 }
 
 /// Removes the results of the dropped operations. `None` if nothing changes.

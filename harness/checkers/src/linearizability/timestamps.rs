@@ -5,40 +5,28 @@
 //! that was complete by then.
 
 use rustc_hash::FxHashMap;
-use wrack_history::Operation;
+use wrack_sequential::ModelError;
 use wrack_sequential::timestamps::Timestamps;
-use wrack_sequential::{ModelError, Specification};
 
-use super::call::{Answer, Core, Event, calls, events};
+use super::call::{Answer, Decision, Event, Task, events};
 
-pub(super) fn decide(
-    specification: Specification<'_>,
-    operations: &[&Operation],
-) -> Result<(Answer, &'static str), ModelError> {
-    let mut model: Timestamps = specification.start()?;
-    let calls = calls(&mut model, operations)?;
+pub(super) fn decide(task: Task<'_>) -> Result<Decision, ModelError> {
+    let (_, calls) = task.compile::<Timestamps>()?;
     let mut given = FxHashMap::default();
     let mut greatest: Option<(i64, u32)> = None;
-    let mut wrong = None;
-    for event in events(&calls) {
-        match event {
-            Event::Invoke(call) => {
-                let call = &calls[call as usize];
-                let Some(answer) = call.step else { continue };
-                let same = given.insert(answer, call.operation);
-                let before = greatest.filter(|(before, _)| *before >= answer);
-                wrong = same.or(before.map(|(_, by)| by)).map(|by| vec![by, call.operation]);
-            }
-            Event::Complete(call) => {
-                let call = &calls[call as usize];
-                greatest = greatest.max(call.step.map(|answer| (answer, call.operation)));
-            }
-            Event::Expire(_) => (),
+    let wrong = events(&calls).into_iter().find_map(|event| match event {
+        Event::Invoke(call) => {
+            let call = &calls[call as usize];
+            let same = given.insert(call.step?, call.operation);
+            let before = greatest.filter(|(before, _)| Some(*before) >= call.step);
+            same.or(before.map(|(_, by)| by)).map(|by| vec![by, call.operation])
         }
-        if wrong.is_some() {
-            break;
+        Event::Complete(call) => {
+            let call = &calls[call as usize];
+            greatest = greatest.max(call.step.map(|answer| (answer, call.operation)));
+            None
         }
-    }
-    let answer = wrong.map_or(Answer::Linearizable, |two| Answer::Contradiction(Core::Among(two)));
-    Ok((answer, "the order of answers"))
+        Event::Expire(_) => None,
+    });
+    Ok((wrong.map_or(Answer::Linearizable, Answer::among), "the order of answers"))
 }

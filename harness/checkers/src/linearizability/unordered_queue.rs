@@ -19,45 +19,32 @@ use std::collections::{BTreeSet, BinaryHeap};
 use std::ops::Range;
 
 use rustc_hash::FxHashMap;
-use wrack_history::Operation;
 use wrack_sequential::contents::Step;
 use wrack_sequential::unordered_queue::UnorderedQueue;
-use wrack_sequential::{Model, ModelError, Specification};
+use wrack_sequential::{Model, ModelError};
 
-use super::call::{Answer, Call, Core, Event, calls, events};
-use super::search::{Hints, search};
+use super::call::{Answer, Call, Core, Decision, Event, Task, events};
+use super::search::by_search;
 
 /// Pairing this many calls takes as long as visiting one configuration.
 const CALLS_PER_STATE: u64 = 50;
 /// The number of gaps at which another pairing tries to empty the queue for one removal.
 const GAPS_MAX: usize = 64;
 
-pub(super) fn decide(
-    specification: Specification<'_>,
-    operations: &[&Operation],
-    states_max: u64,
-) -> Result<(Answer, &'static str), ModelError> {
-    let mut model: UnorderedQueue = specification.start()?;
-    let calls = calls(&mut model, operations)?;
-    let answer = match by_value(&model, &calls, states_max) {
+pub(super) fn decide(task: Task<'_>) -> Result<Decision, ModelError> {
+    let (model, calls) = task.compile::<UnorderedQueue>()?;
+    let answer = match by_value(&model, &calls, task.states_max) {
         Ok(_) => Answer::Linearizable,
         Err(Some(core)) => Answer::Contradiction(core),
-        Err(None) => {
-            return Ok((search(&model, &calls, &Hints::NONE, states_max), "just-in-time search"));
-        }
+        Err(None) => return Ok(by_search(&model, &calls, task.states_max)),
     };
     Ok((answer, "each value by itself"))
 }
 
 /// A legal order by the positions of operations; `None` if the pairing does not provide one.
-pub(super) fn order(
-    specification: Specification<'_>,
-    operations: &[&Operation],
-    states_max: u64,
-) -> Result<Option<Vec<u32>>, ModelError> {
-    let mut model: UnorderedQueue = specification.start()?;
-    let calls = calls(&mut model, operations)?;
-    Ok(by_value(&model, &calls, states_max).ok().map(|mut places| {
+pub(super) fn order(task: Task<'_>) -> Result<Option<Vec<u32>>, ModelError> {
+    let (model, calls) = task.compile::<UnorderedQueue>()?;
+    Ok(by_value(&model, &calls, task.states_max).ok().map(|mut places| {
         places.sort_by_key(|(gap, turn, _)| (*gap, *turn));
         places.into_iter().map(|(.., operation)| operation).collect()
     }))

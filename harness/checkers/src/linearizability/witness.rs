@@ -14,9 +14,8 @@ use wrack_sequential::queue::Queue;
 use wrack_sequential::stack::Stack;
 use wrack_sequential::{Model, ModelError, Specification, Visitor};
 
-use super::call::calls;
-use super::containers::{self, Order};
-use super::{keys, unordered_queue};
+use super::call::{Task, calls};
+use super::{containers, keys, unordered_queue};
 use crate::Evidence;
 use heuristic::{Heuristic, Lookahead};
 use walk::witness;
@@ -44,63 +43,38 @@ pub(super) fn witness_of(
     operations: &[&Operation],
     states_max: u64,
 ) -> Witness {
-    let seek = Seek { specification, operations, states_max };
-    let found = match specification.model {
-        "priority-queue" => seek.of_container::<PriorityQueue>(),
-        "queue" => seek.of_container::<Queue>(),
-        "stack" => seek.of_container::<Stack>(),
-        "register" | "cas-register" => seek.of_register(),
-        "unordered-queue" => seek.of_unordered_queue(),
-        _ => seek.of_any(),
+    let task = Task { specification, operations, states_max };
+    let without_search = match specification.model {
+        "priority-queue" => containers::order::<PriorityQueue>(task),
+        "queue" => containers::order::<Queue>(task),
+        "stack" => containers::order::<Stack>(task),
+        "unordered-queue" => unordered_queue::order(task),
+        _ => Ok(None),
     };
+    let found = without_search.and_then(|order| match (order, specification.model) {
+        (Some(order), _) => Ok(Ok(order)),
+        (None, "register" | "cas-register") => of_register(task),
+        (None, _) => specification.visit(task).flatten(),
+    });
     let order = found.map_err(|error| error.to_string()).flatten()?;
     Ok(order.into_iter().map(|position| operations[position as usize].id).collect())
-}
-
-#[derive(Clone, Copy)]
-struct Seek<'a> {
-    specification: Specification<'a>,
-    operations: &'a [&'a Operation],
-    states_max: u64,
 }
 
 /// An order by the positions of operations, or the reason why none was found.
 type Found = Result<Result<Vec<u32>, String>, ModelError>;
 
-impl Seek<'_> {
-    /// An order for a container: by stays if they provide one.
-    fn of_container<O: Order + Default>(self) -> Found {
-        match containers::order::<O>(self.specification, self.operations, self.states_max)? {
-            Some(order) => Ok(Ok(order)),
-            None => self.of_any(),
-        }
-    }
-
-    fn of_unordered_queue(self) -> Found {
-        match unordered_queue::order(self.specification, self.operations, self.states_max)? {
-            Some(order) => Ok(Ok(order)),
-            None => self.of_any(),
-        }
-    }
-
-    fn of_register(self) -> Found {
-        let Self { specification, operations, states_max } = self;
-        let mut model: CasRegister = specification.start()?;
-        let calls = calls(&mut model, operations)?;
-        let to_value = |value: &u32| model.values.value(*value).clone();
-        let heuristic = Heuristic {
-            ranks: heuristic::ranks(specification, operations)?,
-            lookahead: Some(Lookahead { specification, operations, to_value: &to_value }),
-        };
-        Ok(witness(&model, &calls, heuristic, states_max))
-    }
-
-    fn of_any(self) -> Found {
-        self.specification.visit(self).flatten()
-    }
+fn of_register(task: Task<'_>) -> Found {
+    let Task { specification, operations, states_max } = task;
+    let (model, calls) = task.compile::<CasRegister>()?;
+    let to_value = |value: &u32| model.values.value(*value).clone();
+    let heuristic = Heuristic {
+        ranks: heuristic::ranks(specification, operations)?,
+        lookahead: Some(Lookahead { specification, operations, to_value: &to_value }),
+    };
+    Ok(witness(&model, &calls, heuristic, states_max))
 }
 
-impl Visitor for Seek<'_> {
+impl Visitor for Task<'_> {
     type Output = Found;
 
     fn visit<M: Model>(self, new: impl Fn() -> M) -> Found {

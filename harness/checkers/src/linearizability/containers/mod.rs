@@ -61,12 +61,11 @@ mod takes;
 #[cfg(test)]
 mod tests;
 
-use wrack_history::Operation;
+use wrack_sequential::ModelError;
 use wrack_sequential::contents::{Container, Step};
-use wrack_sequential::{ModelError, Specification};
 
-use super::call::{Answer, Call, Core, calls};
-use super::search::{Hints, search};
+use super::call::{Answer, Call, Decision, Task};
+use super::search::by_search;
 use stay::{Conflict, NONE, Place, Stays};
 use takes::Taken;
 
@@ -91,32 +90,20 @@ pub(super) trait Order: Container {
     }
 }
 
-pub(super) fn decide<O: Order + Default>(
-    specification: Specification<'_>,
-    operations: &[&Operation],
-    states_max: u64,
-) -> Result<(Answer, &'static str), ModelError> {
-    let mut container: O = specification.start()?;
-    let mut calls = calls(&mut container, operations)?;
-    Ok(match by_stays(&container, &mut calls, states_max) {
+pub(super) fn decide<O: Order + Default>(task: Task<'_>) -> Result<Decision, ModelError> {
+    let (container, mut calls) = task.compile::<O>()?;
+    Ok(match by_stays(&container, &mut calls, task.states_max) {
         Judged::Legal(_) => (Answer::Linearizable, O::ALGORITHM),
-        Judged::Contradiction(among) => (Answer::Contradiction(Core::Among(among)), O::ALGORITHM),
-        Judged::Open => {
-            (search(&container, &calls, &Hints::NONE, states_max), "just-in-time search")
-        }
+        Judged::Contradiction(among) => (Answer::among(among), O::ALGORITHM),
+        Judged::Open => by_search(&container, &calls, task.states_max),
     })
 }
 
 /// A legal order of one key of a container, by the positions of operations; `None` if there is
 /// none, or if stays do not provide it.
-pub(super) fn order<O: Order + Default>(
-    specification: Specification<'_>,
-    operations: &[&Operation],
-    states_max: u64,
-) -> Result<Option<Vec<u32>>, ModelError> {
-    let mut container: O = specification.start()?;
-    let mut calls = calls(&mut container, operations)?;
-    let Judged::Legal(stays) = by_stays(&container, &mut calls, states_max) else {
+pub(super) fn order<O: Order + Default>(task: Task<'_>) -> Result<Option<Vec<u32>>, ModelError> {
+    let (container, mut calls) = task.compile::<O>()?;
+    let Judged::Legal(stays) = by_stays(&container, &mut calls, task.states_max) else {
         return Ok(None);
     };
     let mut places = container.places(&stays);

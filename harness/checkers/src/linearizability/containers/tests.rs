@@ -8,9 +8,9 @@ use wrack_sequential::queue::Queue;
 use wrack_sequential::stack::Stack;
 
 use super::super::GUARANTEE;
-use super::super::call::{Answer, Core, calls};
+use super::super::call::{Answer, Core, Task};
 use super::super::explain::explain;
-use super::super::search::{Hints, search};
+use super::super::search::{SEARCH, by_search as search};
 use super::super::shrink::shrink;
 use super::super::tests::is_shown;
 use super::{Order, decide};
@@ -28,7 +28,8 @@ fn compare<O: Order + Default>(
     let (specification, operations) = (random.specification(), &random.history.operations);
     let expected = expect(specification, operations);
     let all: Vec<&Operation> = operations.iter().collect();
-    let (answer, algorithm) = decide::<O>(specification, &all, STATES_MAX).unwrap();
+    let (answer, algorithm) =
+        decide::<O>(Task { specification, operations: &all, states_max: STATES_MAX }).unwrap();
     let context = || format!("{algorithm}: {answer:?} of {random:#?}");
     // If stays decide that a history is valid, they also provide an order. Only the search for the
     // other histories can reach its bound.
@@ -69,10 +70,10 @@ fn random<O: Order>(count: u64, dice: &mut XorShift) -> Random {
 fn by_search<O: Order + Default>(dice: &mut XorShift) -> Result<(bool, &str), TestCaseError> {
     let count = 10 + dice.below(30);
     compare::<O>(&random::<O>(count, dice), |specification, operations| {
-        let mut model: O = specification.start().unwrap();
         let all: Vec<&Operation> = operations.iter().collect();
-        let calls = calls(&mut model, &all).unwrap();
-        match search(&model, &calls, &Hints::NONE, STATES_MAX) {
+        let task = Task { specification, operations: &all, states_max: STATES_MAX };
+        let (model, calls) = task.compile::<O>().unwrap();
+        match search(&model, &calls, STATES_MAX).0 {
             Answer::Linearizable => Some(true),
             Answer::Contradiction(_) => Some(false),
             Answer::Unknown(_) => None,
@@ -122,7 +123,7 @@ fn the_random_histories_are_valid_and_invalid_and_decided_in_every_way() {
         for _ in 0..12 {
             let (legal, algorithm) = judge(&mut dice).unwrap();
             valid += u32::from(legal);
-            searched += u32::from(algorithm == "just-in-time search");
+            searched += u32::from(algorithm == SEARCH);
         }
         assert!((1..12).contains(&valid), "{valid} of 12 are valid");
         assert!((1..12).contains(&searched), "{searched} of 12 need the search");

@@ -386,7 +386,7 @@ impl Ways<'_, '_> {
 
     fn is_legal(&mut self) -> Option<bool> {
         let (model, calls) = self.texts.register(&self.chains);
-        match register::decide_within(&model, calls, self.states_left).0 {
+        match register::decide_calls(&model, calls, self.states_left).0 {
             Answer::Linearizable => Some(true),
             Answer::Unknown(_) => None,
             Answer::Contradiction(Core::Stuck(_)) => Some(false),

@@ -32,23 +32,21 @@ use wrack_history::{Operation, Value};
 use wrack_sequential::set::{Set, Step};
 use wrack_sequential::{Model, ModelError, Specification};
 
-use super::super::call::{Answer, Call, Core, Event, events};
+use super::super::call::{Answer, Call, Core, Decision, Event, Task, events};
 use super::super::register;
 
 pub(super) fn decide(
     model: &Set,
     calls: &[Call<Step>],
-    operations: &[&Operation],
-    states_max: u64,
-) -> Result<(Answer, &'static str), ModelError> {
+    task: Task<'_>,
+) -> Result<Decision, ModelError> {
     let mut elements = Elements::new(model, calls);
     if let Some((element, at)) = elements.walk(calls) {
         let of_element = |call: &&Call<Step>| call.step.element() == Some(element);
         let among = calls.iter().filter(of_element).filter(|call| call.invoke <= at);
-        let among = Core::Among(among.map(|call| call.operation).collect());
-        return Ok((Answer::Contradiction(among), "elements"));
+        return Ok((Answer::among(among.map(|call| call.operation).collect()), "elements"));
     }
-    Ok((elements.search_written(calls, operations, states_max)?, "elements"))
+    Ok((elements.search_written(calls, task)?, "elements"))
 }
 
 #[derive(Clone, Default)]
@@ -106,12 +104,8 @@ impl Elements {
     }
 
     /// Decides the elements with completed writes, one after the other, as registers.
-    fn search_written(
-        &self,
-        calls: &[Call<Step>],
-        operations: &[&Operation],
-        states_max: u64,
-    ) -> Result<Answer, ModelError> {
+    fn search_written(&self, calls: &[Call<Step>], task: Task<'_>) -> Result<Answer, ModelError> {
+        let operations = task.operations;
         let mut places: FxHashMap<u32, Vec<u32>> = FxHashMap::default();
         let mut written: Vec<u32> = Vec::new();
         for call in calls {
@@ -124,7 +118,7 @@ impl Elements {
             }
             places.push(call.operation);
         }
-        let states_max = states_max / written.len().max(1) as u64;
+        let states_max = task.states_max / written.len().max(1) as u64;
         let mut answer = Answer::Linearizable;
         for element in written {
             let places = &places[&element];
@@ -134,7 +128,7 @@ impl Elements {
             let initial = Value::Bool(self.0[element as usize].present);
             let specification =
                 Specification { initial: &initial, ..Specification::of("cas-register") };
-            match register::decide_with_cas(specification, &all, states_max)?.0 {
+            match register::decide(Task { specification, operations: &all, states_max })?.0 {
                 Answer::Linearizable => (),
                 Answer::Contradiction(core) => {
                     let among = match core {
@@ -147,7 +141,7 @@ impl Elements {
                             .filter(|place| operations[*place as usize].invoke.index <= at)
                             .collect(),
                     };
-                    return Ok(Answer::Contradiction(Core::Among(among)));
+                    return Ok(Answer::among(among));
                 }
                 unknown @ Answer::Unknown(_) => answer = unknown,
             }

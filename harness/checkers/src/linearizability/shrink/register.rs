@@ -79,7 +79,7 @@ fn seen(operation: &Operation) -> Seen<'_> {
 }
 
 /// The rest of an operation without the value that it found: for a cas, the write of its new value.
-fn as_write(operation: &Operation) -> Option<Operation> {
+pub(super) fn as_write(operation: &Operation) -> Option<Operation> {
     left(operation).map(|value| Operation {
         function: "write".into(),
         argument: value.clone(),

@@ -4,7 +4,7 @@
 
 use std::cell::Cell;
 
-use wrack_history::{Operation, Value};
+use wrack_history::Operation;
 use wrack_sequential::{AnyModel, Effect, Model, ModelError, Specification};
 use wrack_workloads::generated::{Kind, Shape, generate};
 
@@ -25,10 +25,6 @@ impl Model for Counting {
 
     fn initial(&self) -> u32 {
         self.model.initial()
-    }
-
-    fn start_at(&mut self, initial: &Value) -> Result<(), ModelError> {
-        self.model.start_at(initial)
     }
 
     fn compile(&mut self, operation: &Operation) -> Result<u32, ModelError> {

@@ -2,7 +2,7 @@
 //! only as the theory predicts.
 
 use proptest::prelude::*;
-use wrack_history::{Moment, Operation, Outcome, Value, Verdict};
+use wrack_history::{Moment, Operation, Value, Verdict};
 use wrack_sequential::Specification;
 use wrack_workloads::generated::{Kind, Shape, generate};
 
@@ -166,15 +166,11 @@ proptest! {
         prop_assume!(linearizable);
         for place in &places {
             let operation = &mut operations[place.index(200)];
-            operation.outcome = Outcome::Info;
-            operation.result = Value::Nil;
-            operation.complete = Moment::NEVER;
+            *operation = shrink::in_doubt(operation);
         }
         operations.retain(|operation| operation.invoke.index < end);
         for operation in operations.iter_mut().filter(|one| one.complete.index >= end) {
-            operation.outcome = Outcome::Info;
-            operation.result = Value::Nil;
-            operation.complete = Moment::NEVER;
+            *operation = shrink::in_doubt(operation);
         }
         prop_assert_eq!(verdict(&operations), Verdict::Valid);
     }
