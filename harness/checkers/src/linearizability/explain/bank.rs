@@ -82,8 +82,7 @@ impl<'a> Explainer<'a> {
 
     /// Reads, with the balances that they found.
     fn statements(&self) -> impl Iterator<Item = (&'a Operation, Vec<(Value, i64)>)> {
-        let reads = self.small.iter().filter(|read| read.is_ok() && read.function == "read");
-        reads.map(|read| (read, balances(&read.result)))
+        self.ok_reads().map(|read| (read, balances(&read.result)))
     }
 
     fn overdrawn(&self) -> Option<Explanation<'a>> {

@@ -78,17 +78,10 @@ impl<'a> Explainer<'a> {
                 }
                 let insertion = self.whole.iter().find(inserts).copied();
                 let why = match insertion {
-                    None => format!("but no client inserted {value}"),
-                    Some(one) if one.outcome == Outcome::Fail => {
-                        format!("but {} had failed", self.noun(one))
-                    }
-                    Some(one) => format!(
-                        "but {} was invoked only at {}, after that",
-                        self.noun(one),
-                        seconds(one.invoke.ns),
-                    ),
+                    None => format!("no client inserted {value}"),
+                    Some(one) => self.failed_or_late(one),
                 };
-                let text = format!("{}, {why}", self.sentence(removal));
+                let text = format!("{}, but {why}", self.sentence(removal));
                 explanation(text, [removal].into_iter().chain(insertion))
             },
         )
@@ -142,14 +135,7 @@ impl<'a> Explainer<'a> {
                 "{}, but {}, and {}",
                 self.sentence(during),
                 self.was_put_in_before(stay),
-                match stay.removal {
-                    Some(removal) => format!(
-                        "{} was invoked only at {}, after that",
-                        self.noun(removal),
-                        seconds(self.full(removal).invoke.ns),
-                    ),
-                    None => format!("no client had removed {}", stay.value),
-                },
+                self.was_not_removed_before(stay),
             ),
             stays => {
                 let spans: Vec<String> = stays.iter().map(|stay| self.presence(stay)).collect();
@@ -166,12 +152,15 @@ impl<'a> Explainer<'a> {
 
     fn was_put_in_before(&self, stay: &Stay<'_>) -> String {
         match stay.insertion {
-            Some(insertion) => format!(
-                "{} had already completed at {}",
-                self.noun(insertion),
-                done_at(self.full(insertion)),
-            ),
+            Some(insertion) => self.completed(insertion),
             None => format!("{} was inside initially", stay.value),
+        }
+    }
+
+    pub(super) fn was_not_removed_before(&self, stay: &Stay<'_>) -> String {
+        match stay.removal {
+            Some(removal) => self.failed_or_late(removal),
+            None => format!("no client had removed {}", stay.value),
         }
     }
 

@@ -1,10 +1,8 @@
 //! Contradictions in a text that operations append to.
 
-use wrack_history::duration::seconds;
 use wrack_history::{Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
-use crate::words::done_at;
 
 impl<'a> Explainer<'a> {
     pub(super) fn kv(&self) -> Option<Explanation<'a>> {
@@ -26,8 +24,7 @@ impl<'a> Explainer<'a> {
 
     /// Reads of texts, with their results; a missing text is empty.
     fn texts(&self) -> impl Iterator<Item = (&'a Operation, &'a str)> {
-        let reads = self.small.iter().filter(|one| one.is_ok() && one.function == "read");
-        reads.filter_map(|read| match &read.result {
+        self.ok_reads().filter_map(|read| match &read.result {
             Value::Nil => Some((read, "")),
             Value::Text(text) => Some((read, text.as_str())),
             _ => None,
@@ -76,12 +73,7 @@ impl<'a> Explainer<'a> {
                 read.precedes(change) && found.contains(text) && !is_told_before(text)
             };
             let (change, _) = self.changes().find(later)?;
-            let text = format!(
-                "{}, but {} was invoked only at {}, after that",
-                self.sentence(read),
-                self.noun(change),
-                seconds(change.invoke.ns),
-            );
+            let text = format!("{}, but {}", self.sentence(read), self.failed_or_late(change));
             explanation(text, [read, change])
         })
     }
@@ -120,12 +112,7 @@ impl<'a> Explainer<'a> {
                 change.precedes(read) && !found.contains(text) && self.is_lasting(change)
             };
             let (change, text) = self.changes().find(unseen)?;
-            let text = format!(
-                "{} did not find \"{text}\", but {} had already completed at {}",
-                self.the_read(read),
-                self.noun(change),
-                done_at(self.full(change)),
-            );
+            let text = self.missed(read, format!("\"{text}\""), change);
             let writes = self.small.iter().filter(|one| one.function == "write");
             explanation(text, writes.chain([change, read]))
         })
@@ -138,11 +125,7 @@ impl<'a> Explainer<'a> {
             };
             let (earlier, before) = self.texts().find(longer)?;
             let lost = before.strip_prefix(found)?;
-            let text = format!(
-                "{} did not find \"{lost}\", but {} had already found it",
-                self.the_read(later),
-                self.the_read(earlier),
-            );
+            let text = self.lost(later, format!("\"{lost}\""), earlier);
             explanation(
                 text,
                 [earlier, later].into_iter().chain(self.changes().map(|(change, _)| change)),
@@ -162,13 +145,11 @@ impl<'a> Explainer<'a> {
                 appends(first) && later && first.precedes(second)
             })?;
             let text = format!(
-                "{} found {} before {}, but {} had completed at {}, before {} began",
+                "{} found {} before {}, but {}",
                 self.the_read(read),
                 second.argument,
                 first.argument,
-                self.noun(first),
-                done_at(self.full(first)),
-                self.noun(second),
+                self.completed_before(first, second),
             );
             explanation(text, [first, second, read])
         })

@@ -1,10 +1,9 @@
 //! Contradictions in a list or a log.
 
-use wrack_history::duration::seconds;
 use wrack_history::{Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
-use crate::words::{done_at, short};
+use crate::words::short;
 
 impl<'a> Explainer<'a> {
     /// `offsets`: whether appends return the offsets of their entries.
@@ -20,13 +19,20 @@ impl<'a> Explainer<'a> {
     }
 
     fn whole_reads(&self) -> impl Iterator<Item = (&'a Operation, &'a [Value])> {
-        let reads = self.small.iter().filter(|one| one.is_ok() && one.function == "read");
-        let whole = reads.filter(|read| read.argument.is_nil());
+        let whole = self.ok_reads().filter(|read| read.argument.is_nil());
         whole.map(|read| (read, read.result.as_list().unwrap_or_default()))
     }
 
     fn appends(&self) -> impl Iterator<Item = &'a Operation> {
         self.small.iter().filter(|one| one.function == "append")
+    }
+
+    /// The appends of an entry in the whole history.
+    fn appends_of(&self, entry: &'a Value) -> impl Iterator<Item = &'a Operation> {
+        self.whole
+            .iter()
+            .copied()
+            .filter(move |one| one.function == "append" && one.argument == *entry)
     }
 
     fn one_offset_twice(&self) -> Option<Explanation<'a>> {
@@ -43,48 +49,30 @@ impl<'a> Explainer<'a> {
     fn never_appended(&self) -> Option<Explanation<'a>> {
         let first = self.initial.as_list().unwrap_or_default();
         self.whole_reads().find_map(|(read, found)| {
-            let appended = |entry: &Value| {
-                self.whole.iter().find(|one| one.function == "append" && one.argument == *entry)
-            };
-            let possible = |entry: &Value| {
-                let mut all = self.whole.iter();
-                all.any(|one| {
-                    let appends = one.function == "append" && one.argument == *entry;
-                    appends && one.outcome != Outcome::Fail
-                })
-            };
+            let possible = |entry| self.appends_of(entry).any(|one| one.outcome != Outcome::Fail);
             let entry = found.iter().find(|entry| !first.contains(entry) && !possible(entry))?;
-            let failed = appended(entry);
+            let failed = self.appends_of(entry).next();
             let why = match failed {
                 Some(append) => format!("but {} had failed", self.noun(append)),
                 None => "but no client appended it".to_owned(),
             };
             let text = format!("{} found {entry}, {why}", self.the_read(read));
-            explanation(text, [read].into_iter().chain(failed.copied()))
+            explanation(text, [read].into_iter().chain(failed))
         })
     }
 
     fn appended_too_late(&self) -> Option<Explanation<'a>> {
         self.whole_reads().find_map(|(read, found)| {
-            let late = |append: &&Operation| {
-                let others = self
-                    .whole
-                    .iter()
-                    .filter(|one| one.function == "append" && one.argument == append.argument);
+            let late = |append: &&'a Operation| {
                 let initial = self.initial.as_list().unwrap_or_default();
                 read.precedes(append)
                     && found.contains(&append.argument)
                     && !initial.contains(&append.argument)
-                    && others.count() == 1
+                    && self.appends_of(&append.argument).count() == 1
             };
             let append = self.appends().find(late)?;
-            let text = format!(
-                "{} found {}, but {} was invoked only at {}, after that",
-                self.the_read(read),
-                append.argument,
-                self.noun(append),
-                seconds(append.invoke.ns),
-            );
+            let (entry, why) = (&append.argument, self.failed_or_late(append));
+            let text = format!("{} found {entry}, but {why}", self.the_read(read));
             explanation(text, [read, append])
         })
     }
@@ -110,14 +98,7 @@ impl<'a> Explainer<'a> {
             let missed =
                 |append: &&Operation| append.precedes(read) && !found.contains(&append.argument);
             let append = self.appends().find(missed)?;
-            let text = format!(
-                "{} did not find {}, but {} had already completed at {}",
-                self.the_read(read),
-                append.argument,
-                self.noun(append),
-                done_at(self.full(append)),
-            );
-            explanation(text, [append, read])
+            explanation(self.missed(read, &append.argument, append), [append, read])
         })
     }
 
@@ -128,11 +109,7 @@ impl<'a> Explainer<'a> {
             };
             let (earlier, before) = self.whole_reads().find(longer)?;
             let lost = &before[found.len()];
-            let text = format!(
-                "{} did not find {lost}, but {} had already found it",
-                self.the_read(later),
-                self.the_read(earlier),
-            );
+            let text = self.lost(later, lost, earlier);
             let append = self.appends().find(|append| append.argument == *lost);
             explanation(text, [earlier, later].into_iter().chain(append))
         })
@@ -151,14 +128,12 @@ impl<'a> Explainer<'a> {
                 both && wrong && first.precedes(second)
             })?;
             let text = format!(
-                "{} found {} {} {}, but {} had completed at {}, before {} began",
+                "{} found {} {} {}, but {}",
                 self.the_read(read),
                 second.argument,
                 if place(first).is_some() { "before" } else { "and not" },
                 first.argument,
-                self.noun(first),
-                done_at(self.full(first)),
-                self.noun(second),
+                self.completed_before(first, second),
             );
             explanation(text, [first, second, read])
         })

@@ -21,8 +21,10 @@ mod timestamps;
 mod unique_ids;
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 
-use wrack_history::{Anomaly, Operation, Value};
+use wrack_history::duration::seconds;
+use wrack_history::{Anomaly, Operation, Outcome, Value};
 
 use super::counterexample::counterexample;
 use super::shrink::Small;
@@ -122,6 +124,41 @@ impl<'a> Explainer<'a> {
     fn sentence(&self, operation: &Operation) -> String {
         let full = self.full(operation);
         format!("{} at {}", sentence(full), done_at(full))
+    }
+
+    /// `write 1 by process 2 had already completed at 0.020 s`.
+    fn completed(&self, change: &Operation) -> String {
+        format!("{} had already completed at {}", self.noun(change), done_at(self.full(change)))
+    }
+
+    /// The same, and that the second operation began only then.
+    fn completed_before(&self, first: &Operation, second: &Operation) -> String {
+        let (at, second) = (done_at(self.full(first)), self.noun(second));
+        format!("{} had completed at {at}, before {second} began", self.noun(first))
+    }
+
+    /// Why a change cannot explain the operation that the text has just named.
+    fn failed_or_late(&self, change: &Operation) -> String {
+        let (what, at) = (self.noun(change), seconds(change.invoke.ns));
+        match change.outcome {
+            Outcome::Fail => format!("{what} had failed"),
+            _ => format!("{what} was invoked only at {at}, after that"),
+        }
+    }
+
+    /// A read lacks something that a completed change had added.
+    fn missed(&self, read: &Operation, what: impl Display, change: &Operation) -> String {
+        format!("{} did not find {what}, but {}", self.the_read(read), self.completed(change))
+    }
+
+    /// A read lacks something that an earlier one had found.
+    fn lost(&self, read: &Operation, what: impl Display, earlier: &Operation) -> String {
+        let (read, earlier) = (self.the_read(read), self.the_read(earlier));
+        format!("{read} did not find {what}, but {earlier} had already found it")
+    }
+
+    fn ok_reads(&self) -> impl Iterator<Item = &'a Operation> + use<'a> {
+        self.small.iter().filter(|one| one.is_ok() && one.function == "read")
     }
 
     fn pairs(&self) -> impl Iterator<Item = (&'a Operation, &'a Operation)> {

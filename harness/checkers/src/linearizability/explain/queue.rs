@@ -2,7 +2,6 @@
 
 use super::containers::Stay;
 use super::{Explainer, Explanation, explanation};
-use crate::words::done_at;
 
 impl<'a> Explainer<'a> {
     pub(super) fn queue(&self) -> Option<Explanation<'a>> {
@@ -16,12 +15,7 @@ impl<'a> Explainer<'a> {
         let (first, last) = { pairs }.find(|(first, last)| is_inversion(first, last))?;
         let (removal, inserted) = (last.removal?, last.insertion?);
         let went_in = match first.insertion {
-            Some(insertion) => format!(
-                "{} had completed at {}, before {} began",
-                self.noun(insertion),
-                done_at(self.full(insertion)),
-                self.noun(inserted),
-            ),
+            Some(insertion) => self.completed_before(insertion, inserted),
             None => format!("{} was inside initially", first.value),
         };
         let came_out = match first.removal {

@@ -1,6 +1,5 @@
 //! Contradictions in a register.
 
-use wrack_history::duration::seconds;
 use wrack_history::{Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
@@ -56,16 +55,9 @@ impl<'a> Explainer<'a> {
 
     fn found_came_from_the_future(&self) -> Option<Explanation<'a>> {
         self.finders().find_map(|(finder, value)| {
-            let writer = self.writer(value)??;
-            let later = finder.precedes(writer);
-            let at = seconds(writer.invoke.ns);
-            let text = format!(
-                "{}, but {} was invoked only at {at}, after that{}",
-                self.sentence(finder),
-                self.noun(writer),
-                self.others(Some(writer), value),
-            );
-            if later { explanation(text, [finder, writer]) } else { None }
+            let writer = self.writer(value)?.filter(|writer| finder.precedes(writer))?;
+            let (why, others) = (self.failed_or_late(writer), self.others(Some(writer), value));
+            explanation(format!("{}, but {why}{others}", self.sentence(finder)), [finder, writer])
         })
     }
 

@@ -1,11 +1,9 @@
 //! Contradictions in a set.
 
-use wrack_history::duration::seconds;
 use wrack_history::{Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
 use crate::linearizability::set::{expects, leaves};
-use crate::words::done_at;
 
 impl<'a> Explainer<'a> {
     pub(super) fn set(&self) -> Option<Explanation<'a>> {
@@ -22,21 +20,13 @@ impl<'a> Explainer<'a> {
     }
 
     fn reads(&self) -> impl Iterator<Item = (&'a Operation, &'a [Value])> {
-        let reads = self.small.iter();
-        let reads = reads.filter(|operation| operation.is_ok() && operation.function == "read");
-        reads.map(|read| (read, read.result.as_list().unwrap_or_default()))
+        self.ok_reads().map(|read| (read, read.result.as_list().unwrap_or_default()))
     }
 
     fn adds(&self) -> impl Iterator<Item = (&'a Operation, &'a Value)> {
         let adds = self.small.iter();
         let adds = adds.filter(|operation| operation.function == "add");
         adds.map(|add| (add, &add.argument))
-    }
-
-    fn reader(&self, read: &Operation) -> String {
-        let full = self.full(read);
-        let key = crate::words::of(full);
-        format!("the read{key} by process {} at {}", full.process, done_at(full))
     }
 
     /// An operation found an element present or absent, although no operation had made it so.
@@ -64,13 +54,7 @@ impl<'a> Explainer<'a> {
             };
             if let Some(known) = self.small.iter().filter(knows).find(|one| apart(one)) {
                 let because = match leaves(known) {
-                    Some(_) => {
-                        format!(
-                            "{} had already completed at {}",
-                            self.noun(known),
-                            done_at(self.full(known))
-                        )
-                    }
+                    Some(_) => self.completed(known),
                     None => format!("{} before that", self.sentence(known)),
                 };
                 return explanation(text(because), [known, finder]);
@@ -90,7 +74,7 @@ impl<'a> Explainer<'a> {
             let mut sorted: Vec<&Value> = found.iter().collect();
             sorted.sort();
             let twice = sorted.windows(2).find(|pair| pair[0] == pair[1])?;
-            let text = format!("{} found {} twice", self.reader(read), twice[0]);
+            let text = format!("{} found {} twice", self.the_read(read), twice[0]);
             explanation(text, [read])
         })
     }
@@ -107,17 +91,10 @@ impl<'a> Explainer<'a> {
             let is_late = |element: &&Value| !initial.contains(element) && adds(element).all(late);
             let element = found.iter().find(is_late)?;
             let why = match adds(element).next() {
-                None => "but no client added it".to_owned(),
-                Some(add) if add.outcome == Outcome::Fail => {
-                    format!("but {} had failed", self.noun(add))
-                }
-                Some(add) => format!(
-                    "but {} was invoked only at {}, after that",
-                    self.noun(add),
-                    seconds(add.invoke.ns),
-                ),
+                None => "no client added it".to_owned(),
+                Some(add) => self.failed_or_late(add),
             };
-            let text = format!("{} found {element}, {why}", self.reader(read));
+            let text = format!("{} found {element}, but {why}", self.the_read(read));
             explanation(text, [read].into_iter().chain(adds(element).next()))
         })
     }
@@ -128,13 +105,7 @@ impl<'a> Explainer<'a> {
                 add.precedes(read) && !found.contains(element)
             };
             let (add, element) = self.adds().find(missing)?;
-            let text = format!(
-                "{} did not find {element}, but {} had already completed at {}",
-                self.reader(read),
-                self.noun(add),
-                done_at(self.full(add)),
-            );
-            explanation(text, [add, read])
+            explanation(self.missed(read, element, add), [add, read])
         })
     }
 
@@ -144,11 +115,7 @@ impl<'a> Explainer<'a> {
                 let lost = before.iter().find(|element| !found.contains(element))?;
                 earlier.precedes(later).then_some((earlier, lost))
             })?;
-            let text = format!(
-                "{} did not find {element}, but {} had already found it",
-                self.reader(later),
-                self.reader(earlier),
-            );
+            let text = self.lost(later, element, earlier);
             let add = self.adds().find(|(_, added)| *added == element);
             explanation(text, [earlier, later].into_iter().chain(add.map(|(add, _)| add)))
         })
@@ -166,13 +133,11 @@ impl<'a> Explainer<'a> {
                     Some((early, self.adds().find(later)?.0))
                 })?;
                 let text = format!(
-                    "{} found {} and not {}, but {} had completed at {}, before {} began",
-                    self.reader(read),
+                    "{} found {} and not {}, but {}",
+                    self.the_read(read),
                     late.argument,
                     early.argument,
-                    self.noun(early),
-                    done_at(self.full(early)),
-                    self.noun(late),
+                    self.completed_before(early, late),
                 );
                 explanation(text, [early, late, read])
             })
@@ -187,8 +152,8 @@ impl<'a> Explainer<'a> {
                 let text = format!(
                     "{} found {mine} and not {theirs}, but {} found {theirs} and not {mine}: one \
                      of these reads is wrong for either order of the adds",
-                    self.reader(one),
-                    self.reader(other),
+                    self.the_read(one),
+                    self.the_read(other),
                 );
                 let both = |(_, element): &(&Operation, &Value)| [mine, theirs].contains(element);
                 let adds = self.adds().filter(both).map(|(add, _)| add);

@@ -1,10 +1,10 @@
 //! Contradictions in a stack.
 
-use wrack_history::duration::seconds;
+use wrack_history::Operation;
 
 use super::containers::{Stay, cover};
 use super::{Explainer, Explanation, explanation};
-use crate::words::{done_at, list};
+use crate::words::list;
 
 impl<'a> Explainer<'a> {
     pub(super) fn stack(&self) -> Option<Explanation<'a>> {
@@ -21,22 +21,15 @@ impl<'a> Explainer<'a> {
             Some(insertion) => format!("after {}", self.noun(insertion)),
             None => format!("and {} was inside initially", below.value),
         };
-        let later = match above.removal {
-            Some(removal) => format!(
-                "{} was invoked only at {}, after that",
-                self.noun(removal),
-                seconds(self.full(removal).invoke.ns),
-            ),
-            None if self.small.iter().any(|one| one.is_info() && one.argument.is_nil()) => {
-                return None;
-            }
-            None => format!("no client had removed {}", above.value),
-        };
+        let is_take = |one: &Operation| one.is_info() && one.argument.is_nil();
+        if above.removal.is_none() && self.small.iter().any(is_take) {
+            return None;
+        }
         let text = format!(
-            "{}, but {} had already completed at {}, {under}, and {later}: {} was on top",
+            "{}, but {}, {under}, and {}: {} was on top",
             self.sentence(popped),
-            self.noun(pushed),
-            done_at(self.full(pushed)),
+            self.completed(pushed),
+            self.was_not_removed_before(above),
             above.value,
         );
         explanation(text, below.operations().chain(above.operations()))
