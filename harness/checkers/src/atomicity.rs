@@ -147,74 +147,53 @@ fn anomaly(operation: &Operation, ns: u64, explanation: String) -> Anomaly {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::Settings;
-
     use super::GUARANTEE;
-    use crate::Evidence;
     use crate::promised::testing::facts;
-    use crate::story::history;
+    use crate::story::Case;
 
     /// A transfer that completed with ok (id 0), and one that was refused (id 1).
     const STORY: &str = "p1 transfer - [1,2,3] 1..20\np2 transfer - [1,2,9] 30..40 false";
 
-    fn check(text: &str, expected: Option<&str>) {
-        let (history, facts) = (history(STORY), facts(text));
-        let evidence = Evidence { facts: &facts, ..Evidence::of_history(&history, "bank") };
-        let judgement = GUARANTEE.judge(&evidence, &Settings::default());
-        let told = judgement.anomalies.first().map(|anomaly| anomaly.explanation.as_str());
-        assert_eq!(told, expected, "{text}");
+    fn case(text: &str) -> Case<'static> {
+        GUARANTEE.on("bank", STORY).facts(facts(text))
     }
 
     #[test]
     fn all_parts_commit_or_none() {
-        check(
+        for text in [
             "1 n1 prepared 0\n2 n2 prepared 0\n8 n1 committed 0\n9 n2 committed 0
              30 n1 prepared 1\n31 n1 aborted 1",
-            None,
-        );
-        // The first transaction met a lock and aborted, the second committed.
-        check("1 n1 prepared 0\n2 n1 aborted 0\n3 n1 prepared 100\n4 n1 committed 100", None);
-        // In doubt, also across a restart.
-        check(
+            // The first transaction met a lock and aborted, the second committed.
+            "1 n1 prepared 0\n2 n1 aborted 0\n3 n1 prepared 100\n4 n1 committed 100",
+            // In doubt, also across a restart.
             "1 n1 prepared 0\n2 n2 prepared 0\n8 n1 committed 0\n9 n2 booted\n9 n2 prepared 0",
-            None,
-        );
+        ] {
+            case(text).accepts();
+        }
     }
 
     #[test]
     fn a_part_that_is_aborted_or_forgotten_breaks_atomicity() {
-        let transfer_text = "transfer [1, 2, 3] by process 1";
-        check(
-            "1 n1 prepared 0\n2 n2 prepared 0\n5 n2 aborted 0\n8 n1 committed 0",
-            Some(&format!(
-                "node 1 committed its part of {transfer_text} at 0.008 s, but node 2 aborted its \
-                 part at 0.005 s"
-            )),
+        case("1 n1 prepared 0\n2 n2 prepared 0\n5 n2 aborted 0\n8 n1 committed 0").rejects(
+            "n1 committed its part of transfer [1, 2, 3] by process 1 at 0.008 s, but n2 aborted \
+             its part at 0.005 s",
         );
-        check(
-            "1 n1 prepared 0\n2 n2 prepared 0\n5 n2 booted\n8 n1 committed 0",
-            Some(&format!(
-                "node 1 committed its part of {transfer_text} at 0.008 s, but node 2 forgot the \
-                 part that it had prepared at 0.005 s"
-            )),
+        // The fourth node has no name.
+        case("1 n1 prepared 0\n2 n4 prepared 0\n5 n4 booted\n8 n1 committed 0").rejects(
+            "n1 committed its part of transfer [1, 2, 3] by process 1 at 0.008 s, but node 3 \
+             forgot the part that it had prepared at 0.005 s",
         );
-        check(
-            "1 n1 prepared 0\n5 n1 aborted 0\n8 n1 committed 0",
-            Some(&format!(
-                "node 1 both committed and aborted its part of {transfer_text}, the second of them \
-                 at 0.008 s"
-            )),
+        case("1 n1 prepared 0\n5 n1 aborted 0\n8 n1 committed 0").rejects(
+            "n1 both committed and aborted its part of transfer [1, 2, 3] by process 1, the second \
+             of them at 0.008 s",
         );
     }
 
     #[test]
     fn an_acknowledged_operation_commits_on_some_node() {
-        check(
-            "1 n1 prepared 0\n5 n1 booted",
-            Some(
-                "transfer [1, 2, 3] by process 1 completed with ok at 0.020 s, but every node \
-                 aborted or forgot its part",
-            ),
+        case("1 n1 prepared 0\n5 n1 booted").rejects(
+            "transfer [1, 2, 3] by process 1 completed with ok at 0.020 s, but every node aborted \
+             or forgot its part",
         );
     }
 }

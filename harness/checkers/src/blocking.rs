@@ -130,62 +130,38 @@ fn anomaly(
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::run::Phases;
-    use wrack_history::{Setting, Settings, Verdict};
+    use wrack_history::duration::MILLISECOND;
+    use wrack_history::{Setting, Settings};
 
     use super::GUARANTEE;
-    use crate::Evidence;
     use crate::promised::testing::facts;
-    use crate::story::history;
-
-    const MILLISECOND: u64 = 1_000_000;
+    use crate::story::Case;
 
     /// Faults are healed at 100 ms, the bound is 50 ms.
-    fn check(text: &str, end_ms: u64, expected: (Verdict, Option<&str>)) {
-        let (history, facts) = (history("p1 transfer - [1,2,3] 1..?"), facts(text));
-        let phases = Phases {
-            heal_ns: 100 * MILLISECOND,
-            quiet_end_ns: end_ms * MILLISECOND,
-            end_ns: end_ms * MILLISECOND,
-        };
-        let evidence = Evidence { facts: &facts, phases, ..Evidence::of_history(&history, "bank") };
+    fn case(text: &str, end_ms: u64) -> Case<'static> {
         let settings = Settings::default().with("within", Setting::Duration(50 * MILLISECOND));
-        let judgement = GUARANTEE.judge(&evidence, &settings);
-        let told = judgement.anomalies.first().map(|anomaly| anomaly.explanation.as_str());
-        assert_eq!((judgement.verdict, told), expected, "{text}");
+        let case = GUARANTEE.on("bank", "p1 transfer - [1,2,3] 1..?").facts(facts(text));
+        case.phases(100, end_ms, end_ms).settings(settings)
     }
 
     #[test]
     fn a_part_may_stay_in_doubt_until_the_bound_after_the_heal() {
-        check("1 n1 prepared 0\n140 n1 committed 0", 300, (Verdict::Valid, None));
-        check("260 n1 prepared 0", 300, (Verdict::Valid, None));
-        check("1 n1 prepared 0\n2 n1 booted", 300, (Verdict::Valid, None));
-        check("1 n1 prepared 0", 120, (Verdict::Unknown, None));
-        check("", 300, (Verdict::Unknown, None));
+        case("1 n1 prepared 0\n140 n1 committed 0", 300).accepts();
+        case("260 n1 prepared 0", 300).accepts();
+        case("1 n1 prepared 0\n2 n1 booted", 300).accepts();
+        case("1 n1 prepared 0", 120).doubts("the run ended before the bound had passed");
+        case("", 300).doubts("no node recorded a prepared transaction");
     }
 
     #[test]
     fn a_part_in_doubt_after_the_bound_is_an_anomaly() {
-        let promised = "node 1 prepared its part of transfer [1, 2, 3] by process 1 at 0.001 s and \
-                        was in doubt until";
+        let promised = "n1 prepared its part of transfer [1, 2, 3] by process 1 at 0.001 s and was \
+                        in doubt until";
         let healed = "although the faults were healed at 0.100 s";
-        check(
-            "1 n1 prepared 0\n50 n1 booted\n51 n1 prepared 0",
-            300,
-            (
-                Verdict::Invalid,
-                Some(&format!(
-                    "{promised} 0.300 s, {healed}: it was still in doubt when the run ended"
-                )),
-            ),
-        );
-        check(
-            "1 n1 prepared 0\n200 n1 aborted 0",
-            300,
-            (
-                Verdict::Invalid,
-                Some(&format!("{promised} 0.200 s, {healed}: it learned the outcome only then")),
-            ),
-        );
+        case("1 n1 prepared 0\n50 n1 booted\n51 n1 prepared 0", 300).rejects(&format!(
+            "{promised} 0.300 s, {healed}: it was still in doubt when the run ended"
+        ));
+        case("1 n1 prepared 0\n200 n1 aborted 0", 300)
+            .rejects(&format!("{promised} 0.200 s, {healed}: it learned the outcome only then"));
     }
 }

@@ -40,8 +40,9 @@ mod patterns;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Judgement, Settings};
 
+use crate::anomaly::{anomaly_among, named_key};
 use crate::profile::{Needs, Profile};
-use crate::tally::{KeepFirst, Tally, some_ids};
+use crate::tally::{KeepFirst, Tally};
 use crate::unique::Unique;
 use crate::words::{list, told};
 use crate::{Evidence, Guarantee, Judge, doubted};
@@ -120,17 +121,12 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
 
 /// Describes a bad pattern with its operations.
 pub(crate) fn anomaly(unique: &Unique<'_>, pattern: &Pattern) -> Anomaly {
-    let operations =
-        pattern.accesses.iter().map(|access| unique.accesses[*access as usize].operation);
-    let told: Vec<String> = operations.clone().map(told).collect();
-    let key = operations.clone().next().map(|operation| operation.key.clone());
-    Anomaly {
-        explanation: format!("{}: {}: {}", pattern.name, pattern.meaning(), list(&told)),
-        at_ns: operations.clone().map(|one| one.complete.ns).filter(|ns| *ns != u64::MAX).max(),
-        operations: some_ids(operations),
-        key: key.filter(|key| !key.is_empty()),
-        ..Anomaly::default()
-    }
+    let operation = |access: &u32| unique.accesses[*access as usize].operation;
+    let operations: Vec<_> = pattern.accesses.iter().map(operation).collect();
+    let told: Vec<String> = operations.iter().copied().map(told).collect();
+    let explanation = format!("{}: {}: {}", pattern.name, pattern.meaning(), list(&told));
+    let key = operations.first().and_then(|first| named_key(&first.key));
+    Anomaly { key, ..anomaly_among(&operations, explanation) }
 }
 
 #[cfg(test)]

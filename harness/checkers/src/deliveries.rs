@@ -7,31 +7,10 @@ use std::collections::BTreeMap;
 use rustc_hash::FxHashMap;
 use wrack_history::fact::UpdateName;
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
+use wrack_sequential::set::Elements;
 
-/// A set of updates of one object: a bit for the number of each update. The last word is never 0.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Updates(Vec<u64>);
-
-impl Updates {
-    /// Adds the update of this number.
-    pub fn insert(&mut self, number: usize) {
-        let word = number / 64;
-        if self.0.len() <= word {
-            self.0.resize(word + 1, 0);
-        }
-        self.0[word] |= 1 << (number % 64);
-    }
-
-    /// Whether the update of this number is in the set.
-    pub fn contains(&self, number: usize) -> bool {
-        self.0.get(number / 64).is_some_and(|word| word >> (number % 64) & 1 == 1)
-    }
-
-    /// The number of updates in the set.
-    pub fn len(&self) -> usize {
-        self.0.iter().map(|word| word.count_ones() as usize).sum()
-    }
-}
+/// A set of updates of one object, by their numbers.
+pub(crate) type Updates = Elements;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Update {
@@ -94,14 +73,14 @@ impl Object {
                 let past = (record.node == name.origin).then(|| has.clone());
                 self.updates.push(Update { name: *name, past });
             }
-            has.insert(number);
+            has.insert(number as u32);
         }
         has
     }
 
     /// Whether the replica that made `update` already had `other`.
     pub fn has_seen(&self, update: usize, other: usize) -> bool {
-        self.updates[update].past.as_ref().is_some_and(|past| past.contains(other))
+        self.updates[update].past.as_ref().is_some_and(|past| past.has(other as u32))
     }
 
     /// The numbers of the updates that an operation caused.
@@ -168,9 +147,9 @@ mod tests {
     #[test]
     fn sets_of_updates_are_equal_if_their_members_are() {
         let (mut one, mut other) = (Updates::default(), Updates::default());
-        [1, 200].iter().for_each(|number| one.insert(*number));
-        [200, 1, 1].iter().for_each(|number| other.insert(*number));
+        [1, 200].iter().for_each(|number| _ = one.insert(*number));
+        [200, 1, 1].iter().for_each(|number| _ = other.insert(*number));
         assert_eq!(one, other);
-        assert!(one.contains(200) && !one.contains(199) && one.len() == 2);
+        assert!(one.has(200) && !one.has(199) && one.count() == 2);
     }
 }

@@ -44,11 +44,12 @@ mod terms;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, Value};
+use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value};
 
+use crate::anomaly::{anomaly_among, last_completion, named_key};
 use crate::profile::Profile;
 use crate::shapes::doubt_misfits;
-use crate::tally::{Tally, some_ids};
+use crate::tally::Tally;
 use crate::words::{done_at, noun, short};
 use crate::{Evidence, Guarantee, Judge};
 use polls::{Entry, Followed, Handed, entries};
@@ -111,7 +112,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     }
     let kinds = ["conflict", "duplicated", "phantom", "lost", "reordered", "skipped"];
     let mut counts = FxHashMap::<&str, usize>::default();
-    findings.sort_by_cached_key(|finding| finding.at_ns().unwrap_or(u64::MAX));
+    findings.sort_by_cached_key(|finding| last_completion(&finding.operations).unwrap_or(u64::MAX));
     for finding in findings {
         finding.operations.iter().for_each(|operation| tally.look(operation, true));
         let count = counts.entry(finding.kind).or_default();
@@ -141,19 +142,9 @@ pub(super) struct Finding<'a> {
 }
 
 impl Finding<'_> {
-    fn at_ns(&self) -> Option<u64> {
-        let complete = self.operations.iter().map(|operation| operation.complete.ns);
-        complete.filter(|ns| *ns != u64::MAX).max()
-    }
-
     fn anomaly(self) -> Anomaly {
-        Anomaly {
-            explanation: format!("{}: {}", self.kind, self.explanation),
-            key: Some(SmolStr::from(self.key)).filter(|key| !key.is_empty()),
-            at_ns: self.at_ns(),
-            operations: some_ids(self.operations),
-            ..Anomaly::default()
-        }
+        let explanation = format!("{}: {}", self.kind, self.explanation);
+        Anomaly { key: named_key(&self.key.into()), ..anomaly_among(&self.operations, explanation) }
     }
 }
 

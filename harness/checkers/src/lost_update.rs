@@ -18,7 +18,7 @@
 //! a sum may recur, and the base is not judged. In a register, a value that only one operation can
 //! have written is one version: two cas operations that replaced it have the same base.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, Value};
@@ -68,7 +68,7 @@ pub const PROFILE: Profile = Profile {
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     let mut judgement = Judgement::new(GUARANTEE.info.code);
     let final_reads = final_reads(evidence);
-    let doubled = Doubled::new(evidence);
+    let doubled = doubled(evidence);
     for (&key, operations) in evidence.by_key() {
         let updates = operations.iter().filter(|operation| is_ok_update(operation)).count();
         judgement.examine("updates", updates as u64);
@@ -79,7 +79,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
             judgement.examine("final reads", 1);
             if evidence.model == "counter" {
                 let sum = Sum::of(operations, read, evidence.initial);
-                let is_doubled = sum.retried || doubled.has(&read.key);
+                let is_doubled = sum.retried || doubled.contains(&read.key);
                 anomalies
                     .extend(sum.too_small().or_else(|| sum.too_large().filter(|_| !is_doubled)));
             }
@@ -242,21 +242,10 @@ impl<'a> Sum<'a> {
 }
 
 /// Keys with an operation that took effect twice: that violates DUP and is not a lost update.
-struct Doubled(Vec<SmolStr>);
-
-impl Doubled {
-    fn new(evidence: &Evidence<'_>) -> Self {
-        let operations = by_operation(evidence.effects());
-        let doubled = operations.values().filter(|effects| effects.len() > 1);
-        let mut keys: Vec<SmolStr> = doubled.map(|effects| effects[0].key.clone()).collect();
-        keys.sort_unstable();
-        keys.dedup();
-        Self(keys)
-    }
-
-    fn has(&self, key: &SmolStr) -> bool {
-        self.0.binary_search(key).is_ok()
-    }
+fn doubled(evidence: &Evidence<'_>) -> BTreeSet<SmolStr> {
+    let operations = by_operation(evidence.effects());
+    let doubled = operations.values().filter(|effects| effects.len() > 1);
+    doubled.map(|effects| effects[0].key.clone()).collect()
 }
 
 #[cfg(test)]

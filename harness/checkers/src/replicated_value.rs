@@ -27,7 +27,7 @@
 //! optimality", POPL 2014 (section 3); Shapiro et al., "A comprehensive study of convergent and
 //! commutative replicated data types", 2011.
 
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, Value};
 use wrack_sequential::is_acknowledged_change;
@@ -118,12 +118,12 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
 /// Checks that each acknowledged operation has an update.
 fn judge_acknowledged(evidence: &Evidence<'_>, deliveries: &Deliveries, judgement: &mut Judgement) {
     let names = deliveries.0.values().flat_map(|object| &object.updates);
-    let updated: FxHashMap<u64, ()> = names.map(|update| (update.name.operation, ())).collect();
+    let updated: FxHashSet<u64> = names.map(|update| update.name.operation).collect();
     let acknowledged = evidence.history.operations.iter().filter(|one| is_acknowledged_change(one));
     let mut missing = Vec::new();
     for operation in acknowledged {
         judgement.examine("acknowledged updates", 1);
-        if !updated.contains_key(&operation.id) {
+        if !updated.contains(&operation.id) {
             missing.push(operation);
         }
     }

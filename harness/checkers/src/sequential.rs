@@ -29,10 +29,10 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Verdict};
 use wrack_sequential::is_ok_observation;
 
+use crate::anomaly::anomaly_among;
 use crate::causal::graph::{Graph, Unit};
 use crate::causal::{self, Pattern};
 use crate::profile::{Needs, Profile};
-use crate::tally::some_ids;
 use crate::unique::Unique;
 use crate::words::{count, list, sentence};
 use crate::{Evidence, Guarantee, Judge, linearizability};
@@ -159,19 +159,14 @@ fn anomaly(evidence: &Evidence<'_>, stuck: &Stuck) -> Anomaly {
     let next: Vec<&Operation> =
         stuck.next.iter().map(|place| &operations[*place as usize]).collect();
     let told: Vec<String> = next.iter().map(|operation| sentence(operation)).collect();
-    let complete = next.iter().map(|operation| operation.complete.ns);
-    Anomaly {
-        explanation: format!(
-            "no legal order of all operations respects the order of each process: the longest \
-             valid beginning contains {} of {}, and none of these can follow it: {}",
-            count(stuck.done, "operation"),
-            stuck.all,
-            list(&told)
-        ),
-        at_ns: complete.filter(|ns| *ns != u64::MAX).max(),
-        operations: some_ids(next),
-        ..Anomaly::default()
-    }
+    let explanation = format!(
+        "no legal order of all operations respects the order of each process: the longest valid \
+         beginning contains {} of {}, and none of these can follow it: {}",
+        count(stuck.done, "operation"),
+        stuck.all,
+        list(&told)
+    );
+    anomaly_among(&next, explanation)
 }
 
 #[cfg(test)]

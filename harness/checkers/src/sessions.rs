@@ -106,7 +106,8 @@ pub(crate) enum OwedBy {
     Followers,
 }
 
-fn rule(code: &str) -> Option<Rule> {
+/// The rule of the session guarantee with this code.
+pub(crate) fn rule(code: &str) -> Option<Rule> {
     let rules = [
         read_your_writes::RULE,
         monotonic_reads::RULE,

@@ -12,7 +12,7 @@
 //! ```
 //! This is definition 2.3 of Shapiro et al. Unlike convergence, it needs no quiet period.
 
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::fact::UpdateName;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, Settings, SmolStr, duration};
@@ -54,7 +54,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     let mut judgement = Judgement::new(GUARANTEE.info.code);
     let mut deliveries = Deliveries::default();
     let mut known = FxHashMap::<&SmolStr, FxHashMap<Updates, &FactRecord>>::default();
-    let (mut compared, mut broken) = (0, FxHashMap::<&SmolStr, ()>::default());
+    let (mut compared, mut broken) = (0, FxHashSet::default());
     for record in evidence.facts {
         let has = deliveries.observe(record);
         let (Some(has), Fact::Delivered { key, .. }) = (has, &record.fact) else {
@@ -68,9 +68,8 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         };
         compared += 1;
         let differs = digest(earlier) != digest(record);
-        if differs && broken.insert(key, ()).is_none() && judgement.anomalies.len() < ANOMALIES_MAX
-        {
-            judgement.contradict(anomaly(evidence, has.len(), [earlier, record]));
+        if differs && broken.insert(key) && judgement.anomalies.len() < ANOMALIES_MAX {
+            judgement.contradict(anomaly(evidence, has.count() as usize, [earlier, record]));
         }
     }
     judgement.examine("equal sets compared", compared);

@@ -32,11 +32,11 @@ mod walk;
 
 use std::collections::BTreeSet;
 
-use wrack_history::{Anomaly, History, Judgement, Operation, Settings, Verdict, duration};
+use wrack_history::{History, Judgement, Operation, Settings, Verdict, duration};
 
+use crate::anomaly::anomaly_among;
 use crate::changes::Kind;
 use crate::isolation::is_level;
-use crate::tally::some_ids;
 use crate::words::{list, told};
 use crate::{Evidence, Guarantee, Levels, levels_beside, profile, sessions};
 use events::{Clock, Events};
@@ -265,19 +265,14 @@ impl Rough<'_, '_> {
         let recorded = ids.iter().filter_map(|id| self.evidence.history.operation(*id));
         let operations: Vec<&Operation> = recorded.collect();
         let told: Vec<String> = operations.iter().map(|operation| told(operation)).collect();
-        let ends = operations.iter().map(|operation| operation.complete.ns);
         judgement.keys.clear();
         judgement.algorithm = Some("search in the order of clients".to_owned());
-        judgement.contradict(Anomaly {
-            explanation: format!(
-                "no legal order of all operations respects both the times and the order within \
-                 each client: it fails where {}",
-                list(&told)
-            ),
-            at_ns: ends.filter(|ns| *ns != u64::MAX).max(),
-            operations: some_ids(operations),
-            ..Anomaly::default()
-        });
+        let explanation = format!(
+            "no legal order of all operations respects both the times and the order within each \
+             client: it fails where {}",
+            list(&told)
+        );
+        judgement.contradict(anomaly_among(&operations, explanation));
     }
 
     /// Why neither verdict is proven.

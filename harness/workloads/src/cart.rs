@@ -41,27 +41,19 @@ fn argument(question: &Question<'_>, stream: &mut Stream) -> Argument {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use wrack_history::{Setting, Settings, Value};
     use wrack_sim::client::Argument;
 
     use super::ENTRY;
-    use crate::plan::tests::{argument_of, arguments_with};
+    use crate::plan::tests::{argument_of, integers};
 
     #[test]
     fn a_few_elements_and_small_steps_are_drawn() {
         let settings = Settings::default().with("elements", Setting::Integer(3));
-        let drawn = |function| -> BTreeSet<i64> {
-            let integer = |argument: &Argument| match argument {
-                Argument::Value(value) => value.as_integer().unwrap(),
-                Argument::FromSeen(_) => panic!("nothing depends on what was seen"),
-            };
-            arguments_with(&ENTRY, function, &settings).iter().map(integer).collect()
-        };
-        assert_eq!(drawn("add"), BTreeSet::from([1, 2, 3]));
-        assert_eq!(drawn("remove"), BTreeSet::from([1, 2, 3]));
-        assert_eq!(drawn("increment"), BTreeSet::from([-2, -1, 1, 2, 3]));
+        let drawn = |function| integers(&ENTRY, function, &settings);
+        assert_eq!(drawn("add"), [1, 2, 3].into());
+        assert_eq!(drawn("remove"), [1, 2, 3].into());
+        assert_eq!(drawn("increment"), [-2, -1, 1, 2, 3].into());
         assert_eq!(argument_of(&ENTRY, "read"), Argument::Value(Value::Nil));
     }
 }

@@ -52,21 +52,15 @@ mod tests {
     use wrack_sim::client::Argument;
 
     use super::ENTRY;
-    use crate::plan::tests::{argument_of, arguments_with};
+    use crate::plan::tests::{argument_of, integers};
 
     #[test]
     fn increments_add_one_unless_the_scenario_allows_more() {
         assert_eq!(argument_of(&ENTRY, "increment"), Argument::Value(1.into()));
         assert_eq!(argument_of(&ENTRY, "read"), Argument::Value(Value::Nil));
         let settings = Settings::default().with("delta_max", Setting::Integer(3));
-        let drawn = arguments_with(&ENTRY, "increment", &settings);
-        for delta in 1..=3 {
-            assert!(drawn.contains(&Argument::Value(delta.into())), "{drawn:?}");
-        }
+        assert_eq!(integers(&ENTRY, "increment", &settings), [1, 2, 3].into());
         let settings = Settings::default().with("decrements", Setting::PerMillion(500_000));
-        let drawn = arguments_with(&ENTRY, "increment", &settings);
-        for delta in [-1, 1] {
-            assert!(drawn.contains(&Argument::Value(delta.into())), "{drawn:?}");
-        }
+        assert_eq!(integers(&ENTRY, "increment", &settings), [-1, 1].into());
     }
 }

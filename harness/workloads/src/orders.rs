@@ -59,7 +59,7 @@ mod tests {
     use wrack_sim::client::Argument;
 
     use super::ENTRY;
-    use crate::plan::tests::{argument_of, arguments_with};
+    use crate::plan::tests::{argument_of, integers};
 
     #[test]
     fn orders_take_every_quantity_up_to_the_largest() {
@@ -67,11 +67,7 @@ mod tests {
         let settings = Settings::default()
             .with("stock", Setting::Integer(7))
             .with("quantity_max", Setting::Integer(2));
-        let drawn = arguments_with(&ENTRY, "buy", &settings);
-        for quantity in 1..=2 {
-            assert!(drawn.contains(&Argument::Value(quantity.into())), "{drawn:?}");
-        }
-        assert!(drawn.iter().all(|drawn| *drawn != Argument::Value(3.into())));
+        assert_eq!(integers(&ENTRY, "buy", &settings), [1, 2].into());
         assert_eq!((ENTRY.initial)(&settings), 7.into());
     }
 }

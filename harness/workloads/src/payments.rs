@@ -44,16 +44,12 @@ mod tests {
     use wrack_sim::client::Argument;
 
     use super::ENTRY;
-    use crate::plan::tests::{argument_of, arguments_with};
+    use crate::plan::tests::{argument_of, integers};
 
     #[test]
     fn charges_take_every_amount_up_to_the_most() {
         assert_eq!(argument_of(&ENTRY, "read"), Argument::Value(Value::Nil));
         let settings = Settings::default().with("amount_max", Setting::Integer(3));
-        let drawn = arguments_with(&ENTRY, "charge", &settings);
-        for amount in 1..=3 {
-            assert!(drawn.contains(&Argument::Value(amount.into())), "{drawn:?}");
-        }
-        assert!(drawn.iter().all(|drawn| *drawn != Argument::Value(4.into())));
+        assert_eq!(integers(&ENTRY, "charge", &settings), [1, 2, 3].into());
     }
 }

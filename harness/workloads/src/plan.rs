@@ -297,6 +297,15 @@ pub(crate) mod tests {
         arguments_with(entry, function, &Settings::default()).remove(0)
     }
 
+    /// The different arguments of 100 draws, which are all integers.
+    pub(crate) fn integers(entry: &Entry, function: &str, settings: &Settings) -> BTreeSet<i64> {
+        let integer = |argument: &Argument| match argument {
+            Argument::Value(value) => value.as_integer().unwrap(),
+            Argument::FromSeen(_) => panic!("nothing depends on what was seen"),
+        };
+        arguments_with(entry, function, settings).iter().map(integer).collect()
+    }
+
     /// The arguments of 100 draws.
     pub(crate) fn arguments_with(
         entry: &Entry,

@@ -244,16 +244,8 @@ impl Clocks {
     /// Adds the node at this line and place, and all its predecessors, to the clock of `next`.
     fn join(&mut self, next: u32, node: u32, (line, place): (u32, u32)) {
         let (next, node) = (next as usize * self.lines, node as usize * self.lines);
-        let (one, other) = match next < node {
-            true => {
-                let (head, tail) = self.cells.split_at_mut(node);
-                (&mut head[next..next + self.lines], &tail[..self.lines])
-            }
-            false => {
-                let (head, tail) = self.cells.split_at_mut(next);
-                (&mut tail[..self.lines], &head[node..node + self.lines])
-            }
-        };
+        let clocks = self.cells.get_disjoint_mut([next, node].map(|at| at..at + self.lines));
+        let [one, other] = clocks.expect("no node precedes itself");
         for (mine, other) in one.iter_mut().zip(other) {
             *mine = (*mine).max(*other);
         }

@@ -37,7 +37,7 @@ use super::register::asked;
 use super::written::Written;
 use super::{Note, Online};
 use crate::register::{found, is_refused};
-use crate::sessions::{Knows, OwedBy, unwritten};
+use crate::sessions::{Knows, OwedBy, Rule, rule, unwritten};
 use crate::words::{noun, of, short};
 use cycle::{back, cycle};
 use knowledge::{Floor, Knowledge};
@@ -84,12 +84,7 @@ struct Reader {
 
 impl Sessions {
     pub fn new(code: &str, initial: &Value) -> Self {
-        let (code, knows, owed_by) = match code {
-            "RYW" => ("RYW", Knows::Writes, OwedBy::Reads),
-            "MR" => ("MR", Knows::Reads, OwedBy::Reads),
-            "MW" => ("MW", Knows::Writes, OwedBy::Followers),
-            _ => ("WFR", Knows::Reads, OwedBy::Followers),
-        };
+        let Rule { code, knows, owed_by, .. } = rule(code).expect("it is a session guarantee");
         Self {
             code,
             knows,

@@ -262,7 +262,7 @@ fn a_committed_entry_stays_in_the_log() {
             (N1, appended(2, 1)),
             (N2, appended(2, 1)),
             (N1, committed(2, 1)),
-            (N2, Fact::Compacted { index: 2, term: 1, digest: 8 }),
+            (N2, compacted(2, 1, 8)),
             (N2, installed(1, 1, 9)),
         ]),
         "n2 removed the entry at index 2 from its log, although n1 had recorded it as committed, \
@@ -273,7 +273,7 @@ fn a_committed_entry_stays_in_the_log() {
 /// n3 wakes up in term 1 and follows the leader of term 2, while the entry is committed in term 3.
 #[test]
 fn a_node_that_missed_the_commit_can_remove_the_entry() {
-    let follower = |term| Fact::Role { role: "follower".into(), epoch: term };
+    let follower = |term| role("follower", term);
     accepted(vec![
         (N1, leader(1)),
         (N1, appended(1, 1)),

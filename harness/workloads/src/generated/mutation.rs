@@ -18,29 +18,22 @@ const TRIED_MAX: usize = 400;
 ///
 /// Errors: no operation has a result to replace.
 pub(super) fn mutate(kind: Kind, operations: &mut [Operation]) -> Result<Mutation, GenerateError> {
-    let mut found = None;
     if kind == Kind::Mutex {
         return held_twice(operations).ok_or(GenerateError::NothingToMutate);
     }
-    for place in from_the_middle(operations).into_iter().take(TRIED_MAX) {
-        found = match kind {
-            Kind::Register | Kind::CasRegister => stale_read(operations, place),
-            Kind::List => truncated_read(operations, place),
-            Kind::Queue | Kind::Stack => swapped_pair(kind, operations, place),
-            Kind::Set => removed_element(operations, place),
-            Kind::GrowingSet => missing_element(operations, place),
-            Kind::Counter => lost_add(operations, place),
-            Kind::Log | Kind::Mutex => None,
-            Kind::ListAppend | Kind::RwRegister => out_of_date(operations, place),
-        };
-        if found.is_some() {
-            break;
-        }
-    }
-    let change = match found {
-        Some(change) => change,
-        None => never_written(operations).ok_or(GenerateError::NothingToMutate)?,
+    let change_at = |place: usize| match kind {
+        Kind::Register | Kind::CasRegister => stale_read(operations, place),
+        Kind::List => truncated_read(operations, place),
+        Kind::Queue | Kind::Stack => swapped_pair(kind, operations, place),
+        Kind::Set => removed_element(operations, place),
+        Kind::GrowingSet => missing_element(operations, place),
+        Kind::Counter => lost_add(operations, place),
+        Kind::Log | Kind::Mutex => None,
+        Kind::ListAppend | Kind::RwRegister => out_of_date(operations, place),
     };
+    let found = from_the_middle(operations).into_iter().take(TRIED_MAX).find_map(change_at);
+    let change =
+        found.or_else(|| never_written(operations)).ok_or(GenerateError::NothingToMutate)?;
     for (place, result) in &change.results {
         operations[*place].result = result.clone();
     }
