@@ -112,7 +112,7 @@ struct Header<'a> {
     truth: Option<Truth>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Kind {
     Invoke,
@@ -121,11 +121,12 @@ enum Kind {
     Info,
     Inject,
     Heal,
+    #[default]
     End,
 }
 
 /// One line with the fields of all kinds; see [`Line::misplaced`].
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Line {
     event: Kind,
@@ -161,23 +162,7 @@ struct Line {
 
 impl Line {
     fn new(event: Kind) -> Self {
-        Self {
-            event,
-            ns: None,
-            id: None,
-            process: None,
-            session: None,
-            key: None,
-            function: None,
-            argument: Value::Nil,
-            result: Value::Nil,
-            details: None,
-            fault: None,
-            occurrence: None,
-            name: None,
-            detail: None,
-            operations: None,
-        }
+        Self { event, ..Self::default() }
     }
 
     /// The first field that does not belong to this kind of line.
@@ -228,20 +213,17 @@ impl<W: Write> Writer<W> {
     pub fn invoke(&mut self, operation: &Operation) -> io::Result<()> {
         self.operations += 1;
         let details = operation.details.as_ref().filter(|_| !operation.complete_is_recorded());
-        line(
-            &mut self.to,
-            &Line {
-                ns: Some(operation.invoke.ns),
-                id: Some(operation.id),
-                process: Some(operation.process),
-                session: (operation.session != 0).then_some(operation.session),
-                key: (!operation.key.is_empty()).then(|| operation.key.clone()),
-                function: Some(operation.function.clone()),
-                argument: operation.argument.clone(),
-                details: details.cloned(),
-                ..Line::new(Kind::Invoke)
-            },
-        )
+        self.write(Line {
+            ns: Some(operation.invoke.ns),
+            id: Some(operation.id),
+            process: Some(operation.process),
+            session: (operation.session != 0).then_some(operation.session),
+            key: (!operation.key.is_empty()).then(|| operation.key.clone()),
+            function: Some(operation.function.clone()),
+            argument: operation.argument.clone(),
+            details: details.cloned(),
+            ..Line::new(Kind::Invoke)
+        })
     }
 
     /// Writes that an operation was completed.
@@ -251,39 +233,36 @@ impl<W: Write> Writer<W> {
             Outcome::Fail => Kind::Fail,
             Outcome::Info => Kind::Info,
         };
-        line(
-            &mut self.to,
-            &Line {
-                ns: Some(operation.complete.ns),
-                id: Some(operation.id),
-                result: operation.result.clone(),
-                details: operation.details.clone(),
-                ..Line::new(kind)
-            },
-        )
+        self.write(Line {
+            ns: Some(operation.complete.ns),
+            id: Some(operation.id),
+            result: operation.result.clone(),
+            details: operation.details.clone(),
+            ..Line::new(kind)
+        })
     }
 
     /// Writes that the nemesis acted.
     pub fn nemesis(&mut self, event: &NemesisEvent) -> io::Result<()> {
-        line(
-            &mut self.to,
-            &Line {
-                ns: Some(event.at.ns),
-                fault: Some(event.fault),
-                occurrence: Some(event.occurrence),
-                name: Some(event.name.clone()),
-                detail: Some(event.detail.clone()),
-                ..Line::new(if event.injected { Kind::Inject } else { Kind::Heal })
-            },
-        )
+        self.write(Line {
+            ns: Some(event.at.ns),
+            fault: Some(event.fault),
+            occurrence: Some(event.occurrence),
+            name: Some(event.name.clone()),
+            detail: Some(event.detail.clone()),
+            ..Line::new(if event.injected { Kind::Inject } else { Kind::Heal })
+        })
     }
 
     /// Writes the last line and flushes.
     pub fn finish(mut self) -> io::Result<W> {
-        let end = Line { operations: Some(self.operations), ..Line::new(Kind::End) };
-        line(&mut self.to, &end)?;
+        self.write(Line { operations: Some(self.operations), ..Line::new(Kind::End) })?;
         self.to.flush()?;
         Ok(self.to)
+    }
+
+    fn write(&mut self, content: Line) -> io::Result<()> {
+        line(&mut self.to, &content)
     }
 }
 
@@ -518,14 +497,8 @@ impl<R: BufRead> Reader<R> {
         let retired = outcome == Outcome::Info && !self.goes_on;
         let state = if retired { ProcessState::Retired } else { ProcessState::Idle };
         self.processes.insert(process, state);
-        let at = self.moment(line.ns)?;
-        Ok(Completion {
-            id,
-            at,
-            outcome,
-            result: take(&mut line.result),
-            details: line.details.take(),
-        })
+        let (result, details) = (take(&mut line.result), line.details.take());
+        Ok(Completion { id, at: self.moment(line.ns)?, outcome, result, details })
     }
 
     fn nemesis(&mut self, line: &mut Line, injected: bool) -> Result<NemesisEvent, CodecError> {

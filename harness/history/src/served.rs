@@ -20,9 +20,12 @@ mod testing {
     /// An operation as its client, function, invocation and completion in milliseconds, and outcome.
     pub type Row = (u32, &'static str, u64, u64, Outcome);
 
+    /// The completion of an operation that has none.
+    pub const NEVER: u64 = u64::MAX;
+
     /// The history of these operations. The id of each is the number of its row.
     pub fn history(rows: impl IntoIterator<Item = Row>) -> History {
-        let at = |ms: u64| Moment { index: ms, ns: ms * MILLISECOND };
+        let at = |ms: u64| Moment { index: ms, ns: ms.saturating_mul(MILLISECOND) };
         let operation = |(id, (client, function, from, to, outcome)): (u64, Row)| Operation {
             id,
             process: client,

@@ -3,9 +3,8 @@
 use wrack_history::operation::{Operation, Outcome};
 use wrack_history::value::Value;
 
-use super::edn::pairs;
 use super::transactions;
-use super::vocabulary::{Function, Gives, Takes};
+use super::vocabulary::{Function, Gives, Takes, part};
 
 /// Converts argument and result to the form that the model expects.
 pub fn canonical(operation: &mut Operation, function: &Function) -> Result<(), String> {
@@ -17,10 +16,9 @@ pub fn canonical(operation: &mut Operation, function: &Function) -> Result<(), S
         Takes::Value => {}
         Takes::Amount(times) => *argument = amount(argument, times)?,
         Takes::Cas if argument.as_pair().is_some() => {
-            let map = argument.as_list().filter(|parts| parts[0].as_pair().is_some());
+            let is_map = argument.as_pair().is_some_and(|(first, _)| first.as_pair().is_some());
             let names = [["expected", "new"], ["old", "new"], ["from", "to"]];
-            if let Some(pair) = map.and_then(|map| names.iter().find_map(|names| parts(map, names)))
-            {
+            if is_map && let Some(pair) = names.iter().find_map(|names| parts(argument, names)) {
                 *argument = pair;
             }
         }
@@ -78,13 +76,13 @@ fn transfer(value: &Value) -> Result<Value, String> {
     if list.iter().all(|part| part.as_integer().is_some()) && list.len() == 3 {
         return Ok(value.clone());
     }
-    parts(list, &["from", "to", "amount"]).ok_or_else(wrong)
+    parts(value, &["from", "to", "amount"]).ok_or_else(wrong)
 }
 
 /// The account that an operation opens, with its initial balance.
 fn account(value: &Value) -> Result<Value, String> {
     let list = value.as_list().unwrap_or_default();
-    match (parts(list, &["account", "balance"]), list) {
+    match (parts(value, &["account", "balance"]), list) {
         (Some(parts), _) => Ok(parts),
         (None, [one]) if one.as_pair().is_some() => Ok(one.clone()),
         (None, [_, Value::Integer(_)]) => Ok(value.clone()),
@@ -95,24 +93,17 @@ fn account(value: &Value) -> Result<Value, String> {
 }
 
 /// The values of these keys of a map, as a list; `None` if one is missing.
-fn parts(map: &[Value], names: &[&str]) -> Option<Value> {
-    let part = |name: &&str| {
-        let mut pairs = map.iter().filter_map(Value::as_pair);
-        pairs.find(|(key, _)| **key == (*name).into()).map(|(_, part)| part.clone())
-    };
-    names.iter().map(part).collect::<Option<Vec<_>>>().map(Value::list)
+fn parts(map: &Value, names: &[&str]) -> Option<Value> {
+    names.iter().map(|name| part(map, name).cloned()).collect::<Option<Vec<_>>>().map(Value::list)
 }
 
 fn balances(value: &Value) -> Result<Value, String> {
     let wrong =
         || format!("the result of a bank read must be a map of accounts and balances, not {value}");
-    let list = value.as_list().ok_or_else(wrong)?;
-    let mut flat = Vec::with_capacity(2 * list.len());
-    for pair in list {
-        let (account, balance) = pair.as_pair().ok_or_else(wrong)?;
-        flat.extend([account.clone(), balance.clone()]);
-    }
-    Ok(pairs(flat).expect("each account has a balance"))
+    let list = value.as_list().filter(|list| list.iter().all(|pair| pair.as_pair().is_some()));
+    let mut pairs = list.ok_or_else(wrong)?.to_vec();
+    pairs.sort_unstable();
+    Ok(Value::list(pairs))
 }
 
 /// Micro-operations `[function key value]` with the full names of their functions.

@@ -17,8 +17,6 @@
 
 mod watch;
 
-use std::borrow::Cow;
-
 use serde::Deserialize;
 use smol_str::SmolStr;
 use wrack_history::value::Value;
@@ -53,26 +51,22 @@ fn recognises(head: &[u8]) -> bool {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Line<'a> {
+struct Line {
     client_id: u32,
-    #[serde(borrow)]
-    input: Input<'a>,
+    input: Input,
     call: u64,
-    #[serde(borrow)]
-    output: Output<'a>,
+    output: Output,
     #[serde(rename = "Return")]
     complete: u64,
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Input<'a> {
-    #[serde(borrow, rename = "Type")]
-    kind: Cow<'a, str>,
-    #[serde(borrow, default)]
-    range: Option<Range<'a>>,
-    #[serde(borrow, default)]
-    txn: Option<Txn<'a>>,
+struct Input {
+    #[serde(rename = "Type")]
+    kind: SmolStr,
+    range: Option<Range>,
+    txn: Option<Txn>,
     lease_grant: Option<Lease>,
     lease_revoke: Option<Lease>,
 }
@@ -85,11 +79,10 @@ struct Lease {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Range<'a> {
-    #[serde(borrow)]
-    start: Cow<'a, str>,
-    #[serde(borrow, default)]
-    end: Cow<'a, str>,
+struct Range {
+    start: SmolStr,
+    #[serde(default)]
+    end: SmolStr,
     #[serde(default)]
     limit: i64,
     #[serde(default)]
@@ -100,20 +93,16 @@ struct Range<'a> {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Txn<'a> {
-    #[serde(borrow, default)]
-    conditions: Option<Vec<Condition<'a>>>,
-    #[serde(borrow, default)]
-    operations_on_success: Option<Vec<Small<'a>>>,
-    #[serde(borrow, default)]
-    operations_on_failure: Option<Vec<Small<'a>>>,
+struct Txn {
+    conditions: Option<Vec<Condition>>,
+    operations_on_success: Option<Vec<Small>>,
+    operations_on_failure: Option<Vec<Small>>,
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
-struct Condition<'a> {
-    #[serde(borrow)]
-    key: Cow<'a, str>,
+struct Condition {
+    key: SmolStr,
     #[serde(default)]
     expected_revision: i64,
     #[serde(default)]
@@ -122,77 +111,68 @@ struct Condition<'a> {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Small<'a> {
-    #[serde(borrow, rename = "Type")]
-    kind: Cow<'a, str>,
-    #[serde(borrow, default)]
-    range: Option<Range<'a>>,
-    #[serde(borrow, default)]
-    put: Option<Put<'a>>,
-    #[serde(borrow, default)]
-    delete: Option<Delete<'a>>,
+struct Small {
+    #[serde(rename = "Type")]
+    kind: SmolStr,
+    range: Option<Range>,
+    put: Option<Put>,
+    delete: Option<Delete>,
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Put<'a> {
-    #[serde(borrow)]
-    key: Cow<'a, str>,
-    #[serde(borrow)]
-    value: Hashed<'a>,
+struct Put {
+    key: SmolStr,
+    value: Hashed,
     #[serde(default, rename = "LeaseID")]
     lease: i64,
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Delete<'a> {
-    #[serde(borrow)]
-    key: Cow<'a, str>,
+struct Delete {
+    key: SmolStr,
 }
 
 /// A value, or its hash if it is long.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Hashed<'a> {
-    #[serde(borrow, default)]
-    value: Cow<'a, str>,
+struct Hashed {
+    #[serde(default)]
+    value: SmolStr,
     #[serde(default)]
     hash: u64,
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Output<'a> {
-    #[serde(borrow, default)]
-    txn: Option<Answered<'a>>,
-    #[serde(borrow, default)]
-    range: Option<Found<'a>>,
+struct Output {
+    txn: Option<Answered>,
+    range: Option<Found>,
     #[serde(default)]
     revision: i64,
     #[serde(default, alias = "Persisted")]
     partial_response: bool,
-    #[serde(borrow, default)]
-    error: Cow<'a, str>,
+    #[serde(default)]
+    error: SmolStr,
     /// The error of a request that etcd refused without any effect.
-    #[serde(borrow, default)]
-    client_error: Cow<'a, str>,
+    #[serde(default)]
+    client_error: SmolStr,
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Answered<'a> {
+struct Answered {
     #[serde(default)]
     failure: bool,
-    #[serde(borrow, default)]
-    results: Option<Vec<Found<'a>>>,
+    results: Option<Vec<Found>>,
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Found<'a> {
-    #[serde(borrow, rename = "KVs", default)]
-    keys: Option<Vec<Pair<'a>>>,
+struct Found {
+    #[serde(rename = "KVs")]
+    keys: Option<Vec<Pair>>,
     #[serde(default)]
     count: i64,
     #[serde(default)]
@@ -201,11 +181,9 @@ struct Found<'a> {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Pair<'a> {
-    #[serde(borrow)]
-    key: Cow<'a, str>,
-    #[serde(borrow)]
-    value: Hashed<'a>,
+struct Pair {
+    key: SmolStr,
+    value: Hashed,
     mod_revision: i64,
 }
 
@@ -216,7 +194,7 @@ fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
             watch::read(form, recorder)?;
             continue;
         }
-        let line = from_wider_json::<Line<'_>>(form, &mut recorder.columns)?;
+        let line = from_wider_json::<Line>(form, &mut recorder.columns)?;
         if matches!(&*line.input.kind, "defragment" | "compact") {
             recorder.columns.omit(&format!("{} requests", line.input.kind), form.place)?;
             continue;
@@ -242,7 +220,7 @@ fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
         };
         let value = if kind == Kind::Ok { answered(form, &line)? } else { Value::Nil };
         let why = if error.is_empty() { client_error } else { error };
-        let error = (kind != Kind::Ok).then(|| SmolStr::from(why.as_ref()));
+        let error = (kind != Kind::Ok).then(|| why.clone());
         let complete = Event { kind, value, time: time(line.complete), error, ..Event::default() };
         recorder.operation(form.place, invoke, Some(complete))?;
     }
@@ -250,7 +228,7 @@ fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
 }
 
 /// The function and its argument, and whether the operation can change data.
-fn asked(form: Form<'_>, input: &Input<'_>) -> Result<(SmolStr, Value, bool), Stop> {
+fn asked(form: Form<'_>, input: &Input) -> Result<(SmolStr, Value, bool), Stop> {
     match (&*input.kind, input) {
         ("leaseGrant", Input { lease_grant: Some(lease), .. }) => {
             Ok((SmolStr::new_static("lease-grant"), lease.id.into(), true))
@@ -264,8 +242,8 @@ fn asked(form: Form<'_>, input: &Input<'_>) -> Result<(SmolStr, Value, bool), St
             Ok((SmolStr::new_static("range"), Value::list(list), false))
         }
         ("txn", Input { txn: Some(txn), .. }) => {
-            let condition = |condition: &Condition<'_>| {
-                let (key, revision) = (condition.key.as_ref().into(), condition.expected_revision);
+            let condition = |condition: &Condition| {
+                let (key, revision) = (text(&condition.key), condition.expected_revision);
                 match condition.expected_version {
                     0 => Value::pair(key, revision.into()),
                     version => Value::list([key, revision.into(), version.into()]),
@@ -274,14 +252,14 @@ fn asked(form: Form<'_>, input: &Input<'_>) -> Result<(SmolStr, Value, bool), St
             let conditions = txn.conditions.as_deref().unwrap_or_default().iter().map(condition);
             let success = txn.operations_on_success.as_deref().unwrap_or_default();
             let failure = txn.operations_on_failure.as_deref().unwrap_or_default();
-            let smalls = |list: &[Small<'_>]| {
+            let smalls = |list: &[Small]| {
                 list.iter()
                     .map(|one| small(form, one))
                     .collect::<Result<Vec<_>, _>>()
                     .map(Value::list)
             };
             let value = Value::list([Value::list(conditions), smalls(success)?, smalls(failure)?]);
-            let changes = |one: &Small<'_>| one.kind != "range-operation";
+            let changes = |one: &Small| one.kind != "range-operation";
             let changes = success.iter().chain(failure).any(changes);
             Ok((SmolStr::new_static("txn"), value, changes))
         }
@@ -295,35 +273,39 @@ fn asked(form: Form<'_>, input: &Input<'_>) -> Result<(SmolStr, Value, bool), St
     }
 }
 
-fn range(range: &Range<'_>) -> Vec<Value> {
-    vec![range.start.as_ref().into(), range.end.as_ref().into(), range.limit.into()]
+fn range(range: &Range) -> Vec<Value> {
+    vec![text(&range.start), text(&range.end), range.limit.into()]
 }
 
-fn small(form: Form<'_>, small: &Small<'_>) -> Result<Value, Stop> {
+fn small(form: Form<'_>, small: &Small) -> Result<Value, Stop> {
     match (&*small.kind, &small.range, &small.put, &small.delete) {
         ("range-operation", Some(asked), ..) => {
             Ok(Value::list([vec!["range".into()], range(asked)].concat()))
         }
         ("put-operation", _, Some(put), _) => {
             let lease = (put.lease != 0).then(|| put.lease.into());
-            let put = ["put".into(), put.key.as_ref().into(), hashed(&put.value)];
+            let put = ["put".into(), text(&put.key), hashed(&put.value)];
             Ok(Value::list(put.into_iter().chain(lease)))
         }
         ("delete-operation", _, _, Some(delete)) => {
-            Ok(Value::list(["delete".into(), delete.key.as_ref().into()]))
+            Ok(Value::list(["delete".into(), text(&delete.key)]))
         }
         (kind, ..) => Err(form.wrong(0, format!("unknown operation \"{kind}\""))),
     }
 }
 
-fn hashed(value: &Hashed<'_>) -> Value {
+fn text(text: &SmolStr) -> Value {
+    Value::Text(text.clone())
+}
+
+fn hashed(value: &Hashed) -> Value {
     match value.hash {
-        0 => value.value.as_ref().into(),
+        0 => text(&value.value),
         hash => format!("#{hash}").as_str().into(),
     }
 }
 
-fn answered(form: Form<'_>, line: &Line<'_>) -> Result<Value, Stop> {
+fn answered(form: Form<'_>, line: &Line) -> Result<Value, Stop> {
     let revision = Value::from(line.output.revision);
     match (&line.output.range, &line.output.txn) {
         _ if line.input.kind.starts_with("lease") => Ok(revision),
@@ -350,10 +332,10 @@ fn answered(form: Form<'_>, line: &Line<'_>) -> Result<Value, Stop> {
     }
 }
 
-fn pairs(found: &Found<'_>, keys_only: bool) -> Value {
+fn pairs(found: &Found, keys_only: bool) -> Value {
     Value::list(found.keys.as_deref().unwrap_or_default().iter().map(|pair| {
         let value = if keys_only { Value::Nil } else { hashed(&pair.value) };
-        Value::list([pair.key.as_ref().into(), value, pair.mod_revision.into()])
+        Value::list([text(&pair.key), value, pair.mod_revision.into()])
     }))
 }
 

@@ -114,15 +114,8 @@ pub fn pair(events: &mut Vec<NemesisEvent>) -> Option<Assumption> {
                 let (name, occurrences, open) = &mut names[fault];
                 let (name, occurrence) = (name.as_str().into(), *occurrences);
                 (*occurrences, *open) = (*occurrences + 1, true);
-                let (fault, detail) = (fault as u32, event.name);
-                faults.push(NemesisEvent {
-                    at: event.at,
-                    fault,
-                    occurrence,
-                    name,
-                    injected: true,
-                    detail,
-                });
+                let (at, fault, injected, detail) = (event.at, fault as u32, true, event.name);
+                faults.push(NemesisEvent { at, fault, occurrence, name, injected, detail });
             }
             (Act::Heal(healed), None) => {
                 let before = faults.len();

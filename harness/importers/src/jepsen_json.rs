@@ -212,6 +212,10 @@ impl<'de> Deserialize<'de> for Foreign {
     }
 }
 
+fn too_large<E: serde::de::Error>(number: impl fmt::Display) -> E {
+    E::custom(format!("{number} does not fit into an integer of 64 bits: write it as a string"))
+}
+
 struct ForeignVisitor;
 
 impl<'de> Visitor<'de> for ForeignVisitor {
@@ -234,20 +238,12 @@ impl<'de> Visitor<'de> for ForeignVisitor {
     }
 
     fn visit_u64<E: serde::de::Error>(self, integer: u64) -> Result<Value, E> {
-        i64::try_from(integer).map(Value::Integer).map_err(|_| {
-            E::custom(format!(
-                "{integer} does not fit into an integer of 64 bits: write it as a string"
-            ))
-        })
+        i64::try_from(integer).map(Value::Integer).map_err(|_| too_large(integer))
     }
 
     /// Some programs write all numbers as floating-point numbers.
     fn visit_f64<E: serde::de::Error>(self, fraction: f64) -> Result<Value, E> {
-        edn::whole(&format!("{fraction:?}")).map(Value::Integer).ok_or_else(|| {
-            E::custom(format!(
-                "{fraction} does not fit into an integer of 64 bits: write it as a string"
-            ))
-        })
+        edn::whole(&format!("{fraction:?}")).map(Value::Integer).ok_or_else(|| too_large(fraction))
     }
 
     fn visit_str<E>(self, text: &str) -> Result<Value, E> {

@@ -12,8 +12,7 @@
 //! the time of the transaction. The sends of an indeterminate transaction are indeterminate, and
 //! each gets its own process. Its polls are omitted.
 
-use smol_str::SmolStr;
-use wrack_history::operation::{Operation, Outcome};
+use wrack_history::operation::Operation;
 use wrack_history::value::Value;
 
 use super::Stop;
@@ -30,20 +29,20 @@ pub fn unfold(recorder: &mut Recorder) -> Result<(), Stop> {
         return Ok(());
     }
     let mut process = operations.iter().map(|operation| operation.process).max().unwrap_or(0);
-    let mut unfolded = Unfolded::default();
+    let mut parts = Vec::new();
     let places = std::mem::take(&mut recorder.places);
     for (operation, place) in
         std::mem::take(&mut recorder.history.operations).into_iter().zip(places)
     {
         if is_micros(&operation) {
-            unfolded.transaction(operation, place, &mut process)?;
+            parts.extend(transaction(&operation, place, &mut process)?);
         } else if matches!(operation.function.as_str(), "send" | "txn") {
             return Err(wrong(place, &operation.argument));
         } else {
-            unfolded.push(operation, place, Value::Nil);
+            parts.push(Part { operation, place, key: Value::Nil, number: 0 });
         }
     }
-    unfold::put_back(unfolded.parts, recorder);
+    unfold::put_back(parts, recorder);
     Ok(())
 }
 
@@ -58,65 +57,44 @@ fn is_micros(operation: &Operation) -> bool {
         && micros.iter().all(named)
 }
 
-#[derive(Default)]
-struct Unfolded {
-    parts: Vec<Part>,
-}
-
-impl Unfolded {
-    fn push(&mut self, operation: Operation, place: Place, key: Value) {
-        self.parts.push(Part { operation, place, key, number: 0 });
-    }
-
-    fn transaction(
-        &mut self,
-        operation: Operation,
-        place: Place,
-        process: &mut u32,
-    ) -> Result<(), Stop> {
-        let asked = operation.argument.as_list().unwrap_or_default().to_vec();
-        let learned = match (&operation.result, operation.is_ok()) {
-            (Value::List(list), true) if list.len() == asked.len() => list.to_vec(),
-            (answer, true) => {
-                let reason = format!("the result {answer} does not match {}", operation.argument);
-                return Err(Stop::at(place, reason));
+/// The operations of a transaction. `process` is the highest one that is in use.
+fn transaction(whole: &Operation, place: Place, process: &mut u32) -> Result<Vec<Part>, Stop> {
+    let asked = whole.argument.as_list().unwrap_or_default();
+    let learned = match (&whole.result, whole.is_ok()) {
+        (Value::List(list), true) if list.len() == asked.len() => &list[..],
+        (answer, true) => {
+            let reason = format!("the result {answer} does not match {}", whole.argument);
+            return Err(Stop::at(place, reason));
+        }
+        (_, false) => asked,
+    };
+    let mut parts = Vec::new();
+    for (micro, answer) in asked.iter().zip(learned) {
+        let mut operation = Operation { argument: Value::Nil, result: Value::Nil, ..whole.clone() };
+        let key = match (micro.as_list().unwrap_or_default(), answer.as_list().unwrap_or_default())
+        {
+            ([Value::Text(name), log, value], [.., answer]) if name == "send" => {
+                (operation.function, operation.argument) = (name.clone(), value.clone());
+                let offset = answer.as_pair().filter(|_| whole.is_ok());
+                operation.result = offset.map_or(Value::Nil, |(at, _)| at.clone());
+                named(log)
             }
-            (_, false) => asked.clone(),
+            ([Value::Text(name)], _) if name == "poll" && !whole.is_ok() => continue,
+            ([Value::Text(name)], answer) if name == "poll" => {
+                let found = answer.get(1).unwrap_or(&Value::Nil);
+                operation.function = name.clone();
+                operation.result = polled(found).ok_or_else(|| wrong(place, found))?;
+                Value::Nil
+            }
+            _ => return Err(wrong(place, micro)),
         };
-        let mut parts = Vec::new();
-        for (micro, answer) in asked.iter().zip(&learned) {
-            let (mut part, key) =
-                (operation.clone(), micro.as_list().and_then(|micro| micro.get(1)));
-            (part.argument, part.result) = (Value::Nil, Value::Nil);
-            match (micro.as_list().unwrap_or_default(), answer.as_list().unwrap_or_default()) {
-                ([Value::Text(name), log, value], [.., answer]) if name == "send" => {
-                    part.function = SmolStr::new_static("send");
-                    part.argument = value.clone();
-                    if part.is_ok() {
-                        part.result = answer.as_pair().map_or(Value::Nil, |(at, _)| at.clone());
-                    }
-                    parts.push((part, named(log)));
-                }
-                ([Value::Text(name), ..], answer) if name == "poll" && key.is_none() => {
-                    if part.is_ok() {
-                        part.function = SmolStr::new_static("poll");
-                        let found = answer.get(1).unwrap_or(&Value::Nil);
-                        part.result = polled(found).ok_or_else(|| wrong(place, found))?;
-                        parts.push((part, Value::Nil));
-                    }
-                }
-                _ => return Err(wrong(place, micro)),
-            }
+        if !parts.is_empty() && whole.is_info() {
+            *process += 1;
+            (operation.process, operation.session) = (*process, *process);
         }
-        for (number, (mut operation, key)) in parts.into_iter().enumerate() {
-            if number > 0 && operation.outcome == Outcome::Info {
-                *process += 1;
-                (operation.process, operation.session) = (*process, *process);
-            }
-            self.parts.push(Part { operation, place, key, number });
-        }
-        Ok(())
+        parts.push(Part { operation, place, key, number: parts.len() });
     }
+    Ok(parts)
 }
 
 fn wrong(place: Place, what: &Value) -> Stop {

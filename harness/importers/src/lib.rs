@@ -469,14 +469,6 @@ fn finish(
     interpret(recorder, format, reading)
 }
 
-fn plain_imported(plain: Plain, format: &'static Format, reading: &Reading<'_>) -> Imported {
-    let Plain { history, assumed: more } = plain;
-    let initial = reading.initial.clone().unwrap_or_default();
-    let mut assumed = interpret::first_assumptions(format, reading.model, &initial);
-    assumed.extend(more);
-    Imported { history, format, initial, assumed }
-}
-
 fn recognise(source: &mut Source<'_>) -> Result<&'static Format, Stop> {
     source.check_packed()?;
     let head = source.head()?;

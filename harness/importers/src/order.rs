@@ -10,6 +10,8 @@ use rustc_hash::FxHashMap;
 use wrack_history::history::History;
 use wrack_history::operation::{Moment, Operation};
 
+use super::{Assumption, assume};
+
 /// The start or end of an operation, or an event of the nemesis.
 struct End {
     ns: u64,
@@ -150,8 +152,8 @@ fn keep_order_of_one(tick: &mut [End]) {
 }
 
 /// Gives an operation a new process if the previous operation of its client may still be open. The
-/// session does not change. Returns the number of such operations.
-pub fn one_at_a_time(operations: &mut [Operation]) -> u64 {
+/// session does not change. Says how many such operations there are.
+pub fn one_at_a_time(operations: &mut [Operation]) -> Option<Assumption> {
     let mut free = operations.iter().map(|one| one.process).max().unwrap_or(0);
     let mut clients = FxHashMap::<u32, (u32, usize)>::default();
     let mut count = 0;
@@ -169,5 +171,9 @@ pub fn one_at_a_time(operations: &mut [Operation]) -> u64 {
         clients.insert(client, (number, at));
         operations[at].process = number;
     }
-    count
+    let words = format!(
+        "{count} operations begin while the last one of their client may still be open: each gets \
+         a new process in the same session"
+    );
+    (count > 0).then(|| assume("processes", "go-on", words))
 }

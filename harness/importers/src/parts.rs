@@ -4,12 +4,13 @@ use std::io::BufRead;
 
 use wrack_history::history::History;
 
+use super::interpret::first_assumptions;
 use super::merge::{self, File};
 use super::recorder::Recorder;
 use super::source::{Place, Source};
 use super::{
     Assumption, Format, ImportError, Imported, Layout, Plain, Reading, Stop, finish, guess,
-    plain_imported, read_source,
+    read_source,
 };
 
 /// Reads a history that was recorded in several files, such as one per client.
@@ -181,7 +182,12 @@ impl Part {
         reading: &Reading<'_>,
     ) -> Result<Imported, Stop> {
         match self {
-            Self::Plain(plain) => Ok(plain_imported(plain, format, reading)),
+            Self::Plain(Plain { history, assumed: more }) => {
+                let initial = reading.initial.clone().unwrap_or_default();
+                let mut assumed = first_assumptions(format, reading.model, &initial);
+                assumed.extend(more);
+                Ok(Imported { history, format, initial, assumed })
+            }
             Self::Recorded(recorder) => finish(*recorder, format, reading),
         }
     }

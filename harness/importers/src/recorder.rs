@@ -271,7 +271,7 @@ impl Recorder {
 }
 
 /// An operation without times.
-fn blank(process: u32, function: SmolStr, argument: Value) -> Operation {
+pub fn blank(process: u32, function: SmolStr, argument: Value) -> Operation {
     Operation {
         id: 0,
         process,

@@ -94,7 +94,7 @@ fn wrapped(
 ) -> Result<(), Stop> {
     let others = entries.iter().enumerate().filter(|(at, _)| *at != list);
     for (_, (name, _)) in others {
-        recorder.columns.find(&format!("{name} (beside the records)"), form.place, || None)?;
+        recorder.columns.omit(&format!("{name} (beside the records)"), form.place)?;
     }
     let list = Parts(form).next(entries[list].1);
     let mut parts = Parts(list);

@@ -66,7 +66,7 @@ fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
     let mut line = Vec::new();
     for _ in 0..title_lines {
         if let Some(place) = source.line(&mut line)?.filter(|_| !line.trim_ascii().is_empty()) {
-            recorder.columns.find(&format!("line {}", place.line), place, || None)?;
+            recorder.columns.omit(&format!("line {}", place.line), place)?;
         }
     }
     // Spreadsheets use semicolons where the comma is the decimal mark.

@@ -8,12 +8,12 @@
 
 use std::collections::BTreeSet;
 
-use smol_str::SmolStr;
 use wrack_history::history::History;
-use wrack_history::operation::{Moment, Operation, Outcome};
+use wrack_history::operation::{Moment, Operation};
 use wrack_history::value::Value;
 
 use super::Assumption;
+use super::recorder::blank;
 
 /// The type of the objects that a transaction accesses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -112,19 +112,9 @@ pub fn imply_writes(history: &mut History) -> Option<Assumption> {
     let implied = missing.into_iter().zip(0_u32..).map(|((key, value), number)| {
         let process = last.saturating_add(1).saturating_add(number);
         let write = Value::list(["w".into(), key.clone(), value.clone()]);
-        Operation {
-            id: u64::from(number),
-            process,
-            session: process,
-            key: SmolStr::default(),
-            function: SmolStr::new_static("txn"),
-            argument: Value::list([write]),
-            result: Value::Nil,
-            outcome: Outcome::Info,
-            invoke: Moment { index: u64::from(number), ns: 0 },
-            complete: Moment::NEVER,
-            details: None,
-        }
+        let (id, operation) =
+            (u64::from(number), blank(process, "txn".into(), Value::list([write])));
+        Operation { id, invoke: Moment { index: id, ns: 0 }, ..operation }
     });
     operations.splice(0..0, implied.collect::<Vec<_>>());
     Some(Assumption {

@@ -145,6 +145,9 @@ const fn vocabulary(model: &'static str, keys: Keys, functions: &'static [Functi
 const READ: Function = function("read", &["r", "get"], Takes::Nothing, Gives::Read);
 const READ_ALL: Function = function("read", &["r", "get"], Takes::Nothing, Gives::Value);
 const WRITE: Function = function("write", &["w", "put", "set"], Takes::Value, Gives::Nothing);
+const CAS: Function =
+    function("cas", &["compare-and-set", "compare-and-swap"], Takes::Cas, Gives::Success);
+const GENERATE: Function = function("generate", &["gen"], Takes::Nothing, Gives::Value);
 const APPEND: Function = function("append", &["app"], Takes::Value, Gives::Nothing);
 
 /// Names of `enqueue` at a broker, which may deliver a message again.
@@ -174,15 +177,7 @@ const ALL: &[Vocabulary] = &[
             function("transfer", &[], Takes::Transfer, Gives::Truth),
         ],
     ),
-    vocabulary(
-        "cas-register",
-        Keys::Independent,
-        &[
-            READ,
-            WRITE,
-            function("cas", &["compare-and-set", "compare-and-swap"], Takes::Cas, Gives::Success),
-        ],
-    ),
+    vocabulary("cas-register", Keys::Independent, &[READ, WRITE, CAS]),
     vocabulary(
         "counter",
         Keys::Independent,
@@ -219,7 +214,7 @@ const ALL: &[Vocabulary] = &[
             WRITE,
             APPEND,
             function("delete", &["del", "remove"], Takes::Nothing, Gives::Nothing),
-            function("cas", &["compare-and-set", "compare-and-swap"], Takes::Cas, Gives::Success),
+            CAS,
         ],
     ),
     vocabulary("list", Keys::Independent, &[APPEND, READ_ALL]),
@@ -317,16 +312,8 @@ const ALL: &[Vocabulary] = &[
             function("pop", &[], Takes::Nothing, Gives::Value),
         ],
     ),
-    vocabulary(
-        "timestamps",
-        Keys::None,
-        &[function("generate", &["gen"], Takes::Nothing, Gives::Value)],
-    ),
-    vocabulary(
-        "unique-ids",
-        Keys::None,
-        &[function("generate", &["gen"], Takes::Nothing, Gives::Value)],
-    ),
+    vocabulary("timestamps", Keys::None, &[GENERATE]),
+    vocabulary("unique-ids", Keys::None, &[GENERATE]),
     vocabulary("unordered-queue", Keys::Independent, QUEUE),
 ];
 

@@ -46,11 +46,8 @@ fn read(source: &mut Source<'_>) -> Result<Plain, Stop> {
             assumed.push(assume("sessions", "one", words));
         } else {
             history.operations.iter_mut().for_each(|one| one.session = one.process);
-            assumed.push(assume(
-                "sessions",
-                "processes",
-                "no line has a session: each process is a session",
-            ));
+            let words = "no line has a session: each process is a session";
+            assumed.push(assume("sessions", "processes", words));
         }
     }
     if !is_in_order {
@@ -60,14 +57,7 @@ fn read(source: &mut Source<'_>) -> Result<Plain, Stop> {
         assumed.push(assume("order", "time", words));
     }
     if !is_in_order || history.operations.iter().any(Operation::is_info) {
-        let count = order::one_at_a_time(&mut history.operations);
-        if count > 0 {
-            let words = format!(
-                "{count} operations begin while the last one of their client may still be open: each \
-                 gets a new process in the same session"
-            );
-            assumed.push(assume("processes", "go-on", words));
-        }
+        assumed.extend(order::one_at_a_time(&mut history.operations));
     }
     Ok(Plain { history, assumed })
 }

@@ -115,34 +115,15 @@ impl Waiting {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{History, Operation, SmolStr, Value};
+    use crate::served::testing::{NEVER, history};
 
     /// Operations as start, end and outcome, in tenths of a second; outages as start, end and count.
     fn check(operations: &[(u64, Option<u64>, Outcome)], expected: &[(u64, u64, u64)]) {
         const TENTH: u64 = SECOND / 10;
-        let mut moments: Vec<u64> =
-            operations.iter().flat_map(|(from, to, _)| [Some(*from), *to]).flatten().collect();
-        moments.sort_unstable();
-        let at = |tenths: u64| Moment {
-            index: moments.iter().position(|one| *one == tenths).unwrap() as u64,
-            ns: tenths * TENTH,
+        let row = |(client, (from, to, outcome)): (u32, &(u64, Option<u64>, Outcome))| {
+            (client, "read", from * 100, to.map_or(NEVER, |to| to * 100), *outcome)
         };
-        let operation =
-            |(id, (from, to, outcome)): (u64, &(u64, Option<u64>, Outcome))| Operation {
-                id,
-                process: id as u32,
-                session: id as u32,
-                key: SmolStr::default(),
-                function: "read".into(),
-                argument: Value::Nil,
-                result: Value::Nil,
-                outcome: *outcome,
-                invoke: at(*from),
-                complete: to.map_or(Moment::NEVER, at),
-                details: None,
-            };
-        let operations = (0..).zip(operations).map(operation).collect();
-        let run = Run { history: History { operations, nemesis: Vec::new() }, ..Run::default() };
+        let run = Run { history: history((0..).zip(operations).map(row)), ..Run::default() };
         let found = outages(&run, None);
         let found: Vec<_> = found
             .iter()

@@ -7,13 +7,11 @@
 //! A watch becomes one operation at the time of its last response, because the store must have made
 //! all its events by then. A watch that received nothing is skipped.
 
-use std::borrow::Cow;
-
 use serde::Deserialize;
 use smol_str::SmolStr;
 use wrack_history::value::Value;
 
-use super::{Hashed, hashed};
+use super::{Hashed, hashed, text};
 use crate::Stop;
 use crate::clock::Written;
 use crate::event::{Event, Kind, Subject};
@@ -26,19 +24,16 @@ const WATCHER: u32 = 1_000_000;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Watch<'a> {
-    #[serde(borrow)]
-    request: Request<'a>,
-    #[serde(borrow, default)]
-    responses: Option<Vec<Response<'a>>>,
+struct Watch {
+    request: Request,
+    responses: Option<Vec<Response>>,
 }
 
 /// Unknown fields are refused, because a filter would change which events are due.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "PascalCase", default, deny_unknown_fields)]
-struct Request<'a> {
-    #[serde(borrow)]
-    key: Cow<'a, str>,
+struct Request {
+    key: SmolStr,
     revision: i64,
     with_prefix: bool,
     #[serde(rename = "WithProgressNotify")]
@@ -49,9 +44,8 @@ struct Request<'a> {
 
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "PascalCase", default)]
-struct Response<'a> {
-    #[serde(borrow)]
-    events: Option<Vec<Change<'a>>>,
+struct Response {
+    events: Option<Vec<Change>>,
     is_progress_notify: bool,
     revision: i64,
     time: u64,
@@ -59,13 +53,11 @@ struct Response<'a> {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Change<'a> {
+struct Change {
     #[serde(rename = "Type")]
     kind: ChangeKind,
-    #[serde(borrow)]
-    key: Cow<'a, str>,
-    #[serde(borrow, default)]
-    value: Option<Hashed<'a>>,
+    key: SmolStr,
+    value: Option<Hashed>,
     revision: i64,
 }
 
@@ -105,7 +97,7 @@ pub fn read(form: Form<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
         return Err(stop.suggest("give it in nanoseconds on the clock of Call and Return"));
     }
     let Request { key, with_prefix, revision, .. } = request;
-    let value = Value::list([key.as_ref().into(), with_prefix.into(), revision.into()]);
+    let value = Value::list([text(&key), with_prefix.into(), revision.into()]);
     let (subject, function) = (Subject::Client(WATCHER), SmolStr::new_static("watch"));
     let time = Some(Written::Ns(last_ns));
     let invoke = Event { subject, function, value, time, ..Event::default() };
@@ -113,12 +105,12 @@ pub fn read(form: Form<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
     recorder.operation(form.place, invoke, Some(complete))
 }
 
-fn event(change: Change<'_>) -> Value {
+fn event(change: Change) -> Value {
     let value = match change.kind {
         ChangeKind::Put => hashed(&change.value.unwrap_or_default()),
         ChangeKind::Delete => Value::Nil,
     };
-    Value::list([change.key.as_ref().into(), value, change.revision.into()])
+    Value::list([text(&change.key), value, change.revision.into()])
 }
 
 #[cfg(test)]

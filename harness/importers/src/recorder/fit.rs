@@ -46,10 +46,9 @@ impl Recorder {
         let process = self.process(place, event)?;
         let open = self.open_of(process);
         let fits = match (event.kind, open.map(|open| &self.history.operations[open])) {
-            (Kind::Invoke, _) if self.completed_only.is_some() => {
-                let place = self.completed_only.expect("it is some");
-                let process = self.history.operations[0].process;
-                Err(self.has_no_beginning(place, process, &self.history.operations[0]))
+            (Kind::Invoke, _) if let Some(place) = self.completed_only => {
+                let first = &self.history.operations[0];
+                Err(self.has_no_beginning(place, first))
             }
             (Kind::Invoke, Some(_)) => {
                 let reason = format!(
@@ -97,7 +96,7 @@ impl Recorder {
             (_, None) if self.implied.is_some() && !self.invoked => Ok(()),
             (_, None) => {
                 let (function, argument) = (event.function.clone(), event.value.clone());
-                Err(self.has_no_beginning(place, process, &blank(process, function, argument)))
+                Err(self.has_no_beginning(place, &blank(process, function, argument)))
             }
         };
         fits.map(|()| Fit { process, open })

@@ -21,9 +21,8 @@ impl Recorder {
         }
         match (self.places.first(), operations.first()) {
             (Some(place), _) if self.unnamed > 0 => Err(Stop::at(*place, NO_PROCESS)),
-            (_, Some(first)) if self.completed_only.is_some() => {
-                let place = self.completed_only.expect("it is some");
-                Err(self.has_no_beginning(place, first.process, first))
+            (_, Some(first)) if let Some(place) = self.completed_only => {
+                Err(self.has_no_beginning(place, first))
             }
             _ => Ok(()),
         }
@@ -39,22 +38,22 @@ impl Recorder {
     /// Errors: other clients have numbers. The name may then be a placeholder such as `n/a`.
     pub(super) fn number(&mut self, place: Place, subject: &mut Subject) -> Result<(), Stop> {
         let next = self.names.len() as u32;
+        let mixed = |reason| Err(Stop::at(place, reason).suggest("use only numbers or only names"));
         match subject {
             Subject::Named(name) if !self.has_numbers => {
                 *subject = Subject::Client(*self.names.entry(std::mem::take(name)).or_insert(next));
             }
             Subject::Client(_) if self.names.is_empty() => self.has_numbers = true,
-            Subject::Named(_) | Subject::Client(_) => {
-                let reason = match subject {
-                    Subject::Named(name) => {
-                        format!("the process \"{name}\" is a name, but other processes are numbers")
-                    }
-                    _ => {
-                        let name = self.names.keys().next().expect("some have names");
-                        format!("this process is a number, but another one is named \"{name}\"")
-                    }
-                };
-                return Err(Stop::at(place, reason).suggest("use only numbers or only names"));
+            Subject::Named(name) => {
+                return mixed(format!(
+                    "the process \"{name}\" is a name, but other processes are numbers"
+                ));
+            }
+            Subject::Client(_) => {
+                let name = self.names.keys().next().expect("some have names");
+                return mixed(format!(
+                    "this process is a number, but another one is named \"{name}\""
+                ));
             }
             Subject::Unnamed | Subject::Nemesis => {}
         }
@@ -81,16 +80,11 @@ impl Recorder {
 
     /// The error for a completion without an invocation, which occurs if the start of the history
     /// is missing.
-    pub(super) fn has_no_beginning(
-        &self,
-        place: Place,
-        process: u32,
-        operation: &Operation,
-    ) -> Stop {
-        let Operation { function, argument, .. } = operation;
+    pub(super) fn has_no_beginning(&self, place: Place, operation: &Operation) -> Stop {
+        let Operation { process, function, argument, .. } = operation;
         let reason = format!("process {process} completes an operation, but has none open");
         let line = self.line.filter(|_| !function.is_empty());
-        let line = line.map(|line| format!(", such as {}", line(process, function, argument)));
+        let line = line.map(|line| format!(", such as {}", line(*process, function, argument)));
         Stop::at(place, reason).suggest(format!(
             "if the beginning of the history is missing, add the invocation{}, or delete this line",
             line.unwrap_or_default()

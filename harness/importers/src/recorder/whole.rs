@@ -91,15 +91,7 @@ impl Recorder {
             clock::count_from_first(&mut self.history);
         }
         if self.goes_on || self.by_time {
-            let count = order::one_at_a_time(&mut self.history.operations);
-            self.assumed.extend((count > 0).then(|| Assumption {
-                name: "processes",
-                value: "go-on".into(),
-                words: format!(
-                    "{count} operations begin while the last one of their client may still be open: each gets \
-                     a new process in the same session"
-                ),
-            }));
+            self.assumed.extend(order::one_at_a_time(&mut self.history.operations));
         }
         self.assumed.extend(faults::pair(&mut self.history.nemesis));
         self.assumed.extend(clients(&self.named()));

@@ -21,7 +21,7 @@ use wrack_history::Value;
 use wrack_importers::{FailedCas, ImportError, Imported, Reading};
 
 /// One history that was recorded or generated elsewhere.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Case {
     /// Its path below the folder.
     pub name: String,
@@ -260,18 +260,8 @@ fn robustness(folder: &Path, verdicts: &BTreeMap<String, bool>) -> Vec<Case> {
     let case = |path: PathBuf| {
         let run = path.file_name()?.to_str()?.to_owned();
         let name = format!("histories/etcd-robustness/{run}");
-        Some(Case {
-            valid: verdicts.get(&format!("{name}/")).copied(),
-            name,
-            path,
-            model: "etcd",
-            initial: None,
-            failed_cas: None,
-            from: None,
-            guarantee: None,
-            levels: BTreeMap::new(),
-            refused: None,
-        })
+        let valid = verdicts.get(&format!("{name}/")).copied();
+        Some(Case { valid, name, path, model: "etcd", ..Case::default() })
     };
     runs.filter_map(case).collect()
 }
