@@ -6,6 +6,7 @@
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
+use wrack_history::SmolStr;
 
 use crate::diagnostic::Span;
 use crate::findings::Findings;
@@ -56,13 +57,12 @@ impl<'a> Fields<'a> {
         match self.get(key) {
             Some(item) => Self::of(item, self.path_of(key), self.findings),
             None => Self {
-                findings: self.findings,
                 span: self.span.clone(),
                 path: self.path_of(key),
                 table: None,
-                broken: self.broken,
                 known: Vec::new(),
                 forgotten: &[],
+                ..*self
             },
         }
     }
@@ -142,6 +142,23 @@ impl<'a> Fields<'a> {
         self.keep(key, read(item))
     }
 
+    /// Reads the name under `key`, which is required, and what `find` knows by this name.
+    pub fn look_up<T>(
+        &mut self,
+        key: &'static str,
+        find: impl FnOnce(SmolStr, Span) -> Result<T, Mistake>,
+    ) -> Option<T> {
+        let name = self.read_required(key, value::name)?;
+        self.accept(find(name, self.place_of(key)))
+    }
+
+    /// Reports `key` if the table has it. `why` follows the key in the title.
+    pub fn refuse(&mut self, key: &'static str, why: &str) {
+        if let Some(item) = self.get(key) {
+            self.report(Mistake::new(item.span(), format!("`{key}` {why}"), "remove it"));
+        }
+    }
+
     /// The one of `keys` that a table with a single form has, and its value. If the table has a
     /// different key instead, only that key is reported.
     pub fn form(&mut self, keys: &'static [&'static str]) -> Option<(&'static str, &'a Item<'a>)> {
@@ -177,11 +194,9 @@ impl<'a> Fields<'a> {
 
     /// All entries in the order of the file. They count as known from now on.
     pub fn entries(&mut self) -> Vec<(&'a str, Span, &'a Item<'a>)> {
-        let entry = |(key, item): (&'a Spanned<_>, _)| {
-            let name: &std::borrow::Cow<'a, str> = key.get_ref();
-            (name.as_ref(), key.span(), item)
-        };
-        let mut entries = self.table.into_iter().flatten().map(entry).collect::<Vec<_>>();
+        let entries = self.table.into_iter().flatten();
+        let mut entries: Vec<_> =
+            entries.map(|(key, item)| (&**key.get_ref(), key.span(), item)).collect();
         entries.sort_by_key(|(_, span, _)| span.start);
         self.known.extend(entries.iter().map(|(name, ..)| *name));
         entries
@@ -192,9 +207,14 @@ impl<'a> Fields<'a> {
         self.findings.report(mistake);
     }
 
+    /// The value; or `None`, after reporting its mistake.
+    pub fn accept<T>(&self, result: Result<T, Mistake>) -> Option<T> {
+        result.map_err(|mistake| self.report(mistake)).ok()
+    }
+
     /// The value; or `None`, after reporting its mistake with the key in front.
     pub fn keep<T>(&self, key: &str, result: Result<T, Mistake>) -> Option<T> {
-        result.map_err(|mistake| self.report(mistake.of_key(&key_path(&self.path_of(key))))).ok()
+        self.accept(result.map_err(|mistake| mistake.of_key(&key_path(&self.path_of(key)))))
     }
 
     /// Reports that `key` is missing.

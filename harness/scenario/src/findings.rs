@@ -17,6 +17,11 @@ impl Findings {
         self.mistakes.borrow_mut().push(mistake);
     }
 
+    /// Adds these mistakes.
+    pub fn report_all(&self, mistakes: impl IntoIterator<Item = Mistake>) {
+        self.mistakes.borrow_mut().extend(mistakes);
+    }
+
     /// Removes this line of help from earlier mistakes, because a later one says the same.
     pub fn withdraw_help(&self, line: &str) {
         for mistake in self.mistakes.borrow_mut().iter_mut() {

@@ -90,17 +90,13 @@ pub(crate) fn setting<'a>(
         ParameterKind::Delay => crate::delay::delay(item, &path, findings).map(Setting::Delay),
         ParameterKind::Target => target::target(item, &path, findings, scope).map(Setting::Target),
         ParameterKind::Groups => target::groups(item, &path, findings, scope).map(Setting::Groups),
-        ParameterKind::Failpoint => {
+        ParameterKind::Failpoint | ParameterKind::Messages => {
             let name = fields.keep(info.name, value::name(item))?;
-            let known = scope.failpoint(&name, item.span());
-            known.map_err(|mistake| fields.report(mistake)).ok()?;
-            Some(Setting::Choice(name))
-        }
-        ParameterKind::Messages => {
-            let name = fields.keep(info.name, value::name(item))?;
-            let known = scope.messages(&name, item.span());
-            known.map_err(|mistake| fields.report(mistake)).ok()?;
-            Some(Setting::Choice(name))
+            let known = match info.kind {
+                ParameterKind::Failpoint => scope.failpoint(&name, item.span()),
+                _ => scope.messages(&name, item.span()),
+            };
+            fields.accept(known).map(|()| Setting::Choice(name))
         }
         kind => fields.keep(info.name, simple(kind, item)),
     }

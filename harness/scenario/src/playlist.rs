@@ -12,12 +12,12 @@ use wrack_history::{SmolStr, gameday::Sign, metric, shell};
 
 use crate::diagnostic::Diagnostics;
 use crate::fields::{Fields, Item};
-use crate::findings::Findings;
 use crate::mistake::Mistake;
 use crate::policy;
+use crate::reader::{File, read_file};
 use crate::scenario::{Expectation, Scenario};
-use crate::suggestion::unknown;
-use crate::{reader, secret, syntax, value};
+use crate::suggestion::position;
+use crate::{reader, value};
 
 /// The JSON Schema (draft 2020-12) of a playlist.
 ///
@@ -138,59 +138,29 @@ pub fn read_playlist(
     catalogue: &Catalogue,
     open: impl Fn(&str) -> Result<Scenario, String>,
 ) -> Result<Playlist, Diagnostics> {
-    let redacted = secret::redact(text);
-    let text = redacted.text.as_str();
-    let (document, syntax) = syntax::parse(text);
-    let findings = Findings::default();
-    redacted.mistakes.into_iter().for_each(|mistake| findings.report(mistake));
-    let mut root = Fields::root(&findings, &document);
     let reading = Reading { catalogue, open: &open };
-    let title = root.read_required("title", value::words).unwrap_or_default();
-    let objective = root.read_required("objective", value::words).unwrap_or_default();
-    let roles = root.list("role").into_iter().filter_map(role).collect();
-    let checks = limited(root.list("check")).into_iter().filter_map(|one| reading.check(one));
-    let checks: Vec<Check> = checks.collect();
-    let listed = root.list("step");
-    if listed.is_empty() && root.get("step").is_none() {
-        root.report_missing("step");
-    }
-    let steps = limited(listed).into_iter().filter_map(|one| reading.step(one));
-    let steps: Vec<Step> = steps.collect();
-    let stops = root.list("stop").into_iter().filter_map(|one| reading.stop(one, &steps));
-    let stops = stops.collect();
-    let runbook = runbook(root.section("runbook"));
-    root.finish();
-    let mistakes = syntax.join(findings.into_parts().0);
-    if !mistakes.is_empty() {
-        return Err(Diagnostics::new(path, text, mistakes));
-    }
-    let plans = checks.iter().filter_map(|check| check.plan.as_ref());
+    let File { content: playlist, source, .. } =
+        read_file(path, text, |root| Some(reading.playlist(root, path)))?;
+    let plans = playlist.checks.iter().filter_map(|check| check.plan.as_ref());
     let mut hasher = blake3::Hasher::new();
-    hasher.update(text.as_bytes());
-    for plan in plans.chain(steps.iter().map(|step| &step.plan)) {
+    hasher.update(source.as_bytes());
+    for plan in plans.chain(playlist.steps.iter().map(|step| &step.plan)) {
         hasher.update(plan.scenario.hash.as_bytes());
     }
-    let hash = hasher.finalize().to_hex()[..16].into();
-    let (name, path) = (reader::name_of(path), path.into());
-    Ok(Playlist { name, path, hash, title, objective, roles, checks, steps, stops, runbook })
+    Ok(Playlist { hash: hasher.finalize().to_hex()[..16].into(), ..playlist })
 }
 
 /// Reports a list that is too long, and truncates it.
-fn limited(mut list: Vec<Fields<'_>>) -> Vec<Fields<'_>> {
+fn limited(list: Vec<Fields<'_>>) -> impl Iterator<Item = Fields<'_>> {
     if let Some(one) = list.get(LIST_MAX) {
         let title = format!("this list has more than {LIST_MAX} entries");
         one.report(Mistake::new(one.span.clone(), title, "the first one above the limit"));
-        list.truncate(LIST_MAX);
     }
-    list
+    list.into_iter().take(LIST_MAX)
 }
 
 fn runbook(mut fields: Fields) -> Vec<(&'static str, Vec<String>)> {
-    let instructions = |item: &Item| {
-        let items =
-            item.get_ref().as_array().ok_or_else(|| value::mismatch(item, "a list of texts"))?;
-        items.iter().map(value::words).collect()
-    };
+    let instructions = |item: &Item| value::list(item, "a list of texts", value::words);
     let stages =
         STAGES.into_iter().filter_map(|stage| Some((stage, fields.read(stage, instructions)?)));
     let stages = stages.collect();
@@ -212,6 +182,23 @@ struct Reading<'a> {
 }
 
 impl Reading<'_> {
+    /// The playlist, without its hash.
+    fn playlist(&self, mut root: Fields, path: &str) -> Playlist {
+        let title = root.read_required("title", value::words).unwrap_or_default();
+        let objective = root.read_required("objective", value::words).unwrap_or_default();
+        let roles = root.list("role").into_iter().filter_map(role).collect();
+        let checks = limited(root.list("check")).filter_map(|one| self.check(one)).collect();
+        root.need("step");
+        let steps: Vec<Step> =
+            limited(root.list("step")).filter_map(|one| self.step(one)).collect();
+        let stops =
+            root.list("stop").into_iter().filter_map(|one| self.stop(one, &steps)).collect();
+        let runbook = runbook(root.section("runbook"));
+        root.finish();
+        let (name, path, hash) = (reader::name_of(path), path.into(), String::new());
+        Playlist { name, path, hash, title, objective, roles, checks, steps, stops, runbook }
+    }
+
     fn check(&self, mut fields: Fields) -> Option<Check> {
         let title = fields.read_required("title", value::words);
         let wanted = fields.get("scenario").is_some();
@@ -235,12 +222,9 @@ impl Reading<'_> {
     }
 
     fn plan(&self, fields: &mut Fields) -> Option<Plan> {
-        let item = fields.need("scenario");
-        let scenario = item.and_then(|item| {
-            let path = fields.keep("scenario", value::words(item))?;
-            let opened = (self.open)(&path);
-            let opened = opened.map_err(|why| Mistake::new(item.span(), why, "cannot be run"));
-            fields.keep("scenario", opened)
+        let scenario = fields.read_required("scenario", |item| {
+            (self.open)(&value::words(item)?)
+                .map_err(|why| Mistake::new(item.span(), why, "cannot be run"))
         });
         let seeds = fields.read("seeds", policy::seeds).unwrap_or(0..1);
         if seeds.end - seeds.start > SEEDS_MAX {
@@ -254,15 +238,14 @@ impl Reading<'_> {
             Some(item) => fields.keep("variant", value::name(item))?,
             None => SmolStr::new_static("reference"),
         };
-        let found = scenario.variants.iter().find(|variant| variant.variant == name).cloned();
-        let Some(found) = found else {
-            let names: Vec<_> = scenario.variants.iter().map(|one| one.variant.as_str()).collect();
-            let span = fields.place_of("variant");
-            fields.report(unknown(&format!("variant of `{}`", scenario.name), &name, span, &names));
-            return None;
-        };
-        let seeds = scenario.seeds(seeds);
-        Some(Plan { scenario, variant: found, seeds })
+        let names: Vec<_> = scenario.variants.iter().map(|one| one.variant.as_str()).collect();
+        let what = format!("variant of `{}`", scenario.name);
+        let found = fields.accept(position(&what, &name, fields.place_of("variant"), &names))?;
+        Some(Plan {
+            variant: scenario.variants[found].clone(),
+            seeds: scenario.seeds(seeds),
+            scenario,
+        })
     }
 
     fn signal(&self, mut fields: Fields, scenario: Option<&Scenario>) -> Option<Signal> {
@@ -285,7 +268,7 @@ impl Reading<'_> {
         let because = fields.read("because", value::words).unwrap_or_default();
         let scenarios = || steps.iter().map(|step| &step.plan.scenario);
         let possible = match &sign {
-            Some(Sign::Slo(name)) => scenarios().any(|scenario| declares(scenario, name)),
+            Some(Sign::Slo(name)) => scenarios().any(|one| declared(one).contains(&name.as_str())),
             Some(Sign::Alert(_)) => scenarios().any(|scenario| scenario.alert.is_some()),
             _ => true,
         };
@@ -305,61 +288,40 @@ impl Reading<'_> {
         scenario: Option<&Scenario>,
     ) -> Option<Sign> {
         let (kind, item) = fields.one_of(kinds)?;
-        let name = match kind {
-            "people" => return fields.keep(kind, value::words(item)).map(Sign::People),
-            "alert" => fields.keep(kind, value::choice(item, &["page", "ticket"]))?,
-            "standing" => {
-                fields.keep(kind, value::choice(item, &["not-as-expected", "unknown"]))?
+        let choice = |names| fields.keep(kind, value::choice(item, names));
+        match kind {
+            "people" => fields.keep(kind, value::words(item)).map(Sign::People),
+            "standing" => choice(&["not-as-expected", "unknown"]).map(Sign::Standing),
+            "anomaly" => fields
+                .accept(value::guarantee(item, self.catalogue, (kind, &[])))
+                .map(Sign::Anomaly),
+            "alert" => {
+                let name = choice(&["page", "ticket"])?;
+                fields.accept(alerting(item, scenario)).map(|()| Sign::Alert(name))
             }
-            "anomaly" => {
-                let code = value::guarantee(item, self.catalogue, (kind, &[]));
-                code.map_err(|mistake| fields.report(mistake)).ok()?
+            "slo" => {
+                let name: SmolStr = metric::by_name(&fields.keep(kind, value::name(item))?).into();
+                let (what, known) = self.objectives(scenario);
+                fields.accept(position(&what, &name, item.span(), &known)).map(|_| Sign::Slo(name))
             }
-            "slo" => metric::by_name(&fields.keep(kind, value::name(item))?).into(),
             _ => unreachable!("a sign has one of these keys"),
-        };
-        let judged = match kind {
-            "slo" => self.objective(&name, item, scenario),
-            "alert" => alerting(item, scenario),
-            _ => Ok(()),
-        };
-        judged.map_err(|mistake| fields.report(mistake)).ok()?;
-        Some(match kind {
-            "anomaly" => Sign::Anomaly(name),
-            "slo" => Sign::Slo(name),
-            "alert" => Sign::Alert(name),
-            _ => Sign::Standing(name),
-        })
+        }
     }
 
-    fn objective(
-        &self,
-        name: &str,
-        item: &Item,
-        scenario: Option<&Scenario>,
-    ) -> Result<(), Mistake> {
-        let Some(scenario) = scenario else {
-            let known = self.catalogue.metrics.iter().map(|info| info.name);
-            let known = known.chain(["error-budget"]).collect::<Vec<_>>();
-            return match known.contains(&name) {
-                true => Ok(()),
-                false => Err(unknown("objective", name, item.span(), &known)),
-            };
-        };
-        if declares(scenario, name) {
-            return Ok(());
+    /// The objectives that a sign can name, and what a message calls them.
+    fn objectives<'a>(&self, scenario: Option<&'a Scenario>) -> (String, Vec<&'a str>) {
+        let all = self.catalogue.metrics.iter().map(|info| info.name).chain(["error-budget"]);
+        match scenario {
+            Some(scenario) => (format!("objective of `{}`", scenario.name), declared(scenario)),
+            None => ("objective".into(), all.collect()),
         }
-        let declared = scenario.slos.iter().map(|objective| objective.metric.as_str());
-        let budget = scenario.alert.as_ref().map(|_| "error-budget");
-        let declared = declared.chain(budget).collect::<Vec<_>>();
-        let what = format!("objective of `{}`", scenario.name);
-        Err(unknown(&what, name, item.span(), &declared))
     }
 }
 
-fn declares(scenario: &Scenario, name: &str) -> bool {
-    let declared = scenario.slos.iter().any(|objective| objective.metric == name);
-    declared || (name == "error-budget" && scenario.alert.is_some())
+/// The names of the objectives of a scenario.
+fn declared(scenario: &Scenario) -> Vec<&str> {
+    let metrics = scenario.slos.iter().map(|objective| objective.metric.as_str());
+    metrics.chain(scenario.alert.map(|_| "error-budget")).collect()
 }
 
 fn alerting(item: &Item, scenario: Option<&Scenario>) -> Result<(), Mistake> {
@@ -379,7 +341,7 @@ mod tests {
 
     use super::{PLAYLIST_SCHEMA, Playlist, is_playlist, read_playlist};
     use crate::diagnostic::Diagnostics;
-    use crate::testing::{catalogue, whole};
+    use crate::testing::{catalogue, schema_accepts, whole};
 
     const WHOLE: &str = r#"title = "Leaders go away"
 objective = "We notice within a minute."
@@ -425,13 +387,6 @@ people = "A customer calls."
         })
     }
 
-    fn schema_accepts(text: &str) -> bool {
-        let schema: serde_json::Value = serde_json::from_str(PLAYLIST_SCHEMA).unwrap();
-        jsonschema::draft202012::meta::validate(&schema).unwrap();
-        let value = toml::from_str::<serde_json::Value>(text).unwrap();
-        jsonschema::draft202012::new(&schema).unwrap().is_valid(&value)
-    }
-
     /// Checks that the whole playlist with one text replaced has one mistake, in this line.
     #[track_caller]
     fn check(from: &str, to: &str, line: usize, words: &str, schema_sees: bool) {
@@ -441,7 +396,7 @@ people = "A customer calls."
         let [one] = diagnostics.list() else { panic!("not one mistake:\n{diagnostics}") };
         assert_eq!(one.line, line, "{diagnostics}");
         assert!(diagnostics.to_string().contains(words), "{diagnostics}");
-        assert_eq!(schema_accepts(&text), !schema_sees, "{text}");
+        assert_eq!(schema_accepts(PLAYLIST_SCHEMA, &text), !schema_sees, "{text}");
     }
 
     #[test]
@@ -460,7 +415,7 @@ people = "A customer calls."
         assert_eq!(step.signals[0].sign, Sign::Anomaly("LIN".into()));
         assert_eq!(step.signals[1].within_ns, Some(30_000_000_000));
         assert_eq!(playlist.stops[0].sign, Sign::Standing("not-as-expected".into()));
-        assert!(schema_accepts(WHOLE) && is_playlist(WHOLE));
+        assert!(schema_accepts(PLAYLIST_SCHEMA, WHOLE) && is_playlist(WHOLE));
         assert!(!is_playlist(&whole("")));
         assert_ne!(read(&WHOLE.replace("0..3", "0..4")).unwrap().hash, playlist.hash);
     }

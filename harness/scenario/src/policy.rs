@@ -12,7 +12,7 @@ use crate::diagnostic::{Diagnostics, Span};
 use crate::fields::{Fields, Item};
 use crate::findings::Findings;
 use crate::mistake::Mistake;
-use crate::suggestion::unknown;
+use crate::suggestion::find;
 use crate::{syntax, value};
 
 /// The JSON Schema (draft 2020-12) of a policy.
@@ -173,13 +173,10 @@ fn allowance(fields: &mut Fields) -> Option<((String, SmolStr, String), Allowanc
 }
 
 fn tolerance(fields: &mut Fields, metrics: &[&MetricInfo]) -> Option<(SmolStr, Tolerance)> {
-    let item = fields.need("name")?;
-    let metric = SmolStr::from(metric::by_name(&fields.keep("name", value::name(item))?));
-    let Some(info) = metrics.iter().find(|info| info.name == metric) else {
-        let names: Vec<_> = metrics.iter().map(|info| info.name).collect();
-        fields.report(unknown("metric", &metric, item.span(), &names));
-        return None;
-    };
+    let info = fields.look_up("name", |name, span| {
+        find("metric", (&metric::by_name(&name), span), metrics, |info| info.name)
+    })?;
+    let metric = SmolStr::new_static(info.name);
     let ratio = fields.read("ratio", value::share);
     let floor = fields.read("floor", |item| amount(item, info));
     let (ratio_per_million, floor) = (ratio.unwrap_or(0), floor.unwrap_or(0));
@@ -258,12 +255,8 @@ mod tests {
     "#;
 
     fn schema_accepts(text: &str) -> bool {
-        let schema: serde_json::Value = serde_json::from_str(POLICY_SCHEMA).unwrap();
-        jsonschema::draft202012::meta::validate(&schema).unwrap();
         // A date of TOML is a string in JSON: the schema checks its format.
-        let text = text.replace("2027-01-31", "\"2027-01-31\"");
-        let value = toml::from_str::<serde_json::Value>(&text).unwrap();
-        jsonschema::draft202012::new(&schema).unwrap().is_valid(&value)
+        crate::testing::schema_accepts(POLICY_SCHEMA, &text.replace("2027-01-31", "\"2027-01-31\""))
     }
 
     /// Checks that `text` has one mistake, its line and words, and whether the schema detects it.

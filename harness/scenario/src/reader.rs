@@ -12,13 +12,14 @@ use crate::fields::Fields;
 use crate::findings::Findings;
 use crate::scenario::{Load, Scenario};
 use crate::scope::Scope;
+use crate::secret::{Redacted, Secrets, redact};
 use crate::sections::fault::Draft;
 use crate::sections::{
     alert, client, design, environment, fault, guarantee, heading, phases, route, slo, swarm,
     system, variants, workload,
 };
 use crate::system::{System, Time};
-use crate::{openslo, secret, syntax};
+use crate::{openslo, syntax};
 
 /// Reads the scenario file `text` at `path`, and checks it against `catalogue`.
 ///
@@ -59,30 +60,43 @@ fn read_with(
     catalogue: &Catalogue,
     given: Given<'_>,
 ) -> Result<Scenario, Diagnostics> {
-    let redacted = secret::redact(text);
-    let text = redacted.text.as_str();
-    let (document, syntax) = syntax::parse(text);
+    let read = |root: Fields| sections(root, Scope::new(catalogue), path, given);
+    let File { content: mut scenario, source, secrets, defaults } = read_file(path, text, read)?;
+    if let Some(subject) = scenario.subject.as_mut().and_then(Arc::get_mut) {
+        subject.system.secrets = secrets.with_names_of(&subject.system.secrets);
+    }
+    let hash = blake3::hash(source.as_bytes()).to_hex()[..16].into();
+    Ok(Scenario { name: name_of(path), path: path.into(), hash, source, defaults, ..scenario })
+}
+
+/// A file without mistakes.
+pub(crate) struct File<T> {
+    pub content: T,
+    /// Its text, with placeholders for its secrets.
+    pub source: String,
+    pub secrets: Secrets,
+    /// Defaults that were filled in: the path of the key, and the value as text.
+    pub defaults: Vec<(String, String)>,
+}
+
+/// Reads a file that can contain secrets. `read` gets its top level.
+///
+/// Errors: all mistakes of the file.
+pub(crate) fn read_file<T>(
+    path: &str,
+    text: &str,
+    read: impl FnOnce(Fields) -> Option<T>,
+) -> Result<File<T>, Diagnostics> {
+    let Redacted { text: source, secrets, mistakes } = redact(text);
     let findings = Findings::default();
-    redacted.mistakes.into_iter().for_each(|mistake| findings.report(mistake));
-    let root = Fields::root(&findings, &document);
-    let scenario = sections(root, Scope::new(catalogue), path, given);
+    findings.report_all(mistakes);
+    let (document, syntax) = syntax::parse(&source);
+    let content = read(Fields::root(&findings, &document));
     let (meaning, defaults) = findings.into_parts();
     let mistakes = syntax.join(meaning);
-    match scenario {
-        Some(mut scenario) if mistakes.is_empty() => {
-            if let Some(subject) = scenario.subject.as_mut().and_then(Arc::get_mut) {
-                subject.system.secrets = redacted.secrets.with_names_of(&subject.system.secrets);
-            }
-            Ok(Scenario {
-                name: name_of(path),
-                path: path.into(),
-                hash: blake3::hash(text.as_bytes()).to_hex()[..16].into(),
-                source: text.into(),
-                defaults,
-                ..scenario
-            })
-        }
-        _ => Err(Diagnostics::new(path, text, mistakes)),
+    match content {
+        Some(content) if mistakes.is_empty() => Ok(File { content, source, secrets, defaults }),
+        _ => Err(Diagnostics::new(path, &source, mistakes)),
     }
 }
 
@@ -177,9 +191,8 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
         minimum,
         budget,
     };
-    checks::size::judge(&scenario, size_span).into_iter().for_each(|one| findings.report(one));
-    let unjudged = checks::guarantee::judge(&scenario, &scope, &codes, workload_span);
-    unjudged.into_iter().for_each(|one| findings.report(one));
+    findings.report_all(checks::size::judge(&scenario, size_span));
+    findings.report_all(checks::guarantee::judge(&scenario, &scope, &codes, workload_span));
     Some(scenario)
 }
 

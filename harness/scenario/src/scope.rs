@@ -11,7 +11,7 @@ use wrack_history::{SmolStr, shell};
 
 use crate::diagnostic::Span;
 use crate::mistake::Mistake;
-use crate::suggestion::unknown;
+use crate::suggestion::{position, unknown};
 use crate::system::System;
 
 /// Facts that every node can report, besides roles. The same names as in `Fact::kind`.
@@ -99,9 +99,10 @@ impl<'a> Scope<'a> {
         let Some(nodes) = &self.nodes else {
             return Ok(());
         };
-        if !nodes.iter().any(|node| node == name) {
-            return Err(hint_at_form(self.unknown_node(name, span, nodes), name, self.roles()));
-        }
+        let known: Vec<&str> = nodes.iter().map(SmolStr::as_str).collect();
+        let roles = self.design.map_or(&[][..], |design| design.roles);
+        position("node", name, span.clone(), &known)
+            .map_err(|mistake| hint_at_form(mistake, name, roles))?;
         let lacks = |resized: &&Resized| !resized.nodes.iter().any(|node| node == name);
         self.resized.iter().find(lacks).map_or(Ok(()), |resized| {
             let title = format!("variant `{}` has no node `{name}`", resized.variant);
@@ -151,20 +152,14 @@ impl<'a> Scope<'a> {
         };
         let mut known = names(design.failpoints);
         known.push(SENT_UNSYNCED.name);
-        if known.contains(&name) {
-            return Ok(());
-        }
-        Err(unknown(&format!("failpoint of `{}`", design.name), name, span, &known))
+        position(&format!("failpoint of `{}`", design.name), name, span, &known).map(drop)
     }
 
     /// Checks the name of a kind of messages.
     pub fn messages(&self, name: &str, span: Span) -> Result<(), Mistake> {
-        let own = self.design.map_or(&[][..], |design| design.messages);
-        let known = MESSAGES.iter().copied().chain(names(own)).collect::<Vec<_>>();
-        if self.design.is_none() || known.contains(&name) {
-            return Ok(());
-        }
-        Err(unknown("kind of messages", name, span, &known))
+        let Some(design) = self.design else { return Ok(()) };
+        position("kind of messages", name, span, &[MESSAGES, &names(design.messages)].concat())
+            .map(drop)
     }
 
     /// Checks whether the design has what a fault needs.
@@ -202,11 +197,8 @@ impl<'a> Scope<'a> {
     /// Checks whether the engine supports the fault.
     pub fn injected(&self, fault: &FaultInfo, span: Span) -> Result<(), Mistake> {
         if self.system.as_ref().is_some_and(|system| system.needs_virtual_time(fault.name)) {
-            let mistake = Mistake::new(
-                span,
-                format!("`{}` needs virtual time", fault.name),
-                "not possible in real time",
-            );
+            let title = format!("`{}` needs virtual time", fault.name);
+            let mistake = Mistake::new(span, title, "not possible in real time");
             return Err(mistake.help("add `--time virtual`, or `time = \"virtual\"` to `[system]`"));
         }
         match self.engine() {
@@ -247,19 +239,9 @@ impl<'a> Scope<'a> {
             return Ok(());
         };
         let known = facts(design);
-        if known.iter().any(|fact| fact == name) {
-            return Ok(());
-        }
+
         let known = known.iter().map(String::as_str).collect::<Vec<_>>();
-        Err(unknown("fact", name, span, &known))
-    }
-
-    fn roles(&self) -> &'static [&'static str] {
-        self.design.map_or(&[], |design| design.roles)
-    }
-
-    fn unknown_node(&self, name: &str, span: Span, nodes: &[SmolStr]) -> Mistake {
-        unknown("node", name, span, &nodes.iter().map(SmolStr::as_str).collect::<Vec<_>>())
+        position("fact", name, span, &known).map(drop)
     }
 }
 

@@ -182,30 +182,25 @@ pub(crate) fn is_placeholder(text: &str) -> bool {
 /// that have other keys beside them, are collected as well; the reader rejects them later.
 fn of_table(table: &DeTable<'_>, source: &str, marked: &mut Vec<(Span, String)>) {
     for (key, value) in table.iter() {
-        let key: &str = key.get_ref();
-        if key != KEY {
-            of_value(value, source, marked);
-            continue;
-        }
-        all_of(value, source, marked);
+        of_value(value, key.get_ref() == KEY, source, marked);
     }
 }
 
-fn all_of(value: &Spanned<DeValue<'_>>, source: &str, marked: &mut Vec<(Span, String)>) {
+fn of_value(
+    value: &Spanned<DeValue<'_>>,
+    is_marked: bool,
+    source: &str,
+    marked: &mut Vec<(Span, String)>,
+) {
+    let inner = |one| of_value(one, is_marked, source, marked);
     match value.get_ref() {
-        DeValue::Table(table) => table.iter().for_each(|(_, one)| all_of(one, source, marked)),
-        DeValue::Array(array) => array.iter().for_each(|one| all_of(one, source, marked)),
-        one => {
+        DeValue::Table(table) if is_marked => table.values().for_each(inner),
+        DeValue::Table(table) => of_table(table, source, marked),
+        DeValue::Array(array) => array.iter().for_each(inner),
+        one if is_marked => {
             let literal = source.get(value.span()).unwrap_or_default();
             marked.push((value.span(), one.as_str().unwrap_or(literal).into()));
         }
-    }
-}
-
-fn of_value(value: &Spanned<DeValue<'_>>, source: &str, marked: &mut Vec<(Span, String)>) {
-    match value.get_ref() {
-        DeValue::Table(table) => of_table(table, source, marked),
-        DeValue::Array(array) => array.iter().for_each(|value| of_value(value, source, marked)),
         _ => (),
     }
 }

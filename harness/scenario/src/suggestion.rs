@@ -14,20 +14,37 @@ pub(crate) fn unknown(what: &str, name: &str, span: Span, names: &[&str]) -> Mis
     suggest(Mistake::new(span, title, format!("no such {noun}")), name, names)
 }
 
+/// The one of `all` that has this name. Errors: the name is [`unknown`].
+pub(crate) fn find<T: Copy>(
+    what: &str,
+    (name, span): (&str, Span),
+    all: &[T],
+    name_of: impl Fn(T) -> &'static str,
+) -> Result<T, Mistake> {
+    let names: Vec<&str> = all.iter().map(|one| name_of(*one)).collect();
+    position(what, name, span, &names).map(|position| all[position])
+}
+
+/// The position of `name` among `names`. Errors: the name is [`unknown`].
+pub(crate) fn position(
+    what: &str,
+    name: &str,
+    span: Span,
+    names: &[&str],
+) -> Result<usize, Mistake> {
+    names.iter().position(|known| *known == name).ok_or_else(|| unknown(what, name, span, names))
+}
+
 /// Adds the most similar name, if one is similar enough, and the names that exist.
 pub(crate) fn suggest(mut mistake: Mistake, name: &str, names: &[&str]) -> Mistake {
     if let Some(near) = nearest(name, names) {
         mistake = mistake.help(format!("did you mean `{near}`?"));
     }
-    if names.is_empty() { mistake.help("none exists") } else { mistake.help(there_is(names)) }
-}
-
-/// `there are: …`, or `there is only …`.
-fn there_is(names: &[&str]) -> String {
-    match names {
+    mistake.help(match names {
+        [] => "none exists".into(),
         [one] => format!("there is only `{one}`"),
         names => format!("there are: {}", quoted(names)),
-    }
+    })
 }
 
 /// The names in backticks, shortened to the maximum number.

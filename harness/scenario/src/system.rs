@@ -17,11 +17,10 @@ use wrack_history::{Catalogue, SmolStr, shell};
 
 use crate::abilities::{Isolation, OF_PROCESSES};
 use crate::diagnostic::Diagnostics;
-use crate::fields::Fields;
-use crate::findings::Findings;
 use crate::mistake::Mistake;
+use crate::reader::{File, read_file};
 use crate::secret::Secrets;
-use crate::{secret, sections, syntax};
+use crate::sections;
 
 pub(crate) use client::uses;
 pub use client::{
@@ -98,7 +97,7 @@ impl Subject {
 /// The contents of `[system]`.
 ///
 /// Baselines of the gate contain a digest of its `Debug` form, so another field would outdate them.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct System {
     /// The key `name`, or the name of the file without its extension.
     pub name: SmolStr,
@@ -259,11 +258,8 @@ impl System {
 
     /// The value of `{here}`.
     pub fn here(&self) -> PathBuf {
-        let folder = self
-            .path
-            .parent()
-            .filter(|folder| !folder.as_os_str().is_empty())
-            .unwrap_or(Path::new("."));
+        let folder = self.path.parent().filter(|folder| !folder.as_os_str().is_empty());
+        let folder = folder.unwrap_or(Path::new("."));
         self.here.as_ref().map_or(folder.into(), |here| folder.join(here))
     }
 
@@ -333,28 +329,17 @@ impl System {
 ///
 /// Errors: all mistakes in the file, each with its position.
 pub fn read_system(path: &str, text: &str, catalogue: &Catalogue) -> Result<System, Diagnostics> {
-    let redacted = secret::redact(text);
-    let text = redacted.text.as_str();
-    let (document, syntax) = syntax::parse(text);
-    let findings = Findings::default();
-    redacted.mistakes.into_iter().for_each(|mistake| findings.report(mistake));
-    let mut root = Fields::root(&findings, &document);
-    let system = sections::system::read(&mut root, path, catalogue);
-    if let Some(client) = root.get("client") {
-        let mistake =
-            Mistake::new(client.span(), "`[client]` belongs in a scenario", "unknown here");
-        root.report(mistake.help("describe how clients send operations in `[system.client]`"));
-    }
-    root.finish();
-    let (meaning, _) = findings.into_parts();
-    let mistakes = syntax.join(meaning);
-    match system {
-        Some(system) if mistakes.is_empty() => {
-            let secrets = redacted.secrets.with_names_of(&system.secrets);
-            Ok(System { secrets, source: text.to_owned(), ..system })
+    let File { content: system, source, secrets, .. } = read_file(path, text, |mut root| {
+        let system = sections::system::read(&mut root, path, catalogue);
+        if let Some(client) = root.get("client") {
+            let mistake =
+                Mistake::new(client.span(), "`[client]` belongs in a scenario", "unknown here");
+            root.report(mistake.help("describe how clients send operations in `[system.client]`"));
         }
-        _ => Err(Diagnostics::new(path, text, mistakes)),
-    }
+        root.finish();
+        system
+    })?;
+    Ok(System { secrets: secrets.with_names_of(&system.secrets), source, ..system })
 }
 
 #[cfg(test)]

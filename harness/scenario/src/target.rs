@@ -56,9 +56,7 @@ fn table(mut fields: Fields, scope: &Scope) -> Option<Target> {
     let chosen = fields.form(FORMS);
     let target = chosen.and_then(|(form, item)| {
         let target = fields.keep(form, read_form(form, item))?;
-        let possible = can_match(&target, item.span(), scope);
-        possible.map_err(|mistake| fields.report(mistake)).ok()?;
-        Some(target)
+        fields.accept(can_match(&target, item.span(), scope)).map(|()| target)
     });
     fields.finish();
     target
@@ -75,16 +73,11 @@ fn read_form(form: &str, item: &Item) -> Result<Target, Mistake> {
             "all" => Target::All,
             _ => Target::Clients,
         },
-        _ => match value::flag(item)? {
-            true => Target::Source,
-            false => {
-                return Err(Mistake::new(
-                    item.span(),
-                    "`source = false` selects no node",
-                    "write `true`",
-                ));
-            }
-        },
+        _ if value::flag(item)? => Target::Source,
+        _ => {
+            let title = "`source = false` selects no node";
+            return Err(Mistake::new(item.span(), title, "write `true`"));
+        }
     })
 }
 

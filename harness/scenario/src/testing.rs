@@ -75,6 +75,13 @@ fn beside(diagnostic: &Diagnostic) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }
 
+/// Whether a JSON Schema, which must itself be valid, accepts this TOML.
+pub(crate) fn schema_accepts(schema: &str, text: &str) -> bool {
+    let schema = serde_json::from_str(schema).unwrap();
+    jsonschema::draft202012::meta::validate(&schema).unwrap();
+    jsonschema::draft202012::is_valid(&schema, &toml::from_str(text).unwrap())
+}
+
 /// Adds the required sections that `fixture` does not have.
 pub(crate) fn whole(fixture: &str) -> String {
     let mut text = String::new();

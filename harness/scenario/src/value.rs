@@ -80,6 +80,15 @@ pub(crate) fn guarantee(
     })
 }
 
+/// A list whose items `read` accepts. `expected` describes the list.
+pub(crate) fn list<T>(
+    item: &Item,
+    expected: &str,
+    read: impl Fn(&Item) -> Result<T, Mistake>,
+) -> Result<Vec<T>, Mistake> {
+    item.get_ref().as_array().ok_or_else(|| mismatch(item, expected))?.iter().map(read).collect()
+}
+
 pub(crate) fn flag(item: &Item) -> Result<bool, Mistake> {
     item.get_ref().as_bool().ok_or_else(|| mismatch(item, "`true` or `false`"))
 }
@@ -95,20 +104,12 @@ pub(crate) fn whole(item: &Item, min: i64, max: i64) -> Result<i64, Mistake> {
     };
     let number = i64::from_str_radix(integer.as_str(), integer.radix()).ok();
     number.filter(|number| (min..=max).contains(number)).ok_or_else(|| {
-        let bounds = bounds(min, max);
-        Mistake::new(
-            item.span(),
-            format!("{integer} is out of bounds"),
-            format!("must be {bounds}"),
-        )
+        let label = match max {
+            i64::MAX => format!("must be at least {min}"),
+            _ => format!("must be from {min} to {max}"),
+        };
+        Mistake::new(item.span(), format!("{integer} is out of bounds"), label)
     })
-}
-
-fn bounds(min: i64, max: i64) -> String {
-    match max {
-        i64::MAX => format!("at least {min}"),
-        _ => format!("from {min} to {max}"),
-    }
 }
 
 /// The argument of an operation. Whole numbers are at most `max`, with either sign.

@@ -33,19 +33,16 @@ pub struct Remarks {
 /// Writes `scenario` as a file. [`read`](crate::read) turns it into the same scenario again, except
 /// for the path, hash and text of the file and the list of defaults.
 pub fn write(scenario: &Scenario, catalogue: &Catalogue, remarks: &Remarks) -> String {
-    let mut text = String::new();
-    for line in &remarks.head {
-        text += format!("# {line}").trim_end();
-        text += "\n";
-    }
-    let writer = Writer { scenario, catalogue, remarks };
-    writer.sections().iter().filter(|section| !section.is_empty()).for_each(|section| {
-        if !text.is_empty() {
-            text += "\n";
-        }
-        text += section;
-    });
-    text
+    let head = remarks.head.iter().map(|line| format!("# {line}").trim_end().to_owned() + "\n");
+    let mut sections = Writer { scenario, catalogue, remarks }.sections();
+    sections.insert(0, head.collect());
+    paragraphs(sections)
+}
+
+/// The parts that are not empty, with an empty line between them.
+fn paragraphs(mut parts: Vec<String>) -> String {
+    parts.retain(|part| !part.is_empty());
+    parts.join("\n")
 }
 
 struct Writer<'a> {
@@ -87,32 +84,28 @@ impl Writer<'_> {
             .with("open_in_fault", Setting::Integer(minimum.open_in_fault as i64));
         sections.push(section("minimum", &counts));
         let Budget { events, memory_gib } = scenario.budget;
-        if scenario.budget != Budget::default() {
-            let budget = Settings::default()
-                .with("events", Setting::Integer(events as i64))
-                .with("memory_gib", Setting::Integer(memory_gib as i64));
-            sections.push(section("budget", &budget));
-        }
+        let budget = Settings::default()
+            .with("events", Setting::Integer(events as i64))
+            .with("memory_gib", Setting::Integer(memory_gib as i64));
+        sections.push(section("budget", &budget));
         sections
     }
 
     fn heading(&self) -> String {
         let scenario = self.scenario;
-        let mut lines = Lines::default()
+        let lines = Lines::default()
             .key("title", quoted(&scenario.title))
             .key("story", quoted(&scenario.story))
-            .key("hypothesis", quoted(&scenario.hypothesis));
-        if !scenario.owner.is_empty() {
-            lines = lines.key("owner", quoted(&scenario.owner));
-        }
-        let lines = lines.optional("tier", scenario.tier.map(|tier| tier.to_string()));
+            .key("hypothesis", quoted(&scenario.hypothesis))
+            .optional("owner", (!scenario.owner.is_empty()).then(|| quoted(&scenario.owner)))
+            .optional("tier", scenario.tier);
         let seed = scenario.seed.map(|first| scenario.whole_seed(first));
         let seed = seed.map(|seed| match seed.branches.is_empty() {
             true => seed.to_string(),
             false => quoted(&seed.to_string()),
         });
-        let revision = scenario.revision.map(|revision| revision.to_string());
-        lines.optional("seed", seed).optional("revision", revision).0
+
+        lines.optional("seed", seed).optional("revision", scenario.revision).0
     }
 
     fn operations(&self) -> String {
@@ -138,11 +131,9 @@ impl Writer<'_> {
             return programs_of(system, programs);
         }
         if let Some(system) = system {
-            return system.portable(if system.source.is_empty() {
-                &self.scenario.source
-            } else {
-                &system.source
-            });
+            let source =
+                if system.source.is_empty() { &self.scenario.source } else { &system.source };
+            return system.portable(source);
         }
         let name = &self.scenario.design;
         let info = self.catalogue.design(name);
@@ -172,27 +163,19 @@ impl Writer<'_> {
         if is_drawn {
             lines = drawn(workload, lines);
         }
-        if !final_reads {
-            lines = lines.key("final_reads", false);
-        }
-        lines.settings(&workload.settings, &usual).0
+        lines
+            .optional("final_reads", (!final_reads).then_some(false))
+            .settings(&workload.settings, &usual)
+            .0
     }
 
     /// A load that the swarm can draw.
     fn load(&self, load: &Load) -> String {
-        let mut text = "[[swarm.load]]\n".to_owned();
-        if !load.parameters.0.is_empty() {
-            let design = Lines::of("\n[swarm.load.design]");
-            text += &design.settings(&load.parameters, &Settings::default()).0;
-        }
+        let design = section_with("swarm.load.design", &load.parameters, &Settings::default());
         let workload =
             self.workload_of("swarm.load.workload", &load.workload, load.final_reads, true);
         let client = client("swarm.load.client", &load.client, load.patience);
-        [text, workload, client]
-            .into_iter()
-            .filter(|part| !part.is_empty())
-            .collect::<Vec<_>>()
-            .join("\n")
+        paragraphs(vec!["[[swarm.load]]\n".into(), design, workload, client])
     }
 
     fn fault(&self, place: usize, fault: &ScheduledFault) -> String {
@@ -270,7 +253,7 @@ impl Lines {
         self
     }
 
-    fn optional(self, key: &str, value: Option<String>) -> Self {
+    fn optional(self, key: &str, value: Option<impl std::fmt::Display>) -> Self {
         match value {
             Some(value) => self.key(key, value),
             None => self,
@@ -286,12 +269,12 @@ impl Lines {
 
 /// A section with described keys; empty if all of them have their defaults.
 fn section(name: &str, settings: &Settings) -> String {
-    section_like(name, name, settings)
+    section_with(name, settings, &defaults(keys_of(name)))
 }
 
-/// A section with the keys of another one.
-fn section_like(name: &str, keys: &str, settings: &Settings) -> String {
-    let lines = Lines::default().settings(settings, &defaults(keys_of(keys))).0;
+/// A section with the settings that differ from the `usual` ones; empty if none does.
+fn section_with(name: &str, settings: &Settings, usual: &Settings) -> String {
+    let lines = Lines::default().settings(settings, usual).0;
     if lines.is_empty() { lines } else { format!("[{name}]\n{lines}") }
 }
 
@@ -308,15 +291,15 @@ fn programs_of(system: &System, programs: &Programs) -> String {
         .optional("requests", programs.requests.map(|requests| quoted(requests.name())))
         .key("command", here(&kind.command))
         .key("nodes", system.nodes.len())
-        .optional("numbered_from", (programs.numbered_from == 0).then(|| "0".into()))
-        .optional("like_maelstrom", programs.like_maelstrom.then(|| "true".into()))
-        .optional("in_order", (!programs.in_order).then(|| "false".into()))
-        .optional("keys_at_once", programs.keys_at_once.map(|count| count.to_string()))
+        .optional("numbered_from", (programs.numbered_from == 0).then_some(0))
+        .optional("like_maelstrom", programs.like_maelstrom.then_some(true))
+        .optional("in_order", (!programs.in_order).then_some(false))
+        .optional("keys_at_once", programs.keys_at_once)
         .key(
             "time",
             quoted(if system.is_supervised { Time::Virtual } else { programs.time }.name()),
         )
-        .optional("timers", system.is_supervised.then(|| "true".into()));
+        .optional("timers", system.is_supervised.then_some(true));
     if programs.topology != TOPOLOGIES[0] {
         lines = lines.key("topology", quoted(&programs.topology));
     }
@@ -335,11 +318,10 @@ fn swarm(swarm: &Swarm, vary_per_million: u32) -> String {
         .with("absent", Setting::PerMillion(swarm.absent_per_million))
         .with("times", Setting::Integer(swarm.times_max.into()))
         .with("vary", Setting::PerMillion(vary_per_million));
-    let mut lines = Lines::of("[swarm]").key("faults", names(&swarm.faults));
-    if !swarm.reach.is_empty() {
-        lines = lines.key("reach", names(&swarm.reach));
-    }
-    lines = lines.settings(&drawn, &defaults(keys_of("swarm")));
+    let mut lines = Lines::of("[swarm]")
+        .key("faults", names(&swarm.faults))
+        .optional("reach", (!swarm.reach.is_empty()).then(|| names(&swarm.reach)))
+        .settings(&drawn, &defaults(keys_of("swarm")));
     if !swarm.parameters.is_empty() {
         lines.0 += "\n[swarm.parameters]\n";
     }
@@ -398,21 +380,17 @@ fn environment(environment: &Environment) -> [String; 2] {
 fn drawn(workload: &Workload, lines: Lines) -> Lines {
     let weights = workload.mix.iter().filter(|(_, weight)| *weight > 0);
     let weights = weights.map(|(name, weight)| format!("{name} = {weight}")).collect::<Vec<_>>();
-    let lines = lines
+    let zipf = match workload.distribution {
+        KeyDistribution::Uniform => None,
+        KeyDistribution::Zipf { exponent_milli } => Some(decimal(exponent_milli.into())),
+    };
+    lines
         .key("keys", workload.keys)
         .key("rate", quoted(&format!("{}/s", decimal(workload.rate_per_kilosecond))))
-        .key("mix", format!("{{ {} }}", weights.join(", ")));
-    let lines = match workload.pace {
-        Pace::Open => lines,
-        Pace::Closed => lines.key("pace", quoted("closed")),
-    };
-    let lines = match workload.distribution {
-        KeyDistribution::Uniform => lines,
-        KeyDistribution::Zipf { exponent_milli } => {
-            lines.key("distribution", format!("{{ zipf = {} }}", decimal(exponent_milli.into())))
-        }
-    };
-    lines.optional("operations", workload.operations_max.map(|count| count.to_string()))
+        .key("mix", format!("{{ {} }}", weights.join(", ")))
+        .optional("pace", (workload.pace == Pace::Closed).then(|| quoted("closed")))
+        .optional("distribution", zipf.map(|exponent| format!("{{ zipf = {exponent} }}")))
+        .optional("operations", workload.operations_max)
 }
 
 /// The section of this name with the retry policy; empty if it has only defaults.
@@ -436,7 +414,7 @@ fn client(name: &str, policy: &RetryPolicy, patience: Patience) -> String {
     if let Some(budget) = policy.budget_per_million {
         settings = settings.with("budget", Setting::PerMillion(budget));
     }
-    section_like(name, "client", &settings)
+    section_with(name, &settings, &defaults(keys_of("client")))
 }
 
 fn operation(operation: &ExplicitOperation, number: Option<u32>) -> String {

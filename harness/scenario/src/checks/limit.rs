@@ -44,9 +44,7 @@ pub(crate) fn judge(declared: &Declared, scope: &Scope, findings: &Findings) {
             limit.iter().map(|part| declared.met(part, load)).collect()
         };
         let met = declared.loads.iter().find_map(met);
-        if let Some(mistake) = met.and_then(|met| beyond(design.name, met)) {
-            findings.report(mistake);
-        }
+        findings.report_all(met.and_then(|met| beyond(design.name, met)));
     }
 }
 

@@ -41,7 +41,7 @@ pub(crate) fn judge(drafts: &[&Draft], scope: &Scope, findings: &Findings) {
         if together.is_empty() {
             together.extend(model.liars(&drafts));
         }
-        together.into_iter().for_each(|mistake| findings.report(mistake));
+        findings.report_all(together);
     }
 }
 

@@ -11,10 +11,8 @@ use wrack_history::duration;
 use crate::diagnostic::{Diagnostics, Span};
 use crate::mistake::Mistake;
 use crate::scenario::{BY_DEADLINE, Bound, Objective, Slices};
+use crate::sections::slo::{P99, metric};
 use crate::suggestion::unknown;
-
-/// The quantile of a duration if the file does not set one.
-const P99: u32 = 990_000;
 
 /// The kinds of OpenSLO v1. Only the first one contains objectives.
 const KINDS: &[&str] = &[
@@ -193,9 +191,7 @@ impl Reading<'_> {
         };
         let length = length
             .and_then(|ns| if ns > 0 { Ok(ns) } else { Err("a slice needs a length".into()) });
-        let length_ns = length.map_err(|reason| {
-            Mistake::new(span(self.text, &window.referenced), reason, "such as `1m`")
-        })?;
+        let length_ns = length.map_err(|reason| self.wrong(window, reason, "such as `1m`"))?;
         let good_per_million = match &target.value.time_slice_target {
             _ if !has_target => None,
             Some(given) => Some(self.per_million(given, 1.0)?),
@@ -215,9 +211,8 @@ impl Reading<'_> {
         }
         let deadline = self.annotation("wrack-deadline");
         let deadline = deadline.ok_or_else(|| self.lacks(target, "wrack-deadline"))?;
-        duration::parse(&deadline.value).map(Some).map_err(|reason| {
-            Mistake::new(span(self.text, &deadline.referenced), reason, "such as `5s`")
-        })
+        let deadline_ns = duration::parse(&deadline.value);
+        deadline_ns.map(Some).map_err(|reason| self.wrong(deadline, reason, "such as `5s`"))
     }
 
     fn annotation(&self, name: &str) -> Option<&Spanned<String>> {
@@ -233,16 +228,12 @@ impl Reading<'_> {
             None => {
                 let name = &self.document.metadata.name;
                 let title = format!("`{}` does not name its metric", name.value);
-                let mistake = Mistake::new(span(self.text, &name.referenced), title, "this SLO");
-                return Err(mistake.help(
+                return Err(self.wrong(name, title, "this SLO").help(
                     "add `annotations: { wrack-metric: latency, wrack-unit: ms }` to its `metadata`",
                 ));
             }
         };
-        self.catalogue.metric(name).ok_or_else(|| {
-            let known = self.catalogue.metrics.iter().map(|info| info.name).collect::<Vec<_>>();
-            unknown("metric", name, span, &known)
-        })
+        metric(name, span, self.catalogue)
     }
 
     /// The target in millionths, if there is one.
@@ -252,8 +243,7 @@ impl Reading<'_> {
             Some(all) if all.value == "100%" => return Ok(Some(1_000_000)),
             Some(other) => {
                 let title = "`wrack-target` can only be `100%`";
-                let place = span(self.text, &other.referenced);
-                return Err(Mistake::new(place, title, "write other shares as `target`"));
+                return Err(self.wrong(other, title, "write other shares as `target`"));
             }
             None => (),
         }
@@ -272,7 +262,7 @@ impl Reading<'_> {
         if !(0.0..=1.0).contains(&share) || (share * 1e6 - per_million).abs() > 1e-3 {
             let title = format!("{} is not a valid target", given.value);
             let label = format!("from 0 to {whole}, in steps of a millionth");
-            return Err(Mistake::new(span(self.text, &given.referenced), title, label));
+            return Err(self.wrong(given, title, label));
         }
         Ok(per_million as u32)
     }
@@ -282,30 +272,36 @@ impl Reading<'_> {
         let op = target.value.op.as_ref();
         if let Some(op) = op.filter(|op| !matches!(op.value.as_str(), "lte" | "lt")) {
             let title = format!("`op: {}` does not fit this metric: lower is better", op.value);
-            return Err(Mistake::new(span(self.text, &op.referenced), title, "use `lte`"));
+            return Err(self.wrong(op, title, "use `lte`"));
         }
         let value = target.value.value.as_ref().ok_or_else(|| self.lacks(target, "value"))?;
         let scaled = (value.value * scale).round();
-        match (0.0..9e18).contains(&scaled) {
-            true => Ok(scaled as u64),
-            false => {
-                let title = format!("{} is out of bounds", value.value);
-                Err(Mistake::new(span(self.text, &value.referenced), title, "must be at least 0"))
-            }
+        if !(0.0..9e18).contains(&scaled) {
+            let title = format!("{} is out of bounds", value.value);
+            return Err(self.wrong(value, title, "must be at least 0"));
         }
+        Ok(scaled as u64)
     }
 
     /// The unit of the values, in nanoseconds.
     fn unit(&self) -> Result<f64, Mistake> {
         let Some(unit) = self.annotation("wrack-unit") else { return Ok(duration::SECOND as f64) };
-        duration::parse(&format!("1{}", unit.value)).map(|ns| ns as f64).map_err(|reason| {
-            Mistake::new(span(self.text, &unit.referenced), reason, "such as `ms`")
-        })
+        let ns = duration::parse(&format!("1{}", unit.value));
+        ns.map(|ns| ns as f64).map_err(|reason| self.wrong(unit, reason, "such as `ms`"))
     }
 
     fn lacks(&self, target: &Spanned<Target>, key: &str) -> Mistake {
         let title = format!("missing key `{key}` in an objective");
-        Mistake::new(span(self.text, &target.referenced), title, format!("`{key}` is required"))
+        self.wrong(target, title, format!("`{key}` is required"))
+    }
+
+    fn wrong<T>(
+        &self,
+        value: &Spanned<T>,
+        title: impl Into<String>,
+        label: impl Into<String>,
+    ) -> Mistake {
+        Mistake::new(span(self.text, &value.referenced), title, label)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use wrack_history::catalogue::ANY_OTHER;
+use wrack_history::catalogue::{ANY_OTHER, Catalogue, DesignInfo};
 use wrack_history::{Settings, SmolStr};
 
 use crate::checks::limit;
@@ -11,8 +11,7 @@ use crate::fields::Fields;
 use crate::mistake::Mistake;
 use crate::parameters;
 use crate::scope::Scope;
-use crate::suggestion::unknown;
-use crate::value;
+use crate::suggestion::find;
 
 #[derive(Default)]
 pub(crate) struct Design {
@@ -25,30 +24,17 @@ pub(crate) struct Design {
 /// Reads the section, and stores the design and its nodes in `scope`.
 pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Design {
     let mut fields = root.required_section("design");
-    let Some(item) = fields.need("name") else {
+    let Some(design) = fields.look_up("name", |name, span| named(&name, span, scope.catalogue))
+    else {
         return Design::default();
     };
-    let Some(name) = fields.keep("name", value::name(item)) else {
-        return Design::default();
-    };
-    let Some(design) = scope.catalogue.design(&name) else {
-        if let Some(why) = scope.catalogue.missing(&name) {
-            let title = format!("the design `{name}` is not in this program");
-            fields.report(Mistake::new(item.span(), title, "not included").help(why));
-            return Design::default();
-        }
-        let known = scope.catalogue.designs.iter().map(|info| info.name).collect::<Vec<_>>();
-        let mut mistake = unknown("design", &name, item.span(), &known);
-        if let Some(why) = scope.catalogue.missing(ANY_OTHER) {
-            mistake = mistake.help(why);
-        }
-        fields.report(mistake);
-        return Design::default();
-    };
+    let name = SmolStr::new_static(design.name);
     if let Some((what, limit)) = limit::unknown(design, scope) {
         let title = format!("a limit of `{name}` refers to `{what}`, which does not exist");
         let help = format!("its `tolerates` contains \"{limit}\"");
-        fields.report(Mistake::new(item.span(), title, "an error in the design").help(help));
+        fields.report(
+            Mistake::new(fields.place_of("name"), title, "an error in the design").help(help),
+        );
     }
     let given = parameters::read(&mut fields, design.parameters, scope);
     scope.design = Some(design);
@@ -59,6 +45,17 @@ pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Design {
     }
     fields.finish();
     Design { name, parameters: given.settings, spans: given.spans }
+}
+
+fn named(name: &str, span: Span, catalogue: &Catalogue) -> Result<&'static DesignInfo, Mistake> {
+    find("design", (name, span.clone()), &catalogue.designs, |info| info.name).map_err(|unknown| {
+        let title = format!("the design `{name}` is not in this program");
+        match (catalogue.missing(name), catalogue.missing(ANY_OTHER)) {
+            (Some(why), _) => Mistake::new(span, title, "not included").help(why),
+            (None, Some(why)) => unknown.help(why),
+            (None, None) => unknown,
+        }
+    })
 }
 
 #[cfg(test)]

@@ -1,15 +1,15 @@
 //! `[network]`, `[disk]`, `[minimum]`, `[budget]`: latencies, what a run must show, and limits.
 
-use wrack_history::catalogue::{DefaultSetting, ParameterInfo, ParameterKind};
+use wrack_history::catalogue::ParameterInfo;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::load::Environment;
 
 use crate::fields::Fields;
-use crate::parameters;
+use crate::parameters::{self, Given};
 use crate::scenario::{Budget, Minimum};
 use crate::scope::Scope;
 
-const COUNT: ParameterKind = ParameterKind::Integer { min: 0, max: i64::MAX };
+const COUNT: (i64, i64) = (0, i64::MAX);
 
 pub(crate) const NETWORK: &[ParameterInfo] = &[
     ParameterInfo::delay(
@@ -32,30 +32,15 @@ pub(crate) const DISK: &[ParameterInfo] = &[ParameterInfo::delay(
 
 /// Keys of `[minimum]`; the defaults are those of [`Minimum`].
 pub(crate) const MINIMUM: &[ParameterInfo] = &[
-    ParameterInfo::new(
-        "ok_operations",
-        COUNT,
-        DefaultSetting::Integer(100),
-        "Operations that ended `ok`.",
-    ),
-    ParameterInfo::new(
-        "reads",
-        COUNT,
-        DefaultSetting::Integer(30),
-        "Reads that ended `ok`, if the workload reads.",
-    ),
-    ParameterInfo::new(
+    ParameterInfo::integer("ok_operations", COUNT, 100, "Operations that ended `ok`."),
+    ParameterInfo::integer("reads", COUNT, 30, "Reads that ended `ok`, if the workload reads."),
+    ParameterInfo::integer(
         "overlapping_pairs",
         COUNT,
-        DefaultSetting::Integer(10),
+        10,
         "Pairs of a read and a write of one key that overlap in time.",
     ),
-    ParameterInfo::new(
-        "open_in_fault",
-        COUNT,
-        DefaultSetting::Integer(20),
-        "Operations open during each timed fault.",
-    ),
+    ParameterInfo::integer("open_in_fault", COUNT, 20, "Operations open during each timed fault."),
 ];
 
 /// Keys of `[budget]`; the defaults are those of [`Budget`].
@@ -69,13 +54,17 @@ pub(crate) const BUDGET: &[ParameterInfo] = &[
     ParameterInfo::integer("memory_gib", (1, 1 << 20), 4, "The maximum memory of one run, in GiB."),
 ];
 
+/// Reads a section that has only these keys.
+fn section(root: &mut Fields, name: &'static str, keys: &[ParameterInfo], scope: &Scope) -> Given {
+    let mut fields = root.section(name);
+    let given = parameters::read(&mut fields, keys, scope);
+    fields.finish();
+    given
+}
+
 pub(crate) fn read(root: &mut Fields, scope: &Scope) -> Environment {
-    let mut fields = root.section("network");
-    let network = parameters::read(&mut fields, NETWORK, scope);
-    fields.finish();
-    let mut fields = root.section("disk");
-    let disk = parameters::read(&mut fields, DISK, scope);
-    fields.finish();
+    let network = section(root, "network", NETWORK, scope);
+    let disk = section(root, "disk", DISK, scope);
     Environment {
         peer_latency: network.delay("peer_latency"),
         client_latency: network.delay("client_latency"),
@@ -84,9 +73,7 @@ pub(crate) fn read(root: &mut Fields, scope: &Scope) -> Environment {
 }
 
 pub(crate) fn read_minimum(root: &mut Fields, scope: &Scope) -> Minimum {
-    let mut fields = root.section("minimum");
-    let given = parameters::read(&mut fields, MINIMUM, scope);
-    fields.finish();
+    let given = section(root, "minimum", MINIMUM, scope);
     let count = |name| given.integer(name) as u64;
     Minimum {
         ok_operations: count("ok_operations"),
@@ -97,37 +84,24 @@ pub(crate) fn read_minimum(root: &mut Fields, scope: &Scope) -> Minimum {
 }
 
 pub(crate) fn read_budget(root: &mut Fields, scope: &Scope) -> Budget {
-    let mut fields = root.section("budget");
-    let given = parameters::read(&mut fields, BUDGET, scope);
-    fields.finish();
+    let given = section(root, "budget", BUDGET, scope);
     let count = |name| given.integer(name) as u64;
     Budget { events: count("events"), memory_gib: count("memory_gib") }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{BUDGET, MINIMUM};
+
     use crate::scenario::{Budget, Minimum};
-    use wrack_history::catalogue::defaults;
+    use crate::testing::read_good;
 
     #[test]
     fn the_default_minimum_is_the_one_of_the_scenario_type() {
-        let settings = defaults(MINIMUM);
-        let count = |name| settings.integer(name).unwrap() as u64;
-        let minimum = Minimum {
-            ok_operations: count("ok_operations"),
-            reads: count("reads"),
-            overlapping_pairs: count("overlapping_pairs"),
-            open_in_fault: count("open_in_fault"),
-        };
-        assert_eq!(minimum, Minimum::default());
+        assert_eq!(read_good("").minimum, Minimum::default());
     }
 
     #[test]
     fn the_default_budget_is_the_one_of_the_scenario_type() {
-        let default = defaults(BUDGET);
-        let count = |name| default.integer(name).unwrap() as u64;
-        let budget = Budget { events: count("events"), memory_gib: count("memory_gib") };
-        assert_eq!(budget, Budget::default());
+        assert_eq!(read_good("").budget, Budget::default());
     }
 }

@@ -11,8 +11,7 @@ use crate::mistake::Mistake;
 use crate::parameters::{self, Given};
 use crate::scope::Scope;
 use crate::sections::{timing, trigger};
-use crate::suggestion::unknown;
-use crate::value;
+use crate::suggestion::find;
 
 /// A fault of the file, with positions for the diagnostics of later checks.
 pub(crate) struct Draft {
@@ -52,41 +51,25 @@ pub(crate) fn read(root: &mut Fields, scope: &Scope) -> Vec<Draft> {
 
 fn draft(mut fields: Fields, position: u32, scope: &Scope) -> Option<Draft> {
     let (findings, before) = (fields.findings, fields.findings.count());
-    let item = fields.need("kind")?;
-    let kind = fields.keep("kind", value::name(item))?;
-    let all = || scope.catalogue.faults.iter().chain(&scope.own_faults).copied();
-    let Some(info) = all().find(|info| info.name == kind) else {
-        let known = all().map(|info| info.name).collect::<Vec<_>>();
-        fields.report(unknown("fault", &kind, item.span(), &known));
-        return None;
-    };
-    fields.keep("kind", scope.fault(info, item.span()));
-    fields.keep("kind", scope.injected(info, item.span()));
+    let all = [&scope.catalogue.faults[..], &scope.own_faults].concat();
+    let info = fields
+        .look_up("kind", |name, span| find("fault", (&name, span), &all, |info| info.name))?;
+    let kind = fields.place_of("kind");
+    fields.keep("kind", scope.fault(info, kind.clone()));
+    fields.keep("kind", scope.injected(info, kind.clone()));
     let own = parameters::read(&mut fields, info.parameters, scope);
     let when = trigger::when(&mut fields, scope);
-    let timing = timing::read(&mut fields, info, when.as_ref(), scope);
+    let timing = timing::read(&mut fields, info, scope);
+    let fault = Fault { kind: info.name.into(), settings: own.settings.clone() };
+    let scheduled = when.clone().and_then(|when| timing.schedule(fault, when, position, scope));
+    let id_span = timing.given.span("id");
     if let Some(When::At(_)) = when {
         judge_source(&own, &fields);
     }
     fields.finish();
-    let (when, timing) = (when?, timing?);
     let mut spans = own.spans;
-    spans.extend(timing.id_span.map(|span| ("id", span)));
-    let fault = Fault { kind, settings: own.settings };
-    let scheduled = ScheduledFault {
-        id: timing.id.unwrap_or(position),
-        occurrence: timing.occurrence,
-        when,
-        lasts_ns: timing.lasts_ns,
-        every_ns: timing.every_ns,
-        times: timing.times,
-        jitter_ns: timing.jitter_ns,
-        within_ns: timing.within_ns,
-        min_effect: timing.min_effect,
-        fault,
-    };
-    let sound = findings.count() == before;
-    sound.then(|| Draft { scheduled, info, kind: item.span(), spans })
+    spans.extend(id_span.map(|span| ("id", span)));
+    (findings.count() == before).then_some(Draft { scheduled: scheduled?, info, kind, spans })
 }
 
 fn targets(setting: &Setting) -> Vec<&Target> {

@@ -20,8 +20,7 @@ pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> (Vec<Promise>, Vec<S
 
 fn promise(mut fields: Fields, seen: &mut Vec<(String, Span)>, scope: &Scope) -> Option<Promise> {
     let item = fields.need("code")?;
-    let code = value::guarantee(item, scope.catalogue, ("guarantee", &[]));
-    let code = code.map_err(|mistake| fields.report(mistake)).ok()?;
+    let code = fields.accept(value::guarantee(item, scope.catalogue, ("guarantee", &[])))?;
     let info = scope.catalogue.guarantee(&code)?;
     if let Some((_, first)) = seen.iter().find(|(other, _)| *other == code) {
         let title = format!("duplicate guarantee `{code}`");

@@ -7,7 +7,7 @@ use crate::diagnostic::Span;
 use crate::fields::Fields;
 use crate::mistake::Mistake;
 use crate::scope::Scope;
-use crate::suggestion::{quoted, unknown};
+use crate::suggestion::{position, quoted};
 use crate::value;
 
 /// The weight of each function, in the order of the workload's functions.
@@ -22,9 +22,9 @@ pub(crate) fn read(fields: &mut Fields, info: &WorkloadInfo, scope: &Scope) -> M
     let mut weights = vec![0; info.functions.len()];
     let mut sound = true;
     for (name, span, item) in table.entries() {
-        let Some(position) = info.functions.iter().position(|function| *function == name) else {
-            let what = format!("function of `{}`", info.name);
-            table.report(unknown(&what, name, span, info.functions));
+        let what = format!("function of `{}`", info.name);
+        let Some(position) = table.accept(position(&what, name, span.clone(), info.functions))
+        else {
             sound = false;
             continue;
         };

@@ -12,7 +12,7 @@ use crate::fields::Fields;
 use crate::mistake::Mistake;
 use crate::parameters;
 use crate::scope::Scope;
-use crate::suggestion::unknown;
+use crate::suggestion::position;
 use crate::value;
 
 /// The limit of values, low enough that the sum of millions of them fits into 64 bits.
@@ -63,25 +63,12 @@ pub(crate) fn read(root: &mut Fields, scope: &Scope) -> Option<Vec<ExplicitOpera
 
 fn draft(mut fields: Fields, scope: &Scope) -> Option<Draft> {
     let (findings, before, span) = (fields.findings, fields.findings.count(), fields.span.clone());
-    let at_ns = fields.need("at").and_then(|item| {
-        let at_ns = fields.keep("at", value::duration(item))?;
-        judge(&fields, in_time(at_ns, item.span(), scope))?;
-        Some(at_ns)
-    });
-    let client = fields.need("client").and_then(|item| {
-        let name = fields.keep("client", value::name(item))?;
-        judge(&fields, scope.client(&name, item.span()))
-    });
-    let to = fields.get("to").and_then(|item| {
-        let name = fields.keep("to", value::name(item))?;
-        judge(&fields, scope.node(&name, item.span()))?;
-        Some(name)
-    });
-    let function = fields.need("function").and_then(|item| {
-        let name = fields.keep("function", value::name(item))?;
-        judge(&fields, known_function(&name, item.span(), scope))?;
-        Some(name)
-    });
+    let at_ns = fields.read_required("at", value::duration);
+    let at_ns = at_ns.and_then(|at_ns| fields.accept(in_time(at_ns, fields.place_of("at"), scope)));
+    let client = fields.look_up("client", |name, span| scope.client(&name, span));
+    let node = |name: SmolStr, span| scope.node(&name, span).map(|()| name);
+    let to = fields.get("to").and_then(|_| fields.look_up("to", node));
+    let function = fields.look_up("function", |name, span| known_function(name, span, scope));
     let names_objects = function.as_deref() == Some("txn");
     let key = match names_objects && fields.get("key").is_none() {
         true => Some(String::new()),
@@ -130,14 +117,10 @@ fn transaction(micros: &Value) -> Value {
     Value::list(micros.as_list().unwrap_or_default().iter().map(micro))
 }
 
-fn judge<T>(fields: &Fields, result: Result<T, Mistake>) -> Option<T> {
-    result.map_err(|mistake| fields.report(mistake)).ok()
-}
-
 /// Checks that an operation is due before the end of the quiet period, when clients stop.
-fn in_time(at_ns: u64, span: Span, scope: &Scope) -> Result<(), Mistake> {
+fn in_time(at_ns: u64, span: Span, scope: &Scope) -> Result<u64, Mistake> {
     let Some(end_ns) = scope.end_ns.filter(|end_ns| at_ns >= *end_ns) else {
-        return Ok(());
+        return Ok(at_ns);
     };
     let title = format!("the operation is due at {}, after the quiet period", format(at_ns));
     let label = format!("clients stop at {}", format(end_ns));
@@ -145,17 +128,16 @@ fn in_time(at_ns: u64, span: Span, scope: &Scope) -> Result<(), Mistake> {
     Err(Mistake::new(span, title, label).help(help))
 }
 
-fn known_function(name: &str, span: Span, scope: &Scope) -> Result<(), Mistake> {
-    let Some(workload) = scope.workload.filter(|info| !info.functions.contains(&name)) else {
-        return match scope.design.filter(|design| !design.functions.contains(&name)) {
-            Some(design) => {
-                let title = format!("`{}` does not serve `{name}`", design.name);
-                Err(Mistake::new(span, title, "would never get a response"))
-            }
-            None => Ok(()),
-        };
+fn known_function(name: SmolStr, span: Span, scope: &Scope) -> Result<SmolStr, Mistake> {
+    if let Some(info) = scope.workload {
+        position(&format!("function of `{}`", info.name), &name, span.clone(), info.functions)?;
+    }
+    let Some(design) = scope.design.filter(|design| !design.functions.contains(&name.as_str()))
+    else {
+        return Ok(name);
     };
-    Err(unknown(&format!("function of `{}`", workload.name), name, span, workload.functions))
+    let title = format!("`{}` does not serve `{name}`", design.name);
+    Err(Mistake::new(span, title, "would never get a response"))
 }
 
 /// The type of `value` that a function takes.
@@ -241,12 +223,8 @@ fn judge_value(fields: &Fields, takes: Takes, function: &str, given: &parameters
             fields.report(Mistake::new(span, title, "only a `cas` has it"));
         }
         Some(span) if !Takes::Number.fits(&value_of(given, "expected")) => {
-            let title = "invalid `expected` for a `cas`".to_owned();
-            fields.report(Mistake::new(
-                span,
-                title,
-                format!("expected {}", Takes::Number.example()),
-            ));
+            let label = format!("expected {}", Takes::Number.example());
+            fields.report(Mistake::new(span, "invalid `expected` for a `cas`", label));
         }
         _ => (),
     }

@@ -1,6 +1,5 @@
 //! `[[route]]`: the distance between regions.
 
-use wrack_history::Target;
 use wrack_history::catalogue::{ParameterInfo, ParameterKind};
 
 use crate::fields::Fields;
@@ -8,6 +7,7 @@ use crate::mistake::Mistake;
 use crate::parameters;
 use crate::scenario::Route;
 use crate::scope::Scope;
+use crate::target::is_fixed;
 
 pub(crate) const KEYS: &[ParameterInfo] = &[
     ParameterInfo::required("between", ParameterKind::Target, "The nodes or clients at one end."),
@@ -27,17 +27,12 @@ fn route(mut fields: Fields, scope: &Scope) -> Option<Route> {
     let settings = parameters::read(&mut fields, KEYS, scope).settings;
     let [between, and] = ["between", "and"].map(|key| {
         let end = settings.target(key)?;
-        let is_named =
-            matches!(end, Target::Node(_) | Target::Nodes(_) | Target::All | Target::Clients);
-        if !is_named {
-            let mistake = Mistake::new(
-                fields.place_of(key),
-                "the ends of a route do not change",
-                "not fixed",
-            );
+        if !is_fixed(&end) {
+            let title = "the ends of a route do not change";
+            let mistake = Mistake::new(fields.place_of(key), title, "not fixed");
             fields.report(mistake.help("name the nodes or clients: `[\"n1\", \"client-2\"]`"));
         }
-        is_named.then_some(end)
+        is_fixed(&end).then_some(end)
     });
     fields.finish();
     Some(Route { ends: [between?, and?], latency: settings.delay("latency")? })

@@ -1,31 +1,25 @@
 //! `[[slo]]`: service level objectives.
 
 use wrack_history::SmolStr;
-use wrack_history::catalogue::{MetricInfo, ParameterKind};
+use wrack_history::catalogue::{Catalogue, MetricInfo, ParameterKind};
 
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
 use crate::mistake::Mistake;
 use crate::scenario::{BY_DEADLINE, Bound, Objective, Slices};
 use crate::scope::Scope;
-use crate::suggestion::unknown;
+use crate::suggestion::{position, unknown};
 use crate::value;
 
 /// The quantile of a duration if the file does not set one.
-const P99: u32 = 990_000;
+pub(crate) const P99: u32 = 990_000;
 
 pub(crate) fn read(root: &mut Fields, scope: &Scope) -> Vec<Objective> {
     root.list("slo").into_iter().filter_map(|fields| objective(fields, scope)).collect()
 }
 
 fn objective(mut fields: Fields, scope: &Scope) -> Option<Objective> {
-    let item = fields.need("metric")?;
-    let metric = fields.keep("metric", value::name(item))?;
-    let Some(info) = scope.catalogue.metric(&metric) else {
-        let known = scope.catalogue.metrics.iter().map(|info| info.name).collect::<Vec<_>>();
-        fields.report(unknown("metric", &metric, item.span(), &known));
-        return None;
-    };
+    let info = fields.look_up("metric", |name, span| metric(&name, span, scope.catalogue))?;
     let function = function(&mut fields, info, scope);
     let deadline = deadline(&mut fields, info);
     let quantile_per_million = quantile(&mut fields, info);
@@ -36,17 +30,25 @@ fn objective(mut fields: Fields, scope: &Scope) -> Option<Objective> {
     Some(Objective { metric, function, deadline_ns, quantile_per_million, bound, slices })
 }
 
+/// The metric with this name or code.
+pub(crate) fn metric(
+    name: &str,
+    span: Span,
+    catalogue: &Catalogue,
+) -> Result<&'static MetricInfo, Mistake> {
+    let known: Vec<_> = catalogue.metrics.iter().map(|info| info.name).collect();
+    catalogue.metric(name).ok_or_else(|| unknown("metric", name, span, &known))
+}
+
 /// Reads the slices of time, which only availability has; `None` if they are wrong.
 fn slices(fields: &mut Fields, info: &MetricInfo) -> Option<Option<Slices>> {
     let (slice, good) = (fields.get("slice"), fields.get("good_slice"));
     let Some(slice) = slice else {
-        if let Some(item) = good {
-            fields.report(misplaced(item.span(), "good_slice", "needs a `slice`"));
-        }
+        fields.refuse("good_slice", "needs a `slice`");
         return Some(None);
     };
     if info.name != "availability" {
-        fields.report(misplaced(slice.span(), "slice", "is only valid for `availability`"));
+        fields.refuse("slice", "is only valid for `availability`");
     }
     let length_ns =
         fields.keep("slice", value::duration(slice).and_then(|ns| not_zero(slice, ns)))?;
@@ -67,12 +69,9 @@ fn not_zero(item: &Item, ns: u64) -> Result<u64, Mistake> {
 /// Reads the deadline, which only the reconciliation metric has; `None` if it is missing or wrong.
 fn deadline(fields: &mut Fields, info: &MetricInfo) -> Option<Option<u64>> {
     if info.name == BY_DEADLINE {
-        let item = fields.need("deadline")?;
-        return fields.keep("deadline", value::duration(item)).map(Some);
+        return fields.read_required("deadline", value::duration).map(Some);
     }
-    if let Some(item) = fields.get("deadline") {
-        fields.report(misplaced(item.span(), "deadline", "is only valid for `reconciliation`"));
-    }
+    fields.refuse("deadline", "is only valid for `reconciliation`");
     Some(None)
 }
 
@@ -103,23 +102,20 @@ fn amount(item: &Item, info: &MetricInfo) -> Result<Bound, Mistake> {
 }
 
 fn function(fields: &mut Fields, info: &MetricInfo, scope: &Scope) -> Option<SmolStr> {
-    let item = fields.get("function")?;
-    let function = fields.keep("function", value::name(item))?;
+    let function = fields.read("function", value::name)?;
     if !has_function(info.name) {
-        fields.report(misplaced(
-            item.span(),
-            "function",
-            "is only valid for `latency`, `service-time` and `staleness`",
-        ));
+        fields.refuse("function", "is only valid for `latency`, `service-time` and `staleness`");
     }
-    match scope.workload {
-        Some(workload) if !workload.functions.contains(&function.as_str()) => {
-            let what = format!("function of `{}`", workload.name);
-            fields.report(unknown(&what, &function, item.span(), workload.functions));
-            None
-        }
-        _ => Some(function),
+    if let Some(workload) = scope.workload {
+        let what = format!("function of `{}`", workload.name);
+        fields.accept(position(
+            &what,
+            &function,
+            fields.place_of("function"),
+            workload.functions,
+        ))?;
     }
+    Some(function)
 }
 
 /// Whether a metric can be limited to one function.
@@ -136,27 +132,14 @@ pub(crate) fn has_quantile(metric: &str) -> bool {
 }
 
 fn quantile(fields: &mut Fields, info: &MetricInfo) -> u32 {
-    let is_time = info.kind == ParameterKind::Duration && has_quantile(info.name);
-    match fields.get("quantile") {
-        Some(item) if is_time => fields.keep("quantile", value::quantile(item)).unwrap_or(P99),
-        Some(item) => {
-            fields.report(misplaced(
-                item.span(),
-                "quantile",
-                "is only valid for durations that a run measures many times",
-            ));
-            P99
-        }
-        None if is_time => {
-            fields.default("quantile", "p99");
-            P99
-        }
-        None => P99,
+    if info.kind != ParameterKind::Duration || !has_quantile(info.name) {
+        fields.refuse("quantile", "is only valid for durations that a run measures many times");
+        return P99;
     }
-}
-
-fn misplaced(span: Span, key: &str, why: &str) -> Mistake {
-    Mistake::new(span, format!("`{key}` {why}"), "remove it")
+    if fields.get("quantile").is_none() {
+        fields.default("quantile", "p99");
+    }
+    fields.read("quantile", value::quantile).unwrap_or(P99)
 }
 
 #[cfg(test)]

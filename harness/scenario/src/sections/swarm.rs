@@ -12,7 +12,7 @@ use crate::scenario::Load;
 use crate::scope::Scope;
 use crate::sections::client::{self, Client};
 use crate::sections::workload::{self, WorkloadSection};
-use crate::suggestion::{quoted, unknown};
+use crate::suggestion::{find, position, quoted, unknown};
 use crate::value;
 
 /// Keys of `[swarm]`, beside `faults`, `without`, `parameters`, `mix`, `load` and `reach`.
@@ -114,28 +114,19 @@ fn faults(fields: &mut Fields, fixed: &[ScheduledFault], scope: &Scope) -> Vec<S
         Some(_) if drawn.contains(&name.as_str()) => Ok(()),
         Some(_) if is_fixed(name) => {
             let title = format!("`{name}` is injected by a `[[fault]]` already");
-            Err(Mistake::new(
-                item.span(),
-                title,
-                "both together could exceed what the design tolerates",
-            )
-            .help("remove one of them"))
+            let label = "both together could exceed what the design tolerates";
+            Err(Mistake::new(item.span(), title, label).help("remove one of them"))
         }
         Some(_) => {
             let title = format!("`{}` does not tolerate `{name}`", design.name);
-            Err(Mistake::new(
-                item.span(),
-                title,
-                "a swarm draws only faults that the design tolerates",
-            )
-            .help(format!("it can draw {}", quoted(&drawn))))
+            let label = "a swarm draws only faults that the design tolerates";
+            let help = format!("it can draw {}", quoted(&drawn));
+            Err(Mistake::new(item.span(), title, label).help(help))
         }
     };
     let mut named = |key| {
-        let items = names(fields, key)?;
-        let sound = items.into_iter().filter(|(name, item)| {
-            fits(name, item).map_err(|mistake| fields.report(mistake)).is_ok()
-        });
+        let items = names(fields, key)?.into_iter();
+        let sound = items.filter(|(name, item)| fields.accept(fits(name, item)).is_some());
         Some(sound.map(|(name, _)| name).collect::<BTreeSet<_>>())
     };
     let (only, without) = (named("faults"), named("without").unwrap_or_default());
@@ -167,15 +158,12 @@ fn design_parameters(fields: &mut Fields, scope: &Scope) -> Vec<(SmolStr, Vec<Se
     let mut table = fields.section("parameters");
     let mut drawn = Vec::new();
     for (name, span, item) in table.entries() {
-        let Some(info) = design.parameters.iter().find(|info| info.name == name) else {
-            let known = design.parameters.iter().map(|info| info.name).collect::<Vec<_>>();
-            let what = format!("parameter of `{}`", design.name);
-            table.report(unknown(&what, name, span, &known));
-            continue;
-        };
+        let what = format!("parameter of `{}`", design.name);
+        let info = find(&what, (name, span), design.parameters, |info| info.name);
+        let Some(info) = table.accept(info) else { continue };
         let settings = list(item, &table, info.name);
         let settings =
-            settings.iter().filter_map(|item| parameters::setting(&table, info, item, scope));
+            settings.iter().filter_map(|item| parameters::setting(&table, &info, item, scope));
         drawn.push((SmolStr::new_static(info.name), settings.collect()));
     }
     drawn
@@ -193,11 +181,9 @@ fn mix(fields: &mut Fields, loads: &[LoadDraft], scope: &Scope) -> Vec<(SmolStr,
     let mut table = fields.section("mix");
     let mut drawn = Vec::new();
     for (name, span, item) in table.entries() {
-        let Some(function) = functions.iter().find(|function| **function == name) else {
-            let what = format!("function of `{}`", workload.name);
-            table.report(unknown(&what, name, span, &functions));
-            continue;
-        };
+        let what = format!("function of `{}`", workload.name);
+        let Some(found) = table.accept(position(&what, name, span, &functions)) else { continue };
+        let function = functions[found];
         let weights = list(item, &table, function);
         let weight = |item: &Item| table.keep(function, value::whole(item, 1, 1_000_000));
         let weights = weights.iter().filter_map(weight).map(|weight| weight as u32);

@@ -21,7 +21,7 @@ use crate::placeholder::{ENCODED, Piece, pieces};
 use crate::scope::Scope;
 use crate::secret::{Secrets, Source};
 use crate::sections::design::Design;
-use crate::suggestion::{suggest, unknown};
+use crate::suggestion::{position, suggest};
 use crate::system::{ANSWERS_WITHIN_NS, Commands, Kind, Proxy, Subject, System, Time, UPGRADE};
 use crate::value;
 
@@ -103,27 +103,21 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
     let mut fields = root.required_section("system");
     let file = Path::new(path);
     let stem = file.file_stem().map_or("system".into(), |stem| stem.to_string_lossy());
-    let name = fields.read("name", value::name).unwrap_or_else(|| stem.as_ref().into());
-    let title = fields.read("title", value::words).unwrap_or_default();
-    let package = fields.read("package", value::words);
-    let expect = fields.read("expect", |item| expected(item, catalogue)).flatten();
-    let heading = Heading { name, title, package, expect };
+    let heading = System {
+        name: fields.read("name", value::name).unwrap_or_else(|| stem.as_ref().into()),
+        title: fields.read("title", value::words).unwrap_or_default(),
+        package: fields.read("package", value::words),
+        expect: fields.read("expect", |item| expected(item, catalogue)).flatten(),
+        path: file.to_owned(),
+        starts_within_ns: STARTS_WITHIN_NS,
+        ..System::default()
+    };
     if programs::are_described(&mut fields) {
         let promises = fields.read("promises", |item| codes(item, catalogue));
-        let is_supervised = fields.read("timers", value::flag).unwrap_or(false);
-        let described = programs::read(&mut fields);
+        let system = programs::read(&mut fields, System { promises, ..heading });
         fields.finish();
-        let mut described = described.filter(|_| root.findings.count() == before)?;
-        // Under a supervisor, the programs are run as in real time.
-        let is_supervised =
-            is_supervised && std::mem::replace(&mut described.1.time, Time::Real) == Time::Virtual;
-        return Some(System {
-            promises,
-            is_supervised,
-            ..programs::system(heading, file, described)
-        });
+        return system.filter(|_| root.findings.count() == before);
     }
-    let Heading { name, title, package, expect } = heading;
     let members = members(&mut fields);
     let here = fields.read("here", value::words).map(PathBuf::from);
     let is_supervised =
@@ -148,11 +142,6 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
         return None;
     }
     Some(System {
-        name,
-        title,
-        package,
-        expect,
-        path: file.to_owned(),
         here,
         is_supervised,
         nodes,
@@ -161,15 +150,13 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
         proxies,
         faults,
         setup,
-        starts_within_ns: starts_within_ns.unwrap_or(STARTS_WITHIN_NS),
+        starts_within_ns: starts_within_ns.unwrap_or(heading.starts_within_ns),
         leader,
         invariants,
         promises,
         client: client?,
-        programs: None,
         secrets,
-        helpers: &[],
-        source: String::new(),
+        ..heading
     })
 }
 
@@ -177,22 +164,11 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
 fn is_virtual(item: &Item, is_started: bool) -> Result<bool, Mistake> {
     let is_virtual = value::choice(item, Time::NAMES)? == Time::Virtual.name();
     if is_virtual && !is_started {
-        let mistake = Mistake::new(
-            item.span(),
-            "a system that runs already has no virtual time",
-            "Wrack must start its members",
-        );
+        let title = "a system that runs already has no virtual time";
+        let mistake = Mistake::new(item.span(), title, "Wrack must start its members");
         return Err(mistake.help("replace `members` by `command`"));
     }
     Ok(is_virtual)
-}
-
-/// What every system has.
-struct Heading {
-    name: SmolStr,
-    title: String,
-    package: Option<String>,
-    expect: Option<SmolStr>,
 }
 
 /// The placeholders for properties of members. They include the names of the kinds.
@@ -222,10 +198,8 @@ fn secrets<'a>(fields: &mut Fields<'a>, names: &mut Vec<&'a str>) -> Secrets {
         if let Some((key, item)) = secret.one_of(&["env", "secret"])
             && let Some(text) = secret.keep(key, value::words(item))
         {
-            secrets.name(
-                name,
-                if key == "env" { Source::Variable(text) } else { Source::Marked(text) },
-            );
+            let source = if key == "env" { Source::Variable(text) } else { Source::Marked(text) };
+            secrets.name(name, source);
         }
         secret.finish();
         names.push(name);
@@ -295,9 +269,7 @@ fn kind(fields: &mut Fields, given: usize, names: &[&str]) -> Option<Kind> {
 }
 
 fn ports(item: &Item) -> Result<Vec<u16>, Mistake> {
-    let items = item.get_ref().as_array();
-    let items = items.ok_or_else(|| value::mismatch(item, "a list of ports"))?;
-    items.iter().map(|item| Ok(value::whole(item, 1, 65_535)? as u16)).collect()
+    value::list(item, "a list of ports", |item| Ok(value::whole(item, 1, 65_535)? as u16))
 }
 
 /// The names of the members of a kind: `n1`, `redis` or `redis-1`.
@@ -340,12 +312,8 @@ fn proxies(fields: &mut Fields, nodes: &[SmolStr], is_given: bool) -> Option<Vec
         let label = "only members that already run have proxies";
         fields.report(Mistake::new(item.span(), "`proxies` needs `members`", label));
     }
-    let member = |item: &Item| {
-        let name = value::name(item)?;
-        let known: Vec<&str> = nodes.iter().map(SmolStr::as_str).collect();
-        let place = nodes.iter().position(|node| *node == name);
-        place.ok_or_else(|| unknown("member", &name, item.span(), &known))
-    };
+    let known: Vec<&str> = nodes.iter().map(SmolStr::as_str).collect();
+    let member = |item: &Item| position("member", &value::name(item)?, item.span(), &known);
     let read = |mut proxy: Fields| {
         let at = proxy.read_required("at", value::words);
         let from = proxy.read("from", member);
@@ -425,7 +393,6 @@ fn expected(item: &Item, catalogue: &Catalogue) -> Result<Option<SmolStr>, Mista
 }
 
 fn codes(item: &Item, catalogue: &Catalogue) -> Result<Vec<SmolStr>, Mistake> {
-    let items =
-        item.get_ref().as_array().ok_or_else(|| value::mismatch(item, "a list of guarantees"))?;
-    items.iter().map(|item| value::guarantee(item, catalogue, ("guarantee", &[]))).collect()
+    let code = |item: &Item| value::guarantee(item, catalogue, ("guarantee", &[]));
+    value::list(item, "a list of guarantees", code)
 }

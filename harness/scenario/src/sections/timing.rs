@@ -1,10 +1,9 @@
 //! How long a fault lasts and how often it occurs: `for`, `every`, `times`, `jitter` …
 
-use wrack_history::When;
 use wrack_history::catalogue::{FaultInfo, Lasting, ParameterInfo, ParameterKind};
 use wrack_history::duration::{SECOND, format};
+use wrack_history::{Fault, ScheduledFault, When};
 
-use crate::diagnostic::Span;
 use crate::fields::Fields;
 use crate::mistake::Mistake;
 use crate::parameters::{self, Given};
@@ -59,55 +58,25 @@ pub(crate) const KEYS: &[ParameterInfo] = &[
 ];
 
 /// The values of these keys.
-pub(crate) struct Timing {
-    pub id: Option<u32>,
-    pub occurrence: u32,
-    pub id_span: Option<Span>,
-    pub lasts_ns: Option<u64>,
-    pub every_ns: Option<u64>,
-    pub times: u32,
-    pub jitter_ns: u64,
-    pub within_ns: u64,
-    pub min_effect: u64,
+pub(crate) struct Timing<'a, 'b> {
+    fields: &'a Fields<'b>,
+    pub given: Given,
+    /// Whether the fault lasts for some time.
+    lasts: bool,
 }
 
 /// Reads these keys, except those that the fault has as its own parameters.
-pub(crate) fn read(
-    fields: &mut Fields,
+pub(crate) fn read<'a, 'b>(
+    fields: &'a mut Fields<'b>,
     info: &FaultInfo,
-    when: Option<&When>,
     scope: &Scope,
-) -> Option<Timing> {
+) -> Timing<'a, 'b> {
     let own = |key: &&ParameterInfo| !info.parameters.iter().any(|own| own.name == key.name);
     let keys = KEYS.iter().filter(own).copied().collect::<Vec<_>>();
     let given = parameters::read(fields, &keys, scope);
     given.positive(fields, &["for", "every"]);
     let lasts = judge_lasting(fields, &given, info);
-    if !given.sound {
-        return None;
-    }
-    let (settings, when) = (&given.settings, when?);
-    let mut timing = Timing {
-        id: settings.integer("id").map(|id| id as u32),
-        occurrence: settings.integer("occurrence").unwrap_or(0) as u32,
-        id_span: given.span("id"),
-        lasts_ns: settings.duration("for"),
-        every_ns: settings.duration("every"),
-        times: settings.integer("times").unwrap_or(1) as u32,
-        jitter_ns: settings.duration("jitter").unwrap_or(0),
-        within_ns: settings.duration("within").unwrap_or(2 * SECOND),
-        min_effect: settings.integer("min_effect").unwrap_or(1) as u64,
-    };
-    if timing.every_ns.is_some() && settings.integer("times").is_none() {
-        timing.times = as_often_as_fits(fields, &given, when, scope)?;
-    }
-    let place = Judge { fields, given: &given, timing: &timing };
-    place.repetition();
-    place.overlap(lasts);
-    if let (When::At(at_ns), Some(faults_ns)) = (when, scope.faults_ns) {
-        place.start(*at_ns, faults_ns);
-    }
-    Some(timing)
+    Timing { fields, given, lasts }
 }
 
 /// Whether the fault lasts for some time. Reports `for` in an instantaneous fault.
@@ -143,35 +112,58 @@ fn as_often_as_fits(fields: &Fields, given: &Given, when: &When, scope: &Scope) 
     Some(times)
 }
 
-/// Checks a timing as a whole.
-struct Judge<'a, 'b> {
-    fields: &'a Fields<'b>,
-    given: &'a Given,
-    timing: &'a Timing,
-}
-
-impl Judge<'_, '_> {
-    fn span(&self, key: &str) -> Span {
-        self.given.span(key).unwrap_or_else(|| self.fields.place_of(key))
+impl Timing<'_, '_> {
+    /// Schedules the fault at this `position` of the file, and checks its timing as a whole.
+    pub fn schedule(
+        &self,
+        fault: Fault,
+        when: When,
+        position: u32,
+        scope: &Scope,
+    ) -> Option<ScheduledFault> {
+        let settings = self.given.sound.then_some(&self.given.settings)?;
+        let times = match (settings.integer("times"), settings.duration("every")) {
+            (None, Some(_)) => as_often_as_fits(self.fields, &self.given, &when, scope)?,
+            (times, _) => times.unwrap_or(1) as u32,
+        };
+        let scheduled = ScheduledFault {
+            id: settings.integer("id").map_or(position, |id| id as u32),
+            occurrence: settings.integer("occurrence").unwrap_or(0) as u32,
+            when,
+            lasts_ns: settings.duration("for"),
+            every_ns: settings.duration("every"),
+            times,
+            jitter_ns: settings.duration("jitter").unwrap_or(0),
+            within_ns: settings.duration("within").unwrap_or(2 * SECOND),
+            min_effect: settings.integer("min_effect").unwrap_or(1) as u64,
+            fault,
+        };
+        self.repetition(&scheduled);
+        self.overlap(&scheduled);
+        if let (When::At(at_ns), Some(faults_ns)) = (&scheduled.when, scope.faults_ns) {
+            self.start(&scheduled, *at_ns, faults_ns);
+        }
+        Some(scheduled)
     }
 
-    fn repetition(&self) {
-        if self.timing.times > 1 && self.timing.every_ns.is_none() {
+    fn repetition(&self, fault: &ScheduledFault) {
+        if fault.times > 1 && fault.every_ns.is_none() {
             let title = "`times` needs `every`";
             let label = "set the interval with `every`";
-            self.fields.report(Mistake::new(self.span("times"), title, label));
+            self.fields.report(Mistake::new(self.fields.place_of("times"), title, label));
         }
     }
 
     /// An occurrence must be over before the next one starts.
-    fn overlap(&self, lasts: bool) {
-        let (Some(every), true) = (self.timing.every_ns, lasts && self.timing.times > 1) else {
+    fn overlap(&self, fault: &ScheduledFault) {
+        let (Some(every), true) = (fault.every_ns, self.lasts && fault.times > 1) else {
             return;
         };
-        let moved = 2 * self.timing.jitter_ns.min(u64::MAX / 4);
-        let Some(length) = self.timing.lasts_ns else {
+        let moved = 2 * fault.jitter_ns.min(u64::MAX / 4);
+        let Some(length) = fault.lasts_ns else {
             let title = "a fault that lasts until the end of the fault phase cannot repeat";
-            let mistake = Mistake::new(self.span("every"), title, "would overlap itself");
+            let mistake =
+                Mistake::new(self.fields.place_of("every"), title, "would overlap itself");
             return self
                 .fields
                 .report(mistake.help("set the duration of each occurrence with `for`"));
@@ -189,17 +181,20 @@ impl Judge<'_, '_> {
             }
             _ => return,
         };
-        let mistake =
-            Mistake::new(self.span("every"), title, "an occurrence would overlap the next");
-        self.fields.report(mistake.related(self.span("for"), "lasts this long"));
+        let mistake = Mistake::new(
+            self.fields.place_of("every"),
+            title,
+            "an occurrence would overlap the next",
+        );
+        self.fields.report(mistake.related(self.fields.place_of("for"), "lasts this long"));
     }
 
     /// Every occurrence must start in the fault phase, and ends with it at the latest.
-    fn start(&self, at_ns: u64, faults_ns: u64) {
-        let later = u64::from(self.timing.times - 1)
-            .saturating_mul(self.timing.every_ns.unwrap_or(0))
+    fn start(&self, fault: &ScheduledFault, at_ns: u64, faults_ns: u64) {
+        let later = u64::from(fault.times - 1)
+            .saturating_mul(fault.every_ns.unwrap_or(0))
             .saturating_add(at_ns);
-        let moved = later.saturating_add(self.timing.jitter_ns);
+        let moved = later.saturating_add(fault.jitter_ns);
         let (key, what) = match faults_ns {
             end if at_ns >= end => ("at", format!("the fault starts at {}", format(at_ns))),
             end if later >= end => {
@@ -212,7 +207,7 @@ impl Judge<'_, '_> {
         };
         let title = format!("{what}, after the fault phase");
         let label = format!("the fault phase ends at {}", format(faults_ns));
-        let mistake = Mistake::new(self.span(key), title, label);
+        let mistake = Mistake::new(self.fields.place_of(key), title, label);
         self.fields.report(mistake.help("`phases.faults` sets the length of the fault phase"));
     }
 }

@@ -1,7 +1,7 @@
 //! `at` and `on`: when the first occurrence of a fault starts.
 
 use wrack_history::catalogue::ParameterInfo;
-use wrack_history::{SmolStr, Target, When};
+use wrack_history::{Target, When};
 
 use crate::fields::{Fields, Item};
 use crate::mistake::Mistake;
@@ -30,12 +30,7 @@ pub(crate) fn when(fields: &mut Fields, scope: &Scope) -> Option<When> {
 }
 
 fn on_fact(mut fields: Fields, scope: &Scope) -> Option<When> {
-    let fact = fields.need("fact").and_then(|item| {
-        let name = fields.keep("fact", value::name(item))?;
-        let known = scope.fact(&name, item.span());
-        known.map_err(|mistake| fields.report(mistake)).ok()?;
-        Some(name)
-    });
+    let fact = fields.look_up("fact", |name, span| scope.fact(&name, span).map(|()| name));
     let by = fields.get("by").map(|item| by(item, &fields, scope));
     let given = parameters::read(&mut fields, KEYS, scope);
     fields.finish();
@@ -43,12 +38,8 @@ fn on_fact(mut fields: Fields, scope: &Scope) -> Option<When> {
         Some(by) => Some(by?),
         None => None,
     };
-    given.sound.then_some(())?;
-    on(fact?, by, given.integer("nth") as u32, given.duration("after"))
-}
-
-fn on(fact: SmolStr, by: Option<Target>, nth: u32, delay_ns: u64) -> Option<When> {
-    Some(When::OnFact { fact, by, nth, delay_ns })
+    let (nth, delay_ns) = (given.integer("nth") as u32, given.duration("after"));
+    given.sound.then_some(When::OnFact { fact: fact?, by, nth, delay_ns })
 }
 
 /// Reads the node that reports the fact: by name, or by role.

@@ -47,7 +47,7 @@ fn variant<'a>(
     (base, scope): (&Settings, &mut Scope),
 ) -> Option<Expectation> {
     let info = match scope.design {
-        Some(design) => Some(known(name, span, design).map_err(|m| parent.report(m)).ok()?),
+        Some(design) => Some(parent.accept(known(name, span, design))?),
         None => None,
     };
     let mut fields = Fields::of(item, parent.path_of(name), parent.findings);
@@ -56,11 +56,11 @@ fn variant<'a>(
     let expected = fields.need("expect").and_then(|item| {
         let name = fields.keep("expect", value::name(item))?;
         let code = value::guarantee(item, scope.catalogue, ("anomaly", &["valid"]));
-        Some((code.map_err(|mistake| fields.report(mistake)).unwrap_or(name), item.span()))
+        Some((fields.accept(code).unwrap_or(name), item.span()))
     });
     match expected {
         Some((code, span)) if code != "valid" => {
-            judge_code(&code, span, info, scope).unwrap_or_else(|m| fields.report(m));
+            fields.accept(judge_code(&code, span, info, scope));
             read_follows(&mut fields, code, &mut expectation, scope);
         }
         Some((_, span)) => reject_follows(&mut fields, &span),
@@ -98,9 +98,7 @@ fn own_parameters(
         settings.0.extend(given.settings.0.clone());
         let own = (design.nodes)(&settings);
         if own != *nodes {
-            if let Err(mistake) = scope.node_count(&own, span.clone()) {
-                fields.report(mistake);
-            }
+            fields.accept(scope.node_count(&own, span.clone()));
             scope.resized.push(Resized { variant: variant.into(), span, nodes: own });
         }
     }
@@ -168,14 +166,12 @@ fn read_follows(fields: &mut Fields, code: SmolStr, expectation: &mut Expectatio
 
 fn follow(mut fields: Fields, expected: &str, scope: &Scope) -> Option<Follow> {
     let code = fields.need("code").and_then(|item| {
-        let code = value::guarantee(item, scope.catalogue, ("anomaly", &[])).and_then(|code| {
-            if code != expected {
-                return Ok(code);
-            }
+        let code = fields.accept(value::guarantee(item, scope.catalogue, ("anomaly", &[])))?;
+        if code == expected {
             let title = format!("`{code}` is already the expected anomaly");
-            Err(Mistake::new(item.span(), title, "the same code as `expect`"))
-        });
-        code.map_err(|mistake| fields.report(mistake)).ok()
+            fields.report(Mistake::new(item.span(), title, "the same code as `expect`"));
+        }
+        (code != expected).then_some(code)
     });
     let because = fields.read_required("because", value::words);
     fields.finish();

@@ -13,7 +13,7 @@ use crate::mistake::Mistake;
 use crate::parameters;
 use crate::scope::Scope;
 use crate::sections::{mix, operation};
-use crate::suggestion::{suggest, unknown};
+use crate::suggestion::{find, suggest};
 use crate::value;
 
 /// Keys of `[workload]`, beside `name`, `rate`, `distribution`, `mix` and the workload's own.
@@ -101,10 +101,7 @@ fn explicit(root: &mut Fields, scope: &mut Scope) -> Option<WorkloadSection> {
     let kept = KEYS.iter().filter(kept).copied().collect::<Vec<_>>();
     let common = parameters::read(&mut fields, &kept, scope);
     for key in DRAWN {
-        if let Some(item) = fields.get(key) {
-            let title = format!("`{key}` cannot be combined with explicit operations");
-            fields.report(Mistake::new(item.span(), title, "remove it"));
-        }
+        fields.refuse(key, "cannot be combined with explicit operations");
     }
     let clients = common.integer("clients") as u32;
     scope.clients = common.sound.then_some(clients);
@@ -129,24 +126,15 @@ fn explicit(root: &mut Fields, scope: &mut Scope) -> Option<WorkloadSection> {
 }
 
 fn info(fields: &mut Fields, scope: &Scope) -> Option<&'static WorkloadInfo> {
-    let item = fields.need("name")?;
-    let name = fields.keep("name", value::name(item))?;
-    let info = scope.catalogue.workload(&name);
-    if info.is_none() {
-        let known = scope.catalogue.workloads.iter().map(|info| info.name).collect::<Vec<_>>();
-        fields.report(unknown("workload", &name, item.span(), &known));
-    }
-    info
+    let all = &scope.catalogue.workloads;
+    fields.look_up("name", |name, span| find("workload", (&name, span), all, |info| info.name))
 }
 
 fn rate(fields: &mut Fields) -> u64 {
-    match fields.get("rate") {
-        Some(item) => fields.keep("rate", value::rate(item)).unwrap_or(RATE.0),
-        None => {
-            fields.default("rate", RATE.1);
-            RATE.0
-        }
+    if fields.get("rate").is_none() {
+        fields.default("rate", RATE.1);
     }
+    fields.read("rate", value::rate).unwrap_or(RATE.0)
 }
 
 fn distribution(fields: &mut Fields) -> KeyDistribution {

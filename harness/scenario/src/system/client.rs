@@ -28,7 +28,7 @@ pub fn protocol(url: &str) -> &str {
 }
 
 /// How clients send operations.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Access {
     /// The members to which clients send requests, as positions among the names of all members.
     pub to: Vec<usize>,
@@ -41,7 +41,7 @@ pub struct Access {
 }
 
 /// The protocol that carries operations to the system.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Carrier {
     /// Requests that the file describes. Their URLs determine the protocol, one of [`PROTOCOLS`].
     Requests {
@@ -57,7 +57,8 @@ pub enum Carrier {
         /// The functions that the program supports.
         functions: Vec<SmolStr>,
     },
-    /// Messages of Maelstrom's protocol.
+    /// Messages of Maelstrom's protocol, which need no description.
+    #[default]
     Messages,
 }
 

@@ -14,32 +14,13 @@ pub(crate) fn catalogue() -> Catalogue {
     Catalogue {
         guarantee_names: Vec::new(),
         designs: vec![&CACHE, &LEDGER, &RAFT],
-        workloads: vec![&COUNTER, &QUEUE, &REGISTER, &TRANSACTIONS, &TRANSFERS],
-        faults: vec![
-            &CLOCK_DRIFT,
-            &CLOCK_STEP,
-            &CRASH,
-            &CRASH_AT_FAILPOINT,
-            &DISK_LOSS,
-            &DUPLICATE,
-            &EVICTION,
-            &LATENCY,
-            &LOSS,
-            &LOST_INVALIDATION,
-            &PARTITION,
-        ],
-        guarantees: vec![&LIN, &LIVE, &LOST, &RAFT_PROPERTIES, &STALE],
+        workloads: WORKLOADS.iter().collect(),
+        faults: FAULTS.iter().collect(),
+        guarantees: GUARANTEES.iter().collect(),
         models: Vec::new(),
         engine: None,
         services: vec![("raft-tikv", &ELSEWHERE)],
-        metrics: vec![
-            &RECONCILIATION,
-            &DUPLICATE_EFFECTS,
-            &SIBLINGS,
-            &AVAILABILITY,
-            &LATENCY_METRIC,
-            &LEADERLESS,
-        ],
+        metrics: METRICS.iter().collect(),
         anomalies: &[],
     }
 }
@@ -116,46 +97,24 @@ static LEDGER: DesignInfo = DesignInfo {
     ..CACHE
 };
 
-static REGISTER: WorkloadInfo = WorkloadInfo {
-    name: "register",
-    doc: "",
-    functions: &["read", "write", "cas"],
-    model: "cas-register",
-    parameters: &[],
-};
+const fn workload(
+    name: &'static str,
+    model: &'static str,
+    functions: &'static [&'static str],
+) -> WorkloadInfo {
+    WorkloadInfo { name, doc: "", functions, model, parameters: &[] }
+}
 
-static COUNTER: WorkloadInfo = WorkloadInfo {
-    name: "counter",
-    doc: "",
-    functions: &["increment", "read"],
-    model: "counter",
-    parameters: &[],
-};
+static WORKLOADS: &[WorkloadInfo] = &[
+    workload("counter", "counter", &["increment", "read"]),
+    workload("queue", "queue", &["enqueue", "dequeue"]),
+    workload("register", "cas-register", &["read", "write", "cas"]),
+    workload("transactions", "rw-register", &["txn"]),
+    workload("transfers", "bank", &["transfer", "read"]),
+];
 
-static QUEUE: WorkloadInfo = WorkloadInfo {
-    name: "queue",
-    doc: "",
-    functions: &["enqueue", "dequeue"],
-    model: "queue",
-    parameters: &[],
-};
-
-static TRANSACTIONS: WorkloadInfo = WorkloadInfo {
-    name: "transactions",
-    doc: "",
-    functions: &["txn"],
-    model: "rw-register",
-    parameters: &[],
-};
-
-static TRANSFERS: WorkloadInfo = WorkloadInfo {
-    name: "transfers",
-    doc: "",
-    functions: &["transfer", "read"],
-    model: "bank",
-    parameters: &[],
-};
-
+const MESSAGES: ParameterInfo =
+    ParameterInfo::required("messages", ParameterKind::Messages, "Which messages.");
 const TARGET: ParameterInfo =
     ParameterInfo::required("target", ParameterKind::Target, "The target.");
 
@@ -167,7 +126,7 @@ const fn fault(
     FaultInfo { name, code: "X", doc: "", parameters, effect: "", lasts, needs: Needs::Nothing }
 }
 
-static PARTITION: FaultInfo = fault(
+const PARTITION: FaultInfo = fault(
     "partition",
     Lasting::For,
     &[
@@ -193,30 +152,12 @@ static PARTITION: FaultInfo = fault(
         ),
     ],
 );
-static CRASH: FaultInfo = fault("crash", Lasting::For, &[TARGET]);
-static DISK_LOSS: FaultInfo = fault("disk_loss", Lasting::Instant, &[TARGET]);
-static DUPLICATE: FaultInfo = fault(
-    "duplicate",
-    Lasting::For,
-    &[ParameterInfo::required("messages", ParameterKind::Messages, "Which messages.")],
-);
-static EVICTION: FaultInfo =
-    FaultInfo { needs: Needs::Control("evict"), ..fault("eviction", Lasting::For, &[]) };
-static LOSS: FaultInfo = fault(
-    "loss",
-    Lasting::For,
-    &[ParameterInfo::required("messages", ParameterKind::Messages, "Which messages.")],
-);
-static LOST_INVALIDATION: FaultInfo = FaultInfo {
-    needs: Needs::Messages("invalidation"),
-    ..fault("lost_invalidation", Lasting::For, &[])
-};
-static CLOCK_STEP: FaultInfo = fault(
+const CLOCK_STEP: FaultInfo = fault(
     "clock_step",
     Lasting::Instant,
     &[TARGET, ParameterInfo::required("offset", ParameterKind::Offset, "By how much.")],
 );
-static CLOCK_DRIFT: FaultInfo = fault(
+const CLOCK_DRIFT: FaultInfo = fault(
     "clock_drift",
     Lasting::For,
     &[
@@ -228,12 +169,12 @@ static CLOCK_DRIFT: FaultInfo = fault(
         ),
     ],
 );
-static CRASH_AT_FAILPOINT: FaultInfo = fault(
+const CRASH_AT_FAILPOINT: FaultInfo = fault(
     "crash_at_failpoint",
     Lasting::For,
     &[TARGET, ParameterInfo::required("failpoint", ParameterKind::Failpoint, "Where.")],
 );
-static LATENCY: FaultInfo = fault(
+const LATENCY: FaultInfo = fault(
     "latency",
     Lasting::For,
     &[
@@ -244,28 +185,47 @@ static LATENCY: FaultInfo = fault(
     ],
 );
 
+static FAULTS: &[FaultInfo] = &[
+    CLOCK_DRIFT,
+    CLOCK_STEP,
+    fault("crash", Lasting::For, &[TARGET]),
+    CRASH_AT_FAILPOINT,
+    fault("disk_loss", Lasting::Instant, &[TARGET]),
+    fault("duplicate", Lasting::For, &[MESSAGES]),
+    FaultInfo { needs: Needs::Control("evict"), ..fault("eviction", Lasting::For, &[]) },
+    LATENCY,
+    fault("loss", Lasting::For, &[MESSAGES]),
+    FaultInfo {
+        needs: Needs::Messages("invalidation"),
+        ..fault("lost_invalidation", Lasting::For, &[])
+    },
+    PARTITION,
+];
+
 const fn guarantee(code: &'static str, parameters: &'static [ParameterInfo]) -> GuaranteeInfo {
     GuaranteeInfo { code, name: "", doc: "", parameters }
 }
 
-static LIN: GuaranteeInfo = guarantee("LIN", &[]);
-static LIVE: GuaranteeInfo =
-    guarantee("LIVE", &[ParameterInfo::required("within", ParameterKind::Duration, "How soon.")]);
-static LOST: GuaranteeInfo = guarantee("LOST", &[]);
-static RAFT_PROPERTIES: GuaranteeInfo = guarantee("RAFT", &[]);
-static STALE: GuaranteeInfo = guarantee(
-    "STALE",
-    &[ParameterInfo::required("bound", ParameterKind::Duration, "How stale at most.")],
-);
+static GUARANTEES: &[GuaranteeInfo] = &[
+    guarantee("LIN", &[]),
+    guarantee("LIVE", &[ParameterInfo::required("within", ParameterKind::Duration, "How soon.")]),
+    guarantee("LOST", &[]),
+    guarantee("RAFT", &[]),
+    guarantee(
+        "STALE",
+        &[ParameterInfo::required("bound", ParameterKind::Duration, "How stale at most.")],
+    ),
+];
 
 const fn metric(name: &'static str, higher_is_better: bool, kind: ParameterKind) -> MetricInfo {
     MetricInfo { name, doc: "", higher_is_better, kind }
 }
 
-static AVAILABILITY: MetricInfo = metric("availability", true, SHARE);
-static LATENCY_METRIC: MetricInfo = metric("latency", false, ParameterKind::Duration);
-static LEADERLESS: MetricInfo = metric("leaderless", false, ParameterKind::Duration);
-static DUPLICATE_EFFECTS: MetricInfo = metric("duplicate-effects", false, SHARE);
-static RECONCILIATION: MetricInfo = metric("reconciliation", true, ParameterKind::PerMillion);
-static SIBLINGS: MetricInfo =
-    metric("siblings", false, ParameterKind::Integer { min: 0, max: i64::MAX });
+static METRICS: &[MetricInfo] = &[
+    metric("reconciliation", true, SHARE),
+    metric("duplicate-effects", false, SHARE),
+    metric("siblings", false, ParameterKind::Integer { min: 0, max: i64::MAX }),
+    metric("availability", true, SHARE),
+    metric("latency", false, ParameterKind::Duration),
+    metric("leaderless", false, ParameterKind::Duration),
+];

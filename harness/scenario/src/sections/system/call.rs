@@ -8,7 +8,7 @@ use super::{filled, judge_names};
 use crate::fields::{Fields, Item};
 use crate::mistake::Mistake;
 use crate::secret::is_placeholder;
-use crate::suggestion::unknown;
+use crate::suggestion::position;
 use crate::system::{Call, Condition, PROTOCOLS, protocol};
 use crate::value;
 
@@ -112,11 +112,8 @@ fn judge_http(call: &Call, item: &Item) -> Result<(), Mistake> {
 /// A URL with a protocol that clients can use.
 fn url(item: &Item, names: &[&str]) -> Result<String, Mistake> {
     let url = filled(item, names)?;
-    let protocol = protocol(&url);
-    match PROTOCOLS.contains(&protocol) {
-        true => Ok(url),
-        false => Err(unknown("protocol", protocol, item.span(), &PROTOCOLS)),
-    }
+    position("protocol", protocol(&url), item.span(), &PROTOCOLS)?;
+    Ok(url)
 }
 
 /// One path, or the two paths of pairs. The empty path leads to the whole response.
@@ -138,7 +135,5 @@ fn code(item: &Item) -> Result<SmolStr, Mistake> {
 }
 
 pub(super) fn codes(item: &Item) -> Result<Vec<SmolStr>, Mistake> {
-    let items = item.get_ref().as_array();
-    let items = items.ok_or_else(|| value::mismatch(item, "a list of statuses or error codes"))?;
-    items.iter().map(code).collect()
+    value::list(item, "a list of statuses or error codes", code)
 }

@@ -1,11 +1,10 @@
 //! Reads the keys of `[system]` for programs that speak Maelstrom's protocol.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::collections::BTreeSet;
 
 use toml::de::DeValue;
 
-use super::{Heading, NODES, NODES_MAX, STARTS_WITHIN_NS, filled, texts};
+use super::{NODES, NODES_MAX, filled, texts};
 use crate::fields::Fields;
 use crate::mistake::Mistake;
 use crate::suggestion::unknown;
@@ -14,6 +13,24 @@ use crate::value;
 
 /// Placeholders for properties of a program.
 const OF_PROGRAMS: [&str; 3] = ["host", "data", "here"];
+/// Keys that only other systems have.
+const OF_OTHER_SYSTEMS: [&str; 15] = [
+    "client",
+    "faults",
+    "files",
+    "invariant",
+    "kinds",
+    "leader",
+    "members",
+    "ports",
+    "proxies",
+    "ready",
+    "restart",
+    "secrets",
+    "setup",
+    "starts_within",
+    "upgrade",
+];
 const PROTOCOLS: &[&str] = &["maelstrom"];
 const KEYS_AT_ONCE_MAX: i64 = 10_000;
 
@@ -22,19 +39,21 @@ pub(super) fn are_described(fields: &mut Fields) -> bool {
     fields.read("protocol", |item| value::choice(item, PROTOCOLS)).is_some()
 }
 
-/// Reads how the programs are started, and what they serve.
-pub(super) fn read(fields: &mut Fields) -> Option<(Kind, Programs, Access)> {
-    refuse_others(fields);
+/// Adds to `heading` how the programs are started, and what they serve.
+pub(super) fn read(fields: &mut Fields, heading: System) -> Option<System> {
+    let has_timers = fields.read("timers", value::flag).unwrap_or(false);
+    for key in OF_OTHER_SYSTEMS {
+        fields.refuse(key, "does not apply to programs that speak Maelstrom's protocol");
+    }
     let requests = fields.read("requests", |item| {
         let name = value::name(item)?;
         let known = Requests::named(&name);
         known.ok_or_else(|| unknown("requests", &name, item.span(), Requests::NAMES))
     });
     let time = fields.read("time", |item| value::choice(item, Time::NAMES));
-    let time = match time.as_deref() {
-        Some("real") => Time::Real,
-        _ => Time::Virtual,
-    };
+    let is_virtual = time.as_deref() != Some("real");
+    // Under a supervisor, the programs are run as in real time.
+    let time = if is_virtual && !has_timers { Time::Virtual } else { Time::Real };
     let topology = fields.read("topology", |item| value::choice(item, TOPOLOGIES));
     let topology = topology.unwrap_or_else(|| TOPOLOGIES[0].into());
     let count = fields.read("nodes", |item| value::whole(item, 1, NODES_MAX)).unwrap_or(NODES);
@@ -47,21 +66,30 @@ pub(super) fn read(fields: &mut Fields) -> Option<(Kind, Programs, Access)> {
     let command = fields.read_required("command", |item| filled(item, &OF_PROGRAMS));
     let environment = texts(fields, "environment", &OF_PROGRAMS);
     let members = 0..count as usize;
-    let kind = Kind { members: members.clone(), command: command?, environment, ..Kind::default() };
-    let by = Carrier::Messages;
-    Some((
-        kind,
-        Programs {
-            requests,
-            time,
-            topology,
-            numbered_from,
-            like_maelstrom,
-            in_order,
-            keys_at_once,
+    let programs = Programs {
+        requests,
+        time,
+        topology,
+        numbered_from,
+        like_maelstrom,
+        in_order,
+        keys_at_once,
+    };
+    Some(System {
+        is_supervised: is_virtual && has_timers,
+        nodes: members
+            .clone()
+            .map(|member| format!("n{}", numbered_from + member).into())
+            .collect(),
+        client: Access {
+            to: members.clone().collect(),
+            by: Carrier::Messages,
+            ..Access::default()
         },
-        Access { to: members.collect(), timeout_ns: None, idempotent: Vec::new(), by },
-    ))
+        kinds: vec![Kind { members, command: command?, environment, ..Kind::default() }],
+        programs: Some(programs),
+        ..heading
+    })
 }
 
 /// Determines the requests by the workload that the scenario names, unless the section names them.
@@ -90,66 +118,5 @@ pub(super) fn fit_workload(programs: &mut Programs, root: &mut Fields) {
     match found {
         Ok(requests) => programs.requests = Some(requests),
         Err(mistake) => root.report(mistake),
-    }
-}
-
-/// The system that these programs are.
-pub(super) fn system(
-    Heading { name, title, package, expect }: Heading,
-    path: &Path,
-    (kind, programs, client): (Kind, Programs, Access),
-) -> System {
-    let numbers = (programs.numbered_from..).take(kind.members.len());
-    System {
-        here: None,
-        is_supervised: false,
-        name,
-        title,
-        package,
-        expect,
-        path: path.to_owned(),
-        nodes: numbers.map(|number| format!("n{number}").into()).collect(),
-        kinds: vec![kind],
-        addresses: Vec::new(),
-        proxies: None,
-        faults: BTreeMap::new(),
-        setup: None,
-        starts_within_ns: STARTS_WITHIN_NS,
-        leader: None,
-        invariants: Vec::new(),
-        promises: None,
-        client,
-        programs: Some(programs),
-        secrets: Default::default(),
-        helpers: &[],
-        source: String::new(),
-    }
-}
-
-/// Reports keys that only other systems have.
-fn refuse_others(fields: &mut Fields) {
-    const OTHERS: [&str; 15] = [
-        "client",
-        "faults",
-        "files",
-        "invariant",
-        "kinds",
-        "leader",
-        "members",
-        "ports",
-        "proxies",
-        "ready",
-        "restart",
-        "secrets",
-        "setup",
-        "starts_within",
-        "upgrade",
-    ];
-    for key in OTHERS {
-        if let Some(item) = fields.get(key) {
-            let title =
-                format!("`{key}` does not apply to programs that speak Maelstrom's protocol");
-            fields.report(Mistake::new(item.span(), title, "remove it"));
-        }
     }
 }

@@ -1,6 +1,6 @@
 //! Reads `[system.client]`: the requests of each function, or the program that sends them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::SmolStr;
 use wrack_history::catalogue::Catalogue;
@@ -8,7 +8,7 @@ use wrack_history::catalogue::Catalogue;
 use super::{call, filled};
 use crate::fields::{Fields, Item};
 use crate::mistake::Mistake;
-use crate::suggestion::unknown;
+use crate::suggestion::{position, unknown};
 use crate::system::{
     ACKNOWLEDGE, Access, Call, Carrier, ISOLATIONS, Kind, LEADER, LOGIN, PREPARE, Procedure,
     SETTINGS, TRANSACTION, parts, uses,
@@ -68,45 +68,34 @@ pub(super) fn client(
 fn members(item: &Item, kinds: &[Kind]) -> Result<Vec<usize>, Mistake> {
     let known: Vec<&str> = kinds.iter().map(|kind| kind.name.as_str()).collect();
     let items = item.get_ref().as_array().map_or(std::slice::from_ref(item), |items| items);
-    let mut members = Vec::new();
+    let mut members = BTreeSet::new();
     for item in items {
-        let name = value::name(item)?;
-        let kind = kinds.iter().find(|kind| kind.name == name);
-        let kind = kind.ok_or_else(|| unknown("kind", &name, item.span(), &known))?;
-        members.extend(kind.members.clone());
+        let kind = position("kind", &value::name(item)?, item.span(), &known)?;
+        members.extend(kinds[kind].members.clone());
     }
-    members.sort_unstable();
-    members.dedup();
+
     match members.is_empty() {
         true => Err(Mistake::new(item.span(), "an empty list", "name at least one kind")),
-        false => Ok(members),
+        false => Ok(members.into_iter().collect()),
     }
 }
 
 /// All functions that the workloads use.
 fn known_functions(catalogue: &Catalogue) -> Vec<&'static str> {
     let all = catalogue.workloads.iter().flat_map(|workload| workload.functions.iter().copied());
-    let mut all: Vec<_> = all.collect();
-    all.sort_unstable();
-    all.dedup();
-    all
+    all.collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 fn functions(client: &mut Fields, catalogue: &Catalogue) -> Vec<SmolStr> {
     let mut known = known_functions(catalogue);
     known.extend([ACKNOWLEDGE, LEADER, PREPARE]);
-    let read = |item: &Item| {
-        let items = item.get_ref().as_array();
-        let items = items.ok_or_else(|| value::mismatch(item, "a list of functions"))?;
-        let function = |item: &Item| match value::name(item)? {
-            name if known.contains(&name.as_str()) => Ok(name),
-            name => Err(unknown("function", &name, item.span(), &known)),
-        };
-        items.iter().map(function).collect::<Result<Vec<SmolStr>, _>>()
+    let function = |item: &Item| {
+        let name = value::name(item)?;
+        position("function", &name, item.span(), &known).map(|_| name)
     };
-    client
-        .read("functions", read)
-        .unwrap_or_else(|| ["cas", "read", "write"].map(Into::into).into())
+    let listed =
+        client.read("functions", |item| value::list(item, "a list of functions", function));
+    listed.unwrap_or_else(|| ["cas", "read", "write"].map(Into::into).into())
 }
 
 /// Reads the requests of all functions.
