@@ -3,8 +3,9 @@
 use wrack_history::check::{Assumption, Check, UNUSED};
 use wrack_history::verdict::Counterexample;
 use wrack_history::{Anomaly, Judgement, Verdict};
+use wrack_plain_text::human::{anomalies, document, promise, section};
+use wrack_plain_text::running;
 
-use crate::human::{anomalies, document, promise, section};
 use crate::{summary, text, under};
 
 const KEYS_MAX: usize = 20;
@@ -15,7 +16,8 @@ const KEYS_MAX: usize = 20;
 /// violations, guarantees and assumptions follow; `explain` adds a minimal counterexample for each anomaly.
 pub fn text(check: &Check, explain: bool) -> String {
     let run = &check.run;
-    let mut lines = vec![first_line(check)];
+    let verdict = summary::verdict_line(run, &summary::examined_of(run));
+    let mut lines = vec![format!("{}: {verdict}", check.path)];
     let (unused, assumed): (Vec<_>, Vec<_>) = check.assumed.iter().partition(|one| is_unused(one));
     lines.extend(unused.iter().map(|one| format!("  {}", one.words)));
     if run.verdict != Verdict::Valid {
@@ -37,7 +39,8 @@ pub fn text(check: &Check, explain: bool) -> String {
         lines.extend(section("faults", under::faults(run)));
     }
     lines.extend(section("keys", keys(check)));
-    lines.extend(section("levels", levels(check)));
+    let levels = check.levels.iter().map(|(name, holds)| running::level(name, *holds));
+    lines.extend(section("levels", levels));
     let has_bound = run.judgements.iter().any(|judgement| judgement.bound.is_some());
     if (run.judgements.len() > 1 || has_bound) && check.levels.is_empty() {
         lines.extend(section("guarantees", run.judgements.iter().map(promise)));
@@ -52,39 +55,9 @@ fn is_unused(Assumption { name, value, .. }: &Assumption) -> bool {
     *name == UNUSED || *name == "answers" && *value == "ignored".into()
 }
 
-/// The file, its verdict, and the reason or evidence for it.
-fn first_line(check: &Check) -> String {
-    let run = &check.run;
-    let said = match run.verdict {
-        Verdict::Valid => format!("valid: {}", summary::examined_of(run)),
-        Verdict::Unknown => {
-            let doubts = summary::doubts(run);
-            format!("unknown: {}", doubts.first().map_or("no reason given", String::as_str))
-        }
-        Verdict::Invalid => format!(
-            "INVALID: {}",
-            summary::first_anomaly(run).map(summary::finding).unwrap_or_default()
-        ),
-    };
-    format!("{}: {said}", check.path)
-}
-
 fn heading(anomaly: &Anomaly) -> String {
-    match &anomaly.key {
-        Some(key) => {
-            format!("counterexample: {} of key {}", text::name_of(&anomaly.code), text::label(key))
-        }
-        None => format!("counterexample: {}", text::name_of(&anomaly.code)),
-    }
-}
-
-/// Isolation levels from weak to strong, each with whether it holds.
-fn levels(check: &Check) -> Vec<String> {
-    check
-        .levels
-        .iter()
-        .map(|(name, holds)| wrack_plain_text::running::level(name, *holds))
-        .collect()
+    let key = anomaly.key.as_ref().map(|key| format!(" of key {}", text::label(key)));
+    format!("counterexample: {}{}", text::name_of(&anomaly.code), key.unwrap_or_default())
 }
 
 /// A minimal counterexample: its operations, and why no order of them is legal.
@@ -127,15 +100,8 @@ fn keys(check: &Check) -> Vec<String> {
             String::new()
         };
         let shown: Vec<String> = of.iter().take(KEYS_MAX).map(|key| text::label(key)).collect();
-        (!of.is_empty()).then(|| {
-            format!(
-                "{:<8}{} of {}: {}{more}",
-                verdict.to_string(),
-                of.len(),
-                keys.len(),
-                shown.join(", ")
-            )
-        })
+        let (verdict, all, shown) = (verdict.to_string(), keys.len(), shown.join(", "));
+        (!of.is_empty()).then(|| format!("{verdict:<8}{} of {all}: {shown}{more}", of.len()))
     };
     [Verdict::Invalid, Verdict::Unknown].into_iter().filter_map(line).collect()
 }

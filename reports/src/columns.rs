@@ -20,7 +20,7 @@ use base64::Engine;
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
 use serde::Serialize;
-use wrack_history::{Moment, Operation, Outcome, Run};
+use wrack_history::{Moment, Operation, Run};
 
 use crate::text;
 
@@ -78,7 +78,7 @@ pub(crate) fn packed(run: &Run) -> String {
             u64::from(operation.session),
             keys.number(&operation.key),
             functions.number(&operation.function),
-            outcome(operation.outcome),
+            operation.outcome as u64,
             value(&mut texts, &operation.argument),
             value(&mut texts, &operation.result),
         ];
@@ -129,14 +129,6 @@ fn took(operation: &Operation) -> u64 {
     match operation.complete {
         Moment::NEVER => 0,
         complete => complete.ns.saturating_sub(operation.invoke.ns) / US + 1,
-    }
-}
-
-fn outcome(outcome: Outcome) -> u64 {
-    match outcome {
-        Outcome::Ok => 0,
-        Outcome::Fail => 1,
-        Outcome::Info => 2,
     }
 }
 

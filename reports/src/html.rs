@@ -42,7 +42,7 @@ use frame::Group;
 use panel::{Audience, Panel};
 
 pub(crate) fn page(run: &Run, baseline: Option<&Run>) -> String {
-    frame::page(&title(run), "run", vec![group(run, baseline, "")])
+    frame::page(&format!("{}: {}", run.verdict, name(run)), "run", vec![group(run, baseline, "")])
 }
 
 /// The panels of a run, with a comparison if there is a baseline. All ids begin with `prefix`, so several
@@ -139,12 +139,7 @@ fn over_time(context: &RunContext<'_>) -> Option<Panel> {
     context.charts("over-time", "Latency and throughput", Audience::OnCall, "", charts)
 }
 
-fn title(run: &Run) -> String {
-    format!(
-        "{}: {} {}, seed {}",
-        run.verdict,
-        text::label(&run.scenario),
-        text::label(&run.variant),
-        run.whole_seed()
-    )
+fn name(run: &Run) -> String {
+    let (scenario, variant) = (text::label(&run.scenario), text::label(&run.variant));
+    format!("{scenario} {variant}, seed {}", run.whole_seed())
 }

@@ -28,7 +28,7 @@ mod unaided;
 mod under;
 
 use wrack_history::Run;
-use wrack_plain_text::{cause, fact, human, summary, text};
+use wrack_plain_text::{cause, fact, summary, text};
 
 pub use check::text as check_human;
 pub use export::csv::table as csv;
@@ -63,6 +63,7 @@ pub use unaided::human as unaided_human;
 pub use unaided::markdown as unaided_markdown;
 pub use under::anomalies as anomalies_under;
 pub use wrack_plain_text::Links;
+pub use wrack_plain_text::human::{brief as human_brief, text as human};
 
 /// The report of one run as one HTML file.
 ///
@@ -81,18 +82,4 @@ pub fn html(run: &Run) -> String {
 /// Bounds: as [`html`]. The runs may differ in scenario, variant and seed.
 pub fn html_against(run: &Run, baseline: &Run) -> String {
     html::page(run, Some(baseline))
-}
-
-/// The report of one run as plain text for a terminal.
-///
-/// Shape: the first line is the verdict. Anomalies, faults, guarantees, objectives and the contents of
-/// `links` follow. There are no colours, and control characters of the run become spaces.
-/// Bounds: at most 10 anomalies and 40 faults are listed; the others are counted.
-pub fn human(run: &Run, links: &Links<'_>) -> String {
-    human::text(run, links)
-}
-
-/// Like [`human()`], but a valid run takes only a few lines.
-pub fn human_brief(run: &Run, links: &Links<'_>) -> String {
-    human::brief(run, links)
 }

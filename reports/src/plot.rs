@@ -24,7 +24,7 @@ use plotters::coord::combinators::WithKeyPoints;
 use plotters::coord::types::RangedCoordu64;
 use plotters::prelude::{
     BindKeyPoints, ChartBuilder, DrawingArea, IntoDrawingArea, IntoFont, LabelAreaPosition,
-    Rectangle,
+    PathElement, Rectangle,
 };
 use plotters::style::{Color, TextStyle};
 
@@ -91,6 +91,14 @@ struct ValueAxis<'a> {
     to: u64,
     ticks: Vec<u64>,
     label: Box<dyn Fn(u64) -> String + 'a>,
+}
+
+impl ValueAxis<'_> {
+    /// Shares from 0% to 100%, in thousandths.
+    fn of_shares() -> Self {
+        let label = Box::new(|mille| format!("{}%", mille / 10));
+        Self { from: 0, to: 1_040, ticks: vec![0, 250, 500, 750, 1_000], label }
+    }
 }
 
 /// What all plots of a run share: time axis, shaded faults, and the prefix of ids.
@@ -164,6 +172,13 @@ fn plane<'a, 'b>(
         .expect(NEVER_FAILS)
 }
 
+/// Draws the parts of one curve.
+fn draw_curve(plane: &mut Plane<'_, '_>, class: &str, paths: Vec<Vec<(u64, u64)>>) {
+    let style = color(class).stroke_width(2 * FINE);
+    let paths = paths.into_iter().map(|path| PathElement::new(path, style));
+    plane.draw_series(paths).expect(NEVER_FAILS);
+}
+
 fn draw_bands(plane: &mut Plane<'_, '_>, canvas: &Canvas<'_>, value_axis: &ValueAxis<'_>) {
     let axis = canvas.axis;
     let wide = |from: u64, to: u64, class| {
@@ -193,6 +208,19 @@ fn draw_axes(plane: &mut Plane<'_, '_>, value_axis: &ValueAxis<'_>) {
         .y_label_formatter(&|value| (value_axis.label)(*value))
         .draw()
         .expect(NEVER_FAILS);
+}
+
+/// Sorts spans of time, and merges those that are at most `gap_ns` apart.
+pub(crate) fn merged(mut spans: Vec<(u64, u64)>, gap_ns: u64) -> Vec<(u64, u64)> {
+    spans.sort_unstable();
+    let mut merged: Vec<(u64, u64)> = Vec::new();
+    for (from, to) in spans {
+        match merged.last_mut() {
+            Some((_, end)) if from.saturating_sub(*end) <= gap_ns => *end = to.max(*end),
+            _ => merged.push((from, to)),
+        }
+    }
+    merged
 }
 
 /// The distance between ticks: 1, 2 or 5 times a power of ten, with at most `count_max` ticks up to `max`.

@@ -13,7 +13,7 @@ use wrack_history::verdict::Counterexample;
 use wrack_history::{Moment, Operation, Run};
 
 use crate::plot::band::Band;
-use crate::plot::rows::{px, text_width};
+use crate::plot::rows::{Tick, px, text_width};
 use crate::text;
 use axis::CutAxis;
 
@@ -61,11 +61,6 @@ struct Cut {
     words: String,
 }
 
-struct Tick {
-    x: String,
-    text: String,
-}
-
 pub(crate) struct Drawn {
     pub(crate) svg: String,
     /// Whether the operation without a legal place is in the right half, where narrow screens begin.
@@ -105,7 +100,7 @@ pub(crate) fn draw(
         floor,
         bands: drawn_bands(&axis, behind.bands),
         cuts: axis.cuts().map(cut).collect(),
-        ticks: ticks(&axis),
+        ticks: axis.ticks().into_iter().map(|(x, text)| Tick { x: px(x), text }).collect(),
         lanes,
     };
     let svg = drawing.render().expect("a template renders into memory");
@@ -151,13 +146,8 @@ fn points(operations: &[&Operation], found: Option<&Counterexample>) -> BTreeMap
 /// The drawing as text: each operation with its process and interval.
 fn description(operations: &[&Operation], with_key: bool) -> String {
     let words = |operation: &&Operation| {
-        format!(
-            "Process {}: {}, {} to {}.",
-            operation.process,
-            text::operation(operation, with_key),
-            text::moment(operation.invoke.ns),
-            text::moment(operation.complete.ns)
-        )
+        let span = text::span(operation.invoke.ns, operation.complete.ns);
+        format!("Process {}: {}, {span}.", operation.process, text::operation(operation, with_key))
     };
     operations.iter().map(words).collect::<Vec<_>>().join(" ")
 }
@@ -191,9 +181,4 @@ fn cut((x, end, left_out_ns): (f64, f64, u64)) -> Cut {
         middle: px((x + end) / 2.0),
         words: text::short_duration(left_out_ns),
     }
-}
-
-fn ticks(axis: &CutAxis) -> Vec<Tick> {
-    let ticks = axis.ticks().into_iter();
-    ticks.map(|(x, text)| Tick { x: px(x), text }).collect()
 }

@@ -74,11 +74,11 @@ fn hostile() -> Run {
     run
 }
 
-/// A picture in which every text contains markup and control characters.
 fn continued(seconds: u64, found: u64) -> Continued {
     Continued { ns: seconds * 1_000_000_000, found, of: 20 }
 }
 
+/// A picture in which every text contains markup and control characters.
 fn hostile_picture() -> Picture {
     let message = |from, to, lost| Message {
         from,

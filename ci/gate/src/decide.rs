@@ -34,6 +34,13 @@ pub struct Known<'a> {
     pub today: Date,
 }
 
+impl<'a> Known<'a> {
+    /// The same group in the baseline.
+    fn before(&self, group: &Observed) -> Option<&'a BaselineGroup> {
+        self.baseline?.group(&group.scenario, &group.variant)
+    }
+}
+
 /// Compares the results of all groups with policy and baseline.
 ///
 /// | observed | in the baseline | policy | class | level |
@@ -71,7 +78,7 @@ pub fn decide(known: &Known<'_>, observed: &[Observed]) -> Gate {
 }
 
 fn case(known: &Known<'_>, group: &Observed) -> Case {
-    let baseline = known.baseline.and_then(|base| base.group(&group.scenario, &group.variant));
+    let baseline = known.before(group);
     let mut findings = doubts(known.policy, group);
     findings.extend(undecided(known, group));
     let outdated = |notice: &str| plain(Level::Warning, Class::Unknown, "revision", notice);
@@ -165,9 +172,7 @@ fn undecided(known: &Known<'_>, group: &Observed) -> Vec<Finding> {
 
 /// Whether the baseline judged this objective of the group by a definition that was corrected since.
 fn is_corrected(known: &Known<'_>, group: &Observed, finding: &str) -> bool {
-    known.baseline.is_some_and(|base| {
-        base.is_outdated(finding) && base.group(&group.scenario, &group.variant).is_some()
-    })
+    known.before(group).is_some() && known.baseline.is_some_and(|base| base.is_outdated(finding))
 }
 
 /// Unexpected findings of a group, in the order of their first seeds, and of time within a seed.
@@ -335,9 +340,7 @@ impl Baseline {
         let (_, baseline, _) = moved::follow(known, observed);
         let known = &Known { baseline: baseline.as_ref(), ..*known };
         let rare = |group: &Observed, name: &str| {
-            let before =
-                known.baseline.and_then(|base| base.group(&group.scenario, &group.variant));
-            before.is_some_and(|before| {
+            known.before(group).is_some_and(|before| {
                 let count = before.findings.get(name).copied().unwrap_or(0);
                 !is_corrected(known, group, name) && is_rare(count, before.seeds, group.seeds)
             })

@@ -16,61 +16,46 @@ use crate::problem::Problem;
 
 /// Metrics of all groups that are expected to be valid beside the declared objectives.
 pub const METRICS: &[&MetricInfo] = &[
-    &MetricInfo {
-        name: "attempts",
-        doc: "Attempts of clients per 1,000 operations over all seeds, rounded up.",
-        higher_is_better: false,
-        kind: ParameterKind::Integer { min: 0, max: i64::MAX },
-    },
-    &MetricInfo {
-        name: "invoked-ok-share",
-        doc: "Share of the operations that clients invoked that ended ok, however late, over all seeds.",
-        higher_is_better: true,
-        kind: ParameterKind::PerMillion,
-    },
-    &MetricInfo {
-        name: "latency-p50",
-        doc: "Median latency of operations from when they were due, over all seeds.",
-        higher_is_better: false,
-        kind: ParameterKind::Duration,
-    },
-    &MetricInfo {
-        name: "latency-p99",
-        doc: "99th percentile of the latency of operations from when they were due, over all seeds.",
-        higher_is_better: false,
-        kind: ParameterKind::Duration,
-    },
-    &MetricInfo {
-        name: "messages",
-        doc: "Messages per 1,000 operations over all seeds, rounded up.",
-        higher_is_better: false,
-        kind: ParameterKind::Integer { min: 0, max: i64::MAX },
-    },
-    &MetricInfo {
-        name: "ok-share",
-        doc: "Share of the operations that were due that ended ok within their deadline, over all seeds.",
-        higher_is_better: true,
-        kind: ParameterKind::PerMillion,
-    },
-    &MetricInfo {
-        name: "pages",
-        doc: "Seeds in which an alert would have paged the on-call engineer, if the scenario has alerts.",
-        higher_is_better: false,
-        kind: ParameterKind::Integer { min: 0, max: i64::MAX },
-    },
-    &MetricInfo {
-        name: "service-time-p50",
-        doc: "Median time from invocation to completion of operations that ended ok, over all seeds.",
-        higher_is_better: false,
-        kind: ParameterKind::Duration,
-    },
-    &MetricInfo {
-        name: "service-time-p99",
-        doc: "99th percentile of the time from invocation to completion of operations that ended ok, over all seeds.",
-        higher_is_better: false,
-        kind: ParameterKind::Duration,
-    },
+    &count("attempts", "Attempts of clients per 1,000 operations over all seeds, rounded up."),
+    &share(
+        "invoked-ok-share",
+        "Share of the operations that clients invoked that ended ok, however late, over all seeds.",
+    ),
+    &time("latency-p50", "Median latency of operations from when they were due, over all seeds."),
+    &time(
+        "latency-p99",
+        "99th percentile of the latency of operations from when they were due, over all seeds.",
+    ),
+    &count("messages", "Messages per 1,000 operations over all seeds, rounded up."),
+    &share(
+        "ok-share",
+        "Share of the operations that were due that ended ok within their deadline, over all seeds.",
+    ),
+    &count(
+        "pages",
+        "Seeds in which an alert would have paged the on-call engineer, if the scenario has alerts.",
+    ),
+    &time(
+        "service-time-p50",
+        "Median time from invocation to completion of operations that ended ok, over all seeds.",
+    ),
+    &time(
+        "service-time-p99",
+        "99th percentile of the time from invocation to completion of operations that ended ok, over all seeds.",
+    ),
 ];
+
+const fn time(name: &'static str, doc: &'static str) -> MetricInfo {
+    MetricInfo { name, doc, higher_is_better: false, kind: ParameterKind::Duration }
+}
+
+const fn count(name: &'static str, doc: &'static str) -> MetricInfo {
+    MetricInfo { kind: ParameterKind::Integer { min: 0, max: i64::MAX }, ..time(name, doc) }
+}
+
+const fn share(name: &'static str, doc: &'static str) -> MetricInfo {
+    MetricInfo { name, doc, higher_is_better: true, kind: ParameterKind::PerMillion }
+}
 
 /// An unexpected finding with its seeds.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -83,6 +68,18 @@ pub struct Seen {
     pub replay: Option<String>,
     /// For an anomaly: when it first became visible in the first of them.
     pub at_ns: Option<u64>,
+}
+
+impl Seen {
+    /// Adds a seed. Returns whether it is the first one.
+    fn note(&mut self, seed: u64, text: String, replay: &str) -> bool {
+        let is_first = self.seeds.is_empty();
+        if is_first {
+            (self.text, self.replay) = (text, Some(replay.into()));
+        }
+        self.seeds.push(seed);
+        is_first
+    }
 }
 
 /// The results of a group: one scenario with one variant.
@@ -205,7 +202,7 @@ impl Tally {
         for (name, text) in problems(run) {
             let at_ns = first_of(run, &name).and_then(|anomaly| anomaly.at_ns);
             let seen = self.observed.seen.entry(name).or_default();
-            if note(seen, run, text) {
+            if seen.note(run.seed, text, &run.replay) {
                 (first, seen.at_ns) = (true, at_ns);
             }
         }
@@ -217,7 +214,7 @@ impl Tally {
                 true => &mut self.observed.stalled,
                 false => &mut self.observed.unknown,
             };
-            first |= note(seen.get_or_insert_default(), run, doubt.into());
+            first |= seen.get_or_insert_default().note(run.seed, doubt.into(), &run.replay);
         }
         if must_be_valid {
             self.measure_operations(run);
@@ -228,11 +225,7 @@ impl Tally {
 
     /// Records that the second run of a seed differed from the first one.
     pub fn differs(&mut self, seed: u64, text: String, replay: String) {
-        let seen = self.observed.different.get_or_insert_default();
-        if seen.seeds.is_empty() {
-            *seen = Seen { text, replay: Some(replay), ..Seen::default() };
-        }
-        seen.seeds.push(seed);
+        self.observed.different.get_or_insert_default().note(seed, text, &replay);
     }
 
     /// Records how many seeds ran twice.
@@ -324,7 +317,7 @@ impl Tally {
                 ),
             }
             if slo.pooled.is_some_and(|pooled| pooled.duplicates > 0) {
-                note(&mut self.duplicating, run, String::new());
+                self.duplicating.note(run.seed, String::new(), &run.replay);
             }
             if let Some(measured) = slo.measured {
                 let worst = self.observed.metrics.entry(slo.name.clone()).or_insert(measured);
@@ -374,16 +367,6 @@ fn first_of<'a>(run: &'a Run, code: &str) -> Option<&'a Anomaly> {
     run.anomalies().find(|anomaly| anomaly.code == code)
 }
 
-/// Adds the run to a finding. Returns whether it is the first one.
-fn note(seen: &mut Seen, run: &Run, text: String) -> bool {
-    let first = seen.seeds.is_empty();
-    if first {
-        *seen = Seen { text, replay: Some(run.replay.clone()), ..Seen::default() };
-    }
-    seen.seeds.push(run.seed);
-    first
-}
-
 #[cfg(test)]
 mod tests {
     use wrack_history::Run;
@@ -400,15 +383,7 @@ mod tests {
             let pooled =
                 Pooled { duplicates: *duplicates, effects: 20_000, at_most_per_million: 100 };
             all = Some(all.map_or(pooled, |all| all.and(pooled)));
-            let slo = Slo {
-                limit: None,
-                name: "duplicate-effects".into(),
-                objective: String::new(),
-                observed: String::new(),
-                met: None,
-                measured: None,
-                pooled: Some(pooled),
-            };
+            let slo = Slo { name: Pooled::METRIC.into(), pooled: Some(pooled), ..Slo::default() };
             tally.add(&Run {
                 seed,
                 expected: "valid".into(),

@@ -71,13 +71,9 @@ pub fn untested(run: &Run, active: &[usize]) -> String {
     if run.faults.is_empty() {
         return "The run had no faults".into();
     }
-    let named = active.iter().take(NAMED_MAX).map(|at| human::fault_in_time(&run.faults[*at]));
-    let more = (active.len() > NAMED_MAX).then(|| format!("{} more", active.len() - NAMED_MAX));
-    let list = if active.is_empty() {
-        "none".into()
-    } else {
-        text::list(&Vec::from_iter(named.chain(more)))
-    };
+    let named = active.iter().map(|at| human::fault_in_time(&run.faults[*at]));
+    let named = text::first_few(named, NAMED_MAX);
+    let list = if active.is_empty() { "none".into() } else { text::list(&named) };
     format!("Active faults: {list}. It was not tested which faults the anomaly needs")
 }
 

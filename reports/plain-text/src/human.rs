@@ -2,8 +2,6 @@
 //!
 //! Lines are not wrapped or coloured; the caller does that.
 
-use std::fmt::Write;
-
 use wrack_history::alert::Alert;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::run::Slo;
@@ -23,7 +21,9 @@ pub struct Links<'a> {
     pub replay: Option<&'a str>,
 }
 
-/// The whole report, ending with a line feed.
+/// The whole report, ending with a line feed. The first line is the verdict.
+///
+/// Bounds: at most 10 anomalies and 40 faults are listed; the others are counted.
 pub fn text(run: &Run, links: &Links<'_>) -> String {
     report(run, links, true)
 }
@@ -90,27 +90,12 @@ fn remarks(run: &Run) -> impl Iterator<Item = String> {
 
 /// Joins lines and replaces control characters by spaces.
 pub fn document(lines: Vec<String>) -> String {
-    let mut text = String::new();
-    for line in lines {
-        writeln!(text, "{}", plain(line.trim_end())).expect("a string takes every text");
-    }
-    text
+    lines.iter().map(|line| plain(line.trim_end()) + "\n").collect()
 }
 
 /// The verdict with its evidence or reason.
 fn first_line(run: &Run) -> String {
-    match run.verdict {
-        Verdict::Valid => format!("valid: 1 seed, {}", summary::evidence(run)),
-        Verdict::Unknown => {
-            let doubts = summary::doubts(run);
-            let reason = doubts.first().map_or("no reason given", String::as_str);
-            format!("unknown: {reason}")
-        }
-        Verdict::Invalid => format!(
-            "INVALID: {}",
-            summary::first_anomaly(run).map(summary::finding).unwrap_or_default()
-        ),
-    }
+    summary::verdict_line(run, &format!("1 seed, {}", summary::evidence(run)))
 }
 
 /// Below the first line: the cause, evidence, further reasons for doubt, and the expected result.
@@ -217,7 +202,7 @@ fn span(fault: &ResolvedFault) -> String {
     match (fault.injected_ns, fault.healed_ns) {
         (None, _) => "never injected".to_owned(),
         (Some(from), None) => format!("at {}", text::moment(from)),
-        (Some(from), Some(to)) => format!("{} to {}", text::moment(from), text::moment(to)),
+        (Some(from), Some(to)) => text::span(from, to),
     }
 }
 
@@ -253,12 +238,8 @@ fn alert(alert: &Alert) -> String {
         (Some(at), after, over) => {
             let after = after.map(|ns| format!(", {} after the first fault", text::moment(ns)));
             let over = over.map(|ns| format!(", resolved {} later", text::moment(ns)));
-            let at = text::moment(at);
-            format!(
-                "would have fired at {at}{}{}",
-                after.unwrap_or_default(),
-                over.unwrap_or_default()
-            )
+            let (after, over) = (after.unwrap_or_default(), over.unwrap_or_default());
+            format!("would have fired at {}{after}{over}", text::moment(at))
         }
     };
     format!("{severity:<8}{windows} at {rate}: {answer}")

@@ -74,12 +74,8 @@ fn examined(judgement: &Judgement) -> String {
 
 /// `1,480 reads on 5 keys`. Keys always come last.
 pub fn examined_counts(judgement: &Judgement) -> String {
-    let things: Vec<String> = judgement
-        .examined
-        .iter()
-        .filter(|(what, _)| *what != "keys")
-        .map(|(what, number)| text::counted(*number, what))
-        .collect();
+    let things = judgement.examined.iter().filter(|(what, _)| *what != "keys");
+    let things: Vec<String> = things.map(|(what, number)| text::counted(*number, what)).collect();
     match judgement.examined.get("keys") {
         Some(keys) if things.is_empty() => text::counted(*keys, "keys"),
         Some(keys) => format!("{} on {}", text::list(&things), text::counted(*keys, "keys")),
@@ -92,15 +88,10 @@ pub fn faults(run: &Run) -> String {
     let effective = run.faults.iter().filter(|fault| fault.effect > 0).count();
     // The others can still have caused an anomaly, such as by a failover before the first operation.
     let scope = if effective < run.faults.len() { " on open operations" } else { "" };
-    match run.faults.len() {
+    let (effective, all) = (text::count(effective as u64), run.faults.len() as u64);
+    match all {
         0 => "no faults".into(),
-        all => {
-            format!(
-                "{} of {} had an effect{scope}",
-                text::count(effective as u64),
-                text::counted(all as u64, "faults")
-            )
-        }
+        all => format!("{effective} of {} had an effect{scope}", text::counted(all, "faults")),
     }
 }
 
@@ -244,6 +235,19 @@ pub fn expected_not_found(run: &Run) -> bool {
     run.expected != "valid" && !run.expected.is_empty() && !run.found()
 }
 
+/// The verdict with its reason, or with this `evidence` if it is valid.
+pub fn verdict_line(run: &Run, evidence: &str) -> String {
+    match run.verdict {
+        Verdict::Valid => format!("valid: {evidence}"),
+        Verdict::Unknown => {
+            format!("unknown: {}", doubts(run).first().map_or("no reason given", String::as_str))
+        }
+        Verdict::Invalid => {
+            format!("INVALID: {}", first_anomaly(run).map(finding).unwrap_or_default())
+        }
+    }
+}
+
 /// The verdict as a headline: `VALID`.
 pub fn headline(verdict: Verdict) -> &'static str {
     match verdict {
@@ -299,14 +303,9 @@ fn promised(run: &Run) -> String {
 }
 
 /// Joins names to a list; of many names, only the first ones.
-fn named(mut names: Vec<String>) -> String {
+fn named(names: Vec<String>) -> String {
     const NAMES_MAX: usize = 6;
-    let left_out = names.len().saturating_sub(NAMES_MAX);
-    if left_out > 0 {
-        names.truncate(NAMES_MAX);
-        names.push(format!("{left_out} more"));
-    }
-    text::list(&names)
+    text::list(&text::first_few(names, NAMES_MAX))
 }
 
 #[cfg(test)]

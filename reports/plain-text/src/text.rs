@@ -58,6 +58,15 @@ pub fn list(items: &[String]) -> String {
     }
 }
 
+/// The first `most` items, and then the number of the others: `3 more`.
+pub fn first_few(items: impl IntoIterator<Item = String>, most: usize) -> Vec<String> {
+    let mut items = items.into_iter();
+    let mut few: Vec<String> = items.by_ref().take(most).collect();
+    let more = items.count();
+    few.extend((more > 0).then(|| format!("{more} more")));
+    few
+}
+
 /// Writes a duration with three significant digits: `1.23 ms`, `45.6 s`, `812 us`.
 pub fn short_duration(ns: u64) -> String {
     // Rounding comes first, so that 9.996 ms becomes 10.0 ms.
@@ -79,10 +88,12 @@ pub fn short_duration(ns: u64) -> String {
 
 /// Writes a point in time to the millisecond, or `never`.
 pub fn moment(ns: u64) -> String {
-    if ns == u64::MAX {
-        return "never".into();
-    }
-    wrack_history::duration::seconds(ns)
+    if ns == u64::MAX { "never".into() } else { wrack_history::duration::seconds(ns) }
+}
+
+/// Writes a span of time: `5.000 s to 12.000 s`.
+pub fn span(from_ns: u64, to_ns: u64) -> String {
+    format!("{} to {}", moment(from_ns), moment(to_ns))
 }
 
 /// Cuts a text after `chars_max` characters and marks the cut with `…`.

@@ -52,11 +52,10 @@ pub fn table(run: &Run) -> Vec<u8> {
 const TO_MEMORY: &str = "writing to memory succeeds";
 
 fn row(operation: &Operation, due_ns: u64, anomalies: &str) -> [String; 16] {
-    let details = operation.details.as_deref();
     let completed = (operation.complete != Moment::NEVER).then_some(operation.complete.ns);
     let took = completed.map(|ns| ns.saturating_sub(operation.invoke.ns));
     let number = |number: Option<u64>| number.map(|number| number.to_string()).unwrap_or_default();
-    let detail = |text: Option<&wrack_history::SmolStr>| text.map(ToString::to_string);
+    let details = operation.details.as_deref().cloned().unwrap_or_default();
     [
         operation.id.to_string(),
         operation.process.to_string(),
@@ -69,9 +68,9 @@ fn row(operation: &Operation, due_ns: u64, anomalies: &str) -> [String; 16] {
         operation.invoke.ns.to_string(),
         number(completed),
         number(took),
-        number(details.and_then(|details| details.attempts).map(u64::from)),
-        detail(details.and_then(|details| details.region.as_ref())).unwrap_or_default(),
-        detail(details.and_then(|details| details.error.as_ref())).unwrap_or_default(),
+        number(details.attempts.map(u64::from)),
+        details.region.unwrap_or_default().into(),
+        details.error.unwrap_or_default().into(),
         anomalies.into(),
         due_ns.to_string(),
     ]

@@ -88,84 +88,39 @@ fn panels(window: &str) -> Vec<Value> {
     let last = |name: String| format!("last_over_time({name}{{{CHOSEN}}}[{window}])");
     let of = |metric: &metric::Metric| last(metric.name.into());
     let total = |metric: &metric::Metric| last(format!("{}_total", metric.name));
+    let rate_by = |label: &str, metric: &metric::Metric| {
+        format!("sum by ({label}) (rate({}_total{{{CHOSEN}}}[{window}]))", metric.name)
+    };
+    let verdict = [(format!("{} == 1", of(&metric::VERDICT)), "{{wrack_verdict}}")];
+    let objectives = [(of(&metric::SLO_MET), "{{slo}} {{objective}}")];
+    let operations = [(rate_by("outcome", &metric::OPERATIONS), "{{outcome}}")];
+    let latency = [(quantile("0.5"), "p50"), (quantile("0.95"), "p95"), (quantile("0.99"), "p99")];
+    let due = [(rate_by("served", &metric::DUE), "{{served}}")];
+    let anomalies = [(total(&metric::ANOMALIES), "{{code}}")];
+    let faults = [(of(&metric::FAULT), "{{fault}} {{kind}} {{occurrence}}")];
+    let roles = [(format!("{} == 1", of(&metric::NODE_ROLE)), "{{node}} {{role}}")];
+    let [running, epochs] =
+        [metric::NODE_UP, metric::NODE_EPOCH].map(|metric| [(of(&metric), "{{node}}")]);
+    let alerts = [(of(&metric::ALERT), "{{severity}} {{windows}}")];
     vec![
-        panel(
-            "stat",
-            "Verdict",
-            [0, 0, 6, 4],
-            &[(format!("{} == 1", of(&metric::VERDICT)), "{{wrack_verdict}}")],
-        ),
+        panel("stat", "Verdict", [0, 0, 6, 4], &verdict),
         panel("stat", "As expected", [6, 0, 6, 4], &[(of(&metric::AS_EXPECTED), "as expected")]),
-        panel(
-            "stat",
-            "Objectives met",
-            [12, 0, 12, 4],
-            &[(of(&metric::SLO_MET), "{{slo}} {{objective}}")],
-        ),
-        panel(
-            "timeseries",
-            "Operations per second by outcome",
-            [0, 4, 12, 8],
-            &[(
-                format!(
-                    "sum by (outcome) (rate({}_total{{{CHOSEN}}}[{window}]))",
-                    metric::OPERATIONS.name
-                ),
-                "{{outcome}}",
-            )],
-        ),
-        panel(
-            "timeseries",
-            "Latency",
-            [12, 4, 12, 8],
-            &[(quantile("0.5"), "p50"), (quantile("0.95"), "p95"), (quantile("0.99"), "p99")],
-        ),
+        panel("stat", "Objectives met", [12, 0, 12, 4], &objectives),
+        panel("timeseries", "Operations per second by outcome", [0, 4, 12, 8], &operations),
+        panel("timeseries", "Latency", [12, 4, 12, 8], &latency),
         panel(
             "timeseries",
             "Due operations per second, by whether they were served",
             [0, 12, 6, 8],
-            &[(
-                format!("sum by (served) (rate({}_total{{{CHOSEN}}}[{window}]))", metric::DUE.name),
-                "{{served}}",
-            )],
+            &due,
         ),
         panel("timeseries", "Open operations", [6, 12, 6, 8], &[(of(&metric::OPEN), "open")]),
-        panel(
-            "timeseries",
-            "Anomalies",
-            [12, 12, 12, 8],
-            &[(total(&metric::ANOMALIES), "{{code}}")],
-        ),
-        panel(
-            "state-timeline",
-            "Faults",
-            [0, 20, 24, 6],
-            &[(of(&metric::FAULT), "{{fault}} {{kind}} {{occurrence}}")],
-        ),
-        panel(
-            "state-timeline",
-            "Node roles",
-            [0, 26, 24, 8],
-            &[(format!("{} == 1", of(&metric::NODE_ROLE)), "{{node}} {{role}}")],
-        ),
-        panel(
-            "state-timeline",
-            "Running nodes",
-            [0, 34, 12, 6],
-            &[(of(&metric::NODE_UP), "{{node}}")],
-        ),
-        panel(
-            "timeseries",
-            "Terms and epochs",
-            [12, 34, 12, 6],
-            &[(of(&metric::NODE_EPOCH), "{{node}}")],
-        ),
-        panel(
-            "state-timeline",
-            "Firing alerts",
-            [0, 40, 12, 6],
-            &[(of(&metric::ALERT), "{{severity}} {{windows}}")],
-        ),
+        panel("timeseries", "Anomalies", [12, 12, 12, 8], &anomalies),
+        panel("state-timeline", "Faults", [0, 20, 24, 6], &faults),
+        panel("state-timeline", "Node roles", [0, 26, 24, 8], &roles),
+        panel("state-timeline", "Running nodes", [0, 34, 12, 6], &running),
+        panel("timeseries", "Terms and epochs", [12, 34, 12, 6], &epochs),
+        panel("state-timeline", "Firing alerts", [0, 40, 12, 6], &alerts),
         panel("table", "Effect of each fault", [12, 40, 12, 6], &[(of(&metric::FAULT_EFFECT), "")]),
     ]
 }

@@ -6,9 +6,10 @@
 //!
 //! Source: OpenMetrics 1.0. This writer exists because no crate writes timestamps of samples.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{Display, Write as _};
 
+use wrack_history::fault::ResolvedFault;
 use wrack_history::gate::Unit;
 use wrack_history::served::due;
 use wrack_history::{Fact, FactRecord, Outcome, Run, SmolStr, Verdict};
@@ -226,29 +227,21 @@ impl Page {
     }
 
     fn faults(&mut self, run: &Run) {
-        let named: Vec<_> = run
-            .faults
-            .iter()
-            .map(|fault| (fault, format!("F{}", fault.id + 1), fault.occurrence.to_string()))
-            .collect();
+        let numbers =
+            |fault: &ResolvedFault| (format!("F{}", fault.id + 1), fault.occurrence.to_string());
         self.family(&metric::FAULT);
-        for (fault, id, occurrence) in &named {
+        for fault in &run.faults {
             let Some(from) = fault.injected_ns else { continue };
-            let labels =
-                [("fault", id.as_str()), ("occurrence", occurrence), ("kind", &fault.kind)];
-            let span = (from, fault.healed_ns.unwrap_or(u64::MAX));
-            self.spans(metric::FAULT.name, &labels, &[span]);
+            let (id, occurrence) = numbers(fault);
+            let labels = [("fault", &*id), ("occurrence", &occurrence), ("kind", &fault.kind)];
+            self.spans(metric::FAULT.name, &labels, &[(from, fault.healed_ns.unwrap_or(u64::MAX))]);
         }
         self.family(&metric::FAULT_EFFECT);
-        for (fault, id, occurrence) in &named {
-            let labels = [
-                ("fault", id.as_str()),
-                ("occurrence", occurrence),
-                ("kind", &fault.kind),
-                ("counts", &fault.unit),
-            ];
-            let end_ns = self.ticks.end_ns();
-            self.sample(metric::FAULT_EFFECT.name, &labels, fault.effect, end_ns);
+        for fault in &run.faults {
+            let ((id, occurrence), ResolvedFault { kind, unit, .. }) = (numbers(fault), fault);
+            let labels =
+                [("fault", &*id), ("occurrence", &occurrence), ("kind", kind), ("counts", unit)];
+            self.sample(metric::FAULT_EFFECT.name, &labels, fault.effect, self.ticks.end_ns());
         }
     }
 
@@ -352,15 +345,12 @@ fn down(facts: &[&FactRecord], end_ns: u64) -> Vec<(u64, u64)> {
 }
 
 /// All roles that a node claimed, each once.
-fn roles<'a>(facts: &[&'a FactRecord]) -> Vec<&'a SmolStr> {
+fn roles<'a>(facts: &[&'a FactRecord]) -> BTreeSet<&'a SmolStr> {
     let roles = facts.iter().filter_map(|record| match &record.fact {
         Fact::Role { role, .. } => Some(role),
         _ => None,
     });
-    let mut roles: Vec<_> = roles.collect();
-    roles.sort();
-    roles.dedup();
-    roles
+    roles.collect()
 }
 
 /// The role and epoch that a node claims at a moment. A crash or boot ends its role.

@@ -35,11 +35,8 @@ pub fn lines(run: &Run) -> String {
     let mut out = String::new();
     tracing.write(&mut out, "wrack", std::iter::once(tracing.run_span()));
     let operations = run.history.operations.iter().enumerate();
-    tracing.write(
-        &mut out,
-        "clients",
-        operations.map(|(place, operation)| tracing.operation_span(place, operation)),
-    );
+    let spans = operations.map(|(place, operation)| tracing.operation_span(place, operation));
+    tracing.write(&mut out, "clients", spans);
     let mut senders = BTreeMap::<NodeIndex, Vec<&Message>>::new();
     for message in &messages.list {
         senders.entry(message.from).or_default().push(message);
@@ -77,10 +74,8 @@ impl<'a> Tracing<'a> {
             }
         }
         let prefix = u64::from_str_radix(&run.trace_hash, 16).unwrap_or(0) | 1;
-        let completed = run.history.operations.iter().map(|one| one.complete.ns);
-        let last = completed.filter(|ns| *ns < u64::MAX).max().unwrap_or(0);
         let late = Demand::of(run).map(|demand| demand.late).unwrap_or_default();
-        Self { run, messages, prefix, end_ns: run.phases.end_ns.max(last), anomalies, late }
+        Self { run, messages, prefix, end_ns: super::ticks::end_of(run), anomalies, late }
     }
 
     /// Writes the spans of one resource in lines of at most [`SPANS_MAX`].
@@ -133,7 +128,7 @@ impl<'a> Tracing<'a> {
 
     fn run_span(&self) -> Span {
         let Run { scenario, variant, verdict, expected, title, .. } = self.run;
-        let faults = self.run.faults.iter().flat_map(fault_events).map(|(_, event)| event);
+        let faults = self.run.faults.iter().flat_map(fault_events);
         let anomalies = self.run.anomalies().map(anomaly_event);
         Span {
             trace_id: self.run_trace(),
@@ -157,7 +152,7 @@ impl<'a> Tracing<'a> {
             complete => complete.ns,
         };
         let shown = self.anomalies.get(&operation.id).into_iter().flatten();
-        let during = |(ns, _): &(u64, Event)| (operation.invoke.ns..=end_ns).contains(ns);
+        let during = |event: &Event| (operation.invoke.ns..=end_ns).contains(&event.time_unix_nano);
         let faults = self.run.faults.iter().flat_map(fault_events).filter(during);
         let answer = self.messages.answers.get(&place).map(|answer| &self.messages.list[*answer]);
         Span {
@@ -168,10 +163,7 @@ impl<'a> Tracing<'a> {
             start_time_unix_nano: operation.invoke.ns,
             end_time_unix_nano: end_ns,
             attributes: operation_words(operation, self.late.get(&operation.id).copied()),
-            events: faults
-                .map(|(_, event)| event)
-                .chain(shown.map(|one| anomaly_event(one)))
-                .collect(),
+            events: faults.chain(shown.map(|one| anomaly_event(one))).collect(),
             links: answer.map(|message| self.link_to(message, "answered by")).into_iter().collect(),
             status: Some(status(operation)),
             ..Default::default()
@@ -283,18 +275,17 @@ fn status(operation: &Operation) -> Status {
     Status { message, code }
 }
 
-/// The injection and the heal of a fault, each with its time.
-fn fault_events(fault: &ResolvedFault) -> Vec<(u64, Event)> {
-    let words = || {
-        vec![
+/// The injection and the heal of a fault.
+fn fault_events(fault: &ResolvedFault) -> impl Iterator<Item = Event> {
+    let times = [(fault.injected_ns, "injected"), (fault.healed_ns, "healed")];
+    times.into_iter().filter_map(|(ns, what)| {
+        let words = vec![
             word("wrack.fault", &fault.kind),
             word("wrack.detail", &fault.detail),
             word("wrack.effect", &text::effect(fault.effect, &fault.unit)),
-        ]
-    };
-    let named = |ns: u64, what: &str| (ns, event(ns, &format!("{} {what}", fault.kind), words()));
-    let injected = fault.injected_ns.map(|ns| named(ns, "injected"));
-    injected.into_iter().chain(fault.healed_ns.map(|ns| named(ns, "healed"))).collect()
+        ];
+        Some(event(ns?, &format!("{} {what}", fault.kind), words))
+    })
 }
 
 fn anomaly_event(anomaly: &Anomaly) -> Event {

@@ -17,9 +17,7 @@ pub(crate) struct Ticks {
 impl Ticks {
     /// Chooses an interval of at least one second that respects the limits for about `series` series.
     pub fn of(run: &Run, series: u64) -> Self {
-        let completed = run.history.operations.iter().map(|one| one.complete.ns);
-        let last = completed.filter(|ns| *ns < u64::MAX).max().unwrap_or(0);
-        let end_ns = run.phases.end_ns.max(last);
+        let end_ns = end_of(run);
         let most = (SAMPLES_MAX / series.max(1)).clamp(2, TICKS_MAX);
         Self { step_ns: end_ns.div_ceil(most).max(SECOND), end_ns }
     }
@@ -64,6 +62,12 @@ impl Ticks {
         }
         counts
     }
+}
+
+/// The end of a run, or its last completion if that is later.
+pub(super) fn end_of(run: &Run) -> u64 {
+    let completed = run.history.operations.iter().map(|one| one.complete.ns);
+    completed.filter(|ns| *ns < u64::MAX).fold(run.phases.end_ns, u64::max)
 }
 
 #[cfg(test)]

@@ -74,12 +74,8 @@ pub fn page(playlist: &Playlist, has_answers: bool) -> String {
     panels.push(Panel::new("roles", "Roles", Audience::OnCall, roles));
     panels.push(checks(&playlist.checks, has_answers));
     if !playlist.runbook.is_empty() {
-        panels.push(Panel::new(
-            "runbook",
-            "Runbook",
-            Audience::OnCall,
-            Runbook { stages: &playlist.runbook },
-        ));
+        let runbook = Runbook { stages: &playlist.runbook };
+        panels.push(Panel::new("runbook", "Runbook", Audience::OnCall, runbook));
     }
     panels.extend(
         playlist.steps.iter().zip(1..).map(|(step, number)| before(step, number, has_answers)),
@@ -87,11 +83,8 @@ pub fn page(playlist: &Playlist, has_answers: bool) -> String {
     panels.push(stops(&playlist.stops, has_answers));
     panels.push(notes::panel(""));
     let reader = if has_answers { "Facilitator" } else { "Briefing" };
-    frame::page(
-        &format!("{reader}: {}", text::label(&playlist.title)),
-        "gameday",
-        vec![Group::apart(panels)],
-    )
+    let title = format!("{reader}: {}", text::label(&playlist.title));
+    frame::page(&title, "gameday", vec![Group::apart(panels)])
 }
 
 fn head(playlist: &Playlist, has_answers: bool) -> Panel {

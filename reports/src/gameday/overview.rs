@@ -65,7 +65,7 @@ fn statement(day: &GameDay) -> String {
 
 fn row(step: &StepDone, number: usize, prefix: &str) -> Row {
     let StepDone { scenario, variant, expected, found, seeds, .. } = step;
-    let ran = step.example_seed.is_some();
+    let (ran, seeds) = (step.example_seed.is_some(), text::counted(*seeds, "seeds"));
     let hidden = if step.hidden { ", hidden from the participants" } else { "" };
     Row {
         number,
@@ -73,11 +73,7 @@ fn row(step: &StepDone, number: usize, prefix: &str) -> Row {
         title: step.title.clone(),
         what: format!("{scenario} {variant}{hidden}"),
         found: match ran {
-            true => format!(
-                "{} in {found} of {}",
-                text::shown(expected),
-                text::counted(*seeds, "seeds")
-            ),
+            true => format!("{} in {found} of {seeds}", text::shown(expected)),
             false => "not run".into(),
         },
         signals: step.signals.iter().map(|signal| described(signal, step)).collect(),
@@ -95,18 +91,12 @@ pub(super) fn described(signal: &SignalSeen, step: &StepDone) -> (Mark, String) 
         Standing::Unknown => Mark::doubt("unknown"),
         Standing::Open => Mark { kind: "none", word: "for participants" },
     };
+    let seen = format!("{what}: in {} of {}", signal.seeds, text::counted(step.seeds, "seeds"));
+    let seed = step.example_seed.unwrap_or(step.first_seed);
     let words = match (signal.standing, signal.at_ns) {
         (Standing::Open, _) => what,
-        (_, Some(ns)) => format!(
-            "{what}: in {} of {}, at {} with seed {}",
-            signal.seeds,
-            text::counted(step.seeds, "seeds"),
-            text::moment(ns),
-            step.example_seed.unwrap_or(step.first_seed)
-        ),
-        (_, None) => {
-            format!("{what}: in {} of {}", signal.seeds, text::counted(step.seeds, "seeds"))
-        }
+        (_, Some(ns)) => format!("{seen}, at {} with seed {seed}", text::moment(ns)),
+        (_, None) => seen,
     };
     (mark, words)
 }

@@ -48,11 +48,8 @@ pub fn page(day: &GameDay, runs: &[(usize, Run)]) -> String {
     }
     panels.push(Panel::new("lessons", "Lessons learned", Audience::OnCall, Blanks));
     panels.push(notes::panel(""));
-    frame::page(
-        &format!("Post-mortem: {}", text::label(&day.title)),
-        "gameday",
-        vec![Group::apart(panels)],
-    )
+    let title = format!("Post-mortem: {}", text::label(&day.title));
+    frame::page(&title, "gameday", vec![Group::apart(panels)])
 }
 
 fn after(step: &StepDone, number: usize, run: &Run) -> Panel {
@@ -87,29 +84,22 @@ fn described(step: &StepDone, run: &Run) -> Vec<(&'static str, String)> {
         let since = since.map(|ns| format!(", {} after the first fault", text::short_duration(ns)));
         format!("{}{}", text::moment(ns), since.unwrap_or_default())
     };
-    let mut described = vec![
+    let unknown = || "not determined automatically: see the report of this run".into();
+    let page = match called {
+        Some(alert) => format!("{} ({})", after(alert.fired_ns.unwrap_or(0)), alert.windows),
+        None if step.alerts.is_empty() => "the scenario has no alerts".into(),
+        None => "none would have fired".into(),
+    };
+    vec![
         ("Scenario", format!("{} {}, seed {}", step.scenario, step.variant, run.seed)),
         ("Result", summary::statement(run)),
-        (
-            "Cause",
-            cause::cause(run).unwrap_or_else(|| {
-                "not determined automatically: see the report of this run".into()
-            }),
-        ),
+        ("Cause", cause::cause(run).unwrap_or_else(unknown)),
         ("First fault", first_fault.map_or("none was injected".into(), text::moment)),
         ("First anomaly", diverged(run, after)),
-    ];
-    described.push((
-        "First page alert",
-        match called {
-            Some(alert) => format!("{} ({})", after(alert.fired_ns.unwrap_or(0)), alert.windows),
-            None if step.alerts.is_empty() => "the scenario has no alerts".into(),
-            None => "none would have fired".into(),
-        },
-    ));
-    described.push(("Last fault healed", healed.map_or("–".into(), after)));
-    described.push(("Recovery", recovered(step, run)));
-    described
+        ("First page alert", page),
+        ("Last fault healed", healed.map_or("–".into(), after)),
+        ("Recovery", recovered(step, run)),
+    ]
 }
 
 /// When the first anomaly became visible.

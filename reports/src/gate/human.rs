@@ -1,9 +1,9 @@
 //! A gate's decision as text for a terminal.
 
 use wrack_history::gate::{Finding, Gate, Level};
+use wrack_plain_text::human::document;
 
 use super::{heading, lines, place, total};
-use crate::human::document;
 
 /// A gate's decision as plain text for a terminal: findings, the most severe first, then a summary line.
 pub fn text(gate: &Gate) -> String {

@@ -44,8 +44,8 @@ struct Drawn<'a> {
 
 struct StoryStep {
     at: String,
-    /// CSS class and label.
-    kind: (&'static str, &'static str),
+    /// Its label, which is also its CSS class.
+    kind: &'static str,
     words: String,
 }
 
@@ -128,10 +128,10 @@ fn draw<'a>(context: &RunContext<'a>, number: usize, group: &[&'a Anomaly]) -> D
 
 fn described(step: &Step) -> StoryStep {
     let kind = match step.kind {
-        StepKind::Fault => ("fault", "fault"),
-        StepKind::Node => ("node", "node"),
-        StepKind::Client => ("client", "client"),
-        StepKind::Effect => ("effect", "effect"),
+        StepKind::Fault => "fault",
+        StepKind::Node => "node",
+        StepKind::Client => "client",
+        StepKind::Effect => "effect",
     };
     StoryStep { at: text::moment(step.ns), kind, words: text::sentence(&step.text) }
 }
@@ -163,9 +163,8 @@ fn about(context: &RunContext<'_>, group: &[&Anomaly]) -> Vec<String> {
     about.extend((group.len() > 1).then(|| format!("{} times", group.len())));
     about.extend(summary::keys(context.run, group));
     let nodes: BTreeSet<_> = group.iter().flat_map(|anomaly| &anomaly.nodes).collect();
-    let more = nodes.len().saturating_sub(NODES_MAX);
-    let named = nodes.into_iter().take(NODES_MAX).map(|node| text::node(context.run, *node));
-    let named: Vec<String> = named.chain((more > 0).then(|| format!("{more} more"))).collect();
+    let named =
+        text::first_few(nodes.iter().map(|node| text::node(context.run, **node)), NODES_MAX);
     about.extend((!named.is_empty()).then(|| format!("on {}", text::list(&named))));
     let first = if group.len() > 1 { "first " } else { "" };
     let at_ns = group[0].at_ns.filter(|_| context.timed);

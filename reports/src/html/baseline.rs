@@ -3,12 +3,11 @@
 //! A run is a function of scenario, variant, seed and version. If all four are equal, the runs are equal.
 //! If only the seed differs, differences may be chance, and the panel says so.
 
-use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use askama::Template;
 use wrack_history::gate::{Measured, Unit};
-use wrack_history::{Judgement, Run, Verdict, shell};
+use wrack_history::{Run, Verdict, shell};
 
 use super::about;
 use super::charts::Charts;
@@ -18,7 +17,7 @@ use super::panel::{Audience, Panel};
 use crate::blast::Blast;
 use crate::plot::Chart;
 use crate::plot::bins::{Bin, Bins, Quantiles};
-use crate::plot::lines::{self, Line, Lines};
+use crate::plot::lines::{Line, Lines};
 use crate::plot::time::{TimeAxis, tick_label};
 use crate::text;
 
@@ -68,17 +67,8 @@ pub(crate) fn panel(context: &RunContext<'_>, baseline: Option<&Run>) -> Option<
     Some(panel.counted(count))
 }
 
-fn name(run: &Run) -> String {
-    format!(
-        "{} {}, seed {}",
-        text::label(&run.scenario),
-        text::label(&run.variant),
-        run.whole_seed()
-    )
-}
-
 fn lead(baseline: &Run, run: &Run) -> String {
-    let name = name(baseline);
+    let name = super::name(baseline);
     if baseline.trace_hash == run.trace_hash && !run.trace_hash.is_empty() {
         return format!("The baseline, {name}, is identical to this run, event for event.");
     }
@@ -111,25 +101,16 @@ fn identity(baseline: &Run, run: &Run) -> Vec<[String; 3]> {
 
 /// The verdict and all guarantees of both runs.
 fn promises(baseline: &Run, run: &Run) -> Vec<Row> {
-    let of = |run: &Run| -> Vec<(String, Verdict, String)> {
-        let one = |one: &Judgement| {
-            let observed = one.observed.as_ref().map(|observed| text::label(observed));
-            (one.code.to_string(), one.verdict, observed.unwrap_or_default())
-        };
-        run.judgements.iter().map(one).collect()
+    let judgements = baseline.judgements.iter().chain(&run.judgements);
+    let codes: BTreeSet<&str> = judgements.map(|one| one.code.as_str()).collect();
+    let found = |run: &Run, code: &str| {
+        let one = run.judgements.iter().find(|one| one.code == code)?;
+        Some((one.verdict, text::label(one.observed.as_deref().unwrap_or_default())))
     };
-    let (before, now) = (of(baseline), of(run));
-    let codes: BTreeSet<&String> = before.iter().chain(&now).map(|(code, _, _)| code).collect();
-    let found = |all: &[(String, Verdict, String)], code: &String| {
-        let found = all.iter().find(|(other, _, _)| other == code);
-        found.map(|(_, verdict, observed)| (*verdict, observed.clone()))
-    };
-    let verdict =
-        row("Verdict", Some((baseline.verdict, String::new())), Some((run.verdict, String::new())));
-    let promised = codes
-        .into_iter()
-        .map(|code| row(&text::code_and_name(code), found(&before, code), found(&now, code)));
-    [verdict].into_iter().chain(promised).collect()
+    let whole = |run: &Run| Some((run.verdict, String::new()));
+    let promise = |code| row(&text::code_and_name(code), found(baseline, code), found(run, code));
+    let verdict = row("Verdict", whole(baseline), whole(run));
+    [verdict].into_iter().chain(codes.into_iter().map(promise)).collect()
 }
 
 /// Compares one guarantee: valid is better than unknown, and unknown is better than invalid.
@@ -143,13 +124,8 @@ fn row(what: &str, before: Option<(Verdict, String)>, now: Option<(Verdict, Stri
         (Some((before, _)), Some((now, _))) => by_order(now.cmp(before)),
         _ => Mark { kind: "none", word: "different" },
     };
-    Row {
-        what: what.into(),
-        before: described(&before),
-        now: described(&now),
-        change: String::new(),
-        mark,
-    }
+    let (before, now) = (described(&before), described(&now));
+    Row { what: what.into(), before, now, change: String::new(), mark }
 }
 
 /// Rates an order of the new value against the old one, if lower is better.
@@ -263,17 +239,13 @@ fn changed(before: u64, now: u64, unit: Unit) -> String {
 fn charts(context: &RunContext<'_>, baseline: &Run) -> Vec<Chart> {
     let width_ns = context.bins.width_ns;
     let before = Bins::within(&context.axis, width_ns, baseline);
-    let line = |name: &str, bins: &Bins, of: fn(&Bin) -> u64| Line {
-        name: name.into(),
-        points: Cow::Owned(bins.iter().map(|(ns, bin)| (ns, of(bin) as i64)).collect()),
-        ..Line::default()
+    let line = |name: &str, bins: &Bins, of: fn(&Bin) -> u64| {
+        Line::new(name, Vec::from_iter(bins.iter().map(|(ns, bin)| (ns, of(bin) as i64))))
     };
     let both = |of: fn(&Bin) -> u64| {
         vec![line("this run", &context.bins, of), line("baseline", &before, of)]
     };
-    let served = lines::chart(
-        &context.canvas(),
-        Lines {
+    let served = context.lines(Lines {
             id: "baseline-served",
             title: &format!("Successful operations in each {}", tick_label(width_ns)),
             caption: "Operations that ended ok in this run and in the baseline, by time of invocation. Shaded faults are those of this run.",
@@ -282,9 +254,7 @@ fn charts(context: &RunContext<'_>, baseline: &Run) -> Vec<Chart> {
             lines: both(|bin| bin.ok),
         },
     );
-    let slow = lines::chart(
-        &context.canvas(),
-        Lines {
+    let slow = context.lines(Lines {
             id: "baseline-latency",
             title: "99th percentile of latency",
             caption: "Latency in this run and in the baseline, by the time at which operations were due; 0 if there \

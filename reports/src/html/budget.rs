@@ -1,7 +1,5 @@
 //! The error budget: how much remained, how fast it burned, and which alerts would have fired.
 
-use std::borrow::Cow;
-
 use askama::Template;
 use wrack_history::gate::Unit;
 use wrack_history::picture::{Budget, Burn};
@@ -11,7 +9,7 @@ use super::charts::Charts;
 use super::context::RunContext;
 use super::mark::Mark;
 use super::panel::{Audience, Panel};
-use crate::plot::lines::{self, Line, Lines};
+use crate::plot::lines::{Line, Lines};
 use crate::text;
 
 #[derive(Template)]
@@ -93,21 +91,14 @@ fn times(tenths: i64) -> String {
 }
 
 fn remaining<'a>(context: &RunContext<'a>, budget: &'a Budget) -> Option<crate::plot::Chart> {
-    lines::chart(
-        &context.canvas(),
-        Lines {
-            id: "budget-left",
-            title: "Remaining error budget",
-            caption: "The remaining error budget of this run. Below 0 the budget is exceeded.",
-            unit: Unit::PerMillion,
-            limit: Some((0, "budget used up".into())),
-            lines: vec![Line {
-                name: "remaining".into(),
-                points: Cow::Borrowed(&budget.remaining),
-                ..Line::default()
-            }],
-        },
-    )
+    context.lines(Lines {
+        id: "budget-left",
+        title: "Remaining error budget",
+        caption: "The remaining error budget of this run. Below 0 the budget is exceeded.",
+        unit: Unit::PerMillion,
+        limit: Some((0, "budget used up".into())),
+        lines: vec![Line::new("remaining", &budget.remaining)],
+    })
 }
 
 fn burns(context: &RunContext<'_>, budget: &Budget) -> Option<crate::plot::Chart> {
@@ -115,12 +106,9 @@ fn burns(context: &RunContext<'_>, budget: &Budget) -> Option<crate::plot::Chart
         let threshold = i64::from(burn.threshold_tenths).max(1);
         let share = |(ns, tenths): &(u64, i64)| (*ns, tenths.saturating_mul(1_000_000) / threshold);
         let points: Vec<(u64, i64)> = burn.points.iter().map(share).collect();
-        let name = format!("{} ({})", burn.windows, burn.severity);
-        Line { name, points: points.into(), ..Line::default() }
+        Line::new(format!("{} ({})", burn.windows, burn.severity), points)
     };
-    lines::chart(
-        &context.canvas(),
-        Lines {
+    context.lines(Lines {
             id: "burn",
             title: "Burn rate relative to the alert threshold",
             caption: "The lower burn rate of each pair of windows, as a share of the alert threshold. Above 100% \

@@ -5,24 +5,21 @@ use wrack_history::picture::{Causes, Decisive};
 
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
-use crate::plot::lines::{self, Line, Lines};
+use crate::plot::lines::{Line, Lines};
 use crate::text;
 
 pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
     let causes = context.run.picture.causes.as_ref()?;
     let points: Vec<(u64, i64)> =
         causes.curve.iter().map(|one| (one.ns, one.per_million())).collect();
-    let chart = lines::chart(
-        &context.canvas(),
-        Lines {
-            id: "causes-over-time",
-            title: "Share of continuations that end in the anomaly",
-            caption: "The run was continued from several moments with other random draws.",
-            unit: Unit::PerMillion,
-            limit: None,
-            lines: vec![Line { name: "share".into(), points: points.into(), ..Line::default() }],
-        },
-    );
+    let chart = context.lines(Lines {
+        id: "causes-over-time",
+        title: "Share of continuations that end in the anomaly",
+        caption: "The run was continued from several moments with other random draws.",
+        unit: Unit::PerMillion,
+        limit: None,
+        lines: vec![Line::new("share", points)],
+    });
     context.charts("causes", "When it became likely", Audience::OnCall, &lead(causes), [chart])
 }
 

@@ -7,6 +7,7 @@ use super::panel::{Audience, Panel};
 use crate::blast::Blast;
 use crate::plot::band::{Band, bands};
 use crate::plot::bins::Bins;
+use crate::plot::lines::{self, Lines};
 use crate::plot::time::TimeAxis;
 use crate::plot::{Canvas, Chart, HEIGHT};
 
@@ -60,6 +61,11 @@ impl<'a> RunContext<'a> {
             return None;
         }
         Some(self.panel(name, title, audience, charts::Charts { lead, charts }))
+    }
+
+    /// A chart of values over time; `None` if no line has a point.
+    pub(crate) fn lines(&self, lines: Lines<'_>) -> Option<Chart> {
+        lines::chart(&self.canvas(), lines)
     }
 
     /// What all charts of this run share.

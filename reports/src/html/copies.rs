@@ -1,7 +1,5 @@
 //! Charts of replica lag, event lag, backlog and staleness.
 
-use std::borrow::Cow;
-
 use wrack_history::fact::{Incident, is_exclusive};
 use wrack_history::gate::Unit;
 use wrack_history::picture::{Series, series};
@@ -9,7 +7,7 @@ use wrack_history::{Fact, duration};
 
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
-use crate::plot::lines::{self, Line, Lines};
+use crate::plot::lines::{Line, Lines};
 use crate::plot::{Chart, cumulative};
 use crate::text;
 
@@ -55,17 +53,8 @@ const COUNTS: [(&str, &str, &str); 7] = [
 pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
     let mut charts = vec![staleness(context), lag(context), events(context)];
     charts.extend(COUNTS.map(|(name, title, caption)| {
-        lines(
-            context,
-            Lines {
-                id: name,
-                title,
-                caption,
-                unit: Unit::Count,
-                limit: None,
-                lines: of(context, name),
-            },
-        )
+        let lines = of(context, name);
+        context.lines(Lines { id: name, title, caption, unit: Unit::Count, limit: None, lines })
     }));
     charts.extend(distributions(context).map(Some));
     let lead = "Measured in simulated true time, which no node can see. Event lag is also shown as the clocks of the nodes measured it.";
@@ -75,9 +64,7 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
 
 /// Commit indices and clock offsets, which belong to the panel of nodes.
 pub(crate) fn of_nodes(context: &RunContext<'_>) -> [Option<Chart>; 2] {
-    let commits = lines(
-        context,
-        Lines {
+    let commits = context.lines(Lines {
             id: "commits",
             title: "Commit index",
             caption: "The highest committed index that each leader knew. Other nodes do not record it. A flat line \
@@ -87,9 +74,7 @@ pub(crate) fn of_nodes(context: &RunContext<'_>) -> [Option<Chart>; 2] {
             lines: commits(context),
         },
     );
-    let clocks = lines(
-        context,
-        Lines {
+    let clocks = context.lines(Lines {
             id: "clocks",
             title: "Clock offset",
             caption: "Offset of each node's wall clock from true time. Below 0 the clock is behind. Clocks without \
@@ -103,23 +88,20 @@ pub(crate) fn of_nodes(context: &RunContext<'_>) -> [Option<Chart>; 2] {
 }
 
 fn lag(context: &RunContext<'_>) -> Option<Chart> {
-    lines(
-        context,
-        Lines {
-            id: "replica-lag",
-            title: "Replica lag",
-            caption: "The age of the oldest change that a replica had not applied, in true time.",
-            unit: Unit::Ns,
-            limit: None,
-            lines: of(context, series::REPLICA_LAG),
-        },
-    )
+    context.lines(Lines {
+        id: "replica-lag",
+        title: "Replica lag",
+        caption: "The age of the oldest change that a replica had not applied, in true time.",
+        unit: Unit::Ns,
+        limit: None,
+        lines: of(context, series::REPLICA_LAG),
+    })
 }
 
 /// The series of this name, with words for the legend.
 fn named<'a>(context: &RunContext<'a>, name: &str, words: &str) -> Option<Line<'a>> {
     let found = context.run.picture.series.iter().find(|series| series.name == name)?;
-    Some(Line { name: words.into(), points: Cow::Borrowed(&found.points[..]), ..Line::default() })
+    Some(Line::new(words, &found.points))
 }
 
 fn staleness(context: &RunContext<'_>) -> Option<Chart> {
@@ -136,17 +118,14 @@ fn staleness(context: &RunContext<'_>) -> Option<Chart> {
     );
     let bound = judgement.bound.as_ref()?;
     let limit = duration::parse(bound).ok().and_then(|ns| i64::try_from(ns).ok());
-    lines(
-        context,
-        Lines {
-            id: "staleness",
-            title: "Staleness",
-            caption: &caption,
-            unit: Unit::Ns,
-            limit: limit.map(|ns| (ns, format!("promised bound, {bound}"))),
-            lines: both.into_iter().flatten().collect(),
-        },
-    )
+    context.lines(Lines {
+        id: "staleness",
+        title: "Staleness",
+        caption: &caption,
+        unit: Unit::Ns,
+        limit: limit.map(|ns| (ns, format!("promised bound, {bound}"))),
+        lines: both.into_iter().flatten().collect(),
+    })
 }
 
 fn events(context: &RunContext<'_>) -> Option<Chart> {
@@ -154,9 +133,7 @@ fn events(context: &RunContext<'_>) -> Option<Chart> {
         named(context, series::EVENT_LAG, "true lag"),
         named(context, series::EVENT_LAG_AS_SEEN, "lag by the clocks of the nodes"),
     ];
-    lines(
-        context,
-        Lines {
+    context.lines(Lines {
             id: "event-lag",
             title: "Event lag",
             caption: "Time from the commit of a change until a consumer had processed its event: the longest in \
@@ -168,21 +145,13 @@ fn events(context: &RunContext<'_>) -> Option<Chart> {
     )
 }
 
-fn lines(context: &RunContext<'_>, lines: Lines<'_>) -> Option<Chart> {
-    lines::chart(&context.canvas(), lines)
-}
-
 /// All series with this name, each labelled with its node.
 fn of<'a>(context: &RunContext<'a>, name: &str) -> Vec<Line<'a>> {
     let run = context.run;
     let found = run.picture.series.iter().filter(|series| series.name == name);
-    let line = |series: &'a Series| Line {
-        name: match series.node.and_then(|node| run.nodes.get(usize::from(node))) {
-            Some(node) => text::label(node),
-            None => "all".into(),
-        },
-        points: Cow::Borrowed(&series.points),
-        ends: Vec::new(),
+    let line = |series: &'a Series| {
+        let node = series.node.and_then(|node| run.nodes.get(usize::from(node)));
+        Line::new(node.map_or("all".into(), |node| text::label(node)), &series.points)
     };
     found.map(line).collect()
 }
@@ -213,7 +182,7 @@ fn distributions(context: &RunContext<'_>) -> impl Iterator<Item = Chart> {
         let id = context.id(&format!("distribution-{number}"));
         cumulative::chart(id, code, distribution)
     });
-    charts.take(DISTRIBUTIONS_MAX).collect::<Vec<_>>().into_iter()
+    charts.take(DISTRIBUTIONS_MAX)
 }
 
 #[cfg(test)]

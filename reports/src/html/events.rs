@@ -125,11 +125,8 @@ fn nodes(run: &Run, rows: &mut Vec<Event>) {
 fn anomalies(run: &Run, rows: &mut Vec<Event>) {
     for anomaly in summary::anomalies(run).into_iter().take(ANOMALIES_MAX) {
         if let Some(ns) = anomaly.at_ns {
-            let words = format!(
-                "{}: {}",
-                text::name_of(&anomaly.code),
-                text::clip(&anomaly.explanation, 220)
-            );
+            let explanation = text::clip(&anomaly.explanation, 220);
+            let words = format!("{}: {explanation}", text::name_of(&anomaly.code));
             rows.push(happened(ns, "anomaly", "anomaly", words));
         }
     }

@@ -42,9 +42,7 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
 }
 
 fn row(position: usize, fault: &ResolvedFault) -> Row {
-    let span = fault
-        .effect_span_ns
-        .map(|(first, last)| format!("{} to {}", text::moment(first), text::moment(last)));
+    let span = fault.effect_span_ns.map(|(first, last)| text::span(first, last));
     Row {
         label: label(position),
         kind: kind(fault),
@@ -75,11 +73,5 @@ fn nodes(fault: &ResolvedFault) -> String {
     if fault.nodes.iter().all(|name| fault.detail.contains(name.as_str())) {
         return String::new();
     }
-    let mut names: Vec<String> =
-        fault.nodes.iter().take(NODES_MAX).map(|name| text::label(name)).collect();
-    let left_out = fault.nodes.len().saturating_sub(NODES_MAX);
-    if left_out > 0 {
-        names.push(format!("{left_out} more"));
-    }
-    names.join(", ")
+    text::first_few(fault.nodes.iter().map(|name| text::label(name)), NODES_MAX).join(", ")
 }

@@ -1,7 +1,5 @@
 //! Operations by function: counts by outcome, throughput and latency.
 
-use std::borrow::Cow;
-
 use askama::Template;
 use wrack_history::gate::Unit;
 use wrack_history::served::due;
@@ -11,7 +9,7 @@ use super::charts::Charts;
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
 use crate::plot::bins::{Quantiles, quantiles};
-use crate::plot::lines::{self, Line, Lines};
+use crate::plot::lines::{Line, Lines};
 use crate::plot::time::tick_label;
 use crate::plot::{Chart, rate_label};
 use crate::text;
@@ -125,34 +123,20 @@ fn chart(context: &RunContext<'_>, functions: &[Function]) -> Option<Chart> {
     let width_ns = context.bins.width_ns;
     let mut lines = Vec::new();
     for outcome in OUTCOMES {
-        let occurred = functions.iter().filter(|function| function.sum(outcome) > 0);
-        lines.extend(occurred.map(|function| {
-            Line {
-                name: format!(
-                    "{} {}: {} in total",
-                    text::label(&function.name),
-                    text::outcome(outcome),
-                    text::count(function.sum(outcome))
-                ),
-                points: Cow::Owned(
-                    (0..)
-                        .map(|place: u64| place * width_ns)
-                        .zip(function.bins[outcome as usize].iter().map(|count| *count as i64))
-                        .collect(),
-                ),
-                ..Line::default()
-            }
-        }));
+        for function in functions.iter().filter(|function| function.sum(outcome) > 0) {
+            let (name, total) = (text::label(&function.name), text::count(function.sum(outcome)));
+            let name = format!("{name} {}: {total} in total", text::outcome(outcome));
+            let counts = (0..).zip(&function.bins[outcome as usize]);
+            let points = counts.map(|(place, count)| (place * width_ns, *count as i64));
+            lines.push(Line::new(name, Vec::from_iter(points)));
+        }
     }
-    lines::chart(
-        &context.canvas(),
-        Lines {
-            id: "by-function",
-            title: &format!("Operations by function and outcome, in each {}", tick_label(width_ns)),
-            caption: "The number of operations by time of invocation, function and outcome.",
-            unit: Unit::Count,
-            limit: None,
-            lines,
-        },
-    )
+    context.lines(Lines {
+        id: "by-function",
+        title: &format!("Operations by function and outcome, in each {}", tick_label(width_ns)),
+        caption: "The number of operations by time of invocation, function and outcome.",
+        unit: Unit::Count,
+        limit: None,
+        lines,
+    })
 }

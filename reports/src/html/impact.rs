@@ -83,9 +83,8 @@ fn silent(context: &RunContext<'_>) -> Option<Tile> {
         name: "No responses",
         value: format!("for {}", text::short_duration(longest.to_ns - longest.from_ns)),
         words: format!(
-            "from {} to {}; {} waited",
-            text::moment(longest.from_ns),
-            text::moment(longest.to_ns),
+            "from {}; {} waited",
+            text::span(longest.from_ns, longest.to_ns),
             text::counted(longest.operations, "operations"),
         ),
         status: "bad",

@@ -1,6 +1,7 @@
 //! The scenario file, with notes at the lines that matter for this run.
 
 use askama::Template;
+use wrack_history::run::Slo;
 use wrack_history::{Run, Verdict};
 
 use super::context::RunContext;
@@ -46,77 +47,44 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
     Some(panel.counted(format!("{} marked", text::counted(marked, "lines"))))
 }
 
-/// The kind of a table in the scenario file.
-enum Section {
-    /// The fault at this index.
-    Fault(usize),
-    /// The objective at this index.
-    Slo(usize),
-    /// The variant of this name.
-    Variant(String),
-    /// The guarantee of this code.
-    Guarantee(String),
-    Other,
-}
-
 /// A note for each line that is shown. The keys below a header share its note and show `″`.
 fn reasons(run: &Run, source: &str) -> Vec<String> {
-    let (mut faults, mut slos, mut open) = (0, 0, None);
-    let mut reasons = Vec::new();
-    for line in source.lines().take(LINES_MAX) {
+    let (mut faults, mut slos, mut open) = (0.., run.slos.iter(), None);
+    let reason = |line: &str| {
         let bare = line.split('#').next().unwrap_or("").trim();
-        if let Some(name) = bare.strip_prefix("[[").and_then(|rest| rest.strip_suffix("]]")) {
-            let section = match name.trim() {
-                "fault" => next(&mut faults, Section::Fault),
-                "slo" => next(&mut slos, Section::Slo),
-                _ => Section::Other,
-            };
-            open = why(run, &section);
-            reasons.push(open.clone().unwrap_or_default());
-            continue;
-        }
-        if let Some(name) = bare.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
-            let named =
-                |kind: &str| name.strip_prefix(kind).map(|rest| rest.trim_matches('"').to_owned());
-            let section = match (named("variants."), named("guarantees.")) {
-                (Some(variant), _) => Section::Variant(variant),
-                (_, Some(code)) => Section::Guarantee(code),
-                _ => Section::Other,
-            };
-            open = why(run, &section);
-            reasons.push(open.clone().unwrap_or_default());
-            continue;
-        }
-        let same = open.is_some() && !bare.is_empty();
-        reasons.push(if same { "″".into() } else { String::new() });
-    }
-    reasons
+        let Some(header) = in_brackets(bare) else {
+            return if open.is_some() && !bare.is_empty() { "″".into() } else { String::new() };
+        };
+        open = match in_brackets(header).map(str::trim) {
+            Some("fault") => faults.next().and_then(|number| fault(run, number)),
+            Some("slo") => slos.next().and_then(objective),
+            Some(_) => None,
+            None => table(run, header),
+        };
+        open.clone().unwrap_or_default()
+    };
+    source.lines().take(LINES_MAX).map(reason).collect()
 }
 
-fn next(count: &mut usize, section: fn(usize) -> Section) -> Section {
-    *count += 1;
-    section(*count - 1)
+fn in_brackets(text: &str) -> Option<&str> {
+    text.strip_prefix('[')?.strip_suffix(']')
 }
 
-fn why(run: &Run, section: &Section) -> Option<String> {
-    match section {
-        Section::Fault(number) => fault(run, *number),
-        Section::Slo(number) => {
-            let slo = run.slos.get(*number).filter(|slo| slo.met != Some(true))?;
-            let said = if slo.met.is_some() { "missed" } else { "unknown" };
-            Some(format!("{}: {said}", text::label(&slo.name)))
-        }
-        Section::Variant(name) => (*name == run.variant)
-            .then(|| format!("this run: expected {}", text::label(&run.expected))),
-        Section::Guarantee(code) => {
-            let broken = |one: &&wrack_history::Judgement| {
-                one.code == code.as_str() && one.verdict != Verdict::Valid
-            };
-            let judgement = run.judgements.iter().find(broken)?;
-            Some(format!("{code}: {}", judgement.verdict))
-        }
-        Section::Other => None,
+fn objective(slo: &Slo) -> Option<String> {
+    let said = if slo.met.is_some() { "missed" } else { "unknown" };
+    (slo.met != Some(true)).then(|| format!("{}: {said}", text::label(&slo.name)))
+}
+
+/// The note for the table of the run's variant, or of a guarantee that did not hold.
+fn table(run: &Run, header: &str) -> Option<String> {
+    let named = |kind: &str| header.strip_prefix(kind).map(|rest| rest.trim_matches('"'));
+    if named("variants.") == Some(&run.variant) {
+        return Some(format!("this run: expected {}", text::label(&run.expected)));
     }
+    let code = named("guarantees.")?;
+    let mut judgements = run.judgements.iter();
+    let broken = judgements.find(|one| one.code == code && one.verdict != Verdict::Valid)?;
+    Some(format!("{code}: {}", broken.verdict))
 }
 
 /// The faults that a `[[fault]]` entry injected. Entries are numbered in the order of the file.
@@ -146,15 +114,7 @@ mod tests {
     #[test]
     fn lines_of_the_variant_and_of_a_missed_objective_are_marked() {
         let source = "title = \"x\"\n\n[variants.reference]\nexpect = \"valid\"\n\n[[slo]]\nmetric = \"write-success\"\n";
-        let missed = Slo {
-            limit: None,
-            name: "write-success".into(),
-            objective: String::new(),
-            observed: String::new(),
-            met: Some(false),
-            measured: None,
-            pooled: None,
-        };
+        let missed = Slo { name: "write-success".into(), met: Some(false), ..Slo::default() };
         let run = Run {
             variant: "reference".into(),
             expected: "valid".into(),

@@ -163,13 +163,13 @@ struct PageData<'a> {
 impl PageData<'_> {
     fn page(&self, id: String, name: String, open: bool) -> Page {
         let (from, to) = self.range;
-        let messages: Vec<&Message> =
-            self.space_time.messages.iter().filter(|m| self.shows(m)).collect();
+        let is_sent = |message: &&Message| (from..=to).contains(&message.sent_ns);
+        let messages: Vec<&Message> = self.space_time.messages.iter().filter(is_sent).collect();
         let inside = |mark: &&Mark| (from..=to).contains(&mark.ns);
         let marks: Vec<&Mark> = self.space_time.marks.iter().filter(inside).collect();
         let lanes = self.lanes(&messages, &marks);
         let floor = HEAD + lanes.len() as u32 * LANE;
-        let summary = format!("{} to {}", text::moment(from), text::moment(to));
+        let summary = text::span(from, to);
         let count = text::counted(messages.len() as u64, "messages");
         let mut label_space = LabelSpace::default();
         let bars = self.bars(&lanes, &mut label_space);
@@ -191,24 +191,24 @@ impl PageData<'_> {
             spots,
             bars,
             rows: self.rows(&messages, &marks),
-            lanes: lanes
-                .iter()
-                .map(|(node, y)| Lane { name: text::node(self.run, *node), y: *y })
-                .collect(),
+            lanes: lanes.iter().map(|(node, y)| Lane { name: self.name(*node), y: *y }).collect(),
         }
     }
 
     /// The operations of the anomaly that are open in this range of time.
-    fn about(&self) -> String {
+    fn open(&self) -> impl Iterator<Item = &&Operation> {
         let (from, to) = self.range;
-        let here = self.named.iter().filter(|one| one.invoke.ns <= to && one.complete.ns >= from);
-        let words: Vec<String> = here.take(3).map(|one| text::operation(one, true)).collect();
+        self.named.iter().filter(move |one| one.invoke.ns <= to && one.complete.ns >= from)
+    }
+
+    fn about(&self) -> String {
+        let words: Vec<String> =
+            self.open().take(3).map(|one| text::operation(one, true)).collect();
         if words.is_empty() { String::new() } else { format!(": {}", words.join("; ")) }
     }
 
-    fn shows(&self, message: &Message) -> bool {
-        let (from, to) = self.range;
-        message.sent_ns <= to && message.sent_ns >= from
+    fn name(&self, node: u16) -> String {
+        text::node(self.run, node)
     }
 
     fn client_of(&self, operation: &Operation) -> u16 {
@@ -237,7 +237,6 @@ impl PageData<'_> {
 
     /// The drawn processes with their vertical positions: nodes first, then clients.
     fn lanes(&self, messages: &[&Message], marks: &[&Mark]) -> BTreeMap<u16, u32> {
-        let (from, to) = self.range;
         let mut weight = BTreeMap::<u16, usize>::new();
         for message in messages {
             for node in [message.from, message.to] {
@@ -247,7 +246,7 @@ impl PageData<'_> {
         for mark in marks {
             *weight.entry(mark.node).or_default() += 2;
         }
-        for one in self.named.iter().filter(|one| one.invoke.ns <= to && one.complete.ns >= from) {
+        for one in self.open() {
             *weight.entry(self.client_of(one)).or_default() += 10_000;
         }
         let mut all: Vec<(usize, u16)> =
@@ -278,9 +277,7 @@ impl PageData<'_> {
     }
 
     fn bars(&self, lanes: &BTreeMap<u16, u32>, label_space: &mut LabelSpace) -> Vec<Bar> {
-        let (from, to) = self.range;
-        let here = self.named.iter().filter(|one| one.invoke.ns <= to && one.complete.ns >= from);
-        let bars = here.filter_map(|operation| {
+        let bars = self.open().filter_map(|operation| {
             let y = *lanes.get(&self.client_of(operation))?;
             let (x, end) = (self.x(operation.invoke.ns), self.x(operation.complete.ns));
             let label = text::operation(operation, true);
@@ -293,9 +290,8 @@ impl PageData<'_> {
                 y: y - 6,
                 width: px((end - x).max(4.0)),
                 words: format!(
-                    "{label}, {} to {}",
-                    text::moment(operation.invoke.ns),
-                    text::moment(operation.complete.ns)
+                    "{label}, {}",
+                    text::span(operation.invoke.ns, operation.complete.ns)
                 ),
                 label,
                 label_x: px(if at_end { end } else { x }),
@@ -319,12 +315,7 @@ impl PageData<'_> {
             Some(Spot {
                 x: px(x),
                 y,
-                words: format!(
-                    "{} {}: {}",
-                    text::moment(mark.ns),
-                    text::node(self.run, mark.node),
-                    mark.text
-                ),
+                words: format!("{} {}: {}", text::moment(mark.ns), self.name(mark.node), mark.text),
                 label: label.map(|(x, y)| (px(x), y, words)),
             })
         };
@@ -383,13 +374,8 @@ impl PageData<'_> {
             (false, Some(ns)) => format!("delivered {}", text::moment(ns)),
             (false, None) => "still in flight".into(),
         };
-        format!(
-            "{} to {}, sent {}, {end}: {}",
-            text::node(self.run, message.from),
-            text::node(self.run, message.to),
-            text::moment(message.sent_ns),
-            message.text
-        )
+        let (from, to) = (self.name(message.from), self.name(message.to));
+        format!("{from} to {to}, sent {}, {end}: {}", text::moment(message.sent_ns), message.text)
     }
 
     /// The page as table rows, in order of time.
@@ -401,20 +387,13 @@ impl PageData<'_> {
                 (false, Some(ns)) => text::moment(ns),
                 (false, None) => "–".into(),
             };
-            let ends = format!(
-                "{} → {}",
-                text::node(self.run, message.from),
-                text::node(self.run, message.to)
-            );
+            let ends = format!("{} → {}", self.name(message.from), self.name(message.to));
             let sent = text::moment(message.sent_ns);
             rows.push((message.sent_ns, [sent, ends, end, message.text.to_string()]));
         }
         for mark in marks {
             let at = text::moment(mark.ns);
-            rows.push((
-                mark.ns,
-                [at, text::node(self.run, mark.node), "–".into(), mark.text.to_string()],
-            ));
+            rows.push((mark.ns, [at, self.name(mark.node), "–".into(), mark.text.to_string()]));
         }
         rows.sort_by_key(|(ns, _)| *ns);
         rows.into_iter().map(|(_, row)| row).collect()

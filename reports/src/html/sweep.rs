@@ -154,25 +154,17 @@ fn head(sweep: &Sweep) -> Head {
 }
 
 fn statement(sweep: &Sweep, runs: u64, failures: u64) -> String {
-    let whole = format!(
-        "{} of {}",
-        text::counted(runs, "runs"),
-        text::counted(sweep.groups.len() as u64, "groups")
-    );
+    let groups = text::counted(sweep.groups.len() as u64, "groups");
     let kinds = match sweep.clusters.len() {
         0 => "no anomaly".into(),
         1 => "1 kind of failure".into(),
         all => format!("{all} kinds of failure"),
     };
-    match failures {
-        0 => format!("{whole}; no unexpected result; {kinds}."),
-        failures => {
-            format!(
-                "{whole}; {} with an unexpected result; {kinds}.",
-                text::counted(failures, "runs")
-            )
-        }
-    }
+    let unexpected = match failures {
+        0 => "no unexpected result".into(),
+        failures => format!("{} with an unexpected result", text::counted(failures, "runs")),
+    };
+    format!("{} of {groups}; {unexpected}; {kinds}.", text::counted(runs, "runs"))
 }
 
 fn map(sweep: &Sweep) -> Map {
@@ -189,11 +181,8 @@ fn one_map(sweep: &Sweep, number: usize, group: &SweepGroup) -> OneMap {
     let of = |one: &&SweepCluster| one.scenario == group.scenario && one.variant == group.variant;
     for cluster in sweep.clusters.iter().filter(of) {
         let class = if cluster.expected { "seed-wanted" } else { "seed-bad" };
-        rows.push((
-            format!("{} {}", text::name_of(&cluster.code), cluster.shape),
-            class,
-            &cluster.seeds,
-        ));
+        let name = format!("{} {}", text::name_of(&cluster.code), cluster.shape);
+        rows.push((name, class, &cluster.seeds));
     }
     rows.retain(|(_, _, seeds)| !seeds.is_empty());
     let described: Vec<String> = rows

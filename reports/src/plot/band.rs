@@ -13,7 +13,7 @@ pub(crate) const FAULTS_MAX: usize = 200;
 const DETAIL_CHARS_MAX: usize = 160;
 
 /// One fault, as all drawings show it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Band {
     /// The fault's number in the table of faults: `F1`.
     pub(crate) label: String,
@@ -50,17 +50,7 @@ pub(crate) fn bands(run: &Run) -> Vec<Band> {
 
 /// The time spans in which any fault is active. Overlapping faults are merged into one area.
 pub(super) fn covered(bands: &[Band], axis: &TimeAxis) -> Vec<(u64, u64)> {
-    let mut spans: Vec<(u64, u64)> =
-        bands.iter().map(|band| axis.visible(band.from_ns, band.to_ns)).collect();
-    spans.sort_unstable();
-    let mut covered: Vec<(u64, u64)> = Vec::new();
-    for (from, to) in spans {
-        match covered.last_mut() {
-            Some((_, end)) if from <= *end => *end = to.max(*end),
-            _ => covered.push((from, to)),
-        }
-    }
-    covered
+    super::merged(bands.iter().map(|band| axis.visible(band.from_ns, band.to_ns)).collect(), 0)
 }
 
 /// A fault without a heal ends with its last effect, or immediately if it had none.
@@ -90,16 +80,7 @@ mod tests {
 
     #[test]
     fn overlapping_faults_are_one_area() {
-        let band = |(from_ns, to_ns)| Band {
-            label: String::new(),
-            kind: String::new(),
-            detail: String::new(),
-            effect: String::new(),
-            words: String::new(),
-            from_ns,
-            to_ns,
-            had_effect: true,
-        };
+        let band = |(from_ns, to_ns)| Band { from_ns, to_ns, ..Band::default() };
         let phases = Phases { end_ns: 1_000, ..Phases::default() };
         let axis = TimeAxis::of(&Run { phases, ..Run::default() });
         let bands = [(500, 600), (100, 300), (200, 250), (300, 400)].map(band);

@@ -1,11 +1,10 @@
 //! The chart of the blast radius: the share of affected operations, clients and keys over time.
 
-use plotters::prelude::{PathElement, Polygon};
-use plotters::style::Color;
+use plotters::prelude::Polygon;
 
 use super::table::Table;
 use super::time::tick_label;
-use super::{Canvas, Chart, FINE, Key, NEVER_FAILS, Name, ValueAxis, color, draw};
+use super::{Canvas, Chart, Key, NEVER_FAILS, Name, ValueAxis, color, draw, draw_curve};
 use crate::blast::{Affected, Blast};
 use crate::plot::bins::Bins;
 use crate::text;
@@ -19,17 +18,14 @@ pub(crate) fn chart(canvas: &Canvas<'_>, bins: &Bins, blast: &Blast) -> Option<C
     let id = canvas.id("blast");
     let name = Name { id: &id, title: "Blast radius over time", description: &caption };
     let end_ns = canvas.axis.end_ns;
-    let svg = draw(&name, canvas, &value_axis(), |plane| {
+    let svg = draw(&name, canvas, &ValueAxis::of_shares(), |plane| {
         for (class, of) in [("info", slow as fn(&Affected) -> u64), ("fail", failed)] {
             let mut outline = steps(bins, blast, of, end_ns);
             outline.extend([(end_ns, 0), (0, 0)]);
             plane.draw_series([Polygon::new(outline, color(class))]).expect(NEVER_FAILS);
         }
-        for (class, of) in [("p50", clients as fn(&Affected) -> u64), ("p95", keys)] {
-            let style = color(class).stroke_width(2 * FINE);
-            let path = PathElement::new(steps(bins, blast, of, end_ns), style);
-            plane.draw_series([path]).expect(NEVER_FAILS);
-        }
+        draw_curve(plane, "p50", vec![steps(bins, blast, clients, end_ns)]);
+        draw_curve(plane, "p95", vec![steps(bins, blast, keys, end_ns)]);
     });
     let whole = &blast.whole;
     Some(Chart {
@@ -83,15 +79,6 @@ fn clients(affected: &Affected) -> u64 {
 
 fn keys(affected: &Affected) -> u64 {
     share(affected.keys, affected.keys_all)
-}
-
-fn value_axis() -> ValueAxis<'static> {
-    ValueAxis {
-        from: 0,
-        to: 1_040,
-        ticks: vec![0, 250, 500, 750, 1_000],
-        label: Box::new(|mille| format!("{}%", mille / 10)),
-    }
 }
 
 fn steps(bins: &Bins, blast: &Blast, of: fn(&Affected) -> u64, end_ns: u64) -> Vec<(u64, u64)> {

@@ -1,8 +1,7 @@
 //! Cumulative distributions: the share of values up to each size.
 
 use askama::Template;
-use plotters::prelude::PathElement;
-use plotters::style::Color;
+
 use wrack_history::gate::Unit;
 use wrack_history::verdict::Distribution;
 
@@ -10,7 +9,7 @@ use super::lines::written;
 use super::rows::{Tick, px};
 use super::table::Table;
 use super::time::{LEFT, RIGHT, WIDTH};
-use super::{Chart, Drawing, FINE, Key, NEVER_FAILS, Name, ValueAxis, color, draw_axes, layer};
+use super::{Chart, Drawing, Key, NEVER_FAILS, Name, ValueAxis, draw_axes, draw_curve, layer};
 use crate::text;
 
 /// Units for each power of ten, so that the logarithmic axis has integer coordinates.
@@ -34,12 +33,7 @@ pub(crate) fn chart(id: String, of: &str, distribution: &Distribution) -> Option
         (((libm::log10(value.max(1) as f64) - f64::from(low)) * DECADE).max(0.0)) as u64
     };
     let end = u64::from(high - low) * DECADE as u64;
-    let value_axis = ValueAxis {
-        from: 0,
-        to: 1_040,
-        ticks: vec![0, 250, 500, 750, 1_000],
-        label: Box::new(|mille| format!("{}%", mille / 10)),
-    };
+    let value_axis = ValueAxis::of_shares();
     let (mut seen, mut path) = (0, vec![(0, 0)]);
     for (bound, count) in &distribution.bins {
         path.push((across((*bound).min(distribution.max)), share(seen, all)));
@@ -51,22 +45,15 @@ pub(crate) fn chart(id: String, of: &str, distribution: &Distribution) -> Option
         name: &Name { id: &id, title: &title, description: &caption },
         still: layer((end, super::HEIGHT), &value_axis, |plane| draw_axes(plane, &value_axis)),
         moving: layer((end, super::HEIGHT), &value_axis, |plane| {
-            let style = color("l1").stroke_width(2 * FINE);
-            plane.draw_series([PathElement::new(path, style)]).expect(NEVER_FAILS);
+            draw_curve(plane, "l1", vec![path])
         }),
         ticks: ticks(low, high, unit),
         height: super::HEIGHT,
         over_time: false,
     };
     let svg = drawing.render().expect(NEVER_FAILS);
-    Some(Chart {
-        id,
-        title,
-        caption,
-        legend: vec![legend(distribution, unit)],
-        svg,
-        table: table(distribution, unit),
-    })
+    let (legend, table) = (vec![legend(distribution, unit)], table(distribution, unit));
+    Some(Chart { id, title, caption, legend, svg, table })
 }
 
 fn signed(value: u64) -> i64 {

@@ -1,12 +1,9 @@
 //! The chart of latency over time.
 
-use plotters::prelude::PathElement;
-use plotters::style::Color;
-
 use super::bins::{Bins, Quantiles};
 use super::table::Table;
 use super::time::tick_label;
-use super::{Canvas, Chart, FINE, Key, NEVER_FAILS, Name, ValueAxis, color, draw};
+use super::{Canvas, Chart, Key, Name, ValueAxis, draw, draw_curve};
 use crate::text;
 
 struct Curve {
@@ -39,10 +36,7 @@ pub(crate) fn chart(canvas: &Canvas<'_>, bins: &Bins) -> Option<Chart> {
     let end_ns = canvas.axis.end_ns;
     let svg = draw(&name, canvas, &value_axis(bins), |plane| {
         for curve in CURVES.iter().rev() {
-            let style = color(curve.class).stroke_width(2 * FINE);
-            let paths =
-                steps(bins, curve.of, end_ns).into_iter().map(|path| PathElement::new(path, style));
-            plane.draw_series(paths).expect(NEVER_FAILS);
+            draw_curve(plane, curve.class, steps(bins, curve.of, end_ns));
         }
     });
     Some(Chart { id, title: "Latency".into(), caption, legend, svg, table: table(bins) })

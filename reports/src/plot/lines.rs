@@ -8,7 +8,9 @@ use wrack_history::gate::Unit;
 
 use super::table::Table;
 use super::time::tick_label;
-use super::{Canvas, Chart, FINE, Key, NEVER_FAILS, Name, ValueAxis, color, draw, round_step};
+use super::{
+    Canvas, Chart, FINE, Key, NEVER_FAILS, Name, ValueAxis, color, draw, draw_curve, round_step,
+};
 use crate::text;
 
 /// Maximum number of lines, which differ in colour and dashes; the others are counted.
@@ -17,7 +19,6 @@ const LINES_MAX: usize = 6;
 const ROWS_MAX: usize = 300;
 const CLASSES: [&str; LINES_MAX] = ["l1", "l2", "l3", "l4", "l5", "l6"];
 
-#[derive(Default)]
 pub(crate) struct Line<'a> {
     /// The name in the legend.
     pub(crate) name: String,
@@ -25,6 +26,13 @@ pub(crate) struct Line<'a> {
     pub(crate) points: Cow<'a, [(u64, i64)]>,
     /// Ascending times after which the value is unknown until the next point.
     pub(crate) ends: Vec<u64>,
+}
+
+impl<'a> Line<'a> {
+    /// A line whose values are known until the end.
+    pub(crate) fn new(name: impl Into<String>, points: impl Into<Cow<'a, [(u64, i64)]>>) -> Self {
+        Self { name: name.into(), points: points.into(), ends: Vec::new() }
+    }
 }
 
 pub(crate) struct Lines<'a> {
@@ -65,17 +73,13 @@ pub(crate) fn chart(canvas: &Canvas<'_>, lines: Lines<'_>) -> Option<Chart> {
             plane.draw_series([PathElement::new(ends, style)]).expect(NEVER_FAILS);
         }
         for (line, class) in drawn.iter().zip(CLASSES).rev() {
-            let style = color(class).stroke_width(2 * FINE);
-            let paths = steps(line, &scale, end_ns);
-            let paths = paths.into_iter().map(|path| PathElement::new(path, style));
-            plane.draw_series(paths).expect(NEVER_FAILS);
+            draw_curve(plane, class, steps(line, &scale, end_ns));
         }
     });
-    let mut legend: Vec<Key> = drawn
-        .iter()
-        .zip(CLASSES)
-        .map(|(line, class)| Key::line(class, format!("{}{}", line.name, most(line, lines.unit))))
-        .collect();
+    let key = |(line, class): (&&Line<'_>, _)| {
+        Key::line(class, line.name.clone() + &most(line, lines.unit))
+    };
+    let mut legend: Vec<Key> = drawn.iter().zip(CLASSES).map(key).collect();
     legend.extend(lines.limit.as_ref().map(|(_, name)| Key::line("limit", name.clone())));
     let more = match left_out {
         0 => String::new(),
@@ -191,8 +195,7 @@ mod tests {
     fn unknown_values_interrupt_a_line() {
         let scale = Scale::over(0, 9, Unit::Count);
         let check = |ends: &[u64], expected: &[&[(u64, u64)]]| {
-            let points = vec![(10, 1), (20, 2), (60, 5)].into();
-            let line = Line { points, ends: ends.into(), ..Line::default() };
+            let line = Line { ends: ends.into(), ..Line::new("", vec![(10, 1), (20, 2), (60, 5)]) };
             assert_eq!(steps(&line, &scale, 90), expected);
         };
         let whole = [(10, 1), (20, 1), (20, 2), (60, 2), (60, 5), (90, 5)];

@@ -3,10 +3,10 @@
 use wrack_history::fact::is_exclusive;
 use wrack_history::{Fact, FactRecord, Run, SmolStr};
 
-use super::rows::{Row, Rows, Segment, draw};
+use super::rows::{Row, Segment, draw};
 use super::table::Table;
 use super::time::TimeAxis;
-use super::{Canvas, Chart, Key};
+use super::{Canvas, Chart, Key, Name};
 use crate::text;
 
 const NODES_MAX: usize = 24;
@@ -29,14 +29,8 @@ pub(crate) fn chart(run: &Run, canvas: &Canvas<'_>) -> Option<Chart> {
     }
     let caption = caption(servers);
     let id = canvas.id("nodes-over-time");
-    let svg = draw(Rows {
-        id: &id,
-        title: "Nodes over time",
-        description: &caption,
-        axis,
-        bands: canvas.bands,
-        rows: rows(&lanes, axis),
-    });
+    let name = Name { id: &id, title: "Nodes over time", description: &caption };
+    let svg = draw(&name, axis, canvas.bands, rows(&lanes, axis));
     Some(Chart {
         id,
         title: "Role and state".into(),
@@ -62,6 +56,7 @@ fn caption(servers: usize) -> String {
 }
 
 /// The state of a node for a span of time.
+#[derive(Clone)]
 struct Span {
     from_ns: u64,
     to_ns: u64,
@@ -119,11 +114,7 @@ fn legible(spans: &[Span], least_ns: u64) -> Vec<Span> {
                 last.to_ns = span.to_ns;
                 last.state = State::Changing;
             }
-            _ => legible.push(Span {
-                from_ns: span.from_ns,
-                to_ns: span.to_ns,
-                state: span.state.clone(),
-            }),
+            _ => legible.push(span.clone()),
         }
     }
     legible
@@ -145,12 +136,7 @@ fn segment(name: &str, span: &Span) -> Segment {
         from_ns: span.from_ns,
         to_ns: span.to_ns,
         class: class(&span.state),
-        words: format!(
-            "{}: {words}, {} to {}",
-            text::label(name),
-            text::moment(span.from_ns),
-            text::moment(span.to_ns)
-        ),
+        words: format!("{}: {words}, {}", text::label(name), text::span(span.from_ns, span.to_ns)),
         labels: match &span.state {
             // If there is no space for both, the epoch is more useful than the role.
             State::Role(_, epoch) if *epoch > 0 => vec![words, epoch.to_string()],

@@ -3,6 +3,7 @@
 use askama::Template;
 
 use super::band::{Band, covered};
+use super::svg::Name;
 use super::time::{LEFT, RIGHT, TimeAxis, WIDTH, tick_label};
 use crate::text;
 
@@ -37,22 +38,10 @@ pub(crate) struct Segment {
     pub(crate) words: String,
 }
 
-pub(crate) struct Rows<'a> {
-    pub(crate) id: &'a str,
-    pub(crate) title: &'a str,
-    pub(crate) description: &'a str,
-    pub(crate) axis: &'a TimeAxis,
-    /// Faults that are shaded behind the rows.
-    pub(crate) bands: &'a [Band],
-    pub(crate) rows: Vec<Row>,
-}
-
 #[derive(Template)]
 #[template(path = "rows.html")]
 struct Drawing<'a> {
-    id: &'a str,
-    title: &'a str,
-    description: &'a str,
+    name: &'a Name<'a>,
     width: u32,
     height: u32,
     left: u32,
@@ -101,21 +90,19 @@ struct DrawnLabel {
     text: String,
 }
 
-pub(crate) fn draw(rows: Rows<'_>) -> String {
-    let axis = rows.axis;
-    let floor = TOP + rows.rows.len() as u32 * (ROW_HEIGHT + ROW_GAP);
+/// Draws the rows, with these faults shaded behind them.
+pub(super) fn draw(name: &Name<'_>, axis: &TimeAxis, bands: &[Band], rows: Vec<Row>) -> String {
+    let floor = TOP + rows.len() as u32 * (ROW_HEIGHT + ROW_GAP);
     let drawing = Drawing {
-        id: rows.id,
-        title: rows.title,
-        description: rows.description,
+        name,
         width: WIDTH,
         height: floor + FOOT,
         left: LEFT,
         right: WIDTH - RIGHT,
         floor,
-        behind: behind(axis, rows.bands),
+        behind: behind(axis, bands),
         ticks: ticks(axis),
-        rows: (0..).zip(rows.rows).map(|(index, row)| drawn_row(axis, index, row)).collect(),
+        rows: (0..).zip(rows).map(|(index, row)| drawn_row(axis, index, row)).collect(),
     };
     drawing.render().expect("a template renders into memory")
 }

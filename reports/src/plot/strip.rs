@@ -3,9 +3,9 @@
 use wrack_history::Run;
 
 use super::band::Band;
-use super::rows::{Row, Rows, Segment, draw, reach};
+use super::rows::{Row, Segment, draw, reach};
 use super::table::Table;
-use super::{Canvas, Chart, Key};
+use super::{Canvas, Chart, Key, Name};
 use crate::{alerts, summary, text};
 
 /// Maximum number of marked anomalies.
@@ -25,14 +25,8 @@ pub(crate) fn chart(canvas: &Canvas<'_>, run: &Run) -> Option<Chart> {
     let caption = "Phases and faults of the run, times at which anomalies became visible, and alerts that would \
                    have fired. The other charts show the same faults as shaded areas.";
     let id = canvas.id("phases");
-    let svg = draw(Rows {
-        id: &id,
-        title: "Phases and faults",
-        description: caption,
-        axis: canvas.axis,
-        bands: &[],
-        rows,
-    });
+    let name = Name { id: &id, title: "Phases and faults", description: caption };
+    let svg = draw(&name, canvas.axis, &[], rows);
     Some(Chart {
         id,
         title: "Phases and faults".into(),
@@ -113,7 +107,7 @@ fn phases(canvas: &Canvas<'_>) -> Option<Row> {
             class: if name == "quiet" { "is-quiet" } else { "is-phase" },
             labels: vec![name.into()],
             beside: false,
-            words: format!("{name}: {} to {}", text::moment(from_ns), text::moment(to_ns)),
+            words: format!("{name}: {}", text::span(from_ns, to_ns)),
         })
         .collect();
     (!segments.is_empty()).then(|| Row { name: "phase".into(), key: String::new(), segments })

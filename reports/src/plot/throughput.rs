@@ -1,13 +1,13 @@
 //! The chart of operations per second over time, stacked by outcome.
 
-use plotters::prelude::{PathElement, Polygon};
-use plotters::style::Color;
+use plotters::prelude::Polygon;
 
 use super::bins::{Bin, Bins};
 use super::table::Table;
 use super::time::tick_label;
 use super::{
-    Canvas, Chart, FINE, Key, NEVER_FAILS, Name, ValueAxis, color, draw, rate_label, round_step,
+    Canvas, Chart, Key, NEVER_FAILS, Name, ValueAxis, color, draw, draw_curve, rate_label,
+    round_step,
 };
 use crate::text;
 
@@ -36,11 +36,7 @@ pub(crate) fn chart(canvas: &Canvas<'_>, bins: &Bins) -> Option<Chart> {
             let outline = Polygon::new(layer(bins, depth, end_ns), color(class));
             plane.draw_series([outline]).expect(NEVER_FAILS);
         }
-        let line = PathElement::new(
-            steps(bins, |bin| bin.due, end_ns),
-            color("p50").stroke_width(2 * FINE),
-        );
-        plane.draw_series([line]).expect(NEVER_FAILS);
+        draw_curve(plane, "p50", vec![steps(bins, |bin| bin.due, end_ns)]);
     });
     Some(Chart {
         id,

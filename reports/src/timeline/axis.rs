@@ -3,6 +3,8 @@
 use wrack_history::duration::{MICROSECOND, MILLISECOND, SECOND};
 use wrack_history::{Moment, Operation};
 
+use crate::plot::{merged, round_step};
+
 /// A gap is cut out if it is longer than this multiple of the total duration of the operations.
 const GAP_FACTOR: u64 = 2;
 /// Width of a cut in the drawing.
@@ -100,7 +102,7 @@ impl CutAxis {
     pub(super) fn ticks(&self) -> Vec<(f64, String)> {
         let shown: u64 = self.pieces.iter().map(|piece| piece.to_ns - piece.from_ns).sum();
         let room = ((self.right - self.left) / TICK_DISTANCE) as u64;
-        let step = crate::plot::round_step(shown, room.max(1));
+        let step = round_step(shown, room.max(1));
         let mut ticks: Vec<(f64, String)> = Vec::new();
         for piece in &self.pieces {
             let first = piece.from_ns.div_ceil(step);
@@ -153,28 +155,12 @@ fn spans(operations: &[&Operation]) -> Vec<(u64, u64)> {
 
 /// Merges spans with short gaps between them; at most [`CUTS_MAX`] gaps remain.
 fn joined(spans: &[(u64, u64)]) -> Vec<(u64, u64)> {
-    let mut sorted = spans.to_vec();
-    sorted.sort_unstable();
-    let mut union: Vec<(u64, u64)> = Vec::new();
-    for (from, to) in sorted {
-        match union.last_mut() {
-            Some(last) if from <= last.1 => last.1 = last.1.max(to),
-            _ => union.push((from, to)),
-        }
-    }
+    let union = merged(spans.to_vec(), 0);
     let busy: u64 = union.iter().map(|(from, to)| to - from).sum();
     let mut gaps: Vec<u64> = union.windows(2).map(|pair| pair[1].0 - pair[0].1).collect();
     gaps.sort_unstable_by_key(|gap| std::cmp::Reverse(*gap));
     let rank = gaps.get(CUTS_MAX).copied().unwrap_or(0);
-    let longest_kept = busy.saturating_mul(GAP_FACTOR).max(rank);
-    let mut joined: Vec<(u64, u64)> = Vec::new();
-    for (from, to) in union {
-        match joined.last_mut() {
-            Some(last) if from - last.1 <= longest_kept => last.1 = to,
-            _ => joined.push((from, to)),
-        }
-    }
-    joined
+    merged(union, busy.saturating_mul(GAP_FACTOR).max(rank))
 }
 
 #[cfg(test)]

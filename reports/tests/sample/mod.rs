@@ -273,13 +273,11 @@ fn faults() -> Vec<ResolvedFault> {
 
 fn slos() -> Vec<Slo> {
     let slo = |name: &str, objective: &str, observed: &str, met| Slo {
-        limit: None,
         name: name.into(),
         objective: objective.into(),
         observed: observed.into(),
         met,
-        measured: None,
-        pooled: None,
+        ..Slo::default()
     };
     vec![
         slo("availability", ">= 97%", "98.02% (3,012 operations)", Some(true)),

@@ -76,6 +76,11 @@ fn default() -> Policy {
     Policy::default()
 }
 
+/// The decision about one group under the default policy.
+fn against(before: &Baseline, now: Observed) -> Gate {
+    gate(&default(), Some(before), &[now])
+}
+
 #[test]
 fn a_good_group_passes_without_findings() {
     let gate = gate(&default(), Some(&baseline(&[good()])), &[good()]);
@@ -256,18 +261,13 @@ fn edited(figures: &[(&str, u64)]) -> Observed {
 #[test]
 fn after_an_edit_figures_are_judged_if_the_runs_are_the_same_and_else_shown_side_by_side() {
     let before = baseline(&[good()]);
-    let gate = |now| gate(&default(), Some(&before), &[now]);
     let slower = edited(&[("latency-p99", 2_000)]);
-    check(&gate(slower.clone()), Level::Regression, Class::Metric, "was 1us, is 2us");
+    check(&against(&before, slower.clone()), Level::Regression, Class::Metric, "was 1us, is 2us");
     let meaning = Meaning { runs: "89ab".into(), ..Meaning::default() };
     let table = "\nlatency-p99  was 1us  is 2us  worse\nok-share     was 99%  is 99%";
-    check(
-        &gate(Observed { meaning: meaning.clone(), ..slower }),
-        Level::Unknown,
-        Class::Metric,
-        table,
-    );
-    assert_eq!(gate(Observed { meaning, ..edited(&[]) }).all().len(), 0);
+    let other_runs = Observed { meaning: meaning.clone(), ..slower };
+    check(&against(&before, other_runs), Level::Unknown, Class::Metric, table);
+    assert_eq!(against(&before, Observed { meaning, ..edited(&[]) }).all().len(), 0);
 }
 
 #[test]
@@ -297,28 +297,18 @@ fn an_earlier_baseline_is_compared_only_with_figures_of_the_same_definition() {
             edited(&[&corrected[..], &[("service-time p99 of read", service_ns)]].concat());
         group.seen.insert("slo recovery p99".into(), seen(&[3]));
         group.undecided.insert("event-lag p99".into(), "no events".into());
-        [group]
+        group
     };
-    let passed = gate(&default(), Some(&before), &now(10));
+    let passed = against(&before, now(10));
     assert_eq!((passed.level, passed.all().len()), (Level::Warning, 3), "{passed:?}");
     assert!(passed.all()[2].1.text.contains("written: recovery p99; write"), "{passed:?}");
-    check(
-        &gate(&default(), Some(&before), &now(11)),
-        Level::Regression,
-        Class::Metric,
-        "was 10ns, is 11ns",
-    );
+    check(&against(&before, now(11)), Level::Regression, Class::Metric, "was 10ns, is 11ns");
     let tolerances = vec![Tolerance { metric: "latency".into(), ratio_per_million: 0, floor: 1 }];
     assert_eq!(
-        gate(&Policy { tolerances, ..default() }, Some(&before), &now(11)).level,
+        gate(&Policy { tolerances, ..default() }, Some(&before), &[now(11)]).level,
         Level::Warning
     );
-    check(
-        &gate(&default(), Some(&baseline(&[good()])), &now(10)),
-        Level::Failure,
-        Class::New,
-        "n1 read 4",
-    );
+    check(&against(&baseline(&[good()]), now(10)), Level::Failure, Class::New, "n1 read 4");
 }
 
 #[test]
