@@ -4,7 +4,7 @@ use crate::diagnostic::Span;
 use crate::mistake::Mistake;
 
 /// The maximum number of names in a message.
-const LISTED_MAX: usize = 24;
+const LISTED_MAX: usize = 32;
 
 /// The mistake that `name` is not among `names`. `what` is the type of the name: `fault`, or with
 /// its owner ``role of `raft` ``.
