@@ -175,16 +175,16 @@ mod tests {
     #[test]
     fn a_part_that_is_aborted_or_forgotten_breaks_atomicity() {
         case("1 n1 prepared 0\n2 n2 prepared 0\n5 n2 aborted 0\n8 n1 committed 0").rejects(
-            "n1 committed its part of transfer [1, 2, 3] by process 1 at 0.008 s, but n2 aborted \
+            "n2 committed its part of transfer [1, 2, 3] by process 1 at 0.008 s, but n3 aborted \
              its part at 0.005 s",
         );
-        // The fourth node has no name.
-        case("1 n1 prepared 0\n2 n4 prepared 0\n5 n4 booted\n8 n1 committed 0").rejects(
-            "n1 committed its part of transfer [1, 2, 3] by process 1 at 0.008 s, but node 3 \
+        // Facts count nodes from 0, and the fourth has no name.
+        case("1 n1 prepared 0\n2 n3 prepared 0\n5 n3 booted\n8 n1 committed 0").rejects(
+            "n2 committed its part of transfer [1, 2, 3] by process 1 at 0.008 s, but node 3 \
              forgot the part that it had prepared at 0.005 s",
         );
         case("1 n1 prepared 0\n5 n1 aborted 0\n8 n1 committed 0").rejects(
-            "n1 both committed and aborted its part of transfer [1, 2, 3] by process 1, the second \
+            "n2 both committed and aborted its part of transfer [1, 2, 3] by process 1, the second \
              of them at 0.008 s",
         );
     }
