@@ -60,7 +60,7 @@ impl Machine {
             Request::RemoveRule(rule) => self.net.remove_rule(rule, now),
             Request::Pause(node, clock_stops) => self.hosts[host_of(node)].pause(clock_stops, now),
             Request::Resume(node) => {
-                self.net.power_on(host_of(node), now);
+                self.net.power_on(host_of(node));
                 self.change_clock(node, |host| host.resume(now));
             }
             Request::CutPower(fault, node, tail) => self.cut_power(fault, host_of(node), tail)?,
@@ -89,7 +89,7 @@ impl Machine {
             let what = format!("{stores} through mmap, which a power failure does not take back");
             self.record.note_unmodelled(what);
         }
-        self.net.power_off(host);
+        self.net.power_off(host, self.now);
         Ok(())
     }
 
