@@ -75,8 +75,7 @@ fn described(system: &System) -> String {
         helpers: &[],
         ..system.clone()
     };
-    // The digests of released baselines have no `tolerates`.
-    format!("{bare:?}").replace("\\r\\n", "\\n").replace(", tolerates: []", "")
+    format!("{bare:?}").replace("\\r\\n", "\\n")
 }
 
 fn terms(scenario: &Scenario) -> BTreeMap<String, String> {

@@ -25,8 +25,6 @@ mod drift;
 mod duplicate;
 mod effects;
 mod evidence;
-mod exits;
-mod fate;
 mod fencing;
 mod final_reads;
 mod goodput;
@@ -83,8 +81,6 @@ use self::profile::{Operations, Profile};
 
 pub use audit::{AUDITED, entries as audit_entries};
 pub use evidence::{Derived, Evidence, STATES_MAX};
-pub use exits::EXIT;
-pub use fate::{Exit, Fate, refusing};
 pub use isolation::anomalies::ANOMALIES;
 pub use isolation::names::level_named;
 pub use isolation::{Levels, is_transactional, level_names, levels, levels_beside};
@@ -216,7 +212,6 @@ guarantees![
     delta_atomicity,
     drift,
     duplicate,
-    exits,
     version_lag,
     linearizability,
     liveness,

@@ -7,13 +7,12 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 use wrack_driver::{Doubt, Driver, Pending, Refusal, Start, Stopped};
-use wrack_history::{Fact, FactRecord, History, Moment, Operation, Value};
+use wrack_history::{Fact, History, Moment, Operation, Value};
 use wrack_isolated_hosts::Health;
 use wrack_sim::{Controller, NodeId, Observer, Recorder, Recording, TraceLevel, Watched, World};
 use wrack_virtual_time::Request;
 
 use crate::client::Running;
-use crate::damage::Damages;
 use crate::final_reads::{self, Readers};
 use crate::invariants::Sampler;
 use crate::leaders::{Claim, watch};
@@ -64,10 +63,6 @@ impl RunningSystem {
         let hosts = places.names.len() as u16..(places.names.len() + plans.len()) as u16;
         let lines =
             ready::connect(&net, hosts.clone(), &places).map_err(|why| places.mask(&why))?;
-        let damages =
-            if setup.has_rot { Damages::with_rot(&members) } else { Ok(Damages::default()) };
-        let damages =
-            damages.map_err(|error| format!("cannot read the data of a member: {error}"))?;
         let shared = Arc::new(Shared::new(Recorder::new(TraceLevel::Hash, true)));
         let _ = places.began.set(shared.began);
         net.intervene(&Request::Begin);
@@ -95,7 +90,7 @@ impl RunningSystem {
                 Sampler::new(&places, &places.system.invariants[invariant]).watch(&shared)
             })
         }));
-        let testbed = Testbed { damages, ..Testbed::new(setup, members, shared, controls) };
+        let testbed = Testbed::new(&start.config, members, shared, controls);
         Ok(Self {
             testbed,
             start,
@@ -157,7 +152,6 @@ impl Driver for RunningSystem {
             }
             if nemesis.next_ns().is_some_and(|due_ns| due_ns <= testbed.now_ns()) {
                 nemesis.act(testbed);
-                testbed.attend_rot();
             }
         }
         Ok(())
@@ -168,14 +162,11 @@ impl Driver for RunningSystem {
     }
 
     fn pending(&mut self) -> Pending {
-        let testbed = &self.testbed;
-        if !self.has_finished() || !testbed.upgrades.is_done() || testbed.awaits_restarts() {
+        if !self.has_finished() || !self.testbed.upgrades.is_done() {
             return Pending::Bounded;
         }
-        testbed.shared.quieten();
-        let Some(readers) = &mut self.readers else { return Pending::Nothing };
-        readers.leave_out(|member| testbed.restarts.stays_down(member));
-        let disagreement = readers.compare().err();
+        self.testbed.shared.quieten();
+        let disagreement = self.readers.as_mut().and_then(|readers| readers.compare().err());
         disagreement.map_or(Pending::Nothing, Pending::Open)
     }
 
@@ -199,7 +190,7 @@ impl Driver for RunningSystem {
         drop(readers);
         shared.quieten();
         let unsampled = samplers.into_iter().filter_map(|sampler| joined(sampler).err());
-        testbed.doubts.extend(unsampled.map(|why| Doubt::Unsampled(places.mask(&why))));
+        testbed.doubts.extend(unsampled.map(|why| Doubt::Untested(places.mask(&why))));
         testbed.look_after();
         shared.end();
         let mut doubts = Vec::from_iter(std::mem::take(&mut testbed.doubts));
@@ -207,10 +198,7 @@ impl Driver for RunningSystem {
         clients.into_iter().chain(watchers).for_each(joined);
         let end_ns = shared.now_ns();
         let mut recording = std::mem::take(&mut *shared.lock()).finish(end_ns);
-        recording.facts.sort_by_key(|record| record.ns);
         recording.facts.extend(shared.tally().facts(end_ns));
-        let note = net.note().map(|note| FactRecord { ns: end_ns, node: 0, fact: note.into() });
-        recording.facts.extend(note);
         prepend(&mut recording.history, rehearsed);
         mask(&mut recording, &places);
         start.observer.facts(&recording.facts);

@@ -23,11 +23,9 @@
 mod ask;
 mod callers;
 mod client;
-mod damage;
 mod driver;
 mod final_reads;
 mod invariants;
-mod last_words;
 mod leaders;
 mod log;
 mod members;
@@ -40,8 +38,6 @@ mod ready;
 mod rehearsal;
 mod requests;
 mod response;
-mod restarts;
-mod rot;
 mod route;
 mod setup;
 mod shapes;
@@ -55,7 +51,6 @@ mod world;
 
 pub use driver::{RunningSystem, Visited};
 pub use log::with_lines;
-pub use restarts::Patience;
 pub use setup::{Setup, Workload};
 
 #[cfg(test)]

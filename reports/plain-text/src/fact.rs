@@ -1,11 +1,10 @@
 //! Facts that nodes reported, as clauses: `n1 restarts`.
 
-use wrack_checkers::Fate;
 use wrack_history::fact::{Reported, place};
 use wrack_history::served::Demand;
 use wrack_history::{Fact, FactRecord, Run, Value};
 
-use crate::{members, operation, text};
+use crate::{operation, text};
 
 /// A fact with its node.
 pub fn clause(record: &FactRecord, run: &Run) -> String {
@@ -18,7 +17,7 @@ pub fn is_change(fact: &Fact) -> bool {
         Fact::Crashed | Fact::Paused | Fact::Resumed | Fact::AssertionFailed { .. } => true,
         Fact::Booted { boot } => *boot > 0,
         Fact::Role { role, .. } => wrack_history::fact::is_exclusive(role),
-        _ => Fate::of(fact).is_some(),
+        _ => false,
     }
 }
 
@@ -38,9 +37,6 @@ pub fn predicate(record: &FactRecord, run: &Run) -> String {
         known
             .map_or_else(|| format!("operation {operation}"), |one| operation::invocation(one, run))
     };
-    if let Some(fate) = Fate::of(&record.fact) {
-        return members::predicate(fate);
-    }
     match Reported::of(&record.fact) {
         Some(Reported::Created { resource, owner, by }) => {
             return format!("creates {resource} for {owner}, asked by {}", node(&by));

@@ -5,7 +5,6 @@
 pub mod cause;
 pub mod fact;
 pub mod human;
-pub mod members;
 pub mod operation;
 pub mod running;
 mod story;

@@ -29,8 +29,7 @@ fn plain(words: String) -> Option<Sentence> {
 
 type Rule = fn(&Scene<'_>) -> Option<Told>;
 
-const RULES: [Rule; 15] = [
-    nodes::exit,
+const RULES: [Rule; 14] = [
     nodes::orphan,
     outage::no_leader,
     outage::overload,
