@@ -10,6 +10,7 @@ mod declare;
 mod files;
 mod futex;
 mod names;
+mod open;
 mod poll;
 mod signals;
 mod sockets;
@@ -32,7 +33,7 @@ use wrack_tracee::{ASK, Registers, Resume, Status, Tid};
 
 pub use arguments::{Fd, Signal};
 pub use futex::Futexes;
-pub use names::note_program;
+pub use open::note_program;
 pub use stat::FileStatus;
 pub use table::filter;
 pub use timers::Timers;

@@ -22,8 +22,8 @@ use super::arguments::{
 };
 use super::declare::{self, Arguments, RawCall};
 use super::{
-    Caller, Outcome, Step, about, children, files, futex, names, poll, signals, sockets, stat,
-    time, timers, transfer,
+    Caller, Outcome, Step, about, children, files, futex, names, open, poll, signals, sockets,
+    stat, time, timers, transfer,
 };
 use crate::linux::memory::Pointer;
 
@@ -124,9 +124,9 @@ declare::table! {
         }
 
         Open(folder: Fd, path: Path, flags: OpenFlags, mode: Mode) {
-            open(path, flags, mode) => names::open;
-            openat(folder, path, flags, mode) => names::open;
-            creat(path, mode) => names::open;
+            open(path, flags, mode) => open::open;
+            openat(folder, path, flags, mode) => open::open;
+            creat(path, mode) => open::open;
         }
         ChangeName(
             folder: Fd, path: Path, new_folder: Fd, new_path: Path, mode: Mode, flags: PathFlags,
