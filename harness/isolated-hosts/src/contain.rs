@@ -66,9 +66,12 @@ pub fn is_inside() -> bool {
     matches!((env::var(STAGE).as_deref(), getppid().as_raw()), (Ok(INSIDE), 1) | (Ok(DEPUTY), 2))
 }
 
-/// The command with which the inner program starts this program once more, so that it counts as inside, too.
+/// The command with which the inner program starts this program once more, so that it counts as inside, too. It
+/// inherits no environment variables.
 pub fn deputy() -> Command {
-    again(DEPUTY)
+    let mut command = again(DEPUTY);
+    command.env_clear().env(STAGE, DEPUTY);
+    command
 }
 
 /// Starts the program again, with the same arguments, inside namespaces from which no packet can leave the machine.

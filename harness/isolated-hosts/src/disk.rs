@@ -8,13 +8,15 @@ use nix::errno::Errno;
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sys::statvfs::statvfs;
 
+use crate::mounts::DISK;
+
 /// The size of a disk that is not full, in bytes. Only data that is stored needs memory.
 const SIZE: u64 = 1 << 30;
 /// How often the size is set anew because the program has written data in the meantime.
 const TRIES: usize = 100;
 
-/// A disk at a folder. Programs that are started later see it; their data survives them. It is deleted when this is
-/// dropped.
+/// A disk at a folder. Programs see it if it is mounted before the first one on their hosts starts; their data survives
+/// them. It is deleted when this is dropped.
 pub struct Disk {
     folder: PathBuf,
 }
@@ -63,7 +65,7 @@ impl Disk {
     fn set(&self, flags: MsFlags, bytes: u64) -> nix::Result<()> {
         let flags = flags | MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
         let options = format!("size={bytes},mode=755");
-        mount(Some("tmpfs"), &self.folder, Some("tmpfs"), flags, Some(options.as_str()))
+        mount(Some(DISK), &self.folder, Some("tmpfs"), flags, Some(options.as_str()))
     }
 
     /// The numbers of used and of free bytes, and the size of a page.

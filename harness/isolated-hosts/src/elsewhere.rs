@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::io;
 use std::net::Ipv4Addr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 
 use wrack_history::SmolStr;
@@ -71,6 +71,10 @@ impl Hosts {
     }
 
     pub fn touched(&self, _: FaultHandle) -> u64 {
+        match self.0 {}
+    }
+
+    pub fn read_only(&self) -> Vec<PathBuf> {
         match self.0 {}
     }
 

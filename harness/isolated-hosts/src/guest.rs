@@ -13,9 +13,9 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, getegid, geteuid, sethostname, setsid};
 
 use crate::attend::Attendant;
-use crate::contain::{STAGE, mount_proc};
+use crate::contain::STAGE;
 use crate::user::map_own_ids;
-use crate::{refusal, room};
+use crate::{Alias, refusal, room};
 
 /// The user name that the program sees. It is not root, because some programs refuse to run as root.
 pub(crate) const USER: &str = "wrack";
@@ -41,6 +41,9 @@ pub(crate) struct Room {
     pub home: PathBuf,
     /// Paths that stay visible although they lie in folders that each program has for itself.
     pub visible: Vec<PathBuf>,
+    /// Folders in which the program changes the files of the machine.
+    pub shared: Vec<PathBuf>,
+    pub aliases: Vec<Alias>,
 }
 
 impl Room {
@@ -52,8 +55,11 @@ impl Room {
             (&self.folder).into(),
             (&self.home).into(),
         ];
-        words.push(self.visible.len().to_string().into());
-        words.extend(self.visible.iter().map(OsString::from));
+        let aliases = self.aliases.iter().flat_map(|alias| [&alias.real, &alias.shown]);
+        for list in [&self.visible, &self.shared, &aliases.cloned().collect()] {
+            words.push(list.len().to_string().into());
+            words.extend(list.iter().map(OsString::from));
+        }
         words
     }
 
@@ -62,9 +68,14 @@ impl Room {
         let name = words.next()?.into_string().ok()?;
         let hosts = words.next()?.into_string().ok()?;
         let (folder, home) = (words.next()?.into(), words.next()?.into());
-        let count = words.next()?.to_str()?.parse().ok()?;
-        let visible = words.take(count).map(PathBuf::from).collect();
-        Some(Self { name, hosts, folder, home, visible })
+        let mut list = || {
+            let count = words.next()?.to_str()?.parse().ok()?;
+            Some(words.take(count).map(PathBuf::from).collect::<Vec<_>>())
+        };
+        let (visible, shared) = (list()?, list()?);
+        let alias = |pair: &[PathBuf]| Alias { real: pair[0].clone(), shown: pair[1].clone() };
+        let aliases = list()?.chunks_exact(2).map(alias).collect();
+        Some(Self { name, hosts, folder, home, visible, shared, aliases })
     }
 }
 
@@ -110,7 +121,6 @@ fn begin() -> io::Result<(Pid, Attendant)> {
     unshare(CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWUTS | CloneFlags::CLONE_NEWIPC)?;
     sethostname(&room.name)?;
     room::furnish(&room)?;
-    mount_proc()?;
     env::set_current_dir(&room.folder)?;
     let (user, group) = (geteuid().as_raw(), getegid().as_raw());
     unshare(CloneFlags::CLONE_NEWUSER).map_err(refusal::explain)?;
@@ -128,7 +138,7 @@ fn begin() -> io::Result<(Pid, Attendant)> {
 
 #[cfg(test)]
 mod tests {
-    use super::Room;
+    use super::{Alias, Room};
 
     #[test]
     fn a_room_comes_back_from_a_command_line() {
@@ -139,6 +149,8 @@ mod tests {
             folder: "/x".into(),
             home: "/home/a".into(),
             visible,
+            shared: vec!["/x".into()],
+            aliases: vec![Alias { real: "/x".into(), shown: "/y/_".into() }],
         };
         let mut words = room.to_arguments().into_iter().chain(["etcd".into()]);
         assert_eq!(Room::from_arguments(&mut words), Some(room));

@@ -2,6 +2,8 @@
 
 use std::fs::File;
 use std::net::Ipv4Addr;
+use std::path::PathBuf;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::{io, thread};
 
@@ -13,11 +15,12 @@ use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
 
 use crate::address::{KIND_MAX, Plan};
 use crate::cable::{self, Cable};
-use crate::contain;
 use crate::fabric::Fabric;
 use crate::health::Health;
 use crate::port::{self, Port};
 use crate::switch::Switch;
+use crate::view::View;
+use crate::{Surroundings, contain, room};
 
 /// The number of sets of hosts that this program has created. It makes the names of their ports unique.
 static SETS: AtomicU32 = AtomicU32::new(0);
@@ -29,6 +32,8 @@ pub struct Hosts {
     networks: Vec<File>,
     /// Absent if a supervisor carries the traffic.
     switch: Option<Switch>,
+    /// It is built for the first program, so that it contains the disks.
+    view: OnceLock<View>,
 }
 
 impl Hosts {
@@ -49,7 +54,13 @@ impl Hosts {
             networks(plan, set, network)
         })?;
         let switch = Switch::start(ports, Fabric::new(seed, plan, environment))?;
-        Ok(Self { names: names.to_vec(), plan, networks, switch: Some(switch) })
+        Ok(Self {
+            names: names.to_vec(),
+            plan,
+            networks,
+            switch: Some(switch),
+            view: OnceLock::new(),
+        })
     }
 
     /// Creates hosts without cables and without a switch, for a supervisor that carries all traffic itself. A member has its
@@ -67,6 +78,7 @@ impl Hosts {
             plan,
             networks: plan.ids().map(of).collect::<io::Result<_>>()?,
             switch: None,
+            view: OnceLock::new(),
         })
     }
 
@@ -114,6 +126,20 @@ impl Hosts {
     /// Frames, losses and delays of the switch so far.
     pub fn health(&self) -> Health {
         self.switch().health()
+    }
+
+    /// The folders that the user may write to and programs may not, because the kernel has refused an overlay.
+    pub fn read_only(&self) -> Vec<PathBuf> {
+        let refused = self.view.get().into_iter().flat_map(|view| &view.read_only);
+        refused.filter(|folder| !room::is_own(folder)).cloned().collect()
+    }
+
+    pub(crate) fn view(&self) -> io::Result<&View> {
+        if let Some(view) = self.view.get() {
+            return Ok(view);
+        }
+        let view = View::build(&Surroundings::get()?.writable)?;
+        Ok(self.view.get_or_init(|| view))
     }
 
     /// The contents of `/etc/hosts` on every host.

@@ -45,6 +45,7 @@
 
 #[cfg(target_os = "linux")]
 mod address;
+mod alias;
 #[cfg(target_os = "linux")]
 mod attend;
 #[cfg(target_os = "linux")]
@@ -65,6 +66,8 @@ mod health;
 #[cfg(target_os = "linux")]
 mod hosts;
 #[cfg(target_os = "linux")]
+mod mounts;
+#[cfg(target_os = "linux")]
 mod netlink;
 #[cfg(target_os = "linux")]
 mod port;
@@ -77,15 +80,22 @@ mod refusal;
 mod reset;
 #[cfg(target_os = "linux")]
 mod room;
+mod surroundings;
 #[cfg(target_os = "linux")]
 mod switch;
 #[cfg(target_os = "linux")]
 mod user;
+#[cfg(target_os = "linux")]
+mod view;
+#[cfg(target_os = "linux")]
+mod writable;
 
+pub use self::alias::{Alias, Level};
 #[cfg(not(target_os = "linux"))]
 pub use self::elsewhere::{Disk, Hosts, Process, begin, check_clocks, contain, deputy, is_inside};
 pub use self::health::Health;
 pub use self::program::{Program, inherited};
+pub use self::surroundings::Surroundings;
 #[cfg(target_os = "linux")]
 pub use self::{
     clock::check_clocks,

@@ -1,13 +1,11 @@
 //! Runs a program on a host. All its processes are killed, paused and resumed together.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, BufRead, BufReader};
 use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
 use std::time::Duration;
-use std::{env, path, thread};
+use std::{path, thread};
 
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::signal::{Signal, kill};
@@ -19,7 +17,7 @@ use crate::clock::ClockFunctions;
 use crate::contain::{GUEST, STAGE};
 use crate::guest::{self, Room};
 use crate::hosts::{Hosts, in_thread};
-use crate::program::{Program, inherited};
+use crate::{Program, Surroundings};
 
 /// How often the clocks of new processes are replaced before a step.
 const TRIES: u32 = 100;
@@ -43,26 +41,32 @@ impl Process {
         program: &Program,
         output: impl Into<Stdio>,
     ) -> io::Result<Self> {
+        let (surroundings, view) = (Surroundings::get()?, hosts.view()?);
+        let mut argv = program.argv.clone();
         let folder = path::absolute(&program.folder)?;
         fs::create_dir_all(&folder)?;
-        let mut visible = program.sees.clone();
-        visible.extend([env::current_dir()?, folder.clone()]);
-        let name = hosts.names()[host.index()].to_string();
-        let mut argv = program.argv.clone();
+        let shared = program.shares.iter().chain([&folder]).map(|path| surroundings.real(path));
+        let shared: Vec<_> = shared.collect();
+        let mut visible = Vec::from_iter(surroundings.visible.iter().cloned());
         if argv[0].as_encoded_bytes().contains(&b'/') {
             let path = path::absolute(&argv[0])?;
-            visible.extend(path.parent().map(Path::to_owned));
+            visible.extend(path.parent().map(|folder| surroundings.real(folder)));
             argv[0] = path.into();
         }
         // If the program needs files directly in the user's home, that stays visible.
-        let home =
-            env::home_dir().filter(|home| home.parent().is_some() && !visible.contains(home));
-        let home = home.unwrap_or_default();
-        visible.extend(tools(&home));
-        let room = Room { name, hosts: hosts.table(), folder, home, visible };
+        let home = surroundings.home.clone().filter(|home| !visible.contains(home));
+        let room = Room {
+            name: hosts.names()[host.index()].to_string(),
+            hosts: hosts.table(),
+            folder,
+            home: home.unwrap_or_default(),
+            visible,
+            shared,
+            aliases: surroundings.aliases.clone(),
+        };
         let mut command = Command::new("/proc/self/exe");
         command.arg0("wrack-host").args(room.to_arguments()).args(argv).env_clear();
-        command.envs(inherited());
+        command.envs(surroundings.variables.iter().cloned());
         command.envs([("HOME", room.folder.as_os_str()), ("TMPDIR", "/tmp".as_ref())]);
         command.envs([("USER", guest::USER), ("LOGNAME", guest::USER)]);
         command.envs(program.environment.iter().map(|(name, value)| (name, value)));
@@ -70,6 +74,7 @@ impl Process {
         // `unshare` affects only processes that this thread starts afterwards, so the thread ends after the start.
         let mut first = in_thread(|| {
             hosts.enter(host)?;
+            view.approach()?;
             unshare(CloneFlags::CLONE_NEWPID)?;
             command.spawn()
         })?;
@@ -184,25 +189,6 @@ impl Process {
         let status = self.first.wait()?;
         Ok(*self.ended.insert(status))
     }
-}
-
-/// The folders of `PATH`, with what their programs need: in a user's home all of `~/.cargo`, and elsewhere the folder that
-/// has `lib` beside `bin`.
-fn tools(home: &Path) -> BTreeSet<PathBuf> {
-    let path = env::var_os("PATH").unwrap_or_default();
-    let folders = |programs: PathBuf| {
-        let in_home = programs.strip_prefix(home).ok().filter(|_| !home.as_os_str().is_empty());
-        let around = match in_home.and_then(|rest| rest.components().next()) {
-            Some(first) => Some(home.join(first)),
-            None => programs.parent().filter(|_| programs.ends_with("bin")).map(Path::to_owned),
-        };
-        around.into_iter().chain([programs])
-    };
-    env::split_paths(&path)
-        .filter(|folder| folder.is_absolute())
-        .flat_map(folders)
-        .filter(|folder| folder.exists())
-        .collect()
 }
 
 impl Drop for Process {

@@ -16,17 +16,19 @@ pub fn inherited() -> impl Iterator<Item = (&'static str, OsString)> {
 
 /// A program with its arguments, environment variables and folder.
 ///
-/// The program has its own `/tmp`, `/run` and `/dev/shm`, which are empty at each start, and sees the rest of the file
-/// system unchanged, except the home of the user. In those four folders it sees only its working folder, Wrack's working
-/// folder, the folder that contains the program, folders of `PATH`, and the paths of [`Program::sees`]. Its own home is
-/// its working folder. It sees itself as user 1000, named `wrack`; its files belong to the user who runs Wrack.
+/// The program has its own `/tmp`, `/run`, `/dev` and home of the user, which are empty at each start. In those four
+/// folders it sees only the usual devices, Wrack's working folder, the folder that contains the program, and folders of
+/// `PATH`. It changes files of the machine only in its working folder, which is also its home, and in the folders of
+/// [`Program::shares`]. What it writes elsewhere lasts as long as its [`Hosts`](crate::Hosts), which all see it.
+///
+/// It sees itself as user 1000, named `wrack`; its files belong to the user who runs Wrack.
 #[derive(Clone, Debug)]
 #[cfg_attr(not(target_os = "linux"), expect(dead_code, reason = "nothing runs it there"))]
 pub struct Program {
     pub(crate) argv: Vec<OsString>,
     pub(crate) environment: Vec<(OsString, OsString)>,
     pub(crate) folder: PathBuf,
-    pub(crate) sees: Vec<PathBuf>,
+    pub(crate) shares: Vec<PathBuf>,
 }
 
 impl Program {
@@ -34,7 +36,7 @@ impl Program {
     /// folder, which is created if it is missing and is never deleted.
     pub fn new(program: impl AsRef<OsStr>, folder: &Path) -> Self {
         let argv = vec![program.as_ref().to_owned()];
-        Self { argv, environment: vec![], folder: folder.into(), sees: vec![] }
+        Self { argv, environment: vec![], folder: folder.into(), shares: vec![] }
     }
 
     /// Adds arguments.
@@ -50,9 +52,9 @@ impl Program {
         self
     }
 
-    /// Makes a file or folder below `/tmp`, `/run` or `/dev/shm` visible to the program.
-    pub fn sees(mut self, path: &Path) -> Self {
-        self.sees.push(path.into());
+    /// Lets the program see a folder of the machine, and change it.
+    pub fn shares(mut self, path: &Path) -> Self {
+        self.shares.push(path.into());
         self
     }
 }

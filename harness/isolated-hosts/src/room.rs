@@ -1,38 +1,80 @@
 //! The file system that a program on a host sees.
 
-use std::fs::{self, File};
-use std::io;
-use std::os::fd::AsRawFd;
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use nix::mount::{MsFlags, mount};
 
+use crate::Alias;
+use crate::contain::mount_proc;
 use crate::guest::{Room, USER, USER_ID};
+use crate::mounts::{Held, bind, cover, protect};
+use crate::view::View;
 
 /// Folders that every program has for itself, with their mount options. Outside, they contain sockets of other
-/// services.
-const OWN: [(&str, &str); 3] =
-    [("/tmp", "mode=1777"), ("/run", "mode=755"), ("/dev/shm", "mode=1777")];
+/// services, and the disks of the machine.
+const OWN: [(&str, &str); 3] = [("/tmp", "mode=1777"), ("/run", "mode=755"), ("/dev", "mode=755")];
+/// The devices of the machine that programs see.
+const DEVICES: [&str; 6] =
+    ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty"];
+/// The symbolic links in `/dev`, with their targets.
+const LINKS: [(&str, &str); 5] = [
+    ("/dev/fd", "/proc/self/fd"),
+    ("/dev/stdin", "/proc/self/fd/0"),
+    ("/dev/stdout", "/proc/self/fd/1"),
+    ("/dev/stderr", "/proc/self/fd/2"),
+    ("/dev/ptmx", "pts/ptmx"),
+];
 /// The folder for files that replace others, such as `/etc/hosts`.
 const FILES: &str = "/run/wrack";
 
-/// Mounts the file system that the room describes in this process's mount namespace.
+/// Mounts the file system that the room describes. This process has a copy of the namespace of a [`View`].
 pub(crate) fn furnish(room: &Room) -> io::Result<()> {
-    let home = (room.home.to_str().unwrap_or_default(), "mode=755");
-    let own = || OWN.into_iter().chain([home]).filter(|(own, _)| !own.is_empty());
-    let hidden = |path: &&PathBuf| own().any(|(own, _)| is_below(path, own));
-    // The visible paths are opened before an empty folder covers them, and are then mounted again at the same place.
-    let kept: Vec<_> = room.visible.iter().filter(hidden).collect();
-    let open = kept.iter().map(|path| File::open(path).map_err(|error| at(path, error)));
-    let open = open.collect::<io::Result<Vec<_>>>()?;
-    for (own, mode) in own().filter(|(own, _)| Path::new(own).is_dir()) {
-        let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
-        mount(Some("tmpfs"), own, Some("tmpfs"), flags, Some(mode))?;
+    let hold = |path: &PathBuf| Ok((path.clone(), Held::open(path)?));
+    let shared = room.shared.iter().map(hold).collect::<io::Result<Vec<_>>>()?;
+    View::enter()?;
+    let own = OWN.into_iter().map(|(own, options)| (Path::new(own), options));
+    let own = own.chain([(room.home.as_path(), "mode=755")]);
+    let is_hidden = |path: &PathBuf| own.clone().any(|(own, _)| is_below(path, own));
+    let visible = room.visible.iter().cloned().chain(DEVICES.map(PathBuf::from));
+    let visible: Vec<_> = visible.filter(is_hidden).flat_map(|path| hold(&path)).collect();
+    for (own, options) in own.clone().filter(|(own, _)| own.is_dir()) {
+        cover(own, options)?;
     }
-    for (path, file) in kept.iter().zip(open) {
-        make_place(path, file.metadata()?.is_dir())?;
-        bind(Path::new(&format!("/proc/self/fd/{}", file.as_raw_fd())), path)?;
-    }
+    complete_devices()?;
+    visible.iter().chain(&shared).try_for_each(|(path, held)| held.show_at(path))?;
+    room.aliases.iter().try_for_each(Alias::mount)?;
+    mount_proc()?;
+    protect_kernel()?;
+    replace_files(room)
+}
+
+/// Whether programs do not see a folder of the machine, but an empty one.
+pub(crate) fn is_own(folder: &Path) -> bool {
+    OWN.iter().any(|(own, _)| folder == Path::new(own))
+}
+
+fn is_below(path: &Path, folder: &Path) -> bool {
+    folder.is_absolute() && path.starts_with(folder) && path != folder
+}
+
+fn complete_devices() -> io::Result<()> {
+    fs::create_dir("/dev/shm").and_then(|()| cover("/dev/shm".as_ref(), "mode=1777"))?;
+    fs::create_dir("/dev/pts")?;
+    let (kind, flags) = (Some("devpts"), MsFlags::MS_NOSUID | MsFlags::MS_NOEXEC);
+    mount(kind, "/dev/pts", kind, flags, Some("newinstance,ptmxmode=666"))?;
+    LINKS.into_iter().try_for_each(|(link, target)| symlink(target, link))
+}
+
+/// If Wrack runs as root, a program could change the settings of the kernel. Those of the network belong to its host.
+fn protect_kernel() -> io::Result<()> {
+    let [all, network] = ["/proc/sys", "/proc/sys/net"].map(Path::new);
+    bind(network, network).and_then(|()| bind(all, all))?;
+    protect(all, MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC)
+}
+
+fn replace_files(room: &Room) -> io::Result<()> {
     fs::create_dir(FILES)?;
     // No name server listens at this address, so lookups of names that are not in `/etc/hosts` fail at once.
     replace("/etc/resolv.conf", "nameserver 127.0.0.1\noptions timeout:1 attempts:1\n")?;
@@ -40,28 +82,6 @@ pub(crate) fn furnish(room: &Room) -> io::Result<()> {
     let home = room.folder.display();
     own_line("/etc/passwd", &format!("{USER}:x:{USER_ID}:{USER_ID}::{home}:/bin/sh"))?;
     own_line("/etc/group", &format!("{USER}:x:{USER_ID}:"))
-}
-
-fn is_below(path: &Path, folder: &str) -> bool {
-    path.starts_with(folder) && path != Path::new(folder)
-}
-
-fn at(path: &Path, error: io::Error) -> io::Error {
-    io::Error::new(error.kind(), format!("{}: {error}", path.display()))
-}
-
-/// Creates an empty folder or file as a mount point.
-fn make_place(path: &Path, is_folder: bool) -> io::Result<()> {
-    if is_folder {
-        return fs::create_dir_all(path);
-    }
-    path.parent().map_or(Ok(()), fs::create_dir_all)?;
-    File::options().create(true).append(true).open(path).map(drop)
-}
-
-fn bind(from: &Path, to: &Path) -> io::Result<()> {
-    let flags = MsFlags::MS_BIND | MsFlags::MS_REC;
-    mount(Some(from), to, None::<&str>, flags, None::<&str>).map_err(|error| at(to, error.into()))
 }
 
 /// Replaces the contents of a file for this mount namespace. If the system does not have that file, nothing changes.

@@ -4,19 +4,24 @@
 //! [`wrack_virtual_time`], and under it the director. That gets the order, drives the system or the
 //! programs as it would in real time, and returns the record.
 
+mod commands;
 mod director;
+mod layout;
+mod search_path;
 pub(crate) mod witness;
 
+use std::collections::BTreeSet;
+use std::fs;
 use std::io::{self, Write};
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::{env, fs};
 
 use serde::de::DeserializeOwned;
 use wrack_driver::{Doubt, Refusal};
 use wrack_history::duration::format;
+use wrack_history::fact::Observed;
 use wrack_history::picture::Mark;
-use wrack_history::{SmolStr, Trace, TraceEvent, TraceKind, TracedMessage};
+use wrack_history::{SmolStr, Trace, TraceEvent, TraceKind, TracedMessage, shell};
 use wrack_running_systems::{Visited, with_lines};
 use wrack_scenario::{Scenario, Secrets, Subject};
 use wrack_sim::TraceLevel;
@@ -24,7 +29,8 @@ use wrack_sim::chance::Digest;
 use wrack_virtual_time::{FOLDER, Report, Segment, Setup, Stall, UNAVAILABLE};
 
 pub use director::begin;
-use director::{Job, Ran, SUPERVISOR, Task};
+use director::{Input, Job, Ran, SUPERVISOR, Task};
+use layout::Layout;
 pub use witness::changed_programs;
 
 use crate::order::Order;
@@ -34,13 +40,19 @@ use crate::{Case, strace, swarm};
 
 /// Executes a run on the system to which the scenario was fitted.
 pub(crate) fn execute(order: &Order<'_>) -> Record {
-    let (Ran { mut record, files }, report) = match perform(order, Task::Run) {
-        Ok(both) => both,
-        Err(refusal) => return Record::refused(&order.scenario.nodes, refusal),
-    };
+    let Performed { answer: Ran { mut record, mut files }, report, layout } =
+        match perform(order, &Task::Run) {
+            Ok(performed) => performed,
+            Err(refusal) => return Record::refused(&order.scenario.nodes, refusal),
+        };
+    // The history keeps the paths of the run, so that it is the same everywhere.
+    layout.make_recognisable(&mut record.doubts);
+    layout.make_recognisable(&mut record.logs);
+    files.iter_mut().for_each(|(_, text)| *text = layout.recognisable(text));
     let Subject { system, missed, .. } = subject(order);
     record.recording.trace_hash = Digest::of(&(record.recording.trace_hash, &report.calls));
     record.note(witness::programs(&report));
+    record.note(report.caveats.iter().map(|caveat| Observed::Note(caveat.into())));
     if !report.segments.is_empty() {
         record.recording.trace = trace(&report.segments, &record.names, &system.secrets);
     }
@@ -62,7 +74,8 @@ pub(crate) fn execute(order: &Order<'_>) -> Record {
 
 /// Starts the system of an order, and returns the exchanges of its rehearsal.
 pub(crate) fn rehearse(order: &Order<'_>) -> Result<String, Refusal> {
-    perform(order, Task::Rehearse).map(|(exchanges, _)| exchanges)
+    let Performed::<String> { answer, layout, .. } = perform(order, &Task::Rehearse)?;
+    Ok(layout.recognisable(&answer))
 }
 
 /// Runs a case up to a time, and then a command for a shell on the host of a client.
@@ -70,47 +83,77 @@ pub(crate) fn rehearse(order: &Order<'_>) -> Result<String, Refusal> {
 /// Errors: why the run did not get there.
 pub fn visit(case: Case<'_>, seed: u64, at_ns: u64, command: &str) -> Result<Visited, Refusal> {
     let scenario = &swarm::draw(case.scenario, case.design, seed);
-    let task = Task::Visit { at_ns, command: command.into() };
-    perform(&Order::of(Case { scenario, ..case }, seed), task).map(|(visited, _)| visited)
+    let named: BTreeSet<_> = commands::words(command).chain(["PATH"]).collect();
+    let export = |(name, value): (String, std::ffi::OsString)| {
+        format!("export {name}={}; ", shell::word(value.display()))
+    };
+    let exports = layout::inherited(|name| named.contains(name)).into_iter().map(export);
+    let task = Task::Visit { at_ns, command: exports.chain([command.into()]).collect() };
+    let Performed::<Visited> { answer, layout, .. } =
+        perform(&Order::of(Case { scenario, ..case }, seed), &task)?;
+    Ok(Visited { output: layout.recognisable(&answer.output), ..answer })
 }
 
-/// The director's answer to a task, and what the supervisor saw meanwhile.
-fn perform<T: DeserializeOwned>(order: &Order<'_>, task: Task) -> Result<(T, Report), Refusal> {
+struct Performed<T> {
+    /// The director's answer to its task.
+    answer: T,
+    /// What the supervisor saw meanwhile, with the paths of this machine.
+    report: Report,
+    layout: Layout,
+}
+
+fn perform<T: DeserializeOwned>(order: &Order<'_>, task: &Task) -> Result<Performed<T>, Refusal> {
     if let Some(why) = UNAVAILABLE {
         return Err(Refusal::NoVirtualTime(why.into()));
     }
-    let (Order { scenario, seed, .. }, system) = (*order, &subject(order).system);
+    let (scenario, system) = (order.scenario, &subject(order).system);
+    let mut wanted = commands::programs(system);
+    let (mut report, layout) = loop {
+        let input = input(order, task, Layout::of(system, &wanted))?;
+        let report = supervise(&input).map_err(|why| Refusal::NoVirtualTime(why.to_string()))?;
+        if !report.linked.clone().is_some_and(|program| wanted.insert(program)) {
+            break (report, input.layout);
+        }
+    };
+    layout.make_recognisable(&mut report.inputs);
+    layout.make_recognisable(&mut report.unmodelled);
+    let mut straces = std::mem::take(&mut report.straces);
+    straces.iter_mut().for_each(|(_, text)| *text = layout.recognisable(text));
+    if let Some(folder) = members_folder(order).filter(|_| matches!(task, Task::Run)) {
+        strace::save(&folder, &straces, scenario, system)
+            .map_err(|error| format!("the log of system calls was not saved: {error}"))?;
+    }
+    let output = report.output.take().ok_or_else(|| Refusal::GivenUp {
+        at_ns: report.span_ns.1 - report.span_ns.0,
+        why: system.secrets.mask(report.failure.as_deref().unwrap_or_default()),
+    });
+    let answer = output
+        .and_then(|output| serde_json::from_slice(&output).map_err(|error| error.to_string())?)
+        .map_err(|refusal: Refusal| refusal.map(|why| layout.recognisable(why)))?;
+    Ok(Performed { answer, report, layout })
+}
+
+fn input(order: &Order<'_>, task: &Task, layout: Layout) -> Result<Input, String> {
+    let Order { scenario, seed, .. } = *order;
     let is_traced = order.trace == TraceLevel::Texts;
     let setup = Setup {
         seed,
         branches: scenario.branches.iter().map(|branch| (branch.at_ns, branch.seed)).collect(),
         environment: scenario.environment.clone(),
         is_traced,
-        straced: strace::members(scenario, system)?,
+        straced: strace::members(scenario, &subject(order).system)?,
     };
-    let folder = members_folder(order).filter(|_| matches!(task, Task::Run));
-    let job = Job { scenario: for_director(order), seed, is_traced, task };
+    let job = Job { scenario: for_director(order, &layout), seed, is_traced, task: task.clone() };
     let job = serde_json::to_string(&job).map_err(|error| error.to_string())?;
-    let mut report =
-        supervise(&(setup, job)).map_err(|error| Refusal::NoVirtualTime(error.to_string()))?;
-    if let Some(folder) = folder {
-        strace::save(&folder, &std::mem::take(&mut report.straces), scenario, system)
-            .map_err(|error| format!("the log of system calls was not saved: {error}"))?;
-    }
-    let output = report.output.take().ok_or_else(|| Refusal::GivenUp {
-        at_ns: report.span_ns.1 - report.span_ns.0,
-        why: system.secrets.mask(report.failure.as_deref().unwrap_or_default()),
-    })?;
-    let answer: Result<T, Refusal> =
-        serde_json::from_slice(&output).map_err(|error| error.to_string())?;
-    Ok((answer?, report))
+    Ok(Input { setup, layout, job })
 }
 
 /// Programs see the paths of their folders. These are the same for every name of the scenario and
 /// every output folder, so a file that `wrack keep` writes gives the same run.
-fn for_director(order: &Order<'_>) -> Scenario {
+fn for_director(order: &Order<'_>, layout: &Layout) -> Scenario {
     let mut system = subject(order).system.clone();
     system.path = std::path::absolute(&system.path).unwrap_or(system.path);
+    system.here = layout.here.clone().or(system.here);
     Scenario {
         name: "run".into(),
         subject: Some(Subject::new(system, Path::new(FOLDER).join("out")).into()),
@@ -121,19 +164,11 @@ fn for_director(order: &Order<'_>) -> Scenario {
     }
 }
 
-fn supervise(input: &(Setup, String)) -> io::Result<Report> {
+fn supervise(input: &Input) -> io::Result<Report> {
     let mut command = Command::new("/proc/self/exe");
     #[cfg(unix)]
     std::os::unix::process::CommandExt::arg0(&mut command, SUPERVISOR);
-    // These differ between two shells, and would move the stacks of client programs.
-    let variables = env::vars_os()
-        .filter(|(name, _)| !["_", "OLDPWD", "SHLVL"].iter().any(|other| name == other));
-    command
-        .env_clear()
-        .envs(variables)
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped());
+    command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn()?;
     // A supervisor that does not read its input says why.
     let _ = child.stdin.take().expect("it is piped").write_all(&serde_json::to_vec(input)?);

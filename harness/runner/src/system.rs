@@ -1,6 +1,7 @@
 //! Starts a running system: members on isolated hosts, or at their own addresses.
 
 mod again;
+mod changes;
 mod fit;
 mod observed;
 mod workload;
@@ -35,11 +36,14 @@ const DISK_FULL: &str = "disk-full";
 
 /// Executes a run on the system to which the scenario was [fitted](fit).
 pub(crate) fn execute(order: &Order<'_>) -> Record {
-    if subject(order).system.is_supervised {
-        supervised::execute(order)
-    } else {
-        execute_here(order)
-    }
+    let subject = subject(order);
+    let watch = changes::Watch::begin(subject, &subject.folder.join(&order.scenario.name));
+    let mut record = match subject.system.is_supervised {
+        true => supervised::execute(order),
+        false => execute_here(order),
+    };
+    record.note(watch.iter().flat_map(changes::Watch::notes));
+    record
 }
 
 /// The same in this process.

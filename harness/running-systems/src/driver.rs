@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 use wrack_driver::{Doubt, Driver, Pending, Refusal, Start, Stopped};
-use wrack_history::{Fact, History, Moment, Operation, Value};
+use wrack_history::{Fact, FactRecord, History, Moment, Operation, Value};
 use wrack_isolated_hosts::Health;
 use wrack_sim::{Controller, NodeId, Observer, Recorder, Recording, TraceLevel, Watched, World};
 use wrack_virtual_time::Request;
@@ -199,6 +199,8 @@ impl Driver for RunningSystem {
         let end_ns = shared.now_ns();
         let mut recording = std::mem::take(&mut *shared.lock()).finish(end_ns);
         recording.facts.extend(shared.tally().facts(end_ns));
+        let note = net.note().map(|note| FactRecord { ns: end_ns, node: 0, fact: note.into() });
+        recording.facts.extend(note);
         prepend(&mut recording.history, rehearsed);
         mask(&mut recording, &places);
         start.observer.facts(&recording.facts);

@@ -5,10 +5,12 @@ mod open;
 mod proxies;
 mod supervised;
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{io, thread};
 
+use wrack_history::fact::Observed;
 use wrack_isolated_hosts::Health;
 use wrack_scenario::Isolation;
 use wrack_sim::NodeId;
@@ -80,6 +82,11 @@ pub(crate) trait Hosting: Send + Sync {
         OFTEN
     }
 
+    /// The folders that members cannot write to, although the user can.
+    fn read_only(&self) -> Vec<PathBuf> {
+        Vec::new()
+    }
+
     fn health(&self) -> Health {
         Health::default()
     }
@@ -111,6 +118,15 @@ pub(crate) fn create(setup: &Setup) -> Result<Net, String> {
 }
 
 impl dyn Hosting + '_ {
+    /// What the result says about the hosts.
+    pub fn note(&self) -> Option<Observed> {
+        let folders: Vec<_> =
+            self.read_only().iter().map(|one| one.display().to_string()).collect();
+        let why = "this kernel allows no overlay there";
+        let note = format!("members could not write to {}: {why}", folders.join(", "));
+        (!folders.is_empty()).then(|| Observed::Note(note.into()))
+    }
+
     /// Runs `work` on a host, in a new thread, so that the calling thread stays on its own host.
     pub fn on<T: Send>(&self, host: NodeId, work: impl FnOnce() -> T + Send) -> Result<T, String> {
         thread::scope(|scope| {

@@ -30,13 +30,20 @@ fn checked(result: libc::c_long) -> io::Result<libc::c_long> {
 ///
 /// It and its descendants have no random addresses, stop at each system call that no rule permits,
 /// and get `SIGSEGV` for reading the time stamp counter. They are killed when this thread ends.
+/// It inherits no ignored or blocked signals, and only the three standard descriptors.
 pub fn spawn(command: &mut Command, rules: &[Rule]) -> io::Result<Tid> {
     let program = filter::compile(rules);
     let prepare = move || {
         let filter =
             libc::sock_fprog { len: program.len() as u16, filter: program.as_ptr().cast_mut() };
-        // SAFETY: the calls take numbers, and a filter that outlives them.
+        // SAFETY: the calls take numbers, and a set and a filter that outlive them.
         unsafe {
+            for signal in 1..=libc::SIGRTMAX() {
+                libc::signal(signal, libc::SIG_DFL);
+            }
+            libc::sigprocmask(libc::SIG_SETMASK, &std::mem::zeroed(), std::ptr::null_mut());
+            // Linux can do this since 5.11.
+            libc::syscall(libc::SYS_close_range, 3, u32::MAX, libc::CLOSE_RANGE_CLOEXEC);
             checked(libc::personality(libc::ADDR_NO_RANDOMIZE as libc::c_ulong).into())?;
             checked(libc::ptrace(libc::PTRACE_TRACEME, 0, 0, 0))?;
             checked(libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV).into())?;

@@ -15,6 +15,14 @@ pub fn ask<T>(_: &Request) -> T {
     unreachable!("only a supervised program asks")
 }
 
+pub fn prepare() -> io::Result<Vec<String>> {
+    Ok(Vec::new())
+}
+
+pub fn without_processor_chance() -> Option<(&'static str, &'static str)> {
+    None
+}
+
 pub fn detach() {}
 
 pub fn share_cores() -> Option<impl Sized> {

@@ -27,12 +27,15 @@ pub use protocol::{Call, Input, Report, Request, Segment, Setup, Stall, Trapped}
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub use linux::{place::detach, place::share_cores, requests::ask, supervise};
+pub use linux::{
+    place::detach, place::prepare, place::share_cores, processor::without_processor_chance,
+    requests::ask, supervise,
+};
 
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod elsewhere;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-pub use elsewhere::{ask, detach, share_cores, supervise};
+pub use elsewhere::{ask, detach, prepare, share_cores, supervise, without_processor_chance};
 
 /// Why this machine has no virtual time, if that is so.
 pub const UNAVAILABLE: Option<&str> = match cfg!(all(target_os = "linux", target_arch = "x86_64")) {
@@ -46,6 +49,9 @@ pub const UNAVAILABLE: Option<&str> = match cfg!(all(target_os = "linux", target
 pub const FOLDER: &str = "/dev/shm/wrack";
 /// The part of it that all programs must see.
 pub const SHARED: &str = "/dev/shm/wrack/shared";
+/// The first folder of `PATH`. If a program is executed through one of its links, the run ends, and
+/// its [`Report`] names the program.
+pub const LINKS: &str = "/dev/shm/wrack/shared/bin";
 /// The variable that names the members whose system calls are logged. Programs do not inherit it.
 pub const STRACE: &str = "WRACK_STRACE";
 /// A variable for all programs. Without it, Python writes files beside its scripts, which the next

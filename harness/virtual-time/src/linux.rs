@@ -8,7 +8,7 @@ mod machine;
 mod memory;
 mod net;
 pub mod place;
-mod processor;
+pub mod processor;
 mod record;
 pub mod requests;
 mod scheduler;
@@ -21,21 +21,19 @@ use std::fs::{self, File};
 use std::io;
 use std::process::Command;
 
-use crate::{FOLDER, Report, STRACE, Setup};
+use crate::{FOLDER, Report, Setup};
 use machine::Machine;
 
 /// Runs the director with this standard input until it ends. This process must have its own
-/// namespaces for processes, mounts and the network, and only one thread.
+/// namespaces for processes, mounts and the network, and only one thread, and must have called
+/// [`prepare`](crate::prepare).
 ///
 /// Errors: this machine does not let a program trace its children.
 pub fn supervise(setup: &Setup, director: &mut Command, input: &[u8]) -> io::Result<Report> {
-    place::create_folders()?;
-    place::limit_descriptors()?;
     let [from, to, errors] = ["input", "output", "errors"].map(|name| format!("{FOLDER}/{name}"));
     fs::write(&from, input)?;
     director.stdin(File::open(from)?).stdout(File::create(&to)?).stderr(File::create(&errors)?);
-    // A further variable would move the stacks of the programs that inherit it.
-    let mut machine = Machine::start(setup, director.env_remove(STRACE))?;
+    let mut machine = Machine::start(setup, director)?;
     let failure = match machine.run() {
         Ok(0) => None,
         Ok(code) => {

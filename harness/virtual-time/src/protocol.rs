@@ -89,6 +89,10 @@ pub struct Report {
     pub output: Option<Vec<u8>>,
     /// Why the run was given up.
     pub failure: Option<String>,
+    /// The program whose link in [`LINKS`](crate::LINKS) has ended the run.
+    pub linked: Option<String>,
+    /// The reasons why the seed can give another run on another machine, one line each.
+    pub caveats: Vec<String>,
     /// What programs did that the supervisor does not model, one line each.
     pub unmodelled: Vec<String>,
     /// The system calls at which programs stopped, in order.

@@ -7,10 +7,12 @@ use std::{env, fs, process};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wrack_driver::Refusal;
+use wrack_isolated_hosts::Surroundings;
 use wrack_scenario::Scenario;
 use wrack_sim::TraceLevel;
-use wrack_virtual_time::{NO_CACHE, Request, Setup};
+use wrack_virtual_time::{Report, Request, Setup};
 
+use super::layout::Layout;
 use crate::order::Order;
 use crate::record::Record;
 use crate::{Case, Catalogue, system};
@@ -18,6 +20,15 @@ use crate::{Case, Catalogue, system};
 /// The names under which this program starts itself.
 pub(super) const SUPERVISOR: &str = "wrack-supervisor";
 const DIRECTOR: &str = "wrack-director";
+
+/// What the supervisor gets.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Input {
+    pub setup: Setup,
+    pub layout: Layout,
+    /// A [`Job`] as JSON, which it passes on.
+    pub job: String,
+}
 
 /// What the director is to do.
 #[derive(Serialize, Deserialize)]
@@ -30,7 +41,7 @@ pub(super) struct Job {
 }
 
 /// The director answers each with a `Result` whose error is a [`Refusal`].
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Task {
     /// The answer is a [`Ran`].
     Run,
@@ -83,18 +94,21 @@ fn supervise() -> Result<i32, Box<dyn Error>> {
     if let Some(code) = wrack_isolated_hosts::contain()? {
         return Ok(code.into());
     }
-    let (setup, job): (Setup, String) = input()?;
+    let Input { setup, layout, job } = input()?;
+    let caveats = wrack_virtual_time::prepare()?;
     let mut director = wrack_isolated_hosts::deputy();
     #[cfg(unix)]
     std::os::unix::process::CommandExt::arg0(&mut director, DIRECTOR);
-    director.env(NO_CACHE.0, NO_CACHE.1);
-    let report = wrack_virtual_time::supervise(&setup, &mut director, job.as_bytes())?;
-    output(&postcard::to_stdvec(&report)?)
+    let surroundings = serde_json::to_string(&layout.build(&mut director)?)?;
+    let input = format!("[{surroundings},{job}]");
+    let report = wrack_virtual_time::supervise(&setup, &mut director, input.as_bytes())?;
+    output(&postcard::to_stdvec(&Report { caveats, ..report })?)
 }
 
 fn direct(catalogue: &Catalogue) -> Result<i32, Box<dyn Error>> {
     wrack_isolated_hosts::contain()?;
-    let Job { scenario, seed, is_traced, task } = input()?;
+    let (surroundings, Job { scenario, seed, is_traced, task }) = input()?;
+    Surroundings::adopt(surroundings);
     let designs = catalogue.clone().system(scenario.system().expect("it has one"));
     let design = designs.of(&scenario);
     let case = Case { scenario: &scenario, design, variant: &scenario.variants[0] };

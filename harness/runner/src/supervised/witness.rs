@@ -1,39 +1,56 @@
 //! Evidence that a run in virtual time repeats: its system calls, and the hashes of its programs.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::Read;
+use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
+use std::time::SystemTime;
 
 use wrack_history::duration::seconds;
 use wrack_history::fact::Observed;
 use wrack_history::{FactRecord, Run, SmolStr};
 use wrack_plain_text::text::count;
 use wrack_sim::TraceLevel;
-use wrack_virtual_time::{Call, Input, Report};
+use wrack_virtual_time::{Call, Report};
 
+use super::{layout, search_path};
 use crate::order::Order;
 use crate::record::Record;
 
-/// The files that a run has executed and the variables that they inherited, with their hashes.
+/// The files that a run has executed, the programs of `PATH` with their names, and the variables that they inherited, with
+/// their hashes.
 pub(super) fn programs(report: &Report) -> Vec<Observed> {
-    // Each run of a sweep executes the same large files.
-    static HASHES: Mutex<Vec<(Input, SmolStr)>> = Mutex::new(Vec::new());
-    let mut hashes = HASHES.lock().unwrap_or_else(PoisonError::into_inner);
-    let mut observed = |input: &Input| {
-        if !hashes.iter().any(|(known, _)| known == input) {
-            hashes.push((input.clone(), hash(File::open(&input.path).ok()?)?));
-        }
-        let (_, hash) = hashes.iter().find(|(known, _)| known == input)?;
-        Some((input.path.display().to_string().into(), hash.clone()))
-    };
-    let files = report.inputs.iter().filter(|input| input.is_program).filter_map(&mut observed);
-    files.chain(variables()).map(|(path, hash)| Observed::Program { path, hash }).collect()
+    let files = report.inputs.iter().filter(|input| input.is_program);
+    let files = files.map(|input| input.path.display().to_string());
+    let executed: BTreeSet<_> = report.calls.iter().map(|call| usize::from(call.program)).collect();
+    let names = executed.into_iter().map(|name| report.names[name].clone());
+    let programs = files.chain(names).filter_map(|name| program(&name));
+    programs.chain(variables()).map(|(path, hash)| Observed::Program { path, hash }).collect()
 }
 
-/// The variables that programs inherit now, such as `$PATH`, with the hashes of their values.
+/// A path or a name in `PATH`, with the hash that its file has now.
+fn program(name: &str) -> Option<(SmolStr, SmolStr)> {
+    // Each run of a sweep executes the same large files.
+    static HASHES: Mutex<BTreeMap<Version, SmolStr>> = Mutex::new(BTreeMap::new());
+    let path = if name.contains('/') { name.into() } else { search_path::find(name)? };
+    let (file, path) = (File::open(&path).ok()?, path.canonicalize().ok()?);
+    let status = file.metadata().ok()?;
+    let mut hashes = HASHES.lock().unwrap_or_else(PoisonError::into_inner);
+    let hash = match hashes.entry((path, status.len(), status.modified().ok()?)) {
+        Entry::Occupied(known) => known.into_mut(),
+        Entry::Vacant(place) => place.insert(hash(file)?),
+    };
+    Some((name.into(), hash.clone()))
+}
+
+/// A file with its length and the time of its last change.
+type Version = (PathBuf, u64, SystemTime);
+
+/// The variables that programs inherit now, such as `$JAVA_HOME`, with the hashes of their values.
 fn variables() -> impl Iterator<Item = (SmolStr, SmolStr)> {
-    wrack_isolated_hosts::inherited().filter_map(|(name, value)| {
+    layout::installed().into_iter().filter_map(|(name, value)| {
         Some((format!("${name}").into(), hash(value.as_encoded_bytes())?))
     })
 }
@@ -44,16 +61,15 @@ fn hash(content: impl Read) -> Option<SmolStr> {
 
 /// The programs and variables that are no longer those of a run.
 pub fn changed_programs(run: &Run) -> BTreeSet<SmolStr> {
-    let program = |record: &FactRecord| match Observed::of(&record.fact)? {
+    let stored = |record: &FactRecord| match Observed::of(&record.fact)? {
         Observed::Program { path, hash } => Some((path, hash)),
         _ => None,
     };
-    let then: BTreeSet<_> = run.facts.iter().filter_map(program).collect();
+    let then: BTreeSet<_> = run.facts.iter().filter_map(stored).collect();
     if then.is_empty() {
         return BTreeSet::new();
     }
-    let file = |(path, _): &(SmolStr, _)| Some((path.clone(), hash(File::open(path).ok()?)?));
-    let now = then.iter().filter_map(file).chain(variables()).collect();
+    let now = then.iter().filter_map(|(name, _)| program(name)).chain(variables()).collect();
     then.symmetric_difference(&now).map(|(path, _)| path.clone()).collect()
 }
 

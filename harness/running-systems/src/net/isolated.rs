@@ -1,6 +1,7 @@
 //! Each member and client has its own host, connected to Wrack's switch.
 
 use std::io;
+use std::path::PathBuf;
 
 use wrack_isolated_hosts::{Health, Hosts, Process, Program, check_clocks};
 use wrack_sim::NodeId;
@@ -53,19 +54,23 @@ impl Hosting for Isolated {
         start(self, &self.0, launch, |program| program)
     }
 
+    fn read_only(&self) -> Vec<PathBuf> {
+        self.0.read_only()
+    }
+
     fn health(&self) -> Health {
         self.0.health()
     }
 }
 
-/// Starts a program on one of these hosts. Its own variables replace those that `equip` sets.
+/// Starts a program on one of these hosts.
 pub(super) fn start(
     net: &dyn Hosting,
     hosts: &Hosts,
     Launch { host, argv, environment, folder, here, output }: Launch,
     equip: fn(Program) -> Program,
 ) -> io::Result<Running> {
-    let program = equip(Program::new(&argv[0], &folder).args(&argv[1..]).sees(&here));
+    let program = equip(Program::new(&argv[0], &folder).args(&argv[1..]).shares(&here));
     let program = environment.into_iter().fold(program, |all, (name, value)| all.env(name, value));
     let started = net.on(host, || Process::start(hosts, host, &program, output));
     started.map_err(io::Error::other)?.map(Running::Isolated)

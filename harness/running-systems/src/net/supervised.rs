@@ -1,12 +1,13 @@
 //! Isolated hosts in virtual time, where the supervisor carries the links and owns the clocks.
 
 use std::io;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use wrack_isolated_hosts::Hosts;
 use wrack_sim::NodeId;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
-use wrack_virtual_time::{NO_CACHE, Request, SHARED, Trapped, ask};
+use wrack_virtual_time::{Request, SHARED, Trapped, ask};
 
 use super::{Hosting, Intervals, isolated};
 use crate::Setup;
@@ -51,9 +52,11 @@ impl Hosting for Supervised {
     }
 
     fn start(&self, launch: Launch) -> io::Result<Running> {
-        isolated::start(self, &self.0, launch, |program| {
-            program.sees(SHARED.as_ref()).env(NO_CACHE.0, NO_CACHE.1)
-        })
+        isolated::start(self, &self.0, launch, |program| program.shares(SHARED.as_ref()))
+    }
+
+    fn read_only(&self) -> Vec<PathBuf> {
+        self.0.read_only()
     }
 
     fn pause(&self, host: NodeId, is_paused: bool) -> bool {

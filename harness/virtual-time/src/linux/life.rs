@@ -183,6 +183,7 @@ impl Machine {
         }
         let start = Start::read(Pointer::new(pid, registers.rsp))?;
         let path = start.value(libc::AT_EXECFN).path()?;
+        self.record.note_executed(&path)?;
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let thread = &mut self.threads[pid];
         thread.is_wrack &= path == Path::new(WRACK);

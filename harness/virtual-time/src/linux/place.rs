@@ -1,17 +1,30 @@
-//! Where a supervisor runs on this machine.
+//! Where a supervisor runs on this machine, and what its programs inherit from it.
 
 use std::fs;
 use std::io;
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 
+use rustix::fs::Mode;
 use rustix::mount::{MountFlags, mount};
 use rustix::process::{Resource, Rlimit, Signal, getrlimit, setrlimit};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 
+use super::processor;
 use crate::SHARED;
 
-const FILES_MAX: u64 = 16_384;
+/// The soft and the hard limit of each resource, with its option of `ulimit`. `None` is no limit. The supervisor has a
+/// descriptor for each connection.
+const LIMITS: [(Resource, Option<u64>, Option<u64>, char); 8] = [
+    (Resource::Nofile, Some(16_384), Some(16_384), 'n'),
+    (Resource::Stack, Some(8 << 20), None, 's'),
+    (Resource::Core, Some(0), Some(0), 'c'),
+    (Resource::Memlock, Some(64 << 10), Some(64 << 10), 'l'),
+    (Resource::As, None, None, 'v'),
+    (Resource::Data, None, None, 'd'),
+    (Resource::Fsize, None, None, 'f'),
+    (Resource::Cpu, None, None, 't'),
+];
 
 /// Makes this process end with the thread that started it, and not by Ctrl-C, which that thread
 /// handles.
@@ -38,16 +51,27 @@ pub fn share_cores() -> Option<impl Sized> {
     claim
 }
 
-/// Creates the folders of a run, in the mount namespace of this process.
-pub fn create_folders() -> io::Result<()> {
+/// Creates the folders of a run in the namespaces of this process, and replaces what programs would inherit from the user's
+/// session. Returns the reasons why a seed can give another run elsewhere.
+pub fn prepare() -> io::Result<Vec<String>> {
+    rustix::process::umask(Mode::from_raw_mode(0o022));
+    // The new session has no terminal.
+    rustix::process::setsid()?;
+    rustix::system::sethostname(b"wrack")?;
     mount("tmpfs", "/dev/shm", "tmpfs", MountFlags::NOSUID | MountFlags::NODEV, c"mode=1777")?;
-    fs::create_dir_all(SHARED)
-}
-
-/// The supervisor has a descriptor for each connection, and programs inherit a limit that does not
-/// depend on the shell.
-pub fn limit_descriptors() -> io::Result<()> {
-    let maximum = getrlimit(Resource::Nofile).maximum;
-    let current = Some(maximum.map_or(FILES_MAX, |maximum| maximum.min(FILES_MAX)));
-    Ok(setrlimit(Resource::Nofile, Rlimit { current, maximum: current })?)
+    fs::create_dir_all(SHARED)?;
+    let mut caveats = Vec::from_iter(processor::caveat());
+    for (resource, current, maximum, option) in LIMITS {
+        if setrlimit(resource, Rlimit { current, maximum }).is_err() {
+            let maximum = getrlimit(resource).maximum;
+            let reached = current.into_iter().chain(maximum).min();
+            setrlimit(resource, Rlimit { current: reached, maximum })?;
+            caveats.extend((reached != current).then(|| {
+                format!(
+                    "`ulimit -H -{option}` is low here, so the seed can give another run elsewhere"
+                )
+            }));
+        }
+    }
+    Ok(caveats)
 }

@@ -1,12 +1,40 @@
 //! Instructions whose results would differ between two runs. They fault, and are emulated.
 
 use std::collections::BTreeMap;
-use std::io;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader};
+use std::sync::LazyLock;
 
 use super::host::{Clock, Hosts};
 use super::life::READ_NS;
 use super::memory::Pointer;
 use super::thread::Thread;
+
+/// Whether programs find `rdrand`, because the processor has it and cannot trap `cpuid`.
+static SHOWS_CHANCE: LazyLock<bool> = LazyLock::new(|| {
+    let lines =
+        File::open("/proc/cpuinfo").into_iter().flat_map(|file| BufReader::new(file).lines());
+    shows_chance(
+        &lines.map_while(Result::ok).find(|line| line.starts_with("flags")).unwrap_or_default(),
+    )
+});
+
+fn shows_chance(flags: &str) -> bool {
+    let has = |wanted: &str| flags.split_whitespace().any(|flag| flag == wanted);
+    has("rdrand") && !has("cpuid_fault")
+}
+
+/// The variables that hide `rdrand` and `rdseed` from libraries, if the supervisor cannot. Source: OPENSSL_ia32cap(3).
+pub fn without_processor_chance() -> Option<(&'static str, &'static str)> {
+    SHOWS_CHANCE.then_some(("OPENSSL_ia32cap", "~0x4000000000000000:~0x40000"))
+}
+
+/// What a result says about that.
+pub fn caveat() -> Option<String> {
+    let why = "this processor cannot trap cpuid: rdrand is hidden from OpenSSL only, and other \
+               code that uses it does not repeat";
+    SHOWS_CHANCE.then(|| why.into())
+}
 
 #[derive(Default)]
 pub struct Processor {

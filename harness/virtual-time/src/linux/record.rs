@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::path::Path;
 
 use rustc_hash::FxHashMap;
 use wrack_history::duration::SECOND;
 
 use super::calls::name_of;
 use super::thread::Thread;
-use crate::{Call, Input, Report, Stall};
+use crate::{Call, Input, LINKS, Report, Stall};
 
 /// A run is given up if programs make this many system calls in each of several virtual seconds,
 /// or Wrack itself at one instant.
@@ -69,6 +70,13 @@ impl Record {
             return Err(io::Error::other("Wrack itself does not wait, so no time passes"));
         }
         Ok(())
+    }
+
+    /// Errors: the path of a new program is one of the [`LINKS`].
+    pub fn note_executed(&mut self, path: &Path) -> io::Result<()> {
+        let Ok(name) = path.strip_prefix(LINKS) else { return Ok(()) };
+        self.report.linked = Some(name.display().to_string());
+        Err(io::Error::other(format!("{} must be started by its own path", name.display())))
     }
 
     pub fn note_stall(&mut self, stall: Stall) {

@@ -1,0 +1,53 @@
+//! What the commands of a system say about the programs and variables that they need.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::Read;
+
+use wrack_scenario::System;
+use wrack_scenario::system::Carrier;
+
+/// The number of bytes that are read of a script.
+const SCRIPT_MAX: u64 = 256 << 10;
+
+/// The first word of each command.
+pub(super) fn programs(system: &System) -> BTreeSet<String> {
+    let kinds = system.kinds.iter();
+    let of_members =
+        kinds.flat_map(|kind| [Some(&kind.command), kind.restart.as_ref(), kind.upgrade.as_ref()]);
+    let commands = of_members.flatten().chain(&system.setup).chain(of_clients(system));
+    commands.filter_map(|command| command.split_whitespace().next()).map(Into::into).collect()
+}
+
+/// The words of the commands that run outside the members, and of the scripts that these name.
+pub(super) fn words_of_clients(system: &System) -> BTreeSet<String> {
+    let here = system.here().display().to_string();
+    let script = |word: &str| {
+        let path = word.trim_matches(['"', '\'']).replace("{here}", &here);
+        std::fs::metadata(&path).ok().filter(std::fs::Metadata::is_file)?;
+        let mut text = String::new();
+        File::open(path).ok()?.take(SCRIPT_MAX).read_to_string(&mut text).ok().and(Some(text))
+    };
+    let scripts = of_clients(system).flat_map(|command| command.split_whitespace());
+    let scripts: Vec<_> = scripts.collect::<BTreeSet<_>>().into_iter().filter_map(script).collect();
+    of_clients(system).chain(&scripts).flat_map(|text| words(text)).map(Into::into).collect()
+}
+
+/// The parts of a text that could be names of variables.
+pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').filter(|word| !word.is_empty())
+}
+
+fn of_clients(system: &System) -> impl Iterator<Item = &String> {
+    let invariants = system.invariants.iter();
+    let queries =
+        invariants.flat_map(|invariant| invariant.equals.iter().chain([&invariant.query]));
+    let calls =
+        system.client.calls().chain(queries).chain(system.leader.iter().map(|one| &one.call));
+    let faults = system.faults.values().flat_map(|fault| fault.heal.iter().chain([&fault.inject]));
+    let client = match &system.client.by {
+        Carrier::Command { command, .. } => Some(command),
+        _ => None,
+    };
+    calls.filter(|call| call.is_program).map(|call| &call.request).chain(faults).chain(client)
+}

@@ -1,0 +1,160 @@
+//! The paths and variables that programs get in virtual time. They are the same for every user and in every folder, because
+//! their lengths and contents decide which system calls a program makes.
+
+use std::collections::BTreeSet;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::{env, io};
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use wrack_isolated_hosts::{Alias, Surroundings};
+use wrack_scenario::System;
+use wrack_virtual_time::{FOLDER, NO_CACHE, STRACE};
+
+use super::commands;
+use super::search_path::SearchPath;
+
+/// The number of folders above that of the description, and above the working folder, which `..` reaches.
+const ABOVE: usize = 6;
+/// All programs have these values.
+const FIXED: [(&str, &str); 3] = [("LANG", "C.UTF-8"), ("TZ", "UTC"), NO_CACHE];
+/// Programs inherit no variable that begins like this: it belongs to a shell, or has a fixed value.
+const OF_SESSION: [&str; 8] = ["_", "LANG", "LC_", "OLDPWD", "PWD", "SHLVL", "TMPDIR", STRACE];
+/// Client programs inherit these, too. They say where libraries and certificates are.
+const OF_LIBRARIES: [&str; 9] = [
+    "CLASSPATH",
+    "GEM_HOME",
+    "GEM_PATH",
+    "NODE_PATH",
+    "PERL5LIB",
+    "PYTHONPATH",
+    "RUBYLIB",
+    "SSL_CERT_DIR",
+    "SSL_CERT_FILE",
+];
+
+type Variables = Vec<(String, OsString)>;
+
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Layout {
+    /// The value of `{here}`, unless that stays as it is.
+    pub here: Option<PathBuf>,
+    /// The working folder of client programs, unless that stays as it is.
+    working: Option<PathBuf>,
+    aliases: Vec<Alias>,
+    search: SearchPath,
+    of_members: Variables,
+    /// The director has them, and passes them on.
+    of_clients: Variables,
+}
+
+impl Layout {
+    /// `wanted` has the names of programs of `PATH` that the run is known to execute.
+    pub fn of(system: &System, wanted: &BTreeSet<String>) -> Self {
+        let fixed = FIXED.into_iter().chain(wrack_virtual_time::without_processor_chance());
+        let mut fixed: Variables = fixed.map(|(name, value)| (name.into(), value.into())).collect();
+        // Their commands contain paths of this machine.
+        if system.programs.is_some() {
+            fixed.retain(|(name, _)| name != "LANG" && name != "TZ");
+            let of_clients = variables(|name| !["_", "OLDPWD", "SHLVL"].contains(&name));
+            return Self { of_clients: [of_clients, fixed].concat(), ..Self::default() };
+        }
+        let alias =
+            |real: &Path, name, above| Alias::new(real, &Path::new(FOLDER).join(name), above);
+        let here = system.helpers.is_empty().then(|| alias(&system.here(), "here", ABOVE));
+        let working = alias(".".as_ref(), "work", ABOVE);
+        let home = alias(&env::home_dir().unwrap_or_default(), "home", 0);
+        let search = SearchPath::of(wanted, here.as_ref());
+        fixed.push(("PATH".into(), search.value.clone()));
+        let user = [("HOME", home.shown.as_path()), ("USER", "root".as_ref())];
+        let user = user.map(|(name, value)| (name.to_owned(), value.into())).into();
+        let named = commands::words_of_clients(system);
+        let named = inherited(|name| OF_LIBRARIES.contains(&name) || named.contains(name));
+        let of_members = [installed(), fixed].concat();
+        Self {
+            here: here.as_ref().map(|here| here.shown.clone()),
+            working: Some(working.shown.clone()),
+            aliases: here.into_iter().chain([working, home]).chain(search.tools.clone()).collect(),
+            search,
+            // The last value of a name counts.
+            of_clients: [named, user, of_members.clone()].concat(),
+            of_members,
+        }
+    }
+
+    /// Creates its folders in the namespace of the supervisor, and gives the director its variables and its working folder.
+    /// Returns the surroundings of members.
+    pub fn build(self, director: &mut Command) -> io::Result<Surroundings> {
+        let mut surroundings = Surroundings::survey()?;
+        self.aliases.iter().try_for_each(Alias::mount)?;
+        self.search.create_links()?;
+        director.envs(self.of_clients);
+        if let Some(working) = self.working {
+            director.current_dir(working);
+        }
+        (surroundings.aliases, surroundings.variables) = (self.aliases, self.of_members);
+        Ok(surroundings)
+    }
+
+    /// A text of the run with the paths of this machine.
+    pub fn recognisable(&self, text: &str) -> String {
+        self.replace_paths(text, |path| path.display().to_string())
+    }
+
+    /// The same for all texts in a value.
+    pub fn make_recognisable<T: Serialize + DeserializeOwned>(&self, value: &mut T) {
+        let in_json = |path: &Path| {
+            let quoted = serde_json::Value::from(path.to_string_lossy()).to_string();
+            quoted[1..quoted.len() - 1].to_owned()
+        };
+        let Ok(json) = serde_json::to_string(value) else { return };
+        if json.contains(FOLDER) {
+            let json = self.replace_paths(&json, in_json);
+            *value = serde_json::from_str(&json).expect("only texts have changed");
+        }
+    }
+
+    fn replace_paths(&self, text: &str, written: impl Fn(&Path) -> String) -> String {
+        let levels = self.aliases.iter().flat_map(Alias::levels);
+        levels.fold(text.to_owned(), |text, level| {
+            let (shown, real) = (written(level.shown), written(level.real));
+            let folder = format!("{}/", real.trim_end_matches('/'));
+            text.replace(&format!("{shown}/"), &folder).replace(&shown, &real)
+        })
+    }
+}
+
+/// The variables of the user that members inherit. They say where programs are installed.
+pub(super) fn installed() -> Variables {
+    let passed: Vec<_> = wrack_isolated_hosts::inherited().map(|(name, _)| name).collect();
+    inherited(|name| passed.contains(&name) && !["PATH", "TZ"].contains(&name))
+}
+
+/// Those of these variables of the user that programs may inherit.
+pub(super) fn inherited(is_wanted: impl Fn(&str) -> bool) -> Variables {
+    variables(|name| is_wanted(name) && !OF_SESSION.iter().any(|start| name.starts_with(start)))
+}
+
+fn variables(is_wanted: impl Fn(&str) -> bool) -> Variables {
+    let all = env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value)));
+    all.filter(|(name, _)| is_wanted(name)).collect()
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use wrack_isolated_hosts::Alias;
+
+    use super::Layout;
+
+    #[test]
+    fn messages_get_the_paths_of_the_machine_back() {
+        let alias = Alias { real: "/a \"b\"/c".into(), shown: "/dev/shm/wrack/here/_/_/_".into() };
+        let layout = Layout { aliases: vec![alias], ..Layout::default() };
+        let mut texts = ["/_/_/_/s.py:3", "/_/_/_'", "/_/_/lib", "/_/opt"]
+            .map(|rest| format!("/dev/shm/wrack/here{rest}"));
+        layout.make_recognisable(&mut texts);
+        assert_eq!(texts, ["/a \"b\"/c/s.py:3", "/a \"b\"/c'", "/a \"b\"/lib", "/opt"]);
+    }
+}
