@@ -13,7 +13,7 @@ use super::names::{create_or_empty, reached};
 use super::stat::kind;
 use super::table::Open;
 use super::{Caller, Outcome, Step, about};
-use crate::{Input, SHARED};
+use crate::{FOLDER, Input, SHARED};
 
 /// Files below these folders are no inputs of a run, unless they are programs.
 const INSTALLED: [&str; 6] = ["/usr", "/lib", "/etc", "/proc", "/sys", "/dev"];
@@ -34,7 +34,7 @@ pub fn open(caller: &mut Caller<'_>, call: Open) -> Outcome {
     let changing = libc::O_CREAT | libc::O_TRUNC;
     let flags = if call.number == Sysno::creat { changing } else { call.flags.0 };
     if flags & changing == 0 {
-        if !INSTALLED.iter().any(|folder| path.starts_with(folder)) {
+        if path.starts_with(FOLDER) || !INSTALLED.iter().any(|folder| path.starts_with(folder)) {
             note_input(caller, call.folder, &path, false);
         }
         return Ok(Step::Kernel);

@@ -157,12 +157,14 @@ fn a_seed_gives_the_same_bytes_and_another_seed_gives_others() {
         (["replay", "a/faults/reference/1"], "is not what the result was made with");
     assert!(!check(folder.path(), &replay, 0, "").err.contains(changed));
     let visit = [&replay[..], &["--until", "1s", "--exec", "true"]].concat();
-    let path = format!("/nowhere:{}", std::env::var("PATH").unwrap());
-    for (name, value) in [("PATH", path.as_str()), ("LC_CTYPE", "POSIX.other")] {
+    std::os::unix::fs::symlink("/bin/true", folder.path().join("python3")).unwrap();
+    let path = format!("{}:{}", folder.path().display(), std::env::var("PATH").unwrap());
+    for (name, value, what) in [("PATH", &*path, "python3"), ("JAVA_HOME", "/other", "$JAVA_HOME")]
+    {
         let mut command = program(folder.path(), true);
         command.env(name, value);
         let said = run(command, &visit).err;
-        assert!(said.contains(&format!("${name} {changed}")), "{said}");
+        assert!(said.contains(&format!("{what} {changed}")), "{said}");
         assert_eq!(said.matches(changed).count(), 1, "{said}");
     }
     fs::write(folder.path().join("store.py"), python + "# changed\n").unwrap();
@@ -395,6 +397,7 @@ fn nothing_is_left_when_wrack_is_killed() {
     }
     let folder = of_python("while True: pass", "");
     let script = folder.path().join("store.py").display().to_string();
+    fs::write(folder.path().join("system.toml"), store(&format!("python3 {script}"))).unwrap();
     let is_there = || {
         let commands = fs::read_dir("/proc")
             .unwrap()
