@@ -56,6 +56,7 @@ pub(crate) fn group(run: &Run, baseline: Option<&Run>, prefix: &str) -> Group {
         Some(impact::panel(&context)),
         Some(anomalies::panel(&context)),
         causes::panel(&context),
+        running::exits_and_damage(&context),
         space_time::panel(&context),
         Some(promises::panel(&context)),
         running::left_out(&context),

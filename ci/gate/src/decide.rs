@@ -133,12 +133,15 @@ fn doubts(policy: &Policy, group: &Observed) -> Vec<Finding> {
     let must_be_valid = group.expected == "valid";
     let mut texts = Vec::new();
     if *seeds < if group.pins_seed { 1 } else { policy.seeds_min.max(1) } {
-        texts.push(format!("{seeds} seeds ran: at least {} are needed", policy.seeds_min.max(1)));
+        let (least, key) = (policy.seeds_min.max(1), "`minimum.seeds` of the policy");
+        texts.push(format!("{seeds} seeds ran: at least {least} are needed ({key})"));
     }
     let is_drawn = !group.names_operations;
     if must_be_valid && is_drawn && *ok_operations < policy.ok_operations_min {
-        let least = policy.ok_operations_min;
-        texts.push(format!("{ok_operations} operations ended ok: at least {least} are needed"));
+        let (least, key) = (policy.ok_operations_min, "`minimum.ok_operations` of the policy");
+        texts.push(format!(
+            "{ok_operations} operations ended ok: at least {least} are needed ({key})"
+        ));
     }
     if !group.may_differ && *twice < policy.twice.min(*seeds).max(1) {
         texts.push(format!("{twice} seeds ran twice: that is too few to check determinism"));

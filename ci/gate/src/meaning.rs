@@ -75,7 +75,8 @@ fn described(system: &System) -> String {
         helpers: &[],
         ..system.clone()
     };
-    format!("{bare:?}").replace("\\r\\n", "\\n")
+    // The digests of released baselines have no `tolerates`.
+    format!("{bare:?}").replace("\\r\\n", "\\n").replace(", tolerates: []", "")
 }
 
 fn terms(scenario: &Scenario) -> BTreeMap<String, String> {

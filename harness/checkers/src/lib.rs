@@ -25,6 +25,8 @@ mod drift;
 mod duplicate;
 mod effects;
 mod evidence;
+mod exits;
+mod fate;
 mod fencing;
 mod final_reads;
 mod goodput;
@@ -81,6 +83,8 @@ use self::profile::{Operations, Profile};
 
 pub use audit::{AUDITED, entries as audit_entries};
 pub use evidence::{Derived, Evidence, STATES_MAX};
+pub use exits::EXIT;
+pub use fate::{Exit, Fate, refusing};
 pub use isolation::anomalies::ANOMALIES;
 pub use isolation::names::level_named;
 pub use isolation::{Levels, is_transactional, level_names, levels, levels_beside};
@@ -212,6 +216,7 @@ guarantees![
     delta_atomicity,
     drift,
     duplicate,
+    exits,
     version_lag,
     linearizability,
     liveness,

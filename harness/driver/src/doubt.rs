@@ -26,6 +26,9 @@ pub enum Doubt {
     /// The final reads did not reach the end of a queue.
     #[error("the queues could not be drained: {0}")]
     Undrained(String),
+    /// An invariant had no result when the clients had stopped.
+    #[error("{0}")]
+    Unsampled(String),
     /// This machine kept an event waiting for so many nanoseconds.
     #[error("this machine stalled for {}", format(*.0))]
     Stalled(u64),
@@ -35,7 +38,7 @@ pub enum Doubt {
     /// A part of the scenario could not be carried out, such as a fault.
     #[error("{0}")]
     Unsupported(String),
-    /// A part of the system was not tested: a member, a kind of request, or an invariant.
+    /// A part of the system was not tested: a member, or a kind of request.
     #[error("{0}")]
     Untested(String),
     /// Something went wrong that no fault of the scenario explains.
@@ -50,6 +53,11 @@ impl Doubt {
     /// Whether the run leaves nothing to judge, or no memory for that.
     pub fn voids_the_run(&self) -> bool {
         matches!(self, Self::Refused(_) | Self::TooLarge(_))
+    }
+
+    /// Whether it only says that the final state could not be read.
+    pub fn is_of_the_end(&self) -> bool {
+        matches!(self, Self::Unconverged(_) | Self::Undrained(_) | Self::Unsampled(_))
     }
 
     /// Whether the times of the run prove nothing about what is tested.

@@ -27,7 +27,10 @@ damage for the torn end of a crash, and truncates its log there, discards acknow
 cells are not affected.
 
 `records` are drawn from all records that are on the disk at that moment, and the same one may be \
-drawn twice. There is nothing to heal.",
+drawn twice. There is nothing to heal.
+
+On a running system, the fault kills the member, damages sectors of the files in its data folder, \
+and starts it again. There, `torn` truncates a file.",
     parameters: &[
         ParameterInfo::required("target", ParameterKind::Target, "Nodes whose disk is affected."),
         ParameterInfo::integer("records", (1, 1_000_000), 1, "Number of records to damage."),

@@ -19,7 +19,8 @@ an acknowledged record, the highest token. A replicated design survives this onl
 returns under a new identity, or recovers its former state before it makes new promises. Most \
 designs do neither. A scenario that loses a disk must then say `beyond_model = true`.
 
-`for` is the downtime. Healing boots the node; the data stays lost.",
+`for` is the downtime. Healing boots the node; the data stays lost. The member of a running \
+system starts with its `command`, and with only the `files` of its description.",
     parameters: &[ParameterInfo::required(
         "target",
         ParameterKind::Target,

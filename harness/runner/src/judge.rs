@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use wrack_checkers::profile::End;
-use wrack_checkers::{Derived, Evidence, Guarantee, Judge};
+use wrack_checkers::{Derived, Evidence, Fate, Guarantee, Judge};
 use wrack_driver::{Doubt, Refusal};
 use wrack_engines::engines;
 use wrack_history::catalogue::{DesignInfo, defaults};
@@ -77,7 +77,12 @@ pub(crate) fn run_case(
         promises.retain(|(code, _)| code == early::CODE);
     }
     let states = std::mem::take(&mut record.samples.states);
-    let judgements = judge(&order, &promises, &record);
+    #[cfg_attr(not(feature = "systems"), expect(unused_mut, reason = "only systems are excused"))]
+    let mut judgements = judge(&order, &promises, &record);
+    #[cfg(feature = "systems")]
+    if let Some(system) = scenario.system() {
+        crate::system::excuse(system, &mut record, &mut judgements);
+    }
     let is_broken = judgements.iter().any(|judgement| judgement.verdict == Verdict::Invalid);
     if record.ended_early && !is_broken {
         return run_case(case, seed, trace, Purpose::Result);
@@ -350,5 +355,6 @@ fn is_for_the_report(record: &FactRecord) -> bool {
             | Fact::Role { .. }
             | Fact::AssertionFailed { .. }
     ) || Observed::of(&record.fact).is_some()
+        || Fate::of(&record.fact).is_some()
         || Demand::is_in(&record.fact)
 }

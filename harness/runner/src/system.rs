@@ -4,32 +4,37 @@ mod again;
 mod changes;
 mod fit;
 mod observed;
+mod refusals;
 mod workload;
 
 use std::path::PathBuf;
 
+use wrack_checkers::EXIT;
 use wrack_driver::{Doubt, Driver, Refusal, Start};
 use wrack_history::duration::SECOND;
 use wrack_history::fault::ResolvedFault;
-use wrack_running_systems::{RunningSystem, Setup, Visited};
+use wrack_running_systems::{Patience, RunningSystem, Setup, Visited};
 use wrack_scenario::{Subject, System};
 use wrack_sim::NodeId;
 
 use crate::clients::{Cast, client_plans, names_of};
 use crate::drive::{drive, prepare};
-use crate::order::Order;
+use crate::judge::promises;
+use crate::order::{Order, phases};
 use crate::record::Record;
 use crate::{Case, programs, supervised, swarm, timing};
 
 pub use again::judge_again;
 pub use fit::{Unfit, fit};
 pub(crate) use observed::name_members;
+pub(crate) use refusals::excuse;
 pub use wrack_maelstrom::threads_max;
 
 /// The default bound of the guarantee LIVE. Members that had been cut off for 15 s took up to 5.5 s
 /// to serve again.
 const SERVES_WITHIN_NS: u64 = 15 * SECOND;
 
+const BIT_ROT: &str = "bit-rot";
 const CLOCK_STEP: &str = "clock-step";
 const POWER_FAILURE: &str = "power-failure";
 const DISK_FULL: &str = "disk-full";
@@ -59,7 +64,12 @@ pub(crate) fn execute_here(order: &Order<'_>) -> Record {
     record.note(observed::levels(&record.recording.history, order.workload().info.model));
     record.doubts.extend(observed::never_executed(&record.recording.history));
     record.doubts.extend(missed.iter().cloned().map(Doubt::Unsupported));
-    record.faults.iter_mut().for_each(|fault| name_effect(fault, system));
+    for fault in &mut record.faults {
+        name_effect(fault, system);
+        if fault.kind == BIT_ROT {
+            observed::name_damage(fault, &record.recording.facts, &record.names);
+        }
+    }
     record
 }
 
@@ -115,8 +125,19 @@ fn setup(order: &Order<'_>, start: &Start) -> Setup {
         config: start.config.clone(),
         has_disks: has(DISK_FULL) || has(POWER_FAILURE),
         steps_clocks: has(CLOCK_STEP),
+        has_rot: has(BIT_ROT),
+        patience: patience(order),
         folder: members_folder(order).expect("a running system has an output folder"),
     }
+}
+
+fn patience(order: &Order<'_>) -> Patience {
+    let (_, settings) = promises(order.scenario, order.design)
+        .into_iter()
+        .find(|(code, _)| code == EXIT)
+        .unwrap_or_default();
+    let within_ns = settings.duration("within").unwrap_or(SERVES_WITHIN_NS);
+    Patience { heal_ns: phases(order.scenario).heal_ns, within_ns }
 }
 
 pub(crate) fn subject<'a>(order: &Order<'a>) -> &'a Subject {
@@ -137,7 +158,10 @@ fn name_effect(fault: &mut ResolvedFault, system: &System) {
     match fault.kind.as_str() {
         DISK_FULL => fault.unit = "milliseconds without free space".into(),
         CLOCK_STEP | "drift" => fault.unit = "milliseconds with a wrong clock".into(),
-        kind if matches!(kind, "crash" | POWER_FAILURE) || !system.abilities().injects(kind) => {
+        BIT_ROT => fault.unit = "places damaged".into(),
+        kind if matches!(kind, "crash" | "disk-loss" | POWER_FAILURE)
+            || !system.abilities().injects(kind) =>
+        {
             (fault.effect, fault.unit) = (fault.nodes.len() as u64, "members".into());
         }
         _ => {}

@@ -4,11 +4,15 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use wrack_checkers::guards;
+use wrack_history::duration::MILLISECOND;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{History, ScheduledFault, SmolStr};
 use wrack_scenario::system::CONNECTED;
 use wrack_scenario::{Scenario, System};
 use wrack_sequential::{is_acknowledged_change, observes, only_observes};
+
+/// An answer can take this long without a fault.
+const WAIT_NS_MIN: u64 = 100 * MILLISECOND;
 
 /// The situations that a run reached, and how often.
 type Situations = BTreeMap<SmolStr, u64>;
@@ -31,7 +35,7 @@ pub fn doubts(
         };
         let entry = up_to.map(|(_, entry)| *entry).filter(is_its);
         if let Some(entry) = entry.filter(|entry| !cannot_matter(scenario, entry, reached)) {
-            doubts.extend(too_weak(scenario, entry, fault));
+            doubts.extend(too_weak(scenario, entry, fault, history));
         }
     }
     doubts
@@ -47,19 +51,25 @@ fn too_little(scenario: &Scenario, history: &History) -> Vec<String> {
     let entries = polls.filter_map(|poll| Some(poll.result.as_list()?.len() as u64)).max();
     let reads_ok = activity.reads_ok.max(entries.unwrap_or(0));
     [
-        ("operations ended ok", activity.ok, minimum.ok_operations, true),
-        ("reads ended ok", reads_ok, minimum.reads, reads),
+        ("operations ended ok", "ok_operations", activity.ok, minimum.ok_operations, true),
+        ("reads ended ok", "reads", reads_ok, minimum.reads, reads),
         (
             "pairs of a read and a write overlapped",
+            "overlapping_pairs",
             pairs,
             minimum.overlapping_pairs,
             reads && writes,
         ),
     ]
     .into_iter()
-    .filter(|(_, count, least, applies)| *applies && count < least)
-    .map(|(what, count, least, _)| format!("only {count} {what}: at least {least} are needed"))
+    .filter(|(.., count, least, applies)| *applies && count < least)
+    .map(|(what, key, count, least, _)| format!("only {count} {what}: {}", needed(least, key)))
     .collect()
+}
+
+/// Names a minimum with its key.
+fn needed(least: u64, key: &str) -> String {
+    format!("at least {least} are needed (`{key}` in `[minimum]`)")
 }
 
 /// Whether a mix contains observations and changes. Taking an item from a queue is both.
@@ -79,7 +89,12 @@ fn cannot_matter(scenario: &Scenario, entry: &ScheduledFault, reached: &Situatio
 }
 
 /// Why an occurrence of a fault was too weak for a meaningful verdict.
-fn too_weak(scenario: &Scenario, entry: &ScheduledFault, fault: &ResolvedFault) -> Option<String> {
+fn too_weak(
+    scenario: &Scenario,
+    entry: &ScheduledFault,
+    fault: &ResolvedFault,
+    history: &History,
+) -> Option<String> {
     let name = format!("{} {} ({})", fault.kind, fault.occurrence + 1, fault.detail);
     if entry.min_effect == 0 {
         return None;
@@ -90,14 +105,24 @@ fn too_weak(scenario: &Scenario, entry: &ScheduledFault, fault: &ResolvedFault) 
     if fault.effect < entry.min_effect {
         let (effect, unit, least) = (fault.effect, &fault.unit, entry.min_effect);
         return Some(format!(
-            "fault {name} had too little effect while operations were open: {effect} {unit}, at least {least} are needed"
+            "fault {name} had too little effect while operations were open: {effect} {unit}, at least {least} are needed (`min_effect` of the fault)"
         ));
     }
-    let lasted = fault.healed_ns.is_some_and(|healed| healed > injected);
-    let least = scenario.minimum.open_in_fault;
-    (lasted && fault.operations_open < least).then(|| {
-        let open = fault.operations_open;
-        format!("only {open} operations were open during fault {name}: at least {least} are needed")
+    let lasted = injected..fault.healed_ns.filter(|healed| *healed > injected)?;
+    let (open, least) = (fault.operations_open, scenario.minimum.open_in_fault);
+    let is_silence = || scenario.system().is_some() && keeps_waiting(scenario, history, &lasted);
+    (open < least && !is_silence()).then(|| {
+        let needed = needed(least, "open_in_fault");
+        format!("only {open} operations were open during fault {name}: {needed}")
+    })
+}
+
+/// Whether a client waited for an answer for half of this time, or until its timeout. It invokes nothing while it waits, so
+/// few operations are open although the fault was felt.
+fn keeps_waiting(scenario: &Scenario, history: &History, time: &Range<u64>) -> bool {
+    let long_ns = ((time.end - time.start) / 2).max(WAIT_NS_MIN).min(scenario.client.timeout_ns);
+    history.operations.iter().any(|one| {
+        one.complete.ns.min(time.end) >= one.invoke.ns.max(time.start).saturating_add(long_ns)
     })
 }
 

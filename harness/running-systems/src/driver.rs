@@ -13,6 +13,7 @@ use wrack_sim::{Controller, NodeId, Observer, Recorder, Recording, TraceLevel, W
 use wrack_virtual_time::Request;
 
 use crate::client::Running;
+use crate::damage::Damages;
 use crate::final_reads::{self, Readers};
 use crate::invariants::Sampler;
 use crate::leaders::{Claim, watch};
@@ -63,6 +64,10 @@ impl RunningSystem {
         let hosts = places.names.len() as u16..(places.names.len() + plans.len()) as u16;
         let lines =
             ready::connect(&net, hosts.clone(), &places).map_err(|why| places.mask(&why))?;
+        let damages =
+            if setup.has_rot { Damages::with_rot(&members) } else { Ok(Damages::default()) };
+        let damages =
+            damages.map_err(|error| format!("cannot read the data of a member: {error}"))?;
         let shared = Arc::new(Shared::new(Recorder::new(TraceLevel::Hash, true)));
         let _ = places.began.set(shared.began);
         net.intervene(&Request::Begin);
@@ -90,7 +95,7 @@ impl RunningSystem {
                 Sampler::new(&places, &places.system.invariants[invariant]).watch(&shared)
             })
         }));
-        let testbed = Testbed::new(&start.config, members, shared, controls);
+        let testbed = Testbed { damages, ..Testbed::new(setup, members, shared, controls) };
         Ok(Self {
             testbed,
             start,
@@ -152,6 +157,7 @@ impl Driver for RunningSystem {
             }
             if nemesis.next_ns().is_some_and(|due_ns| due_ns <= testbed.now_ns()) {
                 nemesis.act(testbed);
+                testbed.attend_rot();
             }
         }
         Ok(())
@@ -162,11 +168,14 @@ impl Driver for RunningSystem {
     }
 
     fn pending(&mut self) -> Pending {
-        if !self.has_finished() || !self.testbed.upgrades.is_done() {
+        let testbed = &self.testbed;
+        if !self.has_finished() || !testbed.upgrades.is_done() || testbed.awaits_restarts() {
             return Pending::Bounded;
         }
-        self.testbed.shared.quieten();
-        let disagreement = self.readers.as_mut().and_then(|readers| readers.compare().err());
+        testbed.shared.quieten();
+        let Some(readers) = &mut self.readers else { return Pending::Nothing };
+        readers.leave_out(|member| testbed.restarts.stays_down(member));
+        let disagreement = readers.compare().err();
         disagreement.map_or(Pending::Nothing, Pending::Open)
     }
 
@@ -190,7 +199,7 @@ impl Driver for RunningSystem {
         drop(readers);
         shared.quieten();
         let unsampled = samplers.into_iter().filter_map(|sampler| joined(sampler).err());
-        testbed.doubts.extend(unsampled.map(|why| Doubt::Untested(places.mask(&why))));
+        testbed.doubts.extend(unsampled.map(|why| Doubt::Unsampled(places.mask(&why))));
         testbed.look_after();
         shared.end();
         let mut doubts = Vec::from_iter(std::mem::take(&mut testbed.doubts));
@@ -198,6 +207,7 @@ impl Driver for RunningSystem {
         clients.into_iter().chain(watchers).for_each(joined);
         let end_ns = shared.now_ns();
         let mut recording = std::mem::take(&mut *shared.lock()).finish(end_ns);
+        recording.facts.sort_by_key(|record| record.ns);
         recording.facts.extend(shared.tally().facts(end_ns));
         let note = net.note().map(|note| FactRecord { ns: end_ns, node: 0, fact: note.into() });
         recording.facts.extend(note);

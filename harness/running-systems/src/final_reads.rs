@@ -69,26 +69,40 @@ impl Readers {
         Some(Self { all, drains: read.0 == "receive", net, places, shared: Arc::clone(shared) })
     }
 
+    /// Reads no longer through members that are down for good.
+    pub fn leave_out(&mut self, is_down: impl Fn(usize) -> bool) {
+        self.all.retain(|reader| !is_down(reader.member));
+    }
+
     /// Reads every key through every member twice.
     ///
     /// Errors: members disagree, or one does not answer or changes its answer.
     pub fn compare(&mut self) -> Result<(), Doubt> {
-        if self.drains {
+        if self.drains || self.all.is_empty() {
             return Ok(());
         }
         let before = self.round(false)?;
         thread::sleep(BETWEEN_ROUNDS);
         let now = self.round(false)?;
         let changes = || (now != before).then(|| "the answers still change".into());
-        let why = disagreement(&now, &self.places).or_else(changes);
+        let why = disagreement(&now, &self.all, &self.places).or_else(changes);
         why.map_or(Ok(()), |why| Err(Doubt::Unconverged(self.places.mask(&why))))
     }
 
     /// Reads every key through every member, and records that.
     ///
-    /// Errors: a queue does not get empty.
+    /// Errors: a queue does not get empty, or no member is left to read from.
     pub fn read(&mut self) -> Result<(), Doubt> {
-        if self.drains { self.drain() } else { self.round(true).map(drop) }
+        match self.drains {
+            true if self.all.len() < self.places.system.client.to.len() => {
+                Err(Doubt::Undrained("a member that may hold messages stays down".into()))
+            }
+            true => self.drain(),
+            false if self.all.is_empty() => {
+                Err(Doubt::Unconverged("all members that serve clients stay down".into()))
+            }
+            false => self.round(true).map(drop),
+        }
     }
 
     /// Receives until all queues are empty. Missing messages get the time to be delivered again.
@@ -214,9 +228,9 @@ pub(crate) fn operation(
 }
 
 /// The first key on which members disagree, or that a member did not return.
-fn disagreement(round: &Round, places: &Places) -> Option<String> {
+fn disagreement(round: &Round, readers: &[Reader], places: &Places) -> Option<String> {
     places.workload.keys.iter().enumerate().find_map(|(place, key)| {
-        let names = || places.system.client.to.iter().map(|member| &places.names[*member]);
+        let names = || readers.iter().map(|reader| &places.names[reader.member]);
         let answers = || names().zip(round.iter().map(|answers| &answers[place]));
         if let Some((name, Err(why))) = answers().find(|(_, answer)| answer.is_err()) {
             let of_key = if key.is_empty() { String::new() } else { format!(" of {key}") };

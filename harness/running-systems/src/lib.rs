@@ -23,9 +23,11 @@
 mod ask;
 mod callers;
 mod client;
+mod damage;
 mod driver;
 mod final_reads;
 mod invariants;
+mod last_words;
 mod leaders;
 mod log;
 mod members;
@@ -38,6 +40,8 @@ mod ready;
 mod rehearsal;
 mod requests;
 mod response;
+mod restarts;
+mod rot;
 mod route;
 mod setup;
 mod shapes;
@@ -51,6 +55,7 @@ mod world;
 
 pub use driver::{RunningSystem, Visited};
 pub use log::with_lines;
+pub use restarts::Patience;
 pub use setup::{Setup, Workload};
 
 #[cfg(test)]

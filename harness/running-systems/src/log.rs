@@ -16,20 +16,25 @@ use wrack_history::duration::{SECOND, seconds};
 use wrack_history::picture::Mark;
 use wrack_history::{NodeIndex, SmolStr};
 
+use crate::last_words::LastWords;
 use crate::places::Places;
 
 /// Longer lines are split, in bytes.
 const LINE_MAX: u64 = 16 * 1_024;
 /// The longest wait for the last lines of a process that has ended. A child that it left behind could keep the log open.
 const COMPLETE_WITHIN: Duration = Duration::from_secs(1);
+/// Lines that are this close to the last one can tell why a process ended.
+const RECENT_NS: u64 = SECOND;
 /// In place of the time of lines that were written before the run began.
 const START: &str = "start";
 
 /// The log of a process. A thread copies the output of the process into the file.
 pub(crate) struct Log {
     path: PathBuf,
-    /// Is closed when the output has ended.
-    copied: Receiver<()>,
+    /// The length of the file before the process wrote to it.
+    earlier_bytes: usize,
+    /// Gets the time of the run at which the output has ended, and is then closed.
+    copied: Receiver<Option<u64>>,
 }
 
 impl Log {
@@ -37,28 +42,32 @@ impl Log {
     pub fn open(name: &str, places: &Places) -> io::Result<(Self, PipeWriter)> {
         let path = places.folder.join(format!("{name}.log"));
         let file = File::options().create(true).append(true).open(&path)?;
+        let earlier_bytes = file.metadata()?.len() as usize;
         let (output, input) = io::pipe()?;
-        let (copying, copied) = channel::<()>();
+        let (copying, copied) = channel();
         let places = places.clone();
         thread::spawn(move || {
             let _ = copy(output, file, &places);
-            drop(copying);
+            let _ = copying.send(now_ns(&places));
         });
-        Ok((Self { path, copied }, input))
+        Ok((Self { path, earlier_bytes, copied }, input))
     }
 
-    /// The last lines of a process that has ended, without their times.
-    pub fn tail(&self, lines: usize) -> Vec<String> {
+    /// What a process that has ended wrote, without the times.
+    pub fn last_words(&self) -> LastWords {
         self.complete();
-        let text = fs::read_to_string(&self.path).unwrap_or_default();
-        let text = text.lines().map(|line| split(line).map_or(line, |(_, text)| text).to_owned());
-        let all: Vec<_> = text.collect();
-        all[all.len().saturating_sub(lines)..].to_vec()
+        let bytes = fs::read(&self.path).unwrap_or_default();
+        let text = String::from_utf8_lossy(bytes.get(self.earlier_bytes..).unwrap_or_default());
+        let lines = text.lines().filter_map(split).filter(|(_, text)| !text.is_empty());
+        let (times_ns, lines): (Vec<_>, Vec<_>) =
+            lines.map(|(ns, text)| (ns.unwrap_or(0), text.to_owned())).unzip();
+        let last_ns = times_ns.last().copied().unwrap_or(0);
+        LastWords { lines, recent: times_ns.iter().filter(|ns| *ns + RECENT_NS >= last_ns).count() }
     }
 
-    fn complete(&self) {
-        // Nothing is ever sent: the call returns when the thread has ended, or after the timeout.
-        let _ = self.copied.recv_timeout(COMPLETE_WITHIN);
+    /// Waits for the end of the output. The first call returns the time of the run at which it ended.
+    pub fn complete(&self) -> Option<u64> {
+        self.copied.recv_timeout(COMPLETE_WITHIN).ok().flatten()
     }
 }
 
@@ -72,13 +81,18 @@ fn copy(output: PipeReader, mut log: File, places: &Places) -> io::Result<()> {
     let mut output = BufReader::new(output);
     let mut line = Vec::new();
     while output.by_ref().take(LINE_MAX).read_until(b'\n', &mut line)? > 0 {
-        let ns = places.began.get().map(|began| began.elapsed().as_nanos() as u64);
+        let ns = now_ns(places);
         let text = places.mask(String::from_utf8_lossy(&line).trim_end());
         // Without a reader, the member would stop at its next line, so this continues if the disk is full.
         let _ = log.write_all(timed(ns, &text).as_bytes());
         line.clear();
     }
     Ok(())
+}
+
+/// The time of the run, if it has begun.
+fn now_ns(places: &Places) -> Option<u64> {
+    places.began.get().map(|began| began.elapsed().as_nanos() as u64)
 }
 
 fn timed(ns: Option<u64>, text: &str) -> String {

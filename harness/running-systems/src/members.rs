@@ -1,9 +1,12 @@
 //! The processes of the members, with their data folders and logs.
 
 use std::path::PathBuf;
+use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 use std::{fs, io, thread};
 
+use wrack_checkers::Exit;
+use wrack_history::SmolStr;
 use wrack_isolated_hosts::Disk;
 use wrack_sim::NodeId;
 use wrack_virtual_time::Request;
@@ -14,12 +17,11 @@ use crate::places::Places;
 use crate::process::{Launch, Process};
 use crate::protocol::command;
 use crate::ready::PAUSE;
+use crate::rot::Sectors;
 
 /// The delay between the starts of two members. Members that start at the same instant can wait for each other: half of
 /// etcd's starts took 2 s longer.
 const BETWEEN_STARTS: Duration = Duration::from_millis(100);
-/// The number of log lines that an error message shows.
-const LINES_SHOWN: usize = 8;
 
 /// The longest time that the command of a fault may take.
 const COMMAND_WITHIN: Duration = Duration::from_secs(30);
@@ -52,6 +54,14 @@ pub(crate) fn command(
     }
 }
 
+/// The end of a member that no fault has killed.
+pub(crate) struct Ended {
+    pub exit: Exit,
+    status: ExitStatus,
+    /// The time of the run at which its output ended.
+    pub ns: Option<u64>,
+}
+
 /// The processes of all members. When this is dropped, they are killed and their data folders are deleted; their logs stay.
 pub(crate) struct Members {
     pub net: Net,
@@ -61,6 +71,8 @@ pub(crate) struct Members {
     disks: Vec<Disk>,
     /// Whether each member has its command `upgrade`.
     upgraded: Vec<bool>,
+    /// Whether each member has not been started since it lost its disk.
+    emptied: Vec<bool>,
 }
 
 impl Members {
@@ -75,6 +87,7 @@ impl Members {
             processes,
             disks,
             upgraded: vec![false; places.names.len()],
+            emptied: vec![false; places.names.len()],
         };
         members.clear().map_err(|error| format!("{}: {error}", places.folder.display()))?;
         if has_disks {
@@ -84,9 +97,7 @@ impl Members {
             members.disks = disks.map_err(|error| format!("cannot create a disk: {error}"))?;
         }
         for member in 0..places.names.len() {
-            if has_disks {
-                net.intervene(&Request::Mount(NodeId(member as u16), places.folder_of(member)));
-            }
+            members.settle(member);
             members.processes.push(None);
             if places.is_given() {
                 continue;
@@ -116,6 +127,33 @@ impl Members {
         self.disks.get(member)
     }
 
+    /// Makes what the data folder of a member contains now the durable state of its disk.
+    pub fn settle(&self, member: usize) {
+        if self.disk(member).is_some() {
+            let (host, folder) = (NodeId(member as u16), self.places.folder_of(member));
+            self.net.intervene(&Request::Mount(host, folder));
+        }
+    }
+
+    /// The data of a member, without the files of its description.
+    pub fn sectors(&self, member: usize) -> io::Result<Sectors> {
+        let described = Vec::from_iter(self.files(member).map(|(path, _)| path));
+        Sectors::of(&self.places.folder_of(member), &described)
+    }
+
+    /// Gives a member that is down the data folder that it had before its first start.
+    pub fn replace_disk(&mut self, member: usize) -> io::Result<()> {
+        for entry in fs::read_dir(self.places.folder_of(member))? {
+            let entry = entry?;
+            match entry.file_type()?.is_dir() {
+                true => fs::remove_dir_all(entry.path())?,
+                false => fs::remove_file(entry.path())?,
+            }
+        }
+        self.emptied[member] = true;
+        self.write_files(member).map(|()| self.settle(member))
+    }
+
     /// Names the package of the system's programs, at the end of a sentence.
     fn package(&self) -> String {
         let package = self.places.system.package.as_ref();
@@ -140,12 +178,17 @@ impl Members {
             .try_for_each(|(path, text)| write(self.places.here().join(path), text))
     }
 
-    fn write_files(&self, member: usize) -> io::Result<()> {
-        let folder = self.places.folder_of(member);
-        fs::create_dir_all(&folder)?;
-        self.places.system.kind_of(member).files.iter().try_for_each(|(path, text)| {
-            write(folder.join(self.places.fill(member, path)), &self.places.fill(member, text))
+    /// The paths and texts of the files that the description gives a member.
+    fn files(&self, member: usize) -> impl Iterator<Item = (PathBuf, String)> {
+        let places = &self.places;
+        places.system.kind_of(member).files.iter().map(move |(path, text)| {
+            (places.folder_of(member).join(places.fill(member, path)), places.fill(member, text))
         })
+    }
+
+    fn write_files(&self, member: usize) -> io::Result<()> {
+        fs::create_dir_all(self.places.folder_of(member))?;
+        self.files(member).try_for_each(|(path, text)| write(path, &text))
     }
 
     fn run(&mut self, member: usize, command: &str) -> io::Result<()> {
@@ -191,7 +234,9 @@ impl Members {
         self.net.intervene(&Request::Resume(NodeId(member as u16)));
         let kind = self.places.system.kind_of(member);
         let upgrade = kind.upgrade.as_ref().filter(|_| self.upgraded[member]);
-        let text = upgrade.or(kind.restart.as_ref()).unwrap_or(&kind.command).clone();
+        let has_data = !std::mem::take(&mut self.emptied[member]);
+        let restart = kind.restart.as_ref().filter(|_| has_data && kind.is_restarted());
+        let text = upgrade.or(restart).unwrap_or(&kind.command).clone();
         self.run(member, &text)
     }
 
@@ -214,12 +259,18 @@ impl Members {
                 None => thread::sleep(PAUSE),
             }
         };
-        Err(format!("`setup` {how}{}", lines(&process)))
+        Err(format!("`setup` {how}{}", lines(&process.log.last_words().shown())))
     }
 
     /// Errors: a member has exited.
     pub fn are_running(&mut self) -> Result<(), String> {
-        self.fallen().map_or(Ok(()), |(_, how)| Err(how))
+        (0..self.count()).try_for_each(|member| {
+            let Some(Ended { exit, status, .. }) = self.take_ended(member) else { return Ok(()) };
+            let package = if status.code() == Some(NOT_FOUND) { self.package() } else { "".into() };
+            let (name, status, lines) =
+                (&self.places.names[member], exit.status, lines(&exit.lines));
+            Err(format!("{name} exited unexpectedly with {status}{package}{lines}"))
+        })
     }
 
     pub fn kill(&mut self, member: usize) -> io::Result<()> {
@@ -249,20 +300,14 @@ impl Members {
         self.processes[member].as_mut().map_or(Ok(()), |process| process.shift_clock(offset_ns))
     }
 
-    /// A member that exited although no fault killed it: its index, and a message with its exit status and last log
-    /// lines.
-    pub fn fallen(&mut self) -> Option<(usize, String)> {
-        let package = self.package();
-        let ended = |process: &mut Option<Process>| {
-            let process = process.as_mut()?;
-            let status = process.exit_status().ok()??;
-            let package = if status.code() == Some(NOT_FOUND) { &package } else { "" };
-            Some(format!("{status}{package}{}", lines(process)))
-        };
-        let mut processes = self.processes.iter_mut().enumerate();
-        let (member, how) =
-            processes.find_map(|(member, process)| Some((member, ended(process)?)))?;
-        Some((member, format!("{} exited unexpectedly with {how}", self.places.names[member])))
+    /// If a member has exited although no fault killed it, removes its process and tells how it ended.
+    pub fn take_ended(&mut self, member: usize) -> Option<Ended> {
+        let status = self.processes[member].as_mut()?.exit_status().ok()??;
+        let Process { running, log } = self.processes[member].take()?;
+        // Its children would keep the log open.
+        drop(running);
+        let ns = log.complete();
+        Some(Ended { exit: log.last_words().exit(status), status, ns })
     }
 }
 
@@ -279,9 +324,8 @@ fn write(path: PathBuf, text: &str) -> io::Result<()> {
     fs::write(path, text)
 }
 
-/// The last log lines of a process, each on its own line.
-fn lines(process: &Process) -> String {
-    let lines = process.log.tail(LINES_SHOWN);
+/// Lines of a log at the end of a message, each on its own line.
+fn lines(lines: &[SmolStr]) -> String {
     if lines.is_empty() {
         return " and no output".to_owned();
     }

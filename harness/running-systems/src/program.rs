@@ -137,7 +137,7 @@ impl Ask for Program {
                 Answer::Doubt("timeout".into())
             }
             Err(RecvTimeoutError::Disconnected) => {
-                let last = running.log.tail(1).concat();
+                let last = running.log.last_words().lines.pop().unwrap_or_default();
                 let why =
                     format!("the client program has exited; its log ends with: {last}").into();
                 Answer::Unexplained(Gap { why, advice: ADVICE.into(), may_pass: true })

@@ -11,6 +11,7 @@ use wrack_sim::{EngineConfig, NodeId};
 use crate::members::Members;
 use crate::places::Places;
 use crate::rehearsal::{Rehearsal, Rehearsed};
+use crate::restarts::Patience;
 use crate::{net, protocol, ready};
 
 /// What a system is started from.
@@ -26,6 +27,10 @@ pub struct Setup {
     pub has_disks: bool,
     /// Whether faults step the clocks of members.
     pub steps_clocks: bool,
+    /// Whether faults damage the files of members.
+    pub has_rot: bool,
+    /// How long members may keep exiting.
+    pub patience: Patience,
     /// Where members keep their data and logs.
     pub folder: PathBuf,
 }

@@ -11,12 +11,15 @@ use wrack_history::{Fact, FactRecord, SmolStr};
 use wrack_isolated_hosts::Disk;
 use wrack_sim::network::FaultHandle;
 use wrack_sim::world::World;
-use wrack_sim::{Control, EngineConfig, NodeId};
+use wrack_sim::{Control, NodeId};
 
+use crate::damage::Damages;
 use crate::leaders::Claim;
 use crate::members::Members;
 use crate::net::{Net, OFTEN};
 use crate::places::Places;
+use crate::restarts::Restarts;
+use crate::setup::Setup;
 use crate::shared::Shared;
 use crate::traps::Traps;
 use crate::upgrade::Upgrades;
@@ -54,6 +57,8 @@ pub(crate) struct Testbed {
     pub clocks_ns: u64,
     pub upgrades: Upgrades,
     pub traps: Traps,
+    pub restarts: Restarts,
+    pub damages: Damages,
     /// Controls that nodes have received and that are still active.
     pub given: BTreeMap<(FaultHandle, NodeId), Control>,
     pub boots: Vec<u32>,
@@ -64,7 +69,7 @@ pub(crate) struct Testbed {
 
 impl Testbed {
     pub fn new(
-        config: &EngineConfig,
+        Setup { config, patience, .. }: &Setup,
         members: Members,
         shared: Arc<Shared>,
         controls: Vec<Sender<(FaultHandle, Control)>>,
@@ -89,6 +94,8 @@ impl Testbed {
             clocks_ns: 0,
             upgrades: Upgrades::default(),
             traps: Traps::default(),
+            restarts: Restarts::new(*patience, count),
+            damages: Damages::default(),
             given: BTreeMap::new(),
             boots: vec![0; count],
             fresh: Vec::new(),
@@ -96,13 +103,15 @@ impl Testbed {
         }
     }
 
-    pub fn note(&mut self, node: usize, fact: Fact) {
-        let fact = self.shared.record(|recorder, ns| {
-            let record = FactRecord { ns, node: node as u16, fact };
-            recorder.fact(record.clone());
-            record
-        });
-        self.fresh.push(fact);
+    pub fn note(&mut self, member: usize, fact: Fact) {
+        self.note_at(self.now_ns(), member, fact);
+    }
+
+    /// Records a fact that can lie in the past.
+    pub fn note_at(&mut self, ns: u64, member: usize, fact: Fact) {
+        let record = FactRecord { ns, node: member as u16, fact };
+        self.shared.lock().fact(record.clone());
+        self.fresh.push(record);
     }
 
     /// Stores the role that a member reports, and records it as a fact.
@@ -132,15 +141,19 @@ impl Testbed {
         for (fault, before) in &mut self.links {
             let touched = self.net.touched(*fault);
             let fresh = touched - std::mem::replace(before, touched);
-            self.shared.record(|recorder, now| recorder.touch(*fault, fresh, now));
+            // Lost data stays lost, so it counts even if no operation is open now.
+            self.shared.record(|recorder, now| match self.damages.loses_syncs(*fault) {
+                true => recorder.touch_span(*fault, fresh, (now, now)),
+                false => recorder.touch(*fault, fresh, now),
+            });
         }
     }
 
-    /// Records the crash of a member that exited without a fault, and the commands of faults that failed. Continues
-    /// upgrades and clock steps.
+    /// Records exits of members, and the commands of faults that failed. Continues restarts, upgrades and clock steps.
     pub fn look_after(&mut self) {
-        self.roll();
         self.attend_traps();
+        self.attend_exits();
+        self.roll();
         if self.now_ns() >= self.clocks_ns + CLOCKS_EVERY_NS {
             for (member, offset_ns) in
                 self.offsets_ns.iter().enumerate().filter(|(_, ns)| **ns != 0)
@@ -149,15 +162,6 @@ impl Testbed {
                 let _ = self.members.shift_clock(member, *offset_ns);
             }
             self.clocks_ns = self.now_ns();
-        }
-        if let Some((member, how)) = self.members.fallen() {
-            // The process has exited already, so there is nothing left to kill.
-            let _ = self.members.kill(member);
-            self.note(member, Fact::Crashed);
-            // A doubt is one line. The other lines are in the log.
-            let mut lines = how.lines().map(str::trim);
-            let told: Vec<&str> = lines.next().into_iter().chain(lines.next_back()).collect();
-            self.mishap(&told.join("; its log ends with: "));
         }
         self.attend_links();
     }
@@ -171,8 +175,20 @@ impl Testbed {
         self.net.attend(&self.places).iter().for_each(|why| self.mishap(why));
     }
 
-    /// Starts a member again.
+    /// Kills the processes of a member.
+    pub fn kill(&mut self, member: usize) {
+        if let Err(error) = self.members.kill(member) {
+            self.failed(member, "killed", &error);
+        }
+        self.claims[member] = None;
+        self.note(member, Fact::Crashed);
+    }
+
+    /// Starts a member again, unless it stays down.
     pub fn start(&mut self, member: usize) {
+        if !self.restarts.may_start(member, self.now_ns()) {
+            return;
+        }
         self.boots[member] += 1;
         match self.members.restart(member) {
             Ok(()) => self.note(member, Fact::Booted { boot: self.boots[member] }),

@@ -5,6 +5,7 @@ use wrack_history::history::NemesisEvent;
 use wrack_history::{Fact, SmolStr};
 use wrack_isolated_hosts::Disk;
 use wrack_scenario::system::UPGRADE;
+use wrack_sim::disk::Damage;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
 use wrack_sim::record::FaultEffect;
 use wrack_sim::world::{ClockUse, DiskFault, DiskTrouble, TailChance, Trap, World};
@@ -13,6 +14,9 @@ use wrack_virtual_time::Request;
 
 use crate::members::command;
 use crate::testbed::{ROLES, Testbed};
+
+/// Wrack does not know the records of a program, and chooses the places of bit rot itself. This only limits their number.
+const RECORDS: usize = 1_000;
 
 impl Testbed {
     /// Passes a control on to a client, or applies a fault of the description to a member.
@@ -94,6 +98,9 @@ impl World for Testbed {
     }
 
     fn record(&mut self, event: NemesisEvent) {
+        if !event.injected {
+            self.restarts.hurry();
+        }
         self.shared.record(|recorder, now| recorder.nemesis(event, now));
     }
 
@@ -116,12 +123,8 @@ impl World for Testbed {
 
     fn crash(&mut self, fault: FaultHandle, node: NodeId, _: TailChance) {
         let member = node.index();
-        if self.is_up(node) {
-            if let Err(error) = self.members.kill(member) {
-                self.failed(member, "killed", &error);
-            }
-            self.claims[member] = None;
-            self.note(member, Fact::Crashed);
+        if self.is_up(node) && !self.restarts.has_exited(member) {
+            self.kill(member);
         }
         self.down[member].insert(fault);
     }
@@ -209,6 +212,7 @@ impl World for Testbed {
     fn add_disk_fault(&mut self, fault: FaultHandle, node: NodeId, what: DiskFault) {
         if !matches!(what.trouble, DiskTrouble::Full { .. }) {
             self.links.entry(fault).or_default();
+            self.damages.add_trouble(fault, node, &what.trouble);
             return self.inject(node, &Request::Trouble(fault, node, Some(what)));
         }
         let member = node.index();
@@ -238,6 +242,18 @@ impl World for Testbed {
         if let Some(Err(error)) = self.members.disk(member).map(Disk::restore) {
             self.failed(member, "given its free space back", &error);
         }
+    }
+
+    fn records(&self, _: NodeId) -> usize {
+        RECORDS
+    }
+
+    fn damage_record(&mut self, fault: FaultHandle, node: NodeId, _: usize, damage: Damage) {
+        self.damages.add_rot(fault, node, damage);
+    }
+
+    fn replace_disk(&mut self, fault: FaultHandle, node: NodeId) {
+        self.lose_disk(fault, node.index());
     }
 
     fn control(&mut self, fault: FaultHandle, node: NodeId, control: Control) {

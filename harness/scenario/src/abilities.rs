@@ -69,6 +69,8 @@ pub(crate) const OF_PROCESSES: &[&str] = &[
     "pause",
     "reorder",
 ];
+/// Faults that damage the files of members.
+pub const OF_FILES: &[&str] = &["bit-rot", "disk-loss"];
 /// Faults that need control over each system call.
 const OF_CALLS: &[&str] =
     &["disk-error", "drift", "failpoint", "lying-disk", "power-failure", "slow-disk"];
@@ -136,13 +138,14 @@ impl Abilities {
         has_simulated_links: false,
         rests_ns: 0,
         isolation: Isolation::OfCommand,
+        faults: Some(&[OF_PROCESSES, OF_FILES]),
         ..Self::PROGRAMS_IN_REAL_TIME
     };
     const SYSTEM_IN_VIRTUAL_TIME: Self = Self {
         can_be_visited: true,
         has_rehearsal: true,
         has_simulated_links: false,
-        faults: Some(&[OF_PROCESSES, OF_CALLS]),
+        faults: Some(&[OF_PROCESSES, OF_FILES, OF_CALLS]),
         ..Self::PROGRAMS_WITH_TIMERS
     };
 

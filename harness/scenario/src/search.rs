@@ -13,6 +13,7 @@ use wrack_history::{Setting, Settings, SmolStr};
 use crate::System;
 use crate::checks::limit::limits;
 use crate::scenario::{Load, Minimum, Patience, Scenario};
+use crate::system::ON_REQUEST;
 use crate::writer::{Remarks, write};
 
 /// The family of general searches: that of `my-design` is the scenario `search/my-design`.
@@ -118,11 +119,8 @@ pub fn search_of_system(system: &System, catalogue: &Catalogue) -> Result<String
     let workload = workload
         .ok_or_else(|| format!("no workload calls only functions that `{name}` serves"))?
         .name;
-    // Disks that fail or are full end most programs, which leaves the verdict unknown.
-    let drawn = system
-        .injected()
-        .into_iter()
-        .filter(|fault| !matches!(*fault, "disk-error" | "disk-full" | "lying-disk"));
+    let is_wanted = |fault: &&str| !ON_REQUEST.contains(fault) || system.tolerates(fault);
+    let drawn = system.injected().into_iter().filter(is_wanted);
     let tolerated = system.info().tolerates;
     let drawn: Vec<_> =
         drawn.filter(|fault| tolerated.iter().any(|one| one.fault == *fault)).collect();

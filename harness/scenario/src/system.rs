@@ -22,6 +22,7 @@ use crate::reader::{File, read_file};
 use crate::secret::Secrets;
 use crate::sections;
 
+pub use crate::abilities::OF_FILES;
 pub(crate) use client::uses;
 pub use client::{
     ACKNOWLEDGE, Access, Call, Carrier, Condition, ISOLATIONS, Invariant, LEADER, LOGIN, Leader,
@@ -37,6 +38,11 @@ pub use reach::is_near;
 pub const BUILT_IN: &str = "built-in";
 /// The fault that restarts members with their command `upgrade`, one after the other.
 pub const UPGRADE: &str = "upgrade";
+
+/// The value of `restart` for members that stay down when they exit by themselves.
+pub(crate) const NO_RESTART: &str = "no";
+/// The faults that a general search draws only for members whose `tolerates` lists them.
+pub(crate) const ON_REQUEST: &[&str] = &["bit-rot", "disk-error", "disk-full", "disk-loss"];
 
 /// A system that replaces the design of a scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -96,7 +102,8 @@ impl Subject {
 
 /// The contents of `[system]`.
 ///
-/// Baselines of the gate contain a digest of its `Debug` form, so another field would outdate them.
+/// Baselines of the gate contain a digest of its `Debug` form, so another field would outdate them, unless
+/// `meaning.rs` of the gate leaves it out.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct System {
     /// The key `name`, or the name of the file without its extension.
@@ -162,7 +169,7 @@ pub struct Kind {
     pub members: Range<usize>,
     /// The command that starts a member; empty if the system already runs.
     pub command: String,
-    /// The command that restarts a member after a crash; `command` if absent.
+    /// The command that restarts a member after a crash; `command` if absent. See also [`Self::is_restarted`].
     pub restart: Option<String>,
     /// The command of the version to which the fault [`UPGRADE`] changes a member.
     pub upgrade: Option<String>,
@@ -174,6 +181,15 @@ pub struct Kind {
     pub files: BTreeMap<String, String>,
     /// A URL that a member serves as soon as it is ready; optional.
     pub ready: Option<String>,
+    /// The faults of disks that a search may draw for these members.
+    pub tolerates: Vec<SmolStr>,
+}
+
+impl Kind {
+    /// Whether a member that exits by itself is started again. If not, `restart` is no command.
+    pub fn is_restarted(&self) -> bool {
+        self.restart.as_deref() != Some(NO_RESTART)
+    }
 }
 
 /// A TCP proxy through which members reach another member. Members are positions in [`System::nodes`].
@@ -216,6 +232,7 @@ impl System {
         }
         // No system can be expected to survive a disk that lies.
         let faults = self.injected().into_iter().filter(|fault| *fault != "lying-disk");
+        let faults = faults.filter(|fault| !OF_FILES.contains(fault) || self.tolerates(fault));
         let faults = faults.chain(leak(&self.own_faults()).iter().copied());
         let failpoints = leak(&self.failpoints()).iter().map(|name| NamedDoc::new(name, ""));
         let tolerates = faults.map(|fault| Tolerance { fault, nodes: Extent::Any });
@@ -229,6 +246,16 @@ impl System {
             tolerates: tolerates.collect::<Vec<_>>().leak(),
             ..DesignInfo::BLANK
         }))
+    }
+
+    /// Whether `tolerates` of some kind of members lists this fault.
+    pub fn tolerates(&self, fault: &str) -> bool {
+        self.kinds.iter().flat_map(|kind| &kind.tolerates).any(|listed| listed == fault)
+    }
+
+    /// Whether its members are processes that Wrack starts, and restarts when they exit.
+    pub fn starts_members(&self) -> bool {
+        self.addresses.is_empty() && self.programs.is_none()
     }
 
     /// Takes the time that a command line or a result asks for. Returns false if only its description can set the time.
@@ -413,6 +440,9 @@ cas.steps = [
         check("write =", "wirte =", &["unknown key or function `wirte`", "did you mean `write`?"]);
         check("GET /kv/{key}", "/kv/{key}", &["not a request", "\"GET /kv/{key}\""]);
         check("[system.client]", "[client]", &["`[system.client]`"]);
+        let with = |line: &str| format!("[system]\n{line}");
+        check("[system]", &with("tolerates = ['bitrot']"), &[":3:", "did you mean `bit-rot`?"]);
+        check("[system]", &with("restart = 'always'"), &[":3:", "is not a command", "\"no\""]);
         check("command", "comand", &["missing key `command` in `system`"]);
     }
 

@@ -1,10 +1,11 @@
 //! Facts that nodes reported, as clauses: `n1 restarts`.
 
+use wrack_checkers::Fate;
 use wrack_history::fact::{Reported, place};
 use wrack_history::served::Demand;
 use wrack_history::{Fact, FactRecord, Run, Value};
 
-use crate::{operation, text};
+use crate::{members, operation, text};
 
 /// A fact with its node.
 pub fn clause(record: &FactRecord, run: &Run) -> String {
@@ -17,7 +18,7 @@ pub fn is_change(fact: &Fact) -> bool {
         Fact::Crashed | Fact::Paused | Fact::Resumed | Fact::AssertionFailed { .. } => true,
         Fact::Booted { boot } => *boot > 0,
         Fact::Role { role, .. } => wrack_history::fact::is_exclusive(role),
-        _ => false,
+        _ => Fate::of(fact).is_some(),
     }
 }
 
@@ -37,6 +38,9 @@ pub fn predicate(record: &FactRecord, run: &Run) -> String {
         known
             .map_or_else(|| format!("operation {operation}"), |one| operation::invocation(one, run))
     };
+    if let Some(fate) = Fate::of(&record.fact) {
+        return members::predicate(fate);
+    }
     match Reported::of(&record.fact) {
         Some(Reported::Created { resource, owner, by }) => {
             return format!("creates {resource} for {owner}, asked by {}", node(&by));

@@ -7,6 +7,7 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::run::Slo;
 use wrack_history::{Anomaly, Judgement, Run, Verdict};
 
+use crate::members::{self, Event};
 use crate::{cause, fact, running, story, summary, text, traffic};
 
 const ANOMALIES_MAX: usize = 10;
@@ -62,6 +63,7 @@ fn report(run: &Run, links: &Links<'_>, is_verbose: bool) -> String {
     }
     lines.extend(section("operations", traffic::lines(run)));
     lines.extend(section("anomalies", anomalies(run)));
+    lines.extend(section("members", exits_and_damage(run)));
     if is_verbose {
         lines.extend(story::sections(run));
     }
@@ -79,6 +81,12 @@ fn report(run: &Run, links: &Links<'_>, is_verbose: bool) -> String {
     lines.extend(section("alerts", alerts.map(alert)));
     lines.extend(section("next", next(links)));
     document(lines)
+}
+
+fn exits_and_damage(run: &Run) -> impl Iterator<Item = String> {
+    members::events(run).into_iter().flat_map(|Event { words, lines }| {
+        std::iter::once(words).chain(lines.into_iter().map(|line| format!("  | {line}")))
+    })
 }
 
 fn remarks(run: &Run) -> impl Iterator<Item = String> {

@@ -5,6 +5,7 @@
 pub mod cause;
 pub mod fact;
 pub mod human;
+pub mod members;
 pub mod operation;
 pub mod running;
 mod story;

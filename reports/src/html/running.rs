@@ -1,8 +1,10 @@
-//! What only the report of a running system has: parts of the scenario that were left out, who answered, and
+//! What only the report of a running system has: parts of the scenario that were left out, exits and damage,
+//! who answered, and
 //! lines of the members' logs.
 
 use askama::Template;
 use wrack_history::picture::Mark;
+use wrack_plain_text::members::{self, Event};
 use wrack_plain_text::running;
 
 use super::context::RunContext;
@@ -26,6 +28,19 @@ pub(crate) fn left_out(context: &RunContext<'_>) -> Option<Panel> {
     let lines = left_out.iter().map(|line| text::full_sentence(line)).collect();
     let body = LeftOut { lines };
     Some(context.panel("left-out", "Left out of the scenario", Audience::OnCall, body))
+}
+
+#[derive(Template)]
+#[template(path = "members.html")]
+struct Members {
+    events: Vec<Event>,
+}
+
+/// The exits of members with their last lines, and the damage to their disks.
+pub(crate) fn exits_and_damage(context: &RunContext<'_>) -> Option<Panel> {
+    let events = members::events(context.run);
+    (!events.is_empty())
+        .then(|| context.panel("members", "Exits and damage", Audience::OnCall, Members { events }))
 }
 
 #[derive(Template)]

@@ -24,7 +24,7 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
     let mut derived = vacuity::doubts(scenario, &stored.history, &stored.faults, &stored.sometimes);
     derived.extend(undecided_lines(&stored.judgements));
     let of_the_run = stored.doubts.iter().filter(|doubt| !derived.contains(doubt));
-    let record = Record {
+    let mut record = Record {
         recording: Recording {
             history: stored.history.clone(),
             facts: stored.facts.clone(),
@@ -49,6 +49,8 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
     };
     let is_withheld = |one: &&Judgement| one.verdict == Verdict::Unknown && one.examined.is_empty();
     let mut judgements = judge(&order, &promises(scenario, case.design), &record);
+    judgements.retain(|one| stored.judgements.iter().any(|then| then.code == one.code));
+    super::excuse(&super::subject(&order).system, &mut record, &mut judgements);
     for withheld in stored.judgements.iter().filter(is_withheld) {
         let anew = judgements.iter_mut().filter(|one| one.code == withheld.code);
         anew.for_each(|one| one.clone_from(withheld));

@@ -2,14 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wrack_checkers::Evidence;
+use wrack_checkers::{Evidence, Fate};
 use wrack_driver::Doubt;
 use wrack_history::fact::Observed;
+use wrack_history::fault::ResolvedFault;
 use wrack_history::{FactRecord, History, Judgement, Operation, SmolStr, Verdict};
+use wrack_plain_text::text::first_few;
 
 use crate::record::Record;
 
-/// The number of operations of an anomaly for which its explanation names the member.
+/// The number of operations of an anomaly for which its explanation names the member, and of places that a fault names.
 const NAMED_MAX: usize = 3;
 
 /// Names the functions that clients invoked, and that the system never executed.
@@ -29,6 +31,21 @@ pub(super) fn never_executed(history: &History) -> Vec<Doubt> {
         ))
     };
     functions.into_iter().filter(|(_, (is_executed, _))| !is_executed).map(doubt).collect()
+}
+
+/// Lets the description of bit rot say which files it has damaged, and where.
+pub(super) fn name_damage(fault: &mut ResolvedFault, facts: &[FactRecord], names: &[SmolStr]) {
+    let Some((from_ns, to_ns)) = fault.effect_span_ns else { return };
+    let told =
+        |record: &FactRecord| match (&names[usize::from(record.node)], Fate::of(&record.fact)?) {
+            (name, Fate::Damaged(words)) if fault.nodes.contains(name) => {
+                Some(format!("{name} {words}"))
+            }
+            _ => None,
+        };
+    let told =
+        facts.iter().filter(|record| (from_ns..=to_ns).contains(&record.ns)).filter_map(told);
+    fault.detail = first_few(told, NAMED_MAX).join("; ").into();
 }
 
 /// Whether each isolation level holds.

@@ -67,7 +67,7 @@ pub(super) fn of(order: &Order<'_>, system: &System) -> Workload {
         initial: (entry.initial)(settings),
         read,
         changes,
-        judges_values: codes.any(|code| !matches!(code.as_str(), "ASSERT" | "LIVE")),
+        judges_values: codes.any(|code| !matches!(code.as_str(), "ASSERT" | "EXIT" | "LIVE")),
         has_texts: scenario
             .operations
             .iter()

@@ -7,6 +7,7 @@ use wrack_history::duration::seconds;
 use wrack_history::setting::Setting;
 use wrack_history::{SmolStr, Target};
 
+use crate::abilities::OF_FILES;
 use crate::checks::window::windows;
 use crate::findings::Findings;
 use crate::mistake::Mistake;
@@ -26,7 +27,9 @@ pub(crate) fn judge(drafts: &[&Draft], scope: &Scope, findings: &Findings) {
     };
     let model = Model { design, nodes };
     let mut kinds = BTreeMap::<&str, Vec<&Draft>>::new();
-    for draft in drafts {
+    // A system needs `tolerates` only for damage that is drawn.
+    let is_free = |draft: &Draft| scope.system.is_some() && OF_FILES.contains(&draft.info.name);
+    for draft in drafts.iter().filter(|draft| !is_free(draft)) {
         match model.alone(draft) {
             Some(mistake) => findings.report(mistake),
             None if draft.info.lasts == Lasting::Instant => {}

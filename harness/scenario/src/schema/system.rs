@@ -106,8 +106,11 @@ struct Kind {
     /// The command that starts a member in the foreground. {host}, {address}, {data}, {peers}, {here} and
     /// {each:TEMPLATE:SEPARATOR} are replaced.
     command: Option<PlainWords>,
-    /// The command that restarts a member after a crash; `command` if absent.
+    /// The command that restarts a member after a crash or an exit; `command` if absent. With `no`, a member that exits by
+    /// itself stays down.
     restart: Option<PlainWords>,
+    /// The faults of disks that a search may draw for these members.
+    tolerates: Option<Vec<DiskFault>>,
     /// The command of another version. The fault `upgrade` restarts members with it, one after the other.
     upgrade: Option<PlainWords>,
     /// The TCP ports of a member. With `--no-isolation`, proxies listen there, so that links can fail.
@@ -118,6 +121,16 @@ struct Kind {
     files: Option<BTreeMap<String, Words>>,
     /// A URL that a member serves as soon as it is ready.
     ready: Option<PlainWords>,
+}
+
+/// A fault that a search draws only on request.
+#[derive(JsonSchema)]
+#[schemars(rename = "disk_fault", rename_all = "kebab-case")]
+enum DiskFault {
+    BitRot,
+    DiskError,
+    DiskFull,
+    DiskLoss,
 }
 
 /// A TCP proxy through which members reach another member.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use wrack_history::catalogue::{FaultInfo, ParameterInfo};
 use wrack_history::{ScheduledFault, Setting, Settings, SmolStr, Swarm};
 
+use crate::abilities::OF_FILES;
 use crate::fields::{Fields, Item};
 use crate::mistake::Mistake;
 use crate::parameters;
@@ -120,7 +121,10 @@ fn faults(fields: &mut Fields, fixed: &[ScheduledFault], scope: &Scope) -> Vec<S
         Some(_) => {
             let title = format!("`{}` does not tolerate `{name}`", design.name);
             let label = "a swarm draws only faults that the design tolerates";
-            let help = format!("it can draw {}", quoted(&drawn));
+            let help = match scope.system.is_some() && OF_FILES.contains(&name.as_str()) {
+                true => format!("if it does, add `tolerates = [\"{name}\"]` beside its `command`"),
+                false => format!("it can draw {}", quoted(&drawn)),
+            };
             Err(Mistake::new(item.span(), title, label).help(help))
         }
     };

@@ -22,7 +22,9 @@ use crate::scope::Scope;
 use crate::secret::{Secrets, Source};
 use crate::sections::design::Design;
 use crate::suggestion::{position, suggest};
-use crate::system::{ANSWERS_WITHIN_NS, Commands, Kind, Proxy, Subject, System, Time, UPGRADE};
+use crate::system::{
+    ANSWERS_WITHIN_NS, Commands, Kind, ON_REQUEST, Proxy, Subject, System, Time, UPGRADE,
+};
 use crate::value;
 
 use requests::{OF_OPERATIONS, client};
@@ -35,8 +37,8 @@ const STARTS_WITHIN_NS: u64 = 60 * SECOND;
 /// Placeholders for properties of members. The name of a kind stands for the addresses of its members.
 const OF_MEMBERS: [&str; 7] = ["host", "address", "advertised", "data", "first", "peers", "here"];
 /// Keys that describe how a kind of members is started.
-const KIND_KEYS: [&str; 7] =
-    ["command", "nodes", "restart", "upgrade", "files", "environment", "ports"];
+const KIND_KEYS: [&str; 8] =
+    ["command", "nodes", "restart", "tolerates", "upgrade", "files", "environment", "ports"];
 
 /// Reads the section in a scenario, where it replaces the design.
 pub(crate) fn in_place(
@@ -249,7 +251,10 @@ fn kind(fields: &mut Fields, given: usize, names: &[&str]) -> Option<Kind> {
     }
     let count = fields.read("nodes", |item| value::whole(item, 1, NODES_MAX)).unwrap_or(NODES);
     let command = fields.read_required("command", of_member);
-    let restart = fields.read("restart", of_member);
+    let restart = fields.read("restart", |item| restart(item, names));
+    let tolerates = fields.read("tolerates", |item| {
+        value::list(item, "a list of faults", |item| value::choice(item, ON_REQUEST))
+    });
     let upgrade = fields.read(UPGRADE, of_member);
     let ports = fields.read("ports", ports).unwrap_or_default();
     let environment = texts(fields, "environment", names);
@@ -265,7 +270,22 @@ fn kind(fields: &mut Fields, given: usize, names: &[&str]) -> Option<Kind> {
         environment,
         files,
         ready,
+        tolerates: tolerates.unwrap_or_default(),
     })
+}
+
+/// A command, or `no`. The other policies of systemd and Docker would be taken for commands.
+fn restart(item: &Item, names: &[&str]) -> Result<String, Mistake> {
+    const POLICIES: [&str; 5] = ["always", "never", "on-failure", "unless-stopped", "yes"];
+    let text = filled(item, names)?;
+    if POLICIES.contains(&text.as_str()) {
+        let title = format!("`{text}` is not a command");
+        let mistake = Mistake::new(item.span(), title, "needs a command, or \"no\"");
+        return Err(
+            mistake.help("without `restart`, a member that exits is restarted with `command`")
+        );
+    }
+    Ok(text)
 }
 
 fn ports(item: &Item) -> Result<Vec<u16>, Mistake> {

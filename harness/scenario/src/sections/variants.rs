@@ -1,5 +1,6 @@
 //! `[variants.…]`: the expected result of each variant of the design.
 
+use wrack_checkers::EXIT;
 use wrack_history::catalogue::{DesignInfo, VariantInfo};
 use wrack_history::{Settings, SmolStr};
 
@@ -10,6 +11,7 @@ use crate::parameters;
 use crate::scenario::{Expectation, Follow};
 use crate::scope::{Resized, Scope};
 use crate::suggestion::{quoted, unknown};
+use crate::system::System;
 use crate::value;
 
 /// The assertions of a design are checked in every run.
@@ -130,7 +132,8 @@ fn judge_promised(code: &str, span: Span, scope: &Scope) -> Result<(), Mistake> 
     let Some(design) = scope.design else {
         return Ok(());
     };
-    let by_design = design.guarantees.contains(&code) || code == ALWAYS_JUDGED;
+    let of_members = code == EXIT && scope.system.as_ref().is_some_and(System::starts_members);
+    let by_design = design.guarantees.contains(&code) || code == ALWAYS_JUDGED || of_members;
     if by_design || scope.promised.iter().any(|promised| promised == code) {
         return Ok(());
     }

@@ -4,6 +4,8 @@
 #![allow(clippy::disallowed_methods, reason = "time is real here")]
 
 mod described;
+#[cfg(target_arch = "x86_64")]
+mod members;
 mod needs;
 mod sections;
 #[cfg(target_arch = "x86_64")]
@@ -20,7 +22,7 @@ use std::{fs, thread};
 
 use crate::program::{Ran, ran, root, wrack};
 use described::{MINIMUM, decided};
-use needs::{Need, lacks, run_with_bit_rot};
+use needs::{Need, lacks, refused_run};
 
 /// The user `nobody`, as an example of an ordinary one.
 const ORDINARY: u32 = 65_534;
@@ -475,7 +477,11 @@ fn what_a_running_system_cannot_have_is_refused() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
-    let ran = run_with_bit_rot(false);
+    let ran = refused_run(false);
     assert_eq!(ran.code, 65, "{}\n{}", ran.out, ran.err);
-    assert!(ran.err.contains("a running system does not support the fault bit-rot"), "{}", ran.err);
+    assert!(
+        ran.err.contains("a running system does not support the fault slow-disk"),
+        "{}",
+        ran.err
+    );
 }

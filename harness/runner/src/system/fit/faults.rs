@@ -4,7 +4,7 @@ use std::mem::take;
 
 use wrack_history::{Fault, ScheduledFault, Setting, SmolStr, Target, When};
 use wrack_nemesis::DESCRIBED;
-use wrack_scenario::system::{Proxy, UPGRADE};
+use wrack_scenario::system::{OF_FILES, Proxy, UPGRADE};
 use wrack_sim::chance::{Purpose, Stream};
 
 use super::Fitting;
@@ -86,6 +86,13 @@ impl Fitting<'_> {
         if !others.is_empty() {
             self.left_out.add(format!("faults of the swarm that cannot be injected: {others}"));
         }
+        let is_unasked =
+            |kind: &mut SmolStr| OF_FILES.contains(&kind.as_str()) && !self.system.tolerates(kind);
+        let unasked = swarm.faults.extract_if(.., is_unasked).collect::<Vec<_>>().join(", ");
+        if !unasked.is_empty() {
+            self.left_out
+                .add(format!("faults of the swarm that `tolerates` does not list: {unasked}"));
+        }
         let scenario = &mut self.scenario;
         if !scenario.loads.is_empty() || scenario.vary_per_million > 0 || !swarm.mix.is_empty() {
             self.left_out.add("the other loads and settings that the swarm draws");
@@ -122,10 +129,15 @@ impl Fitting<'_> {
             let unless = if needs_time { ", unless you add `--time virtual`" } else { "" };
             return Some(format!("a running system does not support the fault {kind}{unless}"));
         }
+        let is_started = self.system.addresses.is_empty();
+        if OF_FILES.contains(&kind) {
+            let why =
+                format!("{kind} needs members that Wrack starts: replace `members` by `command`");
+            return (!is_started).then_some(why);
+        }
         if self.is_in_reach || kind == "load-surge" {
             return None;
         }
-        let is_started = self.system.addresses.is_empty();
         let is_carried = matches!(kind, "latency" | "partition");
         if self.system.is_proxied() && (is_carried || kind == "pause") {
             return None;

@@ -1,7 +1,7 @@
 //! Chooses the guarantees by which a running system is judged.
 
-use wrack_checkers::Judge;
 use wrack_checkers::profile::Needs;
+use wrack_checkers::{EXIT, Judge};
 use wrack_history::catalogue::defaults;
 use wrack_history::{Setting, SmolStr};
 use wrack_scenario::Promise;
@@ -28,6 +28,7 @@ impl Fitting<'_> {
             _ => system.info().guarantees.iter().copied().map(SmolStr::new_static).collect(),
         };
         promises.extend((!system.invariants.is_empty()).then(|| SmolStr::new_static("ASSERT")));
+        promises.extend(system.starts_members().then(|| SmolStr::new_static(EXIT)));
         let named = self.scenario.guarantees.iter().map(|promise| (promise.code.clone(), true));
         let described = system.promises.iter().flatten().filter(|_| system.programs.is_none());
         let mut dropped = Vec::new();
@@ -39,7 +40,9 @@ impl Fitting<'_> {
                 dropped.push(code);
                 continue;
             }
-            let why = if self.lacks_facts_for(&code) {
+            let why = if code == EXIT && !system.starts_members() {
+                "it needs members with a `command` and clients with requests".to_owned()
+            } else if self.lacks_facts_for(&code) {
                 "it needs facts from inside a design".to_owned()
             } else if is_named && !self.applies(&code) {
                 format!("it does not apply to the workload {}", self.scenario.workload.name)
@@ -79,7 +82,7 @@ impl Fitting<'_> {
         let needs_facts =
             self.own.guarantee(code).is_none_or(|one| matches!(one.judge, Judge::Facts(_)))
                 || wrack_checkers::profile(code).needs == Needs::Facts;
-        needs_facts && !(code == "ASSERT" && asserts)
+        needs_facts && !(code == "ASSERT" && asserts) && code != EXIT
     }
 
     fn name_unjudged(&mut self, promises: &[SmolStr]) {

@@ -14,7 +14,7 @@ use crate::value;
 /// Placeholders for properties of a program.
 const OF_PROGRAMS: [&str; 3] = ["host", "data", "here"];
 /// Keys that only other systems have.
-const OF_OTHER_SYSTEMS: [&str; 15] = [
+const OF_OTHER_SYSTEMS: [&str; 16] = [
     "client",
     "faults",
     "files",
@@ -29,6 +29,7 @@ const OF_OTHER_SYSTEMS: [&str; 15] = [
     "secrets",
     "setup",
     "starts_within",
+    "tolerates",
     "upgrade",
 ];
 const PROTOCOLS: &[&str] = &["maelstrom"];

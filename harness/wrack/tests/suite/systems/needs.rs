@@ -39,14 +39,14 @@ impl Need {
 
 /// Wrack's error if this machine forbids namespaces to this user or to an ordinary one.
 fn refusal_of_namespaces() -> Option<String> {
-    let errors = [false, true].map(|is_ordinary| run_with_bit_rot(is_ordinary).err);
+    let errors = [false, true].map(|is_ordinary| refused_run(is_ordinary).err);
     errors.into_iter().find(|error| error.contains("this system refuses namespaces"))
 }
 
 /// A run that enters its namespaces, and then ends at once.
-pub fn run_with_bit_rot(is_ordinary: bool) -> Ran {
+pub fn refused_run(is_ordinary: bool) -> Ran {
     let folder = tempfile::tempdir().unwrap();
-    run(program(folder.path(), is_ordinary), &["run", "raft/record-rots", "--system", "etcd"])
+    run(program(folder.path(), is_ordinary), &["run", "raft/rolling-crashes", "--system", "etcd"])
 }
 
 /// Whether this machine lacks something that the test needs. If so, reports that the test is skipped.
