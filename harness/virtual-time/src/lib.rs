@@ -49,6 +49,10 @@ pub const UNAVAILABLE: Option<&str> = match cfg!(all(target_os = "linux", target
 pub const FOLDER: &str = "/dev/shm/wrack";
 /// The part of it that all programs must see.
 pub const SHARED: &str = "/dev/shm/wrack/shared";
+/// Below this, programs see the folder of their description.
+pub const HERE: &str = "/dev/shm/wrack/here";
+/// Below this, they see Wrack's working folder.
+pub const WORKING: &str = "/dev/shm/wrack/work";
 /// The first folder of `PATH`. If a program is executed through one of its links, the run ends, and
 /// its [`Report`] names the program.
 pub const LINKS: &str = "/dev/shm/wrack/shared/bin";

@@ -11,13 +11,15 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wrack_isolated_hosts::{Alias, Surroundings};
 use wrack_scenario::System;
-use wrack_virtual_time::{FOLDER, NO_CACHE, STRACE};
+use wrack_virtual_time::{FOLDER, HERE, NO_CACHE, STRACE, WORKING};
 
 use super::commands;
 use super::search_path::SearchPath;
 
 /// The number of folders above that of the description, and above the working folder, which `..` reaches.
 const ABOVE: usize = 6;
+/// Where client programs see the home of the user.
+const HOME: &str = "/dev/shm/wrack/home";
 /// All programs have these values.
 const FIXED: [(&str, &str); 3] = [("LANG", "C.UTF-8"), ("TZ", "UTC"), NO_CACHE];
 /// Programs inherit no variable that begins like this: it belongs to a shell, or has a fixed value.
@@ -61,11 +63,10 @@ impl Layout {
             let of_clients = variables(|name| !["_", "OLDPWD", "SHLVL"].contains(&name));
             return Self { of_clients: [of_clients, fixed].concat(), ..Self::default() };
         }
-        let alias =
-            |real: &Path, name, above| Alias::new(real, &Path::new(FOLDER).join(name), above);
-        let here = system.helpers.is_empty().then(|| alias(&system.here(), "here", ABOVE));
-        let working = alias(".".as_ref(), "work", ABOVE);
-        let home = alias(&env::home_dir().unwrap_or_default(), "home", 0);
+        let here =
+            system.helpers.is_empty().then(|| Alias::new(&system.here(), HERE.as_ref(), ABOVE));
+        let working = Alias::new(".".as_ref(), WORKING.as_ref(), ABOVE);
+        let home = Alias::new(&env::home_dir().unwrap_or_default(), HOME.as_ref(), 0);
         let search = SearchPath::of(wanted, here.as_ref());
         fixed.push(("PATH".into(), search.value.clone()));
         let user = [("HOME", home.shown.as_path()), ("USER", "root".as_ref())];

@@ -13,7 +13,7 @@ use super::names::{create_or_empty, reached};
 use super::stat::kind;
 use super::table::Open;
 use super::{Caller, Outcome, Step, about};
-use crate::{FOLDER, Input, SHARED};
+use crate::{FOLDER, HERE, Input, SHARED, WORKING};
 
 /// Files below these folders are no inputs of a run, unless they are programs.
 const INSTALLED: [&str; 6] = ["/usr", "/lib", "/etc", "/proc", "/sys", "/dev"];
@@ -31,6 +31,9 @@ pub fn open(caller: &mut Caller<'_>, call: Open) -> Outcome {
         let path = arguments::Path(caller.lend(format!("{stand_in}\0").as_bytes()));
         return caller.execute(Open { path, ..call }).map(Step::Return);
     }
+    if is_cache_of_user(&path) {
+        return Err(Errno::NOENT);
+    }
     let changing = libc::O_CREAT | libc::O_TRUNC;
     let flags = if call.number == Sysno::creat { changing } else { call.flags.0 };
     if flags & changing == 0 {
@@ -40,6 +43,15 @@ pub fn open(caller: &mut Caller<'_>, call: Open) -> Outcome {
         return Ok(Step::Kernel);
     }
     create_or_empty(caller, call, flags)
+}
+
+/// Whether a path is that of a compiled script in the user's own folders. Only some copies of
+/// these have such files, and [`NO_CACHE`](crate::NO_CACHE) prevents new ones.
+fn is_cache_of_user(path: &Path) -> bool {
+    let is_in = |folder: &str| path.iter().any(|name| name == folder);
+    let is_of_user = [HERE, WORKING].iter().any(|folder| path.starts_with(folder));
+    let is_compiled = path.extension().is_some_and(|end| end == "pyc");
+    is_of_user && is_compiled && is_in("__pycache__") && !is_in("site-packages")
 }
 
 /// Notes an executable, or a word of its command line that may name a file.

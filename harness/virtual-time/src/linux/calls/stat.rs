@@ -2,13 +2,13 @@
 //! programs see others.
 
 use std::collections::BTreeSet;
-use std::time::SystemTime;
 use std::{fs, io};
 
 use rustc_hash::FxHashMap;
 use rustix::fs::{FileType, Stat, major, makedev, minor};
 use syscalls::Sysno;
 use wrack_history::duration::SECOND;
+use wrack_tracee::Tid;
 
 use super::table::GetStatus;
 use super::{Caller, DONE, Outcome, Step};
@@ -20,15 +20,17 @@ type FileId = (u64, u64);
 
 /// The times and numbers that programs see of files.
 pub struct FileStatus {
-    /// A real time shortly before the run, in seconds.
-    start: u64,
+    /// The real time at which the run created its folders, in seconds and nanoseconds.
+    start: (u64, u64),
     /// The devices that were mounted then.
     old_devices: BTreeSet<u64>,
     /// The wall clock at the last change of each file.
     changed_ns: FxHashMap<FileId, u64>,
-    /// The numbers of the other devices, and of their files.
+    /// The numbers of all devices, and of their files.
     devices: FxHashMap<u64, u64>,
     inodes: FxHashMap<FileId, u64>,
+    /// The user of each process, as it sees itself.
+    users: FxHashMap<i32, u32>,
 }
 
 impl FileStatus {
@@ -40,28 +42,39 @@ impl FileStatus {
             is_old.then_some(makedev(high.parse().ok()?, low.parse().ok()?))
         };
         let mounts = fs::read_to_string("/proc/self/mountinfo")?;
+        let created = rustix::fs::stat("/dev/shm")?;
         Ok(Self {
-            start: SystemTime::UNIX_EPOCH.elapsed().map_err(io::Error::other)?.as_secs() - 2,
+            start: (created.st_ctime as u64, created.st_ctime_nsec),
             old_devices: mounts.lines().filter_map(device).collect(),
             changed_ns: FxHashMap::default(),
             devices: FxHashMap::default(),
             inodes: FxHashMap::default(),
+            users: FxHashMap::default(),
         })
     }
 
     /// Whether a file with this device and this real time of its last change was created by the
     /// run. Pipes and sockets have the time 0, and files of some file systems have devices that
     /// are not mounted.
-    fn is_new(&self, device: u64, changed: u64) -> bool {
-        !self.old_devices.contains(&device) && (changed == 0 || changed >= self.start)
+    fn is_new(&self, device: u64, changed: (u64, u64)) -> bool {
+        !self.old_devices.contains(&device) && (changed.0 == 0 || changed >= self.start)
     }
 
     pub fn is_of_this_run(&self, stat: &Stat) -> bool {
-        self.is_new(stat.st_dev, stat.st_ctime as u64)
+        self.is_new(stat.st_dev, (stat.st_ctime as u64, stat.st_ctime_nsec))
     }
 
-    /// The numbers of a new file: they count up as programs see devices and files.
-    fn renumber(&mut self, id: FileId) -> FileId {
+    /// The user of a process, whose namespace has only one.
+    fn user_of(&mut self, Tid(pid): Tid) -> u32 {
+        *self.users.entry(pid).or_insert_with(|| {
+            let map = fs::read_to_string(format!("/proc/{pid}/uid_map")).unwrap_or_default();
+            map.split_whitespace().next().and_then(|id| id.parse().ok()).unwrap_or(0)
+        })
+    }
+
+    /// The numbers that programs see of a file: they count up as programs see devices and files.
+    pub fn shown(&mut self, device: u64, inode: u64) -> FileId {
+        let id = (device, inode);
         let (devices, inodes) = (self.devices.len() as u32, self.inodes.len() as u64);
         let device = *self.devices.entry(id.0).or_insert(makedev(0, 1_000 + devices));
         (device, *self.inodes.entry(id).or_insert(2 + inodes))
@@ -74,13 +87,16 @@ struct Layout {
     device: usize,
     inode: usize,
     mode: usize,
+    /// The user, which the group follows.
+    owner: usize,
     /// The times of the last access, change of the contents, and change of the status.
     times: [usize; 3],
 }
 
-const STAT: Layout = Layout { length: 144, device: 0, inode: 8, mode: 24, times: [72, 88, 104] };
+const STAT: Layout =
+    Layout { length: 144, device: 0, inode: 8, mode: 24, owner: 28, times: [72, 88, 104] };
 const STATX: Layout =
-    Layout { length: 152, device: 136, inode: 32, mode: 28, times: [64, 112, 96] };
+    Layout { length: 152, device: 136, inode: 32, mode: 28, owner: 20, times: [64, 112, 96] };
 const STATX_BIRTH: usize = 80;
 const STATX_MOUNT: usize = 144;
 
@@ -103,7 +119,7 @@ pub fn stat(caller: &mut Caller<'_>, call: GetStatus) -> Outcome {
     }
 }
 
-/// Replaces the times and numbers in the answer of the kernel.
+/// Replaces the times, numbers and owners in the answer of the kernel.
 fn disguise(caller: &mut Caller<'_>, call: GetStatus) -> Outcome {
     let is_extended = call.number == Sysno::statx;
     let layout = if is_extended { STATX } else { STAT };
@@ -115,8 +131,9 @@ fn disguise(caller: &mut Caller<'_>, call: GetStatus) -> Outcome {
         device => device,
     };
     let (now_ns, names_changed_ns) = (caller.read(Clock::Wall), caller.host().names_changed_ns);
-    let files = &mut caller.machine.file_status;
-    let (id, is_new) = ((device, field(layout.inode)), files.is_new(device, field(changed)));
+    let (pid, files) = (caller.thread().pid, &mut caller.machine.file_status);
+    let id = (device, field(layout.inode));
+    let is_new = files.is_new(device, (field(changed), u64::from(field(changed + 8) as u32)));
     let fraction_ns = u64::from(field(modified + 8) as u32);
     let real_ns = field(modified).saturating_mul(SECOND).saturating_add(fraction_ns);
     let changed_ns = match field(layout.mode) as u32 & libc::S_IFMT {
@@ -126,7 +143,7 @@ fn disguise(caller: &mut Caller<'_>, call: GetStatus) -> Outcome {
         _ => EPOCH_NS,
     };
     // An earlier time was set by a program.
-    let is_set = is_new && (1..files.start).contains(&field(modified));
+    let is_set = is_new && (1..files.start.0).contains(&field(modified));
     let modified_ns = if is_set { real_ns } else { changed_ns };
 
     let mut shown = real.clone();
@@ -136,11 +153,14 @@ fn disguise(caller: &mut Caller<'_>, call: GetStatus) -> Outcome {
     for (at, ns) in [(accessed, modified_ns), (modified, modified_ns), (changed, changed_ns)] {
         put(at, &[ns / SECOND, ns % SECOND]);
     }
-    if is_new {
-        let (device, inode) = files.renumber(id);
-        let halves = u64::from(major(device)) | u64::from(minor(device)) << 32;
-        put(layout.device, &[if is_extended { halves } else { device }]);
-        put(layout.inode, &[inode]);
+    let (device, inode) = files.shown(id.0, id.1);
+    let halves = u64::from(major(device)) | u64::from(minor(device)) << 32;
+    put(layout.device, &[if is_extended { halves } else { device }]);
+    put(layout.inode, &[inode]);
+    // Whether a file of the machine belongs to the user depends on who that is.
+    if !is_new {
+        let user = u64::from(files.user_of(pid));
+        put(layout.owner, &[user | user << 32]);
     }
     if is_extended {
         put(STATX_BIRTH, &[EPOCH_NS / SECOND, 0]);

@@ -22,8 +22,8 @@ use super::arguments::{
 };
 use super::declare::{self, Arguments, RawCall};
 use super::{
-    Caller, Outcome, Step, about, children, files, futex, names, open, poll, signals, sockets,
-    stat, time, timers, transfer,
+    Caller, Outcome, Step, about, children, files, futex, listing, names, noise, open, poll,
+    signals, sockets, stat, time, timers, transfer,
 };
 use crate::linux::memory::Pointer;
 
@@ -51,8 +51,12 @@ declare::table! {
             sendmmsg(fd, data, count, flags) => transfer::send;
         }
         Splice(from: Fd, from_offset: Pointer, to: Fd, to_offset: Pointer, count: u64, flags: u32) {
-            sendfile(to, from, from_offset, count) => transfer::splice;
-            splice(from, from_offset, to, to_offset, count, flags) => transfer::splice;
+            sendfile(to, from, from_offset, count) => noise::splice;
+            splice(from, from_offset, to, to_offset, count, flags) => noise::splice;
+        }
+        ReadAt(fd: Fd, data: Pointer, count: u64, offset: u64) {
+            pread64(fd, data, count, offset) => noise::read_at;
+            preadv(fd, data, count, offset) => noise::read_at;
         }
 
         Epoll(fd: Fd, events: Pointer, count: i32, timeout_ms: i32, mask: Pointer) {
@@ -155,6 +159,9 @@ declare::table! {
             newfstatat(fd, path, status, flags) => stat::stat;
             statx(fd, path, flags, mask, status) => stat::stat;
         }
+        List(fd: Fd, entries: Pointer, room: u32) {
+            getdents64(fd, entries, room) => listing::list;
+        }
         SyncFiles(fd: Fd) {
             fsync(fd) => files::sync_one;
             fdatasync(fd) => files::sync_one;
@@ -216,12 +223,14 @@ declare::table! {
             getcpu(answer, node) => about::core;
             sched_getaffinity(who, length, answer) => about::affinity;
             sched_setaffinity(who) => about::succeed;
+            // The groups of the user are none of the host.
+            getgroups(length) => about::succeed;
         }
     }
 
     native {
         // Frequent ones.
-        close epoll_ctl rt_sigprocmask rt_sigreturn rt_sigaction getpid gettid lseek pread64 preadv
+        close epoll_ctl rt_sigprocmask rt_sigreturn rt_sigaction getpid gettid lseek
         madvise brk munmap mprotect
         // Memory.
         mremap msync mincore mlock mlock2 munlock mlockall munlockall membarrier memfd_create mbind
@@ -230,7 +239,7 @@ declare::table! {
         ioctl dup dup2 dup3 close_range pipe pipe2 socketpair shutdown eventfd eventfd2 epoll_create
         epoll_create1 inotify_init inotify_init1 inotify_add_watch inotify_rm_watch pidfd_open
         // Files.
-        access faccessat faccessat2 getdents getdents64 getcwd chdir fchdir chroot readlink
+        access faccessat faccessat2 getdents getcwd chdir fchdir chroot readlink
         readlinkat link linkat symlink symlinkat mknod mknodat chmod fchmodat fchmodat2 chown fchown
         lchown fchownat umask statfs fstatfs fadvise64 readahead sync_file_range getxattr lgetxattr
         fgetxattr setxattr lsetxattr fsetxattr listxattr llistxattr flistxattr removexattr
@@ -238,7 +247,7 @@ declare::table! {
         // Processes. Their creation and their new programs are reported as events.
         clone clone3 fork vfork execve execveat exit_group unshare setns set_robust_list
         get_robust_list arch_prctl prctl sigaltstack rt_sigpending getppid getpgid getpgrp setpgid
-        getsid setsid getuid geteuid getgid getegid getresuid getresgid getgroups setuid setgid
+        getsid setsid getuid geteuid getgid getegid getresuid getresgid setuid setgid
         setreuid setregid setresuid setresgid setfsuid setfsgid setgroups capget capset getrlimit
         setrlimit prlimit64 getpriority setpriority ioprio_get ioprio_set sched_getparam
         sched_setparam sched_getscheduler sched_setscheduler sched_getattr sched_setattr

@@ -1,0 +1,34 @@
+//! The less usual ways to read `/dev/random` and `/dev/urandom`.
+
+use rustix::fs::{FileType, major, minor};
+use rustix::io::{Errno, Result};
+use syscalls::Sysno;
+
+use super::arguments::Fd;
+use super::stat::kind;
+use super::table::{ReadAt, Splice};
+use super::{Caller, Outcome, Step, transfer};
+use crate::linux::memory::Buffers;
+
+fn is_random(caller: &Caller<'_>, fd: Fd) -> Result<bool> {
+    let stat = caller.stat(fd)?;
+    let device = (major(stat.st_rdev), minor(stat.st_rdev));
+    Ok(kind(&stat) == FileType::CharacterDevice && matches!(device, (1, 8 | 9)))
+}
+
+pub fn read_at(caller: &mut Caller<'_>, call: ReadAt) -> Outcome {
+    if !is_random(caller, call.fd)? {
+        return Ok(Step::Kernel);
+    }
+    let buffers = match call.number {
+        Sysno::preadv => call.data.buffers(call.count)?,
+        _ => Buffers(vec![(call.data, call.count as usize)]),
+    };
+    let noise = caller.noise(buffers.length());
+    buffers.scatter(&noise).map(|length| Step::Return(length as i64))
+}
+
+/// These devices cannot be spliced, as in Linux 5.10. Programs then read them.
+pub fn splice(caller: &mut Caller<'_>, call: Splice) -> Outcome {
+    if is_random(caller, call.from)? { Err(Errno::INVAL) } else { transfer::splice(caller, call) }
+}
