@@ -42,11 +42,12 @@ pub fn events(run: &Run) -> Vec<Event> {
             (None, true) => "was restarted",
             (None, false) => "was still down at the end",
         };
-        let damage = text::first_few(life.damage, LISTED_MAX);
-        if !damage.is_empty() {
-            events
-                .push(Event { words: format!("{name} {}", damage.join("; ")), lines: Vec::new() });
-        }
+        let more = life.damage.len().saturating_sub(LISTED_MAX) as u64;
+        let more =
+            (more > 0).then(|| format!("has damage in {}", text::counted(more, "other places")));
+        let damage = life.damage.into_iter().take(LISTED_MAX).chain(more);
+        events
+            .extend(damage.map(|words| Event { words: format!("{name} {words}"), lines: vec![] }));
         let series = life.exits.len();
         for (number, (times_ns, Exit { status, mut lines, .. })) in (1..).zip(life.exits) {
             if (LISTED_MAX..series).contains(&number) {

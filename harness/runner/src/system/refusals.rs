@@ -1,4 +1,4 @@
-//! What a system still owes when members refuse to start after damage to their disks: no service, but no wrong data.
+//! Exits that are not the fault of a system: refusals to start after damage to a disk, and those that Wrack may have caused.
 
 use wrack_checkers::profile::End;
 use wrack_checkers::{EXIT, profile, refusing};
@@ -9,11 +9,31 @@ use wrack_scenario::system::{Kind, System};
 
 use crate::record::Record;
 
-/// Takes back the anomalies that only say that the system does not serve without these members.
+/// Takes back the anomalies that such exits explain.
+pub(crate) fn excuse(system: &System, record: &mut Record, judgements: &mut Vec<Judgement>) {
+    // A program may exit because a system call is missing, or because this machine has made it miss a deadline.
+    let spoiled = record.doubts.iter().find(|doubt| doubt.spoils_times());
+    if let Some((doubt, exits)) = spoiled.zip(judgements.iter_mut().find(|one| one.code == EXIT)) {
+        withdraw(exits, 0, &doubt.to_string());
+    }
+    allow_refusals(system, record, judgements);
+}
+
+/// Turns the anomalies from this time on into a doubt, or drops them if earlier ones remain.
+fn withdraw(judgement: &mut Judgement, since_ns: u64, why: &str) {
+    let follows = |anomaly: &mut Anomaly| anomaly.at_ns.is_some_and(|ns| ns >= since_ns);
+    let withdrawn = Vec::from_iter(judgement.anomalies.extract_if(.., follows));
+    if let ([first, ..], []) = (&withdrawn[..], &judgement.anomalies[..]) {
+        judgement.verdict = Verdict::Valid;
+        judgement.doubt(format!("{why}, which may explain this: {}", first.explanation));
+    }
+}
+
+/// Takes back the anomalies that only say that the system does not serve without the members that refuse to start.
 ///
 /// If half of the members of a kind refuse, no system can be expected to serve, so what needs service is not judged. If fewer
 /// refuse, it may or may not need them, so an outage is unknown.
-pub(crate) fn excuse(system: &System, record: &mut Record, judgements: &mut Vec<Judgement>) {
+fn allow_refusals(system: &System, record: &mut Record, judgements: &mut Vec<Judgement>) {
     let refusing = refusing(&record.recording.facts);
     let Some(&since_ns) = refusing.values().min() else { return };
     let names = refusing.keys().map(|member| record.names[usize::from(*member)].to_string());
@@ -23,14 +43,8 @@ pub(crate) fn excuse(system: &System, record: &mut Record, judgements: &mut Vec<
         2 * down.count() >= kind.members.len()
     };
     let is_out = system.kinds.iter().any(has_lost_half);
-    for judgement in judgements.iter_mut().filter(|one| is_of_service(one)) {
-        let follows = |anomaly: &mut Anomaly| anomaly.at_ns.is_some_and(|ns| ns >= since_ns);
-        let excused = Vec::from_iter(judgement.anomalies.extract_if(.., follows));
-        if let ([first, ..], []) = (&excused[..], &judgement.anomalies[..]) {
-            judgement.verdict = Verdict::Valid;
-            judgement.doubt(format!("{refusal}, which may explain this: {}", first.explanation));
-        }
-    }
+    let of_service = judgements.iter_mut().filter(|one| is_of_service(one));
+    of_service.for_each(|judgement| withdraw(judgement, since_ns, &refusal));
     if !is_out {
         return;
     }

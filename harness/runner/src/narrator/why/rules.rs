@@ -29,7 +29,8 @@ fn plain(words: String) -> Option<Sentence> {
 
 type Rule = fn(&Scene<'_>) -> Option<Told>;
 
-const RULES: [Rule; 14] = [
+const RULES: [Rule; 15] = [
+    nodes::exit,
     nodes::orphan,
     outage::no_leader,
     outage::overload,

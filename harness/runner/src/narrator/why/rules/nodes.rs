@@ -1,8 +1,9 @@
 //! Rules for anomalies in the state of nodes, which no client sees.
 
+use wrack_checkers::EXIT;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::fact::Reported;
-use wrack_history::{TraceEvent, TraceKind};
+use wrack_history::{Fact, FactRecord, TraceEvent, TraceKind};
 use wrack_plain_text::text::moment;
 
 use super::{Told, plain, told};
@@ -10,6 +11,20 @@ use crate::narrator::why::scene::{Scene, Sentence, Stop};
 
 /// The number of events of nodes that are told.
 const EVENTS_MAX: usize = 4;
+
+/// A member of a running system exited: it tells since when that process had run.
+pub fn exit(scene: &Scene<'_>) -> Option<Told> {
+    let node = *scene.anomaly.nodes.first().filter(|_| scene.anomaly.code == EXIT)?;
+    let is_restart = |one: &&FactRecord| {
+        one.node == node && one.ns <= scene.at_ns && matches!(one.fact, Fact::Booted { .. })
+    };
+    let since = match scene.timeline.facts.iter().rfind(is_restart) {
+        Some(restart) => format!("its restart at {}", moment(restart.ns)),
+        None => "the run began".into(),
+    };
+    let words = format!("The process of {} that exited had run since {since}", scene.name(node));
+    Some(Told { sentences: vec![words.into()], explains: false })
+}
 
 /// A resource was created, and never destroyed.
 pub fn orphan(scene: &Scene<'_>) -> Option<Told> {
