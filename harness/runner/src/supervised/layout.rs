@@ -91,7 +91,9 @@ impl Layout {
         let mut surroundings = Surroundings::survey()?;
         self.aliases.iter().try_for_each(Alias::mount)?;
         self.search.create_links()?;
-        director.envs(self.of_clients);
+        // Its own variable tells it that it is inside.
+        let own: Vec<_> = director.get_envs().map(|(name, _)| name.to_owned()).collect();
+        director.envs(self.of_clients.into_iter().filter(|(name, _)| !own.contains(&name.into())));
         if let Some(working) = self.working {
             director.current_dir(working);
         }
