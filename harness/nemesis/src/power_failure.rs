@@ -13,8 +13,9 @@ pub const INFO: FaultInfo = FaultInfo {
 A node loses its power. Its disk keeps what was synced and, by the seed, a part of the rest. Healing boots the node.
 
 A running system needs virtual time for it. There a `crash` only kills processes, and the operating system still writes \
-their data and closes their connections. After a power failure, the host answers nothing, and each file in its data \
-folder has lost some of the writes since its last sync. For a design, it is a `crash` with other defaults.",
+their data and closes their connections. After a power failure, the host answers nothing, and its data folder \
+has lost some of the writes and names that no sync has covered, by the rules of `disk.model`. \
+For a design, it is a `crash` with other defaults.",
     parameters: &[
         ParameterInfo::required("target", ParameterKind::Target, "Nodes that lose their power."),
         ParameterInfo::share("lucky", 500_000, "Probability that some of the unsynced writes survive."),

@@ -88,6 +88,8 @@ pub(crate) fn run_case(
         return run_case(case, seed, trace, Purpose::Result);
     }
     #[cfg(feature = "systems")]
+    crate::supervised::power_failures::explain(&order, &judgements, &mut record);
+    #[cfg(feature = "systems")]
     if is_broken
         && trace == TraceLevel::Hash
         && !matches!(purpose, Purpose::Trial | Purpose::Finding)

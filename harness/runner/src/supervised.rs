@@ -7,6 +7,7 @@
 mod commands;
 mod director;
 mod layout;
+pub(crate) mod power_failures;
 mod search_path;
 pub(crate) mod witness;
 
@@ -57,7 +58,9 @@ pub(crate) fn execute(order: &Order<'_>) -> Record {
         record.recording.trace = trace(&report.segments, &record.names, &system.secrets);
     }
     record.doubts.extend(missed.iter().cloned().map(Doubt::Unsupported));
-    let stalls = stalls(&report);
+    let mut stalls = stalls(&report);
+    stalls.extend(power_failures::lines(&report, &system.secrets));
+    stalls.sort_by_key(|line| line.ns);
     let saved = members_folder(order).map(|folder| save(&folder, &files, &stalls, &record.names));
     if let Some(Err(error)) = saved {
         record.doubts.push(Doubt::Mishap(format!("the logs were not saved: {error}")));
@@ -140,6 +143,7 @@ fn input(order: &Order<'_>, task: &Task, layout: Layout) -> Result<Input, String
         seed,
         branches: scenario.branches.iter().map(|branch| (branch.at_ns, branch.seed)).collect(),
         environment: scenario.environment.clone(),
+        disk_model: power_failures::model(scenario),
         is_traced,
         straced: strace::members(scenario, &subject(order).system)?,
     };

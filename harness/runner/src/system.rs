@@ -38,6 +38,7 @@ const BIT_ROT: &str = "bit-rot";
 const CLOCK_STEP: &str = "clock-step";
 const POWER_FAILURE: &str = "power-failure";
 const DISK_FULL: &str = "disk-full";
+const DISK_ERROR: &str = "disk-error";
 
 /// Executes a run on the system to which the scenario was [fitted](fit).
 pub(crate) fn execute(order: &Order<'_>) -> Record {
@@ -123,7 +124,7 @@ fn setup(order: &Order<'_>, start: &Start) -> Setup {
         workload: workload::of(order, &subject.system),
         subject,
         config: start.config.clone(),
-        has_disks: has(DISK_FULL) || has(POWER_FAILURE),
+        has_disks: has(DISK_FULL) || has(DISK_ERROR) || has(POWER_FAILURE),
         steps_clocks: has(CLOCK_STEP),
         has_rot: has(BIT_ROT),
         patience: patience(order),

@@ -55,8 +55,8 @@ pub use playlist::{
 pub use policy::{Allowance, Date, POLICY_SCHEMA, Policy, Tolerance, read_policy};
 pub use reader::{Given, design_of, read, read_for};
 pub use scenario::{
-    Alerting, Bound, Expectation, Follow, Load, Minimum, Objective, Patience, PhaseLengths,
-    Promise, Route, Scenario, Slices,
+    Alerting, Bound, DiskModel, Expectation, Follow, Load, Minimum, Objective, Patience,
+    PhaseLengths, Promise, Route, Scenario, Slices,
 };
 pub use schema::{schema, system_schema};
 pub use search::{SEARCH, search, search_of_system, settings_to_draw};

@@ -118,7 +118,7 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
     let phases = phases::read(&mut root, &mut scope);
     let (mut guarantees, codes) = guarantee::read(&mut root, &mut scope);
     let variants = variants::read(&mut root, &design.parameters, &mut scope);
-    let environment = environment::read(&mut root, &scope);
+    let (environment, disk_model) = environment::read(&mut root, &scope);
     let load = workload::read(&mut root, &mut scope);
     let routes = route::read(&mut root, &scope);
     let client = client::read(&mut root, &scope);
@@ -172,6 +172,7 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
         nodes: scope.nodes.clone().unwrap_or_default(),
         variants,
         environment,
+        disk_model,
         routes,
         workload: load.workload,
         operations: load.operations,

@@ -58,6 +58,8 @@ pub struct Scenario {
     pub variants: Vec<Expectation>,
     /// How links and disks behave without faults.
     pub environment: Environment,
+    /// What a power failure can take back in a running system.
+    pub disk_model: DiskModel,
     /// Links that are slower than the others.
     pub routes: Vec<Route>,
     /// How operations are generated.
@@ -103,6 +105,16 @@ pub struct Scenario {
     /// Defaults that were filled in: the path of the key, and the value as text.
     #[serde(skip)]
     pub defaults: Vec<(String, String)>,
+}
+
+/// The rules of a power failure in virtual time.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DiskModel {
+    /// What ext4 or XFS may do with their default mounts.
+    #[default]
+    Linux,
+    /// All that POSIX permits.
+    Posix,
 }
 
 impl Scenario {

@@ -46,7 +46,11 @@ pub(crate) const ALL: &[Section] = &[
         doc: "The distance between members that are far apart.",
         keys: route::KEYS,
     },
-    Section { name: "disk", doc: "Latencies of disks without faults.", keys: environment::DISK },
+    Section {
+        name: "disk",
+        doc: "The latency of disks without faults, and what a power failure takes back.",
+        keys: environment::DISK,
+    },
     Section {
         name: "workload",
         doc: "The operations that clients run, and their rate.",

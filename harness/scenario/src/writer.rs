@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 
 use wrack_history::catalogue::{Catalogue, defaults};
 use wrack_history::duration::format as time;
-use wrack_history::load::{Environment, ExplicitOperation, RetryKey, RetryPolicy, Workload};
+use wrack_history::load::{ExplicitOperation, RetryKey, RetryPolicy, Workload};
 use wrack_history::setting::{Delay, Setting, Settings, percent};
 use wrack_history::{ScheduledFault, SmolStr, Swarm, Value, When};
 
@@ -16,7 +16,7 @@ use crate::scenario::{Alerting, Bound, Budget, Expectation, Load, Objective, Pat
 use crate::sections::keys_of;
 use crate::sections::slo::has_quantile;
 use crate::system::{Programs, System, TOPOLOGIES, Time};
-use crate::{KeyDistribution, Pace};
+use crate::{DiskModel, KeyDistribution, Pace};
 use values::{decimal, list, quoted, setting, target, value};
 
 /// Comments in a written file.
@@ -58,7 +58,7 @@ impl Writer<'_> {
         // The description of a running system says what is expected of it.
         let has_variants = scenario.system().is_none_or(System::is_written_whole);
         sections.extend(scenario.variants.iter().filter(|_| has_variants).map(variant));
-        sections.extend(environment(&scenario.environment));
+        sections.extend(environment(scenario));
         sections.extend(scenario.routes.iter().map(|route| {
             let [between, and] = route.ends.each_ref().map(target);
             let latency = setting(&Setting::Delay(route.latency.clone()));
@@ -367,12 +367,15 @@ fn variant(expectation: &Expectation) -> String {
     lines.0
 }
 
-fn environment(environment: &Environment) -> [String; 2] {
+fn environment(Scenario { environment, disk_model, .. }: &Scenario) -> [String; 2] {
     let delay = |delay: &Delay| Setting::Delay(delay.clone());
     let network = Settings::default()
         .with("peer_latency", delay(&environment.peer_latency))
         .with("client_latency", delay(&environment.client_latency));
-    let disk = Settings::default().with("sync_latency", delay(&environment.sync_latency));
+    let mut disk = Settings::default().with("sync_latency", delay(&environment.sync_latency));
+    if *disk_model == DiskModel::Posix {
+        disk = disk.with("model", Setting::Choice("posix".into()));
+    }
     [section("network", &network), section("disk", &disk)]
 }
 

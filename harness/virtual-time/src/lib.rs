@@ -22,7 +22,9 @@
 
 mod protocol;
 
-pub use protocol::{Call, Input, Report, Request, Segment, Setup, Stall, Trapped};
+pub use protocol::{
+    Call, DiskModel, Input, PowerFailure, Report, Request, Segment, Setup, Stall, Trapped,
+};
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;

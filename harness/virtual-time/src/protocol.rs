@@ -19,10 +19,22 @@ pub struct Setup {
     pub branches: Vec<(u64, u64)>,
     /// The latencies of links and disks.
     pub environment: Environment,
+    /// What a power failure can take back.
+    pub disk_model: DiskModel,
     /// Whether the report contains what hosts sent to each other.
     pub is_traced: bool,
     /// The members whose system calls it contains as text.
     pub straced: Vec<NodeId>,
+}
+
+/// The rules of a power failure.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DiskModel {
+    /// What ext4 or XFS may do with their default mounts.
+    #[default]
+    Linux,
+    /// All that POSIX permits.
+    Posix,
 }
 
 /// What the director wants. The answer is `()` unless the variant names another one.
@@ -38,7 +50,8 @@ pub enum Request {
     },
     /// Moves the asking thread to a host, with the threads and processes that it starts later.
     Enter(NodeId),
-    /// The file system at this folder is the disk of a host, which can lose power.
+    /// The file system at this folder is the disk of a host, which can lose power. What it contains
+    /// now is durable.
     Mount(NodeId, PathBuf),
     /// The system has started, and the time of the run begins.
     Begin,
@@ -54,7 +67,8 @@ pub enum Request {
     Pause(NodeId, bool),
     /// Ends a pause, also that after a failpoint or a power failure.
     Resume(NodeId),
-    /// Pauses a host, silences its connections, and takes back writes that were not synced.
+    /// Pauses a host, silences its connections, and takes back changes that are not durable. The
+    /// seed can delay that to one of the next syncs of the host.
     CutPower(FaultHandle, NodeId, TailChance),
     /// Moves the wall clock of a host.
     StepClock(NodeId, i64),
@@ -97,6 +111,8 @@ pub struct Report {
     pub unmodelled: Vec<String>,
     /// The system calls at which programs stopped, in order.
     pub calls: Vec<Call>,
+    /// The power failures, in order.
+    pub power_failures: Vec<PowerFailure>,
     /// The stalls of threads.
     pub stalls: Vec<Stall>,
     /// The names of the programs and of the system calls, to which `calls` refer.
@@ -132,6 +148,17 @@ impl Call {
     pub fn host_in(self, names: &[SmolStr]) -> Option<&SmolStr> {
         names.get(usize::from(self.host).checked_sub(1)?)
     }
+}
+
+/// A host has lost its power.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct PowerFailure {
+    /// The virtual time since the director started, in nanoseconds.
+    pub ns: u64,
+    /// The host.
+    pub host: NodeId,
+    /// Words for the changes that its disk has lost, the latest first.
+    pub taken_back: Vec<String>,
 }
 
 /// A thread was held back before a system call.

@@ -1,12 +1,12 @@
 //! `[network]`, `[disk]`, `[minimum]`, `[budget]`: latencies, what a run must show, and limits.
 
-use wrack_history::catalogue::ParameterInfo;
+use wrack_history::catalogue::{ParameterInfo, ParameterKind};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::load::Environment;
 
 use crate::fields::Fields;
 use crate::parameters::{self, Given};
-use crate::scenario::{Budget, Minimum};
+use crate::scenario::{Budget, DiskModel, Minimum};
 use crate::scope::Scope;
 
 const COUNT: (i64, i64) = (0, i64::MAX);
@@ -24,11 +24,19 @@ pub(crate) const NETWORK: &[ParameterInfo] = &[
     ),
 ];
 
-pub(crate) const DISK: &[ParameterInfo] = &[ParameterInfo::delay(
-    "sync_latency",
-    (MILLISECOND, 4 * MILLISECOND),
-    "The duration of a disk sync.",
-)];
+pub(crate) const DISK: &[ParameterInfo] = &[
+    ParameterInfo::delay(
+        "sync_latency",
+        (MILLISECOND, 4 * MILLISECOND),
+        "The duration of a disk sync.",
+    ),
+    ParameterInfo::optional(
+        "model",
+        ParameterKind::Choice(&["linux", "posix"]),
+        "What a power failure takes back in a running system: what ext4 or XFS may (`linux`, the \
+         default), or all that POSIX permits.",
+    ),
+];
 
 /// Keys of `[minimum]`; the defaults are those of [`Minimum`].
 pub(crate) const MINIMUM: &[ParameterInfo] = &[
@@ -62,14 +70,16 @@ fn section(root: &mut Fields, name: &'static str, keys: &[ParameterInfo], scope:
     given
 }
 
-pub(crate) fn read(root: &mut Fields, scope: &Scope) -> Environment {
+pub(crate) fn read(root: &mut Fields, scope: &Scope) -> (Environment, DiskModel) {
     let network = section(root, "network", NETWORK, scope);
     let disk = section(root, "disk", DISK, scope);
-    Environment {
+    let is_posix = disk.settings.choice("model").is_some_and(|model| model == "posix");
+    let environment = Environment {
         peer_latency: network.delay("peer_latency"),
         client_latency: network.delay("client_latency"),
         sync_latency: disk.delay("sync_latency"),
-    }
+    };
+    (environment, if is_posix { DiskModel::Posix } else { DiskModel::Linux })
 }
 
 pub(crate) fn read_minimum(root: &mut Fields, scope: &Scope) -> Minimum {

@@ -17,9 +17,11 @@ mod poll;
 mod signals;
 mod sockets;
 mod stat;
+mod syncs;
 mod table;
 mod time;
 mod timers;
+mod times;
 mod transfer;
 
 use std::io;
@@ -37,6 +39,7 @@ pub use arguments::{Fd, Signal};
 pub use futex::Futexes;
 pub use open::note_program;
 pub use stat::FileStatus;
+pub use syncs::{Ambush, delays_power_failure, note_unseen_stores};
 pub use table::filter;
 pub use timers::Timers;
 

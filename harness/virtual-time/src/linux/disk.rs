@@ -1,221 +1,323 @@
-//! The disk of a host: the time and the failures of syncs, and what a power failure takes back.
+//! The disk of a host: what syncs make durable, and what a power failure takes back.
 //!
-//! Programs write into a real file system. Before each write, the disk keeps what the write
-//! replaces, until a sync of the file makes it durable. A power failure keeps the first of these
-//! writes to each file, and undoes the others. So it never loses what POSIX promises to keep. It is
-//! kinder than POSIX: names, lengths that a program sets, and stores through `mmap` stay.
+//! Programs change a real file system, which stands for the page cache. The disk keeps what each
+//! change replaces until the change is durable: the [`contents`] of each file by pages, and the
+//! [`names`] in a journal. `docs/power-failures.md` has the rules and their sources.
 
-use std::collections::{BTreeMap, VecDeque};
-use std::fs::File;
+mod contents;
+mod failure;
+mod luck;
+mod names;
+mod pages;
+mod syncs;
+#[cfg(test)]
+mod tests;
+mod tree;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::ops::Range;
-use std::os::fd::{AsRawFd, OwnedFd};
-use std::os::unix::fs::FileExt;
+use std::os::fd::AsFd;
+use std::path::PathBuf;
 
+use rustc_hash::FxHashMap;
 use rustix::fs::Stat;
 use wrack_history::duration::SECOND;
-use wrack_history::setting::Delay;
 use wrack_sim::chance::Stream;
-use wrack_sim::network::FaultHandle;
-use wrack_sim::world::{DiskFault, DiskTrouble, TailChance};
 
-use super::net::Touched;
+use super::calls::Ambush;
+use crate::DiskModel;
+use contents::Contents;
+pub use contents::Edit;
+use names::Journal;
+pub use names::{Entry, NameChange, Verb};
+pub use pages::{PAGE, WHOLE};
+use pages::{Pieces, Shadow};
+use syncs::Syncs;
+pub use syncs::{Descriptor, Scope, Sync};
+pub use tree::Remains;
 
-/// Linux writes data back by itself after this time.
-const WRITTEN_BACK_AFTER_NS: u64 = 30 * SECOND;
-/// A disk writes each sector whole or not at all.
-const SECTOR: u64 = 512;
+/// The defaults of `vm.dirty_expire_centisecs` and `vm.dirty_writeback_centisecs`.
+const EXPIRES_AFTER_NS: u64 = 30 * SECOND;
+const WRITES_BACK_EVERY_NS: u64 = 5 * SECOND;
 
-/// What a sync does.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Sync {
-    Honest,
-    /// It succeeds, and makes nothing durable.
-    Lying,
-    Failing,
+type Inode = u64;
+
+/// When something happened on a disk.
+#[derive(Clone, Copy, Default)]
+struct Moment {
+    /// It counts the changes.
+    tick: u64,
+    /// The time of the run.
+    ns: u64,
+}
+
+impl Moment {
+    fn next(&mut self) -> Self {
+        self.tick += 1;
+        *self
+    }
 }
 
 pub struct Disk {
-    /// The device of its file system, if it can lose power.
-    device: Option<u64>,
-    /// By their inodes.
-    unsynced: BTreeMap<u64, Unsynced>,
-    /// The files that programs can write through `mmap`, each with words for that: `mariadbd stores
-    /// into tc.log`.
-    mapped: BTreeMap<u64, String>,
-    troubles: BTreeMap<FaultHandle, DiskFault>,
+    mount: Option<Mount>,
+    /// The true time at which the run began. All before it is durable.
+    began_ns: Option<u64>,
+    now: Moment,
+    state: Volatile,
+    /// The moments of the last rounds of writeback, and the time of the next one.
+    rounds: VecDeque<Moment>,
+    next_round_ns: u64,
+    syncs: Syncs,
+    /// Why the disk has lost track of a change.
+    mishap: Option<io::Error>,
+    /// The true time of its last power failure.
+    pub cut_ns: Option<u64>,
+    pub ambush: Option<Ambush>,
     pub chance: Stream,
 }
 
-struct Unsynced {
-    file: File,
-    writes: VecDeque<Write>,
+struct Mount {
+    folder: PathBuf,
+    device: u64,
+    model: DiskModel,
 }
 
-struct Write {
-    ns: u64,
-    offset: u64,
-    length: u64,
-    /// The bytes at the offset before the write, and the length of the file.
-    replaced: Vec<u8>,
+/// What a power failure ends.
+#[derive(Default)]
+struct Volatile {
+    files: BTreeMap<Inode, Contents>,
+    journal: Journal,
+    /// The files that programs can change through `mmap`.
+    mapped: BTreeMap<Inode, Shadow>,
+    /// The same, with those that were removed.
+    ever_mapped: BTreeSet<Inode>,
+    /// When the pages that a failed sync has dropped leave the cache.
+    evictions: BTreeMap<Inode, u64>,
+    /// How far a sync of a file or folder commits the journal.
+    commits: FxHashMap<Inode, Commits>,
+}
+
+/// The ticks of the last changes of an inode.
+#[derive(Clone, Copy, Default)]
+struct Commits {
+    /// Of those without which its data cannot be read.
+    for_data: u64,
+    for_all: u64,
+}
+
+/// An edit that is about to happen, with what it replaces.
+pub struct Prepared {
+    inode: Inode,
     size: u64,
-}
-
-impl Write {
-    /// Undoes it from this position in the file on.
-    fn undo(&self, file: &File, from: u64) -> io::Result<()> {
-        let kept = self.replaced.len().min((from - self.offset) as usize);
-        file.write_all_at(&self.replaced[kept..], self.offset + kept as u64)?;
-        file.set_len(if from > self.offset { self.size.max(from) } else { self.size })
-    }
+    pub edit: Edit,
+    replaced: Pieces,
 }
 
 impl Disk {
     pub fn new(chance: Stream) -> Self {
-        let (unsynced, mapped, troubles) = Default::default();
-        Self { device: None, unsynced, mapped, troubles, chance }
+        let (mount, began_ns, now, state, rounds, next_round_ns) = Default::default();
+        let (syncs, mishap, cut_ns, ambush) = Default::default();
+        Self {
+            mount,
+            began_ns,
+            now,
+            state,
+            rounds,
+            next_round_ns,
+            syncs,
+            mishap,
+            cut_ns,
+            ambush,
+            chance,
+        }
     }
 
-    pub fn mount(&mut self, device: u64) {
-        self.device = Some(device);
+    /// The file system at this folder can lose power. What it contains now is durable.
+    pub fn mount(&mut self, folder: PathBuf, model: DiskModel) -> rustix::io::Result<()> {
+        self.mount = Some(Mount { device: rustix::fs::stat(&folder)?.st_dev, folder, model });
+        self.observe_all();
+        let Volatile { mapped, ever_mapped, .. } = std::mem::take(&mut self.state);
+        self.state = Volatile { mapped, ever_mapped, ..Volatile::default() };
+        Ok(())
     }
 
-    /// Whether a power failure can take back writes to this file.
+    pub fn begin(&mut self, now: u64) {
+        self.observe_all();
+        self.make_durable(self.now.tick);
+        self.began_ns = Some(now);
+    }
+
+    pub fn is_on(&self, device: u64) -> bool {
+        self.mount.as_ref().is_some_and(|mount| mount.device == device)
+    }
+
+    /// Whether a power failure can take back changes of this file or folder.
     pub fn holds(&self, stat: &Stat) -> bool {
-        self.device == Some(stat.st_dev) && !self.mapped.contains_key(&stat.st_ino)
+        self.is_on(stat.st_dev)
+            && self.began_ns.is_some()
+            && !self.state.journal.has_removed(stat.st_ino)
     }
 
-    pub fn before_write(&mut self, file: &OwnedFd, stat: &Stat, bytes: Range<u64>, now: u64) {
-        // The program's own descriptor may be unable to read, or may append.
-        let path = || format!("/proc/self/fd/{}", file.as_raw_fd());
-        if !self.unsynced.contains_key(&stat.st_ino)
-            && let Ok(file) = File::options().read(true).write(true).open(path())
+    pub fn is_mapped(&self, inode: Inode) -> bool {
+        self.state.mapped.contains_key(&inode)
+    }
+
+    /// Whether stores into this file would not be seen.
+    pub fn misses(&self, device: u64, inode: Inode) -> bool {
+        self.is_on(device) && !self.state.ever_mapped.contains(&inode)
+    }
+
+    /// Whether no call has made a change that is not durable.
+    pub fn is_clean(&self) -> bool {
+        self.state.files.values().all(Contents::is_empty) && self.state.journal.is_empty()
+    }
+
+    fn model(&self) -> DiskModel {
+        self.mount.as_ref().map(|mount| mount.model).unwrap_or_default()
+    }
+
+    fn set_time(&mut self, now: u64) {
+        self.now.ns = now - self.began_ns.unwrap_or(now);
+    }
+
+    fn or_mishap<T>(&mut self, result: io::Result<T>) -> Option<T> {
+        result.map_err(|error| self.mishap = Some(error)).ok()
+    }
+
+    /// To be called before an edit, and [`Self::record`] after it.
+    pub fn prepare(&mut self, file: impl AsFd, stat: &Stat, edit: Edit) -> Option<Prepared> {
+        if !self.holds(stat) {
+            return None;
+        }
+        let (inode, size) = (stat.st_ino, stat.st_size as u64);
+        let bytes = edit.bytes(size);
+        self.observe(inode, bytes.clone());
+        let replaced = self.or_mishap(pages::read(file, bytes.start..bytes.end.min(size)))?;
+        Some(Prepared { inode, size, edit, replaced })
+    }
+
+    pub fn record(&mut self, prepared: Prepared, now: u64) {
+        let (inode, bytes) = (prepared.inode, prepared.edit.bytes(prepared.size));
+        self.set_time(now);
+        let contents = self.state.files.entry(inode).or_default();
+        let is_journaled = contents.record(prepared, &mut self.now);
+        self.note_inode(inode, is_journaled);
+        if let Some(refreshed) = self.state.mapped.get_mut(&inode).map(|one| one.refresh(bytes)) {
+            self.or_mishap(refreshed);
+        }
+    }
+
+    fn note_inode(&mut self, inode: Inode, is_for_data: bool) {
+        let commits = self.state.commits.entry(inode).or_default();
+        commits.for_all = self.now.tick;
+        if is_for_data {
+            commits.for_data = self.now.tick;
+        }
+    }
+
+    /// Notes a change of names that has happened.
+    pub fn change_names(&mut self, change: NameChange, now: u64) {
+        self.set_time(now);
+        let at = self.now.next();
+        for Entry { folder, before, after, .. } in &change.entries {
+            self.note_inode(*folder, true);
+            for inode in before.iter().chain(after) {
+                self.note_inode(*inode, change.verb == Verb::Creation);
+            }
+        }
+        self.state.journal.push(at, change);
+    }
+
+    /// To be called before the last name of a file goes, and [`Self::note_removal`] after that.
+    pub fn prepare_removal(&mut self, file: impl AsFd, stat: &Stat) -> Option<Remains> {
+        self.observe(stat.st_ino, WHOLE);
+        self.or_mishap(Remains::of(file, stat))
+    }
+
+    pub fn note_removal(&mut self, remains: Remains) {
+        self.state.mapped.remove(&remains.inode);
+        self.state.journal.keep(remains);
+    }
+
+    /// From now on, programs can store into this file without a call.
+    pub fn map(&mut self, file: impl AsFd, stat: &Stat) {
+        if self.is_on(stat.st_dev)
+            && self.state.ever_mapped.insert(stat.st_ino)
+            && !self.state.journal.has_removed(stat.st_ino)
+            && let Some(shadow) = self.or_mishap(Shadow::of(file))
         {
-            self.unsynced.insert(stat.st_ino, Unsynced { file, writes: VecDeque::new() });
-        }
-        let Some(Unsynced { file, writes }) = self.unsynced.get_mut(&stat.st_ino) else { return };
-        let (offset, length, size) = (bytes.start, bytes.end - bytes.start, stat.st_size as u64);
-        let mut replaced = vec![0; size.saturating_sub(offset).min(length) as usize];
-        match file.read_exact_at(&mut replaced, offset) {
-            Ok(()) => writes.push_back(Write { ns: now, offset, length, replaced, size }),
-            Err(_) => writes.clear(),
-        }
-        write_back(writes, now);
-    }
-
-    pub fn sync(&mut self, stat: &Stat) {
-        if self.holds(stat) {
-            self.unsynced.remove(&stat.st_ino);
+            self.state.mapped.insert(stat.st_ino, shadow);
         }
     }
 
-    pub fn sync_all(&mut self) {
-        self.unsynced.clear();
-    }
-
-    /// From now on, all changes of this file stay.
-    pub fn map(&mut self, stat: &Stat, stores: String) {
-        if self.holds(stat) {
-            self.sync(stat);
-            self.mapped.insert(stat.st_ino, stores);
+    /// Records the stores into these bytes of a mapped file.
+    fn observe(&mut self, inode: Inode, bytes: Range<u64>) {
+        let Some(shadow) = self.state.mapped.get_mut(&inode) else { return };
+        let replaced = shadow.refresh(bytes);
+        for (start, page) in self.or_mishap(replaced).unwrap_or_default() {
+            let (at, allocates) = (self.now.next(), page.is_empty());
+            self.state.files.entry(inode).or_default().record_store(at, start, page);
+            self.note_inode(inode, allocates);
         }
     }
 
-    pub fn mapped(&self) -> impl Iterator<Item = &String> {
-        self.mapped.values()
-    }
-
-    pub fn set_trouble(&mut self, fault: FaultHandle, trouble: Option<DiskFault>) {
-        self.troubles.remove(&fault);
-        self.troubles.extend(trouble.map(|trouble| (fault, trouble)));
-    }
-
-    /// Draws how long a sync takes and what it does, and counts the faults that affect it.
-    pub fn begin_sync(&mut self, latency: &Delay, touched: &mut Touched) -> (u64, Sync) {
-        let (mut ns, mut sync) = (self.chance.delay(latency), Sync::Honest);
-        for (fault, DiskFault { per_million, trouble, .. }) in &self.troubles {
-            if self.chance.chance(*per_million) {
-                *touched.entry(*fault).or_default() += 1;
-                match trouble {
-                    DiskTrouble::Slow(delay) => ns += self.chance.delay(delay),
-                    DiskTrouble::Lying => sync = Sync::Lying,
-                    DiskTrouble::Error => sync = Sync::Failing,
-                    DiskTrouble::Full { .. } => {}
-                }
-            }
+    fn observe_all(&mut self) {
+        for inode in Vec::from_iter(self.state.mapped.keys().copied()) {
+            self.observe(inode, WHOLE);
         }
-        (ns, sync)
     }
 
-    /// Takes back writes that are not durable, and returns their number.
-    pub fn cut_power(&mut self, tail: TailChance, now: u64) -> io::Result<u64> {
-        let mut lost = 0;
-        for Unsynced { file, mut writes } in std::mem::take(&mut self.unsynced).into_values() {
-            write_back(&mut writes, now);
-            let kept = tail.draw(&mut self.chance, writes.len());
-            for (place, write) in writes.iter().enumerate().skip(kept.lucky_records).rev() {
-                let is_torn = place == kept.lucky_records && kept.torn_bytes > 0;
-                let end =
-                    write.offset + if is_torn { self.chance.below(write.length.max(1)) } else { 0 };
-                write.undo(&file, (end - end % SECTOR).max(write.offset))?;
-                lost += 1;
-            }
+    /// Does what Linux does by itself as time passes.
+    pub fn pass_time(&mut self, now: u64) {
+        if self.mount.is_none() || self.began_ns.is_none() {
+            return;
         }
-        Ok(lost)
-    }
-}
-
-fn write_back(writes: &mut VecDeque<Write>, now: u64) {
-    writes.drain(..writes.partition_point(|write| write.ns + WRITTEN_BACK_AFTER_NS <= now));
-}
-
-#[cfg(test)]
-mod tests {
-    use proptest::collection::vec;
-    use proptest::prelude::*;
-    use rustix::fs::{MemfdFlags, fstat, memfd_create};
-    use wrack_sim::chance::Purpose;
-
-    use super::*;
-
-    /// The twin: the contents after a write.
-    fn written(mut contents: Vec<u8>, offset: usize, bytes: &[u8]) -> Vec<u8> {
-        contents.resize(contents.len().max(offset + bytes.len()), 0);
-        contents[offset..offset + bytes.len()].copy_from_slice(bytes);
-        contents
+        self.set_time(now);
+        let now_ns = self.now.ns;
+        while let Some((&inode, _)) = self.state.evictions.iter().find(|(_, ns)| **ns <= now_ns) {
+            self.evict(inode, WHOLE);
+            self.state.evictions.remove(&inode);
+        }
+        if now_ns >= self.next_round_ns && self.model() == DiskModel::Linux {
+            self.observe_all();
+            // No thread has run since the round was due.
+            self.rounds.push_back(Moment { tick: self.now.tick, ns: self.next_round_ns });
+            self.next_round_ns = now_ns + WRITES_BACK_EVERY_NS;
+        }
+        while let Some(old) = self.rounds.pop_front_if(|old| old.ns + EXPIRES_AFTER_NS <= now_ns) {
+            self.make_durable(old.tick);
+        }
     }
 
-    proptest! {
-        #[test]
-        fn a_power_failure_leaves_the_contents_of_some_moment_since_the_last_sync(
-            steps in vec((0..3_000_usize, 1..2_000_usize, prop::bool::weighted(0.2)), 1..12),
-            seed: u64,
-        ) {
-            let descriptor = memfd_create("file", MemfdFlags::empty()).unwrap();
-            let file = File::from(descriptor.try_clone().unwrap());
-            let mut disk = Disk::new(Stream::new(seed, Purpose::Disk, 0, 0));
-            disk.mount(fstat(&file).unwrap().st_dev);
-            let (mut contents, mut possible) = (Vec::new(), vec![Vec::new()]);
-            for (number, (offset, length, is_synced)) in (1..).zip(steps) {
-                let (bytes, stat) = (vec![number; length], fstat(&file).unwrap());
-                disk.before_write(&descriptor, &stat, offset as u64..(offset + length) as u64, 0);
-                file.write_all_at(&bytes, offset as u64).unwrap();
-                let ends_sector = |part: &usize| (offset + part).is_multiple_of(SECTOR as usize);
-                for part in (1..length).filter(ends_sector).chain([length]) {
-                    possible.push(written(contents.clone(), offset, &bytes[..part]));
-                }
-                contents = written(contents, offset, &bytes);
-                if is_synced {
-                    disk.sync(&stat);
-                    possible = vec![contents.clone()];
-                }
-            }
-            let tail = TailChance { lucky_per_million: 700_000, torn_per_million: 500_000 };
-            let lost = disk.cut_power(tail, 0).unwrap();
-            let mut left = vec![0; file.metadata().unwrap().len() as usize];
-            file.read_exact_at(&mut left, 0).unwrap();
-            prop_assert!(possible.contains(&left));
-            prop_assert_eq!(lost == 0, left == contents);
+    /// Makes all changes up to a tick durable, except those that a failed sync has dropped.
+    fn make_durable(&mut self, tick: u64) {
+        self.state.files.retain(|_, contents| {
+            contents.sync(WHOLE, tick);
+            !contents.is_empty()
+        });
+        self.state.commits.retain(|_, commits| commits.for_all > tick);
+        self.commit(|at, _| at <= tick);
+    }
+
+    /// Makes changes of names durable, and forgets the files that are then gone for good.
+    fn commit(&mut self, is_wanted: impl FnMut(u64, &NameChange) -> bool) {
+        for inode in self.state.journal.commit(is_wanted) {
+            self.state.files.remove(&inode);
+        }
+    }
+
+    /// Lets reads of these bytes see the disk again, where a failed sync has dropped pages.
+    pub fn evict(&mut self, inode: Inode, bytes: Range<u64>) {
+        let (Some(contents), Some(mount)) = (self.state.files.get_mut(&inode), &self.mount) else {
+            return;
+        };
+        if contents.has_dropped_pages() {
+            let evicted = tree::walk(&mount.folder).and_then(|paths| match paths.get(&inode) {
+                Some(path) => contents.evict(&tree::open(path)?, bytes),
+                None => Ok(()),
+            });
+            self.or_mishap(evicted);
         }
     }
 }

@@ -55,8 +55,8 @@ impl Hosts {
         }
     }
 
-    pub fn sync_disks(&mut self) {
-        self.all.iter_mut().for_each(|host| host.disk.sync_all());
+    pub fn disks(&mut self) -> impl Iterator<Item = &mut Disk> {
+        self.all.iter_mut().map(|host| &mut host.disk)
     }
 
     /// Draws random bytes for a thread.
@@ -131,8 +131,6 @@ pub struct Host {
     pub chance: Stream,
     pub stalls: Stalls,
     pub disk: Disk,
-    /// The wall clock when a name in a folder last changed.
-    pub names_changed_ns: u64,
 }
 
 impl Host {
@@ -149,7 +147,6 @@ impl Host {
             chance,
             stalls: Stalls::default(),
             disk: Disk::new(disk),
-            names_changed_ns: EPOCH_NS,
         }
     }
 

@@ -75,7 +75,7 @@ impl Machine {
     /// The time of the run begins: what the setup has written is durable, and threads can stall.
     pub fn begin(&mut self) {
         self.began_ns = Some(self.now);
-        self.hosts.sync_disks();
+        self.hosts.disks().for_each(|disk| disk.begin(self.now));
         self.net.begin(self.now);
         self.scheduler.begin();
     }
@@ -100,6 +100,7 @@ impl Machine {
                 return Ok(code);
             }
             self.follow_branches();
+            self.hosts.disks().for_each(|disk| disk.pass_time(self.now));
             self.net.deliver(self.now);
             self.timers.fire(&self.hosts, &mut self.threads, self.now);
             self.notice_descriptors(&mut events)?;

@@ -9,7 +9,7 @@ use wrack_history::duration::SECOND;
 
 use super::calls::name_of;
 use super::thread::Thread;
-use crate::{Call, Input, LINKS, Report, Stall};
+use crate::{Call, Input, LINKS, PowerFailure, Report, Stall};
 
 /// A run is given up if programs make this many system calls in each of several virtual seconds,
 /// or Wrack itself at one instant.
@@ -81,6 +81,10 @@ impl Record {
 
     pub fn note_stall(&mut self, stall: Stall) {
         self.report.stalls.push(stall);
+    }
+
+    pub fn note_power_failure(&mut self, failure: PowerFailure) {
+        self.report.power_failures.push(failure);
     }
 
     pub fn note_input(&mut self, input: Input) {

@@ -7,11 +7,11 @@ use wrack_sim::network::FaultHandle;
 use wrack_sim::world::TailChance;
 use wrack_tracee::Tid;
 
-use super::calls::{Caller, Outcome, Step};
+use super::calls::{Caller, Outcome, Step, delays_power_failure, note_unseen_stores};
 use super::host::{Host, host_of};
 use super::machine::Machine;
 use super::memory::Pointer;
-use crate::Request;
+use crate::{PowerFailure, Request};
 
 /// Makes a request of the supervisor, and returns its answer.
 ///
@@ -25,12 +25,19 @@ pub fn ask<T: DeserializeOwned>(request: &Request) -> T {
 
 /// Handles the system call of [`ask`].
 pub fn answer(caller: &mut Caller<'_>, [question, length, answer, room]: [u64; 4]) -> Outcome {
-    let (tid, machine) = (caller.tid, &mut *caller.machine);
-    if machine.threads[tid].pid != machine.threads.director {
+    let tid = caller.tid;
+    if caller.machine.threads[tid].pid != caller.machine.threads.director {
         return Err(Errno::NOSYS);
     }
     let question = Pointer::new(tid, question).bytes(length as usize)?;
-    let bytes = match postcard::from_bytes(&question).map_err(|_| Errno::INVAL)? {
+    let request = postcard::from_bytes(&question).map_err(|_| Errno::INVAL)?;
+    if let Request::CutPower(_, node, _) = request
+        && delays_power_failure(caller, host_of(node))?
+    {
+        return Ok(Step::Wait);
+    }
+    let machine = &mut *caller.machine;
+    let bytes = match request {
         Request::AddRule(fault, rule) => postcard::to_stdvec(&machine.net.add_rule(fault, rule)),
         Request::Touched(fault) => {
             postcard::to_stdvec(machine.net.touched.get(&fault).unwrap_or(&0))
@@ -53,7 +60,7 @@ impl Machine {
             }
             Request::Enter(node) => self.threads[tid].host = host_of(node),
             Request::Mount(node, folder) => {
-                self.hosts[host_of(node)].disk.mount(rustix::fs::stat(folder)?.st_dev)
+                self.hosts[host_of(node)].disk.mount(folder, self.setup.disk_model)?
             }
             Request::Begin => self.begin(),
             Request::Refuse(rule) => self.net.refuse(rule),
@@ -63,7 +70,7 @@ impl Machine {
                 self.net.power_on(host_of(node), now);
                 self.change_clock(node, |host| host.resume(now));
             }
-            Request::CutPower(fault, node, tail) => self.cut_power(fault, host_of(node), tail)?,
+            Request::CutPower(fault, node, tail) => self.cut_power(fault, node, tail),
             Request::StepClock(node, ns) => self.change_clock(node, |host| host.offset_ns += ns),
             Request::Drift(fault, node, ppm) => {
                 self.change_clock(node, |host| host.set_drift(fault, ppm, now))
@@ -80,17 +87,17 @@ impl Machine {
         Ok(())
     }
 
-    fn cut_power(&mut self, fault: FaultHandle, host: usize, tail: TailChance) -> Result<()> {
+    fn cut_power(&mut self, fault: FaultHandle, node: NodeId, tail: TailChance) {
+        let host = host_of(node);
         self.hosts[host].pause(false, self.now);
-        let disk = &mut self.hosts[host].disk;
-        let lost = disk.cut_power(tail, self.now).map_err(|_| Errno::IO)?;
-        *self.net.touched.entry(fault).or_default() += lost;
-        for stores in disk.mapped() {
-            let what = format!("{stores} through mmap, which a power failure does not take back");
-            self.record.note_unmodelled(what);
-        }
+        note_unseen_stores(self, host);
+        let taken_back = self.hosts[host].disk.cut_power(tail, self.now).unwrap_or_else(|error| {
+            self.record.note_unmodelled(format!("a power failure has left a disk wrong: {error}"));
+            Vec::new()
+        });
+        *self.net.touched.entry(fault).or_default() += taken_back.len() as u64;
+        self.record.note_power_failure(PowerFailure { ns: self.now, host: node, taken_back });
         self.net.power_off(host);
-        Ok(())
     }
 
     /// Threads that wait then compute their deadlines again.

@@ -1,104 +1,137 @@
-//! Changes of the contents of files, their syncs, and locks.
+//! Changes of the contents of files, and locks.
 
-use std::fs;
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::fd::OwnedFd;
 
 use rustix::fs::{FileType, OFlags, SeekFrom, Stat, fcntl_getfl, fstat, seek};
-use rustix::io::Errno;
+use rustix::io::Result;
 use syscalls::Sysno;
-use wrack_history::fault::failpoints::SYNCED;
 
 use super::arguments::{LockCommand, LockFlags, Span};
 use super::declare::Arguments;
-use super::stat::{kind, note_change};
-use super::table::{Lock, Map, Resize, Semaphores, SyncFiles, Transfer};
-use super::{Caller, DONE, Outcome, Step};
-use crate::linux::disk::Sync;
-use crate::linux::host::Clock;
-use crate::linux::machine::Machine;
+use super::stat::kind;
+use super::table::{Lock, Map, Resize, Semaphores, Splice, Transfer};
+use super::times::note_change;
+use super::{Caller, Outcome, Step, syncs};
+use crate::linux::disk::{Edit, WHOLE};
+
+/// Linux writes no more in one call.
+const WRITE_MAX: u64 = 0x7fff_f000;
+
+/// Whether each write through a descriptor with these flags is a sync. `O_SYNC` includes the bit.
+fn is_synced(flags: OFlags) -> bool {
+    flags.bits() & libc::O_DSYNC as u32 != 0
+}
+
+fn write_at(start: u64, length: u64) -> Edit {
+    Edit::Write(start.min(WHOLE.end)..start.saturating_add(length.min(WRITE_MAX)).min(WHOLE.end))
+}
 
 pub fn write(caller: &mut Caller<'_>, call: Transfer, file: &OwnedFd, stat: &Stat) -> Outcome {
     let flags = fcntl_getfl(file)?;
-    if caller.is_wrack() {
+    let is_placed = matches!(call.number, Sysno::pwrite64 | Sysno::pwritev);
+    let is_write = is_placed || matches!(call.number, Sysno::write | Sysno::writev);
+    if caller.is_wrack() || !is_write || !flags.intersects(OFlags::WRONLY | OFlags::RDWR) {
         return Ok(Step::Kernel);
     }
-    // `O_SYNC` includes the bit of `O_DSYNC`.
-    let is_synced = flags.bits() & libc::O_DSYNC as u32 != 0;
-    let sync = if is_synced { await_sync(caller) } else { Some(Sync::Lying) };
-    let Some(sync) = sync else { return Ok(Step::Wait) };
-    note_change(caller, stat);
-    let (now, disk) = (caller.machine.now, &mut caller.host().disk);
-    match sync {
-        Sync::Failing => return Err(Errno::IO),
-        Sync::Honest => disk.sync(stat),
-        Sync::Lying if disk.holds(stat) => {
-            let start = match call.number {
-                _ if flags.contains(OFlags::APPEND) => stat.st_size as u64,
-                Sysno::pwrite64 | Sysno::pwritev => call.offset,
-                _ => seek(file, SeekFrom::Current(0))?,
-            };
-            let end = start.saturating_add(call.message()?.buffers.length() as u64);
-            disk.before_write(file, stat, start..end, now);
-        }
-        Sync::Lying => {}
+    if caller.wait().sync.is_some() {
+        return syncs::await_end(caller, Some(call.fd));
     }
-    caller.thread().has_synced = is_synced;
+    note_change(caller, stat);
+    if !is_synced(flags) && !caller.host().disk.holds(stat) {
+        return Ok(Step::Kernel);
+    }
+    let start = match is_placed {
+        _ if flags.contains(OFlags::APPEND) => stat.st_size as u64,
+        true => call.offset,
+        false => seek(file, SeekFrom::Current(0))?,
+    };
+    let buffers = call.message()?.buffers;
+    let edit = write_at(start, buffers.length() as u64);
+    if is_synced(flags) && buffers.length() > 0 {
+        // The thread has to wait afterwards, so it stays before its call.
+        let bytes = buffers.gather(0, WRITE_MAX as usize)?;
+        let written = edit_file(caller, file, edit, |_| match is_placed {
+            true => rustix::io::pwrite(file, &bytes, call.offset).map(|count| count as i64),
+            false => rustix::io::write(file, &bytes).map(|count| count as i64),
+        })?;
+        caller.wait().written = written as usize;
+        syncs::begin_for_write(caller, stat, start..start + written as u64, flags);
+        return syncs::await_end(caller, Some(call.fd));
+    }
+    if caller.host().disk.is_mapped(stat.st_ino) {
+        return edit_file(caller, file, edit, |caller| caller.execute(call)).map(Step::Return);
+    }
+    // To wait for the result would take a second stop.
+    let (now, disk) = (caller.machine.now, &mut caller.host().disk);
+    if let Some(prepared) = disk.prepare(file, stat, edit) {
+        disk.record(prepared, now);
+    }
     Ok(Step::Kernel)
 }
 
-/// What becomes of a thread's sync; `None` until its time has passed.
-fn await_sync(caller: &mut Caller<'_>) -> Option<Sync> {
-    let left_ns = caller.time_left(|caller| {
-        let Machine { hosts, threads, setup, net, .. } = &mut *caller.machine;
-        let disk = &mut hosts[threads[caller.tid].host].disk;
-        let (ns, sync) = disk.begin_sync(&setup.environment.sync_latency, &mut net.touched);
-        caller.wait().sync = Some(sync);
-        Ok(Some(Clock::Monotonic.at(caller.read(Clock::Monotonic) + ns)))
-    });
-    caller.wait().sync.filter(|_| left_ns == Ok(0))
-}
-
-pub fn sync_one(caller: &mut Caller<'_>, call: SyncFiles) -> Outcome {
-    let stat = caller.stat(call.fd)?;
-    match kind(&stat) {
-        FileType::RegularFile | FileType::Directory => sync(caller, Some(stat)),
-        _ => Err(Errno::INVAL),
+/// Executes a call that makes an edit, and records what it has done.
+pub fn edit_file(
+    caller: &mut Caller<'_>,
+    file: &OwnedFd,
+    edit: Edit,
+    execute: impl FnOnce(&mut Caller<'_>) -> Result<i64>,
+) -> Result<i64> {
+    let stat = fstat(file)?;
+    let is_seen = kind(&stat) == FileType::RegularFile && !caller.is_wrack();
+    let prepared = is_seen.then(|| caller.host().disk.prepare(file, &stat, edit)).flatten();
+    let result = execute(caller)?;
+    if result >= 0 {
+        note_change(caller, &stat);
     }
-}
-
-pub fn sync_all(caller: &mut Caller<'_>, _: SyncFiles) -> Outcome {
-    sync(caller, None)
-}
-
-fn sync(caller: &mut Caller<'_>, only: Option<Stat>) -> Outcome {
-    match (await_sync(caller), only) {
-        (None, _) => return Ok(Step::Wait),
-        (Some(Sync::Failing), _) => return Err(Errno::IO),
-        (Some(Sync::Lying), _) => {}
-        (Some(Sync::Honest), Some(stat)) => caller.host().disk.sync(&stat),
-        (Some(Sync::Honest), None) => caller.host().disk.sync_all(),
+    if let Some(mut prepared) = prepared.filter(|_| result >= 0) {
+        if let Edit::Write(bytes) = &mut prepared.edit {
+            bytes.end = bytes.start + result as u64;
+        }
+        let now = caller.machine.now;
+        caller.host().disk.record(prepared, now);
     }
-    if caller.machine.try_trap(caller.tid, SYNCED) { Ok(Step::Retry) } else { DONE }
+    Ok(result)
 }
 
-/// Notes a change that a power failure does not take back, nor any earlier one of its file.
-pub fn note_durable_change(caller: &mut Caller<'_>, stat: &Stat) {
-    note_change(caller, stat);
-    caller.host().disk.sync(stat);
+/// `sendfile` and `splice`, once they need not wait.
+pub fn splice(caller: &mut Caller<'_>, call: Splice) -> Outcome {
+    let file = caller.file(call.to)?;
+    let stat = fstat(&file)?;
+    if kind(&stat) != FileType::RegularFile {
+        return caller.execute(call).map(Step::Return);
+    }
+    let start = match call.to_offset.is_null() {
+        true => seek(&file, SeekFrom::Current(0))?,
+        false => call.to_offset.word()?,
+    };
+    let result = edit_file(caller, &file, write_at(start, call.count), |one| one.execute(call))?;
+    let flags = fcntl_getfl(&file)?;
+    if result > 0 && is_synced(flags) {
+        syncs::begin_for_write(caller, &stat, start..start + result as u64, flags);
+        syncs::end_at_once(caller, Some(call.to))?;
+    }
+    Ok(Step::Return(result))
 }
 
 pub fn resize(caller: &mut Caller<'_>, call: Resize) -> Outcome {
-    note_durable_change(caller, &caller.stat(call.fd)?);
-    Ok(Step::Kernel)
+    let file = caller.file(call.fd)?;
+    let (size, end) = (fstat(&file)?.st_size as u64, call.offset.saturating_add(call.length));
+    let edit = match call.mode {
+        0 if call.number == Sysno::ftruncate || end > size => Edit::Resize(end),
+        mode if mode & libc::FALLOC_FL_PUNCH_HOLE != 0 => Edit::Punch(call.offset..end),
+        // The file system in memory has no other modes that change what a program reads.
+        _ => return Ok(Step::Kernel),
+    };
+    edit_file(caller, &file, edit, |caller| caller.execute(call)).map(Step::Return)
 }
 
 pub fn map_shared(caller: &mut Caller<'_>, Map { access, flags, fd, .. }: Map) -> Outcome {
     if access.0 & libc::PROT_WRITE != 0 && flags.0 & libc::MAP_ANONYMOUS == 0 {
         let file = caller.file(fd)?;
-        let path = fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd())).unwrap_or_default();
-        let name = path.file_name().unwrap_or_default().display();
-        let stores = format!("{} stores into {name}", caller.program());
-        caller.host().disk.map(&fstat(file)?, stores);
+        let stat = fstat(&file)?;
+        if kind(&stat) == FileType::RegularFile {
+            caller.host().disk.map(file, &stat);
+        }
     }
     Ok(Step::Kernel)
 }

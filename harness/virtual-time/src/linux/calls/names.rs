@@ -1,17 +1,24 @@
 //! Calls that change names in folders, or a file by its path.
 
+use std::ffi::OsString;
+use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 
-use rustix::fs::stat;
-use syscalls::Sysno;
+use rustix::fs::{AtFlags, FileType, Mode, OFlags, Stat, fstat, open, openat, statat};
+use rustix::io::Errno;
 use wrack_tracee::Tid;
 
-use super::arguments::Fd;
-use super::files::note_durable_change;
-use super::stat::note_change;
-use super::table::{Open, Touch};
+use super::arguments::{self, Fd};
+use super::declare::Arguments;
+use super::files::edit_file;
+use super::stat::kind;
+use super::table::{ChangeName, Open, Touch};
+use super::times::{note_change, note_creation, note_status};
 use super::{Caller, Outcome, Step};
-use crate::linux::host::Clock;
+use crate::linux::disk::{Edit, Entry, NameChange, Remains, Verb};
+
+/// Opens nothing but the place of a file.
+const PLACE: OFlags = OFlags::PATH.union(OFlags::CLOEXEC);
 
 /// A path of a thread, as the supervisor reaches it.
 pub fn reached(tid: Tid, folder: Fd, path: &Path) -> PathBuf {
@@ -23,34 +30,121 @@ pub fn reached(tid: Tid, folder: Fd, path: &Path) -> PathBuf {
     Path::new(&format!("/proc/{}/{base}", tid.0)).join(path.strip_prefix("/").unwrap_or(path))
 }
 
+/// A name in a folder, before a call that may change it.
+struct Name {
+    folder: OwnedFd,
+    folder_stat: Stat,
+    name: OsString,
+    before: Option<Stat>,
+}
+
+impl Name {
+    /// `None` if the call will fail.
+    fn at(tid: Tid, folder: Fd, path: arguments::Path) -> Option<Self> {
+        let path = reached(tid, folder, &path.0.path().ok()?);
+        let (folder, name) = (open(path.parent()?, PLACE, Mode::empty()).ok()?, path.file_name()?);
+        let before = statat(&folder, name, AtFlags::SYMLINK_NOFOLLOW).ok();
+        Some(Self { folder_stat: fstat(&folder).ok()?, folder, name: name.into(), before })
+    }
+
+    fn now(&self) -> Option<Stat> {
+        statat(&self.folder, &self.name, AtFlags::SYMLINK_NOFOLLOW).ok()
+    }
+
+    /// A copy of what it names, if that has no other name and a power failure can bring it back.
+    fn remains(&self, caller: &mut Caller<'_>) -> Option<Remains> {
+        let stat = self.before.filter(|it| it.st_nlink == 1 || kind(it) == FileType::Directory)?;
+        let disk = Some(&mut caller.host().disk).filter(|disk| disk.holds(&stat))?;
+        let file = openat(&self.folder, &self.name, PLACE | OFlags::NOFOLLOW, Mode::empty());
+        disk.prepare_removal(file.ok()?, &stat)
+    }
+}
+
 /// An `open` whose flags include `O_CREAT` or `O_TRUNC`.
 pub fn create_or_empty(caller: &mut Caller<'_>, call: Open, flags: i32) -> Outcome {
-    let path = call.path.0.path()?;
-    match stat(reached(caller.tid, call.folder, &path)) {
-        Ok(stat) if flags & libc::O_TRUNC != 0 => note_durable_change(caller, &stat),
-        Ok(_) => {}
-        Err(_) => return change_name(caller, call),
+    match open(reached(caller.tid, call.folder, &call.path.0.path()?), PLACE, Mode::empty()) {
+        Ok(file) if flags & libc::O_TRUNC != 0 && kind(&fstat(&file)?) == FileType::RegularFile => {
+            edit_file(caller, &file, Edit::Resize(0), |one| one.execute(call)).map(Step::Return)
+        }
+        Err(Errno::NOENT) => {
+            let name = Name::at(caller.tid, call.folder, call.path);
+            change(caller, call, Verb::Creation, name.as_slice())
+        }
+        _ => Ok(Step::Kernel),
     }
-    Ok(Step::Kernel)
 }
 
-/// Calls that create, remove or replace a name in a folder.
-pub fn change_name<A>(caller: &mut Caller<'_>, _: A) -> Outcome {
-    let (now, host) = (caller.machine.now, caller.host());
-    host.names_changed_ns = host.read(Clock::Wall, now);
-    Ok(Step::Kernel)
+pub fn create(caller: &mut Caller<'_>, call: ChangeName) -> Outcome {
+    change(caller, call, Verb::Creation, Name::at(caller.tid, call.folder, call.path).as_slice())
 }
 
-/// Calls that change the times of a file, with or without its length.
-pub fn touch(caller: &mut Caller<'_>, Touch { number, fd, path, .. }: Touch) -> Outcome {
-    let stat = match path.0.is_null() {
-        true => caller.stat(fd),
-        false => path.0.path().and_then(|path| stat(reached(caller.tid, fd, &path))),
-    };
-    match stat {
-        Ok(stat) if number == Sysno::truncate => note_durable_change(caller, &stat),
-        Ok(stat) => note_change(caller, &stat),
-        Err(_) => {}
+pub fn link(caller: &mut Caller<'_>, call: ChangeName) -> Outcome {
+    change(
+        caller,
+        call,
+        Verb::Link,
+        Name::at(caller.tid, call.new_folder, call.new_path).as_slice(),
+    )
+}
+
+pub fn remove(caller: &mut Caller<'_>, call: ChangeName) -> Outcome {
+    change(caller, call, Verb::Removal, Name::at(caller.tid, call.folder, call.path).as_slice())
+}
+
+pub fn rename(caller: &mut Caller<'_>, call: ChangeName) -> Outcome {
+    let old = Name::at(caller.tid, call.folder, call.path);
+    match old.zip(Name::at(caller.tid, call.new_folder, call.new_path)) {
+        Some((old, new)) => change(caller, call, Verb::Rename, &[old, new]),
+        None => Ok(Step::Kernel),
     }
-    Ok(Step::Kernel)
+}
+
+/// Executes a call, and notes what has become of these names. The last one can lose its file.
+fn change(caller: &mut Caller<'_>, call: impl Arguments, verb: Verb, names: &[Name]) -> Outcome {
+    let Some(last) = names.last().filter(|_| !caller.is_wrack()) else { return Ok(Step::Kernel) };
+    let removes = matches!(verb, Verb::Removal | Verb::Rename);
+    let remains = removes.then(|| last.remains(caller)).flatten();
+    let result = caller.execute(call)?;
+    let inode = |stat: Option<Stat>| stat.map(|stat| stat.st_ino);
+    if result < 0 || inode(last.now()) == inode(last.before) {
+        return Ok(Step::Return(result));
+    }
+    let mut entries = Vec::new();
+    for name in names {
+        let (folder, after) = (name.folder_stat.st_ino, name.now());
+        note_change(caller, &name.folder_stat);
+        let note = if verb == Verb::Creation { note_creation } else { note_status };
+        name.before.iter().chain(&after).for_each(|stat| note(caller, stat));
+        let (before, after) = (inode(name.before), inode(after));
+        entries.push(Entry { folder, name: name.name.clone(), before, after });
+    }
+    let (now, disk) = (caller.machine.now, &mut caller.host().disk);
+    if disk.holds(&last.folder_stat) {
+        let is_named = entries.iter().any(|entry| entry.after == inode(last.before));
+        if let Some(remains) = remains.filter(|_| !is_named) {
+            disk.note_removal(remains);
+        }
+        let is_folder =
+            |name: &Name| name.before.is_some_and(|it| kind(&it) == FileType::Directory);
+        let moves_folder =
+            names.iter().any(is_folder) && entries[0].folder != last.folder_stat.st_ino;
+        disk.change_names(NameChange { verb, entries, moves_folder }, now);
+    }
+    Ok(Step::Return(result))
+}
+
+/// The file that a call names. Without a path it is that of the descriptor.
+pub fn file_of(caller: &Caller<'_>, call: Touch) -> rustix::io::Result<OwnedFd> {
+    let path = if call.path.0.is_null() { PathBuf::new() } else { call.path.0.path()? };
+    let is_link = call.flags.0 & libc::AT_SYMLINK_NOFOLLOW != 0;
+    let flags = if is_link { PLACE | OFlags::NOFOLLOW } else { PLACE };
+    match path.as_os_str().is_empty() {
+        true => caller.file(call.fd),
+        false => open(reached(caller.tid, call.fd, &path), flags, Mode::empty()),
+    }
+}
+
+pub fn truncate(caller: &mut Caller<'_>, call: Touch) -> Outcome {
+    let Ok(file) = file_of(caller, call) else { return Ok(Step::Kernel) };
+    edit_file(caller, &file, Edit::Resize(call.length), |one| one.execute(call)).map(Step::Return)
 }

@@ -7,10 +7,10 @@ use std::{fs, io};
 use rustc_hash::FxHashMap;
 use rustix::fs::{FileType, Stat, major, makedev, minor};
 use syscalls::Sysno;
-use wrack_history::duration::SECOND;
 use wrack_tracee::Tid;
 
 use super::table::GetStatus;
+use super::times::{Time, Times, time_of};
 use super::{Caller, DONE, Outcome, Step};
 use crate::linux::host::{Clock, EPOCH_NS};
 use crate::linux::memory::{bytes_of, word};
@@ -24,8 +24,7 @@ pub struct FileStatus {
     start: (u64, u64),
     /// The devices that were mounted then.
     old_devices: BTreeSet<u64>,
-    /// The wall clock at the last change of each file.
-    changed_ns: FxHashMap<FileId, u64>,
+    times: FxHashMap<FileId, Times>,
     /// The numbers of all devices, and of their files.
     devices: FxHashMap<u64, u64>,
     inodes: FxHashMap<FileId, u64>,
@@ -46,7 +45,7 @@ impl FileStatus {
         Ok(Self {
             start: (created.st_ctime as u64, created.st_ctime_nsec),
             old_devices: mounts.lines().filter_map(device).collect(),
-            changed_ns: FxHashMap::default(),
+            times: FxHashMap::default(),
             devices: FxHashMap::default(),
             inodes: FxHashMap::default(),
             users: FxHashMap::default(),
@@ -64,6 +63,22 @@ impl FileStatus {
         self.is_new(stat.st_dev, (stat.st_ctime as u64, stat.st_ctime_nsec))
     }
 
+    /// The times of a file, which a call is about to change.
+    pub fn times_of(&mut self, stat: &Stat, now: Time) -> &mut Times {
+        let modified = [stat.st_mtime as u64, stat.st_mtime_nsec];
+        let first = self.first_times(self.is_of_this_run(stat), stat.st_mode, modified, now);
+        self.times.entry((stat.st_dev, stat.st_ino)).or_insert(first)
+    }
+
+    /// The times of a file that no call of a program has created or changed.
+    fn first_times(&self, is_new: bool, mode: u32, modified: Time, now: Time) -> Times {
+        Times::all(match mode & libc::S_IFMT {
+            libc::S_IFREG if !is_new || (1..self.start.0).contains(&modified[0]) => modified,
+            kind if is_new && kind != libc::S_IFDIR => now,
+            _ => time_of(EPOCH_NS),
+        })
+    }
+
     /// The user of a process, whose namespace has only one.
     fn user_of(&mut self, Tid(pid): Tid) -> u32 {
         *self.users.entry(pid).or_insert_with(|| {
@@ -74,10 +89,13 @@ impl FileStatus {
 
     /// The numbers that programs see of a file: they count up as programs see devices and files.
     pub fn shown(&mut self, device: u64, inode: u64) -> FileId {
-        let id = (device, inode);
-        let (devices, inodes) = (self.devices.len() as u32, self.inodes.len() as u64);
-        let device = *self.devices.entry(id.0).or_insert(makedev(0, 1_000 + devices));
-        (device, *self.inodes.entry(id).or_insert(2 + inodes))
+        let next = makedev(0, 1_000 + self.devices.len() as u32);
+        (*self.devices.entry(device).or_insert(next), self.inode((device, inode)))
+    }
+
+    fn inode(&mut self, id: FileId) -> u64 {
+        let next = 2 + self.inodes.len() as u64;
+        *self.inodes.entry(id).or_insert(next)
     }
 }
 
@@ -104,11 +122,6 @@ pub fn kind(stat: &Stat) -> FileType {
     FileType::from_raw_mode(stat.st_mode)
 }
 
-pub fn note_change(caller: &mut Caller<'_>, stat: &Stat) {
-    let now_ns = caller.read(Clock::Wall);
-    caller.machine.file_status.changed_ns.insert((stat.st_dev, stat.st_ino), now_ns);
-}
-
 pub fn stat(caller: &mut Caller<'_>, call: GetStatus) -> Outcome {
     if caller.is_wrack() {
         return Ok(Step::Kernel);
@@ -130,30 +143,24 @@ fn disguise(caller: &mut Caller<'_>, call: GetStatus) -> Outcome {
         halves if is_extended => makedev(halves as u32, (halves >> 32) as u32),
         device => device,
     };
-    let (now_ns, names_changed_ns) = (caller.read(Clock::Wall), caller.host().names_changed_ns);
+    let now = time_of(caller.read(Clock::Wall));
     let (pid, files) = (caller.thread().pid, &mut caller.machine.file_status);
     let id = (device, field(layout.inode));
     let is_new = files.is_new(device, (field(changed), u64::from(field(changed + 8) as u32)));
-    let fraction_ns = u64::from(field(modified + 8) as u32);
-    let real_ns = field(modified).saturating_mul(SECOND).saturating_add(fraction_ns);
-    let changed_ns = match field(layout.mode) as u32 & libc::S_IFMT {
-        libc::S_IFDIR if is_new => names_changed_ns,
-        _ if is_new => *files.changed_ns.entry(id).or_insert(now_ns),
-        libc::S_IFREG => files.changed_ns.get(&id).copied().unwrap_or(real_ns),
-        _ => EPOCH_NS,
-    };
-    // An earlier time was set by a program.
-    let is_set = is_new && (1..files.start.0).contains(&field(modified));
-    let modified_ns = if is_set { real_ns } else { changed_ns };
+    let real_time = [field(modified), u64::from(field(modified + 8) as u32)];
+    let first = files.first_times(is_new, field(layout.mode) as u32, real_time, now);
+    let times = *files.times.entry(id).or_insert(first);
 
     let mut shown = real.clone();
     let mut put = |at: usize, words: &[u64]| {
         shown[at..at + 8 * words.len()].copy_from_slice(&bytes_of(words));
     };
-    for (at, ns) in [(accessed, modified_ns), (modified, modified_ns), (changed, changed_ns)] {
-        put(at, &[ns / SECOND, ns % SECOND]);
-    }
-    let (device, inode) = files.shown(id.0, id.1);
+    put(accessed, &times.accessed);
+    put(modified, &times.modified);
+    put(changed, &times.changed);
+    // The number of mounts that show the machine's files differs between users.
+    let (device, inode) =
+        if is_new { files.shown(id.0, id.1) } else { (makedev(0, 999), files.inode(id)) };
     let halves = u64::from(major(device)) | u64::from(minor(device)) << 32;
     put(layout.device, &[if is_extended { halves } else { device }]);
     put(layout.inode, &[inode]);
@@ -163,7 +170,7 @@ fn disguise(caller: &mut Caller<'_>, call: GetStatus) -> Outcome {
         put(layout.owner, &[user | user << 32]);
     }
     if is_extended {
-        put(STATX_BIRTH, &[EPOCH_NS / SECOND, 0]);
+        put(STATX_BIRTH, &times.born);
         put(STATX_MOUNT, &[0]);
     }
     call.status.put(&shown).and(DONE)

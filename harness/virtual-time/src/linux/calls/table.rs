@@ -9,7 +9,9 @@
 //!
 //! Any other call fails with `ENOSYS` too, and the report names it as not modelled.
 
-use libc::{F_OFD_SETLKW, F_SETLKW, MAP_SHARED, SO_RCVTIMEO, SO_SNDTIMEO};
+use libc::{
+    F_OFD_SETLKW, F_SETLKW, MAP_SHARED, MS_SYNC, POSIX_FADV_DONTNEED, SO_RCVTIMEO, SO_SNDTIMEO,
+};
 use rustix::io::Errno;
 use syscalls::Sysno;
 use wrack_tracee::Test::{Having, NoneOf, OneOf};
@@ -23,7 +25,7 @@ use super::arguments::{
 use super::declare::{self, Arguments, RawCall};
 use super::{
     Caller, Outcome, Step, about, children, files, futex, listing, names, noise, open, poll,
-    signals, sockets, stat, time, timers, transfer,
+    signals, sockets, stat, syncs, time, timers, times, transfer,
 };
 use crate::linux::memory::Pointer;
 
@@ -134,23 +136,33 @@ declare::table! {
         }
         ChangeName(
             folder: Fd, path: Path, new_folder: Fd, new_path: Path, mode: Mode, flags: PathFlags,
+            target: Path,
         ) {
-            mkdir(path, mode) => names::change_name;
-            mkdirat(folder, path, mode) => names::change_name;
-            rmdir(path) => names::change_name;
-            unlink(path) => names::change_name;
-            unlinkat(folder, path, flags) => names::change_name;
-            rename(path, new_path) => names::change_name;
-            renameat(folder, path, new_folder, new_path) => names::change_name;
-            renameat2(folder, path, new_folder, new_path, flags) => names::change_name;
+            mkdir(path, mode) => names::create;
+            mkdirat(folder, path, mode) => names::create;
+            mknod(path, mode) => names::create;
+            mknodat(folder, path, mode) => names::create;
+            symlink(target, path) => names::create;
+            symlinkat(target, folder, path) => names::create;
+            link(path, new_path) => names::link;
+            linkat(folder, path, new_folder, new_path, flags) => names::link;
+            rmdir(path) => names::remove;
+            unlink(path) => names::remove;
+            unlinkat(folder, path, flags) => names::remove;
+            rename(path, new_path) => names::rename;
+            renameat(folder, path, new_folder, new_path) => names::rename;
+            renameat2(folder, path, new_folder, new_path, flags) => names::rename;
         }
         /// Without a path, they mean the file of `fd`.
-        Touch(fd: Fd, path: Path, times: Pointer, length: u64, mode: Mode) {
-            truncate(path, length) => names::touch;
-            utime(path, times) => names::touch;
-            utimes(path, times) => names::touch;
-            utimensat(fd, path, times) => names::touch;
-            fchmod(fd, mode) => names::touch;
+        Touch(fd: Fd, path: Path, times: Pointer, length: u64, mode: Mode, flags: PathFlags) {
+            truncate(path, length) => names::truncate;
+            utime(path, times) => times::set;
+            utimes(path, times) => times::set;
+            futimesat(fd, path, times) => times::set;
+            utimensat(fd, path, times, flags) => times::set;
+            chmod(path, mode) => times::change_status;
+            fchmod(fd, mode) => times::change_status;
+            fchmodat(fd, path, mode) => times::change_status;
         }
         GetStatus(fd: Fd, path: Path, flags: PathFlags, mask: u32, status: Pointer) {
             stat(path, status) => stat::stat;
@@ -162,11 +174,16 @@ declare::table! {
         List(fd: Fd, entries: Pointer, room: u32) {
             getdents64(fd, entries, room) => listing::list;
         }
-        SyncFiles(fd: Fd) {
-            fsync(fd) => files::sync_one;
-            fdatasync(fd) => files::sync_one;
-            syncfs(fd) => files::sync_all;
-            sync() => files::sync_all;
+        SyncFiles(fd: Fd, at: Pointer, length: u64, flags: i32) {
+            fsync(fd) => syncs::sync_one;
+            fdatasync(fd) => syncs::sync_one;
+            syncfs(fd) => syncs::sync_all;
+            sync() => syncs::sync_all;
+            msync(at, length, flags) if flags is Having(MS_SYNC) => syncs::sync_memory;
+        }
+        Advise(fd: Fd, offset: u64, length: u64, advice: i32) {
+            fadvise64(fd, offset, length, advice) if advice is OneOf(&[POSIX_FADV_DONTNEED])
+                => syncs::evict;
         }
         Resize(fd: Fd, mode: i32, offset: u64, length: u64) {
             ftruncate(fd, length) => files::resize;
@@ -233,15 +250,15 @@ declare::table! {
         close epoll_ctl rt_sigprocmask rt_sigreturn rt_sigaction getpid gettid lseek
         madvise brk munmap mprotect
         // Memory.
-        mremap msync mincore mlock mlock2 munlock mlockall munlockall membarrier memfd_create mbind
+        mremap mincore mlock mlock2 munlock mlockall munlockall membarrier memfd_create mbind
         get_mempolicy set_mempolicy shmget shmat shmdt shmctl semget semctl
         // Descriptors.
         ioctl dup dup2 dup3 close_range pipe pipe2 socketpair shutdown eventfd eventfd2 epoll_create
         epoll_create1 inotify_init inotify_init1 inotify_add_watch inotify_rm_watch pidfd_open
         // Files.
         access faccessat faccessat2 getdents getcwd chdir fchdir chroot readlink
-        readlinkat link linkat symlink symlinkat mknod mknodat chmod fchmodat fchmodat2 chown fchown
-        lchown fchownat umask statfs fstatfs fadvise64 readahead sync_file_range getxattr lgetxattr
+        readlinkat fchmodat2 chown fchown
+        lchown fchownat umask statfs fstatfs readahead sync_file_range getxattr lgetxattr
         fgetxattr setxattr lsetxattr fsetxattr listxattr llistxattr flistxattr removexattr
         lremovexattr fremovexattr mount umount2
         // Processes. Their creation and their new programs are reported as events.

@@ -247,9 +247,8 @@ fn send_in_parts(caller: &mut Caller<'_>, call: Transfer, file: OwnedFd, is_pipe
 pub fn splice(caller: &mut Caller<'_>, mut call: Splice) -> Outcome {
     for (fd, events) in [(call.from, PollFlags::IN), (call.to, PollFlags::OUT)] {
         let file = caller.file(fd)?;
-        let (stat, is_written) = (fstat(&file)?, events == PollFlags::OUT);
+        let stat = fstat(&file)?;
         match kind(&stat) {
-            FileType::RegularFile if is_written => files::note_durable_change(caller, &stat),
             FileType::RegularFile | FileType::CharacterDevice => {}
             _ if call.flags & libc::SPLICE_F_NONBLOCK != 0 || !blocks(&file) => {}
             _ if !is_ready(&file, events) => return await_file(caller, file, events),
@@ -257,5 +256,5 @@ pub fn splice(caller: &mut Caller<'_>, mut call: Splice) -> Outcome {
             _ => call.count = call.count.min(SOCKET_BYTES as u64),
         }
     }
-    caller.execute(call).map(Step::Return)
+    files::splice(caller, call)
 }

@@ -1,6 +1,7 @@
 //! Running systems in virtual time: the page `docs/virtual-time.md`, and what the supervisor promises.
 
 mod surroundings;
+mod power;
 
 use std::fs;
 use std::path::Path;
@@ -229,10 +230,6 @@ fn only_a_power_failure_loses_writes_and_only_those_that_were_not_synced() {
     check(of_python(&synced, &cut).path(), &seeds, 0, "valid in 3 of 3");
     check(of_python(&unsynced, &fault("crash", "")).path(), &RUN, 0, "valid");
     check(of_python(&unsynced, &cut).path(), &RUN, 1, "the run repeats");
-    let mapped = format!(
-        "import mmap\nfile = open('map', 'w+b')\nfile.truncate(9)\nmap = mmap.mmap(file.fileno(), 9)\n{synced}"
-    );
-    check(of_python(&mapped, &cut).path(), &RUN, 2, "stores into map through mmap");
 }
 
 #[test]

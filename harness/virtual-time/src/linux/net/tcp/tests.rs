@@ -67,7 +67,14 @@ impl Pair {
     fn new(seed: u64) -> Self {
         let [peer_latency, client_latency, sync_latency] = [LATENCY_NS; 3].map(Delay::constant);
         let environment = Environment { peer_latency, client_latency, sync_latency };
-        let setup = Setup { seed, branches: vec![], environment, is_traced: true, straced: vec![] };
+        let setup = Setup {
+            seed,
+            branches: vec![],
+            environment,
+            disk_model: <_>::default(),
+            is_traced: true,
+            straced: vec![],
+        };
         let folder = TempDir::new().unwrap();
         let readiness = epoll::create(epoll::CreateFlags::CLOEXEC).unwrap();
         let mut net = Net::new(&setup, readiness, folder.path().join("sockets")).unwrap();
