@@ -125,6 +125,11 @@ fn perform<T: DeserializeOwned>(order: &Order<'_>, task: &Task) -> Result<Perfor
     if let Some(folder) = members_folder(order).filter(|_| matches!(task, Task::Run)) {
         strace::save(&folder, &straces, scenario, system)
             .map_err(|error| format!("the log of system calls was not saved: {error}"))?;
+        if !report.logs.is_empty() {
+            report.logs.iter_mut().for_each(|(_, text)| *text = layout.recognisable(text));
+            save(&folder, &report.logs, &stalls(&report), &scenario.nodes)
+                .map_err(|error| format!("the logs were not saved: {error}"))?;
+        }
     }
     let output = report.output.take().ok_or_else(|| Refusal::GivenUp {
         at_ns: report.span_ns.1 - report.span_ns.0,
@@ -139,6 +144,7 @@ fn perform<T: DeserializeOwned>(order: &Order<'_>, task: &Task) -> Result<Perfor
 fn input(order: &Order<'_>, task: &Task, layout: Layout) -> Result<Input, String> {
     let Order { scenario, seed, .. } = *order;
     let is_traced = order.trace == TraceLevel::Texts;
+    let job = Job { scenario: for_director(order, &layout), seed, is_traced, task: task.clone() };
     let setup = Setup {
         seed,
         branches: scenario.branches.iter().map(|branch| (branch.at_ns, branch.seed)).collect(),
@@ -146,8 +152,9 @@ fn input(order: &Order<'_>, task: &Task, layout: Layout) -> Result<Input, String
         disk_model: power_failures::model(scenario),
         is_traced,
         straced: strace::members(scenario, &subject(order).system)?,
+        members: scenario.nodes.clone(),
+        logs: members_folder(&Order { scenario: &job.scenario, ..*order }).unwrap_or_default(),
     };
-    let job = Job { scenario: for_director(order, &layout), seed, is_traced, task: task.clone() };
     let job = serde_json::to_string(&job).map_err(|error| error.to_string())?;
     Ok(Input { setup, layout, job })
 }

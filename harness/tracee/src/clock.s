@@ -16,6 +16,9 @@ exported wrack_clock
     js .Lsystem_call
     cmp edi, 7                      // clocks after CLOCK_BOOTTIME
     ja .Lsystem_call
+    lea eax, [rdi - 2]              // the two clocks of processor time
+    cmp eax, 1
+    jbe .Lsystem_call
     mov rax, [{step_ns}]
     add rax, [{monotonic_ns}]
     mov [{monotonic_ns}], rax

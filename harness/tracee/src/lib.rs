@@ -12,10 +12,11 @@ mod thread;
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
+use std::time::Duration;
 
 pub use clock::{Clock, Reading};
 pub use filter::{Rule, Stops, Test};
-pub use thread::{Expiry, NO_REGISTERS, Registers, Resume, Status, Tid, wait};
+pub use thread::{Expiry, NO_REGISTERS, ProcessorTime, Registers, Resume, Status, Tid, wait};
 
 /// The number of the system call with which a traced program reaches its supervisor. No kernel has
 /// it.
@@ -76,11 +77,14 @@ pub fn ask(question: &[u8]) -> io::Result<Vec<u8>> {
     Ok(answer)
 }
 
-/// Interrupts [`wait`] once in each second of real time.
+/// The real time between two ticks.
+pub const TICK: Duration = Duration::from_millis(5);
+
+/// Interrupts [`wait`] at each [`TICK`].
 pub fn start_ticks() -> io::Result<()> {
     extern "C" fn tick(_: i32) {}
-    let second = libc::timeval { tv_sec: 1, tv_usec: 0 };
-    let timer = libc::itimerval { it_interval: second, it_value: second };
+    let span = libc::timeval { tv_sec: 0, tv_usec: TICK.subsec_micros().into() };
+    let timer = libc::itimerval { it_interval: span, it_value: span };
     // SAFETY: zeroes are a valid `sigaction`, and the handler does nothing.
     unsafe {
         let mut action: libc::sigaction = std::mem::zeroed();
@@ -106,6 +110,8 @@ pub fn cpuid(leaf: u32, subleaf: u32) -> [u32; 4] {
     };
     permit(1);
     let answer = std::arch::x86_64::__cpuid_count(leaf, subleaf);
+    // Libraries ask this later, and it executes the instruction only the first time.
+    std::hint::black_box(is_x86_feature_detected!("avx2"));
     permit(0);
     [answer.eax, answer.ebx, answer.ecx, answer.edx]
 }

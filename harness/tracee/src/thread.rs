@@ -22,6 +22,8 @@ pub enum Resume {
     With(i32),
     /// Also stops where a system call begins or returns.
     ToEdgeOfCall,
+    /// Also stops with `SIGTRAP` after one instruction.
+    OneInstruction,
 }
 
 /// What happened to a thread.
@@ -55,6 +57,15 @@ pub struct Expiry {
     pub id: i32,
     /// What the program has attached to the timer.
     pub value: u64,
+}
+
+/// The real time for which a process has run.
+#[derive(Clone, Copy, Debug)]
+pub struct ProcessorTime {
+    /// Outside the kernel. It grows in steps of a few milliseconds.
+    pub user_ns: u64,
+    /// In all.
+    pub total_ns: u64,
 }
 
 /// Waits until any traced thread stops or ends. `None` if a [tick](crate::start_ticks) came first.
@@ -103,6 +114,7 @@ impl Tid {
         let (request, signal) = match how {
             Resume::With(signal) => (libc::PTRACE_CONT, signal),
             Resume::ToEdgeOfCall => (libc::PTRACE_SYSCALL, 0),
+            Resume::OneInstruction => (libc::PTRACE_SINGLESTEP, 0),
         };
         // SAFETY: the request takes a number.
         unsafe { self.request(request, 0, signal as usize) }
@@ -130,6 +142,51 @@ impl Tid {
     pub fn set_registers(self, registers: &Registers) -> io::Result<()> {
         // SAFETY: the request reads the structure.
         unsafe { self.request(libc::PTRACE_SETREGS, 0, std::ptr::from_ref(registers) as usize) }
+    }
+
+    /// Its registers for floating-point numbers and vectors, as `xsave` stores them.
+    pub fn vector_registers(self) -> io::Result<Vec<u8>> {
+        const NT_X86_XSTATE: u64 = 0x202;
+        /// These bytes say how the rest was saved.
+        const HEADER: std::ops::Range<usize> = 464..576;
+        let mut bytes = vec![0_u8; 4_096];
+        let mut room = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };
+        // SAFETY: the request writes only into the buffer, and its length.
+        unsafe { self.request(libc::PTRACE_GETREGSET, NT_X86_XSTATE, &raw mut room as usize) }?;
+        bytes[HEADER].fill(0);
+        Ok(bytes)
+    }
+
+    /// The set of signals that a stopped thread blocks.
+    pub fn blocked_signals(self) -> io::Result<u64> {
+        let mut set = 0_u64;
+        // SAFETY: the request writes one word.
+        unsafe { self.request(libc::PTRACE_GETSIGMASK, 8, &raw mut set as usize) }?;
+        Ok(set)
+    }
+
+    /// Replaces that set.
+    pub fn block_signals(self, set: u64) -> io::Result<()> {
+        // SAFETY: the request reads one word.
+        unsafe { self.request(libc::PTRACE_SETSIGMASK, 8, &raw const set as usize) }
+    }
+
+    /// Makes a running thread stop with `SIGSTOP`, unless it stops for another reason first.
+    pub fn interrupt(self) -> io::Result<()> {
+        // SAFETY: the call takes numbers.
+        checked(unsafe { libc::syscall(libc::SYS_tkill, self.0, libc::SIGSTOP) }).map(drop)
+    }
+
+    /// The real processor time that this process has used; none if it has ended.
+    pub fn processor_time(self) -> ProcessorTime {
+        // Source: `make_process_cpuclock` of Linux, with `CPUCLOCK_VIRT` and `CPUCLOCK_SCHED`.
+        let [user_ns, total_ns] = [1, 2].map(|kind| {
+            let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
+            // SAFETY: the call writes the structure.
+            unsafe { libc::syscall(libc::SYS_clock_gettime, !self.0 << 3 | kind, &raw mut time) };
+            (time.tv_sec * 1_000_000_000 + time.tv_nsec).cast_unsigned()
+        });
+        ProcessorTime { user_ns, total_ns }
     }
 
     /// Writes a word of its code, which it cannot write itself.

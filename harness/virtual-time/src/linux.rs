@@ -12,13 +12,16 @@ pub mod processor;
 mod record;
 pub mod requests;
 mod scheduler;
+mod spin;
 mod stalls;
 mod strace;
 mod thread;
 mod traps;
+mod watchdog;
 
 use std::fs::{self, File};
 use std::io;
+use std::path::Path;
 use std::process::Command;
 
 use crate::{FOLDER, Report, Setup};
@@ -40,8 +43,21 @@ pub fn supervise(setup: &Setup, director: &mut Command, input: &[u8]) -> io::Res
             let errors = fs::read_to_string(errors).unwrap_or_default();
             Some(format!("Wrack ended with code {code} in virtual time: {}", errors.trim()))
         }
-        Err(error) => Some(error.to_string()),
+        Err(error) => {
+            let _ = machine.complete_logs();
+            Some(error.to_string())
+        }
     };
     let output = failure.is_none().then(|| fs::read(to)).transpose()?;
-    Ok(Report { output, failure, ..machine.into_report() })
+    let logs = if failure.is_some() { read_logs(&setup.logs) } else { Vec::new() };
+    Ok(Report { output, failure, logs, ..machine.into_report() })
+}
+
+/// The names and texts of the files in a folder.
+fn read_logs(folder: &Path) -> Vec<(String, String)> {
+    let read = |file: fs::DirEntry| {
+        let text = String::from_utf8_lossy(&fs::read(file.path()).ok()?).into_owned();
+        Some((file.file_name().into_string().ok()?, text))
+    };
+    fs::read_dir(folder).into_iter().flatten().flatten().filter_map(read).collect()
 }

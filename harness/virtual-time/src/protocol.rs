@@ -25,6 +25,10 @@ pub struct Setup {
     pub is_traced: bool,
     /// The members whose system calls it contains as text.
     pub straced: Vec<NodeId>,
+    /// The names of the members.
+    pub members: Vec<SmolStr>,
+    /// The folder into which the director writes their logs.
+    pub logs: PathBuf,
 }
 
 /// The rules of a power failure.
@@ -103,6 +107,8 @@ pub struct Report {
     pub output: Option<Vec<u8>>,
     /// Why the run was given up.
     pub failure: Option<String>,
+    /// If it was: the names and texts of the members' logs.
+    pub logs: Vec<(String, String)>,
     /// The program whose link in [`LINKS`](crate::LINKS) has ended the run.
     pub linked: Option<String>,
     /// The reasons why the seed can give another run on another machine, one line each.

@@ -8,11 +8,12 @@ use std::{fs, io};
 use syscalls::Sysno;
 use wrack_tracee::{ARCH_SET_CPUID, Clock as SharedClock, Reading, Registers, Resume, Status, Tid};
 
-use super::calls::{Caller, name_of, note_program, with_arguments};
+use super::calls::{Caller, note_program, with_arguments};
 use super::host::Clock;
 use super::machine::Machine;
 use super::memory::Pointer;
 use super::thread::{State, Thread};
+use super::watchdog::Watchdog;
 
 pub const CLOCK_FILE: &str = "/dev/shm/wrack/shared/clock";
 /// The virtual time that a program needs to read a clock.
@@ -20,10 +21,6 @@ pub const READ_NS: u64 = 100;
 /// The number of reads of a clock after which a program must make a system call.
 const READS_MAX: i64 = 1_000;
 const READS_OF_WRACK_MAX: i64 = 100_000;
-/// A run is given up if a thread computes for this many seconds without a system call.
-const SPINS_AFTER: u64 = 10;
-/// The same if it waits in the kernel, where the supervisor does not expect it.
-const STUCK_AFTER: u64 = 20;
 /// The path by which Wrack starts itself.
 const WRACK: &str = "/proc/self/exe";
 /// The code segment of a 64-bit program.
@@ -49,18 +46,9 @@ impl Machine {
             step_ns: if is_wrack { 0 } else { READ_NS },
             reads_left: if is_wrack { READS_OF_WRACK_MAX } else { READS_MAX },
         });
-        tid.resume(how)?;
-        let mut watchdog = Watchdog::default();
-        let status = loop {
-            match wrack_tracee::wait()? {
-                None => watchdog.tick(tid, self.record.program_of(&self.threads[tid]))?,
-                Some((_, Status::Executed)) => {
-                    self.take_over(tid, pid);
-                    break Status::Executed;
-                }
-                Some((who, status)) if who == tid => break status,
-                Some((who, status)) => self.note_out_of_turn(who, status),
-            }
+        let status = match how {
+            Resume::With(signal) if !is_wrack => self.run_or_preempt(tid, signal)?,
+            _ => self.run_to_stop(tid, how, &mut Watchdog::default())?,
         };
         let reading = Clock::Monotonic.at(self.clock.get().monotonic_ns);
         self.now = self.now.max(self.hosts[host].when(reading));
@@ -71,6 +59,33 @@ impl Machine {
             }
         }
         Ok(status)
+    }
+
+    /// The part of [`Self::resume`] that leaves clocks and ended threads alone.
+    pub fn run_to_stop(
+        &mut self,
+        tid: Tid,
+        how: Resume,
+        watchdog: &mut Watchdog,
+    ) -> io::Result<Status> {
+        tid.resume(how)?;
+        loop {
+            match wrack_tracee::wait()? {
+                None => watchdog.tick(self, tid)?,
+                Some((_, Status::Executed)) => {
+                    self.take_over(tid, self.threads[tid].pid);
+                    return Ok(Status::Executed);
+                }
+                // An earlier interruption has arrived late.
+                Some((who, Status::Signal(libc::SIGSTOP)))
+                    if who == tid && !watchdog.has_interrupted =>
+                {
+                    tid.resume(if let Resume::With(_) = how { Resume::With(0) } else { how })?;
+                }
+                Some((who, status)) if who == tid => return Ok(status),
+                Some((who, status)) => self.note_out_of_turn(who, status),
+            }
+        }
     }
 
     fn note_out_of_turn(&mut self, tid: Tid, status: Status) {
@@ -89,7 +104,7 @@ impl Machine {
             while self.threads[tid].state != State::Ended {
                 match wrack_tracee::wait()? {
                     Some((who, status)) => self.note_out_of_turn(who, status),
-                    None => watchdog.tick(tid, self.record.program_of(&self.threads[tid]))?,
+                    None => watchdog.tick(self, tid)?,
                 }
             }
         }
@@ -101,7 +116,7 @@ impl Machine {
             return;
         }
         self.forget(tid);
-        self.futexes.wake_joiners(tid, &mut self.threads);
+        self.futexes.wake_after_end(tid, &mut self.threads);
         let Thread { pid, host, .. } = self.threads[tid];
         if tid != pid {
             // A first thread that has called `exit` waits for the others.
@@ -129,7 +144,8 @@ impl Machine {
     /// A thread that replaces the program of its process takes the id of the first one.
     fn take_over(&mut self, tid: Tid, pid: Tid) {
         if tid != pid {
-            let thread = self.threads[tid].child(pid, pid);
+            let Thread { usage, own_id, .. } = self.threads[pid];
+            let thread = Thread { usage, own_id, ..self.threads[tid].child(pid, pid) };
             self.forget(tid);
             self.forget(pid);
             self.threads.add(thread);
@@ -156,6 +172,12 @@ impl Machine {
         let cleared = if has(libc::CLONE_CHILD_CLEARTID) { cleared } else { 0 };
         let lender = waits.then_some(tid);
         self.threads.add(Thread { cleared, lender, ..self.threads[tid].child(child, pid) });
+        let thread = &mut self.threads[child];
+        thread.usage.started_ns = self.hosts[thread.host].read(Clock::Monotonic, self.now);
+        // The kernel forgets the id of a process when its parent has waited for it.
+        if pid == child && thread.own_id() == 1 {
+            thread.namespace = pid;
+        }
         self.strace_event(child, || "+++ created +++".into());
         if waits {
             self.threads[tid].state = State::Lending;
@@ -166,6 +188,7 @@ impl Machine {
     /// Follows a process that has replaced its program.
     pub fn adopt_program(&mut self, pid: Tid) -> io::Result<()> {
         self.threads.give_back_memory(pid);
+        self.futexes.wake_after_end(pid, &mut self.threads);
         self.timers.end_program(pid);
         self.threads.processes.entry(pid).and_modify(|process| process.signal_files.clear());
         match self.resume(pid, Resume::ToEdgeOfCall)? {
@@ -268,37 +291,5 @@ impl Start {
     /// The null pointer if there is no entry of this kind.
     fn value(&self, kind: u64) -> Pointer {
         self.auxiliary.get(&kind).map(|(_, value)| *value).unwrap_or_default()
-    }
-}
-
-/// Notices a thread that does not stop. A busy machine alone does not alarm it.
-#[derive(Default)]
-struct Watchdog {
-    /// The thread's processor time at the first tick, in hundredths of a second.
-    first: Option<u64>,
-    ticks_asleep: u64,
-}
-
-impl Watchdog {
-    /// Errors: the run must be given up.
-    fn tick(&mut self, Tid(id): Tid, program: &str) -> io::Result<()> {
-        let read = |name: &str| fs::read_to_string(format!("/proc/{id}/task/{id}/{name}"));
-        let [status, call] = ["stat", "syscall"].map(|name| read(name).unwrap_or_default());
-        let mut fields = status.rsplit(')').next().unwrap_or_default().split_whitespace();
-        self.ticks_asleep += u64::from(!matches!(fields.next(), Some("R" | "D")));
-        let time: u64 = fields.skip(10).take(2).filter_map(|field| field.parse::<u64>().ok()).sum();
-        if time.saturating_sub(*self.first.get_or_insert(time)) >= 100 * SPINS_AFTER {
-            return Err(io::Error::other(format!(
-                "{program} spins: it has computed for {SPINS_AFTER} s without a system call, \
-                 and only there can another thread take over"
-            )));
-        }
-        if self.ticks_asleep >= STUCK_AFTER {
-            let number = call.split(' ').next().and_then(|number| number.parse().ok());
-            let call = number.map_or("an unknown call".into(), name_of);
-            let why = format!("{program} waits in {call}, which has no model for that");
-            return Err(io::Error::other(why));
-        }
-        Ok(())
     }
 }

@@ -19,12 +19,14 @@ use super::processor::Processor;
 use super::record::Record;
 use super::scheduler::{self, Next, Scheduler};
 use super::strace::Strace;
-use super::thread::{NEVER, State, Threads};
+use super::thread::{NEVER, State, Thread, Threads};
 use super::traps::Traps;
 use crate::{Call, Report, Setup};
 
 /// The virtual time that a system call takes.
 const CALL_NS: u64 = MICROSECOND;
+/// The most turns of Wrack after a run was given up.
+const LAST_TURNS: usize = 100;
 
 /// All that programs run on. Each part has its own state, and this type connects them.
 pub struct Machine {
@@ -113,6 +115,18 @@ impl Machine {
         }
     }
 
+    /// After the run was given up: lets Wrack copy what programs have last written to their logs.
+    pub fn complete_logs(&mut self) -> io::Result<()> {
+        let mut events = Vec::with_capacity(1_024);
+        for _ in 0..LAST_TURNS {
+            self.notice_descriptors(&mut events)?;
+            let is_due = |thread: &&Thread| thread.is_wrack && thread.state == State::Calling;
+            let Some(&Thread { tid, .. }) = self.threads.alive().find(is_due) else { break };
+            self.turn(tid)?;
+        }
+        Ok(())
+    }
+
     fn follow_branches(&mut self) {
         let Some(began_ns) = self.began_ns else { return };
         while let Some(seed) = self.scheduler.take_branch(self.now - began_ns) {
@@ -154,7 +168,13 @@ impl Machine {
             if self.threads[tid].state == State::Calling {
                 Caller { machine: self, tid }.try_call()?;
             }
-            if !self.run_to_next_call(tid)? {
+            if let State::Waiting(_) = self.threads[tid].state {
+                self.threads[tid].spin.note_wait();
+            }
+            let resumed_ns = self.now;
+            let is_calling = self.run_to_next_call(tid)?;
+            self.threads.charge(tid, self.now - resumed_ns);
+            if !is_calling {
                 return Ok(());
             }
             if self.threads[tid].is_wrack {
@@ -165,7 +185,11 @@ impl Machine {
             let is_stalled = self.try_stall(tid, call);
             let is_trapped = self.try_trap_after_call(tid);
             calls_left -= 1;
-            if is_stalled || is_trapped || calls_left == 0 {
+            if is_stalled || is_trapped {
+                return Ok(());
+            }
+            if calls_left == 0 {
+                self.slow_down_if_busy(tid);
                 return Ok(());
             }
         }
@@ -174,7 +198,7 @@ impl Machine {
     /// Returns whether the thread has got to a system call. Otherwise its turn is over.
     fn run_to_next_call(&mut self, tid: Tid) -> io::Result<bool> {
         let mut signal = 0;
-        while self.threads[tid].state == State::Ready && !self.threads[tid].is_stopped {
+        while self.threads[tid].can_continue(self.now) {
             let how = match self.threads[tid].wait.strace_line {
                 // The line still lacks the result of the kernel.
                 Some(_) => Resume::ToEdgeOfCall,
@@ -198,7 +222,10 @@ impl Machine {
     fn screen_signal(&mut self, tid: Tid, signal: i32) -> io::Result<i32> {
         let Self { processor, threads, hosts, now, .. } = self;
         match signal {
-            libc::SIGSEGV if processor.emulate(&threads[tid], hosts, now)? => return Ok(0),
+            libc::SIGSEGV if processor.emulate(&threads[tid], hosts, now)? => {
+                self.note_emulated(tid);
+                return Ok(0);
+            }
             libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU => return Ok(0),
             _ => _ = self.strace_event(tid, || format!("--- {} ---", calls::Signal(signal))),
         }
@@ -208,6 +235,8 @@ impl Machine {
     /// Lets the system call of a program take its time, and records it.
     fn charge_for_call(&mut self, tid: Tid) -> io::Result<Call> {
         self.now += CALL_NS;
+        self.threads.charge(tid, CALL_NS);
+        self.threads[tid].spin.note_call();
         let thread = &self.threads[tid];
         self.record.note_call(thread, self.now, self.net.digest(thread.host))
     }

@@ -13,6 +13,7 @@ use wrack_tracee::{NO_REGISTERS, Registers, Tid};
 use super::calls::Fd;
 use super::disk::Sync;
 use super::host::{OUTSIDE, Time};
+use super::spin::Spin;
 
 /// The time of a wait without a timeout.
 pub const NEVER: u64 = u64::MAX;
@@ -48,6 +49,10 @@ pub struct Thread {
     pub last_call: u16,
     /// Its id as its program sees it, once that is known.
     pub own_id: Option<i32>,
+    /// The first process of the namespace in which it has that id.
+    pub namespace: Tid,
+    pub usage: Usage,
+    pub spin: Spin,
     /// The registers at its last system call.
     pub registers: Registers,
     /// Whether the supervisor has executed a system call in the place of the current one.
@@ -63,6 +68,17 @@ pub struct Thread {
     pub has_sent_to: Option<usize>,
     /// Whether its last system call was a write that synced.
     pub has_synced: bool,
+}
+
+/// The virtual processor time of a thread. A first thread also has that of its process.
+#[derive(Clone, Copy, Default)]
+pub struct Usage {
+    /// The monotonic clock of its host when it was created.
+    pub started_ns: u64,
+    pub thread_ns: u64,
+    pub process_ns: u64,
+    /// That of the children for which the process has waited, with that of theirs.
+    pub children_ns: u64,
 }
 
 /// The state of a system call over all its tries.
@@ -98,6 +114,9 @@ impl Thread {
             program: 0,
             last_call: 0,
             own_id: None,
+            namespace: pid,
+            usage: Usage::default(),
+            spin: Spin::default(),
             registers: NO_REGISTERS,
             has_returned: false,
             is_alerted: false,
@@ -111,8 +130,8 @@ impl Thread {
 
     /// A thread that this one has created in the process `pid`.
     pub fn child(&self, tid: Tid, pid: Tid) -> Self {
-        let Self { host, is_wrack, program, last_call, registers, .. } = *self;
-        Self { tid, host, is_wrack, program, last_call, registers, ..Self::first(pid) }
+        let Self { host, is_wrack, program, last_call, namespace, registers, .. } = *self;
+        Self { tid, host, is_wrack, program, last_call, namespace, registers, ..Self::first(pid) }
     }
 
     /// The host whose clocks it reads. Wrack itself has the true time.
@@ -125,6 +144,11 @@ impl Thread {
         self.registers = self.tid.registers()?;
         (self.state, self.wait) = (State::Calling, Wait::default());
         Ok(())
+    }
+
+    /// Whether it can be resumed at this true time.
+    pub fn can_continue(&self, now: u64) -> bool {
+        self.state == State::Ready && !self.is_stopped && self.stall_end_ns <= now
     }
 
     pub fn has_called_exit(&self) -> bool {
@@ -224,6 +248,21 @@ impl Threads {
     /// The living threads that satisfy a condition.
     pub fn matching(&self, is_wanted: impl Fn(&Thread) -> bool) -> Vec<Tid> {
         self.alive().filter(|thread| is_wanted(thread)).map(|thread| thread.tid).collect()
+    }
+
+    /// The thread that has this id in the namespace of another one. It can have ended.
+    pub fn known_to(&mut self, viewer: Tid, id: i32) -> Option<Tid> {
+        let namespace = self[viewer].namespace;
+        let all = self.by_id.iter_mut().rev().flatten();
+        let mut neighbours = all.filter(|thread| thread.namespace == namespace);
+        neighbours.find_map(|thread| (thread.own_id() == id).then_some(thread.tid))
+    }
+
+    /// Adds to the processor time of a thread and of its process.
+    pub fn charge(&mut self, tid: Tid, ns: u64) {
+        let pid = self[tid].pid;
+        self[tid].usage.thread_ns += ns;
+        self[pid].usage.process_ns += ns;
     }
 
     /// Wakes the thread when one of these events occurs.

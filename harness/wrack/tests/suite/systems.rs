@@ -7,6 +7,7 @@ mod described;
 #[cfg(target_arch = "x86_64")]
 mod members;
 mod needs;
+mod processes;
 mod sections;
 #[cfg(target_arch = "x86_64")]
 mod virtual_time;

@@ -1,8 +1,8 @@
 //! The ends of threads and of child processes. Sources: wait(2), set_tid_address(2).
 
-use super::about::put_no_usage;
 use super::arguments::WaitFlags;
 use super::table::{AwaitChild, Exit};
+use super::usage::put_usage;
 use super::{Caller, Outcome, Step};
 use crate::linux::memory::Pointer;
 
@@ -12,17 +12,29 @@ const INFO_PID: u64 = 16;
 pub fn await_child(caller: &mut Caller<'_>, call: AwaitChild) -> Outcome {
     let AwaitChild { info, options, usage, .. } = call;
     let waits = options.0 & libc::WNOHANG == 0 && !caller.is_interrupted(None);
-    if !waits && usage.is_null() {
+    if !waits && caller.is_wrack() {
         return Ok(Step::Kernel);
     }
     let options = if waits { WaitFlags(options.0 | libc::WNOHANG) } else { options };
     let result = caller.execute(AwaitChild { options, ..call })?;
-    let names_child = || !info.is_null() && (info + INFO_PID).int().is_ok_and(|pid| pid != 0);
-    if result == 0 && waits && !names_child() {
+    let id = match result {
+        0 if !info.is_null() => (info + INFO_PID).int()?.cast_signed(),
+        result => result as i32,
+    };
+    if id == 0 && waits {
         caller.wait().is_for_child = true;
         return Ok(Step::Wait);
     }
-    put_no_usage(usage).map(|()| Step::Return(result))
+    if id > 0 {
+        let threads = &mut caller.machine.threads;
+        let child = threads.known_to(caller.tid, id).map(|child| threads[child].usage);
+        let used_ns = child.map_or(0, |child| child.process_ns + child.children_ns);
+        let parent = threads[caller.tid].pid;
+        threads[parent].usage.children_ns +=
+            if options.0 & libc::WNOWAIT == 0 { used_ns } else { 0 };
+        put_usage(usage, used_ns)?;
+    }
+    Ok(Step::Return(result))
 }
 
 pub fn clear_at_exit(caller: &mut Caller<'_>, call: Exit) -> Outcome {
@@ -37,6 +49,6 @@ pub fn exit(caller: &mut Caller<'_>, _: Exit) -> Outcome {
     }
     // The kernel reports the end of a first thread only after the others, so it only seems to end.
     Pointer::new(tid, threads[tid].cleared).put_int(0)?;
-    caller.machine.futexes.wake_joiners(tid, threads);
+    caller.machine.futexes.wake_after_end(tid, threads);
     Ok(Step::Wait)
 }

@@ -6,14 +6,13 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{FileType, stat};
 use rustix::io::Errno;
 use syscalls::Sysno;
-use wrack_sim::chance::Digest;
 
-use super::arguments::{self, Fd};
+use super::arguments::Fd;
 use super::names::{create_or_empty, reached};
 use super::stat::kind;
 use super::table::Open;
-use super::{Caller, Outcome, Step, about};
-use crate::{FOLDER, HERE, Input, SHARED, WORKING};
+use super::{Caller, Outcome, Step, proc};
+use crate::{FOLDER, HERE, Input, WORKING};
 
 /// Files below these folders are no inputs of a run, unless they are programs.
 const INSTALLED: [&str; 6] = ["/usr", "/lib", "/etc", "/proc", "/sys", "/dev"];
@@ -23,13 +22,8 @@ pub fn open(caller: &mut Caller<'_>, call: Open) -> Outcome {
         return Ok(Step::Kernel);
     }
     let path = call.path.0.path()?;
-    if let Some(text) = about::text_of(caller, &path).transpose()? {
-        let stand_in = format!("{SHARED}/{:x}", Digest::of(&text));
-        if !Path::new(&stand_in).exists() {
-            fs::write(&stand_in, text).map_err(|_| Errno::IO)?;
-        }
-        let path = arguments::Path(caller.lend(format!("{stand_in}\0").as_bytes()));
-        return caller.execute(Open { path, ..call }).map(Step::Return);
+    if let Some(step) = proc::open(caller, call, &path)? {
+        return Ok(step);
     }
     if is_cache_of_user(&path) {
         return Err(Errno::NOENT);

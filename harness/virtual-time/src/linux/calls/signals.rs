@@ -13,7 +13,7 @@ use super::{Caller, Outcome, Step};
 use crate::linux::memory::Pointer;
 use crate::linux::thread::Thread;
 
-const fn bit(signal: i32) -> u64 {
+pub const fn bit(signal: i32) -> u64 {
     1 << (signal - 1)
 }
 

@@ -24,15 +24,18 @@ use super::arguments::{
 };
 use super::declare::{self, Arguments, RawCall};
 use super::{
-    Caller, Outcome, Step, about, children, files, futex, listing, names, noise, open, poll,
-    signals, sockets, stat, syncs, time, timers, times, transfer,
+    Caller, Outcome, Step, about, children, files, futex, listing, names, noise, open, poll, proc,
+    signals, sockets, stat, syncs, time, timers, times, transfer, usage,
 };
 use crate::linux::memory::Pointer;
 
 declare::table! {
     handled {
-        Futex(word: Pointer, operation: FutexOperation, value: i32, timeout: Span) {
-            futex(word, operation, value, timeout) => futex::futex;
+        Futex(
+            word: Pointer, operation: FutexOperation, value: i32, timeout: Span, other: Pointer,
+            third: u32,
+        ) {
+            futex(word, operation, value, timeout, other, third) => futex::futex;
         }
         /// `data` is a buffer, an array of `iovec`, a `msghdr` or an array of `mmsghdr`.
         Transfer(
@@ -174,6 +177,10 @@ declare::table! {
         List(fd: Fd, entries: Pointer, room: u32) {
             getdents64(fd, entries, room) => listing::list;
         }
+        ReadLink(folder: Fd, path: Path, target: Pointer, room: i32) {
+            readlink(path, target, room) => proc::read_link;
+            readlinkat(folder, path, target, room) => proc::read_link;
+        }
         SyncFiles(fd: Fd, at: Pointer, length: u64, flags: i32) {
             fsync(fd) => syncs::sync_one;
             fdatasync(fd) => syncs::sync_one;
@@ -234,8 +241,8 @@ declare::table! {
 
         Describe(who: i32, length: u64, answer: Pointer, node: Pointer) {
             getrandom(answer, length) => about::random_bytes;
-            getrusage(who, answer) => about::usage;
-            times(answer) => about::times;
+            getrusage(who, answer) => usage::usage;
+            times(answer) => usage::times;
             sysinfo(answer) => about::memory_and_load;
             getcpu(answer, node) => about::core;
             sched_getaffinity(who, length, answer) => about::affinity;
@@ -256,8 +263,7 @@ declare::table! {
         ioctl dup dup2 dup3 close_range pipe pipe2 socketpair shutdown eventfd eventfd2 epoll_create
         epoll_create1 inotify_init inotify_init1 inotify_add_watch inotify_rm_watch pidfd_open
         // Files.
-        access faccessat faccessat2 getdents getcwd chdir fchdir chroot readlink
-        readlinkat fchmodat2 chown fchown
+        access faccessat faccessat2 getdents getcwd chdir fchdir chroot fchmodat2 chown fchown
         lchown fchownat umask statfs fstatfs readahead sync_file_range getxattr lgetxattr
         fgetxattr setxattr lsetxattr fsetxattr listxattr llistxattr flistxattr removexattr
         lremovexattr fremovexattr mount umount2

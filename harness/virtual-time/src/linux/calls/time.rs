@@ -5,6 +5,7 @@ use syscalls::Sysno;
 use wrack_history::duration::{MICROSECOND, MILLISECOND, SECOND};
 
 use super::table::{ReadClock, Sleep};
+use super::usage::Meter;
 use super::{Caller, DONE, Outcome, Step};
 use crate::linux::host::Clock;
 
@@ -20,7 +21,10 @@ pub fn read_clock(
 ) -> Outcome {
     // Wrack itself gets here only if it waits in a loop.
     caller.machine.now += if caller.is_wrack() { MICROSECOND } else { 0 };
-    let ns = caller.read(Clock::of(clock.0));
+    let ns = match Meter::of(caller, clock)? {
+        Some(meter) => meter.read(&caller.machine.threads),
+        None => caller.read(Clock::of(clock.0)),
+    };
     match number {
         Sysno::clock_gettime => time.put_span(ns, 1).and(DONE),
         Sysno::gettimeofday => time.put_span(ns, MICROSECOND).and(DONE),
@@ -33,6 +37,11 @@ pub fn refuse_to_set(_: &mut Caller<'_>, _: ReadClock) -> Outcome {
 }
 
 pub fn sleep(caller: &mut Caller<'_>, Sleep { clock, flags, time, rest, .. }: Sleep) -> Outcome {
+    match Meter::of(caller, clock)? {
+        Some(Meter::Thread(tid)) if tid == caller.tid => return Err(Errno::INVAL),
+        Some(_) => caller.note_unmodelled("sleeps on a clock of processor time"),
+        None => {}
+    }
     let is_absolute = flags.0 & libc::TIMER_ABSTIME != 0;
     let left_ns = caller.time_left(|caller| {
         Ok(Some(match time.ns()?.ok_or(Errno::FAULT)? {

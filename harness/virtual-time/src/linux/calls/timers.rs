@@ -5,7 +5,6 @@
 
 use std::os::fd::OwnedFd;
 
-use libc::{CLOCK_PROCESS_CPUTIME_ID, CLOCK_THREAD_CPUTIME_ID};
 use rustix::event::PollFlags;
 use rustix::io::{Errno, Result};
 use syscalls::Sysno;
@@ -14,6 +13,7 @@ use wrack_tracee::{Expiry, Tid};
 
 use super::arguments::Fd;
 use super::table::{CreateTimer, IntervalTimer, UseTimer};
+use super::usage::Meter;
 use super::{Caller, DONE, Outcome, Step, is_ready};
 use crate::linux::host::{Clock, Hosts, Time};
 use crate::linux::memory::Pointer;
@@ -32,6 +32,8 @@ struct Timer {
     host: usize,
     /// The clock of its absolute times.
     clock: Clock,
+    /// The processor time that it follows instead. `due` is then a reading of that.
+    meter: Option<Meter>,
     due: Option<Time>,
     every_ns: u64,
     action: Action,
@@ -40,7 +42,8 @@ struct Timer {
 /// How a process refers to a timer.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Name {
-    Interval,
+    /// `ITIMER_REAL`, `ITIMER_VIRTUAL` or `ITIMER_PROF`.
+    Interval(i32),
     Id(i32),
     File(Fd),
 }
@@ -54,7 +57,15 @@ enum Action {
 impl Timer {
     fn due_ns(&self, hosts: &Hosts) -> u64 {
         let host = &hosts[self.host];
-        self.due.filter(|_| !host.is_paused).map_or(NEVER, |due| host.when(due))
+        let due = self.due.filter(|_| !host.is_paused && self.meter.is_none());
+        due.map_or(NEVER, |due| host.when(due))
+    }
+
+    fn is_due(&self, hosts: &Hosts, threads: &Threads, now: u64) -> bool {
+        match self.meter {
+            Some(meter) => self.due.is_some_and(|due| due.ns <= meter.read(threads)),
+            None => self.due_ns(hosts) <= now,
+        }
     }
 }
 
@@ -64,9 +75,10 @@ impl Timers {
     }
 
     pub fn fire(&mut self, hosts: &Hosts, threads: &mut Threads, now: u64) {
-        while let Some(timer) = self.0.iter_mut().find(|timer| timer.due_ns(hosts) <= now) {
+        while let Some(timer) = self.0.iter_mut().find(|timer| timer.is_due(hosts, threads, now)) {
             let Time { clock, ns } = timer.due.expect("it is due");
-            let late_ns = hosts[timer.host].read(clock, now).saturating_sub(ns);
+            let used_ns = timer.meter.map(|meter| meter.read(threads));
+            let late_ns = used_ns.unwrap_or(hosts[timer.host].read(clock, now)).saturating_sub(ns);
             let count = 1 + late_ns.checked_div(timer.every_ns).unwrap_or(0);
             let next = clock.at(ns.saturating_add(count.saturating_mul(timer.every_ns)));
             timer.due = (timer.every_ns > 0).then_some(next);
@@ -86,9 +98,9 @@ impl Timers {
         self.0.retain(|timer| timer.pid != pid);
     }
 
-    /// Only the interval timer is left when a process replaces its program.
+    /// Only the interval timers are left when a process replaces its program.
     pub fn end_program(&mut self, pid: Tid) {
-        self.0.retain(|timer| timer.pid != pid || timer.name == Name::Interval);
+        self.0.retain(|timer| timer.pid != pid || matches!(timer.name, Name::Interval(_)));
     }
 }
 
@@ -103,14 +115,20 @@ fn add(caller: &mut Caller<'_>, name: Name, clock: Clock, action: Action) -> usi
     let (pid, host) = (caller.thread().pid, caller.thread().clock_host());
     let timers = &mut caller.machine.timers.0;
     timers.retain(|timer| (timer.pid, timer.name) != (pid, name));
-    timers.push(Timer { pid, name, host, clock, due: None, every_ns: 0, action });
+    timers.push(Timer { pid, name, host, clock, meter: None, due: None, every_ns: 0, action });
     timers.len() - 1
+}
+
+/// What a clock reads for a timer.
+fn read(caller: &Caller<'_>, place: usize, clock: Clock) -> u64 {
+    let meter = caller.machine.timers.0[place].meter;
+    meter.map_or(caller.read(clock), |meter| meter.read(&caller.machine.threads))
 }
 
 /// The time until a timer expires; 0 if it is not armed.
 fn left_ns(caller: &Caller<'_>, place: usize) -> u64 {
     let due = caller.machine.timers.0[place].due;
-    due.map_or(0, |Time { clock, ns }| ns.saturating_sub(caller.read(clock)).max(1))
+    due.map_or(0, |Time { clock, ns }| ns.saturating_sub(read(caller, place, clock)).max(1))
 }
 
 /// What a timer is set to. Without a first expiry, it is not armed.
@@ -125,7 +143,8 @@ fn arm(
     place: usize,
     Setting { first_ns, every_ns, is_absolute }: Setting,
 ) {
-    let relative = Clock::Monotonic.at(caller.read(Clock::Monotonic).saturating_add(first_ns));
+    let relative =
+        Clock::Monotonic.at(read(caller, place, Clock::Monotonic).saturating_add(first_ns));
     let timer = &mut caller.machine.timers.0[place];
     let due = if is_absolute { timer.clock.at(first_ns) } else { relative };
     (timer.due, timer.every_ns) = ((first_ns > 0).then_some(due), every_ns);
@@ -153,15 +172,25 @@ fn swap(caller: &mut Caller<'_>, place: usize, exchange: Exchange) -> Outcome {
     DONE
 }
 
-/// The position of the interval timer, which is added if it is missing.
-fn interval_timer(caller: &mut Caller<'_>) -> usize {
-    let action = Action::Signal(Expiry { thread: None, signal: libc::SIGALRM, id: 0, value: 0 });
-    find(caller, Name::Interval)
-        .unwrap_or_else(|_| add(caller, Name::Interval, Clock::Monotonic, action))
+/// The position of an interval timer, which is added if it is missing.
+fn interval_timer(caller: &mut Caller<'_>, which: i32) -> Result<usize> {
+    let process = Some(Meter::Process(caller.thread().pid));
+    let (signal, meter) = match which {
+        libc::ITIMER_REAL => (libc::SIGALRM, None),
+        libc::ITIMER_VIRTUAL => (libc::SIGVTALRM, process),
+        libc::ITIMER_PROF => (libc::SIGPROF, process),
+        _ => return Err(Errno::INVAL),
+    };
+    let action = Action::Signal(Expiry { thread: None, signal, id: 0, value: 0 });
+    let name = Name::Interval(which);
+    let place = find(caller, name).unwrap_or_else(|_| add(caller, name, Clock::Monotonic, action));
+    caller.machine.timers.0[place].meter = meter;
+    Ok(place)
 }
 
 pub fn alarm(caller: &mut Caller<'_>, call: IntervalTimer) -> Outcome {
-    let (place, first_ns) = (interval_timer(caller), u64::from(call.seconds) * SECOND);
+    let place = interval_timer(caller, libc::ITIMER_REAL)?;
+    let first_ns = u64::from(call.seconds) * SECOND;
     let left_ns = left_ns(caller, place);
     arm(caller, place, Setting { first_ns, every_ns: 0, is_absolute: false });
     Ok(Step::Return(left_ns.div_ceil(SECOND) as i64))
@@ -169,11 +198,7 @@ pub fn alarm(caller: &mut Caller<'_>, call: IntervalTimer) -> Outcome {
 
 pub fn exchange_interval(caller: &mut Caller<'_>, call: IntervalTimer) -> Outcome {
     let IntervalTimer { which, new, old, .. } = call;
-    if which != libc::ITIMER_REAL {
-        // Programs take no processor time, so timers of it never expire.
-        return old.put(&[0; size_of::<libc::itimerval>()]).and(DONE);
-    }
-    let place = interval_timer(caller);
+    let place = interval_timer(caller, which)?;
     swap(caller, place, Exchange { new, old, unit_ns: MICROSECOND, is_absolute: false })
 }
 
@@ -193,17 +218,17 @@ pub fn create(caller: &mut Caller<'_>, call: CreateTimer) -> Outcome {
         if call.event.is_null() { usual_event } else { call.event.words()? };
     let (signal, how) = (kind as i32, (kind >> 32) as i32);
     let expiry = Expiry { thread: None, signal, id, value };
-    let action = match (call.clock.0, how) {
-        // Negative clocks measure processor time, too.
-        (..0 | CLOCK_PROCESS_CPUTIME_ID | CLOCK_THREAD_CPUTIME_ID, _) => Action::Nothing,
-        (_, libc::SIGEV_NONE) => Action::Nothing,
-        (_, libc::SIGEV_THREAD_ID) => {
+    let meter = Meter::of(caller, call.clock)?;
+    let action = match how {
+        libc::SIGEV_NONE => Action::Nothing,
+        libc::SIGEV_THREAD_ID => {
             Action::Signal(Expiry { thread: Some(sibling(caller, thread as i32)?), ..expiry })
         }
         _ => Action::Signal(expiry),
     };
     call.id.put_int(id.cast_unsigned())?;
-    add(caller, Name::Id(id), Clock::of(call.clock.0), action);
+    let place = add(caller, Name::Id(id), Clock::of(call.clock.0), action);
+    caller.machine.timers.0[place].meter = meter;
     DONE
 }
 

@@ -15,7 +15,7 @@ use super::arguments::MessageFlags;
 use super::sockets::{put_address, read_address};
 use super::stat::kind;
 use super::table::{Splice, Transfer};
-use super::{Caller, Outcome, Step, files, is_ready};
+use super::{Caller, Outcome, Step, files, is_ready, proc};
 use crate::linux::memory::{Buffers, Pointer};
 use crate::linux::net::SocketId;
 
@@ -106,9 +106,8 @@ pub fn receive(caller: &mut Caller<'_>, call: Transfer) -> Outcome {
     let is_random = matches!((major(stat.st_rdev), minor(stat.st_rdev)), (1, 8 | 9));
     match kind(&stat) {
         FileType::CharacterDevice if is_random => return receive_noise(caller, call),
-        FileType::RegularFile | FileType::Directory | FileType::CharacterDevice => {
-            return Ok(Step::Kernel);
-        }
+        FileType::RegularFile => return proc::renew(caller, &file, &stat).and(Ok(Step::Kernel)),
+        FileType::Directory | FileType::CharacterDevice => return Ok(Step::Kernel),
         FileType::Unknown if caller.process().signal_files.iter().any(|(fd, _)| *fd == call.fd) => {
             let is_done =
                 !blocks(&file) || caller.has_readable_signal() || caller.is_interrupted(None);

@@ -21,7 +21,7 @@ fn store(command: &str) -> String {
     )
 }
 
-fn store_in_python() -> String {
+pub(super) fn store_in_python() -> String {
     fs::read_to_string(root().join("harness/benchmarks/virtual/store.py")).unwrap()
 }
 
@@ -39,7 +39,7 @@ fn project(system: &str, python: &str, faults: &str) -> TempDir {
     folder
 }
 
-fn of_python(python: &str, faults: &str) -> TempDir {
+pub(super) fn of_python(python: &str, faults: &str) -> TempDir {
     project(&store("python3 {here}/store.py"), python, faults)
 }
 
@@ -51,7 +51,7 @@ fn fault(kind: &str, settings: &str) -> String {
 
 /// Runs a command as an ordinary user, and checks its exit code and a part of its output.
 #[track_caller]
-fn check(folder: &Path, words: &[&str], code: i32, part: &str) -> Ran {
+pub(super) fn check(folder: &Path, words: &[&str], code: i32, part: &str) -> Ran {
     let ran = run(program(folder, true), words);
     assert!(
         ran.code == code && (ran.out.contains(part) || ran.err.contains(part)),
@@ -63,10 +63,10 @@ fn check(folder: &Path, words: &[&str], code: i32, part: &str) -> Ran {
     ran
 }
 
-const RUN: [&str; 4] = ["run", "./faults.toml", "--system", "system.toml"];
-const RESULT: &str = "wrack-out/faults/reference/0";
+pub(super) const RUN: [&str; 4] = ["run", "./faults.toml", "--system", "system.toml"];
+pub(super) const RESULT: &str = "wrack-out/faults/reference/0";
 
-fn log(folder: &TempDir) -> String {
+pub(super) fn log(folder: &TempDir) -> String {
     fs::read_to_string(folder.path().join(RESULT).join("members/n1.log")).unwrap()
 }
 
@@ -362,11 +362,6 @@ fn what_has_no_model_is_named_and_accuses_no_system() {
         2,
         "calls msgget",
     );
-    let spins = before(
-        "import threading\ndef spin():\n    threading.Event().wait(2)\n    sum(range(1 << 62))\nthreading.Thread(target=spin).start()",
-    );
-    let ran = check(spins.path(), &[&RUN[..], &["--seeds", "0..2"]].concat(), 2, "spins");
-    assert!(ran.out.contains("2 unknown"), "{}", ran.out);
 }
 
 #[test]

@@ -1,0 +1,159 @@
+//! Preempts threads that spin.
+//!
+//! A thread that does not reach a system call is interrupted, and [followed](cycle) step by step.
+//! When that happens differs from run to run, so it leaves no trace unless the thread is in a
+//! cycle. It would then stay there for ever, so every run finds that cycle. The seed picks a point
+//! of it, and there the thread rests while others run.
+
+mod cycle;
+mod symbols;
+
+use std::{fs, io};
+
+use wrack_history::duration::{MICROSECOND, MILLISECOND, SECOND};
+use wrack_tracee::{Registers, Resume, Status, Tid};
+
+use super::machine::Machine;
+use super::watchdog::{SPINS_AFTER, Watchdog};
+use cycle::{Found, Stepper};
+
+/// The most instructions that one look follows, which is the longest cycle that is found.
+const STEPS_MAX: usize = 20_000;
+const STEPS_MIN: usize = 32;
+/// A look follows one instruction for this much real time that the thread has computed. That adds
+/// about a twentieth to a long computation.
+const COMPUTED_NS_PER_STEP: u64 = 400 * MICROSECOND;
+/// A thread rests as long as it has spun before, within these bounds.
+const REST_NS_MIN: u64 = 10 * MICROSECOND;
+const REST_NS_MAX: u64 = 4 * MILLISECOND;
+/// The upper bound is higher for a long cycle, whose steps take real time after each rest.
+const REST_NS_PER_STEP: u64 = 40 * MICROSECOND;
+/// A thread rests after this many emulated instructions without a system call.
+const EMULATED_MAX: u64 = 1_000;
+/// A thread that has made this many system calls without a wait rests after each turn.
+const BUSY_CALLS_MAX: u64 = 50_000;
+const BUSY_REST_NS: u64 = MILLISECOND;
+
+/// How a thread has kept its processor busy.
+#[derive(Default)]
+pub struct Spin {
+    /// The virtual time for which it has rested since its last system call.
+    rested_ns: u64,
+    /// The instructions that were emulated since that call, or since its last rest.
+    emulated: u64,
+    /// The number of instructions in its last cycle.
+    period: usize,
+    /// Whether it rests in that cycle.
+    is_in_cycle: bool,
+    /// Its system calls since it last waited.
+    busy_calls: u64,
+}
+
+impl Spin {
+    pub fn note_call(&mut self) {
+        *self = Self { period: self.period, busy_calls: self.busy_calls + 1, ..Self::default() };
+    }
+
+    pub fn note_wait(&mut self) {
+        self.busy_calls = 0;
+    }
+}
+
+impl Machine {
+    /// Lets a thread of a program run to its next stop. If it spins, it stops with `SIGSTOP` and
+    /// has a stall.
+    ///
+    /// Errors: it does neither.
+    pub(super) fn run_or_preempt(&mut self, tid: Tid, mut signal: i32) -> io::Result<Status> {
+        let mut watchdog = Watchdog::interrupting();
+        // After a rest, it is probably still in its cycle.
+        let mut looks = std::mem::take(&mut self.threads[tid].spin.is_in_cycle);
+        loop {
+            if looks && let Some(status) = self.look(tid, watchdog.computed_ns())? {
+                return Ok(status);
+            }
+            let how = Resume::With(std::mem::take(&mut signal));
+            match self.run_to_stop(tid, how, &mut watchdog)? {
+                status if !watchdog.has_interrupted => return Ok(status),
+                Status::Signal(libc::SIGSTOP) => (looks, watchdog.has_interrupted) = (true, false),
+                // The pending signal would disturb the call, so the thread takes that first.
+                Status::Call => {
+                    let own = tid.registers()?;
+                    let (rip, rax) = (own.rip - 2, own.orig_rax);
+                    tid.set_registers(&Registers { rip, rax, orig_rax: u64::MAX, ..own })?;
+                    looks = false;
+                }
+                status => return Ok(status),
+            }
+        }
+    }
+
+    /// Follows a thread for some instructions, and returns its stop if it has one.
+    fn look(&mut self, tid: Tid, computed_ns: u64) -> io::Result<Option<Status>> {
+        let earned = (computed_ns / COMPUTED_NS_PER_STEP) as usize;
+        let steps = earned.max(self.threads[tid].spin.period).clamp(STEPS_MIN, STEPS_MAX);
+        let mut stepper = Stepper::new(self, tid)?;
+        match stepper.find_cycle(steps)? {
+            Found::Stop(status) => Ok(Some(status)),
+            Found::Cycle { period, steps_to_start } => {
+                // A fixed point could be one at which it has the lock that another thread needs.
+                let host = stepper.machine.threads[tid].host;
+                let point = stepper.machine.hosts[host].chance.below(period as u64) as usize;
+                let stop = stepper.advance((steps_to_start + point) % period)?;
+                drop(stepper);
+                let spin = &mut self.threads[tid].spin;
+                (spin.period, spin.is_in_cycle) = (period, stop.is_none());
+                self.let_spinner_rest(tid, REST_NS_MAX.max(period as u64 * REST_NS_PER_STEP));
+                Ok(stop.or(Some(Status::Signal(libc::SIGSTOP))))
+            }
+            Found::Nothing { .. } if computed_ns < SPINS_AFTER * SECOND => Ok(None),
+            Found::Nothing { outermost } => {
+                drop(stepper);
+                Err(io::Error::other(format!(
+                    "{} spins in {}: it has computed for {SPINS_AFTER} s without a system call, \
+                     and never returns to the same state, at which it could be preempted",
+                    self.name_thread(tid),
+                    symbols::describe(tid, outermost),
+                )))
+            }
+        }
+    }
+
+    /// Counts an instruction that was emulated, so that a loop around `rdtsc` lets others run.
+    pub(super) fn note_emulated(&mut self, tid: Tid) {
+        let thread = &mut self.threads[tid];
+        thread.spin.emulated += u64::from(!thread.is_wrack);
+        if thread.spin.emulated >= EMULATED_MAX {
+            self.let_spinner_rest(tid, REST_NS_MAX);
+        }
+    }
+
+    /// After a full turn: lets time pass for a thread that polls with system calls.
+    pub(super) fn slow_down_if_busy(&mut self, tid: Tid) {
+        if self.threads[tid].spin.busy_calls > BUSY_CALLS_MAX {
+            self.keep_busy(tid, BUSY_REST_NS);
+        }
+    }
+
+    fn let_spinner_rest(&mut self, tid: Tid, rest_ns_max: u64) {
+        let spin = &mut self.threads[tid].spin;
+        let ns = spin.rested_ns.clamp(REST_NS_MIN, rest_ns_max);
+        (spin.rested_ns, spin.emulated) = (spin.rested_ns + ns, 0);
+        self.keep_busy(tid, ns);
+    }
+
+    /// The thread gets no turn for a time, which counts as its processor time.
+    fn keep_busy(&mut self, tid: Tid, ns: u64) {
+        self.threads[tid].stall_end_ns = self.now + ns;
+        self.threads.charge(tid, ns);
+    }
+
+    /// `thread 12 (writer) of mongod on n1`.
+    pub(super) fn name_thread(&mut self, tid: Tid) -> String {
+        let name = fs::read_to_string(format!("/proc/{}/comm", tid.0)).unwrap_or_default();
+        let (id, thread) = (self.threads[tid].own_id(), &self.threads[tid]);
+        let member = thread.host.checked_sub(1).and_then(|index| self.setup.members.get(index));
+        let host = member.map_or("the host of a client", |name| name);
+        format!("thread {id} ({}) of {} on {host}", name.trim(), self.record.program_of(thread))
+    }
+}
