@@ -6,8 +6,10 @@ use std::io;
 use std::net::Ipv4Addr;
 use std::os::fd::AsRawFd;
 
+use nix::ifaddrs::{InterfaceAddress, getifaddrs};
 use nix::libc;
-use nix::net::if_::if_nametoindex;
+use nix::net::if_::{InterfaceFlags, if_nametoindex};
+use nix::sched::{CloneFlags, setns};
 
 use crate::netlink::{Message, Netlink};
 
@@ -18,6 +20,9 @@ const PREFIX: u8 = 16;
 
 /// The largest send buffer of a connection by Linux's default, in bytes.
 const SEND_BUFFER_MAX: usize = 4 << 20;
+
+/// How often a link is checked until it runs: for some seconds, in which no virtual time may pass.
+const LOOKS_MAX: usize = 20_000;
 
 const VETH_INFO_PEER: u16 = 1;
 const LOOPBACK: u32 = 1;
@@ -72,10 +77,30 @@ pub(crate) fn lay(cable: &Cable) -> io::Result<()> {
     add_address(if_nametoindex("eth0")?, cable.address)
 }
 
-/// Gives `lo` a further address, for a host without a cable.
-pub(crate) fn address_loopback(address: Ipv4Addr) -> io::Result<()> {
-    raise_loopback()?;
-    add_address(LOOPBACK, address)
+/// Gives the host of this thread the `eth0` that it would have with a switch, for a supervisor that
+/// carries its packets. On a kernel without cables, `lo` gets its address.
+pub(crate) fn lay_idle(cable: &Cable) -> io::Result<()> {
+    let own = File::open("/proc/thread-self/ns/net")?;
+    match lay(cable) {
+        Err(error) if error.raw_os_error() == Some(libc::EOPNOTSUPP) => {
+            return add_address(LOOPBACK, cable.address);
+        }
+        result => result?,
+    }
+    setns(cable.switch, CloneFlags::CLONE_NEWNET)?;
+    set(&format!("net/ipv6/conf/{}/disable_ipv6", cable.port), "1")?;
+    raise(&cable.port)?;
+    setns(own, CloneFlags::CLONE_NEWNET)?;
+    // The kernel marks a link as running a moment later. No program may see it before that.
+    let is_running = |one: InterfaceAddress| {
+        one.interface_name == "eth0" && one.flags.contains(InterfaceFlags::IFF_RUNNING)
+    };
+    for _ in 0..LOOKS_MAX {
+        if getifaddrs()?.any(is_running) {
+            return Ok(());
+        }
+    }
+    Err(io::Error::other("the interface eth0 does not come up"))
 }
 
 fn add_address(index: u32, address: Ipv4Addr) -> io::Result<()> {

@@ -63,14 +63,16 @@ impl Hosts {
         })
     }
 
-    /// Creates hosts without cables and without a switch, for a supervisor that carries all traffic itself. A member has its
-    /// address on `lo`; clients share the network of this program.
+    /// Creates hosts without a switch, for a supervisor that carries all traffic itself. A member has its address on an
+    /// idle `eth0`; clients share the network of this program.
     ///
     /// Errors: as for [`Hosts::new`].
     pub fn unwired(names: &[SmolStr], servers: usize) -> io::Result<Self> {
         let (plan, network) = plan(names, servers)?;
+        let set = SETS.fetch_add(1, Ordering::Relaxed);
+        let cable = |host| cable_of(host, plan, set, network);
         let of = |host: NodeId| match host.index() < servers {
-            true => in_thread(|| new_network(|| cable::address_loopback(plan.address(host)))),
+            true => in_thread(|| new_network(|| cable::lay_idle(&cable(host)))),
             false => network.try_clone(),
         };
         Ok(Self {
@@ -170,16 +172,16 @@ pub(crate) fn in_thread<T: Send>(work: impl FnOnce() -> io::Result<T> + Send) ->
     thread::scope(|scope| scope.spawn(work).join().expect("the work does not panic"))
 }
 
+/// The cable of a host, to a port whose buffer has no limit.
+fn cable_of(host: NodeId, plan: Plan, set: u32, switch: &File) -> Cable<'_> {
+    let (port, address) = (format!("w{set}.{}", host.0), plan.address(host));
+    Cable { port, switch, hardware: Plan::hardware(host), address, room: usize::MAX }
+}
+
 /// Creates the networks of all hosts. The switch's ends of their cables are in this thread's network namespace.
 fn networks(plan: Plan, set: u32, switch: &File) -> io::Result<(Vec<File>, Vec<Port>)> {
     let room = port::room()?;
-    let cables = plan.ids().map(|host| Cable {
-        port: format!("w{set}.{}", host.0),
-        switch,
-        hardware: Plan::hardware(host),
-        address: plan.address(host),
-        room,
-    });
+    let cables = plan.ids().map(|host| Cable { room, ..cable_of(host, plan, set, switch) });
     let cables: Vec<_> = cables.collect();
     let networks = thread::scope(|scope| {
         let threads = cables.iter().map(|cable| scope.spawn(|| new_network(|| cable::lay(cable))));

@@ -4,6 +4,12 @@
 //! lets a thread wait in the kernel.
 
 mod about;
+mod addresses;
+mod datagrams;
+mod interfaces;
+mod linger;
+mod socket_options;
+mod streams;
 mod arguments;
 mod children;
 mod declare;

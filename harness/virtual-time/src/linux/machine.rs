@@ -144,7 +144,7 @@ impl Machine {
         events.sort_unstable_by_key(|event| event.data.u64());
         for event in events {
             match event.data.u64() {
-                mark if mark >= Net::MARK => self.net.notice(mark, self.now),
+                Net::MARK => self.net.notice_closes(self.now),
                 tid => self.threads.wake(Tid(tid as i32)),
             }
         }

@@ -146,6 +146,16 @@ impl Buffers {
         Ok(bytes)
     }
 
+    /// What follows the first `skipped` bytes.
+    pub fn after(&self, mut skipped: usize) -> Self {
+        let rest = |&(start, size): &(Pointer, usize)| {
+            let from = skipped.min(size);
+            skipped -= from;
+            (start + from as u64, size - from)
+        };
+        Self(self.0.iter().map(rest).collect())
+    }
+
     /// Writes as many of the bytes as fit, and returns their number.
     pub fn scatter(&self, bytes: &[u8]) -> Result<usize> {
         self.0.iter().try_fold(0, |done, &(start, size)| {

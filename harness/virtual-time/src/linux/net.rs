@@ -1,14 +1,14 @@
 //! The network between hosts: TCP and UDP over the links of the simulator.
 //!
-//! The kernel's TCP has timers in real time, so programs get Unix sockets instead. The supervisor
-//! has the other end of each, takes what a program writes, and passes it on when the link says so.
-//! Reading, writing and `epoll` stay with the kernel.
-//!
-//! ```text
-//!   program ─ Unix socket ─▶ supervisor: segments in flight ─ Unix socket ─▶ program
-//! ```
+//! The kernel's TCP has timers in real time, so the supervisor has its own. It copies bytes from and
+//! to the memory of programs. Their descriptors are Unix sockets, which it makes as ready as the
+//! sockets that they stand for ([`bell`]).
 
+mod bell;
+mod options;
+mod ports;
 mod socket;
+mod tables;
 mod tcp;
 mod udp;
 
@@ -20,24 +20,30 @@ use std::os::unix::net::UnixListener;
 use std::path::PathBuf;
 use std::{fs, io};
 
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
+use rustix::event::epoll;
 use rustix::io::{Errno, Result};
 use wrack_history::SmolStr;
 use wrack_history::duration::MICROSECOND;
 use wrack_sim::MessageClass;
 use wrack_sim::chance::{Digest, Noise};
 use wrack_sim::network::{FaultHandle, LinkRule, Network, RuleId, Stop};
+use wrack_tracee::Tid;
 
-pub use socket::{Socket, SocketId};
+pub use options::{Treatment, treatment};
+pub use socket::{Handle, Kind, Setting, Socket, SocketId};
+pub use tcp::{RECEIVE_BYTES, SEND_BYTES, State};
+pub use udp::{Datagram, Envelope, MTU, PACKET_MAX};
 
 use super::host::node_of;
 use super::thread::NEVER;
 use crate::{Segment, Setup};
+use ports::{Addresses, Ports};
 
 /// The folder with the paths of the Unix sockets.
 pub const SOCKETS: &str = "/dev/shm/wrack/sockets";
-/// The latency within a host.
-const LOOPBACK_NS: u64 = 20 * MICROSECOND;
+/// The time after which a rule answers with a reset.
+const REFUSAL_NS: u64 = 20 * MICROSECOND;
 /// The number of bytes of a segment that a trace shows.
 const SHOWN_MAX: usize = 120;
 
@@ -51,6 +57,12 @@ struct Link {
     to: usize,
 }
 
+impl Link {
+    fn reversed(self) -> Self {
+        Self { from: self.to, to: self.from }
+    }
+}
+
 /// What a link does with something that is sent.
 enum Fate {
     /// Each copy arrives at its time.
@@ -62,14 +74,55 @@ enum Fate {
     Refused,
 }
 
+#[derive(Clone)]
+enum Payload {
+    Segment(tcp::Segment),
+    Datagram(Datagram),
+    /// ICMP: no socket has taken this datagram.
+    Unreachable(Datagram),
+}
+
+#[derive(Clone)]
+struct Packet {
+    link: Link,
+    addresses: Addresses,
+    /// That of the server.
+    port: u16,
+    payload: Payload,
+}
+
+impl Packet {
+    /// What a trace shows of it.
+    fn shown(&self) -> Option<&[u8]> {
+        match &self.payload {
+            Payload::Segment(segment) => segment.shown(),
+            Payload::Datagram(datagram) => Some(&datagram.bytes),
+            Payload::Unreachable(_) => None,
+        }
+    }
+}
+
 enum Event {
-    /// The first segments of this end of a connection are due.
-    Arrival(tcp::EndId),
-    /// It sends those again that were lost.
-    Retry(tcp::EndId),
-    /// It finds its connection gone.
-    Break(tcp::EndId, Errno),
-    Datagram(udp::Datagram),
+    Arrival(Packet),
+    /// A rule answers a segment with this reset, which no rule stops.
+    Refusal(Packet),
+    /// A socket sends what its program has written.
+    Push(SocketId),
+    Timer(SocketId),
+}
+
+/// Events are ordered by their times, and then as they were planned.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Due {
+    ns: u64,
+    number: u64,
+}
+
+/// The processes in which `close` stops, and the socket for which each thread waits in it.
+#[derive(Default)]
+pub struct Lingering {
+    pub processes: FxHashSet<Tid>,
+    pub threads: FxHashMap<Tid, SocketId>,
 }
 
 /// A host as the network knows it.
@@ -78,6 +131,8 @@ struct Station {
     address: Option<Ipv4Addr>,
     kind: SmolStr,
     is_dark: bool,
+    /// Whether it has had a connection to itself.
+    talks_to_itself: bool,
     /// The number of ports that it has chosen.
     ports: u16,
     /// Of all that it has sent.
@@ -90,23 +145,26 @@ pub struct Net {
     stations: Vec<Station>,
     refusing: Vec<RuleId>,
     pub touched: Touched,
-    /// By their times, and then in the order in which they were planned.
-    events: BTreeMap<(u64, u64), Event>,
+    events: BTreeMap<Due, Event>,
     planned: u64,
-    held: Vec<(RuleId, Event)>,
+    held: Vec<(RuleId, Packet)>,
     sockets: Vec<Socket>,
     by_inode: FxHashMap<u64, SocketId>,
-    /// The last socket that was bound to each address of a host.
-    bound: BTreeMap<socket::Binding, SocketId>,
-    ends: Vec<tcp::End>,
+    ports: Ports,
+    connections_begun: u64,
+    /// Spreads connections over the sockets that share a port.
+    seed: u64,
+    pub lingering: Lingering,
+    /// The inodes of the sockets that stand for those of `NETLINK_SOCK_DIAG`.
+    pub diagnosing: FxHashSet<u64>,
     /// Contains the paths of the Unix sockets.
     folder: PathBuf,
     /// Accepts the sockets with which programs connect.
     switchboard: UnixListener,
-    readiness: OwnedFd,
+    /// An `epoll` that reports the connections that programs have closed.
+    closes: OwnedFd,
     /// When the run began, and what was sent since then; only if that is traced.
     trace: Option<(Option<u64>, Vec<Segment>)>,
-    buffer: Vec<u8>,
 }
 
 impl Index<SocketId> for Net {
@@ -129,11 +187,13 @@ fn links(hosts: usize, servers: usize, Setup { seed, environment, .. }: &Setup) 
 }
 
 impl Net {
-    /// The descriptors of the network are reported with this number or a greater one.
+    /// `readiness` reports with this number that programs have closed connections.
     pub const MARK: u64 = 1 << 32;
 
     pub fn new(setup: &Setup, readiness: OwnedFd, folder: PathBuf) -> io::Result<Self> {
         fs::create_dir(&folder)?;
+        let closes = epoll::create(epoll::CreateFlags::CLOEXEC)?;
+        epoll::add(readiness, &closes, epoll::EventData::new_u64(Self::MARK), epoll::EventFlags::IN)?;
         Ok(Self {
             links: links(0, 0, setup),
             servers: 0,
@@ -145,13 +205,15 @@ impl Net {
             held: Vec::new(),
             sockets: Vec::new(),
             by_inode: FxHashMap::default(),
-            bound: BTreeMap::new(),
-            ends: Vec::new(),
+            ports: Ports::default(),
+            connections_begun: 0,
+            seed: setup.seed,
+            lingering: Lingering::default(),
+            diagnosing: FxHashSet::default(),
             switchboard: UnixListener::bind(folder.join(tcp::SWITCHBOARD))?,
             folder,
-            readiness,
+            closes,
             trace: setup.is_traced.then(Default::default),
-            buffer: vec![0; tcp::SEGMENT_MAX],
         })
     }
 
@@ -196,6 +258,18 @@ impl Net {
         }
     }
 
+    fn link(&self, from: usize, to: IpAddr) -> Result<Link> {
+        Ok(Link { from, to: self.host_at(from, to)? })
+    }
+
+    /// Whether an address is one of multicast or of broadcast. Hosts share the first half of theirs.
+    pub fn is_for_many(&self, ip: IpAddr) -> bool {
+        let all = |station: &Station| station.address.map(|own| own | Ipv4Addr::new(0, 0, 255, 255));
+        ip.is_multicast()
+            || ip == Ipv4Addr::BROADCAST
+            || self.stations.last().and_then(all).is_some_and(|all| ip == all)
+    }
+
     pub fn add_rule(&mut self, fault: FaultHandle, rule: LinkRule) -> u32 {
         self.links.add_rule(fault, rule).number()
     }
@@ -207,27 +281,72 @@ impl Net {
     pub fn remove_rule(&mut self, rule: u32, now: u64) {
         self.links.remove_rule(RuleId::new(rule));
         let released: Vec<_> = self.held.extract_if(.., |(by, _)| by.number() == rule).collect();
-        released.into_iter().for_each(|(_, event)| self.plan(now, event));
+        released.into_iter().for_each(|(_, packet)| _ = self.plan(now, Event::Arrival(packet)));
     }
 
-    fn plan(&mut self, ns: u64, event: Event) {
+    fn plan(&mut self, ns: u64, event: Event) -> Due {
         self.planned += 1;
-        self.events.insert((ns, self.planned), event);
+        let due = Due { ns, number: self.planned };
+        self.events.insert(due, event);
+        due
     }
 
     pub fn next_ns(&self) -> u64 {
-        self.events.first_key_value().map_or(NEVER, |((ns, _), _)| *ns)
+        self.events.first_key_value().map_or(NEVER, |(due, _)| due.ns)
     }
 
     /// Passes on all that is due.
     pub fn deliver(&mut self, now: u64) {
-        while let Some(due) = self.events.first_entry().filter(|due| due.key().0 <= now) {
+        while let Some(due) = self.events.first_entry().filter(|due| due.key().ns <= now) {
             match due.remove() {
-                Event::Arrival(end) => self.arrive(end, now),
-                Event::Retry(end) => self.retry(end, now),
-                Event::Break(end, error) => self.break_off(end, error),
-                Event::Datagram(datagram) => self.arrive_datagram(datagram),
+                Event::Arrival(packet) => match self.obstacle(packet.link) {
+                    Some(fate) => self.suffer(fate, packet, now),
+                    None => self.arrive(packet, now),
+                },
+                Event::Refusal(packet) => self.arrive(packet, now),
+                Event::Push(id) => self.push(id, now),
+                Event::Timer(id) => self.expire(id, now),
             }
+        }
+    }
+
+    fn send(&mut self, packet: Packet, now: u64) {
+        let fate = self.route(&packet, now);
+        self.suffer(fate, packet, now);
+    }
+
+    fn suffer(&mut self, fate: Fate, packet: Packet, now: u64) {
+        match (fate, &packet.payload) {
+            (Fate::Arrives(times), _) => {
+                let copies = std::iter::repeat_n(packet, times.len());
+                for (ns, copy) in times.into_iter().zip(copies) {
+                    self.plan(ns, Event::Arrival(copy));
+                }
+            }
+            (Fate::Held(rule), _) => self.held.push((rule, packet)),
+            (Fate::Refused, Payload::Segment(segment)) => {
+                let Some(payload) = segment.refusal().map(Payload::Segment) else { return };
+                let (link, addresses) = (packet.link.reversed(), packet.addresses.reversed());
+                let reset = Packet { link, addresses, payload, ..packet };
+                self.plan(now + REFUSAL_NS, Event::Refusal(reset));
+            }
+            (Fate::Lost | Fate::Refused, _) => {}
+        }
+    }
+
+    fn arrive(&mut self, Packet { link, addresses, port, payload }: Packet, now: u64) {
+        let answer = match payload {
+            Payload::Segment(segment) => {
+                self.arrive_segment(link.to, addresses, segment, now).map(Payload::Segment)
+            }
+            Payload::Datagram(datagram) => self
+                .arrive_datagram(link.to, Datagram { arrived_ns: now, ..datagram })
+                .map(Payload::Unreachable),
+            Payload::Unreachable(datagram) => return self.arrive_unreachable(link.to, datagram),
+        };
+        if let Some(payload) = answer {
+            let (link, addresses) = (link.reversed(), addresses.reversed());
+            self.send(Packet { link, addresses, port, payload }, now);
         }
     }
 
@@ -256,12 +375,12 @@ impl Net {
         })
     }
 
-    /// Sends something over a link. `port` is that of the server.
-    fn route(&mut self, link: Link, port: u16, bytes: &[u8], now: u64) -> Fate {
-        let Link { from, to } = link;
-        self.stations[from].digest.push(Digest::of(&bytes));
+    /// Puts a packet on its link.
+    fn route(&mut self, packet: &Packet, now: u64) -> Fate {
+        let (link @ Link { from, to }, port, bytes) = (packet.link, packet.port, packet.shown());
+        bytes.inspect(|bytes| self.stations[from].digest.push(Digest::of(bytes)));
         if from == to {
-            return Fate::Arrives(vec![now + LOOPBACK_NS]);
+            return Fate::Arrives(vec![now]);
         }
         let fate = self.obstacle(link).unwrap_or_else(|| {
             let routed =
@@ -270,7 +389,7 @@ impl Net {
             let times: Vec<u64> = routed.deliveries.iter().map(|(ns, _)| *ns).collect();
             if times.is_empty() { Fate::Lost } else { Fate::Arrives(times) }
         });
-        if let Some((Some(began_ns), segments)) = &mut self.trace {
+        if let (Some((Some(began_ns), segments)), Some(bytes)) = (&mut self.trace, bytes) {
             let shown = |byte: &u8| if byte.is_ascii_graphic() { char::from(*byte) } else { ' ' };
             let text: String = bytes.iter().take(SHOWN_MAX).map(shown).collect();
             let arrival = if let Fate::Arrives(times) = &fate { Some(times[0]) } else { None };

@@ -67,7 +67,7 @@ impl Machine {
             Request::RemoveRule(rule) => self.net.remove_rule(rule, now),
             Request::Pause(node, clock_stops) => self.hosts[host_of(node)].pause(clock_stops, now),
             Request::Resume(node) => {
-                self.net.power_on(host_of(node), now);
+                self.net.power_on(host_of(node));
                 self.change_clock(node, |host| host.resume(now));
             }
             Request::CutPower(fault, node, tail) => self.cut_power(fault, node, tail),
@@ -97,7 +97,7 @@ impl Machine {
         });
         *self.net.touched.entry(fault).or_default() += taken_back.len() as u64;
         self.record.note_power_failure(PowerFailure { ns: self.now, host: node, taken_back });
-        self.net.power_off(host);
+        self.net.power_off(host, self.now);
     }
 
     /// Threads that wait then compute their deadlines again.

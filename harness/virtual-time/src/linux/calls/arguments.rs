@@ -10,7 +10,7 @@ use wrack_history::duration::{MICROSECOND, SECOND};
 
 use super::Caller;
 use super::declare::RawCall;
-use super::sockets::read_address;
+use super::addresses::read_address;
 use crate::linux::memory::Pointer;
 
 /// What a register of a call holds.

@@ -32,6 +32,7 @@ fn milliseconds(timeout_ms: i32) -> Result<Option<u64>> {
 }
 
 pub fn epoll(caller: &mut Caller<'_>, call: Epoll) -> Outcome {
+    caller.notice_closes();
     let left_ns = caller.time_left_of(|| milliseconds(call.timeout_ms))?;
     if caller.thread().is_alerted {
         if caller.is_interrupted(read_set(call.mask)?) {
@@ -70,6 +71,7 @@ impl Poll {
 pub fn poll(caller: &mut Caller<'_>, call: Poll) -> Outcome {
     let files = call.files()?;
     if call.timeout_ms == 0 {
+        caller.notice_closes();
         return Ok(Step::Kernel);
     }
     let left_ns = caller.time_left_of(|| milliseconds(call.timeout_ms))?;
@@ -110,6 +112,7 @@ pub fn select(caller: &mut Caller<'_>, call: Select) -> Outcome {
 
 /// Waits for a descriptor, the timeout or a signal. Then the kernel executes `at_once`.
 fn await_any(caller: &mut Caller<'_>, awaited: Awaited, at_once: impl Arguments) -> Outcome {
+    caller.notice_closes();
     let is_over = awaited.left_ns == 0 || caller.is_interrupted(awaited.mask);
     let copy_if_idle = |(fd, events)| {
         let file = caller.file(fd).ok()?;

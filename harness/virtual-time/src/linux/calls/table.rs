@@ -25,7 +25,7 @@ use super::arguments::{
 use super::declare::{self, Arguments, RawCall};
 use super::{
     Caller, Outcome, Step, about, children, files, futex, listing, names, noise, open, poll, proc,
-    signals, sockets, stat, syncs, time, timers, times, transfer, usage,
+    signals, sockets, stat, syncs, time, timers, times, transfer, usage, interfaces, linger, socket_options,
 };
 use crate::linux::memory::Pointer;
 
@@ -37,16 +37,20 @@ declare::table! {
         ) {
             futex(word, operation, value, timeout, other, third) => futex::futex;
         }
+        /// It stops only for the filter of `linger::stop_at_close`.
+        Close(fd: Fd) {
+            close(fd) if fd is OneOf(&[]) => linger::close;
+        }
         /// `data` is a buffer, an array of `iovec`, a `msghdr` or an array of `mmsghdr`.
         Transfer(
             fd: Fd, data: Pointer, count: u64, offset: u64, flags: MessageFlags,
-            to: Address, to_length: u32, from: Pointer, from_length: Pointer,
+            to: Address, to_length: u32, from: Pointer, from_length: Pointer, timeout: Span,
         ) {
             read(fd, data, count) => transfer::receive;
             readv(fd, data, count) => transfer::receive;
             recvfrom(fd, data, count, flags, from, from_length) => transfer::receive;
             recvmsg(fd, data, flags) => transfer::receive;
-            recvmmsg(fd, data, count, flags) => transfer::receive;
+            recvmmsg(fd, data, count, flags, timeout) => transfer::receive;
             write(fd, data, count) => transfer::send;
             writev(fd, data, count) => transfer::send;
             pwrite64(fd, data, count, offset) => transfer::send;
@@ -114,10 +118,11 @@ declare::table! {
         CreateSocket(family: Family, kind: SocketKind, protocol: i32) {
             socket(family, kind, protocol) => sockets::create;
         }
-        SetAddress(fd: Fd, address: Address, length: u32, backlog: i32) {
+        SetAddress(fd: Fd, address: Address, length: u32, backlog: i32, how: i32) {
             bind(fd, address, length) => sockets::bind;
             listen(fd, backlog) => sockets::listen;
             connect(fd, address, length) => sockets::connect;
+            shutdown(fd, how) => sockets::shut;
         }
         GetAddress(fd: Fd, address: Pointer, length: Pointer, flags: SocketKind) {
             accept(fd, address, length) => sockets::accept;
@@ -126,10 +131,14 @@ declare::table! {
             getpeername(fd, address, length) => sockets::name;
         }
         SocketOption(fd: Fd, level: Level, name: i32, value: Pointer, length: u32, room: Pointer) {
-            getsockopt(fd, level, name, value, room) => sockets::get_option;
+            getsockopt(fd, level, name, value, room) => socket_options::get;
             // Clients set these two before each request, and the kernel keeps them.
             setsockopt(fd, level, name, value, length)
-                if name is NoneOf(&[SO_RCVTIMEO, SO_SNDTIMEO]) => sockets::set_option;
+                if name is NoneOf(&[SO_RCVTIMEO, SO_SNDTIMEO]) => socket_options::set;
+        }
+        Device(fd: Fd, request: i32, argument: Pointer) {
+            ioctl(fd, request, argument) if request is OneOf(interfaces::REQUESTS)
+                => interfaces::control;
         }
 
         Open(folder: Fd, path: Path, flags: OpenFlags, mode: Mode) {
@@ -254,13 +263,13 @@ declare::table! {
 
     native {
         // Frequent ones.
-        close epoll_ctl rt_sigprocmask rt_sigreturn rt_sigaction getpid gettid lseek
+        epoll_ctl rt_sigprocmask rt_sigreturn rt_sigaction getpid gettid lseek
         madvise brk munmap mprotect
         // Memory.
         mremap mincore mlock mlock2 munlock mlockall munlockall membarrier memfd_create mbind
         get_mempolicy set_mempolicy shmget shmat shmdt shmctl semget semctl
         // Descriptors.
-        ioctl dup dup2 dup3 close_range pipe pipe2 socketpair shutdown eventfd eventfd2 epoll_create
+        dup dup2 dup3 close_range pipe pipe2 socketpair eventfd eventfd2 epoll_create
         epoll_create1 inotify_init inotify_init1 inotify_add_watch inotify_rm_watch pidfd_open
         // Files.
         access faccessat faccessat2 getdents getcwd chdir fchdir chroot fchmodat2 chown fchown

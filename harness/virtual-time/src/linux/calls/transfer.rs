@@ -8,40 +8,45 @@ use rustix::event::PollFlags;
 use rustix::fs::{FileType, OFlags, fcntl_getfl, fstat, major, minor};
 use rustix::io::{Errno, Result, ioctl_fionread};
 use rustix::net::sockopt::{self, Timeout};
-use rustix::net::{SendFlags, SocketType};
+use rustix::net::{RecvFlags, SendFlags, SocketType};
 use syscalls::Sysno;
 
 use super::arguments::MessageFlags;
-use super::sockets::{put_address, read_address};
+use super::addresses::put_address;
+use super::sockets::find;
 use super::stat::kind;
 use super::table::{Splice, Transfer};
-use super::{Caller, Outcome, Step, files, is_ready, proc};
+use super::{Caller, DONE, Outcome, Step, datagrams, interfaces, streams, files, is_ready, proc};
 use crate::linux::memory::{Buffers, Pointer};
-use crate::linux::net::SocketId;
+use crate::linux::net::Handle;
 
 /// A writable pipe takes this many bytes without waiting, and a writable socket that many.
-const PIPE_BYTES: usize = libc::PIPE_BUF;
+pub const PIPE_BYTES: usize = libc::PIPE_BUF;
 const SOCKET_BYTES: usize = 32 << 10;
-/// The longest payload of UDP.
-const DATAGRAM_MAX: usize = 65_507;
 
 /// What a call reads or writes.
 pub struct Message {
     pub buffers: Buffers,
     /// The address of the other side, its length if the call sends, and otherwise the place of
     /// that.
-    address: Pointer,
-    length: u32,
+    pub address: Pointer,
+    pub length: u32,
     length_at: Pointer,
     has_control: bool,
 }
 
 impl Transfer {
-    fn has(&self, flag: i32) -> bool {
+    pub fn has(&self, flag: i32) -> bool {
         self.flags.0 & flag != 0
     }
 
-    fn blocks(&self, file: &OwnedFd) -> bool {
+    /// Errors: it names an offset, which a socket does not have.
+    fn without_offset(self) -> Result<Self> {
+        let is_placed = matches!(self.number, Sysno::pwrite64 | Sysno::pwritev | Sysno::pread64 | Sysno::preadv);
+        if is_placed { Err(Errno::SPIPE) } else { Ok(self) }
+    }
+
+    pub fn blocks(&self, file: &OwnedFd) -> bool {
         !self.has(libc::MSG_DONTWAIT) && blocks(file)
     }
 
@@ -60,7 +65,7 @@ impl Transfer {
     }
 
     /// The result after one message of this length.
-    fn finish(&self, length: usize) -> Outcome {
+    pub fn finish(&self, length: usize) -> Outcome {
         if matches!(self.number, Sysno::sendmmsg | Sysno::recvmmsg) {
             (self.data + offset_of!(mmsghdr, msg_len) as u64).put_int(length as u32)?;
             return Ok(Step::Return(1));
@@ -70,6 +75,10 @@ impl Transfer {
 }
 
 impl Message {
+    pub fn put_sender(&self, address: &[u8]) -> Result<()> {
+        put_address(self.address, self.length_at, address)
+    }
+
     fn of_header(header: Pointer) -> Result<Self> {
         let [address, length, buffers, count, _, control_length] = header.words()?;
         Ok(Self {
@@ -116,14 +125,10 @@ pub fn receive(caller: &mut Caller<'_>, call: Transfer) -> Outcome {
         _ => {}
     }
     if let Some(id) = caller.net().socket_of(&stat) {
-        let socket = &mut caller.net()[id];
-        if socket.is_datagram {
-            return receive_datagram(caller, call, file, id);
-        } else if socket.error.is_some() && ioctl_fionread(&file)? == 0 {
-            socket.take_error(&file)?;
-        } else if socket.peer.is_none() {
-            return Err(Errno::NOTCONN);
-        }
+        caller.notice_closes();
+        let is_datagram = caller.net()[id].kind.is_datagram;
+        let receive = if is_datagram { datagrams::receive } else { streams::receive };
+        return receive(caller, call.without_offset()?, Handle { id, file });
     }
     if call.blocks(&file) { receive_blocking(caller, call, file) } else { Ok(Step::Kernel) }
 }
@@ -135,42 +140,45 @@ fn receive_noise(caller: &mut Caller<'_>, call: Transfer) -> Outcome {
 }
 
 fn receive_blocking(caller: &mut Caller<'_>, call: Transfer, file: OwnedFd) -> Outcome {
+    let wants_all = call.has(libc::MSG_WAITALL) && sockopt::socket_type(&file) == Ok(SocketType::STREAM);
+    let is_plain = || Ok::<_, Errno>(!call.has(libc::MSG_PEEK) && !call.message()?.has_control);
+    if wants_all && is_plain()? {
+        return receive_in_parts(caller, call, file);
+    }
     if !is_ready(&file, PollFlags::IN) {
         return await_file(caller, file, PollFlags::IN);
     }
-    let lacks_some = call.has(libc::MSG_WAITALL)
+    let lacks_some = wants_all
         && (ioctl_fionread(&file)? as usize) < call.message()?.buffers.length().min(SOCKET_BYTES);
     if lacks_some && !is_ready(&file, PollFlags::RDHUP) {
         return Ok(Step::Retry);
     }
-    // More than a socket holds arrives in parts, as after a signal.
-    if call.number == Sysno::recvmmsg || call.number == Sysno::recvfrom && call.flags.0 != 0 {
+    if call.number == Sysno::recvmmsg || call.flags.0 != 0 {
         let flags = MessageFlags(call.flags.0 | libc::MSG_DONTWAIT);
         return caller.execute(Transfer { flags, ..call }).map(Step::Return);
     }
     Ok(Step::Kernel)
 }
 
-fn receive_datagram(
-    caller: &mut Caller<'_>,
-    call: Transfer,
-    file: OwnedFd,
-    id: SocketId,
-) -> Outcome {
-    let (from, bytes) = match caller.net().receive_datagram(id, &file, call.has(libc::MSG_PEEK)) {
-        Some(datagram) => datagram?,
-        None if call.blocks(&file) => return await_file(caller, file, PollFlags::IN),
-        None => return Err(Errno::AGAIN),
+/// Fills the buffers from a Unix socket, which may hold less than that.
+fn receive_in_parts(caller: &mut Caller<'_>, call: Transfer, file: OwnedFd) -> Outcome {
+    let (message, mut done) = (call.message()?, caller.wait().written);
+    let mut part = vec![0; SOCKET_BYTES];
+    let stopped = loop {
+        let room = &mut part[..SOCKET_BYTES.min(message.buffers.length() - done)];
+        match rustix::net::recv(&file, &mut *room, RecvFlags::DONTWAIT) {
+            Ok((length @ 1.., _)) => done += message.buffers.after(done).scatter(&room[..length])?,
+            Err(Errno::AGAIN) if !room.is_empty() => break await_file(caller, file, PollFlags::IN),
+            Ok(_) | Err(Errno::AGAIN) => break DONE,
+            Err(error) => break Err(error),
+        }
     };
-    let message = call.message()?;
-    let length = message.buffers.scatter(&bytes)?;
-    put_address(message.address, message.length_at, from, &caller.net()[id])?;
-    if matches!(call.number, Sysno::recvmsg | Sysno::recvmmsg) {
-        // It has no control messages, and these flags.
-        let flags = if length < bytes.len() { libc::MSG_TRUNC as u64 } else { 0 };
-        (call.data + offset_of!(msghdr, msg_controllen) as u64).put_words(&[0, flags])?;
+    caller.wait().written = done;
+    match stopped {
+        Ok(Step::Wait) => stopped,
+        Ok(Step::Kernel) | Err(_) if done == 0 => stopped,
+        _ => message.put_sender(&[]).and(call.put_control(&[], 0)).and(call.finish(done)),
     }
-    call.finish(if call.has(libc::MSG_TRUNC) { bytes.len() } else { length })
 }
 
 pub fn send(caller: &mut Caller<'_>, call: Transfer) -> Outcome {
@@ -182,15 +190,12 @@ pub fn send(caller: &mut Caller<'_>, call: Transfer) -> Outcome {
         _ => {}
     }
     if let Some(id) = caller.net().socket_of(&stat) {
-        let socket = &mut caller.net()[id];
-        socket.take_error(&file)?;
-        if socket.is_datagram {
-            return send_datagram(caller, call, id);
-        }
-        let to = socket.peer.ok_or(Errno::NOTCONN)?;
-        if caller.machine.try_trap_before_send(caller.tid, to.ip()) {
-            return Ok(Step::Retry);
-        }
+        caller.notice_closes();
+        let send = if caller.net()[id].kind.is_datagram { datagrams::send } else { streams::send };
+        return send(caller, call.without_offset()?, Handle { id, file });
+    }
+    if kind(&stat) == FileType::Socket && caller.net().diagnosing.contains(&stat.st_ino) {
+        return interfaces::refuse_diagnosis(call, &file);
     }
     if !call.blocks(&file) {
         return Ok(Step::Kernel);
@@ -205,22 +210,6 @@ pub fn send(caller: &mut Caller<'_>, call: Transfer) -> Outcome {
         true => Ok(Step::Kernel),
         false => await_file(caller, file, PollFlags::OUT),
     }
-}
-
-fn send_datagram(caller: &mut Caller<'_>, call: Transfer, id: SocketId) -> Outcome {
-    let (Message { buffers, address, length, .. }, now) = (call.message()?, caller.machine.now);
-    let to = match address.is_null() {
-        true => caller.net()[id].peer.ok_or(Errno::DESTADDRREQ)?,
-        false => read_address(address, length)?,
-    };
-    if caller.machine.try_trap_before_send(caller.tid, to.ip()) {
-        return Ok(Step::Retry);
-    }
-    if buffers.length() > DATAGRAM_MAX {
-        return Err(Errno::MSGSIZE);
-    }
-    caller.net().send_datagram(id, to, buffers.gather(0, DATAGRAM_MAX)?, now)?;
-    call.finish(buffers.length())
 }
 
 /// Writes more than a pipe or socket takes at once.
@@ -244,6 +233,15 @@ fn send_in_parts(caller: &mut Caller<'_>, call: Transfer, file: OwnedFd, is_pipe
 
 /// `sendfile` and `splice`, which may copy less than was asked for.
 pub fn splice(caller: &mut Caller<'_>, mut call: Splice) -> Outcome {
+    for (fd, is_source) in [(call.from, true), (call.to, false)] {
+        let Some(handle) = find(caller, fd)? else { continue };
+        if caller.net()[handle.id].kind.is_datagram {
+            caller.note_unmodelled(&format!("calls {} with a socket of UDP", call.number));
+            return Err(Errno::INVAL);
+        }
+        let splice = if is_source { streams::splice_from } else { streams::splice_into };
+        return splice(caller, call, handle);
+    }
     for (fd, events) in [(call.from, PollFlags::IN), (call.to, PollFlags::OUT)] {
         let file = caller.file(fd)?;
         let stat = fstat(&file)?;

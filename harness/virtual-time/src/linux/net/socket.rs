@@ -1,128 +1,115 @@
-//! Sockets with their addresses and options. Sources: ip(7), ipv6(7), socket(7).
+//! Sockets, and the Unix sockets that stand for them. Source: socket(7).
 
-use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::fd::OwnedFd;
-use std::os::unix::net::UnixDatagram;
 use std::path::PathBuf;
 
 use rustix::fs::{FileType, Stat, fstat};
 use rustix::io::{Errno, Result};
-use rustix::net::{SocketAddrUnix, sockopt};
+use rustix::net::{AddressFamily, SocketFlags, SocketType, socket_with, sockopt};
 
-use super::Net;
-use super::udp::Mail;
-use crate::linux::memory::word;
+use super::bell::Bell;
+use super::options::{Name, Options, Shape};
+use super::tcp::{Backlog, Connection};
+use super::udp::Mailbox;
+use super::{Due, Net};
 
-/// The size of the buffers of all sockets, whatever this machine's default is.
-pub(super) const BUFFER_BYTES: usize = 128 << 10;
-/// The ports that a host chooses itself.
-const CHOSEN: std::ops::Range<u16> = 32_768..61_000;
+pub(super) const OWN_FLAGS: SocketFlags = SocketFlags::NONBLOCK.union(SocketFlags::CLOEXEC);
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SocketId(pub(super) usize);
 
-/// A host, whether it is for datagrams, a port and an address.
-pub(super) type Binding = (usize, bool, u16, IpAddr);
+/// A socket, with a copy of the descriptor by which a program has named it in its current call.
+pub struct Handle {
+    pub id: SocketId,
+    pub file: OwnedFd,
+}
 
-/// A socket as its program knows it.
-#[derive(Clone, Default)]
-pub struct Socket {
-    pub host: usize,
+/// What a program asks of `socket`.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub struct Kind {
     pub is_datagram: bool,
     pub is_v6: bool,
-    pub local: Option<SocketAddr>,
-    /// The address that `bind` gave it.
-    pub bound_ip: Option<IpAddr>,
+}
+
+#[derive(Default)]
+pub struct Socket {
+    pub host: usize,
+    pub kind: Kind,
+    pub(super) local: Option<SocketAddr>,
+    /// The address that it was bound to, with the port 0 if the host chose that.
+    pub(super) bound: Option<SocketAddr>,
     pub peer: Option<SocketAddr>,
-    pub is_connecting: bool,
-    /// Whether a `connect` has returned its success.
-    pub was_reported: bool,
     /// What its next call returns.
     pub error: Option<Errno>,
-    /// By their levels and names.
-    pub options: BTreeMap<(i32, i32), Vec<u8>>,
-    /// The sockets that `accept` will return.
-    pub backlog: VecDeque<SocketId>,
-    /// The datagrams or errors that have arrived.
-    pub inbox: VecDeque<Mail>,
+    pub options: Options,
+    /// The device and the inode of its Unix socket, once a program has that.
+    pub(super) inode: Option<(u64, u64)>,
+    pub(super) bell: Option<Bell>,
+    /// Whether its Unix socket has connected or listened, which it can do only once.
+    pub is_spent: bool,
+    pub connection: Option<Box<Connection>>,
+    /// Whether a `connect` or an `accept` has returned that connection.
+    pub was_reported: bool,
+    /// The socket that has answered the request for it.
+    pub(super) listener: Option<SocketId>,
+    /// The event of its timer.
+    pub(super) timer: Option<Due>,
+    /// Present while it listens.
+    pub backlog: Option<Backlog>,
+    pub mailbox: Mailbox,
 }
 
 impl fmt::Display for Socket {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}", if self.is_datagram { "udp" } else { "tcp" }, self.name())?;
+        write!(f, "{} {}", if self.kind.is_datagram { "udp" } else { "tcp" }, self.name())?;
         self.peer.map_or(Ok(()), |peer| write!(f, " to {peer}"))
     }
 }
 
 impl Socket {
-    /// Errors: its error, which is then forgotten.
-    pub fn take_error(&mut self, file: &OwnedFd) -> Result<()> {
-        let Some(error) = self.error.take() else { return Ok(()) };
-        // The Unix socket has one of its own if the supervisor left bytes unread.
-        let _ = sockopt::socket_error(file);
-        Err(error)
+    /// The address that stands for all of its family.
+    pub(super) fn any_address(&self) -> SocketAddr {
+        let (four, six) = (Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into());
+        SocketAddr::new(if self.kind.is_v6 { six } else { four }, 0)
     }
 
     /// Its own address.
     pub fn name(&self) -> SocketAddr {
-        let any =
-            if self.is_v6 { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() };
-        self.local.unwrap_or(SocketAddr::new(any, 0))
+        self.local.unwrap_or(self.any_address())
     }
 
-    /// The value of an option.
-    pub fn option(&self, level: i32, name: i32) -> Vec<u8> {
-        let usual = match (level, name, self.options.get(&(level, name))) {
-            (libc::IPPROTO_IP, libc::IP_OPTIONS, _) => return Vec::new(),
-            (_, _, Some(value)) => return value.clone(),
-            (libc::SOL_SOCKET, libc::SO_LINGER, _) => return vec![0; 8],
-            (libc::SOL_SOCKET, libc::SO_DOMAIN, _) if self.is_v6 => libc::AF_INET6,
-            (libc::SOL_SOCKET, libc::SO_DOMAIN, _) => libc::AF_INET,
-            (libc::SOL_SOCKET, libc::SO_PROTOCOL, _) if self.is_datagram => libc::IPPROTO_UDP,
-            (libc::SOL_SOCKET, libc::SO_PROTOCOL, _) => libc::IPPROTO_TCP,
-            (libc::SOL_SOCKET, libc::SO_SNDBUF | libc::SO_RCVBUF, _) => BUFFER_BYTES as i32,
-            (libc::IPPROTO_TCP, libc::TCP_KEEPIDLE, _) => 7_200,
-            (libc::IPPROTO_TCP, libc::TCP_MAXSEG, _) => 1_448,
-            _ => 0,
-        };
-        usual.to_ne_bytes().into()
+    /// Forgets its peer, and the address that it has got for that.
+    pub(super) fn return_to_bound_address(&mut self) {
+        let both = self.bound.zip(self.local);
+        self.local = both.map(|(bound, local)| SocketAddr::new(bound.ip(), local.port()));
+        self.peer = None;
     }
 
-    /// The value of an option, as a number.
-    pub(super) fn number(&self, level: i32, name: i32) -> u64 {
-        word(&self.option(level, name))
-    }
-
-    /// Whether its address includes this one.
-    fn covers(&self, ip: IpAddr) -> bool {
-        match self.name().ip() {
-            IpAddr::V6(Ipv6Addr::UNSPECIFIED) => {
-                ip.is_ipv6() || self.number(libc::IPPROTO_IPV6, libc::IPV6_V6ONLY) == 0
-            }
-            IpAddr::V4(Ipv4Addr::UNSPECIFIED) => ip.is_ipv4(),
-            own => own == ip,
+    /// Whether it can have or reach an address of this family.
+    pub(super) fn speaks(&self, ip: IpAddr) -> bool {
+        match ip {
+            IpAddr::V4(_) => !self.options.is_on((libc::IPPROTO_IPV6, libc::IPV6_V6ONLY)),
+            IpAddr::V6(_) => self.kind.is_v6,
         }
     }
 }
 
+/// Creates a Unix socket of the supervisor.
+pub(super) fn own_socket(kind: SocketType) -> Result<OwnedFd> {
+    socket_with(AddressFamily::UNIX, kind, OWN_FLAGS, None)
+}
+
 impl Net {
-    /// Where the supervisor reaches a socket that listens or receives datagrams.
+    /// Where the supervisor reaches a socket that is bound.
     pub(super) fn path(&self, id: SocketId) -> PathBuf {
         self.folder.join(id.0.to_string())
     }
 
-    fn bind_to_path(&self, id: SocketId, file: &OwnedFd) -> Result<()> {
-        rustix::net::bind(file, &SocketAddrUnix::new(self.path(id))?)
-    }
-
-    /// Whether a program still has it. A stream socket that exists refuses datagrams with another
-    /// error.
-    fn is_open(&self, id: SocketId) -> bool {
-        let reached = UnixDatagram::unbound().and_then(|probe| probe.connect(self.path(id)));
-        let code = reached.err().and_then(|error| error.raw_os_error());
-        code.is_none_or(|code| code == libc::EPROTOTYPE)
+    /// Whether a Unix socket with this path belongs to the network.
+    pub fn has_path(&self, path: &str) -> bool {
+        std::path::Path::new(path).starts_with(&self.folder)
     }
 
     pub fn socket_of(&self, stat: &Stat) -> Option<SocketId> {
@@ -136,100 +123,55 @@ impl Net {
     }
 
     /// Notes the Unix socket that a program has got for a socket.
-    pub(super) fn attach(&mut self, id: SocketId, file: &OwnedFd) -> Result<()> {
-        self.by_inode.insert(fstat(file)?.st_ino, id);
-        // The kernel doubles it.
-        sockopt::set_socket_send_buffer_size(file, BUFFER_BYTES / 2)
-    }
-
-    pub fn open(&mut self, socket: Socket, file: &OwnedFd) -> Result<()> {
-        let id = self.add(socket);
-        self.attach(id, file)?;
-        if self[id].is_datagram { self.bind_to_path(id, file) } else { Ok(()) }
-    }
-
-    pub fn bind(&mut self, id: SocketId, file: &OwnedFd, address: SocketAddr) -> Result<()> {
-        if self[id].local.is_some() {
-            return Err(Errno::INVAL);
-        }
-        if self.host_at(self[id].host, address.ip()) != Ok(self[id].host) {
-            return Err(Errno::ADDRNOTAVAIL);
-        }
-        self.take_address(id, address)?;
-        self[id].bound_ip = Some(address.ip());
-        if self[id].is_datagram { Ok(()) } else { self.bind_to_path(id, file) }
-    }
-
-    pub fn listen(&mut self, id: SocketId, file: &OwnedFd) -> Result<()> {
-        if self[id].local.is_some() { Ok(()) } else { self.bind(id, file, self[id].name()) }
-    }
-
-    /// The sockets of a host that are bound to a port, and still open.
-    fn bound_to(
-        &self,
-        host: usize,
-        is_datagram: bool,
-        port: u16,
-    ) -> impl Iterator<Item = SocketId> {
-        let first = (host, is_datagram, port, IpAddr::V4(Ipv4Addr::UNSPECIFIED));
-        let all = self.bound.range(first..).take_while(move |((other, kind, at, _), _)| {
-            (*other, *kind, *at) == (host, is_datagram, port)
-        });
-        all.map(|(_, id)| *id).filter(|id| self.is_open(*id))
-    }
-
-    /// The socket that receives what is sent to an address of a host.
-    pub(super) fn receiver(
-        &self,
-        host: usize,
-        is_datagram: bool,
-        address: SocketAddr,
-    ) -> Option<SocketId> {
-        self.bound_to(host, is_datagram, address.port()).find(|id| self[*id].covers(address.ip()))
-    }
-
-    /// Gives a socket an address; with the port 0, a free port.
-    pub(super) fn take_address(&mut self, id: SocketId, mut address: SocketAddr) -> Result<()> {
-        let Socket { host, is_datagram, .. } = self[id];
-        if address.port() == 0 {
-            address.set_port(self.free_port(host, is_datagram));
-        }
-        let wanted = Socket { local: Some(address), ..self[id].clone() };
-        let shares = |socket: &Socket| socket.number(libc::SOL_SOCKET, libc::SO_REUSEPORT) != 0;
-        let collides = |other: &Socket| {
-            (other.covers(address.ip()) || wanted.covers(other.name().ip()))
-                && !(shares(other) && shares(&wanted))
-        };
-        if self.bound_to(host, is_datagram, address.port()).any(|other| collides(&self[other])) {
-            return Err(Errno::ADDRINUSE);
-        }
-        self[id] = wanted;
-        self.bound.insert((host, is_datagram, address.port(), address.ip()), id);
+    pub(super) fn attach(&mut self, Handle { id, file }: &Handle) -> Result<()> {
+        let Stat { st_dev, st_ino, .. } = fstat(file)?;
+        self.by_inode.insert(st_ino, *id);
+        self[*id].inode = Some((st_dev, st_ino));
         Ok(())
     }
 
-    pub(super) fn free_port(&mut self, host: usize, is_datagram: bool) -> u16 {
-        loop {
-            let station = &mut self.stations[host];
-            station.ports = (station.ports + 1) % (CHOSEN.end - CHOSEN.start);
-            let port = CHOSEN.start + station.ports;
-            if self.bound_to(host, is_datagram, port).next().is_none() {
-                return port;
-            }
-        }
+    /// Creates the socket for which this new Unix socket stands.
+    pub fn open(&mut self, host: usize, kind: Kind, file: OwnedFd) -> Result<Handle> {
+        let handle = Handle { id: self.add(Socket { host, kind, ..Socket::default() }), file };
+        self.attach(&handle).and(Ok(handle))
     }
 
-    /// The addresses of the sender and of the receiver, if a socket sends to `to`.
-    pub(super) fn addresses(&self, id: SocketId, mut to: SocketAddr) -> [SocketAddr; 2] {
-        if to.ip().is_unspecified() {
-            let (four, six) = (Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into());
-            to.set_ip(if to.is_ipv4() { four } else { six });
-        }
-        let mut from = self[id].name();
-        if from.ip().is_unspecified() {
-            let own = self.stations[self[id].host].address.filter(|_| !to.ip().is_loopback());
-            from.set_ip(own.map_or(to.ip(), IpAddr::V4));
-        }
-        [from, to]
+    /// Gives a socket that is spent a new Unix socket.
+    pub fn renew(&mut self, handle: &Handle) -> Result<()> {
+        (self[handle.id].is_spent, self[handle.id].bell) = (false, None);
+        self.attach(handle)?;
+        if self[handle.id].bound.is_some() { self.bind_to_path(handle) } else { Ok(()) }
     }
+
+    /// Errors: the error of the socket, which is then forgotten.
+    pub fn take_error(&mut self, handle: &Handle) -> Result<()> {
+        let Some(error) = self[handle.id].error.take() else { return Ok(()) };
+        if self[handle.id].kind.is_datagram {
+            self.renew_fuse(handle);
+        } else {
+            let _ = sockopt::socket_error(&handle.file);
+        }
+        Err(error)
+    }
+
+    pub fn set_option(&mut self, handle: &Handle, option: Setting<'_>, now: u64) -> Result<()> {
+        let (Setting { name, shape, bytes }, socket) = (option, &mut self[handle.id]);
+        if name == (libc::IPPROTO_IPV6, libc::IPV6_V6ONLY) && socket.local.is_some() {
+            return Err(Errno::INVAL);
+        }
+        socket.options.set(name, shape, bytes)?;
+        match socket.kind.is_datagram {
+            true if name == (libc::IPPROTO_UDP, libc::UDP_CORK) => self.uncork(handle.id, now),
+            true => {}
+            false => self.apply_options(handle, now),
+        }
+        Ok(())
+    }
+}
+
+/// A value for an option.
+pub struct Setting<'a> {
+    pub name: Name,
+    pub shape: Shape,
+    pub bytes: &'a [u8],
 }

@@ -1,355 +1,398 @@
-//! TCP: connections, their order, back-pressure, retransmissions and resets. Sources: RFC 9293,
-//! tcp(7).
-//!
-//! Acknowledgements are not sent: a sender knows which of its segments were lost, and sends them
-//! again after its timeout.
+//! TCP: connects the calls of programs and the packets of links to the state machine of each
+//! [`Connection`]. Sources: RFC 9293, tcp(7); `af_inet.c` of Linux.
+
+mod connection;
+mod queues;
+mod segment;
+mod settings;
+mod timers;
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::os::fd::OwnedFd;
 
-use rustix::event::epoll::{self, EventData, EventFlags};
+use rustix::event::{PollFlags, Timespec, epoll};
 use rustix::io::{Errno, Result};
-use rustix::net::{
-    AddressFamily, RecvFlags, SendFlags, Shutdown, SocketAddrUnix, SocketFlags, SocketType, recv,
-    send, socket_with, sockopt,
-};
-use wrack_history::duration::{MILLISECOND, SECOND};
+use rustix::net::{Shutdown, SocketAddrUnix, SocketType};
 
-use super::socket::BUFFER_BYTES;
-use super::{Event, Fate, Link, Net, Socket, SocketId};
+pub use connection::{Connection, State};
+pub(super) use segment::Segment;
+pub use settings::{RECEIVE_BYTES, SEND_BYTES};
+
+use super::bell::Bell;
+use super::ports::{Addresses, Port};
+use super::socket::{OWN_FLAGS, own_socket};
+use super::{Event, Handle, Net, Packet, Payload, Socket, SocketId};
+use crate::linux::thread::NEVER;
+use segment::{Content, NUMBERS};
+use settings::Settings;
 
 pub(super) const SWITCHBOARD: &str = "switchboard";
-pub(super) const SEGMENT_MAX: usize = 64 << 10;
-/// The most bytes in flight in one direction.
-const WINDOW: usize = 1 << 20;
-/// A socket with so many unsent bytes is not writable. They stand in it until its connection is
-/// made.
-const PLUG: usize = BUFFER_BYTES / 4 + 1_024;
-/// The first timeout of a retransmission, and the number of retransmissions until a connection is
-/// given up; each doubles the timeout. These are the defaults of Linux.
-const RETRIES: (u64, u32) = (200 * MILLISECOND, 15);
-const RETRIES_OF_OPENING: (u64, u32) = (SECOND, 6);
-const TIMEOUT_MAX_NS: u64 = 120 * SECOND;
-const OWN_FLAGS: SocketFlags = SocketFlags::NONBLOCK.union(SocketFlags::CLOEXEC);
-const WATCHED: EventFlags = EventFlags::IN.union(EventFlags::RDHUP).union(EventFlags::ET);
+/// `somaxconn`.
+const BACKLOG_MAX: u32 = 4_096;
 
-/// The two ends of a connection have the numbers 2n and 2n + 1. The first one has opened it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct EndId(usize);
-
-impl EndId {
-    fn other(self) -> Self {
-        Self(self.0 ^ 1)
-    }
-}
-
-enum Segment {
-    Open,
-    Accept,
-    Data(Vec<u8>),
-    Close,
-    Reset,
-}
-
-impl Segment {
-    fn data_length(&self) -> usize {
-        if let Self::Data(bytes) = self { bytes.len() } else { 0 }
-    }
-
-    fn bytes(&self) -> &[u8] {
-        match self {
-            Self::Open => b"(connect)",
-            Self::Accept => b"(accept)",
-            Self::Data(bytes) => bytes,
-            Self::Close => b"(close)",
-            Self::Reset => b"(reset)",
-        }
-    }
-}
-
+/// The connections that `accept` will return.
 #[derive(Default)]
-pub(super) struct End {
-    host: usize,
-    socket: Option<SocketId>,
-    /// The port of the server.
-    port: u16,
-    /// The supervisor's side of the Unix socket, while the connection exists here.
-    file: Option<OwnedFd>,
-    /// What it has sent, with the times of arrival; none for a segment that must be sent again.
-    flight: VecDeque<(Segment, Option<u64>)>,
-    /// The bytes of data in it.
-    flying: usize,
-    /// The number of retransmissions since something arrived, and whether it waits for the next
-    /// one.
-    retries: u32,
-    is_retrying: bool,
-    has_closed: bool,
-    has_heard_close: bool,
+pub struct Backlog {
+    pub waiting: VecDeque<SocketId>,
+    /// It holds one more than this.
+    pub length: usize,
 }
 
-impl Net {
-    fn end(&mut self, id: EndId) -> &mut End {
-        &mut self.ends[id.0]
-    }
-
-    fn link(&self, id: EndId) -> Link {
-        Link { from: self.ends[id.0].host, to: self.ends[id.other().0].host }
-    }
-
-    fn socket_at(&mut self, id: EndId) -> Option<&mut Socket> {
-        self.ends[id.0].socket.map(|socket| &mut self[socket])
-    }
-
-    fn plug_in(&mut self, id: EndId, socket: SocketId, file: OwnedFd) -> Result<()> {
-        sockopt::set_socket_send_buffer_size(&file, BUFFER_BYTES / 2)?;
-        epoll::add(&self.readiness, &file, EventData::new_u64(Self::MARK + id.0 as u64), WATCHED)?;
-        (self.end(id).socket, self.end(id).file) = (Some(socket), Some(file));
-        Ok(())
-    }
-
-    pub fn connect(
-        &mut self,
-        id: SocketId,
-        file: &OwnedFd,
-        to: SocketAddr,
-        now: u64,
-    ) -> Result<()> {
-        let (from, other) = (self[id].host, self.host_at(self[id].host, to.ip())?);
-        rustix::net::connect(file, &SocketAddrUnix::new(self.folder.join(SWITCHBOARD))?)?;
-        let own = rustix::net::accept_with(&self.switchboard, OWN_FLAGS)?;
-        send(file, &self.buffer[..PLUG], SendFlags::DONTWAIT)?;
-        let [mut local, peer] = self.addresses(id, to);
-        if local.port() == 0 {
-            local.set_port(self.free_port(from, false));
+impl Socket {
+    pub fn state(&self) -> State {
+        match &self.connection {
+            Some(connection) => connection.state,
+            None if self.backlog.is_some() => State::Listen,
+            None if self.kind.is_datagram && self.peer.is_some() => State::Established,
+            None => State::Closed,
         }
-        (self[id].local, self[id].peer, self[id].is_connecting) = (Some(local), Some(peer), true);
-        let end = EndId(self.ends.len());
-        self.ends.extend([from, other].map(|host| End { host, port: to.port(), ..End::default() }));
-        self.plug_in(end, id, own)?;
-        self.send(end, Segment::Open, now);
+    }
+
+    /// What its connection is found by.
+    fn key(&self) -> Option<(Port, Addresses)> {
+        let addresses = Addresses { from: self.local?, to: self.peer? };
+        Some((self.port(addresses.from.port()), addresses))
+    }
+
+    fn has_room_in_backlog(&self) -> bool {
+        self.backlog.as_ref().is_some_and(|backlog| backlog.waiting.len() <= backlog.length)
+    }
+
+    /// Makes its Unix socket as ready as it is. One that is not accepted yet shows nothing.
+    fn show(&mut self, file: Option<&OwnedFd>) {
+        match (&self.connection, &mut self.bell) {
+            _ if self.inode.is_none() => {}
+            _ if self.error.is_some() => self.bell = None,
+            (Some(connection), Some(bell)) => bell.show(connection.readiness(), file),
+            _ => {}
+        }
+    }
+}
+
+/// The calls of programs.
+impl Net {
+    pub fn listen(&mut self, handle: &Handle, length: u32, now: u64) -> Result<()> {
+        let id = handle.id;
+        if self[id].connection.is_some() {
+            return Err(Errno::INVAL);
+        }
+        self.bind_anywhere(handle, now)?;
+        if self[id].backlog.is_none() {
+            self.check_free(id, self[id].name())?;
+            rustix::net::listen(&handle.file, BACKLOG_MAX as i32)?;
+        }
+        self[id].is_spent = true;
+        self[id].backlog.get_or_insert_default().length = length.min(BACKLOG_MAX) as usize;
         Ok(())
+    }
+
+    pub fn connect(&mut self, handle: &Handle, to: SocketAddr, now: u64) -> Result<()> {
+        self.notice_closes(now);
+        let (id, switchboard) = (handle.id, SocketAddrUnix::new(self.folder.join(SWITCHBOARD))?);
+        let addresses = self.choose_addresses(id, to, now)?;
+        rustix::net::connect(&handle.file, &switchboard)?;
+        self.plug_in(id, rustix::net::accept_with(&self.switchboard, OWN_FLAGS)?)?;
+        Bell::set_fuse(&handle.file)?;
+        (self[id].is_spent, self[id].error) = (true, None);
+        self.begin_connection(id, addresses, None, now);
+        self.conclude(handle, now);
+        Ok(())
+    }
+
+    /// A connection in `TIME_WAIT` gives way to one with its addresses if the program has chosen
+    /// the port, and on `lo`. Source: `tcp_twsk_unique`.
+    fn choose_addresses(&mut self, id: SocketId, to: SocketAddr, now: u64) -> Result<Addresses> {
+        let (Addresses { from, to }, is_bound) = (self.addresses(id, to)?, self[id].bound.is_some());
+        let at = |port: Port| Addresses { from: SocketAddr::new(from.ip(), port.number), to };
+        let is_free = |net: &mut Self, port| {
+            net.ports.connected.get(&(port, at(port))).is_none_or(|old| {
+                net[*old].state() == State::TimeWait && (is_bound || to.ip().is_loopback())
+            })
+        };
+        let number = match is_bound {
+            true => Some(from.port()),
+            false => self.choose_port(id, |net, port| at(port).from != to && is_free(net, port)),
+        };
+        let port = number.map(|number| self[id].port(number));
+        let port = port.filter(|port| is_free(self, *port)).ok_or(Errno::ADDRNOTAVAIL)?;
+        if let Some(&old) = self.ports.connected.get(&(port, at(port))) {
+            self.change(old, now, |connection| connection.end(State::Closed));
+        }
+        Ok(at(port))
+    }
+
+    /// Ends the connection of a socket, which can then connect again. Source: `tcp_disconnect`.
+    pub fn disconnect(&mut self, handle: &Handle, now: u64) {
+        self.change(handle.id, now, |connection| connection.abort(Errno::CONNRESET, now));
+        self.deliver(now);
+        let socket = &mut self[handle.id];
+        socket.return_to_bound_address();
+        (socket.connection, socket.was_reported) = (None, false);
     }
 
     /// Returns the socket for which `accept` has returned this descriptor.
-    pub fn accept(&mut self, listener: SocketId, file: &OwnedFd) -> Result<SocketId> {
-        let id = self[listener].backlog.pop_front().ok_or(Errno::CONNABORTED)?;
-        self.attach(id, file).map(|()| id)
+    pub fn accept(&mut self, listener: SocketId, file: OwnedFd) -> Result<Handle> {
+        let id = self[listener].backlog.as_mut().and_then(|backlog| backlog.waiting.pop_front());
+        let handle = Handle { id: id.ok_or(Errno::CONNABORTED)?, file };
+        self.attach(&handle)?;
+        Bell::set_fuse(&handle.file)?;
+        self[handle.id].show(Some(&handle.file));
+        Ok(handle)
     }
 
-    /// A descriptor of the supervisor has become readable or writable.
-    pub fn notice(&mut self, mark: u64, now: u64) {
-        let id = EndId((mark - Self::MARK) as usize);
-        self.collect(id, now);
-        self.arrive(id.other(), now);
+    /// Queues bytes for which the connection has room. Those for another host leave after the turn
+    /// of the thread, together with its further writes.
+    pub fn write(&mut self, handle: &Handle, bytes: &[u8], now: u64) {
+        let Some(connection) = &mut self[handle.id].connection else { return };
+        let is_first = connection.outgoing.unsent() == 0;
+        connection.write(bytes, now);
+        if self.is_local(handle.id) {
+            return self.conclude(handle, now);
+        }
+        self[handle.id].show(Some(&handle.file));
+        if is_first {
+            self.plan(now, Event::Push(handle.id));
+        }
     }
 
-    /// Sends what the program at an end has written, as far as the window permits.
-    fn collect(&mut self, id: EndId, now: u64) {
-        if self.socket_at(id).is_some_and(|socket| socket.is_connecting) {
+    /// The program has read so many bytes.
+    pub fn consume(&mut self, handle: &Handle, length: usize, now: u64) {
+        let Some(connection) = &mut self[handle.id].connection else { return };
+        connection.consume(length, now);
+        match connection.outbox.is_empty() {
+            true => self[handle.id].show(Some(&handle.file)),
+            false => self.conclude(handle, now),
+        }
+    }
+
+    pub fn shut(&mut self, handle: &Handle, how: Shutdown, now: u64) -> Result<()> {
+        match (self[handle.id].state(), &mut self[handle.id].connection) {
+            (State::Listen, _) if how == Shutdown::Write => {}
+            (State::Listen, _) => self.stop_listening(handle, now)?,
+            (State::SynSent, _) => self.disconnect(handle, now),
+            (State::Closed | State::TimeWait, _) | (_, None) => return Err(Errno::NOTCONN),
+            (_, Some(connection)) => {
+                if how != Shutdown::Write {
+                    connection.shut_for_reading();
+                }
+                if how != Shutdown::Read {
+                    connection.shut_for_writing(now);
+                }
+                self.conclude(handle, now);
+            }
+        }
+        Ok(())
+    }
+
+    fn stop_listening(&mut self, handle: &Handle, now: u64) -> Result<()> {
+        for id in self[handle.id].backlog.take().unwrap_or_default().waiting {
+            self.close(id, now);
+        }
+        self.deliver(now);
+        rustix::net::shutdown(&handle.file, Shutdown::Both)
+    }
+
+    pub(super) fn apply_options(&mut self, handle: &Handle, now: u64) {
+        let Socket { connection: Some(connection), options, .. } = &mut self[handle.id] else {
             return;
+        };
+        connection.change_settings(Settings::of(options), now);
+        self.conclude(handle, now);
+    }
+
+    /// Closes the connections whose Unix sockets have lost their last descriptor.
+    pub fn notice_closes(&mut self, now: u64) {
+        let mut events = Vec::new();
+        while events.len() == events.capacity() {
+            events.reserve(16);
+            let room = rustix::buffer::spare_capacity(&mut events);
+            let _ = epoll::wait(&self.closes, room, Some(&Timespec::default()));
         }
-        // The value 1 is `{ l_onoff: 1, l_linger: 0 }`.
-        let lingers = |socket: &Socket| socket.number(libc::SOL_SOCKET, libc::SO_LINGER) != 1;
-        while let End { file: Some(file), has_closed: false, flying: 0..WINDOW, .. } =
-            &self.ends[id.0]
-        {
-            match recv(file, &mut self.buffer[..], RecvFlags::DONTWAIT) {
-                Err(Errno::AGAIN) => return,
-                Ok((length @ 1.., _)) => {
-                    self.send(id, Segment::Data(self.buffer[..length].to_vec()), now)
-                }
-                Ok(_) if self.socket_at(id).is_some_and(|socket| lingers(socket)) => {
-                    self.end(id).has_closed = true;
-                    self.send(id, Segment::Close, now);
-                    self.release(id);
-                }
-                // It has closed the socket with bytes unread, or without lingering.
-                _ => self.reset(id, now),
+        // Processes that are killed together close their descriptors in any order.
+        events.sort_unstable_by_key(|event| event.data.u64());
+        for &epoll::Event { data, flags, .. } in &events {
+            let id = SocketId(data.u64() as usize);
+            let has_error = flags.contains(epoll::EventFlags::ERR);
+            if self[id].bell.as_ref().is_some_and(|bell| has_error || !bell.has_hung_up()) {
+                self.close(id, now);
             }
+        }
+        if !events.is_empty() {
+            self.deliver(now);
         }
     }
 
-    fn release(&mut self, id: EndId) {
-        let end = self.end(id);
-        if end.has_closed && end.has_heard_close {
-            end.file = None;
+    /// Within a host, the next call already sees a `close`.
+    pub fn notice_closes_within(&mut self, host: usize, now: u64) {
+        if self.stations[host].talks_to_itself {
+            self.notice_closes(now);
         }
     }
 
-    fn reset(&mut self, id: EndId, now: u64) {
-        self.end(id).file = None;
-        self.send(id, Segment::Reset, now);
+    fn close(&mut self, id: SocketId, now: u64) {
+        let is_accepted = self[id].inode.is_some();
+        self[id].bell = None;
+        self.change(id, now, |connection| {
+            if !is_accepted {
+                connection.abort(Errno::CONNRESET, now);
+            }
+            connection.close(now);
+        });
     }
 
-    /// Ends the connection at this end, without a word to the other.
-    pub(super) fn break_off(&mut self, id: EndId, error: Errno) {
-        let end = self.end(id);
-        let is_news = end.file.take().is_some() && !end.has_heard_close;
-        (end.flight, end.flying) = Default::default();
-        if let Some(socket) = self.socket_at(id).filter(|_| is_news) {
-            let was_connecting = std::mem::take(&mut socket.is_connecting);
-            let is_refused = was_connecting && error == Errno::CONNRESET;
-            socket.error = Some(if is_refused { Errno::CONNREFUSED } else { error });
-            socket.peer = socket.peer.filter(|_| !was_connecting);
+    /// Ends a call of a program. What it has sent within its host arrives before it returns.
+    fn conclude(&mut self, handle: &Handle, now: u64) {
+        self[handle.id].show(Some(&handle.file));
+        self.change(handle.id, now, |_| {});
+        if self.is_local(handle.id) {
+            self.deliver(now);
         }
     }
 
-    fn send(&mut self, id: EndId, segment: Segment, now: u64) {
-        let end = self.end(id);
-        end.flying += segment.data_length();
-        end.flight.push_back((segment, None));
-        if !end.is_retrying {
-            self.transmit(id, self.ends[id.0].flight.len() - 1, now);
+    pub fn is_local(&self, id: SocketId) -> bool {
+        let Socket { host, peer, .. } = self[id];
+        peer.is_some_and(|peer| self.host_at(host, peer.ip()) == Ok(host))
+    }
+}
+
+/// The events of the network.
+impl Net {
+    /// Gives a socket its bell, whose hang-up tells that the program has closed it.
+    fn plug_in(&mut self, id: SocketId, own: OwnedFd) -> Result<()> {
+        let mark = epoll::EventData::new_u64(id.0 as u64);
+        epoll::add(&self.closes, &own, mark, epoll::EventFlags::ET)?;
+        self[id].bell = Some(Bell::new(own));
+        Ok(())
+    }
+
+    fn begin_connection(
+        &mut self,
+        id: SocketId,
+        addresses: Addresses,
+        request: Option<&Segment>,
+        now: u64,
+    ) {
+        self.connections_begun += 1;
+        let (first, socket) = (self.connections_begun * NUMBERS, &mut self[id]);
+        let connection = Connection::new(first, request, Settings::of(&socket.options), now);
+        (socket.local, socket.peer) = (Some(addresses.from), Some(addresses.to));
+        socket.connection = Some(Box::new(connection));
+        let port = socket.port(addresses.from.port());
+        self.ports.connected.insert((port, addresses), id);
+        self.stations[port.host].talks_to_itself |= self.is_local(id);
+    }
+
+    /// Lets a connection act. Then its segments leave, its timer is set, and its program sees how
+    /// ready it is.
+    fn change(&mut self, id: SocketId, now: u64, act: impl FnOnce(&mut Connection)) {
+        let socket = &mut self[id];
+        let (Some(key), Some(connection)) = (socket.key(), &mut socket.connection) else { return };
+        let (had_arrived, before) = (connection.incoming.total, connection.state);
+        act(connection);
+        connection.push(now);
+        let (segments, due_ns) = (std::mem::take(&mut connection.outbox), connection.due_ns());
+        let has_ended = connection.state == State::Closed && before != State::Closed;
+        let is_news = connection.incoming.total > had_arrived
+            && connection.readiness().contains(PollFlags::IN);
+        socket.error = connection.failure.take().or(socket.error);
+        socket.bell.iter_mut().filter(|_| is_news).for_each(Bell::ring);
+        socket.show(None);
+        let (host, addresses, is_server) = (socket.host, key.1, socket.listener.is_some());
+        if has_ended {
+            self.ports.connected.remove(&key);
+        }
+        self.set_timer(id, due_ns);
+        let port = if is_server { addresses.from.port() } else { addresses.to.port() };
+        let Ok(link) = self.link(host, addresses.to.ip()) else { return };
+        for segment in segments {
+            self.send(Packet { link, addresses, port, payload: Payload::Segment(segment) }, now);
         }
     }
 
-    /// Puts a segment of the flight on the link.
-    fn transmit(&mut self, id: EndId, place: usize, now: u64) {
-        let segment = std::mem::replace(&mut self.end(id).flight[place].0, Segment::Reset);
-        let fate = self.route(self.link(id), self.ends[id.0].port, segment.bytes(), now);
-        self.end(id).flight[place].0 = segment;
-        self.suffer(id, place, fate, now);
-    }
-
-    fn suffer(&mut self, id: EndId, place: usize, fate: Fate, now: u64) {
-        let end = self.end(id);
-        let (segment, arrives_ns) = &mut end.flight[place];
-        *arrives_ns = None;
-        if let Fate::Arrives(times) = fate {
-            *arrives_ns = Some(times[0]);
-            return self.plan(times[0], Event::Arrival(id));
-        }
-        let (first_ns, retries_max) =
-            if let Segment::Open = segment { RETRIES_OF_OPENING } else { RETRIES };
-        let (retries, was_retrying) = (end.retries, std::mem::replace(&mut end.is_retrying, true));
-        let due_ns = now + (first_ns << retries).min(TIMEOUT_MAX_NS);
-        match fate {
-            _ if was_retrying => {}
-            Fate::Held(rule) => self.held.push((rule, Event::Retry(id))),
-            Fate::Refused => {
-                self.plan(now + super::LOOPBACK_NS, Event::Break(id, Errno::CONNRESET))
-            }
-            _ if retries >= retries_max => self.plan(due_ns, Event::Break(id, Errno::TIMEDOUT)),
-            _ => self.plan(due_ns, Event::Retry(id)),
+    fn set_timer(&mut self, id: SocketId, due_ns: u64) {
+        if self[id].timer.map_or(NEVER, |timer| timer.ns) != due_ns {
+            self[id].timer.take().map(|old| self.events.remove(&old));
+            self[id].timer = (due_ns != NEVER).then(|| self.plan(due_ns, Event::Timer(id)));
         }
     }
 
-    pub(super) fn retry(&mut self, id: EndId, now: u64) {
-        (self.end(id).is_retrying, self.end(id).retries) = (false, self.ends[id.0].retries + 1);
-        for place in 0..self.ends[id.0].flight.len() {
-            if self.ends[id.0].flight[place].1.is_none() && !self.ends[id.0].is_retrying {
-                self.transmit(id, place, now);
-            }
-        }
+    pub(super) fn push(&mut self, id: SocketId, now: u64) {
+        self.change(id, now, |_| {});
     }
 
-    /// Hands over the segments of an end that are due, in their order.
-    pub(super) fn arrive(&mut self, id: EndId, now: u64) {
-        let was_full = self.ends[id.0].flying >= WINDOW;
-        while matches!(self.ends[id.0].flight.front(), Some((_, Some(ns))) if *ns <= now) {
-            if let Some(fate) = self.obstacle(self.link(id)) {
-                return self.suffer(id, 0, fate, now);
-            }
-            let (segment, _) = self.end(id).flight.pop_front().expect("it is due");
-            if let Some(rest) = self.hand_over(id.other(), segment, now) {
-                let is_opening = matches!(rest, Segment::Open);
-                self.end(id).flight.push_front((rest, Some(now)));
-                if is_opening {
-                    self.suffer(id, 0, Fate::Lost, now);
-                }
-                break;
-            }
-            self.end(id).retries = 0;
-        }
-        if was_full {
-            self.collect(id, now);
-        }
+    pub(super) fn expire(&mut self, id: SocketId, now: u64) {
+        self[id].timer = None;
+        self.change(id, now, |connection| connection.expire(now));
     }
 
-    /// Gives a segment to the end that receives it. Returns what finds no room there.
-    fn hand_over(&mut self, id: EndId, segment: Segment, now: u64) -> Option<Segment> {
-        let file = self.ends[id.0].file.as_ref();
-        match (segment, file) {
-            (Segment::Open, _) => match self.admit(id) {
-                Ok(()) => self.send(id, Segment::Accept, now),
-                Err(Errno::AGAIN) => return Some(Segment::Open),
-                Err(_) => self.reset(id, now),
-            },
-            (Segment::Reset, _) => self.break_off(id, Errno::CONNRESET),
-            (Segment::Accept, Some(file)) => {
-                let _ = recv(file, &mut self.buffer[..PLUG], RecvFlags::DONTWAIT);
-                self.socket_at(id)?.is_connecting = false;
-                self.collect(id, now);
+    /// A segment has reached a host. Returns the answer if no socket takes it.
+    pub(super) fn arrive_segment(
+        &mut self,
+        host: usize,
+        addresses: Addresses,
+        segment: Segment,
+        now: u64,
+    ) -> Option<Segment> {
+        let port = Port { host, is_datagram: false, number: addresses.to.port() };
+        if let Some(&id) = self.ports.connected.get(&(port, addresses.reversed())) {
+            if !(segment.is_request() && self[id].state() == State::TimeWait) {
+                self.hand_over(id, segment, now);
+                return None;
             }
-            (Segment::Close, Some(file)) => {
-                let _ = rustix::net::shutdown(file, Shutdown::Write);
-                self.end(id).has_heard_close = true;
-                self.release(id);
-            }
-            (Segment::Data(mut bytes), Some(file)) => {
-                let result = send(file, &bytes, SendFlags::DONTWAIT | SendFlags::NOSIGNAL);
-                let taken = result
-                    .unwrap_or_else(|error| if error == Errno::AGAIN { 0 } else { bytes.len() });
-                if taken < bytes.len() {
-                    let mark = EventData::new_u64(Self::MARK + id.0 as u64);
-                    let _ = epoll::modify(&self.readiness, file, mark, WATCHED | EventFlags::OUT);
-                } else if result.is_err() {
-                    // What the program wrote before it closed the socket comes first.
-                    self.collect(id, now);
-                    self.reset(id, now);
-                }
-                self.end(id.other()).flying -= taken;
-                bytes.drain(..taken);
-                return (!bytes.is_empty()).then_some(Segment::Data(bytes));
-            }
-            (segment, None) => {
-                self.end(id.other()).flying -= segment.data_length();
-                self.reset(id, now);
-            }
+            self.change(id, now, |connection| connection.end(State::Closed));
+        }
+        let listener = segment.is_request().then(|| self.receiver(port, addresses)).flatten();
+        let Some(listener) = listener else { return segment.refusal() };
+        if self[listener].has_room_in_backlog() {
+            let (kind, options) = (self[listener].kind, self[listener].options.clone());
+            let listener = Some(listener);
+            let socket = Socket { host, kind, options, listener, ..Socket::default() };
+            let id = self.add(Socket { was_reported: true, is_spent: true, ..socket });
+            self.begin_connection(id, addresses.reversed(), Some(&segment), now);
+            self.push(id, now);
         }
         None
     }
 
-    /// Puts a new connection into the backlog of the socket that listens for it.
-    fn admit(&mut self, id: EndId) -> Result<()> {
-        let Socket { local, peer, .. } = *self.socket_at(id.other()).ok_or(Errno::CONNREFUSED)?;
-        let listener = peer
-            .and_then(|to| self.receiver(self.ends[id.0].host, false, to))
-            .ok_or(Errno::CONNREFUSED)?;
-        let own = socket_with(AddressFamily::UNIX, SocketType::STREAM, OWN_FLAGS, None)?;
+    fn hand_over(&mut self, id: SocketId, segment: Segment, now: u64) {
+        if let Socket { listener: Some(listener), connection: Some(connection), .. } = &self[id]
+            && connection.is_completed_by(&segment)
+        {
+            let is_deferred = segment.content == Content::Nothing && now < connection.deferred_ns();
+            match if is_deferred { Err(Errno::AGAIN) } else { self.admit(id, *listener) } {
+                Ok(()) => {}
+                Err(Errno::AGAIN) => return,
+                Err(_) => return self.close(id, now),
+            }
+        }
+        self.change(id, now, |connection| connection.receive(segment, now));
+    }
+
+    /// Puts a connection into the backlog of its listener.
+    fn admit(&mut self, id: SocketId, listener: SocketId) -> Result<()> {
+        if self[listener].backlog.is_some() && !self[listener].has_room_in_backlog() {
+            return Err(Errno::AGAIN);
+        }
+        let own = own_socket(SocketType::STREAM)?;
         rustix::net::connect(&own, &SocketAddrUnix::new(self.path(listener))?)?;
-        let like = Socket { backlog: VecDeque::new(), ..self[listener].clone() };
-        let socket = self.add(Socket { local: peer, peer: local, ..like });
-        self[listener].backlog.push_back(socket);
-        self.plug_in(id, socket, own)
+        self[listener].backlog.as_mut().ok_or(Errno::CONNREFUSED)?.waiting.push_back(id);
+        self.plug_in(id, own)
     }
 
-    /// A host without power answers nothing, and its connections end without a word.
-    pub fn power_off(&mut self, host: usize) {
+    /// A host without power answers nothing, and forgets its connections without a word. Its peers
+    /// find them gone when they send something, or by their keep-alive.
+    pub fn power_off(&mut self, host: usize, now: u64) {
+        self.deliver(now);
         self.stations[host].is_dark = true;
-        for id in (0..self.ends.len()).map(EndId) {
-            if self.ends[id.0].host == host {
-                self.break_off(id, Errno::CONNRESET);
-            }
+        let all = self.ports.connected.values().copied();
+        for id in all.filter(|id| self[*id].host == host).collect::<Vec<_>>() {
+            self.change(id, now, |connection| connection.fail(Errno::CONNRESET));
         }
     }
 
-    /// Others find their connections gone when they send something, or by their keep-alive.
-    pub fn power_on(&mut self, host: usize, now: u64) {
-        if !std::mem::take(&mut self.stations[host].is_dark) {
-            return;
-        }
-        for id in (0..self.ends.len()).map(EndId) {
-            let is_orphan = self.link(id).to == host && self.ends[id.0].file.is_some();
-            if let Some(socket) = self.socket_at(id).filter(|_| is_orphan)
-                && !socket.is_connecting
-                && socket.number(libc::SOL_SOCKET, libc::SO_KEEPALIVE) != 0
-            {
-                let idle_ns = socket.number(libc::IPPROTO_TCP, libc::TCP_KEEPIDLE) * SECOND;
-                self.plan(now + idle_ns, Event::Break(id, Errno::CONNRESET));
-            }
-        }
+    pub fn power_on(&mut self, host: usize) {
+        self.stations[host].is_dark = false;
     }
 }
 
