@@ -193,7 +193,12 @@ impl Net {
     pub fn new(setup: &Setup, readiness: OwnedFd, folder: PathBuf) -> io::Result<Self> {
         fs::create_dir(&folder)?;
         let closes = epoll::create(epoll::CreateFlags::CLOEXEC)?;
-        epoll::add(readiness, &closes, epoll::EventData::new_u64(Self::MARK), epoll::EventFlags::IN)?;
+        epoll::add(
+            readiness,
+            &closes,
+            epoll::EventData::new_u64(Self::MARK),
+            epoll::EventFlags::IN,
+        )?;
         Ok(Self {
             links: links(0, 0, setup),
             servers: 0,
@@ -264,7 +269,8 @@ impl Net {
 
     /// Whether an address is one of multicast or of broadcast. Hosts share the first half of theirs.
     pub fn is_for_many(&self, ip: IpAddr) -> bool {
-        let all = |station: &Station| station.address.map(|own| own | Ipv4Addr::new(0, 0, 255, 255));
+        let all =
+            |station: &Station| station.address.map(|own| own | Ipv4Addr::new(0, 0, 255, 255));
         ip.is_multicast()
             || ip == Ipv4Addr::BROADCAST
             || self.stations.last().and_then(all).is_some_and(|all| ip == all)

@@ -20,7 +20,9 @@ pub fn family_at(at: Pointer, length: u32) -> Result<i32> {
 pub fn read_address(at: Pointer, length: u32) -> Result<SocketAddr> {
     let (family, bytes) = (family_at(at, length)?, at.bytes(length.min(LENGTH_V6) as usize)?);
     let ip = match family {
-        libc::AF_INET if length >= LENGTH_V4 => bytes[4..].first_chunk::<4>().map(|ip| (*ip).into()),
+        libc::AF_INET if length >= LENGTH_V4 => {
+            bytes[4..].first_chunk::<4>().map(|ip| (*ip).into())
+        }
         libc::AF_INET6 if length >= LENGTH_V6 => bytes.last_chunk::<16>().map(|ip| (*ip).into()),
         libc::AF_INET | libc::AF_INET6 => None,
         _ => return Err(Errno::AFNOSUPPORT),

@@ -9,8 +9,8 @@ use syscalls::Sysno;
 use wrack_history::duration::{MICROSECOND, SECOND};
 
 use super::Caller;
-use super::declare::RawCall;
 use super::addresses::read_address;
+use super::declare::RawCall;
 use crate::linux::memory::Pointer;
 
 /// What a register of a call holds.

@@ -186,13 +186,22 @@ fn receive_one(caller: &mut Caller<'_>, call: Transfer, handle: &Handle) -> Resu
     };
     if call.has(libc::MSG_ERRQUEUE) {
         let Datagram { addresses, bytes, .. } = net.take_returned(handle).ok_or(Errno::AGAIN)?;
-        return put(&bytes, addresses.to, &[control_of_error(kind, addresses.to)], libc::MSG_ERRQUEUE);
+        return put(
+            &bytes,
+            addresses.to,
+            &[control_of_error(kind, addresses.to)],
+            libc::MSG_ERRQUEUE,
+        );
     }
     net.take_error(handle)?;
     let socket = &net[handle.id];
     let Some(datagram) = socket.mailbox.arrived.front() else {
         let is_shut = socket.mailbox.is_shut_for_reading;
-        return if call.blocks(&handle.file) { Ok(is_shut.then_some(0)) } else { Err(Errno::AGAIN) };
+        return if call.blocks(&handle.file) {
+            Ok(is_shut.then_some(0))
+        } else {
+            Err(Errno::AGAIN)
+        };
     };
     let controls = controls_of(socket, datagram, wall_ns.saturating_sub(now - datagram.arrived_ns));
     let result = put(&datagram.bytes, datagram.addresses.from, &controls, 0);
@@ -211,7 +220,11 @@ pub fn send(caller: &mut Caller<'_>, call: Transfer, handle: Handle) -> Outcome 
     each_message(caller, call, handle, send_one)
 }
 
-fn destination(caller: &mut Caller<'_>, call: Transfer, handle: &Handle) -> Result<Option<SocketAddr>> {
+fn destination(
+    caller: &mut Caller<'_>,
+    call: Transfer,
+    handle: &Handle,
+) -> Result<Option<SocketAddr>> {
     let (message, kind) = (call.message()?, caller.net()[handle.id].kind);
     if message.address.is_null() || message.length == 0 {
         return Ok(None);

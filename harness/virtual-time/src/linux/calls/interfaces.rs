@@ -75,7 +75,14 @@ pub fn create_netlink(caller: &mut Caller<'_>, call: CreateSocket) -> Outcome {
 pub fn refuse_diagnosis(call: Transfer, file: &OwnedFd) -> Outcome {
     let buffers = call.message()?.buffers;
     let mut header = buffers.gather(0, HEADER_BYTES)?;
-    header.get_mut(..6).ok_or(Errno::INVAL)?.copy_from_slice(&[HEADER_BYTES as u8, 0, 0, 0, 0, 127]);
+    header.get_mut(..6).ok_or(Errno::INVAL)?.copy_from_slice(&[
+        HEADER_BYTES as u8,
+        0,
+        0,
+        0,
+        0,
+        127,
+    ]);
     rustix::net::send(file, &header, SendFlags::DONTWAIT)?;
     call.finish(buffers.length())
 }
@@ -106,7 +113,8 @@ fn unix_sockets(caller: &mut Caller<'_>) -> Option<String> {
     sockets.sort_unstable();
     let line = |(inode, fields): (u64, Vec<&str>)| {
         let (middle, inode) = (fields[2..6].join(" "), file_status.shown(device, inode).1);
-        let line = format!("0000000000000000: 00000002 {middle} {inode:5} {}", fields[7..].join(" "));
+        let line =
+            format!("0000000000000000: 00000002 {middle} {inode:5} {}", fields[7..].join(" "));
         format!("{}\n", line.trim_end())
     };
     Some(format!("{head}\n{}", sockets.into_iter().map(line).collect::<String>()))

@@ -37,7 +37,8 @@ pub fn stop_at_close(caller: &mut Caller<'_>) {
     let forgo = [libc::PR_SET_NO_NEW_PRIVS as u64, 1, 0, 0, 0];
     let result = caller.execute_or_fail(Sysno::prctl, &forgo).and_then(|_| {
         let filter = caller.lend(&bytes_of(&[&header[..], &program].concat())).address;
-        caller.execute_or_fail(Sysno::seccomp, &[libc::SECCOMP_SET_MODE_FILTER.into(), flags, filter])
+        caller
+            .execute_or_fail(Sysno::seccomp, &[libc::SECCOMP_SET_MODE_FILTER.into(), flags, filter])
     });
     match result {
         Ok(0) => _ = caller.net().lingering.processes.insert(pid),
@@ -66,7 +67,8 @@ pub fn close(caller: &mut Caller<'_>, call: Close) -> Outcome {
 /// The call succeeds in any case.
 fn await_acknowledgement(caller: &mut Caller<'_>, id: SocketId, seconds: u32) -> Outcome {
     let (tid, connection) = (caller.tid, caller.net()[id].connection.as_ref());
-    let waits = connection.is_some_and(|one| one.is_orphan && !one.is_over() && !one.outgoing.is_done());
+    let waits =
+        connection.is_some_and(|one| one.is_orphan && !one.is_over() && !one.outgoing.is_done());
     if !waits
         || caller.time_left_of(|| Ok(Some(u64::from(seconds) * SECOND)))? == 0
         || caller.is_interrupted(None)

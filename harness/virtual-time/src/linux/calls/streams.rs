@@ -48,7 +48,8 @@ pub fn receive(caller: &mut Caller<'_>, call: Transfer, handle: Handle) -> Outco
     if wanted == 0 && matches!(call.number, Sysno::read | Sysno::readv) {
         return DONE;
     }
-    let finish = |length| message.put_sender(&[]).and(call.put_control(&[], 0)).and(call.finish(length));
+    let finish =
+        |length| message.put_sender(&[]).and(call.put_control(&[], 0)).and(call.finish(length));
     loop {
         let Some(unread) = readable(caller, &handle, done > 0)? else { return finish(done) };
         if unread == 0 {
@@ -68,7 +69,8 @@ pub fn receive(caller: &mut Caller<'_>, call: Transfer, handle: Handle) -> Outco
         }
     }
     let connection = caller.net()[handle.id].connection.as_ref().ok_or(Errno::NOTCONN)?;
-    let least = if call.has(libc::MSG_WAITALL) { wanted } else { connection.settings().readable_bytes };
+    let least =
+        if call.has(libc::MSG_WAITALL) { wanted } else { connection.settings().readable_bytes };
     let is_enough = done >= least.min(wanted).max(1) || connection.is_shut_for_reading();
     // Neither the rest of a peek nor a few bytes below `SO_RCVLOWAT` make the socket ready anew.
     let looks_again = peeks && done > 0 || connection.settings().readable_bytes > 1;
@@ -176,7 +178,8 @@ impl Splice {
     /// Reads from its file, and advances the offset.
     fn read(self, file: &OwnedFd, length: usize) -> Result<Vec<u8>> {
         let mut bytes = vec![0; length];
-        let offset = if self.from_offset.is_null() { tell(file)? } else { self.from_offset.word()? };
+        let offset =
+            if self.from_offset.is_null() { tell(file)? } else { self.from_offset.word()? };
         let length = rustix::io::pread(file, &mut bytes, offset)?;
         bytes.truncate(length);
         let end = offset + length as u64;
@@ -190,7 +193,8 @@ impl Splice {
 /// `sendfile` from a file, or `splice` from a pipe.
 pub fn splice_into(caller: &mut Caller<'_>, call: Splice, handle: Handle) -> Outcome {
     let from = caller.file(call.from)?;
-    let writing = Writing { length: call.count as usize, blocks: blocks(&handle.file), signals: true };
+    let writing =
+        Writing { length: call.count as usize, blocks: blocks(&handle.file), signals: true };
     match (call.number, kind(&fstat(&from)?)) {
         (Sysno::sendfile, FileType::RegularFile) => {
             write(caller, handle, writing, |_, room| call.read(&from, room.min(PART_BYTES)))

@@ -24,8 +24,9 @@ use super::arguments::{
 };
 use super::declare::{self, Arguments, RawCall};
 use super::{
-    Caller, Outcome, Step, about, children, files, futex, listing, names, noise, open, poll, proc,
-    signals, sockets, stat, syncs, time, timers, times, transfer, usage, interfaces, linger, socket_options,
+    Caller, Outcome, Step, about, children, files, futex, interfaces, linger, listing, names,
+    noise, open, poll, proc, signals, socket_options, sockets, stat, syncs, time, timers, times,
+    transfer, usage,
 };
 use crate::linux::memory::Pointer;
 

@@ -11,12 +11,12 @@ use rustix::net::sockopt::{self, Timeout};
 use rustix::net::{RecvFlags, SendFlags, SocketType};
 use syscalls::Sysno;
 
-use super::arguments::MessageFlags;
 use super::addresses::put_address;
+use super::arguments::MessageFlags;
 use super::sockets::find;
 use super::stat::kind;
 use super::table::{Splice, Transfer};
-use super::{Caller, DONE, Outcome, Step, datagrams, interfaces, streams, files, is_ready, proc};
+use super::{Caller, DONE, Outcome, Step, datagrams, files, interfaces, is_ready, proc, streams};
 use crate::linux::memory::{Buffers, Pointer};
 use crate::linux::net::Handle;
 
@@ -42,7 +42,10 @@ impl Transfer {
 
     /// Errors: it names an offset, which a socket does not have.
     fn without_offset(self) -> Result<Self> {
-        let is_placed = matches!(self.number, Sysno::pwrite64 | Sysno::pwritev | Sysno::pread64 | Sysno::preadv);
+        let is_placed = matches!(
+            self.number,
+            Sysno::pwrite64 | Sysno::pwritev | Sysno::pread64 | Sysno::preadv
+        );
         if is_placed { Err(Errno::SPIPE) } else { Ok(self) }
     }
 
@@ -140,7 +143,8 @@ fn receive_noise(caller: &mut Caller<'_>, call: Transfer) -> Outcome {
 }
 
 fn receive_blocking(caller: &mut Caller<'_>, call: Transfer, file: OwnedFd) -> Outcome {
-    let wants_all = call.has(libc::MSG_WAITALL) && sockopt::socket_type(&file) == Ok(SocketType::STREAM);
+    let wants_all =
+        call.has(libc::MSG_WAITALL) && sockopt::socket_type(&file) == Ok(SocketType::STREAM);
     let is_plain = || Ok::<_, Errno>(!call.has(libc::MSG_PEEK) && !call.message()?.has_control);
     if wants_all && is_plain()? {
         return receive_in_parts(caller, call, file);
@@ -167,7 +171,9 @@ fn receive_in_parts(caller: &mut Caller<'_>, call: Transfer, file: OwnedFd) -> O
     let stopped = loop {
         let room = &mut part[..SOCKET_BYTES.min(message.buffers.length() - done)];
         match rustix::net::recv(&file, &mut *room, RecvFlags::DONTWAIT) {
-            Ok((length @ 1.., _)) => done += message.buffers.after(done).scatter(&room[..length])?,
+            Ok((length @ 1.., _)) => {
+                done += message.buffers.after(done).scatter(&room[..length])?
+            }
             Err(Errno::AGAIN) if !room.is_empty() => break await_file(caller, file, PollFlags::IN),
             Ok(_) | Err(Errno::AGAIN) => break DONE,
             Err(error) => break Err(error),

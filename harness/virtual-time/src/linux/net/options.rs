@@ -75,7 +75,10 @@ pub fn treatment((level, name): Name) -> Treatment {
         (SOL_SOCKET, libc::SO_TIMESTAMP | libc::SO_TIMESTAMPNS | libc::SO_RXQ_OVFL)
         | (IPPROTO_IP, libc::IP_PKTINFO | libc::IP_RECVTTL | libc::IP_RECVTOS)
         | (IPPROTO_IP, libc::IP_RECVORIGDSTADDR | libc::IP_RECVERR)
-        | (IPPROTO_IPV6, libc::IPV6_RECVPKTINFO | libc::IPV6_RECVHOPLIMIT | libc::IPV6_RECVTCLASS)
+        | (
+            IPPROTO_IPV6,
+            libc::IPV6_RECVPKTINFO | libc::IPV6_RECVHOPLIMIT | libc::IPV6_RECVTCLASS,
+        )
         | (IPPROTO_IPV6, libc::IPV6_RECVORIGDSTADDR | libc::IPV6_RECVERR)
         | (IPPROTO_UDP, libc::UDP_CORK) => Flag,
         (IPPROTO_IP, libc::IP_TTL) | (IPPROTO_IPV6, libc::IPV6_UNICAST_HOPS) => Byte(64),
@@ -116,7 +119,10 @@ pub fn treatment((level, name): Name) -> Treatment {
         (IPPROTO_IP, libc::IP_MULTICAST_TTL | libc::IP_MULTICAST_LOOP | libc::IP_MULTICAST_ALL)
         | (IPPROTO_IPV6, libc::IPV6_MULTICAST_HOPS | libc::IPV6_MULTICAST_LOOP)
         | (IPPROTO_IPV6, libc::IPV6_MULTICAST_ALL) => Byte(1),
-        (IPPROTO_IP, libc::IP_MULTICAST_IF | libc::IP_ADD_MEMBERSHIP | libc::IP_DROP_MEMBERSHIP)
+        (
+            IPPROTO_IP,
+            libc::IP_MULTICAST_IF | libc::IP_ADD_MEMBERSHIP | libc::IP_DROP_MEMBERSHIP,
+        )
         | (IPPROTO_IP, libc::IP_UNBLOCK_SOURCE..=libc::IP_DROP_SOURCE_MEMBERSHIP)
         | (IPPROTO_IP | IPPROTO_IPV6, libc::MCAST_JOIN_GROUP..=libc::MCAST_LEAVE_SOURCE_GROUP)
         | (IPPROTO_IPV6, libc::IPV6_MULTICAST_IF)
@@ -128,7 +134,10 @@ pub fn treatment((level, name): Name) -> Treatment {
 
 fn treatment_without_value(name: Name) -> Treatment {
     match name {
-        (SOL_SOCKET, libc::SO_ERROR | libc::SO_ACCEPTCONN | libc::SO_SNDLOWAT | libc::SO_PEERCRED)
+        (
+            SOL_SOCKET,
+            libc::SO_ERROR | libc::SO_ACCEPTCONN | libc::SO_SNDLOWAT | libc::SO_PEERCRED,
+        )
         | (SOL_SOCKET, libc::SO_TYPE | libc::SO_DOMAIN | libc::SO_PROTOCOL)
         | (SOL_SOCKET, libc::SO_BINDTODEVICE)
         | (IPPROTO_IP, libc::IP_OPTIONS)

@@ -77,8 +77,11 @@ impl Socket {
             true => self.peer.is_none_or(|peer| peer == from),
             false => self.backlog.is_some(),
         };
-        (takes && self.covers(own, to.ip()))
-            .then_some([!own.is_unspecified(), self.peer.is_some(), !self.kind.is_v6])
+        (takes && self.covers(own, to.ip())).then_some([
+            !own.is_unspecified(),
+            self.peer.is_some(),
+            !self.kind.is_v6,
+        ])
     }
 }
 

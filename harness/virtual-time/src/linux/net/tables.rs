@@ -82,7 +82,13 @@ impl Socket {
 
 impl Net {
     /// The text of a file below `/proc/net`, as a host sees it.
-    pub fn table(&mut self, host: usize, name: &str, now: u64, renumber: Renumber<'_>) -> Option<String> {
+    pub fn table(
+        &mut self,
+        host: usize,
+        name: &str,
+        now: u64,
+        renumber: Renumber<'_>,
+    ) -> Option<String> {
         let address = self.stations[host].address.filter(|_| self.is_member(host));
         let idle = |name: &str| format!("{name:>6}:{}\n", "       0".repeat(16));
         Some(match name {

@@ -103,7 +103,8 @@ impl Net {
     /// A connection in `TIME_WAIT` gives way to one with its addresses if the program has chosen
     /// the port, and on `lo`. Source: `tcp_twsk_unique`.
     fn choose_addresses(&mut self, id: SocketId, to: SocketAddr, now: u64) -> Result<Addresses> {
-        let (Addresses { from, to }, is_bound) = (self.addresses(id, to)?, self[id].bound.is_some());
+        let (Addresses { from, to }, is_bound) =
+            (self.addresses(id, to)?, self[id].bound.is_some());
         let at = |port: Port| Addresses { from: SocketAddr::new(from.ip(), port.number), to };
         let is_free = |net: &mut Self, port| {
             net.ports.connected.get(&(port, at(port))).is_none_or(|old| {

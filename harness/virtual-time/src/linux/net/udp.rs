@@ -60,7 +60,11 @@ pub struct Mailbox {
 impl Socket {
     /// One of two options, by the family of an address.
     fn option_for(&self, address: SocketAddr, [four, six]: [i32; 2]) -> i32 {
-        self.options.number(if address.is_ipv4() { (IPPROTO_IP, four) } else { (IPPROTO_IPV6, six) })
+        self.options.number(if address.is_ipv4() {
+            (IPPROTO_IP, four)
+        } else {
+            (IPPROTO_IPV6, six)
+        })
     }
 }
 
@@ -97,7 +101,13 @@ impl Net {
         self[*id].peer.map(drop).ok_or(Errno::NOTCONN)
     }
 
-    pub fn post(&mut self, handle: &Handle, envelope: Envelope, bytes: Vec<u8>, now: u64) -> Result<()> {
+    pub fn post(
+        &mut self,
+        handle: &Handle,
+        envelope: Envelope,
+        bytes: Vec<u8>,
+        now: u64,
+    ) -> Result<()> {
         let id = handle.id;
         self.bind_anywhere(handle, now)?;
         let mut datagram = match self[id].mailbox.corked.take() {
@@ -105,8 +115,9 @@ impl Net {
             None => self.begin_datagram(id, &envelope)?,
         };
         datagram.bytes.extend(bytes);
-        let part_bytes =
-            envelope.part_bytes.unwrap_or(self[id].options.number((IPPROTO_UDP, libc::UDP_SEGMENT)));
+        let part_bytes = envelope
+            .part_bytes
+            .unwrap_or(self[id].options.number((IPPROTO_UDP, libc::UDP_SEGMENT)));
         self.check_length(id, &datagram, part_bytes > 0)?;
         self.take_error(handle)?;
         if self[id].mailbox.is_shut_for_writing {
@@ -223,7 +234,9 @@ impl Net {
     /// A program has taken an error. Its socket shows one as long as the queue has more.
     pub(super) fn renew_fuse(&mut self, Handle { id, file }: &Handle) {
         let _ = (sockopt::socket_error(file), Bell::set_fuse(file));
-        if let Some(bell) = self[*id].bell.as_ref().filter(|_| !self[*id].mailbox.returned.is_empty()) {
+        if let Some(bell) =
+            self[*id].bell.as_ref().filter(|_| !self[*id].mailbox.returned.is_empty())
+        {
             let _ = bell.blow_fuse(&self.path(*id));
         }
     }

@@ -1,7 +1,7 @@
 //! Running systems in virtual time: the page `docs/virtual-time.md`, and what the supervisor promises.
 
-mod surroundings;
 mod power;
+mod surroundings;
 
 use std::fs;
 use std::path::Path;

@@ -9,11 +9,11 @@ use wrack_sim::chance::Digest;
 
 use super::{Text, real_text};
 use crate::FOLDER;
-use crate::linux::calls::Caller;
 use crate::linux::calls::about::{FREE_KIB, MEMORY_KIB};
 use crate::linux::calls::arguments::Fd;
 use crate::linux::calls::names::reached;
 use crate::linux::calls::usage::TICK_NS;
+use crate::linux::calls::{Caller, interfaces};
 use crate::linux::host::Clock;
 use crate::linux::memory::word;
 
@@ -71,8 +71,8 @@ pub fn text_of(caller: &mut Caller<'_>, name: &[&str]) -> Text {
     }))
 }
 
-pub fn network_table(_: &mut Caller<'_>, _name: &str) -> Text {
-    Err(Errno::NOENT)
+pub fn network_table(caller: &mut Caller<'_>, name: &str) -> Text {
+    interfaces::text_of(caller, name).ok_or(Errno::NOENT).map(Some)
 }
 
 fn uuid([high, low]: [u64; 2]) -> String {
