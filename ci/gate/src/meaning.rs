@@ -7,6 +7,7 @@ use wrack_history::Catalogue;
 use wrack_history::duration;
 use wrack_history::setting::percent;
 use wrack_scenario::scenario::Budget;
+use wrack_scenario::system::Start;
 use wrack_scenario::{Expectation, Minimum, Remarks, Scenario, Secrets, System};
 
 /// The parts of a scenario on which the figures of one variant depend.
@@ -75,8 +76,11 @@ fn described(system: &System) -> String {
         helpers: &[],
         ..system.clone()
     };
-    // The digests of released baselines have no `tolerates`.
-    format!("{bare:?}").replace("\\r\\n", "\\n").replace(", tolerates: []", "")
+    // The digests of released baselines lack these fields.
+    let start = format!(", start: {:?}", Start::default());
+    let unused = [", tolerates: []", ", jobs: []", &start];
+    let text = format!("{bare:?}").replace("\\r\\n", "\\n");
+    unused.iter().fold(text, |text, field| text.replace(field, ""))
 }
 
 fn terms(scenario: &Scenario) -> BTreeMap<String, String> {

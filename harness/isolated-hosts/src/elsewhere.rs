@@ -54,6 +54,10 @@ impl Hosts {
         match self.0 {}
     }
 
+    pub fn table(&self) -> String {
+        match self.0 {}
+    }
+
     pub fn enter(&self, _: NodeId) -> io::Result<()> {
         match self.0 {}
     }

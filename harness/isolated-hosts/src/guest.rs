@@ -35,8 +35,11 @@ pub(crate) struct Room {
     pub name: String,
     /// The text of `/etc/hosts`.
     pub hosts: String,
-    /// Its working folder.
+    /// The file that takes the place of this text; empty if there is none.
+    pub names: PathBuf,
+    /// Its home.
     pub folder: PathBuf,
+    pub working: PathBuf,
     /// The home of the user, which is hidden; empty if it stays visible.
     pub home: PathBuf,
     /// Paths that stay visible although they lie in folders that each program has for itself.
@@ -54,6 +57,8 @@ impl Room {
             (&self.hosts).into(),
             (&self.folder).into(),
             (&self.home).into(),
+            (&self.names).into(),
+            (&self.working).into(),
         ];
         let aliases = self.aliases.iter().flat_map(|alias| [&alias.real, &alias.shown]);
         for list in [&self.visible, &self.shared, &aliases.cloned().collect()] {
@@ -68,6 +73,7 @@ impl Room {
         let name = words.next()?.into_string().ok()?;
         let hosts = words.next()?.into_string().ok()?;
         let (folder, home) = (words.next()?.into(), words.next()?.into());
+        let (names, working) = (words.next()?.into(), words.next()?.into());
         let mut list = || {
             let count = words.next()?.to_str()?.parse().ok()?;
             Some(words.take(count).map(PathBuf::from).collect::<Vec<_>>())
@@ -75,7 +81,7 @@ impl Room {
         let (visible, shared) = (list()?, list()?);
         let alias = |pair: &[PathBuf]| Alias { real: pair[0].clone(), shown: pair[1].clone() };
         let aliases = list()?.chunks_exact(2).map(alias).collect();
-        Some(Self { name, hosts, folder, home, visible, shared, aliases })
+        Some(Self { name, hosts, names, folder, working, home, visible, shared, aliases })
     }
 }
 
@@ -121,7 +127,7 @@ fn begin() -> io::Result<(Pid, Attendant)> {
     unshare(CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWUTS | CloneFlags::CLONE_NEWIPC)?;
     sethostname(&room.name)?;
     room::furnish(&room)?;
-    env::set_current_dir(&room.folder)?;
+    env::set_current_dir(&room.working)?;
     let (user, group) = (geteuid().as_raw(), getegid().as_raw());
     unshare(CloneFlags::CLONE_NEWUSER).map_err(refusal::explain)?;
     map_own_ids((USER_ID, user), (USER_ID, group)).map_err(refusal::explain)?;
@@ -146,7 +152,9 @@ mod tests {
         let room = Room {
             name: "n1".into(),
             hosts: "10.77.0.1 n1\n".into(),
+            names: "".into(),
             folder: "/x".into(),
+            working: "/z".into(),
             home: "/home/a".into(),
             visible,
             shared: vec!["/x".into()],

@@ -144,8 +144,8 @@ impl Hosts {
         Ok(self.view.get_or_init(|| view))
     }
 
-    /// The contents of `/etc/hosts` on every host.
-    pub(crate) fn table(&self) -> String {
+    /// The contents of `/etc/hosts` on every host, unless a program [has others](crate::Program::looks_up_in).
+    pub fn table(&self) -> String {
         let hosts = self.plan.ids().zip(&self.names);
         let lines = hosts.map(|(host, name)| format!("{} {name}\n", self.address(host)));
         ["127.0.0.1 localhost\n".to_owned(), "::1 localhost\n".to_owned()]

@@ -67,6 +67,7 @@ mod health;
 mod hosts;
 #[cfg(target_os = "linux")]
 mod mounts;
+mod names;
 #[cfg(target_os = "linux")]
 mod netlink;
 #[cfg(target_os = "linux")]
@@ -94,6 +95,7 @@ pub use self::alias::{Alias, Level};
 #[cfg(not(target_os = "linux"))]
 pub use self::elsewhere::{Disk, Hosts, Process, begin, check_clocks, contain, deputy, is_inside};
 pub use self::health::Health;
+pub use self::names::OwnNames;
 pub use self::program::{Program, inherited};
 pub use self::surroundings::Surroundings;
 #[cfg(target_os = "linux")]

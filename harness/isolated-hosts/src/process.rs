@@ -48,8 +48,10 @@ impl Process {
         let shared = program.shares.iter().chain([&folder]).map(|path| surroundings.real(path));
         let shared: Vec<_> = shared.collect();
         let mut visible = Vec::from_iter(surroundings.visible.iter().cloned());
+        let working = path::absolute(&program.working).ok();
+        visible.extend(working.iter().map(|folder| surroundings.real(folder)));
         if argv[0].as_encoded_bytes().contains(&b'/') {
-            let path = path::absolute(&argv[0])?;
+            let path = path::absolute(program.working.join(&argv[0]))?;
             visible.extend(path.parent().map(|folder| surroundings.real(folder)));
             argv[0] = path.into();
         }
@@ -58,6 +60,8 @@ impl Process {
         let room = Room {
             name: hosts.names()[host.index()].to_string(),
             hosts: hosts.table(),
+            names: program.names.clone(),
+            working: working.unwrap_or_else(|| folder.clone()),
             folder,
             home: home.unwrap_or_default(),
             visible,

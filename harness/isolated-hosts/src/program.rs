@@ -29,6 +29,9 @@ pub struct Program {
     pub(crate) environment: Vec<(OsString, OsString)>,
     pub(crate) folder: PathBuf,
     pub(crate) shares: Vec<PathBuf>,
+    /// These two are empty unless they are set.
+    pub(crate) working: PathBuf,
+    pub(crate) names: PathBuf,
 }
 
 impl Program {
@@ -36,7 +39,8 @@ impl Program {
     /// folder, which is created if it is missing and is never deleted.
     pub fn new(program: impl AsRef<OsStr>, folder: &Path) -> Self {
         let argv = vec![program.as_ref().to_owned()];
-        Self { argv, environment: vec![], folder: folder.into(), shares: vec![] }
+        let (environment, shares, working, names) = Default::default();
+        Self { argv, environment, folder: folder.into(), shares, working, names }
     }
 
     /// Adds arguments.
@@ -50,6 +54,16 @@ impl Program {
     pub fn env(mut self, name: impl AsRef<OsStr>, value: impl AsRef<OsStr>) -> Self {
         self.environment.push((name.as_ref().to_owned(), value.as_ref().to_owned()));
         self
+    }
+
+    /// Starts the program in another folder than its home. It sees that folder, but gets no right to change it.
+    pub fn works_in(self, folder: &Path) -> Self {
+        Self { working: folder.into(), ..self }
+    }
+
+    /// Shows a file as `/etc/hosts`. The program sees later changes of its contents.
+    pub fn looks_up_in(self, file: &Path) -> Self {
+        Self { names: file.into(), ..self }
     }
 
     /// Lets the program see a folder of the machine, and change it.

@@ -10,6 +10,7 @@ use crate::Alias;
 use crate::contain::mount_proc;
 use crate::guest::{Room, USER, USER_ID};
 use crate::mounts::{Held, bind, cover, protect};
+use crate::names::TABLE;
 use crate::view::View;
 
 /// Folders that every program has for itself, with their mount options. Outside, they contain sockets of other
@@ -33,6 +34,7 @@ const FILES: &str = "/run/wrack";
 pub(crate) fn furnish(room: &Room) -> io::Result<()> {
     let hold = |path: &PathBuf| Ok((path.clone(), Held::open(path)?));
     let shared = room.shared.iter().map(hold).collect::<io::Result<Vec<_>>>()?;
+    let names = Held::open(&room.names).ok().filter(|_| Path::new(TABLE).exists());
     View::enter()?;
     let own = OWN.into_iter().map(|(own, options)| (Path::new(own), options));
     let own = own.chain([(room.home.as_path(), "mode=755")]);
@@ -47,7 +49,8 @@ pub(crate) fn furnish(room: &Room) -> io::Result<()> {
     room.aliases.iter().try_for_each(Alias::mount)?;
     mount_proc()?;
     protect_kernel()?;
-    replace_files(room)
+    replace_files(room)?;
+    names.map_or(Ok(()), |names| names.show_at(TABLE.as_ref()))
 }
 
 /// Whether programs do not see a folder of the machine, but an empty one.
@@ -78,7 +81,7 @@ fn replace_files(room: &Room) -> io::Result<()> {
     fs::create_dir(FILES)?;
     // No name server listens at this address, so lookups of names that are not in `/etc/hosts` fail at once.
     replace("/etc/resolv.conf", "nameserver 127.0.0.1\noptions timeout:1 attempts:1\n")?;
-    replace("/etc/hosts", &room.hosts)?;
+    replace(TABLE, &room.hosts)?;
     let home = room.folder.display();
     own_line("/etc/passwd", &format!("{USER}:x:{USER_ID}:{USER_ID}::{home}:/bin/sh"))?;
     own_line("/etc/group", &format!("{USER}:x:{USER_ID}:"))

@@ -71,6 +71,7 @@ pub fn file(
         ..story.scenario.clone()
     };
     let mut remarks = remarks(&scenario, story.run);
+    remarks.file = Some(origin.path.clone().into());
     remarks.head = vec![
         format!("{} of {} in {} {}.", origin.what, goal.code, scenario.design, goal.variant),
         format!("Found with {}, seed {}.", origin.scenario.name, goal.seed),
@@ -98,9 +99,9 @@ fn remarks(scenario: &Scenario, run: &Run) -> Remarks {
         .iter()
         .map(|entry| resolve::of(entry, run).map_or_else(|| "never injected".into(), touched));
     Remarks {
-        head: Vec::new(),
         operations: scenario.operations.iter().flatten().map(learned).collect(),
         faults: faults.collect(),
+        ..Remarks::default()
     }
 }
 

@@ -31,6 +31,7 @@ mod last_words;
 mod leaders;
 mod log;
 mod members;
+mod names;
 mod net;
 mod places;
 mod process;

@@ -1,27 +1,26 @@
 //! The processes of the members, with their data folders and logs.
 
+mod start;
+
 use std::path::PathBuf;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
-use std::{fs, io, thread};
+use std::{fs, io};
 
 use wrack_checkers::Exit;
 use wrack_history::SmolStr;
 use wrack_isolated_hosts::Disk;
+use wrack_scenario::system::Kind;
 use wrack_sim::NodeId;
 use wrack_virtual_time::Request;
 
 use crate::log::Log;
+use crate::names::Names;
 use crate::net::Net;
 use crate::places::Places;
 use crate::process::{Launch, Process};
 use crate::protocol::command;
-use crate::ready::PAUSE;
 use crate::rot::Sectors;
-
-/// The delay between the starts of two members. Members that start at the same instant can wait for each other: half of
-/// etcd's starts took 2 s longer.
-const BETWEEN_STARTS: Duration = Duration::from_millis(100);
 
 /// The longest time that the command of a fault may take.
 const COMMAND_WITHIN: Duration = Duration::from_secs(30);
@@ -62,11 +61,23 @@ pub(crate) struct Ended {
     pub ns: Option<u64>,
 }
 
+/// A command for the host of a member.
+struct Task<'a> {
+    /// Has its environment and its working folder.
+    kind: &'a Kind,
+    member: usize,
+    command: &'a str,
+    /// That of its log.
+    name: &'a str,
+}
+
 /// The processes of all members. When this is dropped, they are killed and their data folders are deleted; their logs stay.
 pub(crate) struct Members {
     pub net: Net,
     pub places: Places,
     processes: Vec<Option<Process>>,
+    /// Absent without isolated hosts.
+    names: Option<Names>,
     /// The disk of each member, if a fault fills it up.
     disks: Vec<Disk>,
     /// Whether each member has its command `upgrade`.
@@ -76,16 +87,16 @@ pub(crate) struct Members {
 }
 
 impl Members {
-    /// Starts all members with empty data folders. With `has_disks`, each gets its own disk.
+    /// Gives all members empty data folders. With `has_disks`, each gets its own disk.
     ///
-    /// Errors: the name of the member that cannot be started, and the reason.
-    pub fn start(net: &Net, places: &Places, has_disks: bool) -> Result<Self, String> {
-        let (processes, disks) = (Vec::new(), Vec::new());
+    /// Errors: what cannot be created, and the reason.
+    pub fn new(net: &Net, places: &Places, has_disks: bool) -> Result<Self, String> {
         let mut members = Self {
             net: Net::clone(net),
             places: places.clone(),
-            processes,
-            disks,
+            processes: places.names.iter().map(|_| None).collect(),
+            names: None,
+            disks: Vec::new(),
             upgraded: vec![false; places.names.len()],
             emptied: vec![false; places.names.len()],
         };
@@ -96,26 +107,9 @@ impl Members {
             let disks = disks.collect::<io::Result<_>>();
             members.disks = disks.map_err(|error| format!("cannot create a disk: {error}"))?;
         }
-        for member in 0..places.names.len() {
-            members.settle(member);
-            members.processes.push(None);
-            if places.is_given() {
-                continue;
-            }
-            if member > 0 {
-                thread::sleep(BETWEEN_STARTS);
-            }
-            let command = places.system.kind_of(member).command.as_str();
-            let started = members.write_files(member).and_then(|()| members.run(member, command));
-            started.map_err(|error| {
-                let program = &places.argv(member, command)[0];
-                format!(
-                    "cannot start {}: {program}: {error}{}",
-                    places.names[member],
-                    members.package()
-                )
-            })?;
-        }
+        (0..members.count()).for_each(|member| members.settle(member));
+        let names = net.table().map(|table| Names::write(table, places)).transpose();
+        members.names = names.map_err(|error| format!("cannot name the hosts: {error}"))?;
         Ok(members)
     }
 
@@ -192,23 +186,30 @@ impl Members {
     }
 
     fn run(&mut self, member: usize, command: &str) -> io::Result<()> {
-        self.processes[member] = Some(self.process(member, command, &self.places.names[member])?);
+        let (kind, name) = (self.places.system.kind_of(member), &self.places.names[member]);
+        self.processes[member] = Some(self.process(Task { kind, member, command, name })?);
         Ok(())
     }
 
     /// Starts a program on the host of a member.
-    fn process(&self, member: usize, command: &str, log: &str) -> io::Result<Process> {
+    fn process(&self, Task { kind, member, command, name }: Task<'_>) -> io::Result<Process> {
         let places = &self.places;
         let argv = places.argv(member, command);
         let folder = places.folder_of(member);
         fs::create_dir_all(&folder)?;
-        let environment = places.system.kind_of(member).environment.iter();
+        let environment = kind.environment.iter();
         let fill = |text: &String| places.fill(member, text);
         let environment: Vec<_> =
             environment.map(|(name, value)| (name.clone(), fill(value))).collect();
-        let (log, output) = Log::open(log, places)?;
+        let (log, output) = Log::open(name, places)?;
         let (host, here) = (NodeId(member as u16), places.here());
-        let running = self.net.start(Launch { host, argv, environment, folder, here, output })?;
+        let working = kind.start.folder.as_ref().map(|folder| here.join(fill(folder)));
+        if let Some(missing) = working.as_ref().filter(|folder| !folder.is_dir()) {
+            return Err(io::Error::other(format!("`folder`: {} is no folder", missing.display())));
+        }
+        let names = self.names.as_ref().map(|names| names.file.clone());
+        let launch = Launch { host, argv, environment, folder, working, here, names, output };
+        let running = self.net.start(launch)?;
         Ok(Process { running, log })
     }
 
@@ -238,28 +239,6 @@ impl Members {
         let restart = kind.restart.as_ref().filter(|_| has_data && kind.is_restarted());
         let text = upgrade.or(restart).unwrap_or(&kind.command).clone();
         self.run(member, &text)
-    }
-
-    /// Runs the command `setup`, and waits until it exits.
-    ///
-    /// Errors: the command failed or did not end in time, or a member exited. The message contains the last lines of the
-    /// log.
-    pub fn set_up(&mut self, until: Instant) -> Result<(), String> {
-        let Some(setup) = &self.places.system.setup else { return Ok(()) };
-        let failed = |error: io::Error| format!("cannot run `setup`: {error}");
-        let mut process = self.process(0, setup, "setup").map_err(failed)?;
-        let how = loop {
-            self.are_running()?;
-            match process.exit_status().map_err(failed)? {
-                Some(status) if status.success() => return Ok(()),
-                Some(status) => break format!("failed with {status}"),
-                None if Instant::now() > until => {
-                    break "did not end within `starts_within`".into();
-                }
-                None => thread::sleep(PAUSE),
-            }
-        };
-        Err(format!("`setup` {how}{}", lines(&process.log.last_words().shown())))
     }
 
     /// Errors: a member has exited.
@@ -315,6 +294,7 @@ impl Drop for Members {
     fn drop(&mut self) {
         self.processes.clear();
         self.disks.clear();
+        self.names = None;
         let _ = fs::remove_dir_all(&self.places.work);
     }
 }

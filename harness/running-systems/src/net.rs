@@ -54,6 +54,11 @@ pub(crate) trait Hosting: Send + Sync {
         None
     }
 
+    /// The lines of `/etc/hosts` for all hosts, if they have names.
+    fn table(&self) -> Option<String> {
+        None
+    }
+
     /// Moves this thread to a host: sockets that it opens from now on belong to that host.
     fn enter(&self, _: NodeId) -> io::Result<()> {
         Ok(())

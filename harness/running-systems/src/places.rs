@@ -173,7 +173,7 @@ impl Places {
     }
 
     /// Whether clients may connect to a host that the system names.
-    #[cfg_attr(not(feature = "redis"), expect(dead_code, reason = "only Sentinels name hosts"))]
+    #[cfg_attr(not(feature = "redis"), expect(dead_code, reason = "only Redis names hosts"))]
     pub fn permits(&self, host: &str) -> bool {
         let mut known = self.allowed.iter().map(String::as_str);
         let is_member = !self.is_given() && self.names.iter().any(|name| name == host);

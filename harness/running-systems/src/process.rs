@@ -16,8 +16,12 @@ pub(crate) struct Launch {
     pub host: NodeId,
     pub argv: Vec<String>,
     pub environment: Vec<(String, String)>,
-    /// Its working folder.
+    /// Its home.
     pub folder: PathBuf,
+    /// Its working folder, if that is another one.
+    pub working: Option<PathBuf>,
+    /// Its `/etc/hosts` on an isolated host.
+    pub names: Option<PathBuf>,
     /// The value of `{here}`, which it must be able to read.
     pub here: PathBuf,
     pub output: PipeWriter,
@@ -60,8 +64,9 @@ pub(crate) struct Plain {
 }
 
 impl Plain {
-    /// Starts a program in `folder`. Of Wrack's variables, it inherits only those that isolated programs inherit.
-    pub fn start(Launch { argv, environment, folder, output, .. }: Launch) -> io::Result<Self> {
+    /// Starts a program. Of Wrack's variables, it inherits only those that isolated programs inherit.
+    pub fn start(launch: Launch) -> io::Result<Self> {
+        let Launch { argv, environment, folder, working, output, .. } = launch;
         let mut command = Command::new("sh");
         command
             .args(["-c", BECOME, "sh"])
@@ -70,7 +75,7 @@ impl Plain {
             .envs(wrack_isolated_hosts::inherited())
             .env("HOME", &folder)
             .envs(environment)
-            .current_dir(folder);
+            .current_dir(working.unwrap_or(folder));
         command.stdin(Stdio::piped()).stdout(output.try_clone()?).stderr(output);
         #[cfg(unix)]
         std::os::unix::process::CommandExt::process_group(&mut command, 0);

@@ -68,7 +68,6 @@ pub(crate) struct Sending<'a> {
 
 impl Sending<'_> {
     /// Whether the step gives this error a meaning of its own, as the author of a script or procedure can.
-    #[allow(dead_code, reason = "a build can lack the protocols that have scripts")]
     fn explains(&self, code: &str) -> bool {
         [&self.call.absent, &self.call.mismatch].into_iter().flatten().any(|named| named == code)
     }

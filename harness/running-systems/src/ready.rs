@@ -18,21 +18,27 @@ pub(crate) const PAUSE: Duration = Duration::from_millis(20);
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 const CONNECTED_WITHIN: Duration = Duration::from_secs(10);
 
-/// Waits until every member serves its URL `ready`, and runs `setup`.
+/// Waits until each of these members serves its URL `ready`.
 ///
-/// Errors: a member exited, or the system was not ready in time.
-pub(crate) fn wait(members: &mut Members, client: NodeId, until: Instant) -> Result<(), String> {
+/// Errors: a member exited, or one was not ready in time.
+pub(crate) fn wait(
+    members: &mut Members,
+    awaited: Range<usize>,
+    until: Instant,
+) -> Result<(), String> {
     let (net, places) = (members.net.clone(), &members.places.clone());
-    for (member, name) in places.names.iter().enumerate() {
+    let client = NodeId(places.names.len() as u16);
+    for member in awaited {
         while let Err(why) = net.on(client, || reach(places, member, ANSWER_WITHIN))? {
             members.are_running()?;
             if Instant::now() > until {
+                let name = &places.names[member];
                 return Err(format!("{name} was not ready within `starts_within`: {why}"));
             }
             thread::sleep(PAUSE);
         }
     }
-    members.set_up(until)
+    Ok(())
 }
 
 /// Errors: the member has a URL `ready`, and does not serve it.

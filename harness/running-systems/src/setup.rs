@@ -12,7 +12,7 @@ use crate::members::Members;
 use crate::places::Places;
 use crate::rehearsal::{Rehearsal, Rehearsed};
 use crate::restarts::Patience;
-use crate::{net, protocol, ready};
+use crate::{net, protocol};
 
 /// What a system is started from.
 #[derive(Debug)]
@@ -90,10 +90,10 @@ impl Setup {
         let net = net::create(self)?;
         let places = &Places::new(&self.subject, &self.workload, &*net, &self.folder);
         let start = || {
-            let mut members = Members::start(&net, places, self.has_disks)?;
+            let mut members = Members::new(&net, places, self.has_disks)?;
             let until = Instant::now() + Duration::from_nanos(system.starts_within_ns);
             let client = NodeId(system.nodes.len() as u16);
-            ready::wait(&mut members, client, until)?;
+            members.start(until)?;
             let Rehearsal { told, recorded, .. } =
                 Rehearsal::run(client, places, &mut members, until)?;
             Ok(Ready { members, told, rehearsed: recorded })

@@ -5,6 +5,8 @@ mod functions;
 mod portable;
 mod programs;
 mod reach;
+mod start;
+mod variables;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -33,6 +35,8 @@ pub use functions::{SETTINGS, Shape, parts, promised};
 pub(crate) use programs::ANSWERS_WITHIN_NS;
 pub use programs::{CONNECTED, Programs, RECOVERS_WITHIN_NS, Requests, TOPOLOGIES, Time};
 pub use reach::is_near;
+pub(crate) use start::ordered;
+pub use start::{Start, Step};
 
 /// The value of `here` for the helpers of the built-in systems.
 pub const BUILT_IN: &str = "built-in";
@@ -124,6 +128,8 @@ pub struct System {
     pub nodes: Vec<SmolStr>,
     /// The members by the way in which they are started. Every member belongs to one kind.
     pub kinds: Vec<Kind>,
+    /// The commands that run once during the start. The only member of each is the one on whose host it runs.
+    pub jobs: Vec<Kind>,
     /// The addresses of its members if it already runs; empty if Wrack starts them.
     pub addresses: Vec<String>,
     /// The TCP proxies between members that already run. If absent, there are none between clients and members either.
@@ -183,6 +189,8 @@ pub struct Kind {
     pub ready: Option<String>,
     /// The faults of disks that a search may draw for these members.
     pub tolerates: Vec<SmolStr>,
+    /// What the members need for their start.
+    pub start: Start,
 }
 
 impl Kind {

@@ -19,7 +19,7 @@ use crate::system::{Programs, System, TOPOLOGIES, Time};
 use crate::{DiskModel, KeyDistribution, Pace};
 use values::{decimal, list, quoted, setting, target, value};
 
-/// Comments in a written file.
+/// The comments of a written file, and its place.
 #[derive(Clone, Debug, Default)]
 pub struct Remarks {
     /// Lines at the top of the file.
@@ -28,6 +28,8 @@ pub struct Remarks {
     pub operations: Vec<String>,
     /// A comment for each fault, by its index; the list can be shorter than that of the faults.
     pub faults: Vec<String>,
+    /// The path of the file, if the folder of its system is to be named from there.
+    pub file: Option<std::path::PathBuf>,
 }
 
 /// Writes `scenario` as a file. [`read`](crate::read) turns it into the same scenario again, except
@@ -133,7 +135,7 @@ impl Writer<'_> {
         if let Some(system) = system {
             let source =
                 if system.source.is_empty() { &self.scenario.source } else { &system.source };
-            return system.portable(source);
+            return system.portable(source, self.remarks.file.as_deref());
         }
         let name = &self.scenario.design;
         let info = self.catalogue.design(name);
@@ -550,8 +552,12 @@ mod tests {
             "operation = [{ at = \"1s\", client = \"client-1\", function = \"read\", key = \"k\" }]\n[[fault]]\nkind = \"crash\"\nat = \"5s\"\ntarget = \"n1\"",
         );
         let one = |words: &str| vec![words.to_owned()];
-        let remarks =
-            Remarks { head: one("Shrunk."), operations: one("found 3"), faults: one("n1 is down") };
+        let remarks = Remarks {
+            head: one("Shrunk."),
+            operations: one("found 3"),
+            faults: one("n1 is down"),
+            file: None,
+        };
         let text = write(&scenario, &catalogue(), &remarks);
         assert!(text.starts_with("# Shrunk.\n\ntitle = "), "{text}");
         assert!(text.contains(" key = \"k\" },  # found 3\n"), "{text}");

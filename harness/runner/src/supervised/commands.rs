@@ -12,7 +12,7 @@ const SCRIPT_MAX: u64 = 256 << 10;
 
 /// The first word of each command.
 pub(super) fn programs(system: &System) -> BTreeSet<String> {
-    let kinds = system.kinds.iter();
+    let kinds = system.kinds.iter().chain(&system.jobs);
     let of_members =
         kinds.flat_map(|kind| [Some(&kind.command), kind.restart.as_ref(), kind.upgrade.as_ref()]);
     let commands = of_members.flatten().chain(&system.setup).chain(of_clients(system));

@@ -46,6 +46,10 @@ impl Hosting for Isolated {
         self.0.address(NodeId(member as u16)).to_string()
     }
 
+    fn table(&self) -> Option<String> {
+        Some(self.0.table())
+    }
+
     fn enter(&self, host: NodeId) -> io::Result<()> {
         self.0.enter(host)
     }
@@ -67,11 +71,13 @@ impl Hosting for Isolated {
 pub(super) fn start(
     net: &dyn Hosting,
     hosts: &Hosts,
-    Launch { host, argv, environment, folder, here, output }: Launch,
+    Launch { host, argv, environment, folder, working, here, names, output }: Launch,
     equip: fn(Program) -> Program,
 ) -> io::Result<Running> {
     let program = equip(Program::new(&argv[0], &folder).args(&argv[1..]).shares(&here));
     let program = environment.into_iter().fold(program, |all, (name, value)| all.env(name, value));
+    let program = program.works_in(&working.unwrap_or_default());
+    let program = program.looks_up_in(&names.unwrap_or_default());
     let started = net.on(host, || Process::start(hosts, host, &program, output));
     started.map_err(io::Error::other)?.map(Running::Isolated)
 }

@@ -47,6 +47,10 @@ impl Hosting for Supervised {
         self.0.address(NodeId(member as u16)).to_string()
     }
 
+    fn table(&self) -> Option<String> {
+        Some(self.0.table())
+    }
+
     fn enter(&self, host: NodeId) -> io::Result<()> {
         self.0.enter(host).map(|()| ask(&Request::Enter(host)))
     }

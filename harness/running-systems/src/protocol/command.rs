@@ -28,11 +28,11 @@ impl Protocol for Command {
             }
             Err(error) => return Err(Trouble::NotSent(error.to_string())),
         };
-        if status.success() {
+        let (code, call) = (status.code().unwrap_or(-1).to_string(), sending.call);
+        if (status.success() || call.ok.iter().any(|ok| *ok == code)) && !sending.explains(&code) {
             let body = (!out.is_empty()).then(|| parsed(&out));
             return Ok(Response { body, has_effect: true, ..Response::default() });
         }
-        let code = status.code().unwrap_or(-1).to_string();
         // A program that complains is in trouble. One that does not gives its answer by its status.
         let class = if err.is_empty() { Class::Unexplained } else { Class::Passing };
         let said = sending.values.places.shown(if err.is_empty() { &out } else { &err });

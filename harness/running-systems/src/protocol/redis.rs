@@ -1,4 +1,4 @@
-//! Commands of Redis, to a server or to the primary that a Sentinel names.
+//! Commands of Redis, to a server, to a cluster, or to the primary that a Sentinel names.
 //!
 //! No command is sent twice: if a connection breaks, the outcome of its command is unknown.
 //!
@@ -10,6 +10,9 @@
 //!
 //! Source: redis.io, "Transactions", "Sentinel client spec", and the commands EXEC, SET and WAIT.
 
+mod cluster;
+
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use redis::{Client, Cmd, Connection, ConnectionLike, ErrorKind, RedisError, Value};
@@ -37,6 +40,10 @@ pub(super) struct Redis {
     server: Server,
     /// The Sentinel that names the server, and the name of the primary.
     sentinel: Option<(Server, String)>,
+    /// The URL with which an operation begins, while a redirection has replaced `server`.
+    home: Option<String>,
+    /// The connections to the other servers of a cluster, by their URLs.
+    others: BTreeMap<String, Option<Connection>>,
     /// Whether the connection watches keys.
     is_watching: bool,
     /// The commands since `MULTI`.
@@ -57,8 +64,16 @@ impl Redis {
             let (sentinel, primary) = rest.split_once('/').unwrap_or((rest, ""));
             (server(format!("redis://{sentinel}")), primary.to_owned())
         });
-        let (is_watching, queued, has_effect) = Default::default();
-        Self { server: server(url.to_owned()), sentinel, is_watching, queued, has_effect }
+        let (home, others, is_watching, queued, has_effect) = Default::default();
+        Self {
+            server: server(url.to_owned()),
+            sentinel,
+            home,
+            others,
+            is_watching,
+            queued,
+            has_effect,
+        }
     }
 
     /// Asks the Sentinel for the primary, and connects to it with the same password.
@@ -87,14 +102,16 @@ impl Redis {
 
     /// Sends a command that the server only queues, or that ends the queue.
     fn in_multi(&mut self, command: &Command, sending: &Sending<'_>) -> Result<Json, Trouble> {
-        let reply = self.server.command(&command.words, sending);
+        let reply = self.reach_owner(command, sending);
         let queued = self.queued.as_mut().expect("MULTI was sent");
         match (command.verb.as_str(), reply) {
             ("EXEC", Ok(Json::Null)) => {
                 let why = "EXEC was aborted, because a watched key had changed";
                 Err(Trouble::Code(ABORTED.into(), why.into(), Class::Undone))
             }
-            ("EXEC", Err(Trouble::Code(code, why, _))) if code == ABORTED => {
+            ("EXEC", Err(Trouble::Code(code, why, class)))
+                if code == ABORTED || class == Class::Undone =>
+            {
                 Err(Trouble::Code(code, why, Class::Undone))
             }
             ("EXEC", reply) => {
@@ -119,8 +136,9 @@ impl Redis {
 
     /// Sends a command that the server executes at once.
     fn at_once(&mut self, command: &Command, sending: &Sending<'_>) -> Result<Json, Trouble> {
-        let reply = self.server.command(&command.words, sending);
+        let reply = self.reach_owner(command, sending);
         match &reply {
+            Err(Trouble::Code(_, _, Class::Undone)) => {}
             Err(Trouble::Code(code, ..)) if SCRIPTS.contains(&command.verb.as_str()) => {
                 self.has_effect |= !GATES.contains(&code.as_str()) && !sending.explains(code);
             }
@@ -175,13 +193,13 @@ impl Protocol for Redis {
         if !(is_queued || self.is_watching || WAITS.contains(&verb.as_str())) {
             self.follow(sending).map_err(Trouble::NotSent)?;
         }
-        let host = authority(&self.server.url).1.to_owned();
-        sending.transcript.note("sent", || format!("{} to {host}", words.join(" ")));
         let command = &Command { words, verb };
         let reply = match is_queued {
             true => self.in_multi(command, sending),
             false => self.at_once(command, sending),
         };
+        let host = authority(&self.server.url).1.to_owned();
+        sending.transcript.note("sent", || format!("{} to {host}", command.words.join(" ")));
         let is_skipped = reply.as_ref().is_ok_and(|reply| self.is_skipped(command, reply));
         match (command.verb.as_str(), &reply) {
             ("MULTI", Ok(_)) => self.queued = Some(Vec::new()),
@@ -207,6 +225,7 @@ impl Protocol for Redis {
         if queued.is_some() || was_watching {
             self.server.connection = None;
         }
+        self.return_home();
         let was_open = queued.is_some_and(|commands| !commands.is_empty());
         Remains { was_open, has_effect: std::mem::take(&mut self.has_effect) }
     }
@@ -262,7 +281,7 @@ fn trouble(error: &RedisError) -> Trouble {
         });
     };
     let is_unexplained =
-        matches!(code, "ERR" | "NOAUTH" | "NOGROUP" | "NOPERM" | "WRONGTYPE" | "MOVED");
+        matches!(code, "ERR" | "NOAUTH" | "NOGROUP" | "NOPERM" | "WRONGTYPE" | "CROSSSLOT");
     let class = if is_unexplained { Class::Unexplained } else { Class::Passing };
     Trouble::Code(code.into(), format!("{code} {}", error.detail().unwrap_or_default()), class)
 }

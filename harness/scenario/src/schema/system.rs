@@ -23,8 +23,8 @@ pub(super) struct System {
     /// How all members are started, if they are of one kind.
     #[schemars(flatten)]
     kind: Kind,
-    /// Several kinds of members, by their names.
-    kinds: Option<BTreeMap<String, Kind>>,
+    /// Several kinds of members, and jobs, by their names.
+    kinds: Option<BTreeMap<String, NamedKind>>,
     /// Names and addresses of members that already run, instead of `command`.
     members: Option<BTreeMap<String, PlainWords>>,
     /// TCP proxies between members that already run. An empty list has only those between clients and members.
@@ -96,6 +96,27 @@ enum Topology {
     Tree4,
 }
 
+/// A kind of members among others, or a job.
+#[derive(JsonSchema)]
+#[schemars(rename = "named_kind", deny_unknown_fields)]
+struct NamedKind {
+    #[schemars(flatten)]
+    kind: Kind,
+    /// The kinds that must be ready, and the jobs that must have succeeded, before this one starts.
+    after: Option<OneOrMore>,
+    /// In the place of `command`: a job, which runs once during the start.
+    setup: Option<PlainWords>,
+}
+
+/// Environment variables, the path of a file with them, or a list of both.
+#[derive(JsonSchema)]
+#[schemars(rename = "variables", untagged)]
+enum Variables {
+    Table(BTreeMap<String, Words>),
+    File(String),
+    List(Vec<Variables>),
+}
+
 /// How members are started.
 #[derive(JsonSchema)]
 #[schemars(rename = "kind", deny_unknown_fields)]
@@ -115,8 +136,10 @@ struct Kind {
     upgrade: Option<PlainWords>,
     /// The TCP ports of a member. With `--no-isolation`, proxies listen there, so that links can fail.
     ports: Option<Vec<u16>>,
-    /// Environment variables of the members.
-    environment: Option<BTreeMap<String, Words>>,
+    /// Environment variables of the members. Those of `[system]` are for all kinds.
+    environment: Option<Variables>,
+    /// The working folder, from {here}; {data} if absent. That of `[system]` is for all kinds.
+    folder: Option<PlainWords>,
     /// Files that are written before a member starts, by their paths.
     files: Option<BTreeMap<String, Words>>,
     /// A URL that a member serves as soon as it is ready.
@@ -327,7 +350,7 @@ enum OneOrMore {
 #[schemars(rename = "request", extend("pattern" = "^[A-Za-z]"))]
 struct Request(String);
 
-/// An HTTP status, or the error code of a database.
+/// An HTTP status, the exit code of a command, or the error code of a database.
 #[derive(JsonSchema)]
 #[schemars(rename = "code", untagged)]
 enum Code {

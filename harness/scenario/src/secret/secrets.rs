@@ -6,10 +6,13 @@ use std::fmt;
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde::{Deserialize, Serialize};
 
-use super::is_searched;
+use super::{is_searched, is_word, passwords};
 
 /// A text that is cut can contain the beginning or the end of a secret. From this length on, it is masked, too.
 const PART_MIN: usize = 12;
+/// Words in the names of variables that contain secrets.
+const OF_SECRETS: [&str; 7] =
+    ["KEY", "PASS", "PASSWD", "PASSWORD", "PGPASSWORD", "SECRET", "TOKEN"];
 
 /// The secrets of the description of a running system.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -94,6 +97,16 @@ impl Secrets {
         self.masks.extend(forms.map(|form| (form.trim().to_owned(), replacement.to_owned())));
         self.masks.sort_by(|(one, _), (other, _)| other.len().cmp(&one.len()).then(one.cmp(other)));
         self.masks.dedup_by(|(one, _), (other, _)| one == other);
+    }
+
+    /// Masks the passwords of the URLs in a variable, and all of it if its name suggests a secret. A short word stays, because
+    /// it has other meanings.
+    pub(crate) fn hide_variable(&mut self, name: &str, value: &str) {
+        let is_secret = name.to_uppercase().split('_').any(|word| OF_SECRETS.contains(&word));
+        let texts = passwords(value).map(|span| &value[span]).chain(is_secret.then_some(value));
+        for text in texts.filter(|text| !is_word(text)) {
+            self.hide(text, &format!("${name}"));
+        }
     }
 
     /// Replaces all placeholders by their secrets, in a text that the system receives.

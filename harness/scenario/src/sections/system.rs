@@ -1,6 +1,7 @@
 //! Reads `[system]`: a running system that replaces a design.
 
 mod call;
+mod kinds;
 mod programs;
 mod queries;
 mod requests;
@@ -22,11 +23,10 @@ use crate::scope::Scope;
 use crate::secret::{Secrets, Source};
 use crate::sections::design::Design;
 use crate::suggestion::{position, suggest};
-use crate::system::{
-    ANSWERS_WITHIN_NS, Commands, Kind, ON_REQUEST, Proxy, Subject, System, Time, UPGRADE,
-};
+use crate::system::{ANSWERS_WITHIN_NS, Commands, Proxy, Subject, System, Time, UPGRADE};
 use crate::value;
 
+use kinds::{Kinds, names_of};
 use requests::{OF_OPERATIONS, client};
 
 /// More members than this do not fit on one machine.
@@ -37,8 +37,8 @@ const STARTS_WITHIN_NS: u64 = 60 * SECOND;
 /// Placeholders for properties of members. The name of a kind stands for the addresses of its members.
 const OF_MEMBERS: [&str; 7] = ["host", "address", "advertised", "data", "first", "peers", "here"];
 /// Keys that describe how a kind of members is started.
-const KIND_KEYS: [&str; 8] =
-    ["command", "nodes", "restart", "tolerates", "upgrade", "files", "environment", "ports"];
+const KIND_KEYS: [&str; 7] =
+    ["command", "nodes", "restart", "tolerates", "upgrade", "files", "ports"];
 
 /// Reads the section in a scenario, where it replaces the design.
 pub(crate) fn in_place(
@@ -126,7 +126,7 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
         fields.read("time", |item| is_virtual(item, members.is_empty())).unwrap_or(false);
     let mut names = names(&mut fields);
     let secrets = secrets(&mut fields, &mut names);
-    let kinds = kinds(&mut fields, members.len(), &names);
+    let Kinds { of_members: kinds, jobs } = kinds::read(&mut fields, members.len(), &names);
     let nodes: Vec<SmolStr> = match members.is_empty() {
         true => kinds.iter().flat_map(names_of).collect(),
         false => members.iter().map(|(name, _)| name.clone()).collect(),
@@ -148,6 +148,7 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
         is_supervised,
         nodes,
         kinds,
+        jobs,
         addresses: members.into_iter().map(|(_, address)| address).collect(),
         proxies,
         faults,
@@ -177,7 +178,7 @@ fn is_virtual(item: &Item, is_started: bool) -> Result<bool, Mistake> {
 fn names<'a>(fields: &mut Fields<'a>) -> Vec<&'a str> {
     let mut names = OF_MEMBERS.to_vec();
     let mut section = fields.section("kinds");
-    for (name, span, _) in section.entries() {
+    for (name, span, item) in section.entries() {
         let is_host = name.starts_with(|c: char| c.is_ascii_lowercase())
             && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
         if !is_host || OF_MEMBERS.iter().chain(&OF_OPERATIONS[..2]).any(|known| *known == name) {
@@ -185,7 +186,8 @@ fn names<'a>(fields: &mut Fields<'a>) -> Vec<&'a str> {
             let label = "needs lower-case letters and digits, and no name of another placeholder";
             section.report(Mistake::new(span, title, label));
         }
-        names.push(name);
+        // A job has no address.
+        names.extend(item.get_ref().get("setup").is_none().then_some(name));
     }
     names
 }
@@ -221,87 +223,6 @@ fn judge_new_name(name: &str, span: Span, taken: &[&str]) -> Result<(), Mistake>
     }
 }
 
-/// Reads `[system.kinds]`. Without it, all members are of one kind, which `[system]` itself describes.
-fn kinds(fields: &mut Fields, given: usize, names: &[&str]) -> Vec<Kind> {
-    let Some(item) = fields.get("kinds") else {
-        let kind = kind(fields, given, names);
-        return kind.into_iter().collect();
-    };
-    exclude(fields, &KIND_KEYS, item, ("belongs in a kind", "`kinds` describes all members"));
-    let mut section = fields.section("kinds");
-    let mut kinds: Vec<Kind> = Vec::new();
-    for (name, _, item) in section.entries() {
-        let mut fields = Fields::of(item, section.path_of(name), section.findings);
-        if let Some(kind) = kind(&mut fields, 0, names) {
-            let first = kinds.last().map_or(0, |before| before.members.end);
-            let members = first..first + kind.members.len();
-            kinds.push(Kind { name: name.into(), members, ..kind });
-        }
-        fields.finish();
-    }
-    kinds
-}
-
-/// Reads how members are started. `given` is the number of members that already run.
-fn kind(fields: &mut Fields, given: usize, names: &[&str]) -> Option<Kind> {
-    let of_member = |item: &Item| filled(item, names);
-    let ready = fields.read("ready", of_member);
-    if given > 0 {
-        return Some(Kind { members: 0..given, ready, ..Kind::default() });
-    }
-    let count = fields.read("nodes", |item| value::whole(item, 1, NODES_MAX)).unwrap_or(NODES);
-    let command = fields.read_required("command", of_member);
-    let restart = fields.read("restart", |item| restart(item, names));
-    let tolerates = fields.read("tolerates", |item| {
-        value::list(item, "a list of faults", |item| value::choice(item, ON_REQUEST))
-    });
-    let upgrade = fields.read(UPGRADE, of_member);
-    let ports = fields.read("ports", ports).unwrap_or_default();
-    let environment = texts(fields, "environment", names);
-    let files = texts(fields, "files", names);
-    let (name, members) = (SmolStr::default(), 0..count as usize);
-    Some(Kind {
-        name,
-        members,
-        command: command?,
-        restart,
-        upgrade,
-        ports,
-        environment,
-        files,
-        ready,
-        tolerates: tolerates.unwrap_or_default(),
-    })
-}
-
-/// A command, or `no`. The other policies of systemd and Docker would be taken for commands.
-fn restart(item: &Item, names: &[&str]) -> Result<String, Mistake> {
-    const POLICIES: [&str; 5] = ["always", "never", "on-failure", "unless-stopped", "yes"];
-    let text = filled(item, names)?;
-    if POLICIES.contains(&text.as_str()) {
-        let title = format!("`{text}` is not a command");
-        let mistake = Mistake::new(item.span(), title, "needs a command, or \"no\"");
-        return Err(
-            mistake.help("without `restart`, a member that exits is restarted with `command`")
-        );
-    }
-    Ok(text)
-}
-
-fn ports(item: &Item) -> Result<Vec<u16>, Mistake> {
-    value::list(item, "a list of ports", |item| Ok(value::whole(item, 1, 65_535)? as u16))
-}
-
-/// The names of the members of a kind: `n1`, `redis` or `redis-1`.
-fn names_of(kind: &Kind) -> Vec<SmolStr> {
-    let numbers = 1..=kind.members.len();
-    match (kind.name.as_str(), kind.members.len()) {
-        ("", _) => numbers.map(|number| format!("n{number}").into()).collect(),
-        (name, 1) => vec![name.into()],
-        (name, _) => numbers.map(|number| format!("{name}-{number}").into()).collect(),
-    }
-}
-
 /// Reports keys that are not allowed beside `item`, with the reason and the meaning of `item`.
 fn exclude(fields: &mut Fields, keys: &[&'static str], item: &Item, (why, label): (&str, &str)) {
     for key in keys {
@@ -317,7 +238,7 @@ fn members(fields: &mut Fields) -> Vec<(SmolStr, String)> {
     let Some(item) = fields.get("members") else { return Vec::new() };
     let why = ("is for systems that Wrack starts", "these members already run");
     exclude(fields, &KIND_KEYS, item, why);
-    exclude(fields, &["kinds"], item, why);
+    exclude(fields, &["environment", "folder", "kinds"], item, why);
     let mut section = Fields::of(item, fields.path_of("members"), fields.findings);
     let entries = section.entries().into_iter();
     let read =
@@ -391,8 +312,7 @@ fn judge_names(text: &str, item: &Item, known: &[&str]) -> Result<(), Mistake> {
 }
 
 /// Reads a table of texts. Keys and values can contain placeholders.
-fn texts(fields: &mut Fields, key: &'static str, names: &[&str]) -> BTreeMap<String, String> {
-    let mut section = fields.section(key);
+fn texts_of(mut section: Fields, names: &[&str]) -> BTreeMap<String, String> {
     let mut texts = BTreeMap::new();
     for (name, _, item) in section.entries() {
         // The text is not trimmed, so the last line of a file keeps its line break.

@@ -1,5 +1,7 @@
 //! The description of a system whose runs repeat, for a file in any folder.
 
+use std::path::{Component, Path, PathBuf};
+
 use toml::{Table, Value};
 
 use super::{BUILT_IN, System};
@@ -16,7 +18,9 @@ impl System {
     pub fn for_results(self) -> Self {
         let source = match self.programs {
             Some(_) => self.source.replace("{here}", &self.absolute_here()),
-            None if self.is_supervised && !self.source.is_empty() => self.portable(&self.source),
+            None if self.is_supervised && !self.source.is_empty() => {
+                self.portable(&self.source, None)
+            }
             None => return self,
         };
         Self { source, ..self }
@@ -26,15 +30,18 @@ impl System {
         std::path::absolute(self.here()).unwrap_or_else(|_| self.here()).display().to_string()
     }
 
-    /// The section `[system]` of `source`, with all that the command line and the place of the file have added to it.
+    /// The section `[system]` of `source`, with all that the command line and the place of the file have added to it. If the
+    /// path of its new `file` is known, it can be moved together with `{here}`.
     ///
     /// # Panics
     /// If the system was not read from this text.
-    pub(crate) fn portable(&self, source: &str) -> String {
+    pub(crate) fn portable(&self, source: &str, file: Option<&Path>) -> String {
+        let relative = file.and_then(|file| path_between(file.parent()?, &self.here()));
         let mut file: Table = source.parse().expect("it was read before");
         file.retain(|key, _| key == "system");
         let section = file["system"].as_table_mut().expect("it describes this system");
-        let here = if self.helpers.is_empty() { self.absolute_here() } else { BUILT_IN.into() };
+        let here = relative.map_or_else(|| self.absolute_here(), |path| path.display().to_string());
+        let here = if self.helpers.is_empty() { here } else { BUILT_IN.into() };
         let texts = [("name", self.name.to_string()), ("time", "virtual".into()), ("here", here)];
         section.extend(texts.map(|(key, text)| (key.to_owned(), Value::String(text))));
         if let Some(promises) = &self.promises {
@@ -45,4 +52,22 @@ impl System {
         }
         file.to_string()
     }
+}
+
+/// The relative path from one folder to another; `None` if they have only the root in common.
+fn path_between(from: &Path, to: &Path) -> Option<PathBuf> {
+    let (from, to) = (resolved(from)?, resolved(to)?);
+    let common = from.ancestors().find(|above| to.starts_with(above))?;
+    common.parent()?;
+    let up = from.strip_prefix(common).ok()?.iter().map(|_| Component::ParentDir);
+    let path = PathBuf::from_iter(up.chain(to.strip_prefix(common).ok()?.components()));
+    Some(if path.starts_with("..") { path } else { Path::new(".").join(path) })
+}
+
+/// The absolute path without symbolic links, which `..` would not lead back through. Its end need not exist yet.
+fn resolved(path: &Path) -> Option<PathBuf> {
+    let path = std::path::absolute(Path::new(".").join(path)).ok()?;
+    let resolve =
+        |above: &Path| Some(above.canonicalize().ok()?.join(path.strip_prefix(above).ok()?));
+    path.ancestors().find_map(resolve)
 }

@@ -3,6 +3,8 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::disallowed_methods, reason = "time is real here")]
 
+#[cfg(target_arch = "x86_64")]
+mod applications;
 mod described;
 #[cfg(target_arch = "x86_64")]
 mod members;

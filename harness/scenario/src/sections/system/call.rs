@@ -1,6 +1,7 @@
 //! Reads one request, with all that says how its response is interpreted.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use wrack_history::SmolStr;
 
@@ -11,6 +12,9 @@ use crate::secret::is_placeholder;
 use crate::suggestion::position;
 use crate::system::{Call, Condition, PROTOCOLS, protocol};
 use crate::value;
+
+const STATUSES: RangeInclusive<i64> = 100..=599;
+const EXIT_CODES: RangeInclusive<i64> = 0..=255;
 
 /// Reads the keys that a table passes on to the requests in it, over those of the table around it.
 pub(super) fn inherited(fields: &mut Fields, outer: &Call, names: &[&str]) -> Call {
@@ -51,6 +55,8 @@ pub(super) fn query(fields: &mut Fields, base: Call, names: &[&str]) -> Option<C
 /// Reads a request of a function.
 pub(super) fn step(fields: &mut Fields, base: Call, names: &[&str]) -> Option<Call> {
     let call = query(fields, base, names);
+    let is_program = fields.get("command").is_some();
+    let code = |item: &Item| code(item, if is_program { EXIT_CODES } else { STATUSES });
     let (absent, mismatch) = (fields.read("absent", code), fields.read("mismatch", code));
     let (keep, condition) = (kept(fields), condition(fields, names));
     Some(Call { keep, condition, absent, mismatch, ..call? })
@@ -103,6 +109,10 @@ fn judge_http(call: &Call, item: &Item) -> Result<(), Mistake> {
         let mistake = Mistake::new(item.span(), "not a request", "expected a method and a path");
         return Err(mistake.help("such as \"GET /kv/{key}\""));
     }
+    if call.url.is_empty() && path.starts_with('/') {
+        let mistake = Mistake::new(item.span(), "the request has no `url`", "only a path");
+        return Err(mistake.help("add one, such as `url = \"http://{address}:8080\"`"));
+    }
     match call.url.is_empty() || path.starts_with(['/', '{']) {
         true => Ok(()),
         false => Err(Mistake::new(item.span(), "a path begins with `/`", "follows the `url`")),
@@ -126,14 +136,15 @@ fn paths(item: &Item) -> Result<Vec<String>, Mistake> {
     }
 }
 
-/// The status of an HTTP response, or the error code of a database.
-fn code(item: &Item) -> Result<SmolStr, Mistake> {
+/// One of these numbers, or the error code of a database.
+fn code(item: &Item, numbers: RangeInclusive<i64>) -> Result<SmolStr, Mistake> {
     match item.get_ref().as_str() {
         Some(code) => Ok(code.into()),
-        None => Ok(value::whole(item, 100, 599)?.to_string().into()),
+        None => Ok(value::whole(item, *numbers.start(), *numbers.end())?.to_string().into()),
     }
 }
 
 pub(super) fn codes(item: &Item) -> Result<Vec<SmolStr>, Mistake> {
+    let code = |item: &Item| code(item, *EXIT_CODES.start()..=*STATUSES.end());
     value::list(item, "a list of statuses or error codes", code)
 }

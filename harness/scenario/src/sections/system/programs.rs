@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use toml::de::DeValue;
 
-use super::{NODES, NODES_MAX, filled, texts};
+use super::{NODES, NODES_MAX, filled, texts_of};
 use crate::fields::Fields;
 use crate::mistake::Mistake;
 use crate::suggestion::unknown;
@@ -14,10 +14,11 @@ use crate::value;
 /// Placeholders for properties of a program.
 const OF_PROGRAMS: [&str; 3] = ["host", "data", "here"];
 /// Keys that only other systems have.
-const OF_OTHER_SYSTEMS: [&str; 16] = [
+const OF_OTHER_SYSTEMS: [&str; 17] = [
     "client",
     "faults",
     "files",
+    "folder",
     "invariant",
     "kinds",
     "leader",
@@ -65,7 +66,7 @@ pub(super) fn read(fields: &mut Fields, heading: System) -> Option<System> {
     let keys_at_once = fields.read("keys_at_once", |item| value::whole(item, 1, KEYS_AT_ONCE_MAX));
     let keys_at_once = keys_at_once.map(|count| count as u32);
     let command = fields.read_required("command", |item| filled(item, &OF_PROGRAMS));
-    let environment = texts(fields, "environment", &OF_PROGRAMS);
+    let environment = texts_of(fields.section("environment"), &OF_PROGRAMS);
     let members = 0..count as usize;
     let programs = Programs {
         requests,

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_history::SmolStr;
 use wrack_history::catalogue::Catalogue;
 
+use super::kinds::one_or_more;
 use super::{call, filled};
 use crate::fields::{Fields, Item};
 use crate::mistake::Mistake;
@@ -46,14 +47,18 @@ pub(super) fn client(
     let to = to.or_else(|| Some((0..kinds.last()?.members.end).collect()));
     let is_idempotent = client.read("idempotent", value::flag).unwrap_or(false);
     let mut reader = Reader::default();
-    let by = match client.one_of(&["url", "command"])? {
-        ("command", item) => Carrier::Command {
-            command: client.keep("command", filled(item, names))?,
-            functions: functions(&mut client, catalogue),
-        },
-        _ => {
+    let by = match client.get("command") {
+        Some(item) => {
+            client.one_of(&["url", "command"])?;
+            let command = client.keep("command", filled(item, names))?;
+            Carrier::Command { command, functions: functions(&mut client, catalogue) }
+        }
+        None => {
             let refused = client.read("refused", call::codes).unwrap_or_default();
             reader.read(&mut client, names, catalogue);
+            if reader.procedures.is_empty() {
+                client.one_of(&["url", "command"])?;
+            }
             Carrier::Requests { procedures: reader.procedures, refused }
         }
     };
@@ -67,9 +72,8 @@ pub(super) fn client(
 /// The members of one kind, or of several.
 fn members(item: &Item, kinds: &[Kind]) -> Result<Vec<usize>, Mistake> {
     let known: Vec<&str> = kinds.iter().map(|kind| kind.name.as_str()).collect();
-    let items = item.get_ref().as_array().map_or(std::slice::from_ref(item), |items| items);
     let mut members = BTreeSet::new();
-    for item in items {
+    for item in one_or_more(item) {
         let kind = position("kind", &value::name(item)?, item.span(), &known)?;
         members.extend(kinds[kind].members.clone());
     }

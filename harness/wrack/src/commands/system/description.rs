@@ -41,13 +41,23 @@ pub fn system_of(result: &Run, designs: &Catalogue) -> Result<Option<System>, Fa
     Ok(Some(System { name: result.design.as_str().into(), ..system }))
 }
 
-/// The system with its secrets from the environment, and with the built-in helpers if it names them.
+/// The system with its secrets from the environment, the variables of its files, and the built-in helpers if it names them.
 ///
-/// Errors: a variable is not set.
+/// Errors: a variable is not set, or a file is missing or wrong.
 pub fn equipped(mut system: System) -> Result<System, Failure> {
     #[expect(clippy::disallowed_methods, reason = "only a running system receives secrets")]
     let fetched = system.secrets.fetch(|name| std::env::var(name).ok());
     fetched.map_err(|why| Failure::input(format!("{}: {why}", system.path.display())))?;
+    let texts = system.files_of_variables().into_iter().map(|path| {
+        let text = read_text(&path).map_err(|Failure { message, .. }| {
+            Failure::input(format!("{}: `environment`: {message}", system.path.display()))
+        });
+        text.map(|text| (path, text))
+    });
+    system.take_variables(&texts.collect::<Result<_, _>>()?).map_err(|diagnostics| {
+        anstream::eprintln!("{}", diagnostics.render(true));
+        Failure::input(format!("{}: invalid environment variables", diagnostics.path()))
+    })?;
     if system.here.as_deref() == Some(Path::new(BUILT_IN)) {
         system.helpers = HELPERS;
     }

@@ -1,0 +1,228 @@
+//! Reads how members are started: `[system.kinds]`, or `[system]` itself.
+
+use wrack_history::SmolStr;
+
+use super::{KIND_KEYS, NODES, NODES_MAX, exclude, filled, texts_of};
+use crate::diagnostic::Span;
+use crate::fields::{Fields, Item};
+use crate::mistake::Mistake;
+use crate::suggestion::{position, quoted};
+use crate::system::{Kind, ON_REQUEST, UPGRADE, ordered};
+use crate::value;
+
+/// The kinds of members, and the jobs.
+#[derive(Default)]
+pub(super) struct Kinds {
+    pub of_members: Vec<Kind>,
+    pub jobs: Vec<Kind>,
+}
+
+/// Without `[system.kinds]`, all members are of one kind. `given` is the number of members that already run.
+pub(super) fn read(fields: &mut Fields, given: usize, names: &[&str]) -> Kinds {
+    let shared =
+        if given > 0 { Kind::default() } else { surroundings(fields, &Kind::default(), names) };
+    let Some(item) = fields.get("kinds") else {
+        let kind = match given {
+            0 => members(fields, shared, names),
+            _ => Some(Kind { members: 0..given, ready: ready(fields, names), ..shared }),
+        };
+        return Kinds { of_members: Vec::from_iter(kind), jobs: Vec::new() };
+    };
+    exclude(fields, &KIND_KEYS, item, ("belongs in a kind", "`kinds` describes all members"));
+    let mut section = fields.section("kinds");
+    let (entries, before) = (section.entries(), section.findings.count());
+    let known = Vec::from_iter(entries.iter().map(|(name, ..)| *name));
+    let mut kinds = Kinds::default();
+    for (name, _, item) in &entries {
+        let mut fields = Fields::of(item, section.path_of(name), section.findings);
+        let mut kind = Kind { name: (*name).into(), ..surroundings(&mut fields, &shared, names) };
+        kind.start.after = fields.read("after", |item| after(item, &known)).unwrap_or_default();
+        kinds.add(&mut fields, kind, names);
+        fields.finish();
+    }
+    kinds.find_hosts_of_jobs();
+    if section.findings.count() == before {
+        section.accept(kinds.judge(item.span()));
+    }
+    kinds
+}
+
+impl Kinds {
+    /// Reads the rest of a kind. One with `setup` in the place of `command` is a job.
+    fn add(&mut self, fields: &mut Fields, kind: Kind, names: &[&str]) {
+        if let Some(item) = fields.get("setup") {
+            let why = ("is for members", "this makes a job, which needs a kind of its own");
+            exclude(fields, &KIND_KEYS, item, why);
+            let command = fields.keep("setup", filled(item, names));
+            self.jobs.extend(command.map(|command| Kind { command, ..kind }));
+        } else if let Some(kind) = members(fields, kind, names) {
+            let first = self.of_members.last().map_or(0, |before| before.members.end);
+            self.of_members.push(Kind { members: first..first + kind.members.len(), ..kind });
+        }
+    }
+
+    /// A job runs beside the first member that it waits for, or else beside the first of all.
+    fn find_hosts_of_jobs(&mut self) {
+        let named = |name: &SmolStr| self.of_members.iter().find(|kind| kind.name == *name);
+        for job in &mut self.jobs {
+            let host = job.start.after.iter().find_map(named).map_or(0, |kind| kind.members.start);
+            job.members = host..host + 1;
+        }
+    }
+
+    fn judge(&self, span: Span) -> Result<(), Mistake> {
+        let (_, waiting) = ordered(&self.of_members, &self.jobs);
+        let waiting = Vec::from_iter(waiting.iter().map(|step| step.kind().name.as_str()));
+        if !waiting.is_empty() {
+            let title = format!("{} can never start", quoted(&waiting));
+            return Err(
+                Mistake::new(span, title, "`after` leads in a circle").help("remove one `after`")
+            );
+        }
+        match self.of_members.is_empty() {
+            true => {
+                Err(Mistake::new(span, "the system has no members", "add a kind with `command`"))
+            }
+            false => Ok(()),
+        }
+    }
+}
+
+/// Reads `environment` and `folder`, over those of the table around them.
+fn surroundings(fields: &mut Fields, outer: &Kind, names: &[&str]) -> Kind {
+    let mut kind = outer.clone();
+    kind.start.folder = fields.read("folder", |item| filled(item, names)).or(kind.start.folder);
+    for item in fields.get("environment").into_iter().flat_map(one_or_more) {
+        if item.get_ref().is_str() {
+            kind.start.variables.extend(fields.keep("environment", filled(item, &["here"])));
+        } else {
+            let table = Fields::of(item, fields.path_of("environment"), fields.findings);
+            kind.environment.extend(texts_of(table, names));
+        }
+    }
+    kind
+}
+
+/// Reads how the members of a kind are started.
+fn members(fields: &mut Fields, kind: Kind, names: &[&str]) -> Option<Kind> {
+    let of_member = |item: &Item| filled(item, names);
+    let ready = ready(fields, names);
+    let count = fields.read("nodes", |item| value::whole(item, 1, NODES_MAX)).unwrap_or(NODES);
+    let command = fields.read_required("command", of_member);
+    let restart = fields.read("restart", |item| restart(item, names));
+    let tolerates = fields.read("tolerates", |item| {
+        value::list(item, "a list of faults", |item| value::choice(item, ON_REQUEST))
+    });
+    let upgrade = fields.read(UPGRADE, of_member);
+    let ports = fields.read("ports", ports).unwrap_or_default();
+    let files = texts_of(fields.section("files"), names);
+    Some(Kind {
+        members: 0..count as usize,
+        command: command?,
+        restart,
+        upgrade,
+        ports,
+        files,
+        ready,
+        tolerates: tolerates.unwrap_or_default(),
+        ..kind
+    })
+}
+
+fn ready(fields: &mut Fields, names: &[&str]) -> Option<String> {
+    fields.read("ready", |item| filled(item, names))
+}
+
+fn after(item: &Item, known: &[&str]) -> Result<Vec<SmolStr>, Mistake> {
+    let kind = |item: &Item| {
+        let name = value::name(item)?;
+        position("kind", &name, item.span(), known).map(|_| name)
+    };
+    one_or_more(item).iter().map(kind).collect()
+}
+
+/// The elements of a list, or else the item itself.
+pub(super) fn one_or_more<'a, 'b>(item: &'a Item<'b>) -> &'a [Item<'b>] {
+    item.get_ref().as_array().map_or(std::slice::from_ref(item), |items| items)
+}
+
+/// A command, or `no`. The other policies of systemd and Docker would be taken for commands.
+fn restart(item: &Item, names: &[&str]) -> Result<String, Mistake> {
+    const POLICIES: [&str; 5] = ["always", "never", "on-failure", "unless-stopped", "yes"];
+    let text = filled(item, names)?;
+    if POLICIES.contains(&text.as_str()) {
+        let title = format!("`{text}` is not a command");
+        let mistake = Mistake::new(item.span(), title, "needs a command, or \"no\"");
+        return Err(
+            mistake.help("without `restart`, a member that exits is restarted with `command`")
+        );
+    }
+    Ok(text)
+}
+
+fn ports(item: &Item) -> Result<Vec<u16>, Mistake> {
+    value::list(item, "a list of ports", |item| Ok(value::whole(item, 1, 65_535)? as u16))
+}
+
+/// The names of the members of a kind: `n1`, `redis` or `redis-1`.
+pub(super) fn names_of(kind: &Kind) -> Vec<SmolStr> {
+    let numbers = 1..=kind.members.len();
+    match (kind.name.as_str(), kind.members.len()) {
+        ("", _) => numbers.map(|number| format!("n{number}").into()).collect(),
+        (name, 1) => vec![name.into()],
+        (name, _) => numbers.map(|number| format!("{name}-{number}").into()).collect(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::catalogue;
+    use crate::{System, read_system};
+
+    const SHOP: &str = r#"
+[system]
+environment = [".env", { MODE = "all", ZONE = "a" }]
+folder = "app"
+client = { to = "web", url = "http://{address}", read = { request = "GET /" } }
+[system.kinds]
+web = { command = "web", after = ["migrate", "cache"], environment.MODE = "web" }
+migrate = { setup = "migrate", after = "db" }
+db = { nodes = 1, command = "db", folder = "{data}" }
+cache = { nodes = 1, command = "cache" }
+"#;
+
+    fn read(text: &str) -> Result<System, String> {
+        read_system("shop/a.toml", text, &catalogue()).map_err(|mistakes| mistakes.to_string())
+    }
+
+    #[test]
+    fn kinds_and_jobs_inherit_their_surroundings_and_start_in_order() {
+        let mut system = read(SHOP).unwrap();
+        let steps = Vec::from_iter(system.steps().iter().map(|step| step.kind().name.clone()));
+        assert_eq!(steps, ["db", "cache", "migrate", "web"]);
+        assert_eq!(system.nodes[system.jobs[0].members.start], "db");
+        let folders = [0, 1].map(|kind| system.kinds[kind].start.folder.as_deref());
+        assert_eq!(folders, [Some("app"), Some("{data}")]);
+        let file = "ZONE=b
+API_KEY=sk_test_4eC39
+URL=redis://u:Xy7-pass@cache"
+            .to_owned();
+        system.take_variables(&[("shop/.env".into(), file)].into()).unwrap();
+        let values = Vec::from_iter(system.kinds[0].environment.values());
+        assert_eq!(values, ["sk_test_4eC39", "web", "redis://u:Xy7-pass@cache", "a"]);
+        assert_eq!(system.jobs[0].environment["MODE"], "all");
+        assert_eq!(system.secrets.mask("sk_test_4eC39 Xy7-pass"), "$API_KEY $URL");
+    }
+
+    #[test]
+    fn an_order_that_cannot_be_kept_is_refused() {
+        let check = |from: &str, to: &str, expected: &str| {
+            let told = read(&SHOP.replace(from, to)).unwrap_err();
+            assert!(told.contains(expected), "{told}");
+        };
+        check("after = \"db\"", "after = \"web\"", "can never start");
+        check("\"cache\"]", "\"cach\"]", "did you mean `cache`?");
+        check("setup =", "command = 'x', setup =", "`command` is for members");
+        check("{ command = \"web\",", "{ command = '{migrate}',", "unknown placeholder");
+    }
+}

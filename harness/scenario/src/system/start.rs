@@ -1,0 +1,57 @@
+//! What members and jobs need for their start, and the order of the start.
+
+use serde::{Deserialize, Serialize};
+use wrack_history::SmolStr;
+
+use super::{Kind, System};
+
+/// What a kind of members, or a job, needs before its command runs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Start {
+    /// The kinds that must be ready, and the jobs that must have succeeded.
+    pub after: Vec<SmolStr>,
+    /// The working folder; the data folder if absent. A relative path begins at `{here}`.
+    pub folder: Option<String>,
+    /// The paths of files with environment variables. A relative path begins at `{here}`.
+    pub variables: Vec<String>,
+}
+
+/// One step of the start.
+#[derive(Clone, Copy, Debug)]
+pub enum Step<'a> {
+    /// The members of this kind start.
+    Members(&'a Kind),
+    /// This job runs to its end, on the host of its only member.
+    Job(&'a Kind),
+}
+
+impl<'a> Step<'a> {
+    /// The description of the members or of the job.
+    pub fn kind(self) -> &'a Kind {
+        let (Self::Members(kind) | Self::Job(kind)) = self;
+        kind
+    }
+}
+
+impl System {
+    /// All steps of the start, each after those that it waits for.
+    pub fn steps(&self) -> Vec<Step<'_>> {
+        ordered(&self.kinds, &self.jobs).0
+    }
+}
+
+/// The steps that can be taken, in their order, and those that wait for each other. All that wait for nothing come first,
+/// because one of them may be ready only when another one runs.
+pub(crate) fn ordered<'a>(kinds: &'a [Kind], jobs: &'a [Kind]) -> (Vec<Step<'a>>, Vec<Step<'a>>) {
+    let all = kinds.iter().map(Step::Members).chain(jobs.iter().map(Step::Job));
+    let (mut taken, mut waiting) = (Vec::<Step<'a>>::new(), Vec::from_iter(all));
+    loop {
+        let is_taken = |name: &SmolStr| taken.iter().any(|step| step.kind().name == *name);
+        let is_free = |step: &mut Step<'a>| step.kind().start.after.iter().all(is_taken);
+        let free = Vec::from_iter(waiting.extract_if(.., is_free));
+        if free.is_empty() {
+            return (taken, waiting);
+        }
+        taken.extend(free);
+    }
+}
