@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use wrack_checkers::Guarantee;
 use wrack_engines::engines;
+use wrack_history::Value;
 use wrack_history::catalogue::{DesignInfo, EngineInfo};
+use wrack_scenario::system::own::OWN;
 use wrack_scenario::{Abilities, Scenario, nearest};
 use wrack_sequential::{Model, OwnModel};
 use wrack_sim::{Design, Registry};
@@ -80,7 +82,12 @@ impl Own {
 
     /// The workload of this name.
     pub fn workload(&self, name: &str) -> Option<&'static Entry> {
-        self.each_workload().find(|entry| entry.info.name == name)
+        /// No design can run it, so it is not listed.
+        static OF_SYSTEMS: Entry = Entry {
+            last_read: |_| ("", Value::Nil),
+            ..Entry::new(&OWN, |_, _| unreachable!("it has no functions"))
+        };
+        self.each_workload().chain([&OF_SYSTEMS]).find(|entry| entry.info.name == name)
     }
 
     /// Every guarantee, built-in and added, sorted by code.
@@ -173,7 +180,8 @@ impl Catalogue {
     #[must_use]
     pub fn workload(self, workload: &'static Entry) -> Self {
         let name = workload.info.name;
-        assert!(self.own.workload(name).is_none(), "the workload \"{name}\" already exists");
+        let is_new = self.own.each_workload().all(|other| other.info.name != name);
+        assert!(is_new, "the workload \"{name}\" already exists");
         self.with(|own| own.workloads.push(workload))
     }
 

@@ -126,7 +126,7 @@ impl<'a> Plan<'a> {
         let Some(operations) = &order.scenario.operations else {
             let clients = u64::from(workload.clients);
             return Self::Drawn {
-                planner: Box::new(Planner::new(order.workload(), workload, order.seed)),
+                planner: Box::new(crate::clients::keys::planner(order)),
                 clients,
                 most: workload.operations_max.unwrap_or(u64::MAX),
                 slot_ns: clients * MILLION * MILLION / workload.rate_per_kilosecond,

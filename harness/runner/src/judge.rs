@@ -168,8 +168,9 @@ pub(crate) fn judge(
     let initial = (workload.initial)(&order.scenario.workload.settings);
     let readers = final_sessions(record);
     let is_still = vacuity::is_still(&record.recording.history, &readers);
-    let evidence = Evidence {
-        history: &record.recording.history,
+    let modelled = record.modelled(order.scenario);
+    let evidence_of = |history| Evidence {
+        history,
         facts: &record.recording.facts,
         nodes: &record.names,
         phases: record.phases,
@@ -178,9 +179,10 @@ pub(crate) fn judge(
         initial: &initial,
         states_max: STATES_MAX,
         real_time: true,
-        derived: Derived::with_final_sessions(readers)
+        derived: Derived::with_final_sessions(readers.clone())
             .of_black_box(order.design.abilities.is_black_box),
     };
+    let (of_model, of_all) = (evidence_of(&modelled), evidence_of(&record.recording.history));
     let spoiled = record.doubts.iter().find(|doubt| doubt.spoils_times()).map(Doubt::to_string);
     let judge = |(code, settings): &(SmolStr, Settings)| {
         let Judge::Evidence(judge) = own.guarantee(code)?.judge else {
@@ -195,7 +197,7 @@ pub(crate) fn judge(
         if let Some(reason) = obstacle {
             return Some(undecided(code, reason));
         }
-        let judgement = judge(&evidence, settings);
+        let judgement = judge(if code == "LIVE" { &of_all } else { &of_model }, settings);
         let excuse =
             (judgement.verdict == Verdict::Invalid).then(|| timing::excuse(order, code, settings));
         Some(excuse.flatten().map_or(judgement, |reason| undecided(code, &reason)))

@@ -1,5 +1,6 @@
 //! The record of a run: what every kind of run returns, before it is judged and told.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
@@ -8,6 +9,7 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::picture::Mark;
 use wrack_history::run::Phases;
 use wrack_history::{FactRecord, History, Judgement, SmolStr, Trace};
+use wrack_scenario::Scenario;
 use wrack_sim::record::FaultEffect;
 use wrack_sim::{Recorder, Recording};
 
@@ -43,6 +45,15 @@ pub struct Record {
 }
 
 impl Record {
+    /// The history that the model of the workload explains: without the own operations of a system.
+    pub(crate) fn modelled(&self, scenario: &Scenario) -> Cow<'_, History> {
+        let mut history = Cow::Borrowed(&self.recording.history);
+        if let Some(system) = scenario.system().filter(|system| !system.client.own.is_empty()) {
+            history.to_mut().operations.retain(|one| !system.client.is_own(&one.function));
+        }
+        history
+    }
+
     /// The empty record of these nodes, if they did not start or cannot go on.
     pub(crate) fn refused(nodes: &[SmolStr], refusal: Refusal) -> Self {
         let end_ns = match refusal {

@@ -33,7 +33,10 @@ pub fn operations(scenario: &Scenario, run: &Run) -> Vec<ExplicitOperation> {
                 to: to.map(|node| run.nodes[usize::from(*node)].clone()),
                 key: operation.key.clone(),
                 function: operation.function.clone(),
-                argument: operation.argument.clone(),
+                argument: match scenario.system() {
+                    Some(system) => system.client.planned(&operation.function, &operation.argument),
+                    None => operation.argument.clone(),
+                },
             }
         })
         .collect()

@@ -62,7 +62,7 @@ pub(crate) fn execute_here(order: &Order<'_>) -> Record {
     if record.is_void() {
         return record;
     }
-    record.note(observed::levels(&record.recording.history, order.workload().info.model));
+    record.note(observed::levels(&record.modelled(order.scenario), order.workload().info.model));
     record.doubts.extend(observed::never_executed(&record.recording.history));
     record.doubts.extend(missed.iter().cloned().map(Doubt::Unsupported));
     for fault in &mut record.faults {

@@ -28,7 +28,11 @@ impl<'a> Question<'a> {
     /// The shape that the answer must have, and how it is read.
     pub fn reading(&self, places: &Places) -> (Shape, Reading<'a>) {
         let (argument, offset, has_texts) = (self.argument, self.offset, places.workload.has_texts);
-        (Shape::of(self.function, &places.workload.model), Reading { argument, offset, has_texts })
+        let shape = match places.system.client.is_own(self.function) {
+            true => Shape::Success,
+            false => Shape::of(self.function, &places.workload.model),
+        };
+        (shape, Reading { argument, offset, has_texts })
     }
 }
 
@@ -90,6 +94,11 @@ pub(crate) trait Ask: Send {
     /// Sends an operation to a member once.
     fn ask(&mut self, member: usize, question: Question<'_>, transcript: &mut Transcript)
     -> Answer;
+
+    /// What the last operation, which had this function, has kept: placeholders with their values.
+    fn kept(&self, _function: &str) -> Value {
+        Value::Nil
+    }
 }
 
 /// The connection of a client to the system.
@@ -108,6 +117,11 @@ impl Line {
             Carrier::Messages => unreachable!("programs on a simulated network have clients there"),
         };
         Self { ask, places, transcript: Transcript::default() }
+    }
+
+    /// See [`Ask::kept`].
+    pub fn kept(&self, function: &str) -> Value {
+        self.ask.kept(function)
     }
 
     /// Sends an operation to a member once. A message that it receives is acknowledged, unless its argument says not to.

@@ -30,6 +30,10 @@ pub(crate) struct Running<'a> {
     route: Route<'a>,
     /// For the operations of which a late duplicate is safe, by their numbers: the member and the id.
     repeatable: BTreeMap<u64, (usize, String)>,
+    /// The number of all clients, by which the id of an operation exceeds that of the one before.
+    clients: u64,
+    /// The arguments of own operations with the values that they need, by their numbers.
+    completed: BTreeMap<u64, Value>,
     /// Takes late duplicates to another thread, so that the client does not wait for their answers.
     duplicates: Option<Sender<Duplicate>>,
     /// The faults whose controls are active.
@@ -54,6 +58,8 @@ impl<'a> Running<'a> {
         let second = has_duplicates.then(|| Line::new(line.places.clone()));
         let running = Self {
             route: Route::new(line, (plan.client, plan.policy.clone()), shared),
+            clients: plan.clients.into(),
+            completed: BTreeMap::new(),
             driver: Driver::new(plan, id, seed),
             open: 0,
             repeatable: BTreeMap::new(),
@@ -128,11 +134,19 @@ impl<'a> Running<'a> {
         let mut sent = None;
         for action in self.driver.react(self.shared.now_ns(), event) {
             match action {
-                Action::Send(to, request) => {
+                Action::Send(to, mut request) => {
+                    if let Some(argument) = self.completed.get(&request.number) {
+                        Arc::make_mut(&mut request).argument = argument.clone();
+                    }
                     self.shared.lock().send();
                     sent = Some((to, request));
                 }
-                Action::Invoke(operation) => {
+                Action::Invoke(mut operation) => {
+                    let number = operation.id / self.clients;
+                    if let Some(argument) = self.route.complete(&operation, number) {
+                        operation.argument = argument.clone();
+                        self.completed.insert(number, argument);
+                    }
                     self.open = operation.id;
                     self.shared.record(|recorder, now| recorder.invoke(operation, now));
                 }

@@ -27,6 +27,7 @@ mod damage;
 mod driver;
 mod final_reads;
 mod invariants;
+mod kept;
 mod last_words;
 mod leaders;
 mod log;

@@ -2,7 +2,7 @@
 
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
 use std::time::{Duration, Instant, SystemTime};
 
 use wrack_history::SmolStr;
@@ -12,6 +12,7 @@ use wrack_scenario::{Secrets, Subject, System};
 use wrack_sim::NodeId;
 
 use crate::Workload;
+use crate::kept::Kept;
 use crate::net::{Hosting, loopback};
 
 /// The number of characters of a response that a message shows.
@@ -46,6 +47,7 @@ pub(crate) struct Inner {
     masks: Arc<RwLock<Secrets>>,
     /// When the run began, after all members were ready.
     pub began: Arc<OnceLock<Instant>>,
+    kept: Arc<Mutex<Kept>>,
 }
 
 impl Deref for Places {
@@ -94,6 +96,7 @@ impl Places {
             run: now.as_millis() as u64,
             masks: Arc::new(RwLock::new(system.secrets.clone())),
             began: Arc::default(),
+            kept: Arc::default(),
         }))
     }
 
@@ -207,6 +210,11 @@ impl Places {
 
     pub fn folder_of(&self, member: usize) -> PathBuf {
         self.work.join(self.names[member].as_str())
+    }
+
+    /// What the operations of the run have kept.
+    pub fn kept(&self) -> MutexGuard<'_, Kept> {
+        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Treats a text as a secret with this name from now on.

@@ -15,7 +15,7 @@ use std::time::Instant;
 
 use serde_json::{Value as Json, json};
 use wrack_history::Value;
-use wrack_scenario::system::Shape;
+use wrack_scenario::system::{Shape, own};
 
 use crate::ask::{Answer, Ask, Gap, Question, Transcript};
 use crate::log::Log;
@@ -87,6 +87,7 @@ impl Program {
             [.., why] => return Answer::Doubt(why.map(text).unwrap_or_default().into()),
         };
         let read = match shape {
+            _ if self.places.system.client.is_own(question.function) => Some(value(result)),
             // Not every program says more than that it has executed the operation.
             Shape::Success if result.is_null() => Some(Value::Nil),
             Shape::NumberIfGiven => reading.result(shape, result).or(Some(value(result))),
@@ -120,6 +121,10 @@ impl Ask for Program {
             "function": function, "key": self.places.key(key), "value": argument, "address": address,
             "host": host, "id": id, "line": running.sent,
         });
+        if self.places.system.client.is_own(function) {
+            line["value"] =
+                own::names(argument).map(|(name, value)| (name, json!(value))).collect();
+        }
         if function == "poll" {
             line["offset"] = offset.into();
         }

@@ -3,6 +3,8 @@
 //! If answers do not have the shape that the model needs, or never show what was written, the description is wrong and
 //! not the system. The rehearsal uses a key of its own if the requests have keys. Otherwise its changes enter the history.
 
+mod own;
+
 use std::fmt::Write;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -97,6 +99,7 @@ impl<'a> Rehearsal<'a> {
         } else {
             rehearsal.operations()?;
         }
+        rehearsal.own_operations()?;
         rehearsal.invariants()?;
         Ok(rehearsal)
     }

@@ -10,14 +10,14 @@ use serde_json::{Value as Json, json};
 use wrack_history::Value;
 use wrack_scenario::system::{
     ACKNOWLEDGE, Call, Carrier, Condition, LOGIN, NO_TRANSACTION, PREPARE, Procedure, SETTINGS,
-    Shape, TRANSACTION, parts,
+    Shape, TRANSACTION, own, parts,
 };
 
 use crate::ask::{Answer, Ask, Gap, Question, Transcript};
 use crate::places::Places;
 use crate::protocol::{Class, Connections, Remains, Sending, Trouble};
 use crate::response::Response;
-use crate::shapes::{json, whole};
+use crate::shapes::{json, value, whole};
 use crate::values::{Data, Values, parsed, text};
 
 /// The status of a request without valid credentials. It was not applied (RFC 9110, 15.5.2).
@@ -89,7 +89,18 @@ impl Ask for Requests {
             Err(end) => attempt.ended(end, question),
         };
         *last = attempt.data;
-        answer
+        match answer {
+            Answer::Ok(Value::Nil, by) if places.system.client.is_own(question.function) => {
+                Answer::Ok(self.kept(question.function), by)
+            }
+            answer => answer,
+        }
+    }
+
+    fn kept(&self, function: &str) -> Value {
+        let names = self.places.system.client.procedures_of(function).flat_map(Procedure::kept);
+        let found = names.filter_map(|name| Some((name, value(self.last.get(name)?))));
+        own::named(found.filter(|(_, value)| !value.is_nil()))
     }
 }
 
@@ -164,6 +175,9 @@ impl<'a> Attempt<'a> {
         let mut set = |name: &str, json: Json| self.data.insert(name.to_owned(), json);
         set("key", self.places.key(key).into());
         set("id", id.into());
+        if self.places.system.client.is_own(function) {
+            return own::names(argument).for_each(|(name, value)| _ = set(name, json(&value)));
+        }
         set("value", json(argument));
         match (parts(function), argument.as_list()) {
             (["offset"], _) => _ = set("offset", offset.into()),
@@ -310,6 +324,11 @@ impl<'a> Attempt<'a> {
     ) -> Result<Value, End<'a>> {
         let (shape, reading) = question.reading(self.places);
         let has_path = !call.value.is_empty() && call.condition.is_none();
+        if self.places.system.client.is_own(question.function) {
+            let found = has_path.then(|| found(call, response, self.values(), false));
+            let found = found.unwrap_or(Some(Json::Null)).ok_or_else(|| missing(call, "value"))?;
+            return Ok(value(&found));
+        }
         let is_skipped = response.is_skipped && call.condition.is_none() && !self.has_effect;
         let json = match shape {
             Shape::Nothing | Shape::NumberIfGiven if is_skipped => {

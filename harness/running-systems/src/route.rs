@@ -7,11 +7,12 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use wrack_history::load::RetryPolicy;
-use wrack_history::{SmolStr, Value};
+use wrack_history::{Operation, SmolStr, Value};
 use wrack_sim::{NodeId, Reply, Request};
 
 use crate::ask::{Line, Question};
 use crate::client::next_offset;
+use crate::kept::{Party, lack};
 use crate::shared::Shared;
 
 /// How long a client stays away from its member after a failure.
@@ -47,6 +48,14 @@ impl<'a> Route<'a> {
         Self { line, shared, session, policy, away, offsets, doubted, attempts }
     }
 
+    /// The argument of an own operation with the values that it needs; `None` if it needs none.
+    pub fn complete(&self, operation: &Operation, number: u64) -> Option<Value> {
+        let (Operation { function, key, argument, .. }, places) = (operation, &self.line.places);
+        let party =
+            Party { client: &places.system.client, function, key, origin: (self.session, number) };
+        (!party.client.needs(function).is_empty()).then(|| places.kept().complete(party, argument))
+    }
+
     /// Sends an operation to one member after the other, as long as it certainly has no effect. A read is sent again
     /// after any failure.
     pub fn carry(&mut self, home: NodeId, (operation, request): (u64, &Request)) -> Carried {
@@ -57,6 +66,9 @@ impl<'a> Route<'a> {
             return ends(Reply::Fail("the client has not observed a value yet".into()));
         }
         let places = self.line.places.clone();
+        if let Some(why) = lack(&places.system.client, function, argument) {
+            return ends(Reply::Fail(why.into()));
+        }
         let (to, is_read) =
             (&places.system.client.to, matches!(function.as_str(), "read" | "poll"));
         let is_retry = self.doubted == Some(*number);
@@ -85,6 +97,10 @@ impl<'a> Route<'a> {
                 }
                 Ok(Value::Bool(false)) => return ends(Reply::Ok(false.into())),
                 Ok(result) => {
+                    let (client, origin) = (&places.system.client, (self.session, *number));
+                    places
+                        .kept()
+                        .add(Party { client, function, key, origin }, self.line.kept(function));
                     let next = next_offset(&result).filter(|_| function == "poll");
                     self.offsets.extend(next.map(|next| (key.clone(), next)));
                     return Carried { duplicate, ..ends(Reply::Ok(result)) };

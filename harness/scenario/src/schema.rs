@@ -32,8 +32,25 @@ pub fn schema(catalogue: &Catalogue) -> Value {
     // Without both, the command line names the system.
     root["not"] = json!({ "required": ["design", "system"] });
     root["allOf"] = variants;
+    root["dependentSchemas"]["design"] = functions_of_workloads(catalogue);
     fill_in_names(&mut root["$defs"], catalogue);
     root
+}
+
+/// Only a system has operations of its own, so a design is called with the functions of its workload.
+fn functions_of_workloads(catalogue: &Catalogue) -> Value {
+    let each = catalogue.workloads.iter().map(|info| {
+        let known = json!({ "enum": info.functions });
+        let named = json!({ "properties": { "name": { "const": info.name } } });
+        json!({
+            "if": { "properties": { "workload": named } },
+            "then": { "properties": {
+                "workload": { "properties": { "mix": { "propertyNames": known } } },
+                "operation": { "items": { "properties": { "function": known } } },
+            } },
+        })
+    });
+    json!({ "allOf": Vec::from_iter(each) })
 }
 
 /// The JSON Schema of a file that describes a running system alone.

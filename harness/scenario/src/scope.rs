@@ -13,6 +13,7 @@ use crate::diagnostic::Span;
 use crate::mistake::Mistake;
 use crate::suggestion::{position, unknown};
 use crate::system::System;
+use crate::system::own::OwnOperation;
 
 /// Facts that every node can report, besides roles. The same names as in `Fact::kind`.
 pub(crate) const FACTS: &[&str] = &[
@@ -92,6 +93,11 @@ impl<'a> Scope<'a> {
             system: None,
             own_faults: Vec::new(),
         }
+    }
+
+    /// The own operations of the system.
+    pub fn own_operations(&self) -> impl Iterator<Item = (&SmolStr, &OwnOperation)> {
+        self.system.iter().flat_map(|system| &system.client.own)
     }
 
     /// Checks the name of a node.

@@ -14,6 +14,7 @@ use crate::System;
 use crate::checks::limit::limits;
 use crate::scenario::{Load, Minimum, Patience, Scenario};
 use crate::system::ON_REQUEST;
+use crate::system::own::OWN;
 use crate::writer::{Remarks, write};
 
 /// The family of general searches: that of `my-design` is the scenario `search/my-design`.
@@ -117,6 +118,8 @@ pub fn search_of_system(system: &System, catalogue: &Catalogue) -> Result<String
     let workload =
         catalogue.workloads.iter().filter(fits).min_by_key(|info| std::cmp::Reverse(served(info)));
     let workload = workload
+        .copied()
+        .or((!system.client.own.is_empty()).then_some(&OWN))
         .ok_or_else(|| format!("no workload calls only functions that `{name}` serves"))?
         .name;
     let is_wanted = |fault: &&str| !ON_REQUEST.contains(fault) || system.tolerates(fault);

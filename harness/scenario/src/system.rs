@@ -2,6 +2,7 @@
 
 mod client;
 mod functions;
+pub mod own;
 mod portable;
 mod programs;
 mod reach;
@@ -249,7 +250,7 @@ impl System {
             title: self.title.clone().leak(),
             roles: if self.tells_leader() { &["follower", "leader"] } else { &[] },
             failpoints: failpoints.collect::<Vec<_>>().leak(),
-            functions: leak(&self.functions()),
+            functions: leak(self.functions().iter().chain(self.client.own.keys())),
             guarantees: self.promises.as_ref().map_or(&PROMISED, leak),
             tolerates: tolerates.collect::<Vec<_>>().leak(),
             ..DesignInfo::BLANK
@@ -348,7 +349,7 @@ impl System {
         self.has(LEADER) || self.leader.is_some()
     }
 
-    /// The functions that its clients support.
+    /// The functions of workloads that its clients support.
     pub fn functions(&self) -> Vec<SmolStr> {
         match &self.client.by {
             Carrier::Requests { .. } | Carrier::Command { .. } => self.client.functions(),

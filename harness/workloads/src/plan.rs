@@ -102,7 +102,11 @@ pub struct Planner {
     keys: Keys,
     generations: Generations,
     mix_total: u64,
+    others: Box<Others>,
 }
+
+/// Draws the argument of a function that the workload does not have; `None` for those that it has.
+type Others = dyn Fn(&Question<'_>, &mut Stream) -> Option<Value> + Send + Sync;
 
 impl Planner {
     /// Creates a planner for a workload that `entry` describes.
@@ -124,6 +128,7 @@ impl Planner {
             keys: Keys::new(workload.keys, workload.distribution),
             generations: Generations::ONE,
             mix_total,
+            others: Box::new(|_, _| None),
         }
     }
 
@@ -131,6 +136,12 @@ impl Planner {
     #[must_use]
     pub fn with(self, generations: Generations) -> Self {
         Self { generations, ..self }
+    }
+
+    /// The same, for a mix that also has functions whose arguments `others` draws.
+    #[must_use]
+    pub fn beside(self, others: Box<Others>) -> Self {
+        Self { others, ..self }
     }
 
     /// The operations of each client, as [`plan`] describes them.
@@ -211,11 +222,13 @@ impl Planner {
         let function = self.function(stream).clone();
         let (settings, clients) = (&self.workload.settings, i64::from(self.workload.clients));
         let unique = i64::from(number) * clients + i64::from(client) + 1;
-        let mut draw = |unique| {
-            (self.entry.argument)(&Question { function: &function, unique, settings }, stream)
-        };
+        let question = Question { function: &function, unique, settings };
+        let other = (self.others)(&question, stream);
+        let mut draw = |unique| (self.entry.argument)(&Question { unique, ..question }, stream);
         let (current, first) = self.generations.of_operation(number);
-        let (key, argument) = if transactions::is_model(self.entry.info.model) {
+        let (key, argument) = if let Some(argument) = other {
+            (self.keys.name(current, place), Argument::Value(argument))
+        } else if transactions::is_model(self.entry.info.model) {
             // The argument of a transaction contains its objects.
             let argument = match draw(unique) {
                 Argument::Value(txn) if current > 0 => {

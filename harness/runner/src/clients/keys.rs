@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use wrack_history::SmolStr;
-use wrack_scenario::Scenario;
+use wrack_scenario::{ExplicitOperation, Scenario};
 use wrack_sim::client::Operations;
 use wrack_workloads::generations::WRITES_PER_KEY;
 use wrack_workloads::{Generations, Planner};
@@ -15,8 +15,12 @@ use crate::order::{Order, phases};
 
 /// The planner of a run that generates its operations.
 pub(crate) fn planner(order: &Order<'_>) -> Planner {
-    Planner::new(order.workload(), &order.scenario.workload, order.seed)
-        .with(generations(order.scenario))
+    let planner = Planner::new(order.workload(), &order.scenario.workload, order.seed);
+    let planner = planner.with(generations(order.scenario));
+    let Some(subject) = order.scenario.subject.clone() else { return planner };
+    planner.beside(Box::new(move |question, stream| {
+        subject.system.client.draw(question.function, question.unique, |bound| stream.below(bound))
+    }))
 }
 
 /// Every key that operations use.
@@ -26,7 +30,12 @@ pub(crate) fn all(order: &Order<'_>) -> Vec<SmolStr> {
     };
     // Sorted by length first, so that numbered keys are in the order of their numbers.
     let place = |key: &SmolStr| (key.len(), key.clone());
-    let keys: BTreeSet<_> = operations.iter().map(|one| place(&one.key)).collect();
+    // The objects of transactions are all under the empty key.
+    let is_transactional = wrack_checkers::is_transactional(order.workload().info.model);
+    let key = |one: &ExplicitOperation| {
+        if is_transactional && one.function != "txn" { "".into() } else { one.key.clone() }
+    };
+    let keys: BTreeSet<_> = operations.iter().map(|one| place(&key(one))).collect();
     keys.into_iter().map(|(_, key)| key).collect()
 }
 

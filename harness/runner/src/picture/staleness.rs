@@ -20,13 +20,14 @@ pub(super) fn of(
     let promised = |code: &str| promises.iter().find(|(other, _)| other == code);
     let Some((code, settings)) = promised("STALE").or(promised("DELTA")) else { return Vec::new() };
     let workload = order.workload();
+    let history = execution.modelled(order.scenario);
     let evidence = Evidence {
         facts: &execution.recording.facts,
         nodes: &execution.names,
         phases: execution.phases,
         initial: &(workload.initial)(&order.scenario.workload.settings),
         states_max: judge::STATES_MAX,
-        ..Evidence::of_history(&execution.recording.history, workload.info.model)
+        ..Evidence::of_history(&history, workload.info.model)
     };
     let course = wrack_checkers::staleness_over_time(code, &evidence, settings);
     let one = |(name, points): (_, Vec<(u64, u64)>)| {

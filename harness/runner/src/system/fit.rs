@@ -2,6 +2,7 @@
 
 mod faults;
 mod guarantees;
+mod own;
 mod workload;
 
 use std::sync::Arc;
@@ -57,6 +58,7 @@ pub fn fit(
     let mut fitting = Fitting::new(scenario, &subject, designs);
     fitting.choose_workload();
     fitting.keep_supported_operations();
+    fitting.add_own_operations();
     fitting.replace_failpoints();
     fitting.fit_faults();
     let promises = fitting.choose_guarantees();
@@ -138,9 +140,10 @@ impl<'a> Fitting<'a> {
         workload.expect("the reader knows the workload").info.model
     }
 
-    /// The functions that clients call.
+    /// The functions of the workload that clients call.
     fn called(&self) -> Vec<SmolStr> {
         let mix = self.scenario.workload.mix.iter().filter(|(_, weight)| *weight > 0);
+        let mix = mix.filter(|(function, _)| !self.system.client.is_own(function));
         mix.map(|(function, _)| function.clone()).collect()
     }
 }

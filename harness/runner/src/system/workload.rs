@@ -31,6 +31,7 @@ pub(super) fn of(order: &Order<'_>, system: &System) -> Workload {
     };
     let mut changes: Vec<(SmolStr, Value)> = Vec::new();
     let used = scenario.workload.mix.iter().filter(|(_, weight)| *weight > 0);
+    let used = used.filter(|(function, _)| !system.client.is_own(function));
     for (function, _) in
         used.filter(|(function, _)| !matches!(function.as_str(), "poll" | "read" | "receive"))
     {
@@ -72,6 +73,7 @@ pub(super) fn of(order: &Order<'_>, system: &System) -> Workload {
             .operations
             .iter()
             .flatten()
+            .filter(|one| !system.client.is_own(&one.function))
             .any(|one| one.function != "txn" && !has_numbers(&one.argument)),
         timeout_ns: scenario.client.timeout_ns,
         staleness_ns: bounds.max().unwrap_or(0),

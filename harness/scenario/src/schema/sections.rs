@@ -17,6 +17,7 @@ use crate::schema::forms;
 use crate::schema::object::Object;
 use crate::schema::system;
 use crate::sections;
+use crate::system::own::OWN;
 
 /// Builds the schemas of sections, and collects the forms that they refer to.
 pub(super) struct Builder<'a> {
@@ -40,7 +41,8 @@ impl<'a> Builder<'a> {
         let catalogue = self.catalogue;
         let choices = |choices: Vec<Value>, doc| json!({ "description": doc, "oneOf": choices });
         let designs = catalogue.designs.iter().map(|design| self.design(design)).collect();
-        let workloads = catalogue.workloads.iter().map(|info| self.workload(info)).collect();
+        let workloads = catalogue.workloads.iter().copied().chain([&OWN]);
+        let workloads = workloads.map(|info| self.workload(info)).collect();
         let faults = catalogue.faults.iter().map(|fault| self.fault(fault)).collect();
         let metrics = catalogue.metrics.iter().map(|metric| self.objective(metric)).collect();
         let promise = |info: &&'static GuaranteeInfo| {
@@ -96,7 +98,8 @@ impl<'a> Builder<'a> {
             "description": "Weights of the functions. Functions that are not listed are never called.",
             "type": "object",
             "properties": weights.collect::<Map<_, _>>(),
-            "additionalProperties": false,
+            // The own operations of a system have any name.
+            "additionalProperties": weight,
         });
         let (rate, distribution) = (self.form::<forms::Rate>(), self.form::<forms::Distribution>());
         let common = sections::keys_of("workload");
@@ -116,7 +119,7 @@ impl<'a> Builder<'a> {
             .describe(doc_of("operation"))
             .required("at", self.form::<forms::Duration>())
             .required("client", json!({ "type": "string", "pattern": "^client-" }))
-            .required("function", json!({ "enum": functions }))
+            .required("function", json!({ "type": "string", "examples": functions }))
             .optional("key", text.clone())
             .optional("to", text)
             .build()

@@ -278,7 +278,7 @@ struct Client {
     refused: Option<Vec<Code>>,
     #[schemars(flatten)]
     manner: Manner,
-    /// The requests of each function: `read`, `write` …; and of `login`, `prepare` and `acknowledge`.
+    /// The requests of each function: `read`, `write` …; of `login`, `prepare` and `acknowledge`; and of your own operations.
     #[schemars(flatten)]
     calls: BTreeMap<String, Function>,
 }
@@ -311,6 +311,11 @@ struct Function {
     step: Step,
     #[schemars(flatten)]
     manner: Manner,
+    /// How often an operation of your own is called, compared with an average function of the workload; 1 if absent.
+    #[schemars(range(min = 0, max = 1_000))]
+    weight: Option<u32>,
+    /// The placeholders of such an operation, each with a range such as `1..5` or a list to draw from.
+    draw: Option<BTreeMap<String, serde_json::Value>>,
     /// Several requests, in their order.
     steps: Option<Vec<Step>>,
     /// Only in `txn`: the requests of a read.

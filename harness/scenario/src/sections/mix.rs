@@ -19,12 +19,14 @@ pub(crate) fn read(fields: &mut Fields, info: &WorkloadInfo, scope: &Scope) -> M
         return default(fields, info, scope);
     }
     let mut table = fields.section("mix");
-    let mut weights = vec![0; info.functions.len()];
+    let own = scope.own_operations().map(|(name, _)| name.as_str());
+    let own = own.filter(|name| !info.functions.contains(name));
+    let functions = Vec::from_iter(info.functions.iter().copied().chain(own));
+    let mut weights = vec![0; functions.len()];
     let mut sound = true;
     for (name, span, item) in table.entries() {
         let what = format!("function of `{}`", info.name);
-        let Some(position) = table.accept(position(&what, name, span.clone(), info.functions))
-        else {
+        let Some(position) = table.accept(position(&what, name, span.clone(), &functions)) else {
             sound = false;
             continue;
         };
@@ -40,7 +42,7 @@ pub(crate) fn read(fields: &mut Fields, info: &WorkloadInfo, scope: &Scope) -> M
         let title = "every weight of `workload.mix` is zero";
         table.report(Mistake::new(table.span.clone(), title, "clients would run no operations"));
     }
-    info.functions.iter().map(|function| SmolStr::new_static(function)).zip(weights).collect()
+    functions.into_iter().map(SmolStr::new).zip(weights).collect()
 }
 
 fn default(fields: &Fields, info: &WorkloadInfo, scope: &Scope) -> Mix {
@@ -51,7 +53,9 @@ fn default(fields: &Fields, info: &WorkloadInfo, scope: &Scope) -> Mix {
         (SmolStr::new_static(function), weight)
     };
     let mix = info.functions.iter().map(weigh).collect::<Mix>();
-    if let Some((design, unserved)) = scope.design.and_then(|d| Some((d, unserved(d, info)?))) {
+    // Fitting adds own operations, or replaces the workload by them.
+    let design = scope.design.filter(|_| scope.own_operations().next().is_none());
+    if let Some((design, unserved)) = design.and_then(|d| Some((d, unserved(d, info)?))) {
         let title = format!("`{}` serves {} of `{}`", design.name, unserved.served, info.name);
         let mistake = Mistake::new(fields.place_of("name"), title, unserved.label);
         fields.report(help(mistake, design, scope));

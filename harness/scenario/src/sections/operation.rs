@@ -13,6 +13,7 @@ use crate::mistake::Mistake;
 use crate::parameters;
 use crate::scope::Scope;
 use crate::suggestion::position;
+use crate::system::own;
 use crate::value;
 
 /// The limit of values, low enough that the sum of millions of them fits into 64 bits.
@@ -70,6 +71,7 @@ fn draft(mut fields: Fields, scope: &Scope) -> Option<Draft> {
     let to = fields.get("to").and_then(|_| fields.look_up("to", node));
     let function = fields.look_up("function", |name, span| known_function(name, span, scope));
     let names_objects = function.as_deref() == Some("txn");
+    let is_own = function.as_deref().is_some_and(|name| is_own(name, scope));
     let key = match names_objects && fields.get("key").is_none() {
         true => Some(String::new()),
         false => fields.read_required("key", value::words),
@@ -77,7 +79,9 @@ fn draft(mut fields: Fields, scope: &Scope) -> Option<Draft> {
     let given = parameters::read(&mut fields, KEYS, scope);
     if let (Some(function), true) = (&function, given.sound) {
         let of_accounts = scope.workload.is_some_and(|workload| workload.model == "bank");
-        judge_value(&fields, Takes::of(function, of_accounts), function, &given);
+        let takes = if is_own { Takes::Names } else { Takes::of(function, of_accounts) };
+        judge_value(&fields, takes, function, &given);
+        judge_names(&fields, function, &value_of(&given, "value"), scope);
     }
     fields.finish();
     let value = |name| value_of(&given, name);
@@ -128,8 +132,22 @@ fn in_time(at_ns: u64, span: Span, scope: &Scope) -> Result<u64, Mistake> {
     Err(Mistake::new(span, title, label).help(help))
 }
 
+fn is_own(function: &str, scope: &Scope) -> bool {
+    scope.own_operations().any(|(name, _)| name == function)
+}
+
+/// Checks that an own operation has a value for all that would be drawn.
+fn judge_names(fields: &Fields, function: &str, given: &Value, scope: &Scope) {
+    let drawn = scope.system.as_ref().and_then(|system| system.client.draw(function, 0, |_| 0));
+    let is_lacking = |name: &str| own::names(given).all(|(other, _)| other != name);
+    if let Some((name, _)) = drawn.iter().flat_map(own::names).find(|(name, _)| is_lacking(name)) {
+        let title = format!("the `value` of this `{function}` lacks `{name}`");
+        fields.report(Mistake::new(fields.span.clone(), title, format!("add [\"{name}\", …]")));
+    }
+}
+
 fn known_function(name: SmolStr, span: Span, scope: &Scope) -> Result<SmolStr, Mistake> {
-    if let Some(info) = scope.workload {
+    if let Some(info) = scope.workload.filter(|_| !is_own(&name, scope)) {
         position(&format!("function of `{}`", info.name), &name, span.clone(), info.functions)?;
     }
     let Some(design) = scope.design.filter(|design| !design.functions.contains(&name.as_str()))
@@ -150,6 +168,7 @@ enum Takes {
     Accounts,
     Transfer,
     Transaction,
+    Names,
 }
 
 impl Takes {
@@ -183,6 +202,7 @@ impl Takes {
             (Self::Number | Self::NumberOrNothing | Self::NumberOrText, Value::Integer(_)) => true,
             (Self::Accounts, Value::List(accounts)) => numbers(accounts),
             (Self::Transfer, Value::List(parts)) => parts.len() == 3 && numbers(parts),
+            (Self::Names, Value::List(pairs)) => own::names(value).count() == pairs.len(),
             (Self::Transaction, Value::List(micros)) => micros.iter().all(micro),
             _ => false,
         }
@@ -195,6 +215,7 @@ impl Takes {
             Self::NumberOrText => "a whole number or a text",
             Self::Accounts => "a list of accounts, such as [0, 1]",
             Self::Transfer => "source account, target account and amount, such as [0, 1, 20]",
+            Self::Names => "placeholders with their values, such as [[\"quantity\", 2]]",
             Self::Transaction => "a list of reads and writes, such as [[\"r\", 0], [\"w\", 0, 7]]",
         }
     }
@@ -212,7 +233,7 @@ fn judge_value(fields: &Fields, takes: Takes, function: &str, given: &parameters
             let title = format!("invalid `value` for a `{function}`");
             fields.report(Mistake::new(span, title, format!("expected {}", takes.example())));
         }
-        None if !matches!(takes, Takes::Nothing | Takes::NumberOrNothing) => {
+        None if !matches!(takes, Takes::Nothing | Takes::NumberOrNothing | Takes::Names) => {
             fields.report_missing("value")
         }
         _ => (),

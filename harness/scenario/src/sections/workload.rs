@@ -14,6 +14,7 @@ use crate::parameters;
 use crate::scope::Scope;
 use crate::sections::{mix, operation};
 use crate::suggestion::{find, suggest};
+use crate::system::own::OWN;
 use crate::value;
 
 /// Keys of `[workload]`, beside `name`, `rate`, `distribution`, `mix` and the workload's own.
@@ -126,7 +127,8 @@ fn explicit(root: &mut Fields, scope: &mut Scope) -> Option<WorkloadSection> {
 }
 
 fn info(fields: &mut Fields, scope: &Scope) -> Option<&'static WorkloadInfo> {
-    let all = &scope.catalogue.workloads;
+    let own = scope.own_operations().next().map(|_| &OWN);
+    let all = &Vec::from_iter(scope.catalogue.workloads.iter().copied().chain(own));
     fields.look_up("name", |name, span| find("workload", (&name, span), all, |info| info.name))
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use wrack_history::SmolStr;
 
+use super::own::OwnOperations;
 use crate::placeholder::{Piece, pieces};
 
 /// The function that queries a client program whether a member is the leader. It returns the epoch, or `null`.
@@ -36,6 +37,8 @@ pub struct Access {
     pub timeout_ns: Option<u64>,
     /// The functions that the system executes once, however often a request for one operation arrives.
     pub idempotent: Vec<SmolStr>,
+    /// The functions that belong to no workload.
+    pub own: OwnOperations,
     /// The protocol.
     pub by: Carrier,
 }
@@ -147,6 +150,14 @@ impl Call {
         let texts = [&self.url, &self.request].into_iter().chain(&self.body);
         texts.chain(self.headers.values()).any(|text| uses(text, name))
     }
+
+    /// The same, or a path or the condition contains it.
+    pub(super) fn mentions(&self, name: &str) -> bool {
+        let compared =
+            self.condition.iter().map(|(Condition::Is(text) | Condition::AtLeast(text))| text);
+        let mut texts = self.value.iter().chain(self.keep.values()).chain(compared);
+        self.uses(name) || texts.any(|text| uses(text, name))
+    }
 }
 
 /// Whether a text contains this placeholder, also with a suffix.
@@ -172,7 +183,7 @@ impl Access {
         self.procedures().flat_map(|(_, procedure)| &procedure.steps)
     }
 
-    fn procedures(&self) -> impl Iterator<Item = (&SmolStr, &Procedure)> {
+    pub(super) fn procedures(&self) -> impl Iterator<Item = (&SmolStr, &Procedure)> {
         match &self.by {
             Carrier::Requests { procedures, .. } => Some(procedures),
             Carrier::Command { .. } | Carrier::Messages => None,
@@ -193,7 +204,9 @@ impl Access {
             Carrier::Command { functions, .. } => functions.iter().map(SmolStr::as_str).collect(),
             _ => self.procedures().map(|(name, _)| function_of(name)).collect(),
         };
-        let is_function = |name: &&str| ![LEADER, LOGIN, PREPARE, ACKNOWLEDGE].contains(name);
+        let is_function = |name: &&str| {
+            ![LEADER, LOGIN, PREPARE, ACKNOWLEDGE].contains(name) && !self.is_own(name)
+        };
         let mut functions: Vec<SmolStr> =
             names.into_iter().filter(is_function).map(SmolStr::new).collect();
         functions.dedup();

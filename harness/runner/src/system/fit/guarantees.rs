@@ -5,6 +5,7 @@ use wrack_checkers::{EXIT, Judge};
 use wrack_history::catalogue::defaults;
 use wrack_history::{Setting, SmolStr};
 use wrack_scenario::Promise;
+use wrack_scenario::system::own::OWN;
 use wrack_scenario::system::{ACKNOWLEDGE, TRANSACTION, promised, protocol};
 
 use super::Fitting;
@@ -128,6 +129,9 @@ impl Fitting<'_> {
             "SER" => Some(self.level()),
             code => Some(code),
         };
+        if self.scenario.workload.name == OWN.name {
+            return vec!["LIVE".into()];
+        }
         promised(self.model(), &functions)
             .iter()
             .filter_map(fitting)

@@ -2,23 +2,31 @@
 
 use wrack_history::catalogue::defaults;
 use wrack_history::{Setting, SmolStr};
+use wrack_scenario::system::own::OWN;
 use wrack_scenario::system::{ACKNOWLEDGE, Programs, Requests};
 use wrack_workloads::generations::WRITES_PER_KEY;
 
 use super::Fitting;
 
 impl Fitting<'_> {
-    /// Replaces a workload if the system's clients support none of its changes, but all functions of another one.
+    /// Replaces a workload if the system's clients support none of its changes, but all functions of another one, or
+    /// operations of their own.
     pub(super) fn choose_workload(&mut self) {
         let known = self.system.functions();
         let changes = Vec::from_iter(self.called().into_iter().filter(|name| name != "read"));
-        let is_supported = changes.is_empty() || changes.iter().any(|name| known.contains(name));
+        let has_own = !self.system.client.own.is_empty();
+        let is_idle = self.called().is_empty() && self.called_own().is_empty();
+        let is_supported = match changes.is_empty() {
+            true => !is_idle || self.scenario.workload.name == OWN.name,
+            false => changes.iter().any(|name| known.contains(name)),
+        };
         if is_supported || self.scenario.operations.is_some() {
             return;
         }
         let is_known = |name: &&str| known.iter().any(|known| known == name);
         let mut all = self.own.workloads().into_iter().map(|entry| entry.info);
-        let Some(other) = all.find(|info| info.functions.iter().all(is_known)) else { return };
+        let other = all.find(|info| info.functions.iter().all(is_known));
+        let Some(other) = other.or(has_own.then_some(&OWN)) else { return };
         let workload = &mut self.scenario.workload;
         let (old, new) = (&workload.name, other.name);
         self.left_out.add(format!("the workload {old}: the system's clients support {new}"));
@@ -44,11 +52,12 @@ impl Fitting<'_> {
                 ));
             }
         }
+        let is_sent = |name: &SmolStr| known.contains(name) || self.system.client.is_own(name);
         for (function, weight) in &mut self.scenario.workload.mix {
-            *weight *= u32::from(known.contains(function));
+            *weight *= u32::from(is_sent(function));
         }
         if let Some(operations) = &mut self.scenario.operations {
-            operations.retain(|operation| known.contains(&operation.function));
+            operations.retain(|operation| is_sent(&operation.function));
         }
     }
 
@@ -87,7 +96,8 @@ impl Fitting<'_> {
                 && function != "receive"
                 && !self.system.client.idempotent.contains(function)
         };
-        let once = self.called().into_iter().filter(is_sent_once).collect::<Vec<_>>().join(", ");
+        let called = self.called().into_iter().chain(self.called_own());
+        let once = called.filter(is_sent_once).collect::<Vec<_>>().join(", ");
         let client = &self.scenario.client;
         let is_set = !self.scenario.defaults.iter().any(|(key, _)| key == "client.attempts");
         let repeats = [

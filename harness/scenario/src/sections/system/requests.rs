@@ -6,10 +6,12 @@ use wrack_history::SmolStr;
 use wrack_history::catalogue::Catalogue;
 
 use super::kinds::one_or_more;
+use super::own::{self, Named};
 use super::{call, filled};
 use crate::fields::{Fields, Item};
 use crate::mistake::Mistake;
 use crate::suggestion::{position, unknown};
+use crate::system::own::OwnOperation;
 use crate::system::{
     ACKNOWLEDGE, Access, Call, Carrier, ISOLATIONS, Kind, LEADER, LOGIN, PREPARE, Procedure,
     SETTINGS, TRANSACTION, parts, uses,
@@ -51,7 +53,7 @@ pub(super) fn client(
         Some(item) => {
             client.one_of(&["url", "command"])?;
             let command = client.keep("command", filled(item, names))?;
-            Carrier::Command { command, functions: functions(&mut client, catalogue) }
+            Carrier::Command { command, functions: reader.of_program(&mut client, catalogue) }
         }
         None => {
             let refused = client.read("refused", call::codes).unwrap_or_default();
@@ -63,9 +65,10 @@ pub(super) fn client(
         }
     };
     client.finish();
-    let mut access = Access { to: to?, timeout_ns, idempotent: Vec::new(), by };
+    let mut access = Access { to: to?, timeout_ns, idempotent: Vec::new(), own: reader.own, by };
     let is_so = |name: &SmolStr| reader.idempotent.get(name).copied().unwrap_or(is_idempotent);
-    access.idempotent = access.functions().into_iter().filter(is_so).collect();
+    access.idempotent =
+        access.functions().into_iter().chain(access.own.keys().cloned()).filter(is_so).collect();
     Some((access, without(reader.base, &OF_OPERATIONS)))
 }
 
@@ -90,18 +93,6 @@ fn known_functions(catalogue: &Catalogue) -> Vec<&'static str> {
     all.collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-fn functions(client: &mut Fields, catalogue: &Catalogue) -> Vec<SmolStr> {
-    let mut known = known_functions(catalogue);
-    known.extend([ACKNOWLEDGE, LEADER, PREPARE]);
-    let function = |item: &Item| {
-        let name = value::name(item)?;
-        position("function", &name, item.span(), &known).map(|_| name)
-    };
-    let listed =
-        client.read("functions", |item| value::list(item, "a list of functions", function));
-    listed.unwrap_or_else(|| ["cas", "read", "write"].map(Into::into).into())
-}
-
 /// Reads the requests of all functions.
 #[derive(Default)]
 struct Reader {
@@ -111,26 +102,53 @@ struct Reader {
     procedures: BTreeMap<SmolStr, Procedure>,
     /// The functions that say whether they are idempotent.
     idempotent: BTreeMap<SmolStr, bool>,
+    own: BTreeMap<SmolStr, OwnOperation>,
 }
 
 impl Reader {
+    /// Reads the functions of a client program. An own operation can have a table with `weight` and `draw`.
+    fn of_program(&mut self, client: &mut Fields, catalogue: &Catalogue) -> Vec<SmolStr> {
+        let known = [&known_functions(catalogue)[..], &[ACKNOWLEDGE, LEADER, PREPARE]].concat();
+        let mut functions = client.read("functions", |item| {
+            value::list(item, "a list of functions", |item| Ok((value::name(item)?, item.span())))
+        });
+        let usual = || ["cas", "read", "write"].map(|name| (name.into(), 0..0)).into();
+        let functions = functions.get_or_insert_with(usual);
+        for (name, span) in functions.iter() {
+            let key = &*name.to_string().leak();
+            let table = client.get(key);
+            let named = Named { name, span: span.clone(), is_marked: table.is_some() };
+            if client.accept(named.is_own(&known, &[])) == Some(true) {
+                let mut fields = client.section(key);
+                self.own.insert(name.clone(), own::read(&mut fields, &mut Vec::new()));
+                fields.finish();
+            }
+        }
+        functions.iter().map(|(name, _)| name.clone()).collect()
+    }
+
     fn read(&mut self, client: &mut Fields, names: &[&str], catalogue: &Catalogue) {
         let of_login = client.get(LOGIN).map(kept_in).unwrap_or_default();
         let of_receive = client.get("receive").map(kept_in).unwrap_or_default();
         let common = [names, &OF_OPERATIONS, &of_login].concat();
         self.base = call::inherited(client, &Call::default(), &common);
         self.isolation = client.read("isolation", |item| value::choice(item, &ISOLATIONS));
-        let known = [&known_functions(catalogue)[..], &[ACKNOWLEDGE, LOGIN, PREPARE]].concat();
-        for (name, span, item) in client.entries() {
-            if CLIENT_KEYS.contains(&name) {
-                continue;
-            }
-            if !known.contains(&name) {
-                let all = [CLIENT_KEYS, &known].concat();
-                client.report(unknown("key or function", name, span, &all));
-                continue;
-            }
-            let (base, names) = match name {
+        let known =
+            [CLIENT_KEYS, &known_functions(catalogue), &[ACKNOWLEDGE, LOGIN, PREPARE]].concat();
+        let entries = client.entries();
+        let given = Vec::from_iter(entries.iter().map(|(name, ..)| *name));
+        let of_all = Vec::from_iter(entries.iter().flat_map(|(.., item)| kept_in(item)));
+        for (name, span, item) in
+            entries.into_iter().filter(|(name, ..)| !CLIENT_KEYS.contains(name))
+        {
+            let is_own = match item.get_ref().is_table() || known.contains(&name) {
+                true => {
+                    Named { name, span, is_marked: own::is_marked(item) }.is_own(&known, &given)
+                }
+                false => Err(unknown("key or function", name, span, &known)),
+            };
+            let Some(is_own) = client.accept(is_own) else { continue };
+            let (base, mut names) = match name {
                 LOGIN => {
                     let unknown_yet = [&OF_OPERATIONS[..], &of_login].concat();
                     (without(self.base.clone(), &unknown_yet), names.to_vec())
@@ -140,6 +158,10 @@ impl Reader {
                 _ => (self.base.clone(), common.clone()),
             };
             let mut fields = Fields::of(item, client.path_of(name), client.findings);
+            if is_own {
+                names.extend(&of_all);
+                self.own.insert(name.into(), own::read(&mut fields, &mut names));
+            }
             self.function(name, &mut fields, &base, &names);
             fields.finish();
         }
@@ -151,7 +173,8 @@ impl Reader {
         let isolation = fields.read("isolation", |item| value::choice(item, &ISOLATIONS));
         let isolation = isolation.or_else(|| self.isolation.clone());
         let mut add = |name: &str, fields: &mut Fields, outer: &Call| {
-            let steps = steps(fields, outer, &[names, parts(name)].concat());
+            let parts = if self.own.contains_key(name) { &[] } else { parts(name) };
+            let steps = steps(fields, outer, &[names, parts].concat());
             self.procedures.insert(name.into(), Procedure { steps, isolation: isolation.clone() });
         };
         let micro = |part: &'static str| Some((part, fields.get(part)?));
