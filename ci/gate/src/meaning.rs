@@ -78,7 +78,7 @@ fn described(system: &System) -> String {
     };
     // The digests of released baselines lack these fields.
     let start = format!(", start: {:?}", Start::default());
-    let unused = [", tolerates: []", ", jobs: []", ", own: {}", &start];
+    let unused = [", tolerates: []", ", jobs: []", ", provider: None", ", own: {}", &start];
     let text = format!("{bare:?}").replace("\\r\\n", "\\n");
     unused.iter().fold(text, |text, field| text.replace(field, ""))
 }

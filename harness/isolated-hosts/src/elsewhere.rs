@@ -2,7 +2,7 @@
 
 use std::convert::Infallible;
 use std::io;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 
@@ -71,6 +71,14 @@ impl Hosts {
     }
 
     pub fn remove_rule(&self, _: RuleId) {
+        match self.0 {}
+    }
+
+    pub fn divert(&self, _: NodeId, _: u16) -> io::Result<()> {
+        match self.0 {}
+    }
+
+    pub fn meant_port(&self, _: NodeId, _: SocketAddrV4) -> Option<u16> {
         match self.0 {}
     }
 

@@ -11,6 +11,7 @@ use wrack_sim::network::{FaultHandle, Network, Routed, RuleId, Stop};
 use wrack_sim::{MessageClass, NodeId};
 
 use crate::address::Plan;
+use crate::diversion::Diversions;
 use crate::health::Health;
 use crate::port::PREAMBLE;
 use crate::reset;
@@ -38,6 +39,7 @@ pub(crate) struct Fabric {
     pub touched: Vec<u64>,
     pub health: Health,
     pub is_over: bool,
+    pub diversions: Diversions,
     plan: Plan,
     flights: BinaryHeap<Reverse<Flight>>,
     held: Vec<(RuleId, Flight)>,
@@ -55,6 +57,7 @@ impl Fabric {
             touched: Vec::new(),
             health: Health::default(),
             is_over: false,
+            diversions: Diversions::default(),
             plan,
             flights: BinaryHeap::new(),
             held: Vec::new(),
@@ -77,6 +80,7 @@ impl Fabric {
     /// Accepts a frame from a host, and writes the hardware address of the receiver into it.
     pub fn take(&mut self, from: NodeId, frame: &mut [u8], now_ns: u64) {
         self.health.frames += 1;
+        self.diversions.outward(frame);
         let address = frame.get(TO_ADDRESS..TO_ADDRESS + 4).and_then(|bytes| bytes.try_into().ok());
         let Some(address) = address.map(<[u8; 4]>::into) else { return };
         let hardware = &mut frame[TO_HARDWARE..TO_HARDWARE + 6];

@@ -1,7 +1,7 @@
 //! The hosts of a run: each is a network namespace with a virtual cable to the switch.
 
 use std::fs::File;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -15,6 +15,7 @@ use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
 
 use crate::address::{KIND_MAX, Plan};
 use crate::cable::{self, Cable};
+use crate::diversion::Diversion;
 use crate::fabric::Fabric;
 use crate::health::Health;
 use crate::port::{self, Port};
@@ -118,6 +119,22 @@ impl Hosts {
     /// Removes a rule. The frames that it held back are sent on.
     pub fn remove_rule(&self, rule: RuleId) {
         self.switch().remove_rule(rule);
+    }
+
+    /// Sends the TCP connections that other members open to a member to this port of its host.
+    pub fn divert(&self, member: NodeId, port: u16) -> io::Result<()> {
+        let callers =
+            self.plan.ids().take(self.plan.servers).map(|one| self.address(one)).collect();
+        let diversion =
+            in_thread(|| self.enter(member).and_then(|()| Diversion::new(port, callers)))?;
+        self.switch().diversions(|all| all.0.insert(self.address(member), diversion));
+        Ok(())
+    }
+
+    /// The port to which a caller has opened a connection that was diverted.
+    pub fn meant_port(&self, member: NodeId, caller: SocketAddrV4) -> Option<u16> {
+        self.switch()
+            .diversions(|all| all.0.get(&self.address(member))?.meant.get(&caller).copied())
     }
 
     /// The number of frames that the fault has affected so far.

@@ -2,14 +2,14 @@
 
 use crate::port::PREAMBLE;
 
-const ETHERNET: usize = 14;
+pub(crate) const ETHERNET: usize = 14;
 /// The length of an IPv4 header without options, and of a TCP header without options.
-const HEADER: usize = 20;
-const TCP: u8 = 6;
+pub(crate) const HEADER: usize = 20;
+pub(crate) const TCP: u8 = 6;
 const FIN: u8 = 1;
-const SYN: u8 = 2;
+pub(crate) const SYN: u8 = 2;
 const RST: u8 = 4;
-const ACK: u8 = 16;
+pub(crate) const ACK: u8 = 16;
 
 /// The reset that makes the sender of this frame close its connection. `None` if the frame is not TCP or is a reset
 /// itself. The caller fills in the receiver's hardware address.
@@ -51,7 +51,7 @@ pub(crate) fn answer(frame: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// The internet checksum (RFC 1071) of an even number of bytes.
-fn checksum(bytes: &[u8]) -> [u8; 2] {
+pub(crate) fn checksum(bytes: &[u8]) -> [u8; 2] {
     let words = bytes.chunks_exact(2).map(|word| u32::from(u16::from_be_bytes([word[0], word[1]])));
     let mut sum: u32 = words.sum();
     while sum > 0xffff {

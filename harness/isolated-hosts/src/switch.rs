@@ -13,6 +13,7 @@ use nix::sys::time::TimeSpec;
 use wrack_sim::NodeId;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
 
+use crate::diversion::Diversions;
 use crate::fabric::Fabric;
 use crate::health::Health;
 use crate::port::{FRAME_MAX, Port};
@@ -43,7 +44,8 @@ impl Shared {
     /// Delivers all frames that are due.
     fn deliver(&self, fabric: &mut Fabric) {
         while let Some((to, frame)) = fabric.due(self.now_ns()) {
-            if !self.ports[to.index()].send(&frame) {
+            let diverted = fabric.diversions.inward(&frame);
+            if !self.ports[to.index()].send(diverted.as_deref().unwrap_or(&frame)) {
                 fabric.health.lost += 1;
             }
         }
@@ -79,6 +81,10 @@ impl Switch {
         let now = self.shared.now_ns();
         self.shared.fabric().remove_rule(rule, now);
         self.ring();
+    }
+
+    pub fn diversions<T>(&self, work: impl FnOnce(&mut Diversions) -> T) -> T {
+        work(&mut self.shared.fabric().diversions)
     }
 
     pub fn touched(&self, fault: FaultHandle) -> u64 {

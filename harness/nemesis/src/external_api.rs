@@ -23,7 +23,10 @@ idempotency key causes the effect twice. A caller that does not retry may have c
 knowing.
 
 The fault needs a design that calls such a service: one with the control `external-api`. After \
-healing, the service responds to all further requests. Responses that were withheld never arrive.",
+healing, the service responds to all further requests. Responses that were withheld never arrive.
+
+In a running system, the service is any member that others call by HTTP, and a request beyond the \
+quota gets the status 429. `http-failure` has further failures.",
     parameters: &[
         ParameterInfo::share(
             "timeout",

@@ -20,13 +20,16 @@ mod deploy;
 mod disk_error;
 mod disk_full;
 mod disk_loss;
+mod dns_failure;
 mod downstream_failure;
 mod drift;
 mod duplicate;
 mod eviction;
 mod external_api;
 mod failpoint;
+mod graceful_stop;
 mod grey_link;
+pub mod http_failure;
 mod latency;
 mod load_surge;
 mod loss;
@@ -82,13 +85,16 @@ pub const ALL: &[FaultEntry] = &[
     disk_error::ENTRY,
     disk_full::ENTRY,
     disk_loss::ENTRY,
+    dns_failure::ENTRY,
     downstream_failure::ENTRY,
     drift::ENTRY,
     duplicate::ENTRY,
     eviction::ENTRY,
     external_api::ENTRY,
     failpoint::ENTRY,
+    graceful_stop::ENTRY,
     grey_link::ENTRY,
+    http_failure::ENTRY,
     latency::ENTRY,
     load_surge::ENTRY,
     loss::ENTRY,

@@ -226,7 +226,9 @@ impl Controller for Nemesis {
 }
 
 fn occurrences(entry: &ScheduledFault) -> impl Iterator<Item = (Name, Occurrence)> + use<'_> {
-    let fault = crate::find(&entry.fault.kind).unwrap_or_else(|| crate::controls::described(entry));
+    let is_described = entry.fault.settings.0.contains_key(crate::DESCRIBED);
+    let known = crate::find(&entry.fault.kind).filter(|_| !is_described);
+    let fault = known.unwrap_or_else(|| crate::controls::described(entry));
     let missed = match &entry.when {
         When::At(_) => "the run ended before it was due".into(),
         When::OnFact { fact, .. } => SmolStr::from(format!("{fact} did not occur often enough")),

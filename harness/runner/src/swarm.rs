@@ -1,5 +1,6 @@
 //! Swarms: the scenario that a seed draws, and what the runs of many seeds reached.
 
+mod applications;
 mod vary;
 
 use std::borrow::Cow;
@@ -94,6 +95,7 @@ pub fn draw<'a>(scenario: &'a Scenario, entry: &DesignEntry, seed: u64) -> Cow<'
         faults.iter_mut().for_each(|fault| fault.occurrence = number * OCCURRENCES);
         if let Some(system) = scenario.system() {
             aim_at_one_member(&mut faults, system, seed);
+            applications::aim(&mut faults, system, seed);
         }
         drawn.faults.extend(faults);
     }

@@ -11,9 +11,11 @@ use std::path::PathBuf;
 
 use wrack_checkers::EXIT;
 use wrack_driver::{Doubt, Driver, Refusal, Start};
+use wrack_history::Target;
 use wrack_history::duration::SECOND;
 use wrack_history::fault::ResolvedFault;
 use wrack_running_systems::{Patience, RunningSystem, Setup, Visited};
+use wrack_scenario::system::{EXTERNAL_API, HTTP_FAILURE};
 use wrack_scenario::{Subject, System};
 use wrack_sim::NodeId;
 
@@ -109,7 +111,8 @@ fn cast(order: &Order<'_>) -> Cast {
     let entries: Vec<NodeId> = system.client.to.iter().map(|place| NodeId(*place as u16)).collect();
     let workload = workload::of(order, system);
     let reads = order.scenario.final_reads && workload.read.is_some();
-    let readers = if reads { entries.len() } else { 0 };
+    // Invariants are sampled from the host of a final reader, which no fault affects.
+    let readers = if reads { entries.len() } else { usize::from(!system.invariants.is_empty()) };
     let mut clients = client_plans(order, &entries, &[]);
     let names = names_of(&order.scenario.nodes, clients.len(), readers);
     clients.iter_mut().for_each(|plan| plan.clients += readers as u32);
@@ -127,9 +130,25 @@ fn setup(order: &Order<'_>, start: &Start) -> Setup {
         has_disks: has(DISK_FULL) || has(DISK_ERROR) || has(POWER_FAILURE),
         steps_clocks: has(CLOCK_STEP),
         has_rot: has(BIT_ROT),
+        relayed: relayed(order),
         patience: patience(order),
         folder: members_folder(order).expect("a running system has an output folder"),
     }
+}
+
+/// The members that faults of HTTP can affect.
+fn relayed(order: &Order<'_>) -> Vec<usize> {
+    let faults = order.scenario.faults.iter().map(|entry| &entry.fault);
+    let faults = faults.filter(|fault| matches!(fault.kind.as_str(), EXTERNAL_API | HTTP_FAILURE));
+    let is_aimed_at = |name| {
+        faults.clone().any(|fault| match fault.settings.target("target") {
+            Some(Target::Node(one)) => one == name,
+            Some(Target::Nodes(names)) => names.contains(&name),
+            _ => true,
+        })
+    };
+    let members = order.scenario.nodes.iter().cloned().enumerate();
+    members.filter_map(|(member, name)| is_aimed_at(name).then_some(member)).collect()
 }
 
 fn patience(order: &Order<'_>) -> Patience {

@@ -72,7 +72,8 @@ impl RunningSystem {
         let _ = places.began.set(shared.began);
         net.intervene(&Request::Begin);
         let readers = Readers::of(&members, &shared, hosts.end..start.config.names.len() as u16);
-        let observer = NodeId(if readers.is_some() { hosts.end } else { 0 });
+        let observer =
+            NodeId(if start.config.names.len() > hosts.end.into() { hosts.end } else { 0 });
         let parts = || (net.clone(), places.clone(), Arc::clone(&shared));
         let (mut controls, mut clients) = (Vec::new(), Vec::new());
         for ((id, plan), line) in hosts.map(NodeId).zip(plans).zip(lines) {

@@ -2,6 +2,7 @@
 
 mod start;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
@@ -20,6 +21,7 @@ use crate::net::Net;
 use crate::places::Places;
 use crate::process::{Launch, Process};
 use crate::protocol::command;
+use crate::relay::Relay;
 use crate::rot::Sectors;
 
 /// The longest time that the command of a fault may take.
@@ -77,7 +79,9 @@ pub(crate) struct Members {
     pub places: Places,
     processes: Vec<Option<Process>>,
     /// Absent without isolated hosts.
-    names: Option<Names>,
+    pub names: Option<Names>,
+    /// Those of providers, and of the members whose requests faults can affect.
+    pub relays: BTreeMap<usize, Relay>,
     /// The disk of each member, if a fault fills it up.
     disks: Vec<Disk>,
     /// Whether each member has its command `upgrade`.
@@ -96,6 +100,7 @@ impl Members {
             places: places.clone(),
             processes: places.names.iter().map(|_| None).collect(),
             names: None,
+            relays: BTreeMap::new(),
             disks: Vec::new(),
             upgraded: vec![false; places.names.len()],
             emptied: vec![false; places.names.len()],
@@ -185,7 +190,15 @@ impl Members {
         self.files(member).try_for_each(|(path, text)| write(path, &text))
     }
 
+    /// The relay of a member that is a provider, and has no process.
+    fn provider(&mut self, member: usize) -> Option<&mut Relay> {
+        self.relays.get_mut(&member).filter(|relay| relay.inner.provider.is_some())
+    }
+
     fn run(&mut self, member: usize, command: &str) -> io::Result<()> {
+        if let Some(provider) = self.provider(member) {
+            return provider.open();
+        }
         let (kind, name) = (self.places.system.kind_of(member), &self.places.names[member]);
         self.processes[member] = Some(self.process(Task { kind, member, command, name })?);
         Ok(())
@@ -207,7 +220,7 @@ impl Members {
         if let Some(missing) = working.as_ref().filter(|folder| !folder.is_dir()) {
             return Err(io::Error::other(format!("`folder`: {} is no folder", missing.display())));
         }
-        let names = self.names.as_ref().map(|names| names.file.clone());
+        let names = self.names.as_ref().map(|names| names.file(member));
         let launch = Launch { host, argv, environment, folder, working, here, names, output };
         let running = self.net.start(launch)?;
         Ok(Process { running, log })
@@ -216,10 +229,14 @@ impl Members {
     /// Asks a member to end, so that it can restart with its new or its old version. Returns its process.
     pub fn stop_for(&mut self, member: usize, is_upgraded: bool) -> Option<Process> {
         self.upgraded[member] = is_upgraded;
-        let mut process = self.processes[member].take()?;
+        self.terminate(member);
+        self.processes[member].take()
+    }
+
+    /// Sends SIGTERM to a member that has a process.
+    pub fn terminate(&mut self, member: usize) {
         // If this fails, the process has ended or will be killed.
-        let _ = process.terminate();
-        Some(process)
+        let _ = self.processes[member].as_mut().map(Process::terminate);
     }
 
     pub fn runs(&self, member: usize) -> bool {
@@ -255,6 +272,7 @@ impl Members {
     pub fn kill(&mut self, member: usize) -> io::Result<()> {
         // Dropping the process kills it. This fails only if the process has exited already.
         self.processes[member] = None;
+        self.provider(member).into_iter().for_each(Relay::close);
         match self.places.is_given() {
             true => command(&self.places, member, "crash", true).map_err(io::Error::other),
             false => Ok(()),
@@ -262,6 +280,10 @@ impl Members {
     }
 
     pub fn pause(&mut self, member: usize, is_paused: bool) -> io::Result<()> {
+        if let Some(provider) = self.relays.get(&member).and_then(|one| one.inner.provider.as_ref())
+        {
+            provider.is_paused.send_replace(is_paused);
+        }
         if self.net.pause(NodeId(member as u16), is_paused) {
             return Ok(());
         }
@@ -293,6 +315,7 @@ impl Members {
 impl Drop for Members {
     fn drop(&mut self) {
         self.processes.clear();
+        self.relays.clear();
         self.disks.clear();
         self.names = None;
         let _ = fs::remove_dir_all(&self.places.work);

@@ -1,33 +1,64 @@
-//! The names of hosts, as members and clients look them up: each member has its own, and that of its kind.
+//! The names of hosts, as members and clients look them up: each member has its own, that of its kind, and that of what it provides.
 
+use std::fs::{self, File};
+use std::io::{self, Write};
 use std::path::PathBuf;
-use std::{fs, io};
 
 use wrack_isolated_hosts::OwnNames;
 
 use crate::places::Places;
 
 pub(crate) struct Names {
-    /// The `/etc/hosts` of all members.
-    pub file: PathBuf,
-    /// That of clients. Without it, they still reach members by their addresses.
+    /// The text of `/etc/hosts` with all names.
+    table: String,
+    places: Places,
+    /// The file of clients. Without it, they still reach members by their addresses.
     _of_clients: Option<OwnNames>,
 }
 
 impl Names {
     /// `table` has a line for each host.
-    pub fn write(table: String, places: &Places) -> io::Result<Self> {
-        let kinds = places.system.kinds.iter();
-        let shared = kinds.filter(|kind| kind.members.len() > 1 && !kind.name.is_empty());
-        let lines = shared.flat_map(|kind| {
-            kind.members
-                .clone()
-                .map(|member| format!("{} {}\n", places.addresses[member], kind.name))
-        });
-        let table = table + &String::from_iter(lines);
-        let [file, of_clients] =
-            ["members.hosts", "clients.hosts"].map(|name| places.work.join(name));
-        fs::write(&file, &table).and_then(|()| fs::write(&of_clients, &table))?;
-        Ok(Self { file, _of_clients: OwnNames::replace_by(&of_clients).ok() })
+    pub fn write(mut table: String, places: &Places) -> io::Result<Self> {
+        for (member, address) in places.addresses.iter().enumerate() {
+            let kind = places.system.kind_of(member);
+            let shared =
+                Some(kind.name.as_str()).filter(|name| !name.is_empty() && kind.members.len() > 1);
+            let provided = kind.provider.as_ref().map(|provider| provider.host.as_str());
+            table.extend(shared.or(provided).map(|name| format!("{address} {name}\n")));
+        }
+        let of_clients = places.work.join("clients.hosts");
+        fs::write(&of_clients, &table)?;
+        let of_clients = OwnNames::replace_by(&of_clients).ok();
+        let names = Self { table, places: places.clone(), _of_clients: of_clients };
+        names.hide(&[]).map(|()| names)
+    }
+
+    /// The `/etc/hosts` of a member.
+    pub fn file(&self, member: usize) -> PathBuf {
+        self.places.work.join(format!("{member}.hosts"))
+    }
+
+    /// All names of a member.
+    pub fn of(&self, member: usize) -> Vec<String> {
+        let lines = self.table.lines().filter(|line| self.is_of(member, line));
+        lines.filter_map(|line| Some(line.split_once(' ')?.1.to_owned())).collect()
+    }
+
+    /// Lets each member find all names but those of these other members.
+    pub fn hide(&self, hidden: &[usize]) -> io::Result<()> {
+        (0..self.places.names.len()).try_for_each(|member| {
+            let is_shown = |line: &&str| {
+                !hidden.iter().any(|other| *other != member && self.is_of(*other, line))
+            };
+            let text = String::from_iter(self.table.split_inclusive('\n').filter(is_shown));
+            // The file is mounted, so it cannot be replaced. It is never empty meanwhile.
+            let mut file =
+                File::options().write(true).create(true).truncate(false).open(self.file(member))?;
+            file.write_all(text.as_bytes()).and_then(|()| file.set_len(text.len() as u64))
+        })
+    }
+
+    fn is_of(&self, member: usize, line: &str) -> bool {
+        line.split(' ').next() == Some(&self.places.addresses[member])
     }
 }

@@ -5,6 +5,7 @@ mod open;
 mod proxies;
 mod supervised;
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -66,6 +67,16 @@ pub(crate) trait Hosting: Send + Sync {
 
     fn start(&self, launch: Launch) -> io::Result<Running> {
         Plain::start(launch).map(Running::Plain)
+    }
+
+    /// Sends the TCP connections that other members open to a member to this port of its host.
+    fn divert(&self, _: NodeId, _port: u16) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    /// The port to which a caller has opened a diverted connection, if that does not show it.
+    fn meant_port(&self, _: NodeId, _caller: SocketAddr) -> Option<u16> {
+        None
     }
 
     /// Pauses or resumes a member. Returns false if that is left to a signal or a command.

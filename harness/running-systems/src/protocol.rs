@@ -208,8 +208,8 @@ impl Connections {
     }
 }
 
-/// A runtime for the library of one connection.
-fn runtime() -> Runtime {
+/// A runtime for the library of one connection, or for a server.
+pub(crate) fn runtime() -> Runtime {
     let runtime = Builder::new_current_thread().enable_all().build();
     runtime.expect("a single-threaded runtime needs only a few file descriptors")
 }

@@ -123,6 +123,9 @@ impl Testbed {
         let now_ns = self.now_ns();
         let looked_ns = std::mem::replace(&mut self.restarts.looked_ns, now_ns);
         for member in 0..self.members.count() {
+            if self.is_stopping(member) {
+                continue;
+            }
             if let Some(Ended { exit, ns, .. }) = self.members.take_ended(member) {
                 // A program can close its output long before it exits.
                 let ns = ns.filter(|ns| (looked_ns..now_ns).contains(ns)).unwrap_or(now_ns);
@@ -156,8 +159,8 @@ impl Testbed {
     /// Whether the end of the run must wait, to see if a restarted member stays up.
     pub fn awaits_restarts(&self) -> bool {
         let now_ns = self.now_ns();
-        (0..self.members.count())
-            .any(|member| self.is_free(member) && self.restarts.is_undecided(member, now_ns))
+        let is_open = |member| self.is_free(member) && self.restarts.is_undecided(member, now_ns);
+        !self.stops.is_empty() || (0..self.members.count()).any(is_open)
     }
 
     /// Whether no fault keeps a member down or paused.

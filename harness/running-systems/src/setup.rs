@@ -29,6 +29,8 @@ pub struct Setup {
     pub steps_clocks: bool,
     /// Whether faults damage the files of members.
     pub has_rot: bool,
+    /// The members whose requests from other members a fault can affect.
+    pub relayed: Vec<usize>,
     /// How long members may keep exiting.
     pub patience: Patience,
     /// Where members keep their data and logs.
@@ -93,6 +95,7 @@ impl Setup {
             let mut members = Members::new(&net, places, self.has_disks)?;
             let until = Instant::now() + Duration::from_nanos(system.starts_within_ns);
             let client = NodeId(system.nodes.len() as u16);
+            members.relay(&self.relayed)?;
             members.start(until)?;
             let Rehearsal { told, recorded, .. } =
                 Rehearsal::run(client, places, &mut members, until)?;

@@ -14,6 +14,7 @@ use wrack_sim::world::World;
 use wrack_sim::{Control, NodeId};
 
 use crate::damage::Damages;
+use crate::dns::Outages;
 use crate::leaders::Claim;
 use crate::members::Members;
 use crate::net::{Net, OFTEN};
@@ -21,6 +22,7 @@ use crate::places::Places;
 use crate::restarts::Restarts;
 use crate::setup::Setup;
 use crate::shared::Shared;
+use crate::stops::Stops;
 use crate::traps::Traps;
 use crate::upgrade::Upgrades;
 
@@ -56,6 +58,8 @@ pub(crate) struct Testbed {
     /// When the clocks of new processes were last set.
     pub clocks_ns: u64,
     pub upgrades: Upgrades,
+    pub stops: Stops,
+    pub outages: Outages,
     pub traps: Traps,
     pub restarts: Restarts,
     pub damages: Damages,
@@ -93,6 +97,8 @@ impl Testbed {
             offsets_ns: vec![0; count],
             clocks_ns: 0,
             upgrades: Upgrades::default(),
+            stops: Stops::new(),
+            outages: Outages::default(),
             traps: Traps::default(),
             restarts: Restarts::new(*patience, count),
             damages: Damages::default(),
@@ -152,6 +158,7 @@ impl Testbed {
     /// Records exits of members, and the commands of faults that failed. Continues restarts, upgrades and clock steps.
     pub fn look_after(&mut self) {
         self.attend_traps();
+        self.attend_stops();
         self.attend_exits();
         self.roll();
         if self.now_ns() >= self.clocks_ns + CLOCKS_EVERY_NS {

@@ -4,7 +4,8 @@ use wrack_driver::Doubt;
 use wrack_history::history::NemesisEvent;
 use wrack_history::{Fact, SmolStr};
 use wrack_isolated_hosts::Disk;
-use wrack_scenario::system::UPGRADE;
+use wrack_scenario::system::{DNS_FAILURE, GRACEFUL_STOP, UPGRADE};
+use wrack_sim::chance::{Digest, Purpose, Stream};
 use wrack_sim::disk::Damage;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
 use wrack_sim::record::FaultEffect;
@@ -19,20 +20,54 @@ use crate::testbed::{ROLES, Testbed};
 const RECORDS: usize = 1_000;
 
 impl Testbed {
-    /// Passes a control on to a client, or applies a fault of the description to a member.
-    fn tell(&mut self, fault: FaultHandle, node: NodeId, control: Control) {
+    /// Passes a control on to a client, or applies the fault that it stands for to a member. Returns whether that counts as
+    /// an effect; clients, relays and name servers count their own.
+    fn tell(&mut self, fault: FaultHandle, node: NodeId, control: Control) -> bool {
         let (member, places, is_injected) = (node.index(), &self.places, !control.is_over);
         if !self.is_member(node) {
             // Sending fails if the client has finished. Then the control is not needed.
             let _ = self.controls[member - self.claims.len()].send((fault, control));
-        } else if control.name != UPGRADE {
-            let done = self.net.on(node, || command(places, member, control.name, is_injected));
-            if let Err(why) = done.flatten() {
-                self.mishap(&why);
-            }
-        } else if places.system.kind_of(member).upgrade.is_some() {
-            self.upgrades.add(member, is_injected);
+            return false;
         }
+        match control.name {
+            name if places.system.faults.contains_key(name) => {
+                let done = self.net.on(node, || command(places, member, name, is_injected));
+                if let Err(why) = done.flatten() {
+                    self.mishap(&why);
+                }
+            }
+            UPGRADE if places.system.kind_of(member).upgrade.is_none() => {}
+            UPGRADE => self.upgrades.add(member, is_injected),
+            GRACEFUL_STOP if control.is_over => self.heal_stop(fault, member),
+            GRACEFUL_STOP => {
+                self.begin_stop(fault, member, control.settings.duration("grace").unwrap_or(0));
+            }
+            DNS_FAILURE => {
+                if let Err(error) = self.hide_names(fault, member, is_injected) {
+                    self.failed(member, "taken from the names", &error);
+                }
+                return false;
+            }
+            _ => {
+                self.disturb_requests(fault, member, control);
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Injects or heals a fault of HTTP.
+    fn disturb_requests(&mut self, fault: FaultHandle, member: usize, control: Control) {
+        let Some(relay) = self.members.relays.get(&member) else {
+            return self.cannot(control.name);
+        };
+        if control.is_over {
+            return relay.inner.faults.heal(fault);
+        }
+        // The handle would change when a shrinker removes other faults.
+        let key = Digest::of(&format!("{:?}", control.settings));
+        let chance = Stream::new(self.seed, Purpose::Fault, key, member as u64);
+        relay.inner.faults.inject(fault, control.settings, chance, self.shared.clone());
     }
 
     /// Injects a fault that needs control over the system calls of a member.
@@ -257,10 +292,14 @@ impl World for Testbed {
     }
 
     fn control(&mut self, fault: FaultHandle, node: NodeId, control: Control) {
-        self.tell(fault, node, control.clone());
+        let is_effect = self.tell(fault, node, control.clone());
+        let is_stop = control.name == GRACEFUL_STOP;
         self.given.insert((fault, node), control);
-        // Clients count the effects themselves.
-        self.touch(fault, self.is_member(node).into());
+        // A member that stops stays down, also if no operation is open now.
+        self.shared.record(|recorder, now| match is_stop {
+            true => recorder.touch_span(fault, is_effect.into(), (now, now)),
+            false => recorder.touch(fault, is_effect.into(), now),
+        });
     }
 
     fn end_control(&mut self, fault: FaultHandle, node: NodeId) {

@@ -71,6 +71,16 @@ pub(crate) const OF_PROCESSES: &[&str] = &[
 ];
 /// Faults that damage the files of members.
 pub const OF_FILES: &[&str] = &["bit-rot", "disk-loss"];
+/// Faults of the requests and names between members, and their orderly stop. A swarm draws only those that it names.
+pub const OF_APPLICATIONS: &[&str] = &[DNS_FAILURE, EXTERNAL_API, GRACEFUL_STOP, HTTP_FAILURE];
+/// Names do not resolve.
+pub const DNS_FAILURE: &str = "dns-failure";
+/// Answers are lost, and requests beyond a quota refused.
+pub const EXTERNAL_API: &str = "external-api";
+/// SIGTERM, and later SIGKILL.
+pub const GRACEFUL_STOP: &str = "graceful-stop";
+/// Requests get errors, lose their answers, or arrive twice.
+pub const HTTP_FAILURE: &str = "http-failure";
 /// Faults that need control over each system call.
 const OF_CALLS: &[&str] =
     &["disk-error", "drift", "failpoint", "lying-disk", "power-failure", "slow-disk"];
@@ -138,14 +148,14 @@ impl Abilities {
         has_simulated_links: false,
         rests_ns: 0,
         isolation: Isolation::OfCommand,
-        faults: Some(&[OF_PROCESSES, OF_FILES]),
+        faults: Some(&[OF_PROCESSES, OF_FILES, OF_APPLICATIONS]),
         ..Self::PROGRAMS_IN_REAL_TIME
     };
     const SYSTEM_IN_VIRTUAL_TIME: Self = Self {
         can_be_visited: true,
         has_rehearsal: true,
         has_simulated_links: false,
-        faults: Some(&[OF_PROCESSES, OF_FILES, OF_CALLS]),
+        faults: Some(&[OF_PROCESSES, OF_FILES, OF_APPLICATIONS, OF_CALLS]),
         ..Self::PROGRAMS_WITH_TIMERS
     };
 

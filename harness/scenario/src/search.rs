@@ -13,8 +13,8 @@ use wrack_history::{Setting, Settings, SmolStr};
 use crate::System;
 use crate::checks::limit::limits;
 use crate::scenario::{Load, Minimum, Patience, Scenario};
-use crate::system::ON_REQUEST;
 use crate::system::own::OWN;
+use crate::system::{EXTERNAL_API, ON_REQUEST};
 use crate::writer::{Remarks, write};
 
 /// The family of general searches: that of `my-design` is the scenario `search/my-design`.
@@ -123,7 +123,9 @@ pub fn search_of_system(system: &System, catalogue: &Catalogue) -> Result<String
         .ok_or_else(|| format!("no workload calls only functions that `{name}` serves"))?
         .name;
     let is_wanted = |fault: &&str| !ON_REQUEST.contains(fault) || system.tolerates(fault);
-    let drawn = system.injected().into_iter().filter(is_wanted);
+    // Among the actions of `http-failure` is that of this fault.
+    let can_act = |fault: &&str| system.can_draw(fault) && *fault != EXTERNAL_API;
+    let drawn = system.injected().into_iter().filter(is_wanted).filter(can_act);
     let tolerated = system.info().tolerates;
     let drawn: Vec<_> =
         drawn.filter(|fault| tolerated.iter().any(|one| one.fault == *fault)).collect();

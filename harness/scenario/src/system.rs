@@ -5,6 +5,7 @@ mod functions;
 pub mod own;
 mod portable;
 mod programs;
+mod provider;
 mod reach;
 mod start;
 mod variables;
@@ -25,7 +26,9 @@ use crate::reader::{File, read_file};
 use crate::secret::Secrets;
 use crate::sections;
 
-pub use crate::abilities::OF_FILES;
+pub use crate::abilities::{
+    DNS_FAILURE, EXTERNAL_API, GRACEFUL_STOP, HTTP_FAILURE, OF_APPLICATIONS, OF_FILES,
+};
 pub(crate) use client::uses;
 pub use client::{
     ACKNOWLEDGE, Access, Call, Carrier, Condition, ISOLATIONS, Invariant, LEADER, LOGIN, Leader,
@@ -35,6 +38,7 @@ use functions::PROMISED;
 pub use functions::{SETTINGS, Shape, parts, promised};
 pub(crate) use programs::ANSWERS_WITHIN_NS;
 pub use programs::{CONNECTED, Programs, RECOVERS_WITHIN_NS, Requests, TOPOLOGIES, Time};
+pub use provider::{Provider, matches};
 pub use reach::is_near;
 pub(crate) use start::ordered;
 pub use start::{Start, Step};
@@ -192,6 +196,8 @@ pub struct Kind {
     pub tolerates: Vec<SmolStr>,
     /// What the members need for their start.
     pub start: Start,
+    /// Set if its only member is no program, but a server of Wrack.
+    pub provider: Option<Provider>,
 }
 
 impl Kind {
@@ -249,6 +255,8 @@ impl System {
             name: self.name.to_string().leak(),
             title: self.title.clone().leak(),
             roles: if self.tells_leader() { &["follower", "leader"] } else { &[] },
+            controls: Vec::from_iter(OF_APPLICATIONS.iter().map(|name| NamedDoc::new(name, "")))
+                .leak(),
             failpoints: failpoints.collect::<Vec<_>>().leak(),
             functions: leak(self.functions().iter().chain(self.client.own.keys())),
             guarantees: self.promises.as_ref().map_or(&PROMISED, leak),

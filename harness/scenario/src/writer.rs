@@ -181,7 +181,9 @@ impl Writer<'_> {
     }
 
     fn fault(&self, place: usize, fault: &ScheduledFault) -> String {
-        let info = self.catalogue.fault(&fault.fault.kind);
+        let own = self.scenario.system().map(System::own_faults).unwrap_or_default();
+        let info =
+            self.catalogue.fault(&fault.fault.kind).filter(|_| !own.contains(&fault.fault.kind));
         let parameters = info.map_or(&[][..], |info| info.parameters);
         let mut lines = Lines::default();
         if let Some(words) = self.remarks.faults.get(place) {

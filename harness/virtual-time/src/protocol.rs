@@ -63,6 +63,8 @@ pub enum Request {
     AddRule(FaultHandle, LinkRule),
     /// Makes a rule that cuts links reset connections.
     Refuse(u32),
+    /// Gives the connections that other members open to a member to the listener at this port there.
+    Divert(NodeId, u16),
     /// Removes a rule.
     RemoveRule(u32),
     /// The answer is the number of effects that a fault has had, a `u64`.

@@ -7,12 +7,30 @@ use wrack_scenario::system::{Kind, Step};
 
 use super::{Members, Task, lines};
 use crate::ready::{self, PAUSE};
+use crate::relay::Relay;
 
 /// The delay between the starts of two members. Members that start at the same instant can wait for each other: half of
 /// etcd's starts took 2 s longer.
 const BETWEEN_STARTS: Duration = Duration::from_millis(100);
 
 impl Members {
+    /// Gives these members and all providers their relays. That must precede their first connections.
+    pub fn relay(&mut self, members: &[usize]) -> Result<(), String> {
+        for (member, name) in self.places.names.iter().enumerate() {
+            let failed = |error: io::Error| format!("cannot take the requests to {name}: {error}");
+            let is_provider = self.places.system.kind_of(member).provider.is_some();
+            if is_provider || members.contains(&member) {
+                let mut relay = Relay::new(&self.net, &self.places, member).map_err(failed)?;
+                // A provider opens when it starts.
+                if !is_provider {
+                    relay.open().map_err(failed)?;
+                }
+                self.relays.insert(member, relay);
+            }
+        }
+        Ok(())
+    }
+
     /// Starts all members and runs all jobs, each when those that it waits for are ready.
     ///
     /// Errors: a member cannot be started, exits or is not ready in time, or a job fails.

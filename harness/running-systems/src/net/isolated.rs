@@ -1,6 +1,7 @@
 //! Each member and client has its own host, connected to Wrack's switch.
 
 use std::io;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use wrack_isolated_hosts::{Health, Hosts, Process, Program, check_clocks};
@@ -60,6 +61,15 @@ impl Hosting for Isolated {
 
     fn read_only(&self) -> Vec<PathBuf> {
         self.0.read_only()
+    }
+
+    fn divert(&self, member: NodeId, port: u16) -> io::Result<()> {
+        self.0.divert(member, port)
+    }
+
+    fn meant_port(&self, member: NodeId, caller: SocketAddr) -> Option<u16> {
+        let SocketAddr::V4(caller) = caller else { return None };
+        self.0.meant_port(member, caller)
     }
 
     fn health(&self) -> Health {

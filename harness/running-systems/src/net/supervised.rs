@@ -63,6 +63,11 @@ impl Hosting for Supervised {
         self.0.read_only()
     }
 
+    fn divert(&self, member: NodeId, port: u16) -> io::Result<()> {
+        self.intervene(&Request::Divert(member, port));
+        Ok(())
+    }
+
     fn pause(&self, host: NodeId, is_paused: bool) -> bool {
         self.intervene(&if is_paused { Request::Pause(host, false) } else { Request::Resume(host) })
     }

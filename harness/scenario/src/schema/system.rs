@@ -104,6 +104,10 @@ struct NamedKind {
     kind: Kind,
     /// The kinds that must be ready, and the jobs that must have succeeded, before this one starts.
     after: Option<OneOrMore>,
+    /// In the place of `command`: the URL of an outside API, such as `http://api.example.com`, for which Wrack stands in.
+    provides: Option<PlainWords>,
+    /// The bodies of its answers, by requests such as `POST /v1/charges`. {id} is the identifier of the call.
+    answers: Option<BTreeMap<String, String>>,
     /// In the place of `command`: a job, which runs once during the start.
     setup: Option<PlainWords>,
 }

@@ -51,7 +51,7 @@ pub(crate) fn read(root: &mut Fields, scope: &Scope) -> Vec<Draft> {
 
 fn draft(mut fields: Fields, position: u32, scope: &Scope) -> Option<Draft> {
     let (findings, before) = (fields.findings, fields.findings.count());
-    let all = [&scope.catalogue.faults[..], &scope.own_faults].concat();
+    let all = [&scope.own_faults[..], &scope.catalogue.faults].concat();
     let info = fields
         .look_up("kind", |name, span| find("fault", (&name, span), &all, |info| info.name))?;
     let kind = fields.place_of("kind");

@@ -4,6 +4,7 @@ mod call;
 mod kinds;
 mod own;
 mod programs;
+mod provider;
 mod queries;
 mod requests;
 
@@ -24,7 +25,9 @@ use crate::scope::Scope;
 use crate::secret::{Secrets, Source};
 use crate::sections::design::Design;
 use crate::suggestion::{position, suggest};
-use crate::system::{ANSWERS_WITHIN_NS, Commands, Proxy, Subject, System, Time, UPGRADE};
+use crate::system::{
+    ANSWERS_WITHIN_NS, Commands, OF_APPLICATIONS, Proxy, Subject, System, Time, UPGRADE,
+};
 use crate::value;
 
 use kinds::{Kinds, names_of};
@@ -277,7 +280,8 @@ fn faults(
     let mut section = fields.section("faults");
     let mut faults = BTreeMap::new();
     for (name, span, item) in section.entries() {
-        if !COMMANDED.contains(&name) && (catalogue.fault(name).is_some() || name == UPGRADE) {
+        let may_replace = COMMANDED.contains(&name) || OF_APPLICATIONS.contains(&name);
+        if !may_replace && (catalogue.fault(name).is_some() || name == UPGRADE) {
             let title = format!("commands cannot replace the fault `{name}`");
             section.report(Mistake::new(span, title, "give your fault another name"));
             continue;

@@ -43,7 +43,10 @@ impl System {
 /// The steps that can be taken, in their order, and those that wait for each other. All that wait for nothing come first,
 /// because one of them may be ready only when another one runs.
 pub(crate) fn ordered<'a>(kinds: &'a [Kind], jobs: &'a [Kind]) -> (Vec<Step<'a>>, Vec<Step<'a>>) {
-    let all = kinds.iter().map(Step::Members).chain(jobs.iter().map(Step::Job));
+    let (providers, programs): (Vec<_>, Vec<_>) =
+        kinds.iter().partition(|kind| kind.provider.is_some());
+    let all =
+        providers.into_iter().chain(programs).map(Step::Members).chain(jobs.iter().map(Step::Job));
     let (mut taken, mut waiting) = (Vec::<Step<'a>>::new(), Vec::from_iter(all));
     loop {
         let is_taken = |name: &SmolStr| taken.iter().any(|step| step.kind().name == *name);

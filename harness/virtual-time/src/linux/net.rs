@@ -5,6 +5,7 @@
 //! sockets that they stand for ([`bell`]).
 
 mod bell;
+mod diversion;
 mod options;
 mod ports;
 mod socket;
@@ -131,6 +132,8 @@ struct Station {
     address: Option<Ipv4Addr>,
     kind: SmolStr,
     is_dark: bool,
+    /// The port at which the director accepts the connections of other members.
+    diverted_to: Option<u16>,
     /// Whether it has had a connection to itself.
     talks_to_itself: bool,
     /// The number of ports that it has chosen.

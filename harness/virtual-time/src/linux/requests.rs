@@ -63,6 +63,7 @@ impl Machine {
                 self.hosts[host_of(node)].disk.mount(folder, self.setup.disk_model)?
             }
             Request::Begin => self.begin(),
+            Request::Divert(node, port) => self.net.divert(host_of(node), port),
             Request::Refuse(rule) => self.net.refuse(rule),
             Request::RemoveRule(rule) => self.net.remove_rule(rule, now),
             Request::Pause(node, clock_stops) => self.hosts[host_of(node)].pause(clock_stops, now),

@@ -4,7 +4,7 @@ use std::mem::take;
 
 use wrack_history::{Fault, ScheduledFault, Setting, SmolStr, Target, When};
 use wrack_nemesis::DESCRIBED;
-use wrack_scenario::system::{OF_FILES, Proxy, UPGRADE};
+use wrack_scenario::system::{GRACEFUL_STOP, OF_APPLICATIONS, OF_FILES, Proxy, UPGRADE};
 use wrack_sim::chance::{Purpose, Stream};
 
 use super::Fitting;
@@ -93,6 +93,13 @@ impl Fitting<'_> {
             self.left_out
                 .add(format!("faults of the swarm that `tolerates` does not list: {unasked}"));
         }
+        let idle = swarm.faults.extract_if(.., |kind| !self.system.can_draw(kind));
+        let idle = idle.collect::<Vec<_>>().join(", ");
+        if !idle.is_empty() {
+            self.left_out.add(format!(
+                "faults of the swarm for which the description shows no target: {idle}"
+            ));
+        }
         let scenario = &mut self.scenario;
         if !scenario.loads.is_empty() || scenario.vary_per_million > 0 || !swarm.mix.is_empty() {
             self.left_out.add("the other loads and settings that the swarm draws");
@@ -130,13 +137,16 @@ impl Fitting<'_> {
             return Some(format!("a running system does not support the fault {kind}{unless}"));
         }
         let is_started = self.system.addresses.is_empty();
-        if OF_FILES.contains(&kind) {
+        if OF_FILES.contains(&kind) || kind == GRACEFUL_STOP {
             let why =
                 format!("{kind} needs members that Wrack starts: replace `members` by `command`");
             return (!is_started).then_some(why);
         }
         if self.is_in_reach || kind == "load-surge" {
             return None;
+        }
+        if OF_APPLICATIONS.contains(&kind) {
+            return Some(format!("{kind} needs members that Wrack starts on isolated hosts"));
         }
         let is_carried = matches!(kind, "latency" | "partition");
         if self.system.is_proxied() && (is_carried || kind == "pause") {

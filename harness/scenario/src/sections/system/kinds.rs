@@ -2,7 +2,7 @@
 
 use wrack_history::SmolStr;
 
-use super::{KIND_KEYS, NODES, NODES_MAX, exclude, filled, texts_of};
+use super::{KIND_KEYS, NODES, NODES_MAX, exclude, filled, provider, texts_of};
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
 use crate::mistake::Mistake;
@@ -50,12 +50,19 @@ pub(super) fn read(fields: &mut Fields, given: usize, names: &[&str]) -> Kinds {
 impl Kinds {
     /// Reads the rest of a kind. One with `setup` in the place of `command` is a job.
     fn add(&mut self, fields: &mut Fields, kind: Kind, names: &[&str]) {
-        if let Some(item) = fields.get("setup") {
+        let provides = fields.get("provides");
+        if let Some(item) = fields.get("setup").filter(|_| provides.is_none()) {
             let why = ("is for members", "this makes a job, which needs a kind of its own");
             exclude(fields, &KIND_KEYS, item, why);
             let command = fields.keep("setup", filled(item, names));
             self.jobs.extend(command.map(|command| Kind { command, ..kind }));
-        } else if let Some(kind) = members(fields, kind, names) {
+            return;
+        }
+        let kind = match provides {
+            Some(item) => provider::read(fields, item, kind),
+            None => members(fields, kind, names),
+        };
+        if let Some(kind) = kind {
             let first = self.of_members.last().map_or(0, |before| before.members.end);
             self.of_members.push(Kind { members: first..first + kind.members.len(), ..kind });
         }
@@ -79,7 +86,7 @@ impl Kinds {
                 Mistake::new(span, title, "`after` leads in a circle").help("remove one `after`")
             );
         }
-        match self.of_members.is_empty() {
+        match self.of_members.iter().all(|kind| kind.provider.is_some()) {
             true => {
                 Err(Mistake::new(span, "the system has no members", "add a kind with `command`"))
             }

@@ -46,7 +46,9 @@ pub(super) fn client(
     let mut client = fields.required_section("client");
     let timeout_ns = client.read("timeout", value::duration);
     let to = client.read("to", |item| members(item, kinds));
-    let to = to.or_else(|| Some((0..kinds.last()?.members.end).collect()));
+    let programs = kinds.iter().filter(|kind| kind.provider.is_none());
+    let all = Vec::from_iter(programs.flat_map(|kind| kind.members.clone()));
+    let to = to.or((!all.is_empty()).then_some(all));
     let is_idempotent = client.read("idempotent", value::flag).unwrap_or(false);
     let mut reader = Reader::default();
     let by = match client.get("command") {

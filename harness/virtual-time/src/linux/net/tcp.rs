@@ -343,7 +343,7 @@ impl Net {
             }
             self.change(id, now, |connection| connection.end(State::Closed));
         }
-        let listener = segment.is_request().then(|| self.receiver(port, addresses)).flatten();
+        let listener = segment.is_request().then(|| self.acceptor(port, addresses)).flatten();
         let Some(listener) = listener else { return segment.refusal() };
         if self[listener].has_room_in_backlog() {
             let (kind, options) = (self[listener].kind, self[listener].options.clone());

@@ -1,5 +1,6 @@
 //! Applications in their own terms. The system is `applications/shop.py`.
 
+mod faults;
 mod own;
 mod start;
 

@@ -1,0 +1,48 @@
+//! Reads a kind that stands in for an outside API: `provides` and `answers`.
+
+use super::{KIND_KEYS, exclude, judge_names};
+use crate::fields::{Fields, Item};
+use crate::mistake::Mistake;
+use crate::system::{Kind, Provider};
+use crate::value;
+
+/// `item` is the value of `provides`.
+pub(super) fn read(fields: &mut Fields, item: &Item, kind: Kind) -> Option<Kind> {
+    let why = ("is for members that run a program", "Wrack itself serves this");
+    exclude(fields, &[&KIND_KEYS[..], &["setup"]].concat(), item, why);
+    let mut provider = fields.keep("provides", server(item));
+    let mut section = fields.section("answers");
+    for (pattern, span, item) in section.entries() {
+        let is_word = |word: &str| word.starts_with(['/', '*']) || word == word.to_uppercase();
+        if !pattern.split_whitespace().all(is_word) || pattern.contains('?') {
+            let mistake = Mistake::new(span, "not a request", "expected a method and a path");
+            section.report(mistake.help("such as \"POST /v1/charges\", without a query"));
+        }
+        let body =
+            value::text(item).and_then(|body| judge_names(body, item, &["id"]).map(|()| body));
+        if let Some((provider, body)) = provider.as_mut().zip(section.keep(pattern, body)) {
+            provider.answers.insert(pattern.into(), body.into());
+        }
+    }
+    let ports = vec![provider.as_ref()?.port];
+    Some(Kind { members: 0..1, ports, provider, ..kind })
+}
+
+fn server(item: &Item) -> Result<Provider, Mistake> {
+    let url = value::words(item)?;
+    let mistake =
+        |title: &str| Mistake::new(item.span(), title, "such as \"http://api.example.com\"");
+    if url.starts_with("https://") {
+        let help = "give the application this URL with `http://`, for example in `environment`";
+        return Err(mistake("a provider has no TLS").help(help));
+    }
+    let server = url.strip_prefix("http://").unwrap_or(&url).trim_end_matches('/');
+    let (host, port) = server.split_once(':').unwrap_or((server, "80"));
+    let is_name = host.contains(|c: char| c.is_ascii_alphabetic())
+        && host.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c))
+        && host != "localhost";
+    let port = port.parse().ok().filter(|port| is_name && *port > 0);
+    let port =
+        port.ok_or_else(|| mistake("expected the name of a host, with a port or without"))?;
+    Ok(Provider { host: host.to_ascii_lowercase(), port, answers: Default::default() })
+}

@@ -1,0 +1,76 @@
+//! Members that others call by HTTP: those of the application, and providers, which stand in for outside services.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::{DNS_FAILURE, EXTERNAL_API, HTTP_FAILURE, Kind, OF_APPLICATIONS, System};
+
+/// A server of Wrack in the place of an outside API.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Provider {
+    /// The host name of that API.
+    pub host: String,
+    /// Its port.
+    pub port: u16,
+    /// The bodies of its answers, by [patterns](matches) of requests.
+    pub answers: BTreeMap<String, String>,
+}
+
+/// Whether a request fits a pattern: a method, a path, or both. `*` stands for any text, and the empty pattern for any request.
+pub fn matches(pattern: &str, method: &str, path: &str) -> bool {
+    let fits = |word: &str| {
+        if word.starts_with(['/', '*']) { is_like(word, path) } else { word == method }
+    };
+    pattern.split_whitespace().all(fits)
+}
+
+fn is_like(pattern: &str, text: &str) -> bool {
+    let Some((first, rest)) = pattern.split_once('*') else { return pattern == text };
+    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
+    let between = text.strip_prefix(first).and_then(|text| text.strip_suffix(last));
+    let skip = |text, part| Some(str::split_once(text, part)?.1);
+    between.and_then(|text| middle.split('*').try_fold(text, skip)).is_some()
+}
+
+impl System {
+    /// The members that those of another kind call by HTTP, as far as the description shows it.
+    pub fn called_by_http(&self) -> Vec<usize> {
+        let is_called = |kind: &&Kind| {
+            let urls = [format!("http://{}", kind.name), format!("http://{{{}}}", kind.name)];
+            let names_it = |other: &Kind| {
+                let texts = other.environment.values().chain(other.files.values());
+                texts.chain([&other.command]).any(|text| urls.iter().any(|url| text.contains(url)))
+            };
+            let is_behind = !self.client.to.contains(&kind.members.start);
+            kind.provider.is_some()
+                || (is_behind && kind.ready.as_ref().is_some_and(|url| url.starts_with("http://")))
+                || self.kinds.iter().any(|other| other.name != kind.name && names_it(other))
+        };
+        self.kinds.iter().filter(is_called).flat_map(|kind| kind.members.clone()).collect()
+    }
+
+    /// Whether a drawn fault of this kind can act, unless it is one that each system can have.
+    pub fn can_draw(&self, fault: &str) -> bool {
+        match fault {
+            _ if OF_APPLICATIONS.contains(&fault) && self.faults.contains_key(fault) => false,
+            EXTERNAL_API | HTTP_FAILURE => !self.called_by_http().is_empty(),
+            DNS_FAILURE => self.kinds.len() > 1,
+            _ => true,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::matches;
+
+    #[test]
+    fn a_pattern_has_a_method_a_path_or_both() {
+        let fits = |pattern: &&str| matches(pattern, "POST", "/orders/17/pay");
+        let fitting =
+            ["", "POST", "*", "/orders/*", "POST /*/1*/pay", "* */pay", "/orders/17/pay*"];
+        assert!(fitting.iter().all(fits));
+        assert!(!["GET", "/orders", "GET /*", "/*/7/*", "/orders/17*7/pay"].iter().any(fits));
+    }
+}
