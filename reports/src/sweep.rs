@@ -41,6 +41,8 @@ pub struct SweepGroup {
     pub coverage: BTreeMap<SmolStr, u64>,
     /// Situations that the scenario requires and that no seed reached.
     pub missing: Vec<String>,
+    /// A line for each group of errors of a running system.
+    pub errors: Vec<String>,
 }
 
 /// One kind of failure.

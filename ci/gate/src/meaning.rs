@@ -72,13 +72,23 @@ fn described(system: &System) -> String {
         path: "".into(),
         here: None,
         promises: None,
+        settles_within_ns: None,
+        forbidden: Vec::new(),
         secrets: Secrets::default(),
         helpers: &[],
         ..system.clone()
     };
     // The digests of released baselines lack these fields.
     let start = format!(", start: {:?}", Start::default());
-    let unused = [", tolerates: []", ", jobs: []", ", provider: None", ", own: {}", &start];
+    let unused = [
+        ", tolerates: []",
+        ", jobs: []",
+        ", provider: None",
+        ", own: {}",
+        ", settles_within_ns: None",
+        ", forbidden: []",
+        &start,
+    ];
     let text = format!("{bare:?}").replace("\\r\\n", "\\n");
     unused.iter().fold(text, |text, field| text.replace(field, ""))
 }

@@ -46,7 +46,7 @@ pub struct Derived<'a> {
     /// The sessions whose reads are final; `None` if the checkers must infer them.
     pub(crate) final_sessions: Option<Range<u32>>,
     /// Whether the nodes are programs that record no effects.
-    is_black_box: bool,
+    pub(crate) is_black_box: bool,
     /// The history as it was recorded, if this one has the times of other clocks.
     recorded: Option<&'a History>,
 }

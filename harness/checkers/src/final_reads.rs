@@ -19,9 +19,17 @@ pub(crate) fn final_reads<'a>(
         return same_reads(evidence, &final_reads(&recorded));
     }
     let quiet_end_ns = evidence.phases.quiet_end_ns;
+    let is_read_again = evidence.derived.is_black_box && evidence.derived.final_sessions.is_some();
     let mut reads = BTreeMap::<&SmolStr, Vec<&Operation>>::new();
     for operation in &evidence.history.operations {
-        if operation.function != "read" || !operation.is_ok() {
+        if operation.function != "read" {
+            continue;
+        }
+        // A reader of a running system reads again if changes are still under way.
+        if let Some(earlier) = reads.get_mut(&operation.key).filter(|_| is_read_again) {
+            earlier.retain(|read| read.session != operation.session);
+        }
+        if !operation.is_ok() {
             continue;
         }
         let is_final = match &evidence.derived.final_sessions {
@@ -36,6 +44,7 @@ pub(crate) fn final_reads<'a>(
             reads.entry(&operation.key).or_default().push(operation);
         }
     }
+    reads.retain(|_, reads| !reads.is_empty());
     reads
 }
 

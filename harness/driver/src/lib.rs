@@ -5,6 +5,7 @@
 //! `drive` of the runner decides how far it advances, when its final reads begin, and when it stops.
 
 mod doubt;
+mod transfer;
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -16,6 +17,7 @@ use wrack_sim::engine::EVENTS_MAX;
 use wrack_sim::{Controller, Engine, EngineConfig, Node, NodeId, Observer, Recording, World};
 
 pub use doubt::{Doubt, Refusal};
+pub use transfer::{End, Transfer};
 
 /// What every driver starts from.
 pub struct Start {
@@ -115,6 +117,8 @@ pub struct Stopped {
     pub recording: Recording,
     /// The lines that members logged during the run, in order of time.
     pub logs: Vec<Mark>,
+    /// What hosts have sent to each other, if that was kept.
+    pub transfers: Vec<Transfer>,
     /// Reasons why a valid verdict would be wrong.
     pub doubts: Vec<Doubt>,
     /// The longest time by which this machine kept an event waiting; 0 in virtual time.
@@ -126,7 +130,8 @@ pub struct Stopped {
 impl Stopped {
     /// A run in virtual time, without logs and doubts.
     pub fn new(recording: Recording, end_ns: u64) -> Self {
-        Self { recording, logs: Vec::new(), doubts: Vec::new(), late_ns: 0, end_ns }
+        let (logs, transfers, doubts) = Default::default();
+        Self { recording, logs, transfers, doubts, late_ns: 0, end_ns }
     }
 }
 

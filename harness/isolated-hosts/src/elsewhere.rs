@@ -90,6 +90,10 @@ impl Hosts {
         match self.0 {}
     }
 
+    pub fn tap(&self) -> Vec<crate::Tapped> {
+        match self.0 {}
+    }
+
     pub fn health(&self) -> Health {
         match self.0 {}
     }

@@ -15,6 +15,7 @@ use crate::diversion::Diversions;
 use crate::health::Health;
 use crate::port::PREAMBLE;
 use crate::reset;
+use crate::tap::Tap;
 
 /// The offsets of the receiver's hardware address and of the receiver's IP address.
 const TO_HARDWARE: usize = PREAMBLE;
@@ -40,6 +41,7 @@ pub(crate) struct Fabric {
     pub health: Health,
     pub is_over: bool,
     pub diversions: Diversions,
+    pub tap: Option<Tap>,
     plan: Plan,
     flights: BinaryHeap<Reverse<Flight>>,
     held: Vec<(RuleId, Flight)>,
@@ -58,6 +60,7 @@ impl Fabric {
             health: Health::default(),
             is_over: false,
             diversions: Diversions::default(),
+            tap: None,
             plan,
             flights: BinaryHeap::new(),
             held: Vec::new(),
@@ -150,6 +153,7 @@ impl Fabric {
             match self.network.stopped((from, to), || class) {
                 None => {
                     self.stalled(now_ns - flight.at_ns);
+                    self.tap.iter_mut().for_each(|tap| tap.keep((from, to), &flight.frame, now_ns));
                     return Some((to, flight.frame));
                 }
                 Some(Stop { rule, fault, is_held }) => {

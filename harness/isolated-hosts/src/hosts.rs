@@ -142,6 +142,11 @@ impl Hosts {
         self.switch().touched(fault)
     }
 
+    /// Keeps the packets that arrive from now on, up to 128 MiB of the last ones. Returns those since the last call.
+    pub fn tap(&self) -> Vec<crate::Tapped> {
+        self.switch().tap()
+    }
+
     /// Frames, losses and delays of the switch so far.
     pub fn health(&self) -> Health {
         self.switch().health()

@@ -86,6 +86,7 @@ mod room;
 mod surroundings;
 #[cfg(target_os = "linux")]
 mod switch;
+mod tap;
 #[cfg(target_os = "linux")]
 mod user;
 #[cfg(target_os = "linux")]
@@ -100,6 +101,7 @@ pub use self::health::Health;
 pub use self::names::OwnNames;
 pub use self::program::{Program, inherited};
 pub use self::surroundings::Surroundings;
+pub use self::tap::Tapped;
 #[cfg(target_os = "linux")]
 pub use self::{
     clock::check_clocks,

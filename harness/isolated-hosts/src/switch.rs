@@ -17,6 +17,7 @@ use crate::diversion::Diversions;
 use crate::fabric::Fabric;
 use crate::health::Health;
 use crate::port::{FRAME_MAX, Port};
+use crate::tap::{Tap, Tapped};
 
 /// The maximum number of frames that are read from a port before the next port is served.
 const BURST: usize = 64;
@@ -89,6 +90,12 @@ impl Switch {
 
     pub fn touched(&self, fault: FaultHandle) -> u64 {
         self.shared.fabric().touched.get(fault).copied().unwrap_or_default()
+    }
+
+    pub fn tap(&self) -> Vec<Tapped> {
+        let mut fabric = self.shared.fabric();
+        let before = fabric.tap.replace(Tap::open(self.shared.now_ns()));
+        before.map(|tap| tap.packets.into()).unwrap_or_default()
     }
 
     pub fn health(&self) -> Health {

@@ -20,7 +20,7 @@ use crate::clients::Cast;
 use crate::early::{self, Early};
 use crate::order::{Order, phases};
 use crate::record::Record;
-use crate::watch::Watch;
+use crate::watch::{Samples, Watch};
 use crate::{routes, timing};
 
 /// The time between two looks into a simulator, if nothing asks for more.
@@ -59,7 +59,7 @@ pub(crate) fn drive(order: &Order<'_>, cast: Cast, starter: Starter) -> Record {
     };
     let cut = course.load().and_then(|()| course.end(readers, settles_within_ns)).err();
     let Course { driver, unsettled, is_settled, .. } = course;
-    let Stopped { recording, logs, mut doubts, late_ns, end_ns } = driver.stop();
+    let Stopped { recording, logs, transfers, mut doubts, late_ns, end_ns } = driver.stop();
     let ended_early = matches!(cut, Some(Cut::Anomaly));
     match cut {
         Some(Cut::Doubt(Doubt::Refused(refusal))) => return refused(refusal),
@@ -80,7 +80,7 @@ pub(crate) fn drive(order: &Order<'_>, cast: Cast, starter: Starter) -> Record {
         doubts,
         is_settled,
         ended_early,
-        samples,
+        samples: Samples { transfers, ..samples },
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use wrack_checkers::profile::End;
-use wrack_checkers::{Derived, Evidence, Fate, Guarantee, Judge};
+use wrack_checkers::{Derived, Evidence, Fate, Guarantee, Judge, Monitored};
 use wrack_driver::{Doubt, Refusal};
 use wrack_engines::engines;
 use wrack_history::catalogue::{DesignInfo, defaults};
@@ -65,7 +65,9 @@ pub(crate) fn run_case(
         ..Order::of(Case { scenario, ..case }, seed)
     };
     let mut record = order.execute();
-    record.doubts.extend(undeclared(case.design.info, &record.recording.sometimes));
+    if !case.design.abilities.is_black_box {
+        record.doubts.extend(undeclared(case.design.info, &record.recording.sometimes));
+    }
     if !scenario.branches.is_empty() && !case.design.abilities.can_branch {
         let message = "only the simulator can branch: the first seed determined the whole run";
         record.doubts.push(Doubt::Unsupported(message.into()));
@@ -81,6 +83,7 @@ pub(crate) fn run_case(
     let mut judgements = judge(&order, &promises, &record);
     #[cfg(feature = "systems")]
     if let Some(system) = scenario.system() {
+        crate::system::judge_assertions(system, &record, &mut judgements);
         crate::system::excuse(system, &mut record, &mut judgements);
     }
     let is_broken = judgements.iter().any(|judgement| judgement.verdict == Verdict::Invalid);
@@ -95,6 +98,10 @@ pub(crate) fn run_case(
         && !matches!(purpose, Purpose::Trial | Purpose::Finding)
     {
         crate::supervised::witness::repeat(&order, &mut record);
+    }
+    #[cfg(feature = "systems")]
+    if let Some(system) = scenario.system() {
+        crate::system::explain_invariants(system, &mut record);
     }
     (describe(&order, record, judgements), states)
 }
@@ -227,6 +234,7 @@ pub(crate) fn describe(order: &Order<'_>, record: Record, judgements: Vec<Judgem
     let (record, judgements) = {
         let (mut record, mut judgements) = (record, judgements);
         if design.abilities.is_black_box {
+            crate::system::tell_wait(order, &record.recording.facts, &mut judgements);
             crate::system::name_members(&mut record, &mut judgements);
         }
         (record, judgements)
@@ -360,5 +368,6 @@ fn is_for_the_report(record: &FactRecord) -> bool {
             | Fact::AssertionFailed { .. }
     ) || Observed::of(&record.fact).is_some()
         || Fate::of(&record.fact).is_some()
+        || Monitored::of(&record.fact).is_some()
         || Demand::is_in(&record.fact)
 }

@@ -46,6 +46,7 @@ mod strace;
 pub mod supervised;
 pub mod swarm;
 pub mod sweep;
+pub mod sweep_errors;
 #[cfg(feature = "systems")]
 pub mod system;
 mod timing;

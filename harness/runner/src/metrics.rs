@@ -34,6 +34,7 @@ mod observed;
 mod propagation;
 mod queue;
 mod recovery;
+mod settling;
 #[cfg(all(test, feature = "designs"))]
 mod twins;
 
@@ -152,6 +153,7 @@ fn observe(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Observed 
         "recovery" => recovery::recovery(run, objective.quantile_per_million),
         "retry-amplification" => attempts(run),
         "service-time" => clients::service_time(run, objective.function.as_deref(), quantile),
+        "settling-time" => settling::longest(counted.facts, objective.bound),
         "siblings" => siblings(run),
         "silent-drops" => silent_drops(run),
         "stale-hits" => stale_hits(counted.caches()),

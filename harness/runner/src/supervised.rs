@@ -9,6 +9,7 @@ mod director;
 mod layout;
 pub(crate) mod power_failures;
 mod search_path;
+mod transfer;
 pub(crate) mod witness;
 
 use std::collections::BTreeSet;
@@ -49,6 +50,7 @@ pub(crate) fn execute(order: &Order<'_>) -> Record {
     // The history keeps the paths of the run, so that it is the same everywhere.
     layout.make_recognisable(&mut record.doubts);
     layout.make_recognisable(&mut record.logs);
+    layout.make_recognisable(&mut record.recording.facts);
     files.iter_mut().for_each(|(_, text)| *text = layout.recognisable(text));
     let Subject { system, missed, .. } = subject(order);
     record.recording.trace_hash = Digest::of(&(record.recording.trace_hash, &report.calls));
@@ -56,6 +58,7 @@ pub(crate) fn execute(order: &Order<'_>) -> Record {
     record.note(report.caveats.iter().map(|caveat| Observed::Note(caveat.into())));
     if !report.segments.is_empty() {
         record.recording.trace = trace(&report.segments, &record.names, &system.secrets);
+        record.samples.transfers = report.segments.iter().filter_map(transfer::of).collect();
     }
     record.doubts.extend(missed.iter().cloned().map(Doubt::Unsupported));
     let mut stalls = stalls(&report);
@@ -220,7 +223,7 @@ fn save(
 fn trace(segments: &[Segment], names: &[SmolStr], secrets: &Secrets) -> Trace {
     let mut trace = Trace::default();
     let mut events = Vec::new();
-    for (number, Segment { link: (from, to), sent_ns, arrives_ns, kind, text }) in
+    for (number, Segment { link: (from, to), sent_ns, arrives_ns, kind, text, .. }) in
         (1..).zip(segments)
     {
         let words =

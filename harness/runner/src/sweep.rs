@@ -10,10 +10,12 @@ use serde::{Deserialize, Serialize};
 use wrack_history::gameday::Standing;
 use wrack_history::run::Pooled;
 use wrack_history::{Anomaly, Run, Seed, SmolStr, Verdict};
+use wrack_plain_text::asserted;
 
 use crate::group::{Group, GroupSummary, Outcome};
 use crate::states::Moment;
 use crate::swarm::{self, Coverage};
+use crate::sweep_errors::SweepErrors;
 
 /// Identifies a kind of failure, so that a bug is one line, not one per seed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -56,6 +58,12 @@ pub struct Record {
     /// Situations of the design that were reached.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub sometimes: BTreeSet<SmolStr>,
+    /// Assertions of programs that some run should reach, and that this one did not.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub unreached: BTreeSet<SmolStr>,
+    /// The errors of a running system.
+    #[serde(default, skip_serializing_if = "SweepErrors::is_empty")]
+    pub errors: SweepErrors,
     /// Cells of a swarm that were reached.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub cells: BTreeSet<SmolStr>,
@@ -87,6 +95,8 @@ impl Record {
             missed: Outcome::from(run).missed,
             pooled: run.pooled(),
             sometimes: run.sometimes.keys().cloned().collect(),
+            unreached: asserted::unreached(run).collect(),
+            errors: SweepErrors::of(run),
             cells: if swarm { swarm::cells(run) } else { BTreeSet::new() },
             states: Vec::new(),
             simulated_ns: run.phases.end_ns,
@@ -144,6 +154,9 @@ pub struct GroupReport {
     /// Cells of a swarm, and the number of seeds that reached them.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub cells: BTreeMap<SmolStr, u64>,
+    /// The errors of a running system.
+    #[serde(skip_serializing_if = "SweepErrors::is_empty")]
+    pub errors: SweepErrors,
     /// Missing seeds, situations or effects, one a line: they make the sweep inconclusive.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<String>,
@@ -192,6 +205,7 @@ pub struct Tally {
     sometimes: BTreeMap<SmolStr, u64>,
     /// The same for cells.
     cells: BTreeMap<SmolStr, u64>,
+    errors: SweepErrors,
     coverage: Coverage,
     /// Whether a guide chose the seeds: then the share of failures has no statistical meaning.
     guided: bool,
@@ -213,6 +227,7 @@ impl Tally {
             simulated_ns: 0,
             sometimes: never(&coverage.situations),
             cells: never(&coverage.cells),
+            errors: SweepErrors::default(),
             coverage,
             guided: false,
             absent: 0,
@@ -236,6 +251,10 @@ impl Tally {
         for name in &record.sometimes {
             *self.sometimes.entry(name.clone()).or_default() += 1;
         }
+        for name in &record.unreached {
+            self.sometimes.entry(name.clone()).or_default();
+        }
+        self.errors.add(&record.errors);
         for cell in &record.cells {
             *self.cells.entry(cell.clone()).or_default() += 1;
         }
@@ -325,6 +344,7 @@ pub fn report(tallies: &[Tally]) -> Report {
             simulated_ns: tally.simulated_ns,
             sometimes: tally.sometimes.clone(),
             cells: tally.cells.clone(),
+            errors: tally.errors.clone(),
             missing: tally.missing(),
         }
     });
@@ -375,6 +395,8 @@ mod tests {
             missed: None,
             pooled: None,
             sometimes: seed.is_multiple_of(2).then_some("even".into()).into_iter().collect(),
+            unreached: BTreeSet::new(),
+            errors: SweepErrors::default(),
             cells: BTreeSet::new(),
             states: Vec::new(),
             simulated_ns: 10,

@@ -1,10 +1,16 @@
 //! Starts a running system: members on isolated hosts, or at their own addresses.
 
 mod again;
+mod assertions;
 mod changes;
+mod errors;
 mod fit;
+mod log_errors;
+mod mentions;
+mod messages;
 mod observed;
 mod refusals;
+mod settling;
 mod workload;
 
 use std::path::PathBuf;
@@ -27,9 +33,12 @@ use crate::record::Record;
 use crate::{Case, programs, supervised, swarm, timing};
 
 pub use again::judge_again;
+pub(crate) use assertions::judge_assertions;
 pub use fit::{Unfit, fit};
+pub(crate) use mentions::explain_invariants;
 pub(crate) use observed::name_members;
 pub(crate) use refusals::excuse;
+pub(crate) use settling::tell_wait;
 pub use wrack_maelstrom::threads_max;
 
 /// The default bound of the guarantee LIVE. Members that had been cut off for 15 s took up to 5.5 s
@@ -50,6 +59,13 @@ pub(crate) fn execute(order: &Order<'_>) -> Record {
         true => supervised::execute(order),
         false => execute_here(order),
     };
+    if subject.system.programs.is_none() && !record.is_void() {
+        let facts = &mut record.recording.facts;
+        for fact in errors::of(&subject.system, &record.logs, facts) {
+            facts.insert(facts.partition_point(|earlier| earlier.ns <= fact.ns), fact);
+        }
+        assertions::note_reached(order, &mut record);
+    }
     record.note(watch.iter().flat_map(changes::Watch::notes));
     record
 }
@@ -116,7 +132,8 @@ fn cast(order: &Order<'_>) -> Cast {
     let mut clients = client_plans(order, &entries, &[]);
     let names = names_of(&order.scenario.nodes, clients.len(), readers);
     clients.iter_mut().for_each(|plan| plan.clients += readers as u32);
-    let settles_within_ns = timing::SETTLES_WITHIN_NS + workload.staleness_ns;
+    let stated_ns = system.settles_within_ns.unwrap_or(0);
+    let settles_within_ns = timing::SETTLES_WITHIN_NS.max(stated_ns) + workload.staleness_ns;
     Cast { names, clients, readers: 0..0, settles_within_ns }
 }
 

@@ -8,6 +8,7 @@ use wrack_scenario::system::{ACKNOWLEDGE, Carrier, Shape};
 use crate::places::Places;
 use crate::program::Program;
 use crate::requests::Requests;
+use crate::server_errors::ServerError;
 use crate::shapes::Reading;
 
 /// An operation to send to a member.
@@ -99,6 +100,11 @@ pub(crate) trait Ask: Send {
     fn kept(&self, _function: &str) -> Value {
         Value::Nil
     }
+
+    /// The last answer, if it had a status from 500 to 599.
+    fn take_server_error(&mut self) -> Option<ServerError> {
+        None
+    }
 }
 
 /// The connection of a client to the system.
@@ -122,6 +128,11 @@ impl Line {
     /// See [`Ask::kept`].
     pub fn kept(&self, function: &str) -> Value {
         self.ask.kept(function)
+    }
+
+    /// The last answer, if it had a status from 500 to 599.
+    pub fn take_server_error(&mut self) -> Option<ServerError> {
+        self.ask.take_server_error()
     }
 
     /// Sends an operation to a member once. A message that it receives is acknowledged, unless its argument says not to.

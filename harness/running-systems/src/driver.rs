@@ -12,6 +12,7 @@ use wrack_isolated_hosts::Health;
 use wrack_sim::{Controller, NodeId, Observer, Recorder, Recording, TraceLevel, Watched, World};
 use wrack_virtual_time::Request;
 
+use crate::assertions::{self, Assertions};
 use crate::client::Running;
 use crate::damage::Damages;
 use crate::final_reads::{self, Readers};
@@ -19,6 +20,7 @@ use crate::invariants::Sampler;
 use crate::leaders::{Claim, watch};
 use crate::places::Places;
 use crate::rehearsal::Rehearsed;
+use crate::settling::Wait;
 use crate::setup::{Ready, Setup};
 use crate::shared::Shared;
 use crate::testbed::Testbed;
@@ -35,6 +37,7 @@ pub struct RunningSystem {
     /// The host from which the system is looked at. No fault cuts that of a final reader off.
     observer: NodeId,
     readers: Option<Readers>,
+    wait: Wait,
     clients: Vec<JoinHandle<()>>,
     /// The threads that ask the members for their roles, and the changes that they find.
     watchers: Vec<JoinHandle<()>>,
@@ -71,6 +74,9 @@ impl RunningSystem {
         let shared = Arc::new(Shared::new(Recorder::new(TraceLevel::Hash, true)));
         let _ = places.began.set(shared.began);
         net.intervene(&Request::Begin);
+        if !places.system.invariants.is_empty() {
+            net.tap();
+        }
         let readers = Readers::of(&members, &shared, hosts.end..start.config.names.len() as u16);
         let observer =
             NodeId(if start.config.names.len() > hosts.end.into() { hosts.end } else { 0 });
@@ -81,6 +87,7 @@ impl RunningSystem {
             controls.push(control);
             clients.push(thread::spawn(move || {
                 net.enter(id).expect("the hosts exist until the run ends");
+                assertions::start_on(id);
                 Running::run(plan, (id, seed), line, &shared, &inbox);
             }));
         }
@@ -93,6 +100,7 @@ impl RunningSystem {
             let (net, places, shared) = parts();
             thread::spawn(move || {
                 net.enter(observer).expect("the hosts exist until the run ends");
+                assertions::start_on(observer);
                 Sampler::new(&places, &places.system.invariants[invariant]).watch(&shared)
             })
         }));
@@ -103,6 +111,7 @@ impl RunningSystem {
             rehearsed,
             observer,
             readers,
+            wait: Wait::default(),
             clients,
             watchers,
             claims,
@@ -174,16 +183,24 @@ impl Driver for RunningSystem {
             return Pending::Bounded;
         }
         testbed.shared.quieten();
-        let Some(readers) = &mut self.readers else { return Pending::Nothing };
-        readers.leave_out(|member| testbed.restarts.stays_down(member));
-        let disagreement = readers.compare().err();
-        disagreement.map_or(Pending::Nothing, Pending::Open)
+        let mut samplers = testbed.places.system.invariants.iter().zip(&self.samplers);
+        let is_held =
+            samplers.any(|(one, thread)| one.within_ns.is_some() && !thread.is_finished());
+        if let Some(readers) = &mut self.readers {
+            readers.leave_out(|member| testbed.restarts.stays_down(member));
+        }
+        match self.readers.as_mut().filter(|readers| readers.can_look()) {
+            Some(readers) => self.wait.pending(readers, is_held),
+            None if is_held => Pending::Bounded,
+            None => Pending::Nothing,
+        }
     }
 
     fn read_finally(&mut self) -> Result<(), Doubt> {
         // What a member serves to the final readers does not count.
         let unserved = self.testbed.shared.tally().doubts(&self.testbed.names);
         self.testbed.doubts.extend(unserved);
+        self.wait.finish(&self.testbed.shared);
         self.readers.as_mut().map_or(Ok(()), Readers::read)
     }
 
@@ -199,15 +216,23 @@ impl Driver for RunningSystem {
             (testbed.net.clone(), testbed.places.clone(), testbed.shared.clone());
         drop(readers);
         shared.quieten();
+        shared.finish_reads();
         let unsampled = samplers.into_iter().filter_map(|sampler| joined(sampler).err());
         testbed.doubts.extend(unsampled.map(|why| Doubt::Unsampled(places.mask(&why))));
         testbed.look_after();
         shared.end();
         let mut doubts = Vec::from_iter(std::mem::take(&mut testbed.doubts));
+        let asserted = testbed.members.assertions.as_mut().map(Assertions::finish);
+        let asserted = asserted.unwrap_or_default();
+        doubts.extend(asserted.doubts);
         drop(testbed);
         clients.into_iter().chain(watchers).for_each(joined);
         let end_ns = shared.now_ns();
         let mut recording = std::mem::take(&mut *shared.lock()).finish(end_ns);
+        recording.facts.extend(shared.errors().facts().chain(asserted.facts));
+        if recording.history.nemesis.is_empty() {
+            doubts.extend(shared.errors().doubts());
+        }
         recording.facts.sort_by_key(|record| record.ns);
         recording.facts.extend(shared.tally().facts(end_ns));
         let note = net.note().map(|note| FactRecord { ns: end_ns, node: 0, fact: note.into() });
@@ -224,6 +249,7 @@ impl Driver for RunningSystem {
         Stopped {
             recording,
             logs: log::lines(&places.folder, &places.names),
+            transfers: net.tap(),
             doubts,
             late_ns,
             end_ns,

@@ -1,14 +1,14 @@
 //! The final reads: every key through every member, after the clients have stopped.
 //!
-//! A replica may still lag behind. A final read from it would report a write as lost although only
-//! this replica lacks it. So work counts as pending until two rounds of reads are equal and all
-//! members agree. These rounds are not recorded. Queues are drained instead.
+//! Before them, the readers look whether the system has [settled](crate::settling). These rounds are not recorded.
+//! Queues are drained instead.
 
 use std::ops::Range;
 use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
+use wrack_checkers::Settling;
 use wrack_driver::Doubt;
 use wrack_history::duration::SECOND;
 use wrack_history::{Moment, Operation, Outcome, SmolStr, Value};
@@ -20,22 +20,20 @@ use crate::client::next_offset;
 use crate::members::Members;
 use crate::net::Net;
 use crate::places::Places;
-use crate::shared::Shared;
+use crate::settling::{self, Look, Round};
+use crate::shared::{Quiet, Shared};
 
 /// The longest time for draining all queues, and for reading all pages of a log.
 const WHOLE_WITHIN_NS: u64 = 120 * SECOND;
 const BETWEEN_ROUNDS: Duration = Duration::from_millis(200);
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
 
-/// The answers of one round, by member and then by key.
-type Round = Vec<Vec<Result<Value, SmolStr>>>;
-
 /// The final readers. Each member to which clients send requests has its own.
 pub(crate) struct Readers {
     all: Vec<Reader>,
     net: Net,
     places: Places,
-    shared: Arc<Shared>,
+    pub shared: Arc<Shared>,
     /// Whether a read takes a message from a queue.
     drains: bool,
 }
@@ -74,17 +72,42 @@ impl Readers {
         self.all.retain(|reader| !is_down(reader.member));
     }
 
-    /// Reads every key through every member twice.
+    /// Whether there are readers whose reads change nothing.
+    pub fn can_look(&self) -> bool {
+        !self.drains && !self.all.is_empty()
+    }
+
+    /// The time for which they wait for acknowledged changes, if they do.
+    pub fn bound_ns(&self) -> Option<u64> {
+        self.places.workload.settles_within_ns
+    }
+
+    /// Reads every key through every member, and records nothing.
+    pub fn look(&mut self) -> Result<Look, Doubt> {
+        let round = self.round(false)?;
+        let is_complete = self.bound_ns().and_then(|_| {
+            let mut operations = self.shared.lock().history().operations.clone();
+            operations.retain(|one| !self.places.system.client.is_own(&one.function));
+            settling::is_complete(operations, &round, &self.places.workload)
+        });
+        Ok(Look { round, is_complete })
+    }
+
+    /// Records a round of reads that later ones replace as the final reads.
+    pub fn read_early(&mut self) {
+        // The next look fails in the same way.
+        let _ = self.round(true);
+        // A consumer of a log would have to continue behind these entries.
+        self.all.iter_mut().for_each(|reader| reader.next.process += reader.sessions);
+    }
+
+    /// Repeats the reads of a look a little later.
     ///
     /// Errors: members disagree, or one does not answer or changes its answer.
-    pub fn compare(&mut self) -> Result<(), Doubt> {
-        if self.drains || self.all.is_empty() {
-            return Ok(());
-        }
-        let before = self.round(false)?;
+    pub fn compare(&mut self, before: &Look) -> Result<(), Doubt> {
         thread::sleep(BETWEEN_ROUNDS);
         let now = self.round(false)?;
-        let changes = || (now != before).then(|| "the answers still change".into());
+        let changes = || (now != before.round).then(|| "the answers still change".into());
         let why = disagreement(&now, &self.all, &self.places).or_else(changes);
         why.map_or(Ok(()), |why| Err(Doubt::Unconverged(self.places.mask(&why))))
     }
@@ -105,20 +128,28 @@ impl Readers {
         }
     }
 
-    /// Receives until all queues are empty. Missing messages get the time to be delivered again.
+    /// Receives until all queues are empty. Missing messages get the time to arrive, or to be delivered again.
     fn drain(&mut self) -> Result<(), Doubt> {
         let redelivery_ns =
             self.places.workload.settings.duration("redelivery").unwrap_or_default();
-        let (until_ns, mut empty_since) =
-            (self.shared.now_ns() + WHOLE_WITHIN_NS + redelivery_ns, None);
+        let (shared, bound_ns) = (Arc::clone(&self.shared), self.bound_ns().unwrap_or(0));
+        let Quiet { stopped_ns, since_ns } = shared.quieten();
+        let until_ns = shared.now_ns() + WHOLE_WITHIN_NS + redelivery_ns.max(bound_ns);
+        let (mut empty_since, mut settling) = (None, Settling::default());
         loop {
-            let began_ns = self.shared.now_ns();
+            let began_ns = shared.now_ns();
             let answers: Vec<_> = self.round(true)?.into_iter().flatten().collect();
             let is_empty = answers.iter().all(|answer| answer == &Ok(Value::Nil));
+            let is_owed = shared.tally().owes_messages();
+            match is_owed {
+                true if is_empty => settling.unfinished_ns = Some(began_ns - stopped_ns),
+                true => {}
+                false => _ = settling.finished_ns.get_or_insert(shared.now_ns() - stopped_ns),
+            }
             empty_since = empty_since.or(Some(began_ns)).filter(|_| is_empty);
-            if empty_since.is_some_and(|ns| {
-                began_ns - ns >= redelivery_ns || !self.shared.tally().owes_messages()
-            }) {
+            let has_waited = |ns| began_ns - ns >= redelivery_ns && began_ns - since_ns >= bound_ns;
+            if empty_since.is_some_and(|ns| !is_owed || has_waited(ns)) {
+                self.bound_ns().inspect(|_| settling::record(settling, &shared));
                 return Ok(());
             }
             let failure = answers.into_iter().find_map(Result::err);
@@ -127,7 +158,8 @@ impl Readers {
                 return Err(Doubt::Undrained(self.places.mask(&why)));
             }
             if is_empty || failure.is_some() {
-                thread::sleep(BETWEEN_ROUNDS);
+                let pause = Duration::from_nanos(settling::pause_ns(began_ns - since_ns));
+                thread::sleep(pause.max(BETWEEN_ROUNDS));
             }
         }
     }
@@ -136,6 +168,7 @@ impl Readers {
         let (net, keys) = (&self.net, &self.places.workload.keys);
         let read_all = |reader: &mut Reader| {
             net.enter(reader.host).map_err(|error| Doubt::Mishap(error.to_string()))?;
+            crate::assertions::start_on(reader.host);
             Ok(keys.iter().map(|key| reader.read(key, is_recorded)).collect())
         };
         thread::scope(|scope| {

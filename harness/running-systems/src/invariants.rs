@@ -1,25 +1,29 @@
 //! Samples the invariants of a description.
 //!
-//! One without a bound must hold in each sample. One with a bound may be false while work is under way, so it is sampled
-//! only after the clients have stopped, until it holds.
+//! One without a bound must hold in each sample, up to the end of the final reads. One with a bound may be false while work
+//! is under way, so it is sampled only after the clients have stopped, until it holds.
 
 use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::Value as Json;
+use wrack_checkers::{Monitored, Row, Sampled, Settling};
 use wrack_history::duration::format;
-use wrack_history::{Fact, FactRecord};
+use wrack_history::{Fact, SmolStr};
 use wrack_scenario::system::{Call, Invariant};
 
 use crate::ask::Transcript;
 use crate::places::Places;
 use crate::protocol::{Class, Connections, Sending, Trouble};
 use crate::requests::{found, holds};
-use crate::shared::Shared;
+use crate::response::HEADER;
+use crate::rows;
+use crate::settling::pause_ns;
+use crate::shared::{Quiet, Shared};
 use crate::values::Values;
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
-/// The longest time between two checks whether the clients have stopped.
+/// The longest time between two checks whether the run has reached its next stage.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// The number of rows that a message shows.
 const ROWS_MAX: usize = 5;
@@ -42,57 +46,116 @@ pub(crate) struct Sampler<'a> {
     pub transcript: Transcript,
     /// The member that answered last.
     by: usize,
+    /// The first row that the last sample has found, and the names of its columns.
+    row: Option<Row>,
+    columns: Vec<SmolStr>,
 }
 
 impl<'a> Sampler<'a> {
     pub fn new(places: &'a Places, invariant: &'a Invariant) -> Self {
-        let (connections, transcript) = Default::default();
-        Self { places, invariant, connections, transcript, by: places.system.client.to[0] }
+        let (connections, transcript, row, columns) = Default::default();
+        let by = places.system.client.to[0];
+        Self { places, invariant, connections, transcript, by, row, columns }
     }
 
-    /// Samples until the clients have stopped, and once more; or from then on, until the invariant holds.
+    /// Takes all samples of a run, and records what they showed.
     ///
     /// Errors: the last sample has no result.
     pub fn watch(mut self, shared: &Shared) -> Result<(), String> {
-        let Invariant { name, within_ns, every_ns, .. } = self.invariant;
-        let mut stopped_ns = None;
-        loop {
-            let due_ns = shared.now_ns() + every_ns;
-            stopped_ns = stopped_ns.or_else(|| shared.is_quiet().then(|| shared.now_ns()));
-            let is_late =
-                stopped_ns.is_some_and(|ns| shared.now_ns() - ns >= within_ns.unwrap_or(0));
-            match (within_ns.is_none() || stopped_ns.is_some()).then(|| self.sample()) {
-                Some(Sample::Holds) if stopped_ns.is_some() => return Ok(()),
-                Some(Sample::Broken(found, member)) if within_ns.is_none() || is_late => {
-                    let late = within_ns
-                        .map(|ns| format!(", {} after the clients had stopped", format(ns)));
-                    let message = self.places.mask(&(found + &late.unwrap_or_default())).into();
-                    let fact = Fact::AssertionFailed { name: name.clone(), message };
-                    shared.record(|recorder, ns| {
-                        recorder.fact(FactRecord { ns, node: member as u16, fact })
-                    });
-                    return Ok(());
+        let Invariant { name, within_ns, .. } = self.invariant;
+        let mut sampled = Sampled { name: name.clone(), ..Sampled::default() };
+        let last = match *within_ns {
+            Some(within_ns) => self.until_it_holds(within_ns, shared, &mut sampled),
+            None => self.throughout(shared, &mut sampled),
+        };
+        shared.note(self.by, Monitored::Sampled(sampled).into());
+        match last {
+            Sample::Holds => Ok(()),
+            Sample::Broken(found, member) => {
+                let late =
+                    within_ns.map(|ns| format!(", {} after the clients had stopped", format(ns)));
+                let message = self.places.mask(&(found + &late.unwrap_or_default())).into();
+                shared.note(member, Fact::AssertionFailed { name: name.clone(), message });
+                if let Some(mut row) = self.row {
+                    row.values.retain(|value| self.places.mask(value) == *value);
+                    row.names.extend(self.columns);
+                    shared.note(member, Monitored::Row(row).into());
                 }
-                Some(Sample::Failed(why)) if is_late => {
-                    return Err(format!(
-                        "the invariant \"{name}\" could not be sampled at the end: {why}"
-                    ));
-                }
-                _ => {}
+                Ok(())
             }
-            while shared.now_ns() < due_ns && shared.is_quiet() == stopped_ns.is_some() {
-                thread::sleep(LOOK_EVERY.min(Duration::from_nanos(*every_ns)));
+            Sample::Failed(why) => {
+                Err(format!("the invariant \"{name}\" could not be sampled at the end: {why}"))
             }
         }
     }
 
+    /// Returns the first sample that breaks it, or else the one after the final reads.
+    fn throughout(&mut self, shared: &Shared, sampled: &mut Sampled) -> Sample {
+        loop {
+            let (is_last, due_ns) = (shared.is_read(), self.next_ns(shared));
+            let sample = self.count(sampled);
+            if is_last || matches!(sample, Sample::Broken(..)) {
+                return sample;
+            }
+            self.sleep_while(|| shared.now_ns() < due_ns && !shared.is_read());
+        }
+    }
+
+    /// Returns the first sample that holds after the clients have stopped, or else the one at the bound.
+    fn until_it_holds(&mut self, within_ns: u64, shared: &Shared, sampled: &mut Sampled) -> Sample {
+        self.sleep_while(|| shared.quiet().is_none());
+        let Quiet { stopped_ns, since_ns } = shared.quieten();
+        let (until_ns, mut settling) = (since_ns.saturating_add(within_ns), Settling::default());
+        loop {
+            let (began_ns, due_ns) = (shared.now_ns(), self.next_ns(shared).min(until_ns));
+            let sample = self.count(sampled);
+            match sample {
+                Sample::Holds => settling.finished_ns = Some(shared.now_ns() - stopped_ns),
+                Sample::Broken(..) => settling.unfinished_ns = Some(began_ns - stopped_ns),
+                Sample::Failed(_) => {}
+            }
+            if sampled.holds || began_ns >= until_ns {
+                sampled.settling = Some(settling);
+                return sample;
+            }
+            thread::sleep(Duration::from_nanos(due_ns.saturating_sub(shared.now_ns())));
+        }
+    }
+
+    /// When the sample is due that follows one which begins now.
+    fn next_ns(&self, shared: &Shared) -> u64 {
+        let now_ns = shared.now_ns();
+        let late_ns = shared.quiet().map(|quiet| pause_ns(now_ns.saturating_sub(quiet.since_ns)));
+        now_ns + self.invariant.every_ns.max(late_ns.unwrap_or(0))
+    }
+
+    fn sleep_while(&self, waits: impl Fn() -> bool) {
+        while waits() {
+            thread::sleep(LOOK_EVERY.min(Duration::from_nanos(self.invariant.every_ns)));
+        }
+    }
+
+    /// Takes a sample, and counts it.
+    fn count(&mut self, sampled: &mut Sampled) -> Sample {
+        let sample = self.sample();
+        match sample {
+            Sample::Failed(_) => sampled.unanswered += 1,
+            _ => sampled.samples += 1,
+        }
+        sampled.holds = matches!(sample, Sample::Holds);
+        sample
+    }
+
     pub fn sample(&mut self) -> Sample {
+        self.row = None;
         match self.violation() {
             Ok(None) => Sample::Holds,
             Ok(Some(found)) => Sample::Broken(found, self.by),
             Err(Trouble::Code(code, why, Class::Unexplained))
                 if self.invariant.query.is_program && code == VIOLATED =>
             {
+                let output = why.split_once(VIOLATED).map_or("", |(_status, output)| output);
+                self.row = Some(rows::of_output(&self.invariant.name, output));
                 Sample::Broken(format!("the command ended with {why}"), self.by)
             }
             Err(trouble) => Sample::Failed(trouble.text()),
@@ -101,10 +164,15 @@ impl<'a> Sampler<'a> {
 
     /// What contradicts the invariant now, if anything does.
     fn violation(&mut self) -> Result<Option<String>, Trouble> {
-        let Invariant { query, equals, .. } = self.invariant;
+        let Invariant { name, query, equals, .. } = self.invariant;
         let first = self.query(query)?;
         if let Some(second) = equals {
-            return Ok(difference(first, self.query(second)?));
+            let (first, second) = (table(first), table(self.query(second)?));
+            let are_counts = first.len() == 1 && second.len() == 1;
+            let only = unmatched(first, second);
+            let row = only.iter().flatten().next().filter(|_| !are_counts);
+            self.row = row.map(|row| rows::of_json(name, row));
+            return Ok(difference(only));
         }
         let only = match first.as_array().map(Vec::as_slice) {
             Some([only]) => only,
@@ -125,11 +193,14 @@ impl<'a> Sampler<'a> {
                 ));
             }
             // A count of zero finds nothing, but a row with the number 0 may be a finding.
-            (None, Json::Array(_)) if *only == 0 => query.request.to_lowercase().contains("count("),
+            (None, Json::Array(_)) if *only == 0 => counts(query),
             (None, Json::Array(rows)) => rows.is_empty(),
             (None, Json::Object(fields)) => fields.is_empty(),
             (None, found) => found.is_null() || *found == 0,
         };
+        let is_count = first.is_number() || only.is_number() && counts(query);
+        let row = first.get(0).unwrap_or(&first);
+        self.row = (query.condition.is_none() && !is_count).then(|| rows::of_json(name, row));
         Ok((!is_kept).then(|| format!("the query found {}", shown(only))))
     }
 
@@ -140,6 +211,8 @@ impl<'a> Sampler<'a> {
         let response = self.connections.send(Sending { call, values, until, transcript })?;
         self.by =
             response.host.as_ref().and_then(|host| self.places.member_at(host)).unwrap_or(member);
+        let columns = response.named.keys().filter(|name| !name.starts_with(HEADER));
+        self.columns = columns.map(SmolStr::from).collect();
         match found(call, &response, values, true) {
             None if !call.value.is_empty() => {
                 Err(Trouble::Doubt(format!("the response has no `{}`", call.value[0])))
@@ -149,30 +222,44 @@ impl<'a> Sampler<'a> {
     }
 }
 
-/// How the results of two queries differ. The order of rows does not count, nor the notation of numbers.
-fn difference(first: Json, second: Json) -> Option<String> {
+fn counts(query: &Call) -> bool {
+    query.request.to_lowercase().contains("count(")
+}
+
+/// The rows of a result, with one notation of numbers.
+fn table(result: Json) -> Vec<Json> {
     fn plain(json: Json) -> Json {
         match json {
             Json::Array(items) => items.into_iter().map(plain).collect(),
             json => crate::shapes::whole(&json).map_or(json, Json::from),
         }
     }
-    let rows = |json| match plain(json) {
+    match plain(result) {
         Json::Array(rows) => rows,
         Json::Null => Vec::new(),
         one => vec![one],
-    };
+    }
+}
+
+/// The rows that only the first table has, and those that only the second one has. Their order does not count.
+fn unmatched(first: Vec<Json>, second: Vec<Json>) -> [Vec<Json>; 2] {
     let mut counts = std::collections::BTreeMap::<String, (Json, i64)>::new();
-    for (rows, step) in [(rows(first), 1), (rows(second), -1)] {
+    for (rows, step) in [(first, 1), (second, -1)] {
         rows.into_iter()
             .for_each(|row| counts.entry(row.to_string()).or_insert((row, 0)).1 += step);
     }
-    let only = |(which, sign): (&str, i64)| {
+    [1, -1].map(|sign| {
         let rows = counts.values().filter(|(_, count)| count.signum() == sign);
-        let rows: Vec<Json> = rows.map(|(row, _)| row.clone()).collect();
+        rows.map(|(row, _)| row.clone()).collect()
+    })
+}
+
+/// Such rows in words, if there are any.
+fn difference(unmatched: [Vec<Json>; 2]) -> Option<String> {
+    let only = |(which, rows): (&str, Vec<Json>)| {
         (!rows.is_empty()).then(|| format!("only the {which} query found {}", shown(&rows.into())))
     };
-    let told: Vec<String> = [("first", 1), ("second", -1)].into_iter().filter_map(only).collect();
+    let told = Vec::from_iter(["first", "second"].into_iter().zip(unmatched).filter_map(only));
     (!told.is_empty()).then(|| told.join("; "))
 }
 
@@ -190,7 +277,9 @@ fn shown(json: &Json) -> String {
 mod tests {
     use serde_json::json;
 
-    use super::difference;
+    fn difference(first: super::Json, second: super::Json) -> Option<String> {
+        super::difference(super::unmatched(super::table(first), super::table(second)))
+    }
 
     #[test]
     fn two_results_are_compared_as_bags_of_rows() {

@@ -21,6 +21,7 @@
 #![allow(clippy::disallowed_methods, reason = "time and threads are real here")]
 
 mod ask;
+mod assertions;
 mod callers;
 mod client;
 mod damage;
@@ -48,7 +49,10 @@ mod response;
 mod restarts;
 mod rot;
 mod route;
+mod rows;
 mod server;
+mod server_errors;
+mod settling;
 mod setup;
 mod shapes;
 mod shared;

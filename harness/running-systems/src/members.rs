@@ -15,6 +15,7 @@ use wrack_scenario::system::Kind;
 use wrack_sim::NodeId;
 use wrack_virtual_time::Request;
 
+use crate::assertions::{self, Assertions};
 use crate::log::Log;
 use crate::names::Names;
 use crate::net::Net;
@@ -77,6 +78,7 @@ struct Task<'a> {
 pub(crate) struct Members {
     pub net: Net,
     pub places: Places,
+    pub assertions: Option<Assertions>,
     processes: Vec<Option<Process>>,
     /// Absent without isolated hosts.
     pub names: Option<Names>,
@@ -99,13 +101,16 @@ impl Members {
             net: Net::clone(net),
             places: places.clone(),
             processes: places.names.iter().map(|_| None).collect(),
+            assertions: None,
             names: None,
             relays: BTreeMap::new(),
             disks: Vec::new(),
             upgraded: vec![false; places.names.len()],
             emptied: vec![false; places.names.len()],
         };
-        members.clear().map_err(|error| format!("{}: {error}", places.folder.display()))?;
+        let assertions = members.clear().and_then(|()| Assertions::collect(places));
+        members.assertions =
+            Some(assertions.map_err(|error| format!("{}: {error}", places.folder.display()))?);
         if has_disks {
             let disks =
                 (0..places.names.len()).map(|member| Disk::mount(&places.folder_of(member)));
@@ -221,7 +226,12 @@ impl Members {
             return Err(io::Error::other(format!("`folder`: {} is no folder", missing.display())));
         }
         let names = self.names.as_ref().map(|names| names.file(member));
-        let launch = Launch { host, argv, environment, folder, working, here, names, output };
+        // The description can name another file.
+        let environment =
+            [assertions::variable(places, host)].into_iter().chain(environment).collect();
+        let assertions = assertions::folder(places);
+        let launch =
+            Launch { host, argv, environment, folder, working, here, names, assertions, output };
         let running = self.net.start(launch)?;
         Ok(Process { running, log })
     }
@@ -316,6 +326,7 @@ impl Drop for Members {
     fn drop(&mut self) {
         self.processes.clear();
         self.relays.clear();
+        self.assertions = None;
         self.disks.clear();
         self.names = None;
         let _ = fs::remove_dir_all(&self.places.work);

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{io, thread};
 
+use wrack_driver::Transfer;
 use wrack_history::fact::Observed;
 use wrack_isolated_hosts::Health;
 use wrack_scenario::Isolation;
@@ -100,6 +101,11 @@ pub(crate) trait Hosting: Send + Sync {
 
     /// The folders that members cannot write to, although the user can.
     fn read_only(&self) -> Vec<PathBuf> {
+        Vec::new()
+    }
+
+    /// Keeps what hosts send to each other from now on, if it can be seen here. Returns what it has kept before.
+    fn tap(&self) -> Vec<Transfer> {
         Vec::new()
     }
 

@@ -24,6 +24,8 @@ pub(crate) struct Launch {
     pub names: Option<PathBuf>,
     /// The value of `{here}`, which it must be able to read.
     pub here: PathBuf,
+    /// The folder into which it writes its assertions.
+    pub assertions: PathBuf,
     pub output: PipeWriter,
 }
 

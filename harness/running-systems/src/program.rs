@@ -59,6 +59,7 @@ impl Program {
         let (log, mut others) = Log::open("clients", &self.places)?;
         let mut child = Command::new(&self.argv[0])
             .args(&self.argv[1..])
+            .envs([crate::assertions::variable_of_client(&self.places)])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(others.try_clone()?)

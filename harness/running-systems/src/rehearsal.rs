@@ -294,12 +294,17 @@ impl<'a> Rehearsal<'a> {
             match failure {
                 Ok(gap) => {
                     let since = *gaps_since.get_or_insert_with(Instant::now);
-                    if is_last
-                        || since.elapsed()
-                            > if gap.may_pass && !self.is_hasty { patience } else { SHORT_PATIENCE }
-                    {
+                    let is_late = is_read && matches!(answer, Answer::Ok(..));
+                    let bound_ns = places.workload.settles_within_ns.filter(|_| is_late);
+                    let patience = match gap.may_pass && !self.is_hasty {
+                        true => patience.max(Duration::from_nanos(bound_ns.unwrap_or(0))),
+                        false => SHORT_PATIENCE,
+                    };
+                    if is_last || since.elapsed() > patience {
                         return Err(unfit(&exchanges, &format!("`{function}`"), &gap));
                     }
+                    // A long wait needs few looks.
+                    thread::sleep(since.elapsed() / 20);
                 }
                 Err(why)
                     if is_last || began.elapsed() > patience || Instant::now() > self.until =>
@@ -425,6 +430,9 @@ fn as_changed(
     if is_changed {
         Ok(())
     } else {
-        wrong(why(), "correct `request` or `value`, or the request of the change")
+        wrong(
+            why(),
+            "correct `request` or `value`, or the request of the change; or raise `settles_within`",
+        )
     }
 }

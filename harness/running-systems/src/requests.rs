@@ -17,6 +17,7 @@ use crate::ask::{Answer, Ask, Gap, Question, Transcript};
 use crate::places::Places;
 use crate::protocol::{Class, Connections, Remains, Sending, Trouble};
 use crate::response::Response;
+use crate::server_errors::ServerError;
 use crate::shapes::{json, value, whole};
 use crate::values::{Data, Values, parsed, text};
 
@@ -31,12 +32,13 @@ pub(crate) struct Requests {
     logins: BTreeMap<usize, Data>,
     /// The values of the last operation, which `acknowledge` knows.
     last: Data,
+    server_error: Option<ServerError>,
 }
 
 impl Requests {
     pub fn new(places: Places) -> Self {
-        let (connections, logins, last) = Default::default();
-        Self { places, connections, logins, last }
+        let (connections, logins, last, server_error) = Default::default();
+        Self { places, connections, logins, last, server_error }
     }
 }
 
@@ -47,7 +49,7 @@ impl Ask for Requests {
         question: Question<'_>,
         transcript: &mut Transcript,
     ) -> Answer {
-        let Self { places, connections, logins, last } = self;
+        let Self { places, connections, logins, last, server_error } = self;
         let until = Instant::now() + question.within;
         let (data, has_effect, commit) = Default::default();
         let mut attempt = Attempt {
@@ -77,6 +79,9 @@ impl Ask for Requests {
             if question.function == ACKNOWLEDGE { std::mem::take(last) } else { Data::new() };
         attempt.data.extend(logins.get(&member).cloned().unwrap_or_default());
         let done = attempt.operation(question);
+        if let Err(End::Trouble(_, Trouble::Code(code, why, _))) = &done {
+            *server_error = ServerError::of(code, why);
+        }
         let answer = match attempt.finish(done) {
             Ok(result) => Answer::Ok(result, attempt.by),
             Err(End::Trouble(_, Trouble::Code(code, why, _)))
@@ -101,6 +106,10 @@ impl Ask for Requests {
         let names = self.places.system.client.procedures_of(function).flat_map(Procedure::kept);
         let found = names.filter_map(|name| Some((name, value(self.last.get(name)?))));
         own::named(found.filter(|(_, value)| !value.is_nil()))
+    }
+
+    fn take_server_error(&mut self) -> Option<ServerError> {
+        self.server_error.take()
     }
 }
 

@@ -13,6 +13,7 @@ use wrack_sim::{NodeId, Reply, Request};
 use crate::ask::{Line, Question};
 use crate::client::next_offset;
 use crate::kept::{Party, lack};
+use crate::server_errors::Attempted;
 use crate::shared::Shared;
 
 /// How long a client stays away from its member after a failure.
@@ -88,6 +89,9 @@ impl<'a> Route<'a> {
             let member = to[(first + moved) % to.len()];
             let answer = self.line.ask(member, question);
             self.shared.tally().add((operation, question), member, &answer);
+            let (ns, server_error) = (self.shared.now_ns(), self.line.take_server_error());
+            let attempted = Attempted { ns, member, function, answer: &answer, server_error };
+            self.shared.errors().add(attempted);
             let (is_unknown, duplicate) =
                 (answer.is_unknown(), is_idempotent.then(|| (member, id.clone())));
             match answer.result() {

@@ -60,6 +60,8 @@ pub struct Workload {
     pub timeout_ns: u64,
     /// The time for which its guarantees let reads be stale, in nanoseconds.
     pub staleness_ns: u64,
+    /// The time for which reads wait for acknowledged changes, in nanoseconds; `None` if nothing depends on them.
+    pub settles_within_ns: Option<u64>,
 }
 
 impl Workload {

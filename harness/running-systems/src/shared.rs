@@ -1,26 +1,40 @@
 //! The state that the threads of a run share: the clock, the recorder, and the tally of answers.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Instant;
 
+use wrack_history::{Fact, FactRecord, Moment};
 use wrack_sim::Recorder;
 
+use crate::server_errors::ServerErrors;
 use crate::tally::Tally;
 
 pub(crate) struct Shared {
     pub began: Instant,
     recorder: Mutex<Recorder>,
     tally: Mutex<Tally>,
-    is_quiet: AtomicBool,
+    errors: Mutex<ServerErrors>,
+    quiet: OnceLock<Quiet>,
+    is_read: AtomicBool,
     is_over: AtomicBool,
+}
+
+/// The end of the work of the clients.
+#[derive(Clone, Copy)]
+pub(crate) struct Quiet {
+    /// When their last operation ended.
+    pub stopped_ns: u64,
+    /// When the members, too, had come to rest. Bounds count from here.
+    pub since_ns: u64,
 }
 
 impl Shared {
     /// Starts the clock of the run.
     pub fn new(recorder: Recorder) -> Self {
-        let (tally, is_quiet, is_over) = Default::default();
-        Self { began: Instant::now(), recorder: Mutex::new(recorder), tally, is_quiet, is_over }
+        let (tally, errors, quiet, is_read, is_over) = Default::default();
+        let (began, recorder) = (Instant::now(), Mutex::new(recorder));
+        Self { began, recorder, tally, errors, quiet, is_read, is_over }
     }
 
     /// Nanoseconds since the run began.
@@ -36,6 +50,11 @@ impl Shared {
         record(&mut recorder, now_ns)
     }
 
+    /// Records a fact of a member at the current time.
+    pub fn note(&self, member: usize, fact: Fact) {
+        self.record(|recorder, ns| recorder.fact(FactRecord { ns, node: member as u16, fact }));
+    }
+
     pub fn lock(&self) -> MutexGuard<'_, Recorder> {
         self.recorder.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -44,13 +63,32 @@ impl Shared {
         self.tally.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Signals that all faults are healed and all clients have stopped.
-    pub fn quieten(&self) {
-        self.is_quiet.store(true, Ordering::Relaxed);
+    pub fn errors(&self) -> MutexGuard<'_, ServerErrors> {
+        self.errors.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub fn is_quiet(&self) -> bool {
-        self.is_quiet.load(Ordering::Relaxed)
+    /// Signals that all faults are healed and all clients have stopped. Returns when that was first signalled.
+    pub fn quieten(&self) -> Quiet {
+        *self.quiet.get_or_init(|| {
+            self.record(|recorder, since_ns| {
+                let ends = recorder.history().operations.iter().map(|one| one.complete);
+                let last = ends.filter(|end| *end != Moment::NEVER).max();
+                Quiet { stopped_ns: last.map_or(since_ns, |end| end.ns), since_ns }
+            })
+        })
+    }
+
+    pub fn quiet(&self) -> Option<Quiet> {
+        self.quiet.get().copied()
+    }
+
+    /// Signals that the final reads are over.
+    pub fn finish_reads(&self) {
+        self.is_read.store(true, Ordering::Relaxed);
+    }
+
+    pub fn is_read(&self) -> bool {
+        self.is_read.load(Ordering::Relaxed)
     }
 
     /// Signals all threads of the run to stop.

@@ -48,6 +48,9 @@ pub const BUILT_IN: &str = "built-in";
 /// The fault that restarts members with their command `upgrade`, one after the other.
 pub const UPGRADE: &str = "upgrade";
 
+/// The entry of `forbidden` that stands for every error.
+pub const ANY_ERROR: &str = "*";
+
 /// The value of `restart` for members that stay down when they exit by themselves.
 pub(crate) const NO_RESTART: &str = "no";
 /// The faults that a general search draws only for members whose `tolerates` lists them.
@@ -145,6 +148,10 @@ pub struct System {
     pub setup: Option<String>,
     /// The longest time that the start may take, in nanoseconds.
     pub starts_within_ns: u64,
+    /// The longest time that its work in the background may take after the clients have stopped, if it states one.
+    pub settles_within_ns: Option<u64>,
+    /// Texts that no line of a log and no error of an answer may contain.
+    pub forbidden: Vec<String>,
     /// How to find out which member is the leader.
     pub leader: Option<Leader>,
     /// What its data must satisfy.

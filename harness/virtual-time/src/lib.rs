@@ -20,8 +20,10 @@
 
 #![allow(clippy::disallowed_methods, reason = "the supervisor itself lives in real time")]
 
+mod data;
 mod protocol;
 
+pub use data::Data;
 pub use protocol::{
     Call, DiskModel, Input, PowerFailure, Report, Request, Segment, Setup, Stall, Trapped,
 };

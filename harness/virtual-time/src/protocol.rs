@@ -204,4 +204,6 @@ pub struct Segment {
     pub kind: SmolStr,
     /// Its beginning.
     pub text: String,
+    /// Its data, if it is a segment of TCP that has any.
+    pub data: Option<crate::Data>,
 }

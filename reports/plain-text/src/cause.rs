@@ -5,7 +5,7 @@
 use wrack_history::picture::{Cause, Story};
 use wrack_history::{Anomaly, Run};
 
-use crate::{human, summary, text};
+use crate::{asserted, human, summary, text};
 
 /// How a cause begins that tells only what else happened.
 pub const NOT_FOUND: &str = "Cause not found";
@@ -53,11 +53,12 @@ pub fn place(run: &Run, anomaly: &Anomaly) -> Option<u32> {
     Some(run.anomalies().position(|one| std::ptr::eq(one, anomaly))? as u32)
 }
 
-/// The indices of the faults that were active between the first operation of an anomaly and the moment when it showed.
+/// The indices of the faults that were active between the first operation or message of an anomaly and the moment when it showed.
 pub fn active_faults(run: &Run, anomaly: &Anomaly) -> Vec<usize> {
     let named = anomaly.operations.iter().filter_map(|id| run.history.operation(*id));
     let to_ns = anomaly.at_ns.or(named.clone().map(|one| one.complete.ns).max());
-    let from_ns = named.map(|one| one.invoke.ns).min().or(to_ns).unwrap_or(0);
+    let mentions = asserted::mentions_at(run, anomaly).into_iter().map(|(record, _)| record.ns);
+    let from_ns = named.map(|one| one.invoke.ns).chain(mentions).min().or(to_ns).unwrap_or(0);
     let is_active = |at: &usize| {
         let fault = &run.faults[*at];
         fault.injected_ns.is_some_and(|ns| ns <= to_ns.unwrap_or(u64::MAX))

@@ -8,9 +8,10 @@ use wrack_history::run::Slo;
 use wrack_history::{Anomaly, Judgement, Run, Verdict};
 
 use crate::members::{self, Event};
-use crate::{cause, fact, running, story, summary, text, traffic};
+use crate::{asserted, cause, errors, fact, running, story, summary, text, traffic};
 
 const ANOMALIES_MAX: usize = 10;
+const ERRORS_MAX: usize = 5;
 const FAULTS_MAX: usize = 40;
 
 /// What the reader can do next. Only the caller knows these paths and commands.
@@ -24,7 +25,7 @@ pub struct Links<'a> {
 
 /// The whole report, ending with a line feed. The first line is the verdict.
 ///
-/// Bounds: at most 10 anomalies and 40 faults are listed; the others are counted.
+/// Bounds: at most 10 anomalies, 5 groups of errors and 40 faults are listed; the others are counted.
 pub fn text(run: &Run, links: &Links<'_>) -> String {
     report(run, links, true)
 }
@@ -63,7 +64,10 @@ fn report(run: &Run, links: &Links<'_>, is_verbose: bool) -> String {
     }
     lines.extend(section("operations", traffic::lines(run)));
     lines.extend(section("anomalies", anomalies(run)));
-    lines.extend(section("members", exits_and_damage(run)));
+    lines.extend(section("invariants", with_lines(asserted::invariants(run))));
+    lines.extend(section("assertions", asserted::lines(run, is_verbose)));
+    lines.extend(section("errors", first_errors(run)));
+    lines.extend(section("members", with_lines(members::events(run))));
     if is_verbose {
         lines.extend(story::sections(run));
     }
@@ -83,8 +87,15 @@ fn report(run: &Run, links: &Links<'_>, is_verbose: bool) -> String {
     document(lines)
 }
 
-fn exits_and_damage(run: &Run) -> impl Iterator<Item = String> {
-    members::events(run).into_iter().flat_map(|Event { words, lines }| {
+fn first_errors(run: &Run) -> impl Iterator<Item = String> {
+    let mut events = errors::events(run);
+    let more = left_out(events.len(), ERRORS_MAX);
+    events.truncate(ERRORS_MAX);
+    with_lines(events).chain(more)
+}
+
+fn with_lines(events: Vec<Event>) -> impl Iterator<Item = String> {
+    events.into_iter().flat_map(|Event { words, lines }| {
         std::iter::once(words).chain(lines.into_iter().map(|line| format!("  | {line}")))
     })
 }

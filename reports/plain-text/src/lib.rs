@@ -2,7 +2,9 @@
 //!
 //! HTML pages and exports use the same texts. This crate is separate so that tests need no plotting.
 
+pub mod asserted;
 pub mod cause;
+pub mod errors;
 pub mod fact;
 pub mod human;
 pub mod members;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use wrack_checkers::{Monitored, Settling};
 use wrack_history::Run;
 use wrack_history::fact::Observed;
 
@@ -31,7 +32,20 @@ pub fn notes(run: &Run) -> Vec<String> {
         Observed::Note(note) => Some(note.to_string()),
         _ => None,
     };
-    observed(run).filter_map(note).collect()
+    let late = Monitored::all(&run.facts).filter_map(|(_, found)| match found {
+        Monitored::Settling(settling) => lateness(settling),
+        _ => None,
+    });
+    late.chain(observed(run).filter_map(note)).collect()
+}
+
+/// How long the final reads waited, if they had to.
+fn lateness(Settling { unfinished_ns, finished_ns }: Settling) -> Option<String> {
+    let waited = text::short_duration(finished_ns.unwrap_or(unfinished_ns?));
+    unfinished_ns.map(|_| match finished_ns {
+        Some(_) => format!("late, not lost: the last acknowledged change arrived after {waited}"),
+        None => format!("the final reads waited {waited} for missing changes (`settles_within`)"),
+    })
 }
 
 /// The isolation levels from weak to strong, each with whether it holds.

@@ -1,11 +1,10 @@
-//! What only the report of a running system has: parts of the scenario that were left out, exits and damage,
-//! who answered, and
-//! lines of the members' logs.
+//! What only the report of a running system has: parts of the scenario that were left out, exits and damage, errors,
+//! invariants and assertions, who answered, and lines of the members' logs.
 
 use askama::Template;
 use wrack_history::picture::Mark;
 use wrack_plain_text::members::{self, Event};
-use wrack_plain_text::running;
+use wrack_plain_text::{asserted, errors, running};
 
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
@@ -32,15 +31,50 @@ pub(crate) fn left_out(context: &RunContext<'_>) -> Option<Panel> {
 
 #[derive(Template)]
 #[template(path = "members.html")]
-struct Members {
+struct Events {
+    lead: &'static str,
     events: Vec<Event>,
+}
+
+impl Events {
+    /// The panel with this id and title, if there are events.
+    fn panel(self, context: &RunContext<'_>, [id, title]: [&'static str; 2]) -> Option<Panel> {
+        (!self.events.is_empty()).then(|| context.panel(id, title, Audience::OnCall, self))
+    }
 }
 
 /// The exits of members with their last lines, and the damage to their disks.
 pub(crate) fn exits_and_damage(context: &RunContext<'_>) -> Option<Panel> {
-    let events = members::events(context.run);
-    (!events.is_empty())
-        .then(|| context.panel("members", "Exits and damage", Audience::OnCall, Members { events }))
+    let lead =
+        "Damage to the disks of members, and members that exited although no fault killed them.";
+    let mut events = members::events(context.run);
+    events.iter_mut().for_each(|event| event.words.push('.'));
+    Events { lead, events }.panel(context, ["members", "Exits and damage"])
+}
+
+/// The errors in answers and logs.
+pub(crate) fn errors(context: &RunContext<'_>) -> Option<Panel> {
+    let lead = "Answers with a status from 500 to 599, and exceptions, panics and errors in the logs of \
+                members. Each group shows its first error. Errors change the verdict only if the description \
+                forbids them.";
+    Events { lead, events: errors::events(context.run) }.panel(context, ["errors", "Errors"])
+}
+
+/// The samples of each invariant, and what contains the values that broke one.
+pub(crate) fn invariants(context: &RunContext<'_>) -> Option<Panel> {
+    let lead = "The invariants of the description. Below a broken one stand the messages and the lines of \
+                logs that contain the values of its first row.";
+    let events = asserted::invariants(context.run);
+    Events { lead, events }.panel(context, ["invariants", "Invariants"])
+}
+
+/// The assertions inside the programs.
+pub(crate) fn assertions(context: &RunContext<'_>) -> Option<Panel> {
+    let lead = "The assertions that programs have declared or evaluated.";
+    let lines = Vec::from_iter(asserted::lines(context.run, true).into_iter().map(Into::into));
+    let words = text::counted(lines.len() as u64, "assertions") + ":";
+    let events = Vec::from_iter((!lines.is_empty()).then_some(Event { words, lines }));
+    Events { lead, events }.panel(context, ["assertions", "Assertions of the programs"])
 }
 
 #[derive(Template)]

@@ -86,6 +86,13 @@ struct Coverage {
 }
 
 #[derive(Template)]
+#[template(path = "sweep-errors.html")]
+struct Errors {
+    /// The name of a group, and its lines.
+    groups: Vec<(String, Vec<String>)>,
+}
+
+#[derive(Template)]
 #[template(path = "sweep-meaning.html")]
 struct Meaning {
     seeds: String,
@@ -103,6 +110,7 @@ pub fn page(sweep: &Sweep) -> String {
         Some(Panel::new("verdict", "", Audience::Executive, head)),
         Some(Panel::new("seed-map", "Seed map", Audience::Executive, map(sweep))),
         Some(clusters(sweep)),
+        errors(sweep),
         coverage(sweep),
         Some(Panel::new("meaning", "Limits of this result", Audience::Executive, meaning)),
     ];
@@ -285,6 +293,16 @@ fn listed(seeds: &[Seed]) -> String {
         few => few.iter().map(Seed::to_string).collect::<Vec<_>>().join(", "),
     };
     rows.map(row).collect::<Vec<_>>().join(", ")
+}
+
+fn errors(sweep: &Sweep) -> Option<Panel> {
+    let group = |group: &SweepGroup| {
+        (text::label(&group.scenario), text::first_few(group.errors.clone(), COVERAGE_MAX))
+    };
+    let groups =
+        Vec::from_iter(sweep.groups.iter().filter(|one| !one.errors.is_empty()).map(group));
+    (!groups.is_empty())
+        .then(|| Panel::new("errors", "Errors", Audience::OnCall, Errors { groups }))
 }
 
 fn coverage(sweep: &Sweep) -> Option<Panel> {

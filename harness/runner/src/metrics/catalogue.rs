@@ -237,6 +237,14 @@ pub const ALL: &[&MetricInfo] = &[
         kind: ParameterKind::Duration,
     },
     &MetricInfo {
+        name: "settling-time",
+        doc: "For a running system: the time from the clients' last operation until final reads showed every \
+              acknowledged change, and every invariant with `within` held. The first look comes a second after the \
+              quiet phase, and later ones are a twentieth of the wait apart.",
+        higher_is_better: false,
+        kind: ParameterKind::Duration,
+    },
+    &MetricInfo {
         name: "siblings",
         doc: "The largest number of values that a final read of one register returned, where concurrent writes are \
               all kept. The design must promise CRDT.",

@@ -115,6 +115,8 @@ impl Twin<'_> {
             "orphans" => self.orphans(),
             "propagation" => self.propagation(),
             "unauthorised-access" => self.unauthorised(),
+            // Only running systems have it.
+            "settling-time" => None,
             other => panic!("the metric {other} has no twin"),
         }
     }

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use wrack_history::picture::{Mark, Message, SpaceTime};
 use wrack_history::{Anomaly, FactRecord, Run, Trace, TraceEvent, TraceKind};
+use wrack_plain_text::asserted::mentions_at;
 use wrack_plain_text::fact::predicate;
 use wrack_plain_text::text;
 
@@ -108,6 +109,8 @@ pub(crate) fn windows(run: &Run, anomaly: &Anomaly) -> Vec<(u64, u64)> {
             windows.push((to - OPERATION_NS_MAX / 2, to));
         }
     }
+    let mentions = mentions_at(run, anomaly).into_iter().filter(|(_, one)| one.to.is_some());
+    windows.extend(mentions.map(|(sent, _)| (sent.ns, sent.ns)));
     if let Some(at_ns) = anomaly.at_ns {
         // If its operations ended long before, only nodes can have caused it.
         let is_over = |(_, to): &(u64, u64)| to.saturating_add(GAP_NS) < at_ns;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use wrack_checkers::Monitored;
 use wrack_history::fact::Observed;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::picture::{self, Mark, Meaning, StepKind};
@@ -219,5 +220,5 @@ pub(super) fn is_active(fault: &ResolvedFault, ns: u64) -> bool {
 
 /// Whether a fact tells of its node. Wrack also stores its findings about the whole run as facts.
 pub(super) fn is_of_node(fact: &Fact) -> bool {
-    !Demand::is_in(fact) && Observed::of(fact).is_none()
+    !Demand::is_in(fact) && Observed::of(fact).is_none() && Monitored::of(fact).is_none()
 }

@@ -81,6 +81,7 @@ pub(crate) fn repeat(order: &Order<'_>, first: &mut Record) {
     let note = match &second.samples.report {
         Some(_) if second.recording.trace_hash == first.recording.trace_hash => {
             first.recording.trace = second.recording.trace;
+            first.samples.transfers = second.samples.transfers;
             let calls = count(report.calls.len() as u64);
             format!("the run repeats: a second one made the same {calls} system calls")
         }

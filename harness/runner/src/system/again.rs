@@ -50,7 +50,9 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
     let is_withheld = |one: &&Judgement| one.verdict == Verdict::Unknown && one.examined.is_empty();
     let mut judgements = judge(&order, &promises(scenario, case.design), &record);
     judgements.retain(|one| stored.judgements.iter().any(|then| then.code == one.code));
-    super::excuse(&super::subject(&order).system, &mut record, &mut judgements);
+    let system = &super::subject(&order).system;
+    super::judge_assertions(system, &record, &mut judgements);
+    super::excuse(system, &mut record, &mut judgements);
     for withheld in stored.judgements.iter().filter(is_withheld) {
         let anew = judgements.iter_mut().filter(|one| one.code == withheld.code);
         anew.for_each(|one| one.clone_from(withheld));

@@ -77,5 +77,6 @@ pub(super) fn of(order: &Order<'_>, system: &System) -> Workload {
             .any(|one| one.function != "txn" && !has_numbers(&one.argument)),
         timeout_ns: scenario.client.timeout_ns,
         staleness_ns: bounds.max().unwrap_or(0),
+        settles_within_ns: super::settling::bound_ns(order),
     }
 }

@@ -4,7 +4,8 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use wrack_isolated_hosts::{Health, Hosts, Process, Program, check_clocks};
+use wrack_driver::Transfer;
+use wrack_isolated_hosts::{Health, Hosts, Process, Program, Tapped, check_clocks};
 use wrack_sim::NodeId;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
 
@@ -72,6 +73,11 @@ impl Hosting for Isolated {
         self.0.meant_port(member, caller)
     }
 
+    fn tap(&self) -> Vec<Transfer> {
+        let transfer = |one: Tapped| Transfer::in_packet(one.ns, [one.from, one.to], &one.packet);
+        self.0.tap().into_iter().filter_map(transfer).collect()
+    }
+
     fn health(&self) -> Health {
         self.0.health()
     }
@@ -81,10 +87,11 @@ impl Hosting for Isolated {
 pub(super) fn start(
     net: &dyn Hosting,
     hosts: &Hosts,
-    Launch { host, argv, environment, folder, working, here, names, output }: Launch,
+    Launch { host, argv, environment, folder, working, here, names, assertions, output }: Launch,
     equip: fn(Program) -> Program,
 ) -> io::Result<Running> {
-    let program = equip(Program::new(&argv[0], &folder).args(&argv[1..]).shares(&here));
+    let program =
+        equip(Program::new(&argv[0], &folder).args(&argv[1..]).shares(&here).shares(&assertions));
     let program = environment.into_iter().fold(program, |all, (name, value)| all.env(name, value));
     let program = program.works_in(&working.unwrap_or_default());
     let program = program.looks_up_in(&names.unwrap_or_default());

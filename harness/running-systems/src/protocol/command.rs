@@ -21,7 +21,8 @@ impl Protocol for Command {
     fn send(&mut self, sending: &mut Sending<'_>) -> Result<Response, Trouble> {
         let words = sending.values.words(&sending.call.request);
         sending.transcript.note("ran", || words.join(" "));
-        let Ended { status, out, err } = match run(&words, sending.until) {
+        let variable = crate::assertions::variable_of_client(sending.values.places);
+        let Ended { status, out, err } = match run_with(&words, Some(variable), sending.until) {
             Ok(ended) => ended,
             Err(error) if error.kind() == io::ErrorKind::TimedOut => {
                 return Err(Trouble::Doubt("timeout".into()));
@@ -55,9 +56,18 @@ pub(crate) struct Ended {
 ///
 /// Errors: it cannot be started; `TimedOut` if it has not ended in time, and was killed.
 pub(crate) fn run(words: &[String], until: Instant) -> io::Result<Ended> {
+    run_with(words, None, until)
+}
+
+fn run_with(
+    words: &[String],
+    variable: Option<(String, String)>,
+    until: Instant,
+) -> io::Result<Ended> {
     let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
     let mut command = std::process::Command::new(program);
     command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command.envs(variable);
     let named = |error: io::Error| io::Error::new(error.kind(), format!("{program}: {error}"));
     let mut child = command.spawn().map_err(named)?;
     let (out, err) = (collect(child.stdout.take()), collect(child.stderr.take()));

@@ -35,6 +35,11 @@ pub(super) struct System {
     setup: Option<PlainWords>,
     /// The longest time that the start may take; 60s if absent.
     starts_within: Option<Duration>,
+    /// The longest time for which final reads wait for acknowledged changes. If absent, 5m in virtual time and 30s in real
+    /// time, or 10s if the system is judged by LIN.
+    settles_within: Option<Duration>,
+    /// Texts that are an anomaly in a log or in an answer with a status from 500 to 599; `*` stands for every error.
+    forbidden: Option<Vec<PlainWords>>,
     /// The codes of its guarantees; if absent, the default guarantees that clients' observations can decide.
     promises: Option<Vec<Anomaly>>,
     /// How to find out whether a member is the leader.

@@ -124,7 +124,7 @@ pub(crate) fn has_function(metric: &str) -> bool {
 }
 
 /// Metrics that are a duration with one value per run.
-const SUMS: &[&str] = &["dual-belief", "leaderless"];
+const SUMS: &[&str] = &["dual-belief", "leaderless", "settling-time"];
 
 /// Whether a metric that is a duration has a quantile, because a run measures it many times.
 pub(crate) fn has_quantile(metric: &str) -> bool {

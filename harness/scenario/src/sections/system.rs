@@ -139,6 +139,9 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
     let faults = faults(&mut fields, &names, catalogue);
     let setup = fields.read("setup", |item| filled(item, &names));
     let starts_within_ns = fields.read("starts_within", value::duration);
+    let settles_within_ns = fields.read("settles_within", value::duration);
+    let forbidden =
+        fields.read("forbidden", |item| value::list(item, "a list of texts", value::words));
     let promises = fields.read("promises", |item| codes(item, catalogue));
     let leader = queries::leader(&mut fields, &names);
     let (client, inherited) = client(&mut fields, &kinds, &names, catalogue).unzip();
@@ -158,6 +161,8 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
         faults,
         setup,
         starts_within_ns: starts_within_ns.unwrap_or(heading.starts_within_ns),
+        settles_within_ns,
+        forbidden: forbidden.unwrap_or_default(),
         leader,
         invariants,
         promises,

@@ -11,6 +11,7 @@ mod ports;
 mod socket;
 mod tables;
 mod tcp;
+mod traced;
 mod udp;
 
 use std::collections::BTreeMap;
@@ -408,6 +409,7 @@ impl Net {
                 arrives_ns: arrival.map(|ns| ns - *began_ns),
                 kind: format!("port {port}").into(),
                 text: text.split_whitespace().collect::<Vec<_>>().join(" "),
+                data: packet.data(),
             });
         }
         fate

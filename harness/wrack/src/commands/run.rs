@@ -9,6 +9,7 @@ use wrack_history::{Run, Verdict};
 use wrack_plain_text::text::shown;
 use wrack_plain_text::{human, traffic};
 use wrack_reports::Links;
+use wrack_runner::sweep_errors::SweepErrors;
 use wrack_runner::{Case, Group, GroupSummary, lack_of_memory};
 use wrack_scenario::Scenario;
 
@@ -151,11 +152,12 @@ struct ResultStore<'a> {
     text: Option<String>,
     /// A line about the first run whose clients could not keep the rate.
     too_fast: Option<String>,
+    errors: SweepErrors,
 }
 
 impl<'a> ResultStore<'a> {
     fn new(options: &'a cli::Run, case: Case<'a>, is_single: bool) -> Self {
-        let (example, written, text, too_fast) = Default::default();
+        let (example, written, text, too_fast, errors) = Default::default();
         let worst = (Standing::AsExpected, true);
         Self {
             options,
@@ -168,12 +170,14 @@ impl<'a> ResultStore<'a> {
             worst,
             text,
             too_fast,
+            errors,
         }
     }
 
     /// Adds a run; `index` is its position in the summary.
     fn add(&mut self, mut run: Run, standing: Standing, index: usize) -> Result<(), Failure> {
         self.too_fast = self.too_fast.take().or_else(|| too_fast(&run));
+        self.errors.add(&SweepErrors::of(&run));
         let result = (standing, run.verdict == Verdict::Invalid);
         let is_worst = result > self.worst;
         self.worst = self.worst.max(result);
@@ -244,13 +248,13 @@ impl<'a> ResultStore<'a> {
     /// What is printed for the group of these runs.
     fn text_of(self, group: &Group) -> String {
         let (line, text) = (group_line(group, self.case), self.text.unwrap_or_default());
-        let too_fast = self.too_fast.unwrap_or_default();
+        let notes = self.too_fast.unwrap_or_default() + &self.errors.text();
         match (self.is_single, group.standing, group.share_standing()) {
             (true, _, Standing::AsExpected) => text,
             // The text of a run does not know in which share of the seeds its anomaly is required.
             (true, ..) => format!("{text}\n{line}"),
-            (false, Standing::AsExpected, _) => line + &too_fast,
-            (false, ..) => line + &too_fast + &text,
+            (false, Standing::AsExpected, _) => line + &notes,
+            (false, ..) => line + &notes + &text,
         }
     }
 }

@@ -52,6 +52,7 @@ fn report_data(plan: &Plan, report: &Report) -> wrack_reports::Sweep {
             .map(|(k, v)| (k.clone(), *v))
             .collect(),
         missing: group.missing.clone(),
+        errors: group.errors.lines(),
     };
     let cluster = |one: &sweep::SignatureReport| wrack_reports::SweepCluster {
         scenario: one.scenario.clone(),
@@ -98,6 +99,7 @@ fn human(report: &Report, advice: &dyn Fn(&GroupReport) -> Option<String>) -> St
         for missing in &group.missing {
             text += &format!("  {missing}\n");
         }
+        text += &group.errors.text();
         if let Some(advice) = advice(group) {
             if variant != "reference" && group.failures.is_empty() {
                 text += "  the bug of this variant was not found\n";

@@ -59,7 +59,7 @@ fn objectives() -> String {
             ("reconciliation", _) => "at_least = '0%'\ndeadline = '1s'",
             (_, PerMillion) if info.higher_is_better => "at_least = '0%'",
             (_, PerMillion) => "at_most = '100%'",
-            ("dual-belief" | "leaderless", _) => "at_most = '1h'",
+            ("dual-belief" | "leaderless" | "settling-time", _) => "at_most = '1h'",
             (_, Duration) => "at_most = '1h'\nquantile = 'p100'",
             _ => "at_most = 1000000",
         };
@@ -420,6 +420,8 @@ fn every_other_metric_has_the_value_that_its_scenario_implies() {
         "latency",
         "reconciliation",
         "service-time",
+        // The tests of running systems have this one.
+        "settling-time",
         "write-success",
     ]));
     let metrics = wrack::Catalogue::builtin().names().metrics;

@@ -8,6 +8,8 @@ mod applications;
 mod described;
 #[cfg(target_arch = "x86_64")]
 mod members;
+#[cfg(target_arch = "x86_64")]
+mod monitored;
 mod needs;
 mod processes;
 mod sections;

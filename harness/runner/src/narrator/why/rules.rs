@@ -4,6 +4,7 @@
 
 mod answers;
 mod changes;
+mod invariant;
 mod nodes;
 mod outage;
 mod race;
@@ -29,8 +30,9 @@ fn plain(words: String) -> Option<Sentence> {
 
 type Rule = fn(&Scene<'_>) -> Option<Told>;
 
-const RULES: [Rule; 15] = [
+const RULES: [Rule; 16] = [
     nodes::exit,
+    invariant::broken,
     nodes::orphan,
     outage::no_leader,
     outage::overload,

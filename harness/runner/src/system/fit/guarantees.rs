@@ -28,7 +28,7 @@ impl Fitting<'_> {
             (None, None) => self.usual(),
             _ => system.info().guarantees.iter().copied().map(SmolStr::new_static).collect(),
         };
-        promises.extend((!system.invariants.is_empty()).then(|| SmolStr::new_static("ASSERT")));
+        promises.extend(self.describes_assertions().then(|| SmolStr::new_static("ASSERT")));
         promises.extend(system.starts_members().then(|| SmolStr::new_static(EXIT)));
         let named = self.scenario.guarantees.iter().map(|promise| (promise.code.clone(), true));
         let described = system.promises.iter().flatten().filter(|_| system.programs.is_none());
@@ -77,9 +77,14 @@ impl Fitting<'_> {
         self.own.guarantee(code).is_some_and(|one| one.applies(self.model(), &functions))
     }
 
+    fn describes_assertions(&self) -> bool {
+        !self.system.invariants.is_empty() || !self.system.forbidden.is_empty()
+    }
+
     fn lacks_facts_for(&self, code: &str) -> bool {
-        // Invariants assert, and so does the reader of the messages of programs.
-        let asserts = !self.system.invariants.is_empty() || self.system.programs.is_some();
+        // The reader of the messages of programs asserts, and members may.
+        let may_assert = self.system.starts_members() && !self.of_design.contains(&code);
+        let asserts = self.describes_assertions() || self.system.programs.is_some() || may_assert;
         let needs_facts =
             self.own.guarantee(code).is_none_or(|one| matches!(one.judge, Judge::Facts(_)))
                 || wrack_checkers::profile(code).needs == Needs::Facts;

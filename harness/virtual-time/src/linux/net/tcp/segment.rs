@@ -70,6 +70,10 @@ impl Segment {
         })
     }
 
+    pub fn data(&self) -> Option<&[u8]> {
+        if let Content::Data(bytes) = &self.content { Some(bytes) } else { None }
+    }
+
     /// What a trace shows of it; nothing of a bare acknowledgement.
     pub fn shown(&self) -> Option<&[u8]> {
         Some(match &self.content {

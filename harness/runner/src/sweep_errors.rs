@@ -1,0 +1,94 @@
+//! The errors of a running system over many runs.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use wrack_history::{Run, Seed};
+use wrack_plain_text::errors::{self, Group};
+use wrack_plain_text::text::{count, counted};
+
+/// Errors that are alike, in one run or in several.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Seen {
+    /// The first one in the first seed.
+    pub title: String,
+    /// Its members, its time, and the faults then.
+    pub first: String,
+    /// The first seed with such errors.
+    pub seed: Seed,
+    /// The number of runs with such errors.
+    pub runs: u64,
+    /// The number of errors in all of them.
+    pub count: u64,
+}
+
+/// Groups of errors by their shapes. The order in which runs are added does not matter.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SweepErrors(BTreeMap<String, Seen>);
+
+impl SweepErrors {
+    /// Those of one run.
+    pub fn of(run: &Run) -> Self {
+        let seen = |group: Group| {
+            let (title, count) = (group.errors.title.to_string(), group.errors.count);
+            let first = errors::origin(run, &group);
+            (group.shape, Seen { title, first, seed: run.whole_seed(), runs: 1, count })
+        };
+        Self(errors::groups(run).into_iter().map(seen).collect())
+    }
+
+    /// Adds those of other runs.
+    pub fn add(&mut self, others: &Self) {
+        for (shape, new) in &others.0 {
+            let none = Seen { runs: 0, count: 0, ..new.clone() };
+            let old = self.0.entry(shape.clone()).or_insert(none);
+            let (runs, count) = (old.runs + new.runs, old.count + new.count);
+            *old = Seen { runs, count, ..if new.seed < old.seed { new } else { &*old }.clone() };
+        }
+    }
+
+    /// Whether there are none.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// A line for each group, first those of the most runs.
+    pub fn lines(&self) -> Vec<String> {
+        let mut all = Vec::from_iter(self.0.values());
+        all.sort_by_key(|seen| Reverse((seen.runs, seen.count)));
+        let line = |Seen { title, first, seed, runs, count: number }: &Seen| {
+            let (number, runs) = (count(*number), counted(*runs, "runs"));
+            format!("{number} in {runs}: {title} (seed {seed}: {first})")
+        };
+        all.into_iter().map(line).collect()
+    }
+
+    /// The first of these lines for a terminal, indented below a heading.
+    pub fn text(&self) -> String {
+        const SHOWN_MAX: usize = 10;
+        let lines = wrack_plain_text::text::first_few(self.lines(), SHOWN_MAX);
+        let heading = (!self.is_empty()).then(|| "  errors:".to_owned());
+        let lines = heading.into_iter().chain(lines.iter().map(|line| format!("    {line}")));
+        wrack_plain_text::human::document(lines.collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Seen, SweepErrors};
+
+    #[test]
+    fn the_first_seed_is_the_example_in_any_order() {
+        let of = |seed: u64| {
+            let (title, first) = (format!("no order {seed}"), "on n1".into());
+            let seen = Seen { title, first, seed: seed.into(), runs: 1, count: seed };
+            SweepErrors([("no order #".into(), seen)].into())
+        };
+        for seeds in [[2, 5], [5, 2]] {
+            let mut all = SweepErrors::default();
+            seeds.iter().for_each(|seed| all.add(&of(*seed)));
+            assert_eq!(all.lines(), ["7 in 2 runs: no order 2 (seed 2: on n1)"]);
+        }
+    }
+}

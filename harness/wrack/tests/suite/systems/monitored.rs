@@ -1,0 +1,191 @@
+//! Late work, errors, assertions inside programs, and invariants that explain themselves. The system is `monitored.py`.
+
+use std::fs;
+
+use tempfile::TempDir;
+
+use super::described::decided;
+use super::needs::{Need, lacks};
+use super::{program, run};
+
+const RUN: &[&str] = &["run", "./case.toml"];
+const IN_REAL_TIME: &[&str] = &["run", "./case.toml", "--time", "real"];
+const SWEEP: &[&str] =
+    &["sweep", "./case.toml", "--seeds", "0..2", "--jobs", "1", "--out", "swept"];
+const RESULT: &str = "wrack-out/case/reference/0";
+
+/// A folder with the scenario `case.toml`, whose clients use the kind `web`.
+struct Project(TempDir);
+
+impl Project {
+    /// `keys` are those of `[system]`, and `more` follows the command of the service. `None` without namespaces.
+    fn new(mode: &str, keys: &str, more: &str) -> Option<Self> {
+        let text = format!(
+            "title = 't'\nstory = 's'\nhypothesis = 'h'\n\
+             workload = {{ name = 'append-set', clients = 3, keys = 1, rate = '40/s' }}\n\
+             phases = {{ faults = '1s', quiet = '1s' }}\n\
+             minimum = {{ ok_operations = 10, reads = 1, overlapping_pairs = 0, open_in_fault = 1 }}\n\
+             [system]\ntime = 'virtual'\npromises = ['LOST']\n{keys}\n\
+             [system.client]\nto = 'web'\nurl = 'http://{{address}}:8080'\ntimeout = '2s'\n\
+             read = {{ request = 'GET /{{key}}' }}\nadd = {{ request = 'POST /{{key}}', body = '{{value}}' }}\n\
+             [system.kinds.web]\nnodes = 1\n{}{more}",
+            command(mode)
+        );
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("case.toml"), text).unwrap();
+        fs::write(folder.path().join("monitored.py"), include_str!("monitored.py")).unwrap();
+        (!lacks(&[Need::Namespaces])).then_some(Self(folder))
+    }
+
+    fn change(&self, from: &str, to: &str) -> &Self {
+        let text = self.read("case.toml");
+        assert!(text.contains(from), "{from}");
+        fs::write(self.0.path().join("case.toml"), text.replace(from, to)).unwrap();
+        self
+    }
+
+    fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.0.path().join(file)).unwrap()
+    }
+
+    /// Runs a command as an ordinary user, checks its exit code and parts of its output, and returns that.
+    #[track_caller]
+    fn check(&self, words: &[&str], code: i32, parts: &[&str]) -> String {
+        let ran = decided(|| run(program(self.0.path(), true), words));
+        let all = format!("{}{}", ran.out, ran.err);
+        assert!(ran.code == code && parts.iter().all(|one| all.contains(one)), "{words:?}: {all}");
+        all
+    }
+}
+
+fn command(mode: &str) -> String {
+    format!("command = 'python3 -S {{here}}/monitored.py {mode}'\n")
+}
+
+#[test]
+fn late_work_is_awaited_and_measured() {
+    let slo = "[[slo]]\nmetric = 'settling-time'\nat_most = '5s'\n";
+    let Some(project) = Project::new("late", "", slo) else { return };
+    project.check(RUN, 0, &["late, not lost: the last acknowledged change arrived after "]);
+    project.check(IN_REAL_TIME, 0, &["late, not lost"]);
+    project.change("'5s'", "'2s'").check(RUN, 1, &["valid: ", "MISSED  settling-time at most 2s"]);
+}
+
+#[test]
+fn work_is_lost_only_after_the_bound() {
+    let Some(project) = Project::new("never", "", "") else { return };
+    project.check(RUN, 1, &["a lost write", "after a wait of 301 s (`settles_within` is 300s)"]);
+    project.change("py never", "py late").change("promises", "settles_within = '1s'\npromises");
+    project.check(RUN, 1, &["a lost write", "(`settles_within` is 1s)"]);
+    let invariant =
+        "[[system.invariant]]\nname = 'drained'\nrequest = 'GET /waiting'\nwithin = '9s'\n";
+    project.change("[system.client]", &format!("{invariant}[system.client]"));
+    project.check(RUN, 0, &["late, not lost", "\"drained\" held after "]);
+}
+
+#[test]
+fn the_wait_hides_no_read_that_is_not_linearizable() {
+    let Some(project) = Project::new("late", "", "") else { return };
+    project.change("keys = 1,", "keys = 1, mix = { add = 1, read = 0 },");
+    let all = project.change("['LOST']", "['LIN', 'LOST']").check(RUN, 1, &["not linearizable"]);
+    assert!(all.contains("valid    no-lost-writes"), "{all}");
+}
+
+#[test]
+fn a_charge_may_arrive_late_in_a_sum_that_must_only_settle() {
+    let settled = "[[guarantee]]\ncode = 'SUM'\nreads = 'settled'\n";
+    let Some(project) = Project::new("late", "", settled) else { return };
+    project.change("'append-set'", "'payments'").change("['LOST']", "['SUM']");
+    project.change("add = ", "charge = ").change("'GET /{key}", "'GET /sum/{key}");
+    project.check(RUN, 0, &["late, not lost"]);
+}
+
+#[test]
+fn a_queue_may_deliver_late() {
+    let Some(project) = Project::new("late", "", "[[guarantee]]\ncode = 'QUEUE'\n") else { return };
+    project.change("'append-set'", "'queue'").change("['LOST']", "['QUEUE']");
+    project
+        .change("add = ", "publish = ")
+        .change("read = { request = 'GET", "receive = { request = 'DELETE");
+    project.check(RUN, 0, &["late, not lost"]);
+    project.change("py late", "py never").check(RUN, 1, &["the final reads waited 3"]);
+}
+
+#[test]
+fn errors_are_reported_and_change_the_verdict_only_if_they_are_forbidden() {
+    let pause =
+        "[[fault]]\nkind = 'latency'\ndelay = '1ms'\nat = '100ms'\nfor = '800ms'\nmin_effect = 0\n";
+    let Some(project) = Project::new("raises", "#", pause) else { return };
+    let told = [
+        "answers of web, first at 0.",
+        " during latency (",
+        "status 500",
+        "KeyError: 'customer 9'",
+    ];
+    project.check(RUN, 0, &[&told[..], &["| Traceback", "raise KeyError"]].concat());
+    let report = project.read(&format!("{RESULT}/report.html"));
+    assert!(
+        report.contains("Traceback") && report.contains("sorry") && !report.contains("<b>sorry")
+    );
+    project.check(SWEEP, 0, &[" in 2 runs: KeyError", " in 2 runs: status 500"]);
+    assert!(project.read("swept/report.html").contains(" in 2 runs: KeyError"));
+    project.change("#", "forbidden = ['IndexError']").check(RUN, 0, &["held: assertions"]);
+    project.change("IndexError", "KeyError");
+    project.check(IN_REAL_TIME, 1, &["\"KeyError never occurs\" was false on web at"]);
+    project.check(&["replay", RESULT], 0, &["KeyError never occurs"]);
+    project.change("'KeyError'", "'*'").check(RUN, 1, &["\"no error occurs\" was false"]);
+}
+
+#[test]
+fn a_run_without_faults_and_with_mostly_errors_is_not_valid() {
+    let Some(project) = Project::new("fails", "", "") else { return };
+    project.check(RUN, 2, &["unknown: without any fault, ", "attempts at add ended in an error"]);
+}
+
+#[test]
+fn programs_assert_in_the_format_of_the_sdks() {
+    let Some(project) = Project::new("asserts", "", "#") else { return };
+    project.check(RUN, 0, &["held: assertions", "not reached  a set is huge (shop.py:12)"]);
+    let swept = ["reached in 2 seeds: a set grows", "reached in 0 seeds: a set is huge"];
+    project.change("#", "#\n[swarm]\nfaults = ['latency']\n");
+    project.check(&[SWEEP, &["--guided"]].concat(), 0, &swept);
+    assert!(project.read("swept/runs.jsonl").contains("\"states\":[["));
+    project.change("[swarm]\nfaults = ['latency']", "");
+    let failed = ["\"a set is small\" was false on web at ", "shop.py:12, with {\"size\":10}"];
+    project.change("#", "environment.FAIL = 'yes'").check(IN_REAL_TIME, 1, &failed);
+    project.check(RUN, 1, &[&failed[..], &["the run repeats"]].concat());
+    project.check(&["keep", RESULT, "--out", "kept"], 0, &[]);
+    project.check(&["gate", "kept/001-case.toml"], 1, &["(ASSERT)"]);
+}
+
+#[test]
+fn a_promise_of_assertions_needs_one_and_commands_can_make_it() {
+    let Some(project) = Project::new("plain", "", "#") else { return };
+    project.change("['LOST']", "['ASSERT']").check(RUN, 2, &["no program evaluated an assertion"]);
+    let script =
+        format!("[[system.invariant]]\nname = 'script'\nwithin = '1s'\n{}", command("script"));
+    project.change("#", &script).check(
+        RUN,
+        1,
+        &["is confused\" was false on client", "`unreachable`"],
+    );
+}
+
+#[test]
+fn a_broken_invariant_shows_the_requests_with_its_values() {
+    let provider = format!(
+        "[system.kinds.provider]\nnodes = 1\nready = 'http://{{address}}:8080/twice'\n{}\
+         [[system.invariant]]\nname = 'no order is charged twice'\n\
+         url = 'http://{{provider}}:8080'\nrequest = 'GET /twice'\n",
+        command("provider")
+    );
+    let Some(project) = Project::new("charges", "", &provider) else { return };
+    let request = "POST /charges {\"order\": 7, \"amount\": 7}";
+    let both = [format!("web ⇒ provider: {request}"), format!("web ⇒ provider, again: {request}")];
+    for words in [RUN, IN_REAL_TIME] {
+        let cause = "cause: provider got the same request from web at ";
+        project.check(words, 1, &[&both[0], &both[1], cause]);
+        assert!(project.read(&format!("{RESULT}/report.html")).contains("provider, again"));
+    }
+    project.change("py charges", "py plain").check(RUN, 0, &["charged twice\" held in "]);
+}

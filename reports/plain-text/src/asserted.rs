@@ -1,0 +1,109 @@
+//! What a running system asserts: the invariants of its description, and the assertions inside its programs.
+
+use std::collections::BTreeMap;
+
+use wrack_checkers::{Assertion, Mention, Monitored, Sampled, Settling};
+use wrack_history::{Anomaly, Fact, FactRecord, Run, SmolStr};
+
+use crate::members::Event;
+use crate::text;
+
+/// A line for each invariant. One that broke has the messages and lines of logs that contain the values of its row.
+pub fn invariants(run: &Run) -> Vec<Event> {
+    let event = |(_, found)| {
+        let Monitored::Sampled(sampled) = found else { return None };
+        let Sampled { name, samples, unanswered, holds, settling } = sampled;
+        let samples = text::counted(samples, "samples");
+        let mut words = match settling {
+            Some(Settling { unfinished_ns: Some(_), finished_ns: Some(ns) }) => {
+                format!("\"{name}\" held after {} and {samples}", text::short_duration(ns))
+            }
+            _ if holds => format!("\"{name}\" held in {samples}"),
+            _ if has_failed(run, &name) => format!("\"{name}\" is BROKEN after {samples}"),
+            _ => format!("\"{name}\" is unknown after {samples}"),
+        };
+        if unanswered > 0 {
+            words += &format!("; {} more had no answer", text::count(unanswered));
+        }
+        let lines = mentions(run, &name).map(|(record, one)| told(run, record, &one).into());
+        Some(Event { words, lines: lines.collect() })
+    };
+    let mut events = Vec::from_iter(Monitored::all(&run.facts).filter_map(event));
+    events.sort_by(|one, other| one.words.cmp(&other.words));
+    events
+}
+
+/// What contains the values of the row that broke this invariant, in order of time.
+fn mentions<'a>(run: &'a Run, name: &str) -> impl Iterator<Item = (&'a FactRecord, Mention)> {
+    Monitored::all(&run.facts).filter_map(move |(record, found)| match found {
+        Monitored::Mention(mention) if mention.invariant == name => Some((record, mention)),
+        _ => None,
+    })
+}
+
+/// The same for the invariant whose violation is this anomaly, if it is one.
+pub fn mentions_at<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<(&'a FactRecord, Mention)> {
+    let is_its = |record: &FactRecord| anomaly.code == "ASSERT" && Some(record.ns) == anomaly.at_ns;
+    let name = run.facts.iter().find_map(|record| match &record.fact {
+        Fact::AssertionFailed { name, .. } if is_its(record) => Some(name),
+        _ => None,
+    });
+    name.map(|name| mentions(run, name).collect()).unwrap_or_default()
+}
+
+/// `1.020 s worker ⇒ provider: POST /charges {"order": 7}`.
+fn told(run: &Run, record: &FactRecord, Mention { to, text, is_repeated, .. }: &Mention) -> String {
+    let to = to.map_or("logged".into(), |to| format!("⇒ {}", text::node(run, to)));
+    let again = if *is_repeated { ", again" } else { "" };
+    format!("{} {} {to}{again}: {text}", text::moment(record.ns), text::node(run, record.node))
+}
+
+/// The assertions of programs by their names, each as far as any program has reached it.
+fn assertions(run: &Run) -> BTreeMap<SmolStr, Assertion> {
+    let mut all = BTreeMap::<SmolStr, Assertion>::new();
+    for (_, found) in Monitored::all(&run.facts) {
+        let Monitored::Assertion(one) = found else { continue };
+        let is_reached = one.is_reached;
+        all.entry(one.name.clone()).or_insert(one).is_reached |= is_reached;
+    }
+    all
+}
+
+/// The names of those that some run should reach, and that this one did not.
+pub fn unreached(run: &Run) -> impl Iterator<Item = SmolStr> {
+    let all = assertions(run).into_values();
+    all.filter(|one| one.is_required && !one.is_reached).map(|one| one.name)
+}
+
+/// A line for each assertion, first those that need attention. The others are only counted, unless `is_whole`.
+pub fn lines(run: &Run, is_whole: bool) -> Vec<String> {
+    let (mut lines, mut others) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+    for Assertion { name, place, is_situation, is_required, is_reached } in
+        assertions(run).into_values()
+    {
+        let line = |state: &str| format!("{state:<13}{name} ({place})");
+        match () {
+            () if has_failed(run, &name) => lines.push(line("FAILED")),
+            () if is_required && !is_reached => lines.push(line("not reached")),
+            () => {
+                let state = if is_situation { "reached" } else { "held" };
+                others.entry(state).or_default().push(line(state));
+            }
+        }
+    }
+    lines.sort();
+    for (state, all) in others {
+        match is_whole {
+            true => lines.extend(all),
+            false => {
+                lines.push(format!("{state:<13}{}", text::counted(all.len() as u64, "assertions")))
+            }
+        }
+    }
+    lines
+}
+
+fn has_failed(run: &Run, wanted: &str) -> bool {
+    let is_it = |fact: &Fact| matches!(fact, Fact::AssertionFailed { name, .. } if name == wanted);
+    run.facts.iter().any(|record| is_it(&record.fact))
+}

@@ -1,0 +1,89 @@
+//! The errors of a running system: answers with a status from 500 to 599, and exceptions and panics in its logs.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use wrack_checkers::{ErrorClass, Errors, Monitored};
+use wrack_history::fault::ResolvedFault;
+use wrack_history::{NodeIndex, Run};
+
+use crate::members::Event;
+use crate::{cause, human, text};
+
+/// Errors that are alike, on all members.
+pub struct Group {
+    /// What they have in common.
+    pub shape: String,
+    /// The first one, and their number.
+    pub errors: Errors,
+    /// The time of the first one.
+    pub first_ns: u64,
+    /// The members, beginning with that of the first one.
+    pub members: Vec<NodeIndex>,
+}
+
+/// All groups, by their sort and then by their size.
+pub fn groups(run: &Run) -> Vec<Group> {
+    let mut all = Vec::from_iter(Monitored::all(&run.facts));
+    all.sort_by_key(|(record, _)| record.ns);
+    let mut groups = BTreeMap::<_, Group>::new();
+    for (record, found) in all {
+        let Monitored::Errors(errors) = found else { continue };
+        let shape = Errors::shape(errors.class, &errors.title);
+        let (count, last_ns, key) = (errors.count, errors.last_ns, (errors.class, shape.clone()));
+        let errors = Errors { count: 0, ..errors };
+        let first = Group { shape, errors, first_ns: record.ns, members: Vec::new() };
+        let Group { errors, members, .. } = groups.entry(key).or_insert(first);
+        (errors.count, errors.last_ns) = (errors.count + count, errors.last_ns.max(last_ns));
+        members.extend((!members.contains(&record.node)).then_some(record.node));
+    }
+    let mut groups = Vec::from_iter(groups.into_values());
+    groups.sort_by_key(|one| (one.errors.class, Reverse(one.errors.count), one.first_ns));
+    groups
+}
+
+/// A sentence for each group, with the lines of its first error.
+pub fn events(run: &Run) -> Vec<Event> {
+    let event = |group: Group| {
+        let origin = origin(run, &group);
+        let Errors { class, title, mut lines, count, last_ns } = group.errors;
+        let last = (count > 1).then(|| format!(", last at {}", text::moment(last_ns)));
+        let words =
+            format!("{} {origin}{}: {title}", counted(count, class), last.unwrap_or_default());
+        lines.iter_mut().for_each(|line| *line = line.replace('\t', "    ").into());
+        Event { words, lines }
+    };
+    groups(run).into_iter().map(event).collect()
+}
+
+/// `of web, first at 1.200 s during pause (…)`.
+pub fn origin(run: &Run, Group { errors, first_ns, members, .. }: &Group) -> String {
+    let members = Vec::from_iter(members.iter().map(|node| text::node(run, *node)));
+    let (first, at) = (if errors.count > 1 { "first " } else { "" }, text::moment(*first_ns));
+    format!("of {}, {first}at {at} {}", text::list(&members), circumstances(run, *first_ns))
+}
+
+/// `43 answers`, `1 exception`.
+fn counted(count: u64, class: ErrorClass) -> String {
+    let plural = match class {
+        ErrorClass::Status => "answers",
+        ErrorClass::Fatal => "fatal errors",
+        ErrorClass::Exception => "exceptions",
+        ErrorClass::Logged => "logged errors",
+    };
+    text::counted(count, plural)
+}
+
+/// The faults that were active at a time, or else the last one before it.
+fn circumstances(run: &Run, ns: u64) -> String {
+    let begun = || run.faults.iter().filter(|one| one.injected_ns.is_some_and(|from| from <= ns));
+    let active = begun().filter(|one| one.healed_ns.is_some_and(|to| ns <= to));
+    let active = text::first_few(active.map(human::fault_in_time), cause::NAMED_MAX);
+    let ended = |one: &&ResolvedFault| one.healed_ns.or(one.injected_ns);
+    match begun().max_by_key(ended) {
+        _ if !active.is_empty() => format!("during {}", text::list(&active)),
+        Some(last) => format!("after {}", human::fault_in_time(last)),
+        None if run.faults.is_empty() => "without any fault".into(),
+        None => "before any fault".into(),
+    }
+}
