@@ -220,6 +220,8 @@ impl Driver for RunningSystem {
         let unsampled = samplers.into_iter().filter_map(|sampler| joined(sampler).err());
         testbed.doubts.extend(unsampled.map(|why| Doubt::Unsampled(places.mask(&why))));
         testbed.look_after();
+        let providers = testbed.members.relays.values().flat_map(|relay| &relay.inner.provider);
+        testbed.doubts.extend(providers.filter_map(|provider| provider.doubt()));
         shared.end();
         let mut doubts = Vec::from_iter(std::mem::take(&mut testbed.doubts));
         let asserted = testbed.members.assertions.as_mut().map(Assertions::finish);

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use http_body_util::{BodyExt, Full, Limited};
@@ -17,6 +18,7 @@ use serde::Serialize;
 use serde_json::{Value as Json, json};
 use tokio::io::DuplexStream;
 use tokio::sync::watch;
+use wrack_driver::Doubt;
 use wrack_scenario::system::{self, matches};
 
 use crate::relay::Inner;
@@ -32,6 +34,8 @@ pub(crate) struct Provider {
     described: system::Provider,
     /// They survive all faults, as the books of a real provider do.
     calls: Mutex<Vec<Call>>,
+    /// Whether its calls were asked for.
+    was_asked: AtomicBool,
     pub is_paused: watch::Sender<bool>,
 }
 
@@ -84,17 +88,26 @@ pub(crate) async fn serve(stream: DuplexStream, relay: Arc<Inner>) {
 
 impl Provider {
     pub fn new(name: &str, described: system::Provider) -> Self {
-        let (calls, is_paused) = Default::default();
-        Self { name: name.to_owned(), described, calls, is_paused }
+        let (calls, was_asked, is_paused) = Default::default();
+        Self { name: name.to_owned(), described, calls, was_asked, is_paused }
     }
 
     pub fn port(&self) -> u16 {
         self.described.port
     }
 
+    /// An invariant about its calls proves nothing if there are none.
+    pub fn doubt(&self) -> Option<Doubt> {
+        let is_idle = self.calls.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
+        let system::Provider { host, port, .. } = &self.described;
+        let why = format!("no member has called {} at http://{host}:{port}", self.name);
+        (is_idle && self.was_asked.load(Ordering::Relaxed)).then_some(Doubt::Untested(why))
+    }
+
     fn answer(&self, request: &Request<Bytes>) -> Answer {
         let calls = &mut *self.calls.lock().unwrap_or_else(PoisonError::into_inner);
         if request.uri().path().starts_with(OWN) {
+            self.was_asked.store(true, Ordering::Relaxed);
             return recorded(calls, request)
                 .unwrap_or_else(|why| refusal(StatusCode::BAD_REQUEST, &why));
         }

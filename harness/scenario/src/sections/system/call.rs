@@ -14,7 +14,7 @@ use crate::system::{Call, Condition, PROTOCOLS, protocol};
 use crate::value;
 
 const STATUSES: RangeInclusive<i64> = 100..=599;
-const EXIT_CODES: RangeInclusive<i64> = 0..=255;
+const STATUSES_AND_EXIT_CODES: RangeInclusive<i64> = 0..=599;
 
 /// Reads the keys that a table passes on to the requests in it, over those of the table around it.
 pub(super) fn inherited(fields: &mut Fields, outer: &Call, names: &[&str]) -> Call {
@@ -56,7 +56,8 @@ pub(super) fn query(fields: &mut Fields, base: Call, names: &[&str]) -> Option<C
 pub(super) fn step(fields: &mut Fields, base: Call, names: &[&str]) -> Option<Call> {
     let call = query(fields, base, names);
     let is_program = fields.get("command").is_some();
-    let code = |item: &Item| code(item, if is_program { EXIT_CODES } else { STATUSES });
+    let code =
+        |item: &Item| code(item, if is_program { STATUSES_AND_EXIT_CODES } else { STATUSES });
     let (absent, mismatch) = (fields.read("absent", code), fields.read("mismatch", code));
     let (keep, condition) = (kept(fields), condition(fields, names));
     Some(Call { keep, condition, absent, mismatch, ..call? })
@@ -145,6 +146,6 @@ fn code(item: &Item, numbers: RangeInclusive<i64>) -> Result<SmolStr, Mistake> {
 }
 
 pub(super) fn codes(item: &Item) -> Result<Vec<SmolStr>, Mistake> {
-    let code = |item: &Item| code(item, *EXIT_CODES.start()..=*STATUSES.end());
+    let code = |item: &Item| code(item, STATUSES_AND_EXIT_CODES);
     value::list(item, "a list of statuses or error codes", code)
 }

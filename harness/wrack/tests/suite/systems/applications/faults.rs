@@ -20,7 +20,7 @@ name = 'no order is charged twice'
 url = 'http://api.pay.example'
 request = 'GET /wrack/calls?repeated=order'
 ";
-const MEMBER: &str = "environment.PAY = 'pay:8080/orders'
+const MEMBER: &str = "environment = { PAY = 'pay:8080/orders', TIMEOUT = '30' }
 after = 'pay'
 [system.kinds.pay]
 nodes = 1
@@ -51,6 +51,7 @@ fn a_lost_answer_of_a_provider_charges_twice_unless_the_call_has_a_key() {
         assert!(shop.log("pay").contains("and is not executed"), "{}", shop.log("pay"));
     }
     shop.edit("POST /charges", "POST /refunds").expect(RUN, 2, &["too little effect"]);
+    shop.edit("PAY = ", "UNUSED = ").expect(RUN, 2, &["no member has called pay"]);
     shop.edit("POST /refunds", "post refunds").expect(RUN, 65, &["`request` needs a method"]);
 }
 
@@ -64,6 +65,7 @@ fn requests_between_members_get_errors_late_answers_and_duplicates() {
     }
     shop.edit("status = 502", "action = 'duplicate'");
     TIMES.iter().for_each(|run| _ = shop.expect(run, 1, &TWICE));
+    shop.edit("TIMEOUT = '30'", "TIMEOUT = '0.3'");
     shop.edit("'duplicate'", "'delay'\ndelay = '400ms'").expect(RUN, 1, &TWICE);
     shop.edit("400ms", "50ms").expect(TIMES[0], 0, &["answered 50ms late"]);
     let quota = "kind = 'external-api'\ntarget = 'pay'\ntimeout = '0%'\nquota = 2";
@@ -87,12 +89,13 @@ fn a_name_does_not_resolve_until_the_heal() {
 
 #[test]
 fn a_member_gets_sigterm_and_is_killed_only_if_it_stays() {
-    let fault = "kind = 'graceful-stop'\ntarget = 'web'\ngrace = '1100ms'";
+    let fault = "kind = 'graceful-stop'\ntarget = 'web'\ngrace = '30s'";
     let Some(shop) = shop("environment.STOPS = 'soon'\n", fault) else { return };
     shop.edit("quiet = '500ms'", "quiet = '1500ms'");
     for run in TIMES {
-        shop.expect(run, 0, &["web exited with code 0, 0."]);
+        shop.expect(run, 0, &["web exited with code 0, "]);
     }
+    shop.edit("'30s'", "'1100ms'");
     shop.edit("'soon'", "'never'").expect(RUN, 0, &["web was killed: it still ran 1.1s after"]);
     assert_eq!(shop.log("web").matches("  web\n").count(), 2, "{}", shop.log("web"));
 }

@@ -1,5 +1,6 @@
 """A shop with registers and orders. Variables of its environment plant bugs."""
 
+import contextlib
 import json
 import os
 import signal
@@ -7,6 +8,7 @@ import socket
 import sys
 import time
 
+TIMEOUT = float(os.environ.get("TIMEOUT", 30))
 registers, orders = {}, []
 
 
@@ -14,10 +16,13 @@ def call(method, url, body="", key=None):
     """Returns the status and the body of one exchange; the status is 0 without an answer."""
     server, _, path = url.partition("/")
     host, _, port = server.partition(":")
-    head = f"{method} /{path} HTTP/1.1\r\nHost: {server}\r\nConnection: close\r\nContent-Length: {len(body)}\r\n"
+    head = f"{method} /{path} HTTP/1.1\r\nHost: {server}\r\nConnection: close\r\n"
+    head += f"Content-Length: {len(body)}\r\n"
     head += f"Idempotency-Key: {key}\r\n" if key else ""
     try:
-        with socket.create_connection((host.encode(), int(port or 80)), timeout=0.3) as connection:
+        with socket.create_connection(
+            (host.encode(), int(port or 80)), timeout=TIMEOUT
+        ) as connection:
             connection.sendall(f"{head}\r\n{body}".encode())
             answer = connection.makefile().read()
         return int(answer[9:12]), answer.partition("\n\n")[2]
@@ -63,15 +68,17 @@ def serve():
     while True:
         with server.accept()[0] as connection, connection.makefile("rb") as lines:
             head = list(iter(lambda: lines.readline().decode().strip(), ""))
-            length = sum(int(line[15:]) for line in head if line.lower().startswith("content-length:"))
+            length = sum(
+                int(line[15:]) for line in head if line.lower().startswith("content-length:")
+            )
             if head:
-                status, answer = handle(*head[0].split()[:2], json.loads(lines.read(length) or "null"))
+                status, answer = handle(
+                    *head[0].split()[:2], json.loads(lines.read(length) or "null")
+                )
                 text = json.dumps(answer)
                 head = f"HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Length: {len(text)}"
-                try:
+                with contextlib.suppress(OSError):
                     connection.sendall(f"{head}\r\n\r\n{text}".encode())
-                except OSError:
-                    pass
 
 
 def stop(*_):
@@ -84,7 +91,8 @@ match sys.argv[1:]:
     case ["call", method, url, *body]:
         status, answer = call(method, url, *body)
         print(answer)
-        sys.exit({200: 0, 409: 9}.get(status, 1) or (27 if answer == "null" and method == "GET" else 0))
+        is_absent = answer == "null" and method == "GET"
+        sys.exit({200: 27 if is_absent else 0, 409: 9}.get(status, 1))
     case ["serve", *shown]:
         time.sleep(float(os.environ.get("WAITS", 0)))
         print(os.path.basename(os.getcwd()), *(os.environ[name] for name in shown), flush=True)
