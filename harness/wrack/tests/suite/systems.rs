@@ -11,7 +11,6 @@ mod members;
 #[cfg(target_arch = "x86_64")]
 mod monitored;
 mod needs;
-mod processes;
 mod sections;
 #[cfg(target_arch = "x86_64")]
 mod virtual_time;

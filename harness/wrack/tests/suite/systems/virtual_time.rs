@@ -1,6 +1,8 @@
 //! Running systems in virtual time: the page `docs/virtual-time.md`, and what the supervisor promises.
 
+mod kernel;
 mod power;
+mod spins;
 mod surroundings;
 
 use std::fs;
@@ -21,7 +23,7 @@ fn store(command: &str) -> String {
     )
 }
 
-pub(super) fn store_in_python() -> String {
+fn store_in_python() -> String {
     fs::read_to_string(root().join("harness/benchmarks/virtual/store.py")).unwrap()
 }
 
@@ -39,7 +41,7 @@ fn project(system: &str, python: &str, faults: &str) -> TempDir {
     folder
 }
 
-pub(super) fn of_python(python: &str, faults: &str) -> TempDir {
+fn of_python(python: &str, faults: &str) -> TempDir {
     project(&store("python3 {here}/store.py"), python, faults)
 }
 
@@ -51,7 +53,7 @@ fn fault(kind: &str, settings: &str) -> String {
 
 /// Runs a command as an ordinary user, and checks its exit code and a part of its output.
 #[track_caller]
-pub(super) fn check(folder: &Path, words: &[&str], code: i32, part: &str) -> Ran {
+fn check(folder: &Path, words: &[&str], code: i32, part: &str) -> Ran {
     let ran = run(program(folder, true), words);
     assert!(
         ran.code == code && (ran.out.contains(part) || ran.err.contains(part)),
@@ -63,11 +65,23 @@ pub(super) fn check(folder: &Path, words: &[&str], code: i32, part: &str) -> Ran
     ran
 }
 
-pub(super) const RUN: [&str; 4] = ["run", "./faults.toml", "--system", "system.toml"];
-pub(super) const RESULT: &str = "wrack-out/faults/reference/0";
+const RUN: [&str; 4] = ["run", "./faults.toml", "--system", "system.toml"];
+const RESULT: &str = "wrack-out/faults/reference/0";
 
-pub(super) fn log(folder: &TempDir) -> String {
+fn log(folder: &TempDir) -> String {
     fs::read_to_string(folder.path().join(RESULT).join("members/n1.log")).unwrap()
+}
+
+/// A project with the result of a run. Its store begins with these lines.
+fn with_result(first_lines: &str) -> TempDir {
+    let folder = of_python(&(first_lines.to_owned() + &store_in_python()), "");
+    check(folder.path(), &RUN, 0, "valid");
+    folder
+}
+
+/// The output of a command on a host of that run.
+fn inside(folder: &TempDir, command: &str) -> String {
+    check(folder.path(), &["replay", RESULT, "--until", "0s", "--exec", command], 0, "").out
 }
 
 #[test]
@@ -106,32 +120,6 @@ fn the_page_leads_from_a_service_to_a_shrunk_failure() {
         count += 1;
     }
     assert!(count >= 6, "{count}");
-}
-
-#[test]
-fn system_calls_behave_as_with_the_real_kernel() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let folder = of_python(&store_in_python(), "");
-    fs::write(folder.path().join("calls.py"), include_str!("calls.py")).unwrap();
-    check(folder.path(), &RUN, 0, "valid");
-    for family in ["clocks", "timers", "polls", "tcp", "udp", "files", "children", "signals"] {
-        let real = ran(Command::new("python3")
-            .arg(folder.path().join("calls.py"))
-            .arg(family)
-            .output()
-            .unwrap());
-        assert!(
-            real.code == 0 && real.out.lines().count() > 3,
-            "{family}: {}{}",
-            real.out,
-            real.err
-        );
-        let command = format!("python3 calls.py {family}");
-        let words = ["replay", RESULT, "--until", "0s", "--exec", &command];
-        assert_eq!(check(folder.path(), &words, 0, "").out, real.out, "{family}");
-    }
 }
 
 #[test]

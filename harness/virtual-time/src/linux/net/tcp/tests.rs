@@ -1,14 +1,11 @@
-//! The tests have the Unix sockets that programs would have.
+//! Two hosts on the links of the simulator. The tests have the Unix sockets that programs would have.
 
-use std::io::{ErrorKind, Read, Write};
-use std::net::{Ipv4Addr, Shutdown, SocketAddr};
-use std::os::fd::OwnedFd;
-use std::os::unix::net::UnixStream;
+use std::net::{Ipv4Addr, SocketAddr};
 
 use proptest::prelude::{ProptestConfig, proptest};
-use rustix::event::{Timespec, epoll};
+use rustix::event::epoll;
 use rustix::io::Errno;
-use rustix::net::{AddressFamily, SocketType};
+use rustix::net::{Shutdown, SocketType};
 use tempfile::TempDir;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::load::Environment;
@@ -16,8 +13,9 @@ use wrack_history::setting::Delay;
 use wrack_sim::NodeId;
 use wrack_sim::network::{LinkAction, LinkRule, Messages, NodeSet};
 
-use super::{Net, OWN_FLAGS, Socket, SocketId, WINDOW};
+use super::{Connection, Handle, Net, OWN_FLAGS, RECEIVE_BYTES, SEND_BYTES, State, own_socket};
 use crate::Setup;
+use crate::linux::net::{Kind, Setting, Treatment, treatment};
 
 const CLIENT: usize = 1;
 const SERVER: usize = 2;
@@ -26,41 +24,16 @@ const PORT: u16 = 80;
 /// One way.
 const LATENCY_NS: u64 = MILLISECOND;
 
-/// A socket, and the descriptor of its program.
-struct Open(SocketId, OwnedFd);
-
-impl Open {
-    fn stream(&self) -> UnixStream {
-        self.1.try_clone().unwrap().into()
-    }
-
-    /// What has arrived, and whether the stream ends there.
-    fn read(&self) -> (Vec<u8>, bool) {
-        let mut bytes = Vec::new();
-        let result = self.stream().read_to_end(&mut bytes).map_err(|error| error.kind());
-        assert!(matches!(result, Ok(_) | Err(ErrorKind::WouldBlock)), "{result:?}");
-        (bytes, result.is_ok())
-    }
-
-    /// Returns the number of bytes that there was room for.
-    fn write(&self, bytes: &[u8]) -> usize {
-        self.stream().write(bytes).unwrap_or(0)
-    }
-}
-
 /// Two hosts, of which the server listens.
 struct Pair {
     net: Net,
     now: u64,
-    listener: Open,
+    listener: Handle,
     _folder: TempDir,
 }
 
-fn open(net: &mut Net, host: usize) -> Open {
-    let file = rustix::net::socket_with(AddressFamily::UNIX, SocketType::STREAM, OWN_FLAGS, None);
-    let file = file.unwrap();
-    net.open(Socket { host, ..Socket::default() }, &file).unwrap();
-    Open(net.socket_of(&rustix::fs::fstat(&file).unwrap()).unwrap(), file)
+fn open(net: &mut Net, host: usize) -> Handle {
+    net.open(host, Kind::default(), own_socket(SocketType::STREAM).unwrap()).unwrap()
 }
 
 impl Pair {
@@ -74,6 +47,8 @@ impl Pair {
             disk_model: <_>::default(),
             is_traced: true,
             straced: vec![],
+            members: vec![],
+            logs: <_>::default(),
         };
         let folder = TempDir::new().unwrap();
         let readiness = epoll::create(epoll::CreateFlags::CLOEXEC).unwrap();
@@ -81,24 +56,47 @@ impl Pair {
         net.add_hosts(ADDRESSES.map(|address| (address, "peers".into())).into(), 2, &setup);
         net.begin(0);
         let listener = open(&mut net, SERVER);
-        net.bind(listener.0, &listener.1, SocketAddr::from((ADDRESSES[1], PORT))).unwrap();
-        rustix::net::listen(&listener.1, 8).unwrap();
+        net.bind(&listener, SocketAddr::from((ADDRESSES[1], PORT)), 0).unwrap();
+        net.listen(&listener, 8, 0).unwrap();
         Self { net, now: 0, listener, _folder: folder }
     }
 
-    fn connect(&mut self, port: u16) -> Open {
+    fn connect(&mut self, port: u16) -> Handle {
         let client = open(&mut self.net, CLIENT);
-        let to = SocketAddr::from((ADDRESSES[1], port));
-        self.net.connect(client.0, &client.1, to, self.now).unwrap();
+        self.net.connect(&client, SocketAddr::from((ADDRESSES[1], port)), self.now).unwrap();
         client
     }
 
     /// The client's and the server's side of a new connection.
-    fn establish(&mut self) -> (Open, Open) {
+    fn establish(&mut self) -> (Handle, Handle) {
         let client = self.connect(PORT);
-        self.pass(2 * LATENCY_NS);
-        let file = rustix::net::accept_with(&self.listener.1, OWN_FLAGS).unwrap();
-        (client, Open(self.net.accept(self.listener.0, &file).unwrap(), file))
+        self.pass(3 * LATENCY_NS);
+        let file = rustix::net::accept_with(&self.listener.file, OWN_FLAGS).unwrap();
+        (client, self.net.accept(self.listener.id, file).unwrap())
+    }
+
+    fn connection(&self, socket: &Handle) -> &Connection {
+        self.net[socket.id].connection.as_ref().unwrap()
+    }
+
+    /// What has arrived, and whether the stream ends there.
+    fn read(&mut self, socket: &Handle) -> (Vec<u8>, bool) {
+        let bytes = self.connection(socket).incoming.peek(usize::MAX);
+        self.net.consume(socket, bytes.len(), self.now);
+        (bytes, self.connection(socket).incoming.has_ended)
+    }
+
+    /// Returns the number of bytes that there was room for.
+    fn write(&mut self, socket: &Handle, bytes: &[u8]) -> usize {
+        let length = bytes.len().min(self.connection(socket).room());
+        self.net.write(socket, &bytes[..length], self.now);
+        length
+    }
+
+    fn set(&mut self, socket: &Handle, name: (i32, i32), value: i32) {
+        let Treatment::Kept(shape) = treatment(name) else { panic!("{name:?} is not kept") };
+        let setting = Setting { name, shape, bytes: &value.to_ne_bytes() };
+        self.net.set_option(socket, setting, self.now).unwrap();
     }
 
     fn disturb(&mut self, action: LinkAction) -> u32 {
@@ -113,25 +111,21 @@ impl Pair {
         let end_ns = self.now + ns;
         loop {
             self.net.deliver(self.now);
-            let mut events = Vec::with_capacity(8);
-            let room = rustix::buffer::spare_capacity(&mut events);
-            epoll::wait(&self.net.readiness, room, Some(&Timespec::default())).unwrap();
-            events.iter().for_each(|event| self.net.notice(event.data.u64(), self.now));
-            match events.is_empty() {
-                true if self.now == end_ns => return,
-                true => self.now = self.net.next_ns().clamp(self.now, end_ns),
-                false => {}
+            self.net.notice_closes(self.now);
+            if self.now == end_ns {
+                return;
             }
+            self.now = self.net.next_ns().clamp(self.now, end_ns);
         }
     }
 
     /// Checks that a socket gets this error after exactly this time.
     #[track_caller]
-    fn fails_after(&mut self, socket: &Open, ns: u64, error: Errno) {
+    fn fails_after(&mut self, socket: &Handle, ns: u64, error: Errno) {
         self.pass(ns - 1);
-        assert_eq!(self.net[socket.0].error, None);
+        assert_eq!(self.net[socket.id].error, None);
         self.pass(1);
-        assert_eq!(self.net[socket.0].error, Some(error));
+        assert_eq!(self.net[socket.id].error, Some(error));
     }
 
     /// The times at which segments with this text were sent, in milliseconds after the first.
@@ -147,10 +141,10 @@ fn a_handshake_takes_one_round_trip() {
     let mut pair = Pair::new(0);
     let client = pair.connect(PORT);
     pair.pass(2 * LATENCY_NS - 1);
-    assert!(pair.net[client.0].is_connecting);
+    assert_eq!(pair.net[client.id].state(), State::SynSent);
     pair.pass(1);
-    assert!(!pair.net[client.0].is_connecting);
-    assert_eq!(pair.net[client.0].to_string(), "tcp 10.0.0.1:32769 to 10.0.0.2:80");
+    assert_eq!(pair.net[client.id].state(), State::Established);
+    assert_eq!(pair.net[client.id].to_string(), "tcp 10.0.0.1:32769 to 10.0.0.2:80");
 }
 
 /// RFC 9293, section 3.5.2.
@@ -171,17 +165,53 @@ fn an_unanswered_connect_is_repeated_six_times_and_fails_after_127_seconds() {
     assert_eq!(pair.sendings_ms("(connect)"), [0, 1_000, 3_000, 7_000, 15_000, 31_000, 63_000]);
 }
 
-/// `tcp_retries2` in the `ip-sysctl` page of Linux.
+/// `tcp_retries2` in the `ip-sysctl` page of Linux: the first timeout after 924.6 s ends it.
 #[test]
-fn lost_data_is_repeated_fifteen_times_and_the_connection_fails_after_924_6_seconds() {
+fn lost_data_is_repeated_until_the_limit_of_retransmissions() {
     let mut pair = Pair::new(0);
     let (client, _server) = pair.establish();
     pair.disturb(LinkAction::Cut);
-    client.write(b"data");
-    pair.fails_after(&client, 924_600 * MILLISECOND, Errno::TIMEDOUT);
+    pair.write(&client, b"data");
+    pair.pass(924_600 * MILLISECOND);
+    assert_eq!(pair.net[client.id].error, None);
+    pair.pass(120 * SECOND);
+    assert_eq!(pair.net[client.id].error, Some(Errno::TIMEDOUT));
     let times = pair.sendings_ms("data");
-    assert_eq!((times.len(), &times[..4]), (16, &[0, 200, 600, 1_400][..]));
+    assert_eq!((times.len(), &times[..4]), (16, &[0, 202, 606, 1_414][..]));
     assert_eq!(times[15] - times[14], 120_000);
+}
+
+/// tcp(7). The time counts from the first timeout, as in `retransmits_timed_out` of Linux.
+#[test]
+fn a_user_timeout_replaces_that_limit() {
+    let mut pair = Pair::new(0);
+    let (client, _server) = pair.establish();
+    pair.set(&client, (libc::IPPROTO_TCP, libc::TCP_USER_TIMEOUT), 3_000);
+    pair.disturb(LinkAction::Cut);
+    pair.write(&client, b"data");
+    pair.fails_after(&client, 3_202 * MILLISECOND, Errno::TIMEDOUT);
+}
+
+/// tcp(7).
+#[test]
+fn keep_alive_ends_an_idle_connection_only_if_no_probe_is_answered() {
+    for is_cut in [false, true] {
+        let mut pair = Pair::new(0);
+        let (client, _server) = pair.establish();
+        for (name, value) in
+            [(libc::TCP_KEEPIDLE, 5), (libc::TCP_KEEPINTVL, 2), (libc::TCP_KEEPCNT, 3)]
+        {
+            pair.set(&client, (libc::IPPROTO_TCP, name), value);
+        }
+        pair.set(&client, (libc::SOL_SOCKET, libc::SO_KEEPALIVE), 1);
+        if is_cut {
+            pair.disturb(LinkAction::Cut);
+            pair.fails_after(&client, (5 + 3 * 2) * SECOND, Errno::TIMEDOUT);
+        } else {
+            pair.pass(100 * SECOND);
+            assert_eq!(pair.net[client.id].state(), State::Established);
+        }
+    }
 }
 
 /// RFC 9293, section 3.6.1.
@@ -189,18 +219,18 @@ fn lost_data_is_repeated_fifteen_times_and_the_connection_fails_after_924_6_seco
 fn a_close_follows_the_data_and_leaves_the_other_direction_open() {
     let mut pair = Pair::new(0);
     let (client, server) = pair.establish();
-    client.write(b"question");
-    client.stream().shutdown(Shutdown::Write).unwrap();
+    pair.write(&client, b"question");
+    pair.net.shut(&client, Shutdown::Write, pair.now).unwrap();
     pair.pass(LATENCY_NS - 1);
-    assert_eq!(server.read(), (vec![], false));
+    assert_eq!(pair.read(&server), (vec![], false));
     pair.pass(1);
-    assert_eq!(server.read(), (b"question".into(), false));
+    assert_eq!(pair.read(&server), (b"question".into(), false));
     // A link delivers one segment in each nanosecond.
     pair.pass(1);
-    assert_eq!(server.read(), (vec![], true));
-    server.write(b"answer");
+    assert_eq!(pair.read(&server), (vec![], true));
+    pair.write(&server, b"answer");
     pair.pass(LATENCY_NS);
-    assert_eq!(client.read(), (b"answer".into(), false));
+    assert_eq!(pair.read(&client), (b"answer".into(), false));
 }
 
 /// RFC 9293, section 3.6.1.
@@ -208,7 +238,7 @@ fn a_close_follows_the_data_and_leaves_the_other_direction_open() {
 fn a_close_with_unread_data_resets_the_connection() {
     let mut pair = Pair::new(0);
     let (client, server) = pair.establish();
-    client.write(b"unread");
+    pair.write(&client, b"unread");
     pair.pass(LATENCY_NS);
     drop(server);
     pair.fails_after(&client, LATENCY_NS, Errno::CONNRESET);
@@ -219,38 +249,39 @@ fn a_close_with_unread_data_resets_the_connection() {
 fn a_connection_is_half_open_after_a_power_failure_until_it_is_used() {
     let mut pair = Pair::new(0);
     let (client, _server) = pair.establish();
-    pair.net.power_off(SERVER);
-    pair.net.power_on(SERVER, pair.now);
+    pair.net.power_off(SERVER, pair.now);
+    pair.net.power_on(SERVER);
     pair.pass(10_000 * SECOND);
-    client.write(b"data");
+    pair.write(&client, b"data");
     pair.fails_after(&client, 2 * LATENCY_NS, Errno::CONNRESET);
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
-    /// The timeout is far away: it takes sixteen losses in a row.
+    /// The limit of retransmissions is far away: it takes sixteen losses in a row.
     #[test]
-    fn bytes_arrive_whole_and_in_order_under_loss_and_back_pressure(
+    fn bytes_arrive_whole_and_in_order_under_loss_copies_and_back_pressure(
         seed: u64,
-        per_million in 0..300_000_u32,
-        length in 0..2 * WINDOW,
+        per_million in 0..200_000_u32,
+        length in 0..3 * SEND_BYTES,
         pause_ms in 1..1_000_u64,
     ) {
         let mut pair = Pair::new(seed);
         let (client, server) = pair.establish();
+        pair.set(&server, (libc::SOL_SOCKET, libc::SO_RCVBUF), RECEIVE_BYTES[0] as i32 / 2);
         pair.disturb(LinkAction::Lose { per_million });
+        let delay = Delay::constant(7 * LATENCY_NS);
+        pair.disturb(LinkAction::Duplicate { per_million, copies: 1, delay });
         let mut bytes = Vec::from_iter(0..251).repeat(length / 251 + 1);
         bytes.truncate(length);
         let (mut written, mut arrived) = (0, Vec::new());
         while arrived.len() < length && pair.now < 1_000 * SECOND {
-            while let count @ 1.. = client.write(&bytes[written..]) {
-                written += count;
-                pair.pass(0);
-            }
-            assert!(written - arrived.len() < 3 * WINDOW / 2, "the sender is not held back");
+            written += pair.write(&client, &bytes[written..]);
+            let is_held_back = written - arrived.len() <= SEND_BYTES + RECEIVE_BYTES[0];
+            assert!(is_held_back, "{written} bytes are written, and {} read", arrived.len());
             pair.pass(pause_ms * MILLISECOND);
-            arrived.extend(server.read().0);
+            arrived.extend(pair.read(&server).0);
         }
         assert!(arrived == bytes, "{} of {length} bytes", arrived.len());
     }

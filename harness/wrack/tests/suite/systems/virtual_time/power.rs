@@ -1,11 +1,9 @@
-//! Power failures and the times of files in virtual time: the page `docs/power-failures.md`.
+//! Power failures in virtual time: the page `docs/power-failures.md`.
 
 use std::fs;
-use std::process::Command;
 
 use super::super::needs::{Need, lacks};
 use super::{RESULT, RUN, check, fault, log, of_python, store_in_python};
-use crate::program::ran;
 
 const POSIX: &str = "[disk]\nmodel = \"posix\"\n";
 const APPEND: &str =
@@ -78,19 +76,4 @@ fn a_failed_sync_is_reported_through_each_descriptor_and_its_pages_are_not_writt
     let folder = of_python(&(program.to_owned() + &store), &(without_luck() + errors));
     check(folder.path(), &RUN, 0, "valid");
     assert!(log(&folder).contains("fails None fails None [0, 0, 0]"), "{}", log(&folder));
-}
-
-#[test]
-fn calls_change_the_same_times_as_with_the_real_kernel() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let folder = of_python(&store_in_python(), "");
-    let script = folder.path().join("times.py");
-    fs::write(&script, include_str!("times.py")).unwrap();
-    let real = ran(Command::new("python3").arg(script).output().unwrap());
-    assert!(real.code == 0 && real.out.lines().count() == 15, "{}{}", real.out, real.err);
-    check(folder.path(), &RUN, 0, "valid");
-    let words = ["replay", RESULT, "--until", "0s", "--exec", "python3 times.py"];
-    assert_eq!(check(folder.path(), &words, 0, "").out, real.out);
 }

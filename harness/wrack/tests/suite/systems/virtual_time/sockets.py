@@ -235,12 +235,4 @@ def tables():
     show("closed", listener.close, server.close, client.close, states)
 
 
-def interfaces():
-    """Prints the flags, the address and the mask of each."""
-    for _, name in socket.if_nameindex():
-        request = struct.pack("40s", name.encode())
-        answers = [fcntl.ioctl(new(), number, request) for number in [0x8913, 0x8915, 0x891B]]
-        print(name, answers[0][16:18].hex(), *(socket.inet_ntoa(one[20:24]) for one in answers[1:]))
-
-
 globals()[sys.argv[1]]()

@@ -1,45 +1,10 @@
-//! Processes in virtual time: `/proc`, futexes, processor time, and threads that spin.
+//! Threads that spin in virtual time.
 
 use std::fs;
 use std::process::Command;
 
-use tempfile::TempDir;
-
-use super::needs::{Need, lacks};
-use super::virtual_time::{RESULT, RUN, check, log, of_python, store_in_python};
-use crate::program::ran;
-
-/// A project with the result of a run, into which commands can look.
-fn with_result(first_lines: &str) -> TempDir {
-    let folder = of_python(&(first_lines.to_owned() + &store_in_python()), "");
-    check(folder.path(), &RUN, 0, "valid");
-    folder
-}
-
-fn inside(folder: &TempDir, command: &str) -> String {
-    check(folder.path(), &["replay", RESULT, "--until", "0s", "--exec", command], 0, "").out
-}
-
-#[test]
-fn processes_learn_about_each_other_what_the_real_kernel_tells() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let folder = with_result(
-        "import os\nos.system('sleep 9 & sleep 1; cd /proc; cat [0-9]*/stat [0-9]*/status \
-         self/maps self/mountinfo stat uptime meminfo; readlink self/fd/1 self/ns/pid')\n",
-    );
-    let script = folder.path().join("processes.py");
-    fs::write(&script, include_str!("processes.py")).unwrap();
-    for family in ["proc", "futexes", "usage"] {
-        let real = ran(Command::new("python3").arg(&script).arg(family).output().unwrap());
-        assert!(real.code == 0 && real.out.lines().count() > 5, "{}{}", real.out, real.err);
-        assert_eq!(inside(&folder, &format!("python3 processes.py {family}")), real.out);
-    }
-    let texts = log(&folder);
-    check(folder.path(), &RUN, 0, "valid");
-    assert!(texts.contains("(sleep) S") && texts == log(&folder), "{texts}");
-}
+use super::super::needs::{Need, lacks};
+use super::{RUN, check, inside, log, of_python, store_in_python, with_result};
 
 #[test]
 fn threads_that_spin_are_preempted_at_times_that_repeat() {
