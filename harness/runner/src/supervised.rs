@@ -28,7 +28,7 @@ use wrack_running_systems::{Visited, with_lines};
 use wrack_scenario::{Scenario, Secrets, Subject};
 use wrack_sim::TraceLevel;
 use wrack_sim::chance::Digest;
-use wrack_virtual_time::{FOLDER, Report, Segment, Setup, Stall, UNAVAILABLE};
+use wrack_virtual_time::{FOLDER, Loop, Report, Segment, Setup, Stall, UNAVAILABLE};
 
 pub use director::begin;
 use director::{Input, Job, Ran, SUPERVISOR, Task};
@@ -113,14 +113,22 @@ fn perform<T: DeserializeOwned>(order: &Order<'_>, task: &Task) -> Result<Perfor
         return Err(Refusal::NoVirtualTime(why.into()));
     }
     let (scenario, system) = (order.scenario, &subject(order).system);
-    let mut wanted = commands::programs(system);
+    let (mut wanted, mut loops) = (commands::programs(system), Vec::new());
     let (mut report, layout) = loop {
-        let input = input(order, task, Layout::of(system, &wanted))?;
+        let input = input(order, task, Layout::of(system, &wanted), &loops)?;
         let report = supervise(&input).map_err(|why| Refusal::NoVirtualTime(why.to_string()))?;
-        if !report.linked.clone().is_some_and(|program| wanted.insert(program)) {
+        if let Some(found) = report.found_loop {
+            loops.push(found);
+        } else if report.linked.clone().is_some_and(|program| wanted.insert(program)) {
+            // With another `PATH`, threads get to their loops at other times.
+            loops.clear();
+        } else {
             break (report, input.layout);
         }
     };
+    report.caveats.extend(loops.iter().map(|Loop { program, place, .. }| {
+        format!("{program} spins in {place}; the run began anew, to preempt it there")
+    }));
     layout.make_recognisable(&mut report.inputs);
     layout.make_recognisable(&mut report.unmodelled);
     let mut straces = std::mem::take(&mut report.straces);
@@ -138,13 +146,17 @@ fn perform<T: DeserializeOwned>(order: &Order<'_>, task: &Task) -> Result<Perfor
         at_ns: report.span_ns.1 - report.span_ns.0,
         why: system.secrets.mask(report.failure.as_deref().unwrap_or_default()),
     });
+    let explain = |why: &str| {
+        let gaps = report.unmodelled.iter().map(|gap| format!("\n    without a model: {gap}"));
+        layout.recognisable(why) + &system.secrets.mask(&gaps.collect::<String>())
+    };
     let answer = output
         .and_then(|output| serde_json::from_slice(&output).map_err(|error| error.to_string())?)
-        .map_err(|refusal: Refusal| refusal.map(|why| layout.recognisable(why)))?;
+        .map_err(|refusal: Refusal| refusal.map(explain))?;
     Ok(Performed { answer, report, layout })
 }
 
-fn input(order: &Order<'_>, task: &Task, layout: Layout) -> Result<Input, String> {
+fn input(order: &Order<'_>, task: &Task, layout: Layout, loops: &[Loop]) -> Result<Input, String> {
     let Order { scenario, seed, .. } = *order;
     let is_traced = order.trace == TraceLevel::Texts;
     let job = Job { scenario: for_director(order, &layout), seed, is_traced, task: task.clone() };
@@ -157,6 +169,7 @@ fn input(order: &Order<'_>, task: &Task, layout: Layout) -> Result<Input, String
         straced: strace::members(scenario, &subject(order).system)?,
         members: scenario.nodes.clone(),
         logs: members_folder(&Order { scenario: &job.scenario, ..*order }).unwrap_or_default(),
+        loops: loops.into(),
     };
     let job = serde_json::to_string(&job).map_err(|error| error.to_string())?;
     Ok(Input { setup, layout, job })

@@ -16,7 +16,9 @@ use std::time::Duration;
 
 pub use clock::{Clock, Reading};
 pub use filter::{Rule, Stops, Test};
-pub use thread::{Expiry, NO_REGISTERS, ProcessorTime, Registers, Resume, Status, Tid, wait};
+pub use thread::{
+    BREAKPOINTS, Expiry, NO_REGISTERS, ProcessorTime, Registers, Resume, Status, Tid, wait,
+};
 
 /// The number of the system call with which a traced program reaches its supervisor. No kernel has
 /// it.

@@ -25,7 +25,7 @@ mod protocol;
 
 pub use data::Data;
 pub use protocol::{
-    Call, DiskModel, Input, PowerFailure, Report, Request, Segment, Setup, Stall, Trapped,
+    Call, DiskModel, Input, Loop, PowerFailure, Report, Request, Segment, Setup, Stall, Trapped,
 };
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

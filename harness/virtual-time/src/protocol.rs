@@ -29,6 +29,23 @@ pub struct Setup {
     pub members: Vec<SmolStr>,
     /// The folder into which the director writes their logs.
     pub logs: PathBuf,
+    /// The loops that earlier attempts at this run have found.
+    pub loops: Vec<Loop>,
+}
+
+/// A loop that only a breakpoint can preempt at a point that repeats.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Loop {
+    /// The name of its program.
+    pub program: String,
+    /// An instruction of it.
+    pub address: u64,
+    /// Words for that: its function and its file.
+    pub place: String,
+    /// The thread that was found in it, as the supervisor numbers them.
+    pub thread: i32,
+    /// The virtual time at which that thread began to spin, since the director started.
+    pub since_ns: u64,
 }
 
 /// The rules of a power failure.
@@ -113,7 +130,9 @@ pub struct Report {
     pub logs: Vec<(String, String)>,
     /// The program whose link in [`LINKS`](crate::LINKS) has ended the run.
     pub linked: Option<String>,
-    /// The reasons why the seed can give another run on another machine, one line each.
+    /// The loop that has ended the run, if another attempt can preempt it.
+    pub found_loop: Option<Loop>,
+    /// What a user should know about the run, such as why the seed can give another one elsewhere.
     pub caveats: Vec<String>,
     /// What programs did that the supervisor does not model, one line each.
     pub unmodelled: Vec<String>,

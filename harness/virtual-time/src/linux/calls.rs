@@ -9,6 +9,7 @@ mod arguments;
 mod children;
 mod datagrams;
 mod declare;
+mod fifo;
 mod files;
 mod futex;
 mod interfaces;
@@ -44,6 +45,7 @@ use wrack_history::duration::{MICROSECOND, MILLISECOND};
 use wrack_tracee::{ASK, Registers, Resume, Status, Tid};
 
 pub use arguments::{Fd, Signal};
+pub use fifo::Opening;
 pub use futex::Futexes;
 pub use open::note_program;
 pub use signals::bit;
@@ -177,6 +179,13 @@ impl Caller<'_> {
 
     pub fn wait(&mut self) -> &mut Wait {
         &mut self.thread().wait
+    }
+
+    /// The living thread that the caller means by an id, which is 0 for itself.
+    fn find_thread(&mut self, id: i32) -> Option<Tid> {
+        let threads = &mut self.machine.threads;
+        let tid = if id == 0 { Some(self.tid) } else { threads.known_to(self.tid, id) };
+        tid.filter(|tid| threads[*tid].state != State::Ended)
     }
 
     fn is_wrack(&self) -> bool {

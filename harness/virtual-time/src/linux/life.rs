@@ -12,6 +12,7 @@ use super::calls::{Caller, note_program, with_arguments};
 use super::host::Clock;
 use super::machine::Machine;
 use super::memory::Pointer;
+use super::spin::Spin;
 use super::thread::{State, Thread};
 use super::watchdog::Watchdog;
 
@@ -211,6 +212,7 @@ impl Machine {
         let thread = &mut self.threads[pid];
         thread.is_wrack &= path == Path::new(WRACK);
         (thread.program, thread.cleared) = (self.record.intern(name.into_owned()), 0);
+        thread.spin = Spin::default();
         start.value(libc::AT_RANDOM).put(&self.hosts.noise(thread, 16))?;
         if !thread.is_wrack {
             let executable = fs::read_link(format!("/proc/{}/exe", pid.0)).ok();

@@ -18,6 +18,7 @@ use super::net::{Net, SOCKETS};
 use super::processor::Processor;
 use super::record::Record;
 use super::scheduler::{self, Next, Scheduler};
+use super::spin::Known;
 use super::strace::Strace;
 use super::thread::{NEVER, State, Thread, Threads};
 use super::traps::Traps;
@@ -45,6 +46,7 @@ pub struct Machine {
     pub futexes: Futexes,
     pub timers: Timers,
     pub traps: Traps,
+    pub loops: Vec<Known>,
     pub record: Record,
     pub strace: Strace,
 }
@@ -65,6 +67,7 @@ impl Machine {
             futexes: Futexes::default(),
             timers: Timers::default(),
             traps: Traps::default(),
+            loops: setup.loops.iter().map(Known::new).collect(),
             record: Record::default(),
             strace: Strace::of(&setup.straced),
             threads: Threads::new(wrack_tracee::spawn(director, &calls::filter())?, readiness),
@@ -236,7 +239,7 @@ impl Machine {
     fn charge_for_call(&mut self, tid: Tid) -> io::Result<Call> {
         self.now += CALL_NS;
         self.threads.charge(tid, CALL_NS);
-        self.threads[tid].spin.note_call();
+        self.end_spin(tid);
         let thread = &self.threads[tid];
         self.record.note_call(thread, self.now, self.net.digest(thread.host))
     }

@@ -9,7 +9,7 @@ use wrack_history::duration::SECOND;
 
 use super::calls::name_of;
 use super::thread::Thread;
-use crate::{Call, Input, LINKS, PowerFailure, Report, Stall};
+use crate::{Call, Input, LINKS, Loop, PowerFailure, Report, Stall};
 
 /// A run is given up if programs make this many system calls in each of several virtual seconds,
 /// or Wrack itself at one instant.
@@ -77,6 +77,10 @@ impl Record {
         let Ok(name) = path.strip_prefix(LINKS) else { return Ok(()) };
         self.report.linked = Some(name.display().to_string());
         Err(io::Error::other(format!("{} must be started by its own path", name.display())))
+    }
+
+    pub fn note_loop(&mut self, found: Loop) {
+        self.report.found_loop = Some(found);
     }
 
     pub fn note_stall(&mut self, stall: Stall) {

@@ -3,19 +3,23 @@
 //! A thread that does not reach a system call is interrupted, and [followed](cycle) step by step.
 //! When that happens differs from run to run, so it leaves no trace unless the thread is in a
 //! cycle. It would then stay there for ever, so every run finds that cycle. The seed picks a point
-//! of it, and there the thread rests while others run.
+//! of it, and there the thread rests while others run. A loop without a cycle takes a second
+//! attempt at the run ([`loops`]).
 
 mod cycle;
+mod loops;
 mod symbols;
 
 use std::{fs, io};
 
 use wrack_history::duration::{MICROSECOND, MILLISECOND, SECOND};
-use wrack_tracee::{Registers, Resume, Status, Tid};
+use wrack_tracee::{BREAKPOINTS, Registers, Resume, Status, Tid};
 
 use super::machine::Machine;
 use super::watchdog::{SPINS_AFTER, Watchdog};
 use cycle::{Found, Stepper};
+use loops::Breakpoint;
+pub use loops::Known;
 
 /// The most instructions that one look follows, which is the longest cycle that is found.
 const STEPS_MAX: usize = 20_000;
@@ -47,24 +51,32 @@ pub struct Spin {
     is_in_cycle: bool,
     /// Its system calls since it last waited.
     busy_calls: u64,
+    /// One for each known loop.
+    breakpoints: [Breakpoint; BREAKPOINTS],
 }
 
 impl Spin {
-    pub fn note_call(&mut self) {
-        *self = Self { period: self.period, busy_calls: self.busy_calls + 1, ..Self::default() };
-    }
-
     pub fn note_wait(&mut self) {
         self.busy_calls = 0;
     }
 }
 
 impl Machine {
+    /// A thread has got to a system call.
+    pub(super) fn end_spin(&mut self, tid: Tid) {
+        self.note_call_in_loops(tid);
+        let spin = &mut self.threads[tid].spin;
+        (spin.rested_ns, spin.emulated, spin.is_in_cycle) = (0, 0, false);
+        spin.busy_calls += 1;
+        spin.breakpoints.iter_mut().for_each(|breakpoint| breakpoint.rounds = 0);
+    }
+
     /// Lets a thread of a program run to its next stop. If it spins, it stops with `SIGSTOP` and
     /// has a stall.
     ///
     /// Errors: it does neither.
     pub(super) fn run_or_preempt(&mut self, tid: Tid, mut signal: i32) -> io::Result<Status> {
+        self.set_breakpoints(tid)?;
         let mut watchdog = Watchdog::interrupting();
         // After a rest, it is probably still in its cycle.
         let mut looks = std::mem::take(&mut self.threads[tid].spin.is_in_cycle);
@@ -74,6 +86,10 @@ impl Machine {
             }
             let how = Resume::With(std::mem::take(&mut signal));
             match self.run_to_stop(tid, how, &mut watchdog)? {
+                Status::Signal(libc::SIGTRAP) => match self.count_round(tid)? {
+                    Some(status) => return Ok(status),
+                    None => looks = false,
+                },
                 status if !watchdog.has_interrupted => return Ok(status),
                 Status::Signal(libc::SIGSTOP) => (looks, watchdog.has_interrupted) = (true, false),
                 // The pending signal would disturb the call, so the thread takes that first.
@@ -106,15 +122,10 @@ impl Machine {
                 self.let_spinner_rest(tid, REST_NS_MAX.max(period as u64 * REST_NS_PER_STEP));
                 Ok(stop.or(Some(Status::Signal(libc::SIGSTOP))))
             }
-            Found::Nothing { .. } if computed_ns < SPINS_AFTER * SECOND => Ok(None),
-            Found::Nothing { outermost } => {
+            Found::Nothing if computed_ns < SPINS_AFTER * SECOND => Ok(None),
+            Found::Nothing => {
                 drop(stepper);
-                Err(io::Error::other(format!(
-                    "{} spins in {}: it has computed for {SPINS_AFTER} s without a system call, \
-                     and never returns to the same state, at which it could be preempted",
-                    self.name_thread(tid),
-                    symbols::describe(tid, outermost),
-                )))
+                self.find_loop(tid).map(Some)
             }
         }
     }

@@ -10,7 +10,7 @@ use rustix::process::{Pid, PidfdFlags, pidfd_open};
 use syscalls::Sysno;
 use wrack_tracee::{NO_REGISTERS, Registers, Tid};
 
-use super::calls::Fd;
+use super::calls::{Fd, Opening};
 use super::disk::Sync;
 use super::host::{OUTSIDE, Time};
 use super::spin::Spin;
@@ -66,8 +66,8 @@ pub struct Thread {
     pub lender: Option<Tid>,
     /// The host to which its last system call has sent something, if a trap needs that.
     pub has_sent_to: Option<usize>,
-    /// Whether its last system call was a write that synced.
-    pub has_synced: bool,
+    /// The file of `/proc` that it has opened last, and the true time of that.
+    pub stand_in: Option<(Fd, u64)>,
 }
 
 /// The virtual processor time of a thread. A first thread also has that of its process.
@@ -92,6 +92,8 @@ pub struct Wait {
     pub is_for_child: bool,
     /// The number of bytes that it has written.
     pub written: usize,
+    /// The named pipe that it opens.
+    pub opening: Option<Opening>,
     /// What becomes of its sync.
     pub sync: Option<Sync>,
     /// Whether it has passed its failpoint.
@@ -124,7 +126,7 @@ impl Thread {
             cleared: 0,
             lender: None,
             has_sent_to: None,
-            has_synced: false,
+            stand_in: None,
         }
     }
 

@@ -3,7 +3,7 @@
 
 use std::net::IpAddr;
 
-use wrack_history::fault::failpoints::{SENDING, SENT, SYNCED};
+use wrack_history::fault::failpoints::{SENDING, SENT};
 use wrack_sim::NodeId;
 use wrack_sim::chance::{Purpose, Stream};
 use wrack_sim::network::FaultHandle;
@@ -82,12 +82,9 @@ impl Machine {
         is_trapped
     }
 
-    /// The thread is at its next call, so the kernel has done what the last one sent or synced.
+    /// The thread is at its next call, so the kernel has done what the last one sent.
     pub fn try_trap_after_call(&mut self, tid: Tid) -> bool {
-        let thread = &mut self.threads[tid];
-        match (thread.has_sent_to.take(), std::mem::take(&mut thread.has_synced)) {
-            (Some(to), _) => self.reach(tid, &format!("{SENT}{}", self.net.kind_of(to))),
-            (None, has_synced) => has_synced && self.reach(tid, SYNCED),
-        }
+        let to = self.threads[tid].has_sent_to.take();
+        to.is_some_and(|to| self.reach(tid, &format!("{SENT}{}", self.net.kind_of(to))))
     }
 }

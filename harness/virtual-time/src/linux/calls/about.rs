@@ -4,9 +4,12 @@
 use std::mem::offset_of;
 
 use libc::sysinfo;
+use rustix::io::Errno;
+use syscalls::Sysno;
 use wrack_history::duration::SECOND;
 
 use super::table::Describe;
+use super::time::SLEEP_NS_MIN;
 use super::{Caller, DONE, Outcome, Step};
 use crate::linux::host::Clock;
 
@@ -37,7 +40,24 @@ pub fn core(_: &mut Caller<'_>, call: Describe) -> Outcome {
     call.answer.put_int(0).and(call.node.put_int(0)).and(DONE)
 }
 
-pub fn affinity(_: &mut Caller<'_>, call: Describe) -> Outcome {
+pub fn affinity(caller: &mut Caller<'_>, call: Describe) -> Outcome {
+    caller.find_thread(call.who).ok_or(Errno::SRCH)?;
     let first_core = 1_u64.to_ne_bytes();
-    call.answer.put(&first_core).map(|()| Step::Return(first_core.len() as i64))
+    // A description may pin a program to any core of the user's machine.
+    let is_any_chosen = || {
+        let mask = call.answer.bytes(size_of::<libc::cpu_set_t>().min(call.length as usize));
+        mask.map(|mask| mask.iter().any(|cores| *cores != 0))
+    };
+    match call.number {
+        Sysno::sched_setaffinity if is_any_chosen()? => DONE,
+        Sysno::sched_getaffinity if call.length >= first_core.len() as u64 => {
+            call.answer.put(&first_core).map(|()| Step::Return(first_core.len() as i64))
+        }
+        _ => Err(Errno::INVAL),
+    }
+}
+
+pub fn time_slice(caller: &mut Caller<'_>, call: Describe) -> Outcome {
+    caller.find_thread(call.who).ok_or(Errno::SRCH)?;
+    call.answer.put_span(SLEEP_NS_MIN, 1).and(DONE)
 }

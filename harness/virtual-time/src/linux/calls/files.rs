@@ -93,7 +93,7 @@ pub fn edit_file(
     Ok(result)
 }
 
-/// `sendfile` and `splice`, once they need not wait.
+/// `copy_file_range`; `sendfile` and `splice`, once they need not wait.
 pub fn splice(caller: &mut Caller<'_>, call: Splice) -> Outcome {
     let file = caller.file(call.to)?;
     let stat = fstat(&file)?;

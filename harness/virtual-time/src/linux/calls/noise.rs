@@ -1,23 +1,26 @@
 //! The less usual ways to read `/dev/random` and `/dev/urandom`.
 
-use rustix::fs::{FileType, major, minor};
-use rustix::io::{Errno, Result};
+use rustix::fs::{FileType, Stat, fstat, major, minor};
+use rustix::io::Errno;
 use syscalls::Sysno;
 
-use super::arguments::Fd;
 use super::stat::kind;
 use super::table::{ReadAt, Splice};
-use super::{Caller, Outcome, Step, transfer};
+use super::{Caller, Outcome, Step, proc, transfer};
 use crate::linux::memory::Buffers;
 
-fn is_random(caller: &Caller<'_>, fd: Fd) -> Result<bool> {
-    let stat = caller.stat(fd)?;
+pub fn is_random(stat: &Stat) -> bool {
     let device = (major(stat.st_rdev), minor(stat.st_rdev));
-    Ok(kind(&stat) == FileType::CharacterDevice && matches!(device, (1, 8 | 9)))
+    kind(stat) == FileType::CharacterDevice && matches!(device, (1, 8 | 9))
 }
 
 pub fn read_at(caller: &mut Caller<'_>, call: ReadAt) -> Outcome {
-    if !is_random(caller, call.fd)? {
+    let file = caller.file(call.fd)?;
+    let stat = fstat(&file)?;
+    if kind(&stat) == FileType::RegularFile && call.offset == 0 {
+        proc::renew(caller, call.fd, &file, &stat)?;
+    }
+    if !is_random(&stat) {
         return Ok(Step::Kernel);
     }
     let buffers = match call.number {
@@ -30,5 +33,9 @@ pub fn read_at(caller: &mut Caller<'_>, call: ReadAt) -> Outcome {
 
 /// These devices cannot be spliced, as in Linux 5.10. Programs then read them.
 pub fn splice(caller: &mut Caller<'_>, call: Splice) -> Outcome {
-    if is_random(caller, call.from)? { Err(Errno::INVAL) } else { transfer::splice(caller, call) }
+    if is_random(&caller.stat(call.from)?) {
+        Err(Errno::INVAL)
+    } else {
+        transfer::splice(caller, call)
+    }
 }

@@ -11,7 +11,7 @@ use super::arguments::Fd;
 use super::names::{create_or_empty, reached};
 use super::stat::kind;
 use super::table::Open;
-use super::{Caller, Outcome, Step, proc};
+use super::{Caller, Outcome, Step, fifo, proc};
 use crate::{FOLDER, HERE, Input, WORKING};
 
 /// Files below these folders are no inputs of a run, unless they are programs.
@@ -30,8 +30,15 @@ pub fn open(caller: &mut Caller<'_>, call: Open) -> Outcome {
     }
     let changing = libc::O_CREAT | libc::O_TRUNC;
     let flags = if call.number == Sysno::creat { changing } else { call.flags.0 };
+    let is_own = path.starts_with(FOLDER) || !INSTALLED.iter().any(|top| path.starts_with(top));
+    let can_be_pipe = is_own && flags & libc::O_PATH == 0 && call.number != Sysno::creat;
+    if let Some(place) = can_be_pipe.then(|| reached(caller.tid, call.folder, &path))
+        && (caller.wait().opening.is_some() || fifo::is_named_pipe(&place))
+    {
+        return fifo::open(caller, call, &place);
+    }
     if flags & changing == 0 {
-        if path.starts_with(FOLDER) || !INSTALLED.iter().any(|folder| path.starts_with(folder)) {
+        if is_own {
             note_input(caller, call.folder, &path, false);
         }
         return Ok(Step::Kernel);

@@ -1,5 +1,7 @@
 //! Waits for several descriptors. Sources: epoll_wait(2), poll(2), select(2).
 
+use std::fs;
+
 use rustix::event::PollFlags;
 use rustix::io::{Errno, Result};
 use wrack_history::duration::MILLISECOND;
@@ -55,6 +57,27 @@ pub fn epoll(caller: &mut Caller<'_>, call: Epoll) -> Outcome {
     }
     caller.watch(file, PollFlags::IN);
     Ok(Step::Wait)
+}
+
+/// What an `epoll` of a process wants to know about a descriptor.
+pub struct Interest {
+    pub epoll: u64,
+    pub events: u32,
+    pub data: u64,
+}
+
+/// Source: the lines `tfd: 5 events: 19 data: 7f00 …` in proc_pid_fdinfo(5).
+pub fn interests_in(caller: &Caller<'_>, fd: Fd) -> Vec<Interest> {
+    let interest = |entry: fs::DirEntry| {
+        let text = fs::read_to_string(entry.path()).ok()?;
+        let mut lines = text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
+        let words = lines.find(|words| words.starts_with(&["tfd:", &fd.0.to_string()]))?;
+        let hex = |at: usize| u64::from_str_radix(words.get(at)?, 16).ok();
+        let epoll = entry.file_name().to_str()?.parse().ok()?;
+        Some(Interest { epoll, events: hex(3)? as u32, data: hex(5)? })
+    };
+    let entries = fs::read_dir(format!("/proc/{}/fdinfo", caller.tid.0));
+    entries.into_iter().flatten().flatten().filter_map(interest).collect()
 }
 
 impl Poll {

@@ -13,6 +13,7 @@ use std::path::{Component, Path, PathBuf};
 
 use rustix::fs::{SeekFrom, Stat, seek, stat};
 use rustix::io::{Errno, Result};
+use wrack_history::duration::MICROSECOND;
 
 use super::arguments::{self, Fd};
 use super::names::reached;
@@ -24,6 +25,10 @@ use crate::SHARED;
 const SEPARATOR: &str = "%";
 /// The most symbolic links that are followed to find out whether a path leads here.
 const LINKS_MAX: usize = 4;
+/// No such link is expected below these folders, from which most files are opened.
+const LIBRARIES: [&str; 2] = ["/usr", "/lib"];
+/// The text that a thread has got at its `open` serves for a read within this time.
+const FRESH_NS: u64 = 3 * MICROSECOND;
 
 /// The text of a stand-in; `None` if the kernel's own file will do.
 type Text = Result<Option<String>>;
@@ -40,12 +45,19 @@ pub fn open(caller: &mut Caller<'_>, call: Open, path: &Path) -> Result<Option<S
     let path = arguments::Path(caller.lend(format!("{stand_in}\0").as_bytes()));
     let result = caller.execute(Open { path, ..call });
     fs::remove_file(stand_in).map_err(errno)?;
-    result.map(|result| Some(Step::Return(result)))
+    let fd = result?;
+    caller.thread().stand_in = Some((Fd(fd as i32), caller.machine.now));
+    Ok(Some(Step::Return(fd)))
 }
 
 /// Before a read of a regular file: renews its text if it is a stand-in, and is read from its start.
-pub fn renew(caller: &mut Caller<'_>, file: &OwnedFd, stat: &Stat) -> Result<()> {
-    if stat.st_nlink > 0 || seek(file, SeekFrom::Current(0)) != Ok(0) {
+pub fn renew(caller: &mut Caller<'_>, fd: Fd, file: &OwnedFd, stat: &Stat) -> Result<()> {
+    let now = caller.machine.now;
+    let is_fresh = |(opened, ns): (Fd, u64)| opened == fd && now - ns <= FRESH_NS;
+    if stat.st_nlink > 0
+        || caller.thread().stand_in.take().is_some_and(is_fresh)
+        || seek(file, SeekFrom::Current(0)) != Ok(0)
+    {
         return Ok(());
     }
     let link = format!("/proc/self/fd/{}", file.as_raw_fd());
@@ -94,7 +106,8 @@ fn locate(caller: &mut Caller<'_>, folder: Fd, path: &Path, follows: bool) -> Op
         true => path.to_owned(),
         false => fs::read_link(plain(&reached(caller.tid, folder, Path::new("")))).ok()?.join(path),
     });
-    let mut links_left = if follows { LINKS_MAX } else { 0 };
+    let is_library = LIBRARIES.iter().any(|folder| path.starts_with(folder));
+    let mut links_left = if follows && !is_library { LINKS_MAX } else { 0 };
     while !path.starts_with("/proc") && !path.starts_with("/sys") {
         links_left = links_left.checked_sub(1)?;
         let target = fs::read_link(reached(caller.tid, folder, &path)).ok()?;

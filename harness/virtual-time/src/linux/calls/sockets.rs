@@ -13,6 +13,7 @@ use syscalls::Sysno;
 
 use super::addresses::{address_bytes, family_at, put_address, read_address_for};
 use super::arguments::{Family, Fd};
+use super::poll::{Interest, interests_in};
 use super::table::{CreateSocket, GetAddress, SetAddress};
 use super::transfer::{await_file, blocks};
 use super::{Caller, DONE, Outcome, Step, interfaces};
@@ -22,7 +23,7 @@ use crate::linux::net::{Handle, Kind, State};
 /// The bits of a kind of socket that are no flags.
 const KIND_MASK: i32 = 0xf;
 /// The result with which the kernel repeats a call after a signal, if its handler wants that.
-const RESTART: i64 = -512;
+pub const RESTART: i64 = -512;
 
 /// The socket behind a descriptor; `None` if it is not of the network.
 pub fn find(caller: &mut Caller<'_>, fd: Fd) -> Result<Option<Handle>> {
@@ -58,10 +59,14 @@ impl Caller<'_> {
 pub fn await_socket(caller: &mut Caller<'_>, file: OwnedFd, events: PollFlags) -> Outcome {
     match await_file(caller, file, events)? {
         Step::Kernel if caller.wait().until.flatten().is_some() => Err(Errno::INTR),
-        // The kernel repeats only a call that it has not skipped.
-        Step::Kernel => caller.execute_raw(Sysno::getpid, &[]).and(Ok(Step::Return(RESTART))),
+        Step::Kernel => restart(caller),
         step => Ok(step),
     }
+}
+
+/// Lets a signal interrupt the call. The kernel repeats only a call that it has not skipped.
+pub fn restart(caller: &mut Caller<'_>) -> Outcome {
+    caller.execute_raw(Sysno::getpid, &[]).and(Ok(Step::Return(RESTART)))
 }
 
 pub fn create(caller: &mut Caller<'_>, call: CreateSocket) -> Outcome {
@@ -103,9 +108,15 @@ fn renew_if_spent(caller: &mut Caller<'_>, fd: Fd, old: Handle) -> Result<Handle
     let flags = caller.execute_or_fail(Sysno::fcntl, &[fd.0 as u64, libc::F_GETFD as u64])?;
     let flags = if flags == 0 { 0 } else { libc::O_CLOEXEC as u64 };
     let kind = [libc::AF_UNIX as u64, libc::SOCK_STREAM as u64, 0];
-    let new = caller.execute_or_fail(Sysno::socket, &kind)?;
+    let (new, interests) =
+        (caller.execute_or_fail(Sysno::socket, &kind)?, interests_in(caller, fd));
     caller.execute_or_fail(Sysno::dup3, &[new, fd.0 as u64, flags])?;
     caller.execute_or_fail(Sysno::close, &[new])?;
+    for Interest { epoll, events, data } in interests {
+        let event = caller.lend(&[&events.to_ne_bytes()[..], &data.to_ne_bytes()].concat());
+        let add = [epoll, libc::EPOLL_CTL_ADD as u64, fd.0 as u64, event.address];
+        caller.execute_or_fail(Sysno::epoll_ctl, &add)?;
+    }
     let handle = Handle { id: old.id, file: caller.file(fd)? };
     fcntl_setfl(&handle.file, fcntl_getfl(&old.file)?)?;
     copy_timeouts(&old.file, &handle.file)?;

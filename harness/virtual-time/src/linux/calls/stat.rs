@@ -93,6 +93,12 @@ impl FileStatus {
         (*self.devices.entry(device).or_insert(next), self.inode((device, inode)))
     }
 
+    /// The same, where all files of the machine have one device: the number of mounts that show
+    /// them differs between users.
+    pub fn numbers(&mut self, id: FileId, is_new: bool) -> FileId {
+        if is_new { self.shown(id.0, id.1) } else { (makedev(0, 999), self.inode(id)) }
+    }
+
     fn inode(&mut self, id: FileId) -> u64 {
         let next = 2 + self.inodes.len() as u64;
         *self.inodes.entry(id).or_insert(next)
@@ -158,9 +164,7 @@ fn disguise(caller: &mut Caller<'_>, call: GetStatus) -> Outcome {
     put(accessed, &times.accessed);
     put(modified, &times.modified);
     put(changed, &times.changed);
-    // The number of mounts that show the machine's files differs between users.
-    let (device, inode) =
-        if is_new { files.shown(id.0, id.1) } else { (makedev(0, 999), files.inode(id)) };
+    let (device, inode) = files.numbers(id, is_new);
     let halves = u64::from(major(device)) | u64::from(minor(device)) << 32;
     put(layout.device, &[if is_extended { halves } else { device }]);
     put(layout.inode, &[inode]);

@@ -63,6 +63,7 @@ declare::table! {
         Splice(from: Fd, from_offset: Pointer, to: Fd, to_offset: Pointer, count: u64, flags: u32) {
             sendfile(to, from, from_offset, count) => noise::splice;
             splice(from, from_offset, to, to_offset, count, flags) => noise::splice;
+            copy_file_range(from, from_offset, to, to_offset, count, flags) => files::splice;
         }
         ReadAt(fd: Fd, data: Pointer, count: u64, offset: u64) {
             pread64(fd, data, count, offset) => noise::read_at;
@@ -256,7 +257,8 @@ declare::table! {
             sysinfo(answer) => about::memory_and_load;
             getcpu(answer, node) => about::core;
             sched_getaffinity(who, length, answer) => about::affinity;
-            sched_setaffinity(who) => about::succeed;
+            sched_setaffinity(who, length, answer) => about::affinity;
+            sched_rr_get_interval(who, answer) => about::time_slice;
             // The groups of the user are none of the host.
             getgroups(length) => about::succeed;
         }
@@ -288,7 +290,7 @@ declare::table! {
     }
 
     absent {
-        rseq io_uring_setup io_setup epoll_pwait2 openat2 preadv2 pwritev2 copy_file_range
+        rseq io_uring_setup io_setup epoll_pwait2 openat2 preadv2 pwritev2
         futex_waitv perf_event_open bpf userfaultfd seccomp landlock_create_ruleset pkey_alloc
         keyctl name_to_handle_at cachestat map_shadow_stack mseal adjtimex clock_adjtime move_pages
         process_madvise statmount listmount

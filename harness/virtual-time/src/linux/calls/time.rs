@@ -11,7 +11,7 @@ use crate::linux::host::Clock;
 
 /// The shortest sleep of a program, as with a kernel that ticks 250 times a second. The runtime of
 /// Go looks after its threads every 20 µs, which would be half of all system calls.
-const SLEEP_NS_MIN: u64 = 4 * MILLISECOND;
+pub const SLEEP_NS_MIN: u64 = 4 * MILLISECOND;
 /// How long a thread waits that gives way to others.
 const YIELD_NS: u64 = 10 * MICROSECOND;
 

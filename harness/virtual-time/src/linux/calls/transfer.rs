@@ -5,7 +5,7 @@ use std::os::fd::OwnedFd;
 
 use libc::{mmsghdr, msghdr};
 use rustix::event::PollFlags;
-use rustix::fs::{FileType, OFlags, fcntl_getfl, fstat, major, minor};
+use rustix::fs::{FileType, OFlags, Stat, fcntl_getfl, fstat};
 use rustix::io::{Errno, Result, ioctl_fionread};
 use rustix::net::sockopt::{self, Timeout};
 use rustix::net::{RecvFlags, SendFlags, SocketType};
@@ -16,7 +16,9 @@ use super::arguments::MessageFlags;
 use super::sockets::find;
 use super::stat::kind;
 use super::table::{Splice, Transfer};
-use super::{Caller, DONE, Outcome, Step, datagrams, files, interfaces, is_ready, proc, streams};
+use super::{
+    Caller, DONE, Outcome, Step, datagrams, files, interfaces, is_ready, noise, proc, streams,
+};
 use crate::linux::memory::{Buffers, Pointer};
 use crate::linux::net::Handle;
 
@@ -51,6 +53,18 @@ impl Transfer {
 
     pub fn blocks(&self, file: &OwnedFd) -> bool {
         !self.has(libc::MSG_DONTWAIT) && blocks(file)
+    }
+
+    /// The same for a file of the kernel, which answers at once if the call is wrong for a pipe or
+    /// has nothing to do there. `other_end` is how the end is opened that cannot make the call.
+    fn blocks_in(&self, file: &OwnedFd, stat: &Stat, other_end: OFlags) -> Result<bool> {
+        let is_plain =
+            matches!(self.number, Sysno::read | Sysno::readv | Sysno::write | Sysno::writev);
+        Ok(self.blocks(file)
+            && (kind(stat) != FileType::Fifo
+                || is_plain
+                    && fcntl_getfl(file)? & OFlags::ACCMODE != other_end
+                    && self.message()?.buffers.length() > 0))
     }
 
     /// Its only message, or its first one.
@@ -115,10 +129,11 @@ pub fn await_file(caller: &mut Caller<'_>, file: OwnedFd, events: PollFlags) -> 
 pub fn receive(caller: &mut Caller<'_>, call: Transfer) -> Outcome {
     let file = caller.file(call.fd)?;
     let stat = fstat(&file)?;
-    let is_random = matches!((major(stat.st_rdev), minor(stat.st_rdev)), (1, 8 | 9));
     match kind(&stat) {
-        FileType::CharacterDevice if is_random => return receive_noise(caller, call),
-        FileType::RegularFile => return proc::renew(caller, &file, &stat).and(Ok(Step::Kernel)),
+        _ if noise::is_random(&stat) => return receive_noise(caller, call),
+        FileType::RegularFile => {
+            return proc::renew(caller, call.fd, &file, &stat).and(Ok(Step::Kernel));
+        }
         FileType::Directory | FileType::CharacterDevice => return Ok(Step::Kernel),
         FileType::Unknown if caller.process().signal_files.iter().any(|(fd, _)| *fd == call.fd) => {
             let is_done =
@@ -133,7 +148,10 @@ pub fn receive(caller: &mut Caller<'_>, call: Transfer) -> Outcome {
         let receive = if is_datagram { datagrams::receive } else { streams::receive };
         return receive(caller, call.without_offset()?, Handle { id, file });
     }
-    if call.blocks(&file) { receive_blocking(caller, call, file) } else { Ok(Step::Kernel) }
+    if !call.blocks_in(&file, &stat, OFlags::WRONLY)? {
+        return Ok(Step::Kernel);
+    }
+    receive_blocking(caller, call, file)
 }
 
 fn receive_noise(caller: &mut Caller<'_>, call: Transfer) -> Outcome {
@@ -203,7 +221,7 @@ pub fn send(caller: &mut Caller<'_>, call: Transfer) -> Outcome {
     if kind(&stat) == FileType::Socket && caller.net().diagnosing.contains(&stat.st_ino) {
         return interfaces::refuse_diagnosis(call, &file);
     }
-    if !call.blocks(&file) {
+    if !call.blocks_in(&file, &stat, OFlags::RDONLY)? {
         return Ok(Step::Kernel);
     }
     let (message, is_pipe) = (call.message()?, kind(&stat) == FileType::Fifo);

@@ -12,7 +12,7 @@ use super::table::Describe;
 use super::{Caller, DONE, Outcome, Step};
 use crate::linux::host::Clock;
 use crate::linux::memory::Pointer;
-use crate::linux::thread::{State, Threads};
+use crate::linux::thread::Threads;
 
 /// The unit of `times`, and of times in `/proc`.
 pub const TICK_NS: u64 = 10 * MILLISECOND;
@@ -38,9 +38,7 @@ impl Meter {
             0..=libc::CLOCK_TAI => return Ok(None),
             _ => return Err(Errno::INVAL),
         };
-        let threads = &mut caller.machine.threads;
-        let tid = if id == 0 { Some(caller.tid) } else { threads.known_to(caller.tid, id) };
-        let tid = tid.filter(|tid| threads[*tid].state != State::Ended).ok_or(Errno::INVAL)?;
+        let (tid, threads) = (caller.find_thread(id).ok_or(Errno::INVAL)?, &caller.machine.threads);
         Ok(Some(if is_of_thread { Self::Thread(tid) } else { Self::Process(threads[tid].pid) }))
     }
 

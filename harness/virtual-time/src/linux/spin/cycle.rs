@@ -57,10 +57,15 @@ pub enum Found {
         /// How far the thread is from a point that does not depend on where the steps began.
         steps_to_start: usize,
     },
-    Nothing {
-        /// An instruction that was executed with the shortest stack.
-        outermost: u64,
-    },
+    Nothing,
+}
+
+/// An instruction that a thread has executed.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub struct Point {
+    /// The stack pointer, which is greater in an outer function.
+    pub stack: u64,
+    pub address: u64,
 }
 
 /// A thread that is being followed.
@@ -89,7 +94,6 @@ impl<'a> Stepper<'a> {
 
     pub fn find_cycle(&mut self, steps: usize) -> io::Result<Found> {
         let (vectors, mut moments) = (self.tid.vector_registers()?, vec![self.moment()]);
-        let mut outermost = (self.registers.rsp, self.registers.rip);
         while moments.len() <= steps && self.can_step() {
             self.note_stores();
             if let Some(status) = self.step()? {
@@ -103,14 +107,28 @@ impl<'a> Stepper<'a> {
                 return Ok(Found::Cycle { period: moments.len(), steps_to_start });
             }
             moments.push(self.moment());
-            outermost = outermost.max((self.registers.rsp, self.registers.rip));
         }
-        Ok(Found::Nothing { outermost: outermost.1 })
+        Ok(Found::Nothing)
     }
 
     /// Returns the stop that has kept the thread from making all of the steps.
     pub fn advance(&mut self, steps: usize) -> io::Result<Option<Status>> {
         (0..steps).find_map(|_| self.step().transpose()).transpose()
+    }
+
+    /// The same, where it stays before an instruction that must not be stepped.
+    pub fn leave_breakpoint(&mut self, steps: usize) -> io::Result<Option<Status>> {
+        let step = |done| (done == 0 || self.can_step()).then(|| self.step().transpose());
+        (0..steps).map_while(step).flatten().next().transpose()
+    }
+
+    /// The same as [`Self::advance`], and adds the instructions to a path.
+    pub fn follow(&mut self, steps: usize, path: &mut Vec<Point>) -> io::Result<Option<Status>> {
+        let step = |_| {
+            path.push(Point { stack: self.registers.rsp, address: self.registers.rip });
+            self.step().transpose()
+        };
+        (0..steps).find_map(step).transpose()
     }
 
     fn moment(&self) -> Moment {
@@ -131,10 +149,11 @@ impl<'a> Stepper<'a> {
 
     /// Whether the next instruction does the same in a step, and all that it does is known.
     fn can_step(&mut self) -> bool {
-        let Registers { rax, orig_rax, .. } = self.registers;
+        let Registers { rax, orig_rax, rip, .. } = self.registers;
         let (instruction, is_after_call) = (self.instruction(), orig_rax.cast_signed() >= 0);
         match instruction.mnemonic() {
             _ if is_after_call && RESTARTS.contains(&rax.cast_signed()) => false,
+            _ if !self.machine.loops_at(self.tid, rip).is_empty() => false,
             Mnemonic::Syscall => POLLS.iter().any(|call| *call as u64 == rax),
             Mnemonic::INVALID | Mnemonic::Int | Mnemonic::Int1 | Mnemonic::Int3 => false,
             Mnemonic::Pushf | Mnemonic::Pushfq | Mnemonic::Popf | Mnemonic::Popfq => false,

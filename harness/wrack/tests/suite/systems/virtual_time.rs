@@ -7,13 +7,12 @@ mod surroundings;
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use tempfile::TempDir;
 
 use super::needs::{Need, lacks};
 use super::{block, program, run};
-use crate::program::{Ran, ran, root};
+use crate::program::{Ran, root};
 
 /// One member whose command is the argument, with the requests of the stores in `harness/benchmarks/virtual`.
 fn store(command: &str) -> String {

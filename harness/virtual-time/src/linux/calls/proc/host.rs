@@ -94,7 +94,8 @@ fn mounted(caller: &mut Caller<'_>) -> Vec<Mount> {
     let data = folders.rev().find(|folder| Path::new(folder).starts_with(&outputs));
     let mount = |(folder, kind): (&str, &'static str)| {
         let stat = stat(reached(caller.tid, Fd::default(), Path::new(folder))).ok()?;
-        let (device, _) = caller.machine.file_status.shown(stat.st_dev, stat.st_ino);
+        let files = &mut caller.machine.file_status;
+        let (device, _) = files.numbers((stat.st_dev, stat.st_ino), files.is_of_this_run(&stat));
         Some(Mount { folder: folder.into(), kind, device })
     };
     MOUNTS.into_iter().chain(data.map(|folder| (folder, "tmpfs"))).filter_map(mount).collect()

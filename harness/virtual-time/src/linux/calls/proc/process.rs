@@ -1,6 +1,8 @@
 //! The files of `/proc` that describe a process or a thread. They are the kernel's, with virtual
 //! states and times, and without counters of the real machine.
 
+use std::fmt::{Display, Write};
+
 use rustix::io::Errno;
 use wrack_tracee::Tid;
 
@@ -96,20 +98,23 @@ fn stat(caller: &Caller<'_>, subject: &Subject, real: &str) -> Option<String> {
     let size: u64 = rest.split(' ').nth(20)?.parse().ok()?;
     let size = if thread.is_wrack { RESIDENT_KIB << 10 } else { size };
     // The numbers are those of proc_pid_stat(5).
-    let field = |(number, real): (u32, &str)| match number {
-        3 => state(thread)[..1].to_owned(),
-        4..=8 | 18..=20 | 25 | 32..=34 | 38 | 40 | 41 => real.to_owned(),
-        14 => (used_ns / TICK_NS).to_string(),
-        16 => (process.children_ns / TICK_NS).to_string(),
-        22 => (own.started_ns / TICK_NS).to_string(),
-        23 => size.to_string(),
-        24 => ((size >> 10).min(RESIDENT_KIB) / PAGE_KIB).to_string(),
-        26..=28 | 45..=51 if !thread.is_wrack => real.to_owned(),
-        52 if thread.state == State::Ended => real.to_owned(),
-        _ => "0".to_owned(),
-    };
-    let fields: Vec<_> = (3..).zip(rest.split(' ')).map(field).collect();
-    Some(format!("{start}) {}\n", fields.join(" ")))
+    let mut text = format!("{start})");
+    for (number, real) in (3..).zip(rest.split(' ')) {
+        let field: &dyn Display = match number {
+            3 => &&state(thread)[..1],
+            4..=8 | 18..=20 | 25 | 32..=34 | 38 | 40 | 41 => &real,
+            14 => &(used_ns / TICK_NS),
+            16 => &(process.children_ns / TICK_NS),
+            22 => &(own.started_ns / TICK_NS),
+            23 => &size,
+            24 => &((size >> 10).min(RESIDENT_KIB) / PAGE_KIB),
+            26..=28 | 45..=51 if !thread.is_wrack => &real,
+            52 if thread.state == State::Ended => &real,
+            _ => &"0",
+        };
+        write!(text, " {field}").ok()?;
+    }
+    Some(text + "\n")
 }
 
 fn status(caller: &Caller<'_>, subject: &Subject, real: &str) -> String {

@@ -48,6 +48,7 @@ impl Pair {
             is_traced: true,
             straced: vec![],
             members: vec![],
+            loops: vec![],
             logs: <_>::default(),
         };
         let folder = TempDir::new().unwrap();

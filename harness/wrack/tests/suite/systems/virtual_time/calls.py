@@ -216,6 +216,29 @@ def files():
     show("random", lambda: os.urandom(16) != os.urandom(16))
 
 
+def pipes():
+    read, write = os.pipe()
+    show("wrong end", lambda: os.write(read, b"x"))
+    show("wrong end", lambda: os.read(write, 1))
+    show("nothing", lambda: os.read(read, 0))
+    with tempfile.TemporaryDirectory() as folder:
+        os.chdir(folder)
+        os.mkfifo("fifo")
+        show("no reader", lambda: os.open("fifo", os.O_WRONLY | os.O_NONBLOCK))
+        for own, other in [(os.O_RDONLY, os.O_WRONLY), (os.O_WRONLY, os.O_RDONLY | os.O_NONBLOCK)]:
+            later(lambda other=other: os.close(os.open("fifo", other)))
+            waits("visited", lambda own=own: os.close(os.open("fifo", own)))
+        for script in ["echo a >fifo & sleep .05; cat fifo", "cat fifo & sleep .05; echo b >fifo"]:
+            show("shell", lambda script=script: subprocess.check_output(script, shell=True))
+        signal.signal(signal.SIGALRM, lambda *_: os.read(-1, 1))
+        signal.setitimer(signal.ITIMER_REAL, SHORT)
+        show("interrupted", lambda: os.open("fifo", os.O_RDONLY))
+        show("no reader", lambda: os.open("fifo", os.O_WRONLY | os.O_NONBLOCK))
+        one, other = (os.open(name, os.O_RDWR | os.O_CREAT) for name in "ab")
+        os.write(one, b"copied")
+        show("copy", lambda: (os.copy_file_range(one, other, 9, 2), os.pread(other, 9, 0)))
+
+
 def children():
     show(
         "output", lambda: subprocess.run("echo a | tr a b; exit 3", shell=True, capture_output=True)

@@ -26,7 +26,7 @@ fn compare(script: &str, families: &str) {
 
 #[test]
 fn system_calls_behave_alike() {
-    compare(include_str!("calls.py"), "clocks timers polls tcp udp files children signals");
+    compare(include_str!("calls.py"), "clocks timers polls tcp udp files pipes children signals");
 }
 
 #[test]

@@ -182,6 +182,12 @@ def edges():
     show("arrived", *[lambda: server.send(b"x"), events] * 2, lambda: client.recv(1), events)
     show("shut", lambda: server.shutdown(socket.SHUT_WR), events, events)
     show("closed", lambda: client.shutdown(socket.SHUT_WR), events)
+    late, early = new(), new()
+    late.bind(("127.0.0.1", 0))
+    epoll.register(early, select.EPOLLIN | select.EPOLLET)
+    connect = lambda: early.connect(late.getsockname())  # noqa: E731
+    show("again", connect, late.listen, connect, lambda: late.accept()[0].send(b"x"))
+    show("again", lambda: len(events()))
     one = new(kind=socket.SOCK_DGRAM)
     one.bind(("127.0.0.1", 0))
     epoll.register(one, select.EPOLLIN | select.EPOLLET)

@@ -3,8 +3,15 @@
 use std::fs;
 use std::process::Command;
 
+use tempfile::TempDir;
+
 use super::super::needs::{Need, lacks};
 use super::{RUN, check, inside, log, of_python, store_in_python, with_result};
+
+fn compile(folder: &TempDir, arguments: &str) {
+    let status = Command::new("cc").current_dir(folder).args(arguments.split(' ')).status();
+    assert!(status.unwrap().success());
+}
 
 #[test]
 fn threads_that_spin_are_preempted_at_times_that_repeat() {
@@ -16,9 +23,7 @@ fn threads_that_spin_are_preempted_at_times_that_repeat() {
          while not flag: pass\n",
     );
     fs::write(folder.path().join("spins.c"), include_str!("spins.c")).unwrap();
-    let mut compile = Command::new("cc");
-    compile.current_dir(folder.path()).args(["-O1", "-pthread", "-o", "spins", "spins.c"]);
-    assert!(compile.status().unwrap().success());
+    compile(&folder, "-O1 -pthread -o spins spins.c");
     let lines = inside(&folder, "./spins");
     let (names, times): (Vec<_>, Vec<_>) =
         lines.lines().filter_map(|it| it.split_once(' ')).unzip();
@@ -28,22 +33,26 @@ fn threads_that_spin_are_preempted_at_times_that_repeat() {
     assert_eq!(inside(&folder, "./spins"), lines);
 }
 
+/// Each attempt at the run takes 10 s to find a loop, so one run shows all: two threads get through
+/// a loop that counts, with one further attempt, and the loop of a third one is too long.
 #[test]
-fn a_thread_that_cannot_be_preempted_is_named_and_the_logs_are_kept() {
+fn a_loop_that_counts_is_preempted_and_one_that_is_too_long_is_named() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
-    let counts = "import ctypes, sys, threading, time\ndef count():\n    time.sleep(2)\n    \
-                  print('last words', flush=True)\n    ctypes.CDLL(sys.path[0] + '/count.so').count()\n\
-                  threading.Thread(target=count).start()\n";
+    let counts = "import ctypes, sys, threading, time\nloops = ctypes.CDLL(sys.path[0] + '/count.so')\n\
+                  def wait(flag):\n    threading.Timer(0.1, loops.set, [flag]).start()\n    \
+                  print('rounds', loops.count(flag) > 99, flush=True)\n\
+                  def count():\n    wait(1); time.sleep(2); loops.climb()\n\
+                  wait(0); threading.Thread(target=count).start()\n";
     let folder = of_python(&(counts.to_owned() + &store_in_python()), "");
-    let source = "void count(void) { for (volatile unsigned long n = 0;; n++); }";
+    let source = "volatile int flags[2];\nvoid set(int flag) { flags[flag] = 1; }\n\
+                  int count(int flag) { volatile int n = 0; while (!flags[flag]) n++; return n; }\n\
+                  void climb(void) { for (;;) asm(\".rept 30000; inc %rax; .endr\"); }";
     fs::write(folder.path().join("count.c"), source).unwrap();
-    let mut compile = Command::new("cc");
-    compile.current_dir(folder.path()).args(["-shared", "-fPIC", "-o", "count.so", "count.c"]);
-    assert!(compile.status().unwrap().success());
+    compile(&folder, "-shared -fPIC -o count.so count.c");
     let ran = check(folder.path(), &RUN, 2, "the run was given up");
     let said = ran.out.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(said.contains("of python3 on n1 spins in count (count.so+0x"), "{said}");
-    assert!(log(&folder).contains("last words"));
+    assert!(said.contains("of python3 on n1 spins in climb (count.so+0x"), "{said}");
+    assert_eq!(log(&folder).matches("rounds True").count(), 2, "{}", log(&folder));
 }
