@@ -14,7 +14,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-PACKAGES = ["net", "os", "os/exec", "os/signal", "sync", "time"]
+PACKAGES = ["net", "os", "os/exec", "os/signal", "sync"]
 PATIENCE_S = 40
 # Each test has a process of its own. `begun` lets a later run continue behind one that ended a run.
 SCRIPT = """cd "$(dirname "$0")/source"
