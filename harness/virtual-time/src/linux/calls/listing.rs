@@ -4,6 +4,8 @@
 //! The offset of the descriptor is the hash at which the listing goes on. So no entry is missed
 //! when others are removed meanwhile.
 
+use std::ffi::CStr;
+
 use rustix::fs::{Dir, DirEntry, FileType, PROC_SUPER_MAGIC, SeekFrom, fstat, fstatfs, seek};
 use rustix::io::{Errno, Result};
 use wrack_sim::chance::Digest;
@@ -16,6 +18,9 @@ use super::{Caller, DONE, Outcome, Step};
 const END: u64 = 1 << 30;
 /// The length of a `linux_dirent64` without its name. Source: getdents(2).
 const HEAD_BYTES: usize = 19;
+/// What earlier runs leave in the folders of the user. Python lists the folder of its script, and one
+/// more name there moves its objects, and so changes the order of its sets.
+const LEFTOVERS: [&CStr; 2] = [c"wrack-out", c"__pycache__"];
 
 pub fn list(caller: &mut Caller<'_>, call: List) -> Outcome {
     if caller.is_wrack() {
@@ -32,10 +37,13 @@ pub fn list(caller: &mut Caller<'_>, call: List) -> Outcome {
     }
     let entries = Dir::read_from(&folder)?.map(|entry| entry.map(|entry| (offset(&entry), entry)));
     let mut entries = entries.collect::<Result<Vec<_>>>()?;
-    entries.retain(|(offset, _)| *offset >= start);
+    let files = &mut caller.machine.file_status;
+    let is_new = files.is_of_this_run(&stat);
+    entries.retain(|(offset, entry)| {
+        *offset >= start && (is_new || !LEFTOVERS.contains(&entry.file_name()))
+    });
     entries.sort_by(|a, b| (a.0, a.1.file_name()).cmp(&(b.0, b.1.file_name())));
     let (mut bytes, mut next) = (Vec::new(), END);
-    let files = &mut caller.machine.file_status;
     // Entries with the same hash must be in one answer.
     for same in entries.chunk_by(|a, b| a.0 == b.0) {
         let needed: usize = same.iter().map(|(_, entry)| length(entry)).sum();
@@ -45,7 +53,7 @@ pub fn list(caller: &mut Caller<'_>, call: List) -> Outcome {
         }
         for (offset, entry) in same {
             // A stray file in a folder of the user must not shift the numbers of later files.
-            let inode = match files.is_of_this_run(&stat) {
+            let inode = match is_new {
                 true => files.shown(stat.st_dev, entry.ino()).1,
                 false => END + offset,
             };
