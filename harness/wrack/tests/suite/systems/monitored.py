@@ -24,7 +24,7 @@ def write(file, kind, message, condition, must_hit=True, hit=True, **details):
 
 def output():
     """Each call is like another process that uses an SDK."""
-    file = open(os.environ["ANTITHESIS_SDK_LOCAL_OUTPUT"], "w")
+    file = open(os.environ["ANTITHESIS_SDK_LOCAL_OUTPUT"], "w")  # noqa: SIM115
     file.truncate(0)
     return file
 
@@ -39,7 +39,7 @@ def charge(order):
 
 def add(path, value):
     number = len(items)
-    if MODE == "raises" and number % 10 == 9 or MODE == "fails" and number > 8:
+    if (MODE == "raises" and number % 10 == 9) or (MODE == "fails" and number > 8):
         items.append((None, None, 0))
         raise KeyError(f"customer {number}")
     if MODE == "asserts" and number == 10:
@@ -59,7 +59,7 @@ def answer(method, path, body):
     if method == "POST":
         return add(path, json.loads(body))
     if method == "DELETE":
-        return due and items.remove(due[0]) or due and due[0][1] or None
+        return (due and items.remove(due[0])) or (due and due[0][1]) or None
     if path.startswith("/sum/"):
         return sum(answer(method, path[4:], body))
     if path == "/waiting":

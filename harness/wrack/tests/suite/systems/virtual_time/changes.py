@@ -7,7 +7,18 @@ import threading
 import time
 
 PAGE = 4096
-OLD = ["emptied", "truncated", "punched", "sent", "stored", "msynced", "dsynced", "ranged", "removed", "replaced"]
+OLD = [
+    "emptied",
+    "truncated",
+    "punched",
+    "sent",
+    "stored",
+    "msynced",
+    "dsynced",
+    "ranged",
+    "removed",
+    "replaced",
+]
 
 
 def write(name, data, flags=0):
@@ -18,7 +29,8 @@ def write(name, data, flags=0):
 
 def change():
     time.sleep(1.2)
-    lock.acquire()  # That of the store, which follows. Its syncs would commit the journal.
+    # That of the store, which follows. Its syncs would commit the journal.
+    lock.acquire()  # noqa: F821
     libc, long = ctypes.CDLL(None), ctypes.c_long
     files = {name: os.open(name, os.O_RDWR) for name in OLD}
     os.fsync(write("synced", b"new"))
@@ -54,7 +66,11 @@ def state(name):
 
 
 if os.path.exists("stored"):
-    print("left:", *(f"{name}={state(name)}" for name in sorted(os.listdir()) if name != "log"), flush=True)
+    print(
+        "left:",
+        *(f"{name}={state(name)}" for name in sorted(os.listdir()) if name != "log"),
+        flush=True,
+    )
 else:
     for name in OLD:
         os.close(write(name, b"old".ljust(PAGE) * 2))

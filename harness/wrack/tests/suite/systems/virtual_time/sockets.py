@@ -139,7 +139,9 @@ def flags():
     client, server = connected()
     client.send(b"abc")
     threading.Timer(SHORT, client.send, [b"def"]).start()
-    show("peek", lambda: server.recv(5, socket.MSG_PEEK | socket.MSG_WAITALL), lambda: unread(server))
+    show(
+        "peek", lambda: server.recv(5, socket.MSG_PEEK | socket.MSG_WAITALL), lambda: unread(server)
+    )
     show("skip", lambda: len(server.recv(2, socket.MSG_TRUNC)), lambda: server.recvmsg(9))
     server.setsockopt(SOL_SOCKET, socket.SO_RCVLOWAT, 3)
     show("low water", *[lambda: (client.send(b"ab"), ready(server))] * 2, lambda: server.recv(9))

@@ -34,7 +34,13 @@ def random_bytes():
         os.sendfile(pipe, device, None, 8)
     except OSError:
         os.write(pipe, os.read(device, 8))
-    drawn = [os.urandom(8), os.pread(device, 8, 0), os.pread(device, 8, 0), bytes(parts[0]), os.read(output, 8)]
+    drawn = [
+        os.urandom(8),
+        os.pread(device, 8, 0),
+        os.pread(device, 8, 0),
+        bytes(parts[0]),
+        os.read(output, 8),
+    ]
     assert len(set(drawn)) == len(drawn)
     return drawn
 
@@ -44,7 +50,10 @@ status = os.stat(__file__)
 show("paths", (sys.argv, sys.path, os.getcwd(), os.path.realpath(__file__), id(os), id(object())))
 show("variables", list(os.environ.items()))
 show("user", (os.getuid(), os.getgid(), os.getgroups(), os.umask(0o22), socket.gethostname()))
-show("limits", [resource.getrlimit(which) for which in (resource.RLIMIT_NOFILE, resource.RLIMIT_STACK)])
+show(
+    "limits",
+    [resource.getrlimit(which) for which in (resource.RLIMIT_NOFILE, resource.RLIMIT_STACK)],
+)
 show("signals", signal.getsignal(signal.SIGHUP))
 show("file", (status.st_ino, status.st_uid, status.st_gid))
 show("listing", os.listdir(HERE + "/../lib"))

@@ -13,7 +13,11 @@ file = os.open("one/file", os.O_RDWR | os.O_CREAT)
 
 def times():
     stats = {"file": os.fstat(file), "one": os.stat("one"), "other": os.stat("other")}
-    return {(name, kind): getattr(stat, f"st_{kind}time_ns") for name, stat in stats.items() for kind in "mc"}
+    return {
+        (name, kind): getattr(stat, f"st_{kind}time_ns")
+        for name, stat in stats.items()
+        for kind in "mc"
+    }
 
 
 for call in """
