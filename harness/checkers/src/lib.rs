@@ -345,8 +345,8 @@ mod tests {
             codes
                 .filter(|code| {
                     ![
-                        "AGREE", "ASSERT", "ATOM", "AUD", "BLOCK", "DUP", "LIN", "LIVE", "LOST",
-                        "MISS", "ORPH", "RETRY", "SAGA",
+                        "AGREE", "ASSERT", "ATOM", "AUD", "BLOCK", "DUP", "EXIT", "LIN", "LIVE",
+                        "LOST", "MISS", "ORPH", "RETRY", "SAGA",
                     ]
                     .contains(code)
                 })

@@ -136,8 +136,8 @@ fn every_metric_agrees_with_its_twin() {
     let (mut differences, mut numbers) = (Vec::new(), BTreeMap::<&str, BTreeSet<u64>>::new());
     for (run, facts, plans) in RUNS.iter().map(|parts| run(parts, &catalogue)) {
         let counted = Counted::new(&run, &facts);
-        // A recovery is tested with histories that are written by hand.
-        let all = ALL.iter().filter(|info| info.name != "recovery");
+        // A recovery is tested with histories that are written by hand, and only running systems settle.
+        let all = ALL.iter().filter(|info| !["recovery", "settling-time"].contains(&info.name));
         for (info, quantile) in all.flat_map(|info| [(info, 500_000), (info, 950_000)]) {
             // The log of an operator also has its own changes, which are no effects, so the twin cannot count them.
             if run.design == "operator" && info.name == "replica-lag-positions" {

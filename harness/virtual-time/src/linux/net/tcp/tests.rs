@@ -230,7 +230,7 @@ fn a_close_follows_the_data_and_leaves_the_other_direction_open() {
     pair.pass(1);
     assert_eq!(pair.read(&server), (vec![], true));
     pair.write(&server, b"answer");
-    pair.pass(LATENCY_NS);
+    pair.pass(LATENCY_NS + 1);
     assert_eq!(pair.read(&client), (b"answer".into(), false));
 }
 
@@ -242,7 +242,8 @@ fn a_close_with_unread_data_resets_the_connection() {
     pair.write(&client, b"unread");
     pair.pass(LATENCY_NS);
     drop(server);
-    pair.fails_after(&client, LATENCY_NS, Errno::CONNRESET);
+    // The reset follows the acknowledgement.
+    pair.fails_after(&client, LATENCY_NS + 1, Errno::CONNRESET);
 }
 
 /// RFC 9293, section 3.5.1.
