@@ -4,7 +4,7 @@ use std::os::fd::OwnedFd;
 use std::path::Path;
 
 use rustix::event::PollFlags;
-use rustix::fs::{FileType, Mode, OFlags, fcntl_getfl, fcntl_setfl, stat, statfs};
+use rustix::fs::{FileType, Mode, OFlags, Stat, fcntl_getfl, fcntl_setfl, fstat, statfs};
 use rustix::io::{Errno, Result};
 use syscalls::Sysno;
 
@@ -27,9 +27,8 @@ pub struct Opening {
     is_met: bool,
 }
 
-pub fn is_named_pipe(path: &Path) -> bool {
-    stat(path).is_ok_and(|stat| kind(&stat) == FileType::Fifo)
-        && statfs(path).is_ok_and(|system| system.f_type != PIPEFS_MAGIC)
+pub fn is_named_pipe(path: &Path, stat: &Stat) -> bool {
+    kind(stat) == FileType::Fifo && statfs(path).is_ok_and(|system| system.f_type != PIPEFS_MAGIC)
 }
 
 pub fn open(caller: &mut Caller<'_>, call: Open, path: &Path) -> Outcome {
@@ -66,8 +65,8 @@ fn begin(caller: &mut Caller<'_>, call: Open, path: &Path) -> Result<Opening> {
         return Err(Errno::from_raw_os_error(-result as i32));
     }
     let fd = Fd(result as i32);
-    let (file, stat) = (caller.file(fd)?, caller.stat(fd)?);
-    let pipe = (stat.st_dev, stat.st_ino);
+    let file = caller.file(fd)?;
+    let pipe = fstat(&file).map(|stat| (stat.st_dev, stat.st_ino))?;
     let threads = &mut caller.machine.threads;
     for tid in threads.matching(|other| other.wait.opening.is_some()) {
         if let Some(other) = &mut threads[tid].wait.opening

@@ -1,7 +1,7 @@
-//! The less usual ways to read `/dev/random` and `/dev/urandom`.
+//! Reads of `/dev/random` and `/dev/urandom`.
 
 use rustix::fs::{FileType, Stat, fstat, major, minor};
-use rustix::io::Errno;
+use rustix::io::{Errno, Result};
 use syscalls::Sysno;
 
 use super::stat::kind;
@@ -27,8 +27,12 @@ pub fn read_at(caller: &mut Caller<'_>, call: ReadAt) -> Outcome {
         Sysno::preadv => call.data.buffers(call.count)?,
         _ => Buffers(vec![(call.data, call.count as usize)]),
     };
-    let noise = caller.noise(buffers.length());
-    buffers.scatter(&noise).map(|length| Step::Return(length as i64))
+    fill(caller, &buffers).map(|length| Step::Return(length as i64))
+}
+
+/// Returns the number of bytes.
+pub fn fill(caller: &mut Caller<'_>, buffers: &Buffers) -> Result<usize> {
+    buffers.scatter(&caller.noise(buffers.length()))
 }
 
 /// These devices cannot be spliced, as in Linux 5.10. Programs then read them.

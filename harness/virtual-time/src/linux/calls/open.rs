@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{FileType, stat};
+use rustix::fs::{FileType, Stat, stat};
 use rustix::io::Errno;
 use syscalls::Sysno;
 
@@ -31,19 +31,19 @@ pub fn open(caller: &mut Caller<'_>, call: Open) -> Outcome {
     let changing = libc::O_CREAT | libc::O_TRUNC;
     let flags = if call.number == Sysno::creat { changing } else { call.flags.0 };
     let is_own = path.starts_with(FOLDER) || !INSTALLED.iter().any(|top| path.starts_with(top));
-    let can_be_pipe = is_own && flags & libc::O_PATH == 0 && call.number != Sysno::creat;
-    if let Some(place) = can_be_pipe.then(|| reached(caller.tid, call.folder, &path))
-        && (caller.wait().opening.is_some() || fifo::is_named_pipe(&place))
-    {
-        return fifo::open(caller, call, &place);
-    }
-    if flags & changing == 0 {
-        if is_own {
-            note_input(caller, call.folder, &path, false);
+    if is_own {
+        let place = reached(caller.tid, call.folder, &path);
+        let found = stat(&place).ok();
+        let can_wait = flags & libc::O_PATH == 0 && call.number != Sysno::creat;
+        let is_pipe = || found.is_some_and(|stat| fifo::is_named_pipe(&place, &stat));
+        if can_wait && (caller.wait().opening.is_some() || is_pipe()) {
+            return fifo::open(caller, call, &place);
         }
-        return Ok(Step::Kernel);
+        if let Some(stat) = found.filter(|_| flags & changing == 0) {
+            note_input(caller, call.folder, &path, &stat, false);
+        }
     }
-    create_or_empty(caller, call, flags)
+    if flags & changing == 0 { Ok(Step::Kernel) } else { create_or_empty(caller, call, flags) }
 }
 
 /// Whether a path is that of a compiled script in the user's own folders. Only some copies of
@@ -57,14 +57,15 @@ fn is_cache_of_user(path: &Path) -> bool {
 
 /// Notes an executable, or a word of its command line that may name a file.
 pub fn note_program(caller: &mut Caller<'_>, path: &Path) {
-    note_input(caller, Fd::default(), path, true);
+    let found = stat(reached(caller.tid, Fd::default(), path)).ok();
+    if let Some(stat) = found.filter(|stat| kind(stat) == FileType::RegularFile) {
+        note_input(caller, Fd::default(), path, &stat, true);
+    }
 }
 
-/// Notes a file that existed before the run, if the path names one.
-fn note_input(caller: &mut Caller<'_>, folder: Fd, path: &Path, is_program: bool) {
-    let Ok(stat) = stat(reached(caller.tid, folder, path)) else { return };
-    let is_new = caller.machine.file_status.is_of_this_run(&stat);
-    if is_new || is_program && kind(&stat) != FileType::RegularFile {
+/// Notes a file if it existed before the run.
+fn note_input(caller: &mut Caller<'_>, folder: Fd, path: &Path, stat: &Stat, is_program: bool) {
+    if caller.machine.file_status.is_of_this_run(stat) {
         return;
     }
     let link: PathBuf = reached(caller.tid, folder, Path::new("")).components().collect();

@@ -7,7 +7,8 @@
 mod host;
 mod process;
 
-use std::fs;
+use std::fs::{self, File};
+use std::io::Read;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::path::{Component, Path, PathBuf};
 
@@ -27,6 +28,7 @@ const SEPARATOR: &str = "%";
 const LINKS_MAX: usize = 4;
 /// No such link is expected below these folders, from which most files are opened.
 const LIBRARIES: [&str; 2] = ["/usr", "/lib"];
+const TEXT_BYTES_USUAL: usize = 4_096;
 /// The text that a thread has got at its `open` serves for a read within this time.
 const FRESH_NS: u64 = 3 * MICROSECOND;
 
@@ -102,12 +104,15 @@ pub fn read_link(caller: &mut Caller<'_>, call: ReadLink) -> Outcome {
 
 /// The plain form of a path that leads below `/proc` or `/sys`, with an id in the place of `self`.
 fn locate(caller: &mut Caller<'_>, folder: Fd, path: &Path, follows: bool) -> Option<String> {
+    let is_straight = || !path.as_os_str().as_encoded_bytes().windows(2).any(|two| two == b"..");
+    if is_library(path) && is_straight() {
+        return None;
+    }
     let mut path = plain(&match path.is_absolute() {
         true => path.to_owned(),
         false => fs::read_link(plain(&reached(caller.tid, folder, Path::new("")))).ok()?.join(path),
     });
-    let is_library = LIBRARIES.iter().any(|folder| path.starts_with(folder));
-    let mut links_left = if follows && !is_library { LINKS_MAX } else { 0 };
+    let mut links_left = if follows && !is_library(&path) { LINKS_MAX } else { 0 };
     while !path.starts_with("/proc") && !path.starts_with("/sys") {
         links_left = links_left.checked_sub(1)?;
         let target = fs::read_link(reached(caller.tid, folder, &path)).ok()?;
@@ -120,6 +125,10 @@ fn locate(caller: &mut Caller<'_>, folder: Fd, path: &Path, follows: bool) -> Op
         [_, "proc", "thread-self", rest] => format!("/proc/{process}/task/{thread}/{rest}"),
         _ => path.to_owned(),
     })
+}
+
+fn is_library(path: &Path) -> bool {
+    LIBRARIES.iter().any(|folder| path.starts_with(folder))
 }
 
 /// An absolute path without `.`, `..` and needless separators.
@@ -150,7 +159,10 @@ fn text_of(caller: &mut Caller<'_>, path: &str) -> Text {
 /// What the kernel has in a file of the caller's `/proc`.
 fn real_text(caller: &Caller<'_>, name: &str) -> Result<String> {
     let path = reached(caller.tid, Fd::default(), &Path::new("/proc").join(name));
-    Ok(String::from_utf8_lossy(&fs::read(path).map_err(errno)?).into_owned())
+    // These files have no size, so `fs::read` would take them in many small parts.
+    let mut bytes = Vec::with_capacity(TEXT_BYTES_USUAL);
+    let read = File::open(path).and_then(|file| file.take(u64::MAX).read_to_end(&mut bytes));
+    read.map(|_| String::from_utf8_lossy(&bytes).into_owned()).map_err(errno)
 }
 
 fn errno(error: std::io::Error) -> Errno {

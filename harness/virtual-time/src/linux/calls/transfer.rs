@@ -130,7 +130,9 @@ pub fn receive(caller: &mut Caller<'_>, call: Transfer) -> Outcome {
     let file = caller.file(call.fd)?;
     let stat = fstat(&file)?;
     match kind(&stat) {
-        _ if noise::is_random(&stat) => return receive_noise(caller, call),
+        _ if noise::is_random(&stat) => {
+            return call.finish(noise::fill(caller, &call.message()?.buffers)?);
+        }
         FileType::RegularFile => {
             return proc::renew(caller, call.fd, &file, &stat).and(Ok(Step::Kernel));
         }
@@ -152,12 +154,6 @@ pub fn receive(caller: &mut Caller<'_>, call: Transfer) -> Outcome {
         return Ok(Step::Kernel);
     }
     receive_blocking(caller, call, file)
-}
-
-fn receive_noise(caller: &mut Caller<'_>, call: Transfer) -> Outcome {
-    let buffers = call.message()?.buffers;
-    buffers.0.iter().try_for_each(|(start, length)| start.put(&caller.noise(*length)))?;
-    call.finish(buffers.length())
 }
 
 fn receive_blocking(caller: &mut Caller<'_>, call: Transfer, file: OwnedFd) -> Outcome {
