@@ -141,7 +141,9 @@ impl<'a> Attempt<'a> {
     /// Returns what the requests keep. Those values are secrets.
     fn log_in(&mut self, login: &'a Procedure, question: Question<'_>) -> Result<Data, Answer> {
         let question = Question { function: LOGIN, ..question };
+        self.data.insert("id".into(), format!("{}-{LOGIN}-{}", question.id, self.member).into());
         let done = self.steps(login, question);
+        self.data.remove("id");
         self.finish(done).map_err(|end| self.ended(end, question))?;
         self.data.iter().for_each(|(name, json)| self.places.hide(&text(json), name));
         self.has_effect = false;

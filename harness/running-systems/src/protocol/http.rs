@@ -140,7 +140,12 @@ fn response(
         [] => head.status.is_success() && !INCOMPLETE.contains(&status),
         ok => ok.iter().any(|known| known == code),
     };
-    let why = || format!("status {status} {}", shown(text)).trim_end().to_owned();
+    let is_page =
+        head.headers.get(CONTENT_TYPE).is_some_and(|it| it.as_bytes().starts_with(b"text/html"));
+    let why = || {
+        let body = if is_page { shown(&words_of_page(text)) } else { shown(text) };
+        format!("status {status} {body}").trim_end().to_owned()
+    };
     if is_named || !is_executed {
         let is_passing = head.status.is_server_error() || matches!(status, 408 | 421 | 425 | 429);
         let class = if is_passing { Class::Passing } else { Class::Unexplained };
@@ -168,6 +173,18 @@ fn response(
     };
     let named = head.headers.keys().map(field).collect();
     Ok(Response { body, named, status: Some(status), ..Response::default() })
+}
+
+/// What a browser shows of an error page, whose markup would otherwise fill a message.
+fn words_of_page(page: &str) -> String {
+    let mut parts = page.split('<');
+    let first = parts.next();
+    let shown = parts.filter_map(|part| {
+        let (tag, text) = part.split_once('>').unwrap_or(("", part));
+        let name = tag.split_whitespace().next().unwrap_or_default().to_lowercase();
+        (!["script", "style", "title"].contains(&name.as_str())).then_some(text)
+    });
+    Vec::from_iter(first.into_iter().chain(shown).flat_map(str::split_whitespace)).join(" ")
 }
 
 /// What is needed to connect.
@@ -247,7 +264,7 @@ mod tests {
     use serde_json::json;
     use wrack_scenario::system::Call;
 
-    use super::{Class, Response, Trouble, response};
+    use super::{Class, Response, Trouble, response, words_of_page};
 
     #[test]
     fn only_a_complete_success_has_a_result() {
@@ -269,5 +286,13 @@ mod tests {
         assert_eq!(code(503, "ask n2"), ("503".into(), Class::Passing));
         assert_eq!(code(200, r#"{"errors": [{}]}"#), ("error".into(), Class::Unexplained));
         assert!(of(&Call { ok: vec!["202".into()], ..call.clone() }, 202, "").is_ok());
+    }
+
+    #[test]
+    fn an_error_page_is_told_by_its_words() {
+        let page = "<!doctype html>\n<TITLE>500</TITLE><style media=all>a > b {}</style>\n\
+                    <h1 id='a'>KeyError\n at /orders</h1><pre>'name'</pre>";
+        assert_eq!(words_of_page(page), "KeyError at /orders 'name'");
+        assert_eq!(words_of_page("no such order"), "no such order");
     }
 }

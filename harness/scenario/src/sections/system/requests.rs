@@ -153,7 +153,7 @@ impl Reader {
             let (base, mut names) = match name {
                 LOGIN => {
                     let unknown_yet = [&OF_OPERATIONS[..], &of_login].concat();
-                    (without(self.base.clone(), &unknown_yet), names.to_vec())
+                    (without(self.base.clone(), &unknown_yet), [names, &["id"]].concat())
                 }
                 PREPARE => (self.base.clone(), [&common, &SETTINGS[..]].concat()),
                 ACKNOWLEDGE => (self.base.clone(), [&common[..], &of_receive].concat()),

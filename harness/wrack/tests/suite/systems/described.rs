@@ -119,7 +119,7 @@ fn the_rehearsal_names_the_key_that_is_wrong() {
 #[test]
 fn a_client_logs_in_and_uses_earlier_responses_and_no_secret_is_kept() {
     const CLIENT: &str = r#"headers = { Session = "{session}" }
-login = { request = "POST /login/", body = '{"password": {word}}', keep = { session = "session" } }
+login = { request = "POST /login/", body = '{"password": {word}, "name": {id}}', keep = { session = "session" } }
 write = { request = "POST /private/{key}", body = '{"value": {value}}' }
 read = { request = "GET /private/{key}", value = "value", absent = 404 }
 cas.steps = [
