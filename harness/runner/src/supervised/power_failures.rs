@@ -36,14 +36,14 @@ pub(super) fn lines(report: &Report, secrets: &Secrets) -> Vec<Mark> {
     report.power_failures.iter().flat_map(of_failure).collect()
 }
 
-/// If a run is invalid, notes the model and the last losses before its first anomaly.
+/// If a run is not valid, notes the model and the last losses before its first anomaly, if it has one.
 pub(crate) fn explain(order: &Order<'_>, judgements: &[Judgement], record: &mut Record) {
     let Some(report) = &record.samples.report else { return };
     let broken = judgements.iter().filter(|judgement| judgement.verdict == Verdict::Invalid);
     let anomalies = broken.flat_map(|judgement| &judgement.anomalies);
-    let Some(end_ns) = anomalies.map(|anomaly| anomaly.at_ns.unwrap_or(u64::MAX)).min() else {
-        return;
-    };
+    let first_ns = anomalies.map(|anomaly| anomaly.at_ns.unwrap_or(u64::MAX)).min();
+    let is_open = judgements.iter().any(|judgement| judgement.verdict == Verdict::Unknown);
+    let Some(end_ns) = first_ns.or(is_open.then_some(u64::MAX)) else { return };
     let time = |failure: &PowerFailure| failure.ns - report.span_ns.0;
     let mut failures = Vec::from_iter(report.power_failures.iter().filter(|it| time(it) <= end_ns));
     if failures.is_empty() {
