@@ -36,7 +36,8 @@ pub(super) struct System {
     /// The longest time that the start may take; 60s if absent.
     starts_within: Option<Duration>,
     /// The longest time for which final reads wait for acknowledged changes. If absent, 5m in virtual time and 30s in real
-    /// time, or 10s if the system is judged by LIN.
+    /// time, or 10s if the system is judged by LIN. If it is given, reads before the final ones may lack changes, unless
+    /// `promises` has LIN.
     settles_within: Option<Duration>,
     /// Texts that are an anomaly in a log or in an answer with a status from 500 to 599; `*` stands for every error.
     forbidden: Option<Vec<PlainWords>>,

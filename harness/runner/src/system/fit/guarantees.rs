@@ -77,6 +77,11 @@ impl Fitting<'_> {
         self.own.guarantee(code).is_some_and(|one| one.applies(self.model(), &functions))
     }
 
+    /// Whether the description says that a change can arrive after its answer.
+    fn works_late(&self) -> bool {
+        self.system.settles_within_ns.is_some()
+    }
+
     fn describes_assertions(&self) -> bool {
         !self.system.invariants.is_empty() || !self.system.forbidden.is_empty()
     }
@@ -111,6 +116,9 @@ impl Fitting<'_> {
             ));
             bounds.push(("QUEUE", "delivery", Setting::Choice("at-most-once".into())));
         }
+        if self.works_late() {
+            bounds.push(("SUM", "reads", Setting::Choice("settled".into())));
+        }
         for (code, name, setting) in bounds {
             let is_unbounded = !self.is_named(code) && promises.iter().any(|one| one == code);
             if let Some(guarantee) = self.own.guarantee(code).filter(|_| is_unbounded) {
@@ -121,7 +129,7 @@ impl Fitting<'_> {
     }
 
     /// The guarantees of a system without `promises`.
-    fn usual(&self) -> Vec<SmolStr> {
+    fn usual(&mut self) -> Vec<SmolStr> {
         let (named, called) = (&self.scenario.guarantees, self.called());
         let functions: Vec<&str> = called.iter().map(SmolStr::as_str).collect();
         let levels: Vec<&str> = wrack_checkers::level_names().map(|(_, code)| code).collect();
@@ -137,11 +145,13 @@ impl Fitting<'_> {
         if self.scenario.workload.name == OWN.name {
             return vec!["LIVE".into()];
         }
-        promised(self.model(), &functions)
-            .iter()
-            .filter_map(fitting)
-            .map(SmolStr::new_static)
-            .collect()
+        let usual = promised(self.model(), &functions).iter().filter_map(fitting);
+        let mut usual = Vec::from_iter(usual.map(SmolStr::new_static));
+        if self.works_late() && !self.is_named("LIN") && usual.contains(&"LIN".into()) {
+            usual.retain(|code| code != "LIN");
+            self.left_out.add("LIN: with `settles_within`, only `promises` makes it a promise");
+        }
+        usual
     }
 
     /// The guarantee of the isolation level at which the system runs transactions.
