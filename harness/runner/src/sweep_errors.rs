@@ -21,6 +21,9 @@ pub struct Seen {
     pub runs: u64,
     /// The number of errors in all of them.
     pub count: u64,
+    /// The number of runs in which they began before any fault.
+    #[serde(default)]
+    pub unprovoked: u64,
 }
 
 /// Groups of errors by their shapes. The order in which runs are added does not matter.
@@ -32,8 +35,9 @@ impl SweepErrors {
     pub fn of(run: &Run) -> Self {
         let seen = |group: Group| {
             let (title, count) = (group.errors.title.to_string(), group.errors.count);
-            let first = errors::origin(run, &group);
-            (group.shape, Seen { title, first, seed: run.whole_seed(), runs: 1, count })
+            let first = errors::origin(run, &group, |fault| fault.kind.to_string());
+            let unprovoked = u64::from(!group.follows_fault(run));
+            (group.shape, Seen { title, first, seed: run.whole_seed(), runs: 1, count, unprovoked })
         };
         Self(errors::groups(run).into_iter().map(seen).collect())
     }
@@ -41,10 +45,12 @@ impl SweepErrors {
     /// Adds those of other runs.
     pub fn add(&mut self, others: &Self) {
         for (shape, new) in &others.0 {
-            let none = Seen { runs: 0, count: 0, ..new.clone() };
+            let none = Seen { runs: 0, count: 0, unprovoked: 0, ..new.clone() };
             let old = self.0.entry(shape.clone()).or_insert(none);
             let (runs, count) = (old.runs + new.runs, old.count + new.count);
-            *old = Seen { runs, count, ..if new.seed < old.seed { new } else { &*old }.clone() };
+            let (unprovoked, first) =
+                (old.unprovoked + new.unprovoked, if new.seed < old.seed { new } else { &*old });
+            *old = Seen { runs, count, unprovoked, ..first.clone() };
         }
     }
 
@@ -53,13 +59,15 @@ impl SweepErrors {
         self.0.is_empty()
     }
 
-    /// A line for each group, first those of the most runs.
+    /// A line for each group, first those that need no fault, then those of the most runs.
     pub fn lines(&self) -> Vec<String> {
         let mut all = Vec::from_iter(self.0.values());
-        all.sort_by_key(|seen| Reverse((seen.runs, seen.count)));
-        let line = |Seen { title, first, seed, runs, count: number }: &Seen| {
+        all.sort_by_key(|seen| Reverse((seen.unprovoked, seen.runs, seen.count)));
+        let line = |Seen { title, first, seed, runs, count: number, unprovoked }: &Seen| {
             let (number, runs) = (count(*number), counted(*runs, "runs"));
-            format!("{number} in {runs}: {title} (seed {seed}: {first})")
+            let calm = (*unprovoked > 0).then(|| format!(", in {unprovoked} with no fault before"));
+            let calm = calm.unwrap_or_default();
+            format!("{number} in {runs}{calm}: {title} (seed {seed}: {first})")
         };
         all.into_iter().map(line).collect()
     }
@@ -82,13 +90,23 @@ mod tests {
     fn the_first_seed_is_the_example_in_any_order() {
         let of = |seed: u64| {
             let (title, first) = (format!("no order {seed}"), "on n1".into());
-            let seen = Seen { title, first, seed: seed.into(), runs: 1, count: seed };
+            let seen = Seen {
+                title,
+                first,
+                seed: seed.into(),
+                runs: 1,
+                count: seed,
+                unprovoked: seed % 2,
+            };
             SweepErrors([("no order #".into(), seen)].into())
         };
         for seeds in [[2, 5], [5, 2]] {
             let mut all = SweepErrors::default();
             seeds.iter().for_each(|seed| all.add(&of(*seed)));
-            assert_eq!(all.lines(), ["7 in 2 runs: no order 2 (seed 2: on n1)"]);
+            assert_eq!(
+                all.lines(),
+                ["7 in 2 runs, in 1 with no fault before: no order 2 (seed 2: on n1)"]
+            );
         }
     }
 }

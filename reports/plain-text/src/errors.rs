@@ -22,7 +22,14 @@ pub struct Group {
     pub members: Vec<NodeIndex>,
 }
 
-/// All groups, by their sort and then by their size.
+impl Group {
+    /// Whether a fault may explain it.
+    pub fn follows_fault(&self, run: &Run) -> bool {
+        begun(run, self.first_ns).next().is_some()
+    }
+}
+
+/// All groups: first those that began before any fault, then by their sort and their size.
 pub fn groups(run: &Run) -> Vec<Group> {
     let mut all = Vec::from_iter(Monitored::all(&run.facts));
     all.sort_by_key(|(record, _)| record.ns);
@@ -38,14 +45,16 @@ pub fn groups(run: &Run) -> Vec<Group> {
         members.extend((!members.contains(&record.node)).then_some(record.node));
     }
     let mut groups = Vec::from_iter(groups.into_values());
-    groups.sort_by_key(|one| (one.errors.class, Reverse(one.errors.count), one.first_ns));
+    groups.sort_by_key(|one| {
+        (one.follows_fault(run), one.errors.class, Reverse(one.errors.count), one.first_ns)
+    });
     groups
 }
 
 /// A sentence for each group, with the lines of its first error.
 pub fn events(run: &Run) -> Vec<Event> {
     let event = |group: Group| {
-        let origin = origin(run, &group);
+        let origin = origin(run, &group, human::fault_in_time);
         let Errors { class, title, mut lines, count, last_ns } = group.errors;
         let last = (count > 1).then(|| format!(", last at {}", text::moment(last_ns)));
         let words =
@@ -57,10 +66,11 @@ pub fn events(run: &Run) -> Vec<Event> {
 }
 
 /// `of web, first at 1.200 s during pause (…)`.
-pub fn origin(run: &Run, Group { errors, first_ns, members, .. }: &Group) -> String {
+pub fn origin(run: &Run, group: &Group, name: fn(&ResolvedFault) -> String) -> String {
+    let Group { errors, first_ns, members, .. } = group;
     let members = Vec::from_iter(members.iter().map(|node| text::node(run, *node)));
     let (first, at) = (if errors.count > 1 { "first " } else { "" }, text::moment(*first_ns));
-    format!("of {}, {first}at {at} {}", text::list(&members), circumstances(run, *first_ns))
+    format!("of {}, {first}at {at} {}", text::list(&members), circumstances(run, *first_ns, name))
 }
 
 /// `43 answers`, `1 exception`.
@@ -75,15 +85,18 @@ fn counted(count: u64, class: ErrorClass) -> String {
 }
 
 /// The faults that were active at a time, or else the last one before it.
-fn circumstances(run: &Run, ns: u64) -> String {
-    let begun = || run.faults.iter().filter(|one| one.injected_ns.is_some_and(|from| from <= ns));
-    let active = begun().filter(|one| one.healed_ns.is_some_and(|to| ns <= to));
-    let active = text::first_few(active.map(human::fault_in_time), cause::NAMED_MAX);
+fn circumstances(run: &Run, ns: u64, name: fn(&ResolvedFault) -> String) -> String {
+    let active = begun(run, ns).filter(|one| one.healed_ns.is_some_and(|to| ns <= to));
+    let active = text::first_few(active.map(name), cause::NAMED_MAX);
     let ended = |one: &&ResolvedFault| one.healed_ns.or(one.injected_ns);
-    match begun().max_by_key(ended) {
+    match begun(run, ns).max_by_key(ended) {
         _ if !active.is_empty() => format!("during {}", text::list(&active)),
-        Some(last) => format!("after {}", human::fault_in_time(last)),
+        Some(last) => format!("after {}", name(last)),
         None if run.faults.is_empty() => "without any fault".into(),
         None => "before any fault".into(),
     }
+}
+
+fn begun(run: &Run, ns: u64) -> impl Iterator<Item = &ResolvedFault> {
+    run.faults.iter().filter(move |one| one.injected_ns.is_some_and(|from| from <= ns))
 }
