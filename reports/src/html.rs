@@ -56,6 +56,7 @@ pub(crate) fn group(run: &Run, baseline: Option<&Run>, prefix: &str) -> Group {
         Some(impact::panel(&context)),
         Some(anomalies::panel(&context)),
         causes::panel(&context),
+        running::trail(&context),
         running::invariants(&context),
         running::assertions(&context),
         running::errors(&context),

@@ -21,7 +21,7 @@ pub enum Monitored {
     Sampled(Sampled),
     /// The first row that contradicts an invariant.
     Row(Row),
-    /// A message or a line of a log that contains a value of such a row.
+    /// A message or a line of a log that contains a value of such a row, or that of a lost change.
     Mention(Mention),
     /// A program has declared or evaluated an assertion.
     Assertion(Assertion),
@@ -91,16 +91,18 @@ pub struct Row {
 }
 
 /// Something that the node of the fact has sent or logged.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Mention {
-    /// The name of the invariant.
-    pub invariant: SmolStr,
+    /// The name of the invariant, or of the change.
+    pub subject: SmolStr,
     /// The receiver of a message; `None` for a line of a log.
     pub to: Option<NodeIndex>,
     /// The part of it that contains the value.
     pub text: SmolStr,
     /// Whether the node has sent the same request to that receiver before.
     pub is_repeated: bool,
+    /// Whether it lacks the value, and is the error that the node logged right after its last mention.
+    pub is_error: bool,
 }
 
 /// What a program has written about one of its assertions.
@@ -143,11 +145,12 @@ impl Monitored {
                 values: Field::read(values)?,
                 names: Field::read(names)?,
             }),
-            (MENTION, [invariant, to, text, is_repeated]) => Self::Mention(Mention {
-                invariant: Field::read(invariant)?,
+            (MENTION, [subject, to, text, is_repeated, is_error]) => Self::Mention(Mention {
+                subject: Field::read(subject)?,
                 to: Option::<u64>::read(to)?.map(|node| node as NodeIndex),
                 text: Field::read(text)?,
                 is_repeated: Field::read(is_repeated)?,
+                is_error: Field::read(is_error)?,
             }),
             (ASSERTION, [name, place, is_situation, is_required, is_reached]) => {
                 Self::Assertion(Assertion {
@@ -184,8 +187,8 @@ impl From<Monitored> for Fact {
             Monitored::Row(Row { invariant, values, names }) => {
                 (ROW, fields![invariant, values, names])
             }
-            Monitored::Mention(Mention { invariant, to, text, is_repeated }) => {
-                (MENTION, fields![invariant, to.map(u64::from), text, is_repeated])
+            Monitored::Mention(Mention { subject, to, text, is_repeated, is_error }) => {
+                (MENTION, fields![subject, to.map(u64::from), text, is_repeated, is_error])
             }
             Monitored::Assertion(one) => {
                 let Assertion { name, place, is_situation, is_required, is_reached } = one;
@@ -312,7 +315,8 @@ mod tests {
             Monitored::Sampled(Sampled { settling: Some(settling), ..Sampled::default() }),
             Monitored::Row(Row { values: lines, ..Row::default() }),
             Monitored::Mention(Mention {
-                invariant,
+                subject: invariant,
+                is_error: false,
                 to: Some(2),
                 text: "c".into(),
                 is_repeated: true,

@@ -101,7 +101,7 @@ pub(crate) fn run_case(
     }
     #[cfg(feature = "systems")]
     if let Some(system) = scenario.system() {
-        crate::system::explain_invariants(system, &mut record);
+        crate::system::add_trails(system, &judgements, &mut record);
     }
     (describe(&order, record, judgements), states)
 }

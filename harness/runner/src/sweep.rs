@@ -22,7 +22,7 @@ use crate::sweep_errors::SweepErrors;
 pub struct Signature {
     /// The anomaly's code.
     pub code: SmolStr,
-    /// The functions that show it, in order of invocation, without repetitions: `append read`.
+    /// The functions that show it, in order of invocation, without repetitions: `append read`. Of an assertion, its name.
     pub shape: SmolStr,
 }
 
@@ -128,7 +128,8 @@ fn signature(anomaly: &Anomaly, run: &Run) -> Signature {
         anomaly.operations.iter().filter_map(by_id).map(|one| one.function.as_str()).collect();
     functions.dedup();
     functions.truncate(SHAPE_MAX);
-    Signature { code: anomaly.code.clone(), shape: functions.join(" ").into() }
+    let shape = asserted::name(run, anomaly).cloned().unwrap_or_else(|| functions.join(" ").into());
+    Signature { code: anomaly.code.clone(), shape }
 }
 
 /// The result of many runs of one scenario and variant.

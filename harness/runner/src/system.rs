@@ -35,7 +35,7 @@ use crate::{Case, programs, supervised, swarm, timing};
 pub use again::judge_again;
 pub(crate) use assertions::judge_assertions;
 pub use fit::{Unfit, fit};
-pub(crate) use mentions::explain_invariants;
+pub(crate) use mentions::add_trails;
 pub(crate) use observed::name_members;
 pub(crate) use refusals::excuse;
 pub(crate) use settling::tell_wait;

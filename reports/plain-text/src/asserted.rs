@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use wrack_checkers::{Assertion, Mention, Monitored, Sampled, Settling};
+use wrack_checkers::{Assertion, Monitored, Sampled, Settling};
 use wrack_history::{Anomaly, Fact, FactRecord, Run, SmolStr};
 
 use crate::members::Event;
-use crate::text;
+use crate::{text, trail};
 
 /// A line for each invariant. One that broke has the messages and lines of logs that contain the values of its row.
 pub fn invariants(run: &Run) -> Vec<Event> {
@@ -25,37 +25,21 @@ pub fn invariants(run: &Run) -> Vec<Event> {
         if unanswered > 0 {
             words += &format!("; {} more had no answer", text::count(unanswered));
         }
-        let lines = mentions(run, &name).map(|(record, one)| told(run, record, &one).into());
-        Some(Event { words, lines: lines.collect() })
+        let lines = trail::lines(run, &name);
+        Some(Event { words, lines })
     };
     let mut events = Vec::from_iter(Monitored::all(&run.facts).filter_map(event));
     events.sort_by(|one, other| one.words.cmp(&other.words));
     events
 }
 
-/// What contains the values of the row that broke this invariant, in order of time.
-fn mentions<'a>(run: &'a Run, name: &str) -> impl Iterator<Item = (&'a FactRecord, Mention)> {
-    Monitored::all(&run.facts).filter_map(move |(record, found)| match found {
-        Monitored::Mention(mention) if mention.invariant == name => Some((record, mention)),
-        _ => None,
-    })
-}
-
-/// The same for the invariant whose violation is this anomaly, if it is one.
-pub fn mentions_at<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<(&'a FactRecord, Mention)> {
+/// The name of the invariant or assertion whose violation is this anomaly, if it is one.
+pub fn name<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a SmolStr> {
     let is_its = |record: &FactRecord| anomaly.code == "ASSERT" && Some(record.ns) == anomaly.at_ns;
-    let name = run.facts.iter().find_map(|record| match &record.fact {
+    run.facts.iter().find_map(|record| match &record.fact {
         Fact::AssertionFailed { name, .. } if is_its(record) => Some(name),
         _ => None,
-    });
-    name.map(|name| mentions(run, name).collect()).unwrap_or_default()
-}
-
-/// `1.020 s worker ⇒ provider: POST /charges {"order": 7}`.
-fn told(run: &Run, record: &FactRecord, Mention { to, text, is_repeated, .. }: &Mention) -> String {
-    let to = to.map_or("logged".into(), |to| format!("⇒ {}", text::node(run, to)));
-    let again = if *is_repeated { ", again" } else { "" };
-    format!("{} {} {to}{again}: {text}", text::moment(record.ns), text::node(run, record.node))
+    })
 }
 
 /// The assertions of programs by their names, each as far as any program has reached it.

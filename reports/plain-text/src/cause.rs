@@ -5,7 +5,7 @@
 use wrack_history::picture::{Cause, Story};
 use wrack_history::{Anomaly, Run};
 
-use crate::{asserted, human, summary, text};
+use crate::{asserted, human, summary, text, trail};
 
 /// How a cause begins that tells only what else happened.
 pub const NOT_FOUND: &str = "Cause not found";
@@ -34,13 +34,14 @@ pub fn cause(run: &Run) -> Option<String> {
     (!active.is_empty()).then(|| format!("{NOT_FOUND}. {}.", untested(run, &active)))
 }
 
-/// The anomalies with one cause, or of one guarantee where no cause is known. [`summary::first_anomaly`] comes first.
+/// The anomalies with one cause, or of one guarantee where no cause is known; each assertion has its own group.
+/// [`summary::first_anomaly`] comes first.
 pub fn grouped(run: &Run) -> Vec<Vec<&Anomaly>> {
     let mut groups: Vec<Vec<&Anomaly>> = Vec::new();
     for anomaly in summary::anomalies(run) {
-        let is_alike =
-            |other: &Anomaly| other.code == anomaly.code && of(run, other) == of(run, anomaly);
-        match groups.iter_mut().find(|group| is_alike(group[0])) {
+        let kind = |one| (of(run, one), asserted::name(run, one));
+        let is_alike = |other| kind(other) == kind(anomaly);
+        match groups.iter_mut().find(|group| group[0].code == anomaly.code && is_alike(group[0])) {
             Some(group) => group.push(anomaly),
             None => groups.push(vec![anomaly]),
         }
@@ -57,7 +58,7 @@ pub fn place(run: &Run, anomaly: &Anomaly) -> Option<u32> {
 pub fn active_faults(run: &Run, anomaly: &Anomaly) -> Vec<usize> {
     let named = anomaly.operations.iter().filter_map(|id| run.history.operation(*id));
     let to_ns = anomaly.at_ns.or(named.clone().map(|one| one.complete.ns).max());
-    let mentions = asserted::mentions_at(run, anomaly).into_iter().map(|(record, _)| record.ns);
+    let mentions = trail::of(run, anomaly).into_iter().map(|(record, _)| record.ns);
     let from_ns = named.map(|one| one.invoke.ns).chain(mentions).min().or(to_ns).unwrap_or(0);
     let is_active = |at: &usize| {
         let fault = &run.faults[*at];

@@ -8,7 +8,7 @@ use wrack_history::run::Slo;
 use wrack_history::{Anomaly, Judgement, Run, Verdict};
 
 use crate::members::{self, Event};
-use crate::{asserted, cause, errors, fact, running, story, summary, text, traffic};
+use crate::{asserted, cause, errors, fact, running, story, summary, text, traffic, trail};
 
 const ANOMALIES_MAX: usize = 10;
 const ERRORS_MAX: usize = 5;
@@ -64,6 +64,7 @@ fn report(run: &Run, links: &Links<'_>, is_verbose: bool) -> String {
     }
     lines.extend(section("operations", traffic::lines(run)));
     lines.extend(section("anomalies", anomalies(run)));
+    lines.extend(section("trail", with_lines(trail::of_loss(run).into_iter().collect())));
     lines.extend(section("invariants", with_lines(asserted::invariants(run))));
     lines.extend(section("assertions", asserted::lines(run, is_verbose)));
     lines.extend(section("errors", first_errors(run)));

@@ -14,5 +14,6 @@ mod story;
 pub mod summary;
 pub mod text;
 pub mod traffic;
+pub mod trail;
 
 pub use human::Links;

@@ -4,7 +4,7 @@
 use askama::Template;
 use wrack_history::picture::Mark;
 use wrack_plain_text::members::{self, Event};
-use wrack_plain_text::{asserted, errors, running};
+use wrack_plain_text::{asserted, errors, running, trail};
 
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
@@ -66,6 +66,14 @@ pub(crate) fn invariants(context: &RunContext<'_>) -> Option<Panel> {
                 logs that contain the values of its first row.";
     let events = asserted::invariants(context.run);
     Events { lead, events }.panel(context, ["invariants", "Invariants"])
+}
+
+/// What contains the value of a lost element.
+pub(crate) fn trail(context: &RunContext<'_>) -> Option<Panel> {
+    let lead =
+        "The messages and the lines of logs that contain the value of the first lost element.";
+    let events = trail::of_loss(context.run).into_iter().collect();
+    Events { lead, events }.panel(context, ["trail", "The trail of a lost element"])
 }
 
 /// The assertions inside the programs.

@@ -6,9 +6,8 @@ use std::collections::BTreeMap;
 
 use wrack_history::picture::{Mark, Message, SpaceTime};
 use wrack_history::{Anomaly, FactRecord, Run, Trace, TraceEvent, TraceKind};
-use wrack_plain_text::asserted::mentions_at;
 use wrack_plain_text::fact::predicate;
-use wrack_plain_text::text;
+use wrack_plain_text::{text, trail};
 
 use super::step::is_of_node;
 use super::{SHOWN_MAX, Timeline, named};
@@ -109,7 +108,7 @@ pub(crate) fn windows(run: &Run, anomaly: &Anomaly) -> Vec<(u64, u64)> {
             windows.push((to - OPERATION_NS_MAX / 2, to));
         }
     }
-    let mentions = mentions_at(run, anomaly).into_iter().filter(|(_, one)| one.to.is_some());
+    let mentions = trail::of(run, anomaly).into_iter().filter(|(_, one)| one.to.is_some());
     windows.extend(mentions.map(|(sent, _)| (sent.ns, sent.ns)));
     if let Some(at_ns) = anomaly.at_ns {
         // If its operations ended long before, only nodes can have caused it.

@@ -1,22 +1,28 @@
-//! Finds the messages and the lines of logs that contain the value which has broken an invariant.
+//! Finds the messages and the lines of logs that contain the value which has broken an invariant, or which was lost.
 //!
 //! A number such as 7 occurs everywhere. So those places come first where it follows a word of the invariant, as in
 //! `"order": 7` or `/orders/7`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 use wrack_checkers::{Mention, Monitored, Row};
+use wrack_history::duration::MILLISECOND;
 use wrack_history::fact::Observed;
 use wrack_history::picture::Mark;
-use wrack_history::{FactRecord, NodeIndex, Operation};
+use wrack_history::{FactRecord, Judgement, NodeIndex, Operation, SmolStr};
 use wrack_plain_text::text::{self, clip, counted};
+use wrack_plain_text::trail::{self, SHOWN_MAX};
 use wrack_scenario::System;
 
+use super::log_errors;
 use super::messages::{self, Message};
 use crate::clients::final_sessions;
 use crate::record::Record;
 
-const SHOWN_MAX: usize = 16;
+const LOSSES_MAX: usize = 32;
+/// What happens within this time probably belongs together.
+const NEAR_NS: u64 = 100 * MILLISECOND;
 /// From this length on, a value with a digit is not found by chance.
 const DISTINCT_CHARS: usize = 6;
 /// The number of characters that are shown of the beginning of a long message, and on each side of the value.
@@ -24,37 +30,95 @@ const AROUND_CHARS: usize = 70;
 /// Words that begin requests which change nothing.
 const READS: [&str; 3] = ["get", "head", "select"];
 
-/// Adds the mentions of each broken invariant to the facts.
-pub(crate) fn explain_invariants(system: &System, record: &mut Record) {
-    let rows = Monitored::all(&record.recording.facts).filter_map(|(fact, found)| match found {
-        Monitored::Row(row) => Some((fact.clone(), row)),
-        _ => None,
-    });
-    let rows = Vec::from_iter(rows);
-    let all = if rows.is_empty() { Vec::new() } else { candidates(system, record) };
-    for (FactRecord { ns, node: asked, .. }, row) in rows {
-        let labels = &labels(system, &row);
-        let earlier = &all[..all.partition_point(|message| message.ns <= ns)];
-        let Some(Chosen { value, messages, left_out }) = choose(earlier, &row, labels, asked)
-        else {
-            continue;
-        };
+/// A value whose mentions are wanted.
+struct Wanted {
+    subject: SmolStr,
+    values: Vec<SmolStr>,
+    labels: BTreeSet<String>,
+    /// Whether nothing is better than mentions that may all be by chance.
+    needs_label: bool,
+    time: RangeInclusive<u64>,
+    /// The member that was asked.
+    asked: NodeIndex,
+}
+
+/// Adds the mentions of each broken invariant, and of the first lost elements, to the facts.
+pub(crate) fn add_trails(system: &System, judgements: &[Judgement], record: &mut Record) {
+    let all_wanted = [rows(system, record), losses(system, judgements, record)];
+    let all_wanted = Vec::from_iter(all_wanted.into_iter().flatten());
+    let all = if all_wanted.is_empty() { Vec::new() } else { candidates(system, record) };
+    for wanted @ Wanted { subject, labels, .. } in &all_wanted {
+        let Some(Chosen { value, messages, left_out }) = choose(&all, wanted) else { continue };
         let mut sent = BTreeSet::new();
-        for message in messages {
-            let Message { ns, from, to, start, body, .. } = message;
-            let mention = Mention {
-                invariant: row.invariant.clone(),
-                to: *to,
-                text: excerpt(message, value, labels, |text| system.secrets.mask(text)).into(),
-                is_repeated: may_change(message) && !sent.insert((to, start, body)),
-            };
-            let fact = Monitored::Mention(mention).into();
-            record.recording.facts.push(FactRecord { ns: *ns, node: *from, fact });
+        let mut add = |ns, node, mention| {
+            let fact = Monitored::Mention(Mention { subject: subject.clone(), ..mention }).into();
+            record.recording.facts.push(FactRecord { ns, node, fact });
+        };
+        for message @ Message { ns, from, to, start, body, .. } in messages.iter().copied() {
+            let text = excerpt(message, value, labels, |text| system.secrets.mask(text)).into();
+            let is_repeated = may_change(message) && !sent.insert((to, start, body));
+            add(*ns, *from, Mention { to: *to, text, is_repeated, ..Mention::default() });
+        }
+        if let Some(error) = error_at_end(&messages, &record.logs) {
+            let mention = Mention { text: error.text, is_error: true, ..Mention::default() };
+            add(error.ns, error.node, mention);
         }
         let more = counted(left_out as u64, "further messages");
-        let note = || format!("not shown for \"{}\": {more} with {value}", row.invariant);
-        record.note((left_out > 0).then(|| Observed::Note(note().into())));
+        let note = || format!("not shown for \"{subject}\": {more} with {value}");
+        record.note((left_out > 0 && !wanted.needs_label).then(|| Observed::Note(note().into())));
     }
+}
+
+/// The first row of each broken invariant.
+fn rows(system: &System, record: &Record) -> Vec<Wanted> {
+    let wanted = |(fact, found): (&FactRecord, Monitored)| {
+        let Monitored::Row(row) = found else { return None };
+        Some(Wanted {
+            labels: labels(system, &row),
+            subject: row.invariant,
+            values: row.values,
+            needs_label: false,
+            time: 0..=fact.ns,
+            asked: fact.node,
+        })
+    };
+    Monitored::all(&record.recording.facts).filter_map(wanted).collect()
+}
+
+/// The first element that each anomaly has lost. Its label is the word before `{value}` in its request.
+fn losses(system: &System, judgements: &[Judgement], record: &Record) -> Vec<Wanted> {
+    let anomalies = judgements.iter().flat_map(|judgement| &judgement.anomalies);
+    let adds = anomalies.filter_map(|anomaly| trail::lost_add(&record.recording.history, anomaly));
+    let adds = BTreeMap::from_iter(adds.map(|add| (add.id, add)));
+    let wanted = |add: &Operation| {
+        let steps = system.client.procedures_of(&add.function).flat_map(|one| &one.steps);
+        let texts = steps.flat_map(|step| step.body.iter().chain([&step.request]));
+        let labels = texts.filter_map(|text| words(text.split_once("{value}")?.0).next_back());
+        Wanted {
+            subject: trail::subject(add),
+            values: vec![add.argument.to_string().into()],
+            labels: labels.collect(),
+            needs_label: true,
+            time: add.invoke.ns..=u64::MAX,
+            asked: entry(system, record, add),
+        }
+    };
+    adds.into_values().take(LOSSES_MAX).map(wanted).collect()
+}
+
+/// The first error that a member logged right after it sent or got one of the last of these messages.
+fn error_at_end(messages: &[&Message], logs: &[Mark]) -> Option<Mark> {
+    let end_ns = messages.last()?.ns;
+    let last = messages.iter().filter(|one| one.ns + NEAR_NS >= end_ns);
+    let ends = last.flat_map(|one| one.to.map(|to| [(one.from, one.ns), (to, one.ns)])).flatten();
+    let error = |(node, ns): (NodeIndex, u64)| {
+        let own = super::errors::of_programs(logs).filter(|line| line.node == node);
+        let found = log_errors::find(own.filter(|line| (ns..ns + NEAR_NS).contains(&line.ns)));
+        let first = found.into_iter().next()?;
+        Some(Mark { ns: first.ns, node, text: clip(&first.title, 2 * AROUND_CHARS).into() })
+    };
+    // Only the last message of a member counts.
+    BTreeMap::from_iter(ends).into_iter().filter_map(error).min_by_key(|error| error.ns)
 }
 
 /// All messages and lines in order of time, but not those by which Wrack has looked at the system.
@@ -118,21 +182,22 @@ struct Chosen<'a> {
     left_out: usize,
 }
 
-/// The messages with the first value of the row that has a label somewhere, or else that occurs at all. If there are
-/// many, those to the member that was asked for the row are preferred.
-fn choose<'a>(
-    all: &'a [Message],
-    row: &'a Row,
-    labels: &BTreeSet<String>,
-    asked: NodeIndex,
-) -> Option<Chosen<'a>> {
-    let matches = row.values.iter().map(|value| {
-        let with = all.iter().filter_map(|one| Some((is_labelled(one, value, labels)?, one)));
+/// The messages with the first value of the row that has a label somewhere, or else that occurs at all. Where the value
+/// has a label, it counts without one only at about the same time. If there are many, those to the member that was asked
+/// are preferred.
+fn choose<'a>(all: &'a [Message], wanted: &'a Wanted) -> Option<Chosen<'a>> {
+    let Wanted { values, labels, time, asked, needs_label, .. } = wanted;
+    let matches = values.iter().map(|value| {
+        let within = all.iter().filter(|one| time.contains(&one.ns));
+        let with = within.filter_map(|one| Some((is_labelled(one, value, labels)?, one)));
         (value.as_str(), Vec::from_iter(with))
     });
     let matches = matches.filter(|(_, with)| !with.is_empty());
     let (value, mut with) = matches.min_by_key(|(_, with)| with.iter().all(|(is_it, _)| !is_it))?;
     let count = with.len();
+    let sure = Vec::from_iter(with.iter().filter(|(is_it, _)| *is_it).map(|(_, one)| one.ns));
+    let is_near = |ns: u64| sure.iter().any(|sure_ns| sure_ns.abs_diff(ns) <= NEAR_NS);
+    with.retain(|(_, one)| if sure.is_empty() { !needs_label } else { is_near(one.ns) });
     // Each read of a list would show the row again.
     let mut said = BTreeSet::new();
     with.retain(|(_, one)| {
@@ -143,10 +208,10 @@ fn choose<'a>(
     if with.len() > SHOWN_MAX && with.iter().any(|(is_labelled, _)| *is_labelled) {
         with.retain(|(is_labelled, _)| *is_labelled);
     }
-    with.sort_by_key(|(_, one)| (!may_change(one), one.to != Some(asked)));
+    with.sort_by_key(|(_, one)| (!may_change(one), one.to != Some(*asked)));
     let mut messages = Vec::from_iter(with.into_iter().take(SHOWN_MAX).map(|(_, one)| one));
     messages.sort_by_key(|one| one.ns);
-    Some(Chosen { value, left_out: count - messages.len(), messages })
+    (!messages.is_empty()).then(|| Chosen { value, left_out: count - messages.len(), messages })
 }
 
 /// What a text says of the value: the rest of its object.
@@ -175,7 +240,7 @@ fn is_labelled(message: &Message, value: &str, labels: &BTreeSet<String>) -> Opt
     parts.flat_map(|part| places(part, value).map(|at| has_label(&part[..at]))).max()
 }
 
-/// The offsets at which a text has the value, and not a longer word or number, or a length in the protocol of Redis.
+/// The offsets at which a text has the value, and not a longer word or number.
 fn places(text: &str, value: &str) -> impl Iterator<Item = usize> {
     let goes_on = |mut side: &mut dyn Iterator<Item = char>| match (&mut side).next() {
         Some('.' | ':') => side.next().is_some_and(|c| c.is_ascii_digit()),
@@ -183,7 +248,8 @@ fn places(text: &str, value: &str) -> impl Iterator<Item = usize> {
     };
     text.match_indices(value).map(|(at, _)| at).filter(move |at| {
         let (before, after) = (&text[..*at], &text[at + value.len()..]);
-        !before.ends_with(['$', '*'])
+        // `$7` is a parameter of SQL.
+        !before.ends_with('$')
             && !goes_on(&mut before.chars().rev())
             && !goes_on(&mut after.chars())
     })

@@ -74,7 +74,7 @@ fn read(Transfer { ns, from, to, bytes, .. }: &Transfer) -> Message {
     let (start, is_request) = match first.split_once("HTTP/1.") {
         Some(("", status)) => (format!("status{}", status.get(1..).unwrap_or_default()), false),
         Some((request, "0" | "1")) => (request.into(), true),
-        _ => return Message { body: readable(&text), ..blank },
+        _ => return Message { body: readable(&without_lengths(&text)), ..blank },
     };
     let is_kept = |field: &&str| {
         let name = field.split(':').next().unwrap_or_default();
@@ -86,6 +86,13 @@ fn read(Transfer { ns, from, to, bytes, .. }: &Transfer) -> Message {
     let body = chunks.as_deref().unwrap_or(body);
     let fields = fields.lines().filter(is_kept).map(readable).collect();
     Message { start: readable(&start), fields, body: readable(body), is_request, ..blank }
+}
+
+/// In the protocol of Redis, each list and each text follows a line with its length.
+fn without_lengths(text: &str) -> String {
+    let is_length =
+        |line: &str| line.strip_prefix(['*', '$']).is_some_and(|it| it.parse::<u32>().is_ok());
+    Vec::from_iter(text.split("\r\n").filter(|line| !is_length(line))).join(" ")
 }
 
 /// The words of a text, without the bytes that binary protocols have between them.
@@ -116,6 +123,7 @@ mod tests {
                 "HTTP/1.1 201 Created\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n",
             ),
             (client, server, head.len() + 1, "Q\0\0\0\x09select\0"),
+            (server, asker, 0, "*2\r\n$1\r\n*\r\n$2\r\n68\r\n"),
         ];
         let transfers = transfers.map(|(from, to, number, text)| Transfer {
             ns: 0,
@@ -132,7 +140,8 @@ mod tests {
                 "POST /a|Key: k|7",
                 "GET /twice||",
                 "status 201 Created|Transfer-Encoding: chunked|ok",
-                "||Q select"
+                "||Q select",
+                "||* 68"
             ]
         );
     }

@@ -4,11 +4,11 @@
 
 mod answers;
 mod changes;
-mod invariant;
 mod nodes;
 mod outage;
 mod race;
 mod repeated;
+mod trails;
 
 use super::scene::{Scene, Sentence, only_reads};
 
@@ -30,9 +30,9 @@ fn plain(words: String) -> Option<Sentence> {
 
 type Rule = fn(&Scene<'_>) -> Option<Told>;
 
-const RULES: [Rule; 16] = [
+const RULES: [Rule; 17] = [
     nodes::exit,
-    invariant::broken,
+    trails::broken_invariant,
     nodes::orphan,
     outage::no_leader,
     outage::overload,
@@ -44,6 +44,7 @@ const RULES: [Rule; 16] = [
     changes::not_passed_on,
     answers::outdated_answer,
     changes::overtaken,
+    trails::lost_element,
     race::race,
     nodes::of_nodes,
     interrupted,

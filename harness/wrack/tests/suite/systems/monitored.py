@@ -1,6 +1,6 @@
 """A service with sets and queues. The argument selects what it does beside them.
 
-usage: monitored.py plain|late|never|raises|fails|asserts|charges|provider|script
+usage: monitored.py plain|late|never|drops|raises|fails|asserts|charges|provider|script
 """
 
 import json
@@ -42,6 +42,11 @@ def add(path, value):
     if (MODE == "raises" and number % 10 == 9) or (MODE == "fails" and number > 8):
         items.append((None, None, 0))
         raise KeyError(f"customer {number}")
+    if MODE == "drops":
+        value = value["item"]
+        if number == 9:
+            print("KeyError: 'no stock'", flush=True)
+            path = None
     if MODE == "asserts" and number == 10:
         write(output(), "sometimes", "a set grows", True)
         time.sleep(0.1)

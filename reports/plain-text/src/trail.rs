@@ -1,0 +1,59 @@
+//! The trail of a value through a running system: the messages and the lines of logs that contain it. Wrack follows the row
+//! that broke an invariant, and an element that was lost.
+
+use wrack_checkers::{Mention, Monitored};
+use wrack_history::{Anomaly, FactRecord, History, Operation, Run, SmolStr};
+
+use crate::members::Event;
+use crate::{asserted, summary, text};
+
+/// The most messages and lines of a trail. A longer one has gaps.
+pub const SHOWN_MAX: usize = 16;
+
+/// The first `add` that an anomaly calls lost. No other operation has its value.
+pub fn lost_add<'a>(history: &'a History, anomaly: &Anomaly) -> Option<&'a Operation> {
+    let named = anomaly.operations.iter().filter_map(|id| history.operation(*id));
+    named.filter(|one| anomaly.code == "LOST" && one.function == "add").min_by_key(|one| one.invoke)
+}
+
+/// The subject of its mentions: `add 68`.
+pub fn subject(add: &Operation) -> SmolStr {
+    format!("{} {}", add.function, add.argument).into()
+}
+
+/// The trail of what an anomaly is about, in order of time.
+pub fn of<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<(&'a FactRecord, Mention)> {
+    let lost = || lost_add(&run.history, anomaly).map(subject);
+    let subject = asserted::name(run, anomaly).cloned().or_else(lost);
+    subject.map(|subject| mentions(run, &subject)).unwrap_or_default()
+}
+
+/// The trail of the first lost element that has one.
+pub fn of_loss(run: &Run) -> Option<Event> {
+    summary::anomalies(run).into_iter().find_map(|anomaly| {
+        let subject = subject(lost_add(&run.history, anomaly)?);
+        let (words, lines) = (format!("{subject} was lost"), lines(run, &subject));
+        (!lines.is_empty()).then_some(Event { words, lines })
+    })
+}
+
+/// `1.020 s worker ⇒ provider: POST /charges {"order": 7}`, for each mention.
+pub(crate) fn lines(run: &Run, subject: &str) -> Vec<SmolStr> {
+    let line = |(record, Mention { to, text, is_repeated, .. }): (&FactRecord, Mention)| {
+        let to = to.map_or("logged".into(), |to| format!("⇒ {}", text::node(run, to)));
+        let again = if is_repeated { ", again" } else { "" };
+        let (at, from) = (text::moment(record.ns), text::node(run, record.node));
+        format!("{at} {from} {to}{again}: {text}").into()
+    };
+    mentions(run, subject).into_iter().map(line).collect()
+}
+
+fn mentions<'a>(run: &'a Run, subject: &str) -> Vec<(&'a FactRecord, Mention)> {
+    let mention = |(record, found)| match found {
+        Monitored::Mention(mention) if mention.subject == subject => Some((record, mention)),
+        _ => None,
+    };
+    let mut all: Vec<(&FactRecord, _)> = Monitored::all(&run.facts).filter_map(mention).collect();
+    all.sort_by_key(|(record, _)| record.ns);
+    all
+}
