@@ -39,9 +39,10 @@ struct Name {
 }
 
 impl Name {
-    /// `None` if the call will fail.
-    fn at(tid: Tid, folder: Fd, path: arguments::Path) -> Option<Self> {
-        let path = reached(tid, folder, &path.0.path().ok()?);
+    /// `None` if the call will fail, or is one of Wrack.
+    fn at(caller: &Caller<'_>, folder: Fd, path: arguments::Path) -> Option<Self> {
+        (!caller.is_wrack()).then_some(())?;
+        let path = reached(caller.tid, folder, &path.0.path().ok()?);
         let (folder, name) = (open(path.parent()?, PLACE, Mode::empty()).ok()?, path.file_name()?);
         let before = statat(&folder, name, AtFlags::SYMLINK_NOFOLLOW).ok();
         Some(Self { folder_stat: fstat(&folder).ok()?, folder, name: name.into(), before })
@@ -67,7 +68,7 @@ pub fn create_or_empty(caller: &mut Caller<'_>, call: Open, flags: i32) -> Outco
             edit_file(caller, &file, Edit::Resize(0), |one| one.execute(call)).map(Step::Return)
         }
         Err(Errno::NOENT) => {
-            let name = Name::at(caller.tid, call.folder, call.path);
+            let name = Name::at(caller, call.folder, call.path);
             change(caller, call, Verb::Creation, name.as_slice())
         }
         _ => Ok(Step::Kernel),
@@ -75,25 +76,23 @@ pub fn create_or_empty(caller: &mut Caller<'_>, call: Open, flags: i32) -> Outco
 }
 
 pub fn create(caller: &mut Caller<'_>, call: ChangeName) -> Outcome {
-    change(caller, call, Verb::Creation, Name::at(caller.tid, call.folder, call.path).as_slice())
+    let name = Name::at(caller, call.folder, call.path);
+    change(caller, call, Verb::Creation, name.as_slice())
 }
 
 pub fn link(caller: &mut Caller<'_>, call: ChangeName) -> Outcome {
-    change(
-        caller,
-        call,
-        Verb::Link,
-        Name::at(caller.tid, call.new_folder, call.new_path).as_slice(),
-    )
+    let name = Name::at(caller, call.new_folder, call.new_path);
+    change(caller, call, Verb::Link, name.as_slice())
 }
 
 pub fn remove(caller: &mut Caller<'_>, call: ChangeName) -> Outcome {
-    change(caller, call, Verb::Removal, Name::at(caller.tid, call.folder, call.path).as_slice())
+    let name = Name::at(caller, call.folder, call.path);
+    change(caller, call, Verb::Removal, name.as_slice())
 }
 
 pub fn rename(caller: &mut Caller<'_>, call: ChangeName) -> Outcome {
-    let old = Name::at(caller.tid, call.folder, call.path);
-    match old.zip(Name::at(caller.tid, call.new_folder, call.new_path)) {
+    let old = Name::at(caller, call.folder, call.path);
+    match old.zip(Name::at(caller, call.new_folder, call.new_path)) {
         Some((old, new)) => change(caller, call, Verb::Rename, &[old, new]),
         None => Ok(Step::Kernel),
     }
@@ -101,7 +100,7 @@ pub fn rename(caller: &mut Caller<'_>, call: ChangeName) -> Outcome {
 
 /// Executes a call, and notes what has become of these names. The last one can lose its file.
 fn change(caller: &mut Caller<'_>, call: impl Arguments, verb: Verb, names: &[Name]) -> Outcome {
-    let Some(last) = names.last().filter(|_| !caller.is_wrack()) else { return Ok(Step::Kernel) };
+    let Some(last) = names.last() else { return Ok(Step::Kernel) };
     let removes = matches!(verb, Verb::Removal | Verb::Rename);
     let remains = removes.then(|| last.remains(caller)).flatten();
     let result = caller.execute(call)?;

@@ -6,9 +6,11 @@ use std::{fs, io};
 
 use rustc_hash::FxHashMap;
 use rustix::fs::{FileType, Stat, major, makedev, minor};
+use rustix::io::Result;
 use syscalls::Sysno;
 use wrack_tracee::Tid;
 
+use super::arguments::Fd;
 use super::table::GetStatus;
 use super::times::{Time, Times, time_of};
 use super::{Caller, DONE, Outcome, Step};
@@ -28,8 +30,30 @@ pub struct FileStatus {
     /// The numbers of all devices, and of their files.
     devices: FxHashMap<u64, u64>,
     inodes: FxHashMap<FileId, u64>,
-    /// The user of each process, as it sees itself.
-    users: FxHashMap<i32, u32>,
+    /// The user and the group of each process.
+    owners: FxHashMap<i32, [OnlyId; 2]>,
+}
+
+/// The only user, or the only group, of a namespace. Source: user_namespaces(7).
+#[derive(Clone, Copy)]
+struct OnlyId {
+    inside: u32,
+    outside: u32,
+}
+
+impl OnlyId {
+    /// What programs see of all others.
+    const OVERFLOW: u32 = 65_534;
+
+    fn of(Tid(pid): Tid, map: &str) -> Self {
+        let map = fs::read_to_string(format!("/proc/{pid}/{map}")).unwrap_or_default();
+        let mut ids = map.split_whitespace().map(|id| id.parse().unwrap_or(0));
+        Self { inside: ids.next().unwrap_or(0), outside: ids.next().unwrap_or(0) }
+    }
+
+    fn seen(self, outside: u32) -> u32 {
+        if outside == self.outside { self.inside } else { Self::OVERFLOW }
+    }
 }
 
 impl FileStatus {
@@ -48,7 +72,7 @@ impl FileStatus {
             times: FxHashMap::default(),
             devices: FxHashMap::default(),
             inodes: FxHashMap::default(),
-            users: FxHashMap::default(),
+            owners: FxHashMap::default(),
         })
     }
 
@@ -79,12 +103,9 @@ impl FileStatus {
         })
     }
 
-    /// The user of a process, whose namespace has only one.
-    fn user_of(&mut self, Tid(pid): Tid) -> u32 {
-        *self.users.entry(pid).or_insert_with(|| {
-            let map = fs::read_to_string(format!("/proc/{pid}/uid_map")).unwrap_or_default();
-            map.split_whitespace().next().and_then(|id| id.parse().ok()).unwrap_or(0)
-        })
+    fn owner_of(&mut self, pid: Tid) -> [OnlyId; 2] {
+        let read = || ["uid_map", "gid_map"].map(|map| OnlyId::of(pid, map));
+        *self.owners.entry(pid.0).or_insert_with(read)
     }
 
     /// The numbers that programs see of a file: they count up as programs see devices and files.
@@ -132,18 +153,42 @@ pub fn stat(caller: &mut Caller<'_>, call: GetStatus) -> Outcome {
     if caller.is_wrack() {
         return Ok(Step::Kernel);
     }
-    match caller.execute(call)? {
-        0 => disguise(caller, call),
-        error => Ok(Step::Return(error)),
-    }
+    let layout = if call.number == Sysno::statx { STATX } else { STAT };
+    let real = match is_of_descriptor(call) {
+        true => of_descriptor(caller, call.fd)?,
+        false => match caller.execute(call)? {
+            0 => call.status.bytes(layout.length)?,
+            error => return Ok(Step::Return(error)),
+        },
+    };
+    disguise(caller, call, &layout, real)
 }
 
-/// Replaces the times, numbers and owners in the answer of the kernel.
-fn disguise(caller: &mut Caller<'_>, call: GetStatus) -> Outcome {
+fn is_of_descriptor(call: GetStatus) -> bool {
+    let has_no_path = || call.path.0.path().is_ok_and(|path| path.as_os_str().is_empty());
+    call.fd.0 >= 0
+        && (call.number == Sysno::fstat
+            || call.number == Sysno::newfstatat
+                && call.flags.0 == libc::AT_EMPTY_PATH
+                && has_no_path())
+}
+
+/// What the kernel would answer to `fstat`. That saves a stop in one of the most frequent calls.
+fn of_descriptor(caller: &mut Caller<'_>, fd: Fd) -> Result<Vec<u8>> {
+    let (it, pid) = (caller.stat(fd)?, caller.thread().pid);
+    let [user, group] = caller.machine.file_status.owner_of(pid);
+    let (user, group) = (u64::from(user.seen(it.st_uid)), u64::from(group.seen(it.st_gid)));
+    let start = [it.st_dev, it.st_ino, it.st_nlink, u64::from(it.st_mode) | user << 32, group];
+    let sizes = [it.st_rdev, it.st_size as u64, it.st_blksize as u64, it.st_blocks as u64];
+    let times = [it.st_atime as u64, it.st_atime_nsec, it.st_mtime as u64, it.st_mtime_nsec];
+    let rest = [it.st_ctime as u64, it.st_ctime_nsec, 0, 0, 0];
+    Ok(bytes_of(&[&start[..], &sizes, &times, &rest].concat()))
+}
+
+/// Answers with other times, numbers and owners than the kernel has.
+fn disguise(caller: &mut Caller<'_>, call: GetStatus, layout: &Layout, real: Vec<u8>) -> Outcome {
     let is_extended = call.number == Sysno::statx;
-    let layout = if is_extended { STATX } else { STAT };
     let [accessed, modified, changed] = layout.times;
-    let real = call.status.bytes(layout.length)?;
     let field = |at: usize| word(&real[at..]);
     let device = match field(layout.device) {
         halves if is_extended => makedev(halves as u32, (halves >> 32) as u32),
@@ -170,7 +215,7 @@ fn disguise(caller: &mut Caller<'_>, call: GetStatus) -> Outcome {
     put(layout.inode, &[inode]);
     // Whether a file of the machine belongs to the user depends on who that is.
     if !is_new {
-        let user = u64::from(files.user_of(pid));
+        let user = u64::from(files.owner_of(pid)[0].inside);
         put(layout.owner, &[user | user << 32]);
     }
     if is_extended {
