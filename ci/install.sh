@@ -37,6 +37,10 @@ needs redis-server /usr/bin/redis-server
 needs redis-sentinel /usr/bin/redis-sentinel
 needs postgresql /usr/lib/postgresql/*/bin/initdb
 needs mariadb-server-core /usr/sbin/mariadbd
+needs gunicorn /usr/bin/gunicorn
+for module in django psycopg2 redis requests; do
+    [ -d "/usr/lib/python3/dist-packages/$module" ] || missing+=("python3-$module")
+done
 [ "${#missing[@]}" -gt 0 ] || exit 0
 
 apt=(env DEBIAN_FRONTEND=noninteractive apt-get -qq)

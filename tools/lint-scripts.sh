@@ -24,7 +24,7 @@ case ${1:-} in
             "$tools/bin/ruff" check --quiet --no-cache --config tools/ruff.toml "$file"
             "$tools/bin/ruff" format --quiet --no-cache --config tools/ruff.toml --diff "$file"
             # One by one, because scripts in different folders can have the same name.
-            [[ $file == */tests/* ]] || "$tools/bin/mypy" --strict --cache-dir "$tools/cache" "$file"
+            [[ $file == */tests/* ]] || "$tools/bin/mypy" --strict --config-file tools/mypy.ini --cache-dir "$tools/cache" "$file"
         done
         ;;
     shell)

@@ -6,6 +6,7 @@
 #[cfg(target_arch = "x86_64")]
 mod applications;
 mod described;
+mod django_shop;
 #[cfg(target_arch = "x86_64")]
 mod members;
 #[cfg(target_arch = "x86_64")]
@@ -56,6 +57,17 @@ fn block<'a>(page: &'a str, line: &str) -> &'a str {
     let (_, rest) = page.split_once(&format!("{line}\n\n```")).expect("the page has the line");
     let (_, rest) = rest.split_once('\n').expect("the block has a language");
     rest.split_once("```").expect("the block ends").0
+}
+
+/// The commands of a block `console` without `wrack`, each with the output that the page shows.
+fn commands(console: &str) -> impl Iterator<Item = (&str, &str)> {
+    console.split("$ wrack ").skip(1).map(|step| step.split_once('\n').unwrap())
+}
+
+/// A part of the page's output that this output lacks. Numbers depend on the versions of programs, and do not count.
+fn missing<'a>(shown: &'a str, output: &str) -> Option<&'a str> {
+    let parts = shown.split(|c: char| matches!(c, '\n' | '…') || c.is_ascii_digit());
+    parts.map(str::trim).find(|part| !output.contains(part))
 }
 
 fn run(mut command: Command, words: &[&str]) -> Ran {

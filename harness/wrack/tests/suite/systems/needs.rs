@@ -9,6 +9,8 @@ use crate::program::Ran;
 /// What a test needs of the machine.
 pub enum Need {
     Namespaces,
+    /// With all that the example of a shop imports.
+    Django,
     Etcd,
     MariaDb,
     OpenSsl,
@@ -23,6 +25,7 @@ impl Need {
         let is_there = |path: &str| Path::new(path).exists();
         let (is_there, package) = match self {
             Self::Namespaces => return refusal_of_namespaces(),
+            Self::Django => return missing_for_django(),
             Self::Etcd => (is_there("/usr/bin/etcd"), "etcd-server"),
             Self::MariaDb => (is_there("/usr/sbin/mariadbd"), "mariadb-server-core"),
             Self::OpenSsl => (is_there("/usr/bin/openssl"), "openssl"),
@@ -35,6 +38,15 @@ impl Need {
         };
         (!is_there).then(|| format!("install the package {package}"))
     }
+}
+
+fn missing_for_django() -> Option<String> {
+    let is_missing =
+        |module: &&str| !Path::new("/usr/lib/python3/dist-packages").join(module).exists();
+    let module = ["django", "psycopg2", "redis", "requests"].into_iter().find(is_missing);
+    let server = (!Path::new("/usr/bin/gunicorn").exists()).then(|| "gunicorn".into());
+    let package = module.map(|module| format!("python3-{module}")).or(server)?;
+    Some(format!("install the package {package}"))
 }
 
 /// Wrack's error if this machine forbids namespaces to this user or to an ordinary one.

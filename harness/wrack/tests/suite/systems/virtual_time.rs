@@ -11,7 +11,7 @@ use std::path::Path;
 use tempfile::TempDir;
 
 use super::needs::{Need, lacks};
-use super::{block, program, run};
+use super::{block, commands, missing, program, run};
 use crate::program::{Ran, root};
 
 /// One member whose command is the argument, with the requests of the stores in `harness/benchmarks/virtual`.
@@ -94,28 +94,13 @@ fn the_page_leads_from_a_service_to_a_shrunk_failure() {
     );
     fs::write(folder.path().join("cut-off.toml"), block(&super::page(), "`cut-off.toml`:"))
         .unwrap();
-    let steps = page
-        .split("```console\n")
-        .skip(1)
-        .flat_map(|rest| rest.split_once("```").unwrap().0.split("$ wrack ").skip(1));
+    let blocks = page.split("```console\n").skip(1).map(|rest| rest.split_once("```").unwrap().0);
     let mut count = 0;
-    for (command, shown) in steps.map(|step| step.split_once('\n').unwrap()) {
+    for (command, shown) in blocks.flat_map(commands) {
         let words = shlex::split(command).unwrap();
-        let ran = run(
-            program(folder.path(), true),
-            &words.iter().map(String::as_str).collect::<Vec<_>>(),
-        );
-        // Numbers depend on the version of Python.
-        for part in
-            shown.lines().flat_map(|line| line.split(|c: char| c == '…' || c.is_ascii_digit()))
-        {
-            assert!(
-                ran.out.contains(part.trim()),
-                "{command}: no {part:?} in\n{}{}",
-                ran.out,
-                ran.err
-            );
-        }
+        let words = Vec::from_iter(words.iter().map(String::as_str));
+        let ran = run(program(folder.path(), true), &words);
+        assert_eq!(missing(shown, &ran.out), None, "{command}:\n{}{}", ran.out, ran.err);
         count += 1;
     }
     assert!(count >= 6, "{count}");
