@@ -161,14 +161,15 @@ impl Places {
         words.unwrap_or_else(|| vec![text]).iter().map(|word| self.fill(member, word)).collect()
     }
 
-    /// The member at a host with its port.
+    /// The member at a host with its port. The host is an address or a name.
     pub fn member_at(&self, server: &str) -> Option<usize> {
         let host = server.rsplit_once(':').map_or(server, |(host, _)| host);
         let find = |wanted: &str| {
             let mut members = (0..self.names.len()).filter(|member| {
-                [&self.addresses[*member], &self.advertised[*member]]
-                    .iter()
-                    .any(|one| *one == wanted)
+                let provider = self.system.kind_of(*member).provider.as_ref();
+                let (address, advertised) = (&self.addresses[*member], &self.advertised[*member]);
+                [address, advertised, self.names[*member].as_str()].contains(&wanted)
+                    || provider.is_some_and(|provider| provider.host == wanted)
             });
             members.next().filter(|_| members.next().is_none())
         };

@@ -31,7 +31,7 @@ name = 'no order is charged twice'
 url = 'http://pay:8080'
 request = 'GET /ordered-twice'
 ";
-const TWICE: [&str; 1] = ["\"no order is charged twice\" was false"];
+const TWICE: [&str; 1] = ["\"no order is charged twice\" was false on pay"];
 const TIMES: [&str; 2] = ["run ./case.toml -v --time virtual", "run ./case.toml -v --time real"];
 
 fn shop(callee: &str, fault: &str) -> Option<Shop> {
@@ -42,7 +42,8 @@ fn shop(callee: &str, fault: &str) -> Option<Shop> {
 fn a_lost_answer_of_a_provider_charges_twice_unless_the_call_has_a_key() {
     let fault = "kind = 'http-failure'\ntarget = 'pay'\nrequest = 'POST /charges'\naction = 'lose'\nshare = '100%'";
     let Some(shop) = shop(PROVIDER, fault) else { return };
-    shop.expect(RUN, 1, &[TWICE[0], "the run repeats", "executed without an answer by pay"]);
+    let (cause, fault) = ("cause: pay got the same request", "executed without an answer by pay");
+    shop.expect(RUN, 1, &[TWICE[0], cause, "the run repeats", fault]);
     shop.expect(&format!("keep {RESULT} --out kept"), 0, &[]);
     shop.expect("run kept/001-case.toml", 1, &TWICE);
     shop.edit("KEYS = 'no'", "KEYS = 'yes'");
