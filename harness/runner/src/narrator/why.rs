@@ -25,7 +25,7 @@ use std::cmp::Reverse;
 use wrack_history::picture::Cause;
 use wrack_history::{Anomaly, Run};
 use wrack_plain_text::cause::{self, NOT_FOUND};
-use wrack_plain_text::summary;
+use wrack_plain_text::{summary, trail};
 
 use super::{Timeline, time_of};
 use crate::case::Case;
@@ -66,7 +66,8 @@ pub(crate) fn untested(timeline: &Timeline<'_>) -> Vec<Cause> {
     })
 }
 
-/// Anomalies of one guarantee have one cause if the same rule explains them and they have the same faults.
+/// Anomalies of one guarantee have one cause if the same rule explains them, and they have the same faults and no trails
+/// of their own.
 fn causes(
     timeline: &Timeline<'_>,
     steps: &[Step<'_>],
@@ -81,7 +82,8 @@ fn causes(
         let blame = blame(anomaly);
         let scene = Scene::new(timeline, steps, anomaly, blame.needed());
         let (rule, told) = rules::tell(&scene);
-        let key = (code, rule, blame.faults().to_vec());
+        let followed = trail::of(run, anomaly).pop().map(|(_, mention)| mention.subject);
+        let key = (code, rule, blame.faults().to_vec(), followed);
         if let Some((_, cause)) = causes.iter_mut().find(|(other, _)| *other == key) {
             cause.anomalies.push(place);
             continue;

@@ -44,13 +44,19 @@ fn end(scene: &Scene<'_>, subject: &str, trail: &[(&FactRecord, Mention)]) -> Op
         let (from, at) = (scene.name(record.node), moment(record.ns));
         format!("{from} {verb} at {at}: {}", one.text.trim_end_matches('.'))
     };
-    let error = trail.iter().find(|(_, one)| one.is_error).map(|(record, one)| told(record, one));
     let crash = |node| {
         let mut later = scene.timeline.facts.iter().filter(|one| one.ns >= sent.ns);
-        let crash = later.find(|one| one.node == node && one.fact == Fact::Crashed)?;
-        Some(format!("{} went down at {}", scene.name(node), moment(crash.ns)))
+        later.find(|one| one.node == node && one.fact == Fact::Crashed)
     };
-    let crashes = Vec::from_iter(last.to.into_iter().chain([sent.node]).filter_map(crash));
+    // After a crash, another process has logged it.
+    let is_own = |error: &FactRecord| crash(error.node).is_none_or(|crash| error.ns <= crash.ns);
+    let error = trail.iter().find(|(record, one)| one.is_error && is_own(record));
+    let down = |crash: &FactRecord| {
+        format!("{} went down at {}", scene.name(crash.node), moment(crash.ns))
+    };
+    let crashes =
+        Vec::from_iter(last.to.into_iter().chain([sent.node]).filter_map(crash).map(down));
+    let error = error.map(|(record, one)| told(record, one));
     let then =
         Vec::from_iter(error.into_iter().chain((!crashes.is_empty()).then(|| list(&crashes))));
     let trace = format!("The last trace of {subject} is what {}", told(sent, last));
