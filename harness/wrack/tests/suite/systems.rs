@@ -6,6 +6,7 @@
 #[cfg(target_arch = "x86_64")]
 mod applications;
 mod described;
+#[cfg(target_arch = "x86_64")]
 mod django_shop;
 #[cfg(target_arch = "x86_64")]
 mod members;
@@ -60,11 +61,13 @@ fn block<'a>(page: &'a str, line: &str) -> &'a str {
 }
 
 /// The commands of a block `console` without `wrack`, each with the output that the page shows.
+#[cfg(target_arch = "x86_64")]
 fn commands(console: &str) -> impl Iterator<Item = (&str, &str)> {
     console.split("$ wrack ").skip(1).map(|step| step.split_once('\n').unwrap())
 }
 
 /// A part of the page's output that this output lacks. Numbers depend on the versions of programs, and do not count.
+#[cfg(target_arch = "x86_64")]
 fn missing<'a>(shown: &'a str, output: &str) -> Option<&'a str> {
     let parts = shown.split(|c: char| matches!(c, '\n' | '…') || c.is_ascii_digit());
     parts.map(str::trim).find(|part| !output.contains(part))

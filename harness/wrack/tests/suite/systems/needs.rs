@@ -10,6 +10,7 @@ use crate::program::Ran;
 pub enum Need {
     Namespaces,
     /// With all that the example of a shop imports.
+    #[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "it runs in virtual time"))]
     Django,
     Etcd,
     MariaDb,
