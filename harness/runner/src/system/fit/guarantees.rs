@@ -116,7 +116,10 @@ impl Fitting<'_> {
             ));
             bounds.push(("QUEUE", "delivery", Setting::Choice("at-most-once".into())));
         }
-        if self.works_late() {
+        if self.works_late() && !self.is_named("SUM") && promises.contains(&"SUM".into()) {
+            self.left_out.add(
+                "SUM for reads before the final ones: with `settles_within`, changes may be late",
+            );
             bounds.push(("SUM", "reads", Setting::Choice("settled".into())));
         }
         for (code, name, setting) in bounds {
@@ -149,7 +152,7 @@ impl Fitting<'_> {
         let mut usual = Vec::from_iter(usual.map(SmolStr::new_static));
         if self.works_late() && !self.is_named("LIN") && usual.contains(&"LIN".into()) {
             usual.retain(|code| code != "LIN");
-            self.left_out.add("LIN: with `settles_within`, only `promises` makes it a promise");
+            self.left_out.add("LIN: with `settles_within`, changes may be late; name LIN in `promises` to judge it");
         }
         usual
     }

@@ -92,12 +92,22 @@ fn the_wait_hides_no_read_that_is_not_linearizable() {
 }
 
 #[test]
+fn a_charge_may_arrive_late_in_a_sum_that_must_only_settle() {
+    let settled = "[[guarantee]]\ncode = 'SUM'\nreads = 'settled'\n";
+    let Some(project) = Project::new("late", "", settled) else { return };
+    project.change("'append-set'", "'payments'").change("['LOST']", "['SUM']");
+    project.change("add = ", "charge = ").change("'GET /{key}", "'GET /sum/{key}");
+    project.check(RUN, 0, &["late, not lost"]);
+}
+
+#[test]
 fn with_a_bound_only_settled_reads_are_judged_unless_more_is_promised() {
     let Some(project) = Project::new("late", "settles_within = '9s'", "") else { return };
     let left_out = "left out: LIN: with `settles_within`";
     project.change("promises = ['LOST']", "").check(RUN, 0, &["late, not lost", left_out]);
     project.change("'append-set'", "'payments'").change("add = ", "charge = ");
-    project.change("'GET /{key}", "'GET /sum/{key}").check(RUN, 0, &["late, not lost"]);
+    let left_out = "left out: SUM for reads before the final ones";
+    project.change("'GET /{key}", "'GET /sum/{key}").check(RUN, 0, &["late, not lost", left_out]);
     project.change("settles_within = '9s'", "").check(RUN, 1, &["a wrong sum"]);
 }
 
