@@ -1,10 +1,14 @@
-//! The pages of the manual: the galleries are current, and all links lead somewhere.
+//! The pages of the manual: the references are current and complete, and all links lead somewhere.
 
+mod commands;
+mod keys;
+
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use wrack_history::catalogue::{Catalogue, DesignInfo, ParameterInfo};
+use wrack_history::catalogue::{Catalogue, DesignInfo, MetricInfo, ParameterInfo, ParameterKind};
 use wrack_plain_text::text::name_of;
 use wrack_scenario::Scenario;
 
@@ -41,7 +45,8 @@ pub fn cell(text: &str) -> String {
 }
 
 /// A page with a link to each section.
-fn gallery(title: &str, sections: &[(&str, String)]) -> String {
+fn gallery(title: &str, sections: impl Iterator<Item = (impl ToString, String)>) -> String {
+    let sections = Vec::from_iter(sections.map(|(name, text)| (name.to_string(), text)));
     let links: Vec<String> =
         sections.iter().map(|(name, _)| format!("[{name}](#{})", anchor(name))).collect();
     let mut page = format!(
@@ -110,19 +115,45 @@ fn the_galleries_are_those_of_the_catalogue() {
     let faults =
         names.faults.iter().map(|info| (info.name, with_parameters(info.doc, info.parameters)));
     let guarantees = names.guarantees.iter().map(|info| {
-        let (name, text) = (name_of(info.code), with_parameters(info.doc, info.parameters));
-        (info.code, format!("**{}**: `{name}`\n\n{text}", info.name))
+        let text = with_parameters(info.doc, info.parameters);
+        (name_of(info.code), format!("Code in JSON: `{}`\n\n{text}", info.code))
     });
+    let guarantees = BTreeMap::from_iter(guarantees).into_iter();
     for (file, page) in [
-        ("designs.md", gallery("Designs", &designs.collect::<Vec<_>>())),
-        ("faults.md", gallery("Faults", &faults.collect::<Vec<_>>())),
-        (
-            "definitions.md",
-            gallery("Definitions of the guarantees", &guarantees.collect::<Vec<_>>()),
-        ),
+        ("designs.md", gallery("Designs", designs)),
+        ("faults.md", gallery("Faults", faults)),
+        ("definitions.md", gallery("Definitions of the guarantees", guarantees)),
     ] {
         is_current(file, &page);
     }
+}
+
+const METRICS: &str = "\
+# Metrics
+
+An [`[[slo]]`](scenario-files.md#slo) sets a limit on one of these metrics. [Objectives](objectives.md) explains how
+operations and faults are counted. The gate also compares [a few more](ci.md#policy).
+
+| metric | limit | definition |
+|---|---|---|
+";
+
+fn metric(info: &MetricInfo) -> String {
+    let key = if info.higher_is_better { "at_least" } else { "at_most" };
+    let unit = match info.kind {
+        ParameterKind::PerMillion => "share",
+        ParameterKind::Integer { .. } => "count",
+        _ => "duration",
+    };
+    format!("| `{}` | `{key}` a {unit} | {} |\n", info.name, cell(info.doc))
+}
+
+#[test]
+fn the_metrics_are_those_of_the_catalogue() {
+    let mut metrics = wrack::Catalogue::builtin().names().metrics;
+    metrics.sort_by_key(|info| info.name);
+    let rows: String = metrics.into_iter().map(metric).collect();
+    is_current("metrics.md", &format!("{METRICS}{rows}"));
 }
 
 /// Compares a generated page with the manual, or writes it.
