@@ -305,7 +305,7 @@ pub(crate) fn describe(order: &Order<'_>, record: Record, judgements: Vec<Judgem
         // Its cause would otherwise need one more costly run.
         run.trace = design.abilities.repeats.then_some(recording.trace);
     }
-    run.picture.logs = crate::picture::around_first_anomaly(&run, logs);
+    run.picture.logs = crate::picture::marks::logs(&run, logs);
     if is_whole {
         measure(order, &mut run);
     }

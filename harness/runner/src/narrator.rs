@@ -37,7 +37,7 @@ const SHOWN_MAX: usize = 24;
 pub(crate) struct Timeline<'a> {
     run: &'a Run,
     facts: &'a [FactRecord],
-    trace: &'a Trace,
+    pub trace: &'a Trace,
     /// The facts by which nodes took a role, or lost it by a crash.
     role_changes: Vec<&'a FactRecord>,
     /// The node whose message completed an operation, by time and client.

@@ -5,12 +5,13 @@
 //! bounded: the trace is only kept around anomalies, and the number of samples is fixed.
 
 mod counts;
+pub(crate) mod marks;
 mod series;
 mod staleness;
 
 use std::collections::BTreeSet;
 
-use wrack_history::picture::{Mark, Picture};
+use wrack_history::picture::Picture;
 use wrack_history::{Anomaly, Run, Trace};
 use wrack_plain_text::summary;
 use wrack_scenario::{Alerting, Bound, Objective, Scenario};
@@ -91,23 +92,11 @@ pub(crate) fn of_trace(run: &Run, trace: &Trace) -> Picture {
     Picture { why: why::untested(&timeline), ..told(&timeline, &explained(run)) }
 }
 
-/// The lines of logs that are closest to the first anomaly, in their order.
-pub(crate) fn around_first_anomaly(run: &Run, mut lines: Vec<Mark>) -> Vec<Mark> {
-    const SHOWN_MAX: usize = 80;
-    let Some(anomaly) = summary::first_anomaly(run).filter(|_| !lines.is_empty()) else {
-        return Vec::new();
-    };
-    let around_ns = *crate::replay::View::around(run, Some(anomaly)).window.end();
-    lines.sort_by_key(|line| line.ns.abs_diff(around_ns));
-    lines.truncate(SHOWN_MAX);
-    lines.sort_by_key(|line| line.ns);
-    lines
-}
-
-/// The stories of these anomalies, and the messages around the first.
+/// The stories of these anomalies, and the messages and syncs around the first.
 fn told(timeline: &Timeline<'_>, explained: &[&Anomaly]) -> Picture {
+    let messages = explained.first().and_then(|first| messages::around(timeline, first));
     Picture {
-        space_time: explained.first().and_then(|first| messages::around(timeline, first)),
+        space_time: messages.map(|messages| marks::with_syncs(messages, timeline.trace)),
         stories: explained.iter().map(|anomaly| story::of(timeline, anomaly)).collect(),
         ..Picture::default()
     }

@@ -7,6 +7,7 @@ pub mod cause;
 pub mod errors;
 pub mod fact;
 pub mod human;
+pub mod marks;
 pub mod members;
 pub mod operation;
 pub mod running;

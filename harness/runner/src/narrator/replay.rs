@@ -29,6 +29,8 @@ pub struct View {
 
 /// The time before and after an anomaly that is shown.
 const AROUND_NS: u64 = 100_000_000;
+/// The number of log lines that are shown. The report has more.
+const LAST_LOG_LINES: usize = 80;
 
 /// The time before the end that is shown for a run without an anomaly.
 const WITHOUT_NS: u64 = 1_000_000_000;
@@ -74,9 +76,11 @@ impl View {
 pub fn steps(run: &Run, view: &View) -> Vec<String> {
     let timeline = Timeline::of(run);
     let keys = BTreeMap::from_iter(run.history.operations.iter().map(|one| (one.id, &one.key)));
+    let mut logs = run.picture.logs.iter().filter(|line| view.window.contains(&line.ns));
+    let logs_from_ns = logs.nth_back(LAST_LOG_LINES - 1).map_or(0, |line| line.ns);
     let is_shown = |what| match what {
         What::Traced(..) => view.trace,
-        What::Logged(_) => true,
+        What::Logged(line) => line.ns >= logs_from_ns,
         _ if view.of_nodes.is_some() => false,
         What::Fault { .. } => true,
         What::Invoked(operation) | What::Late { operation, .. } | What::Completed(operation) => {
