@@ -1,26 +1,33 @@
 """Tests reports in a real Chromium, which is offline.
 
-Each page is opened without and with scripts, at desktop and phone width, in light and dark mode, printed, used
-by keyboard, and audited for accessibility (axe-core). Screenshots are kept as artifacts.
+Each page is measured at desktop and phone width. The first is also opened without scripts, printed, used by keyboard
+and mouse, and audited for accessibility (axe-core). With WRACK_ALL_CASES=1, every page is printed, timed, and audited
+unfolded in light and dark mode and on a phone. Screenshots are kept as artifacts.
 
 The script controls the browser over its debugging pipe, so it needs only Python's standard library.
 
 usage: browser.py CHROMIUM AXE ARTIFACTS PAGE...
+       browser.py --pictures CHROMIUM PAGE FIRST_SCREEN.png TIMELINE.png
 """
 
 import base64
+import contextlib
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
 import time
 
-DESK = (1280, 900)
+ALL_CASES = os.environ.get("WRACK_ALL_CASES") == "1"
+DESK = (1280, 800)
 PHONE = (390, 844)
+# How long a page may be when it opens, by its class.
+HEIGHTS = {"of-run": 4000, "of-check": 4000, "of-gameday": 5000}
 # Headings that the report of a run must have without scripts.
-HEADINGS = {"Impact", "Anomalies", "Guarantees", "Blast radius", "Faults", "Nodes", "Latency and throughput",
+HEADINGS = {"Timeline", "Impact", "Anomalies", "Guarantees", "Blast radius", "Faults", "Latency and throughput",
             "Throughput by function"}
 # Limits on an idle machine: time to the first paint, and length of a task while scrolling.
 FIRST_PAINT_MS = 500
@@ -107,10 +114,40 @@ class Browser:
         self.send("Page.navigate", url=page.as_uri())
         while not any(event.get("method") == "Page.loadEventFired" for event in self.events):
             self.events.append(self.receive())
+        if scripts:
+            self.await_timelines()
+
+    def await_timelines(self):
+        deadline = time.monotonic() + 30
+        while self.count(".unscripted") and time.monotonic() < deadline:
+            time.sleep(0.05)
+        check(not self.count(".unscripted"), "a timeline does not start")
+
+    def each(self, selector, expression):
+        """The value of an expression for each visible element `e`."""
+        elements = f"[...document.querySelectorAll({json.dumps(selector)})]"
+        return self.evaluate(f"{elements}.filter(e => e.checkVisibility()).map(e => {expression})")
+
+    def count(self, selector):
+        return len(self.each(selector, "0"))
+
+    def text(self, selector):
+        return "\n".join(self.each(selector, "e.textContent"))
+
+    def drag(self, selector, start, end):
+        """Drags across the first such element, between two shares of its width."""
+        element = f"document.querySelector({json.dumps(selector)})"
+        box = self.evaluate(f"{element}.scrollIntoView({{block: 'center'}}), {element}.getBoundingClientRect().toJSON()")
+        for kind, share in [("mousePressed", start), ("mouseMoved", end), ("mouseReleased", end)]:
+            x, y = box["x"] + share * box["width"], box["y"] + box["height"] / 2
+            self.send("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=1)
+
+    def click(self, selector):
+        self.drag(selector, 0.5, 0.5)
 
     def key(self, key, code=None, shift=False):
         known = {"Tab": 9, "Enter": 13, "Escape": 27, "ArrowLeft": 37, "ArrowRight": 39}
-        common = {"key": key, "code": code or key, "windowsVirtualKeyCode": known[key], "modifiers": 8 if shift else 0}
+        common = {"key": key, "code": code or key, "windowsVirtualKeyCode": known.get(key, 0), "modifiers": 8 if shift else 0}
         text = {"text": "\r"} if key == "Enter" else {}
         self.send("Input.dispatchKeyEvent", type="keyDown", **common, **text)
         self.send("Input.dispatchKeyEvent", type="keyUp", **common)
@@ -129,54 +166,67 @@ class Browser:
         path.write_bytes(base64.b64decode(data))
 
 
-def look(browser, page, axe, artifacts, name):
-    is_run = "of-run" in page.read_text(encoding="utf-8")[:400_000]
+def fits(browser, page, artifacts):
+    """Checks the size of a page, and that it has no errors and makes no requests."""
+    name = page.stem
+    for size in (DESK, PHONE):
+        browser.open(page, size=size)
+        [[width, height]] = browser.each("html", "[e.scrollWidth, e.scrollHeight]")
+        check(width <= size[0], f"{name} is {width} px wide on {size[0]} px")
+        check(not browser.requests(), f"{name} requests {browser.requests()}")
+        check(not browser.complaints(), f"{name}: {browser.complaints()}")
+        if size == DESK:
+            print(f"{name}: {height} px")
+            check(height <= HEIGHTS.get(browser.evaluate("document.body.className"), height), f"{name} is too long")
+            bottoms = browser.each(".first-screen > *, .command", "e.getBoundingClientRect().bottom")
+            check(all(bottom <= size[1] for bottom in bottoms), f"{name}: the first screen ends at {bottoms}")
+            browser.picture(artifacts / f"{name}.png", whole=False)
 
-    # Without scripts all panels are there.
+
+def audit(browser, axe, name):
+    browser.evaluate(axe)
+    found = browser.evaluate("axe.run(document, {resultTypes: ['violations']}).then(r => r.violations.map(v => [v.id, "
+                             "v.nodes.slice(0, 3).map(n => n.target.join(' ') + ' ' + n.failureSummary.slice(0, 160))]))")
+    check(not found, f"{name}: {json.dumps(found)[:1500]}")
+
+
+def in_every_mode(browser, page, axe, artifacts):
+    name = page.stem
     browser.open(page, scripts=False)
-    body = browser.send("DOM.getDocument", depth=0)
-    html = browser.send("DOM.getOuterHTML", nodeId=body["root"]["nodeId"])["outerHTML"]
-    if is_run:
-        for heading in sorted(HEADINGS):
-            check(f">{heading}" in html, f"{name}: without scripts there is no panel \"{heading}\"")
     check(not browser.complaints(), f"{name}: without scripts: {browser.complaints()}")
     browser.picture(artifacts / f"{name}-without-scripts.png")
-
-    # With scripts there are no errors and no requests, and the first panel appears quickly.
     browser.open(page)
-    check(not browser.requests(), f"{name} requests {browser.requests()}")
     quick(browser, page, name)
-    begin = time.monotonic()
-    if is_run:
-        waits = "document.querySelectorAll('.found-table tbody tr').length"
-        while browser.evaluate(waits) == 0 and time.monotonic() - begin < 60:
-            time.sleep(0.05)
-        check(browser.evaluate(waits) > 0, f"{name}: the operations are not unpacked")
-        browser.evaluate("scrollTo(0, 0)")
-        interact(browser, name)
-    check(not browser.complaints(), f"{name}: {browser.complaints()}")
-
-    # Light, dark, phone: a screenshot and an audit of each.
+    (artifacts / f"{name}.pdf").write_bytes(printed(browser))
     for words, size, dark in [("light", DESK, False), ("dark", DESK, True), ("phone", PHONE, False)]:
         browser.open(page, size=size, dark=dark)
         browser.picture(artifacts / f"{name}-{words}.png")
-        wide = browser.evaluate("document.documentElement.scrollWidth")
-        check(wide <= size[0], f"{name} is {wide} px wide on {size[0]} px")
-        browser.evaluate(axe)
-        found = browser.evaluate("axe.run(document).then(r => r.violations.map(v => [v.id, v.nodes.slice(0, 3)"
-                                 ".map(n => n.target.join(' ') + ' ' + n.failureSummary.slice(0, 160))]))")
-        check(not found, f"{name}, {words}: {json.dumps(found)[:1500]}")
+        browser.each(".unfold", "e.click()")
+        browser.await_timelines()
+        check(browser.each("html", "e.scrollWidth") == [size[0]], f"{name}, {words}: unfolded, it is too wide")
+        audit(browser, axe, f"{name}, {words}")
 
-    # Printed: the whole page, and the executive view on one sheet.
-    browser.open(page)
+
+def works_without_scripts(browser, page):
+    browser.open(page, scripts=False)
+    for heading in sorted(HEADINGS):
+        check(heading in browser.text("h2"), f"without scripts there is no panel {heading}")
+    for part in (".cause", ".counterexample", ".command", ".overview .chart", ".sequence li", ".unscripted .chart"):
+        check(browser.count(part), f"without scripts there is no {part}")
+    check(browser.each("html", "e.scrollHeight")[0] <= HEIGHTS["of-run"], "without scripts the page is too long")
+    check(not browser.count("button"), "without scripts there are buttons")
+    browser.click(".unscripted > details > summary")
+    check("message" in browser.text(".events td"), "without scripts a click shows no messages")
+
+
+def prints(browser, artifacts):
+    browser.send("Emulation.setEmulatedMedia", media="print")
+    check(browser.count(".lanes rect") and not browser.count(".controls"), "the lanes are not printed alone")
+    browser.evaluate("document.getElementById('view-executive').click()")
     pdf = printed(browser)
-    (artifacts / f"{name}.pdf").write_bytes(pdf)
-    if is_run:
-        browser.evaluate("document.getElementById('view-executive').click()")
-        pdf = printed(browser)
-        (artifacts / f"{name}-executive.pdf").write_bytes(pdf)
-        sheets = pdf.count(b"/Type /Page\n") or pdf.count(b"/Type /Page ")
-        check(sheets == 1, f"{name}: the executive view takes {sheets} sheets")
+    (artifacts / "executive.pdf").write_bytes(pdf)
+    sheets = pdf.count(b"/Type /Page\n") or pdf.count(b"/Type /Page ")
+    check(sheets == 1, f"the executive view takes {sheets} sheets")
 
 
 def quick(browser, page, name):
@@ -214,8 +264,8 @@ def printed(browser):
     return base64.b64decode(data["data"])
 
 
-def interact(browser, name):
-    """Tests keyboard navigation, buttons, filters and links."""
+def navigates(browser, name):
+    """Tests the bar by keyboard, and links."""
     where = "(document.activeElement.textContent || document.activeElement.id).trim().slice(0, 40)"
     browser.evaluate("document.activeElement.blur()")
     browser.key("Tab")
@@ -230,16 +280,87 @@ def interact(browser, name):
     check(browser.evaluate("document.querySelector('.contents').open"), f"{name}: Enter does not open the contents")
     browser.key("Escape")
     check(not browser.evaluate("document.querySelector('.contents').open"), f"{name}: Escape does not close the contents")
-    before = browser.evaluate("document.querySelector('.plane').getAttribute('viewBox')")
-    browser.evaluate("[...document.querySelectorAll('.tools button')].find(b => b.textContent === 'Zoom in').click()")
-    after = browser.evaluate("document.querySelector('.plane').getAttribute('viewBox')")
-    check(before != after, f"{name}: zooming has no effect")
-    some = "[...document.querySelectorAll('.found')].map(e => e.textContent).join()"
-    before = browser.evaluate(some)
-    browser.evaluate("{ const s = document.querySelector('.filters select'); s.selectedIndex = 1; s.dispatchEvent(new Event('change')); }")
-    check(before != browser.evaluate(some) or "of 0 " in before, f"{name}: a filter has no effect")
     stuck = browser.evaluate("[...document.querySelectorAll('a[href^=\"#\"]')].filter(a => !document.getElementById(a.hash.slice(1))).length")
     check(stuck == 0, f"{name}: {stuck} links have no target")
+
+
+def shown_time(browser):
+    """The range of the timeline, in seconds."""
+    return [float(number) for number in re.findall(r"([\d.]+) s", browser.text(".status [role=status]"))]
+
+
+def selects(browser):
+    """Checks that lanes, list and details follow one selection. The anomaly is a stale read."""
+    start, end = shown_time(browser)
+    read = browser.text(".selected")
+    check("read" in read and 0 < start < end < 60, f"the timeline does not open at the anomaly: {read}")
+    check(browser.count(".lanes .operation .involved") == browser.count(".counterexample .in-label"), "bars are missing")
+    browser.each(".lanes", "e.focus()")
+    browser.key("ArrowDown")
+    check(browser.text(".selected") != read, "an arrow does not select the next event")
+    browser.key("ArrowUp")
+    check(browser.text(".selected") == read, "an arrow does not select the previous event")
+    browser.click(".lanes .fault rect")
+    check("partition" in browser.text(".selected") and "partition" in browser.text(".row.current"), "a click selects no fault")
+    browser.click(".row.state")
+    check(browser.count(".lanes .state .current") == 1, "the lanes do not follow the list")
+    browser.click(".sequence li:last-child")
+    check(browser.text(".selected") == read, "the last step does not select the read")
+
+
+def zooms(browser):
+    def shows(start, end):
+        return all(abs(got - share * whole) < 0.01 for got, share in zip(shown_time(browser), (start, end)))
+
+    browser.click("[data-key='0']")
+    whole = shown_time(browser)[1]
+    browser.key("+")
+    for key, start in [("ArrowLeft", 0), ("ArrowRight", 0.5)]:
+        for _ in range(4):
+            browser.key(key)
+        check(shows(start, start + 0.5), f"after + and {key} the range is {shown_time(browser)}")
+    browser.drag(".lanes > svg", 0.5, 0.6)
+    start, end = shown_time(browser)
+    check(0.7 * whole < start < end < 0.8 * whole, f"a drag selects {start} to {end}")
+    browser.click("#over-time")
+    browser.drag("[aria-labelledby^=latency-title]", 0.2, 0.3)
+    check(shown_time(browser)[1] < 0.3 * whole, "the timeline does not follow a chart")
+    widths = browser.each(".fold .plane", "e.viewBox.baseVal.width")
+    check(len(widths) == 2 and max(widths) < 200, f"the charts do not zoom together: {widths}")
+    browser.click("[data-key=a]")
+
+
+def filters(browser):
+    browser.key("/")
+    browser.send("Input.insertText", text="APPEND message")
+    rows = browser.each(".row", "e.textContent")
+    check(rows and all("Append" in row for row in rows), "the list does not follow the filter by text")
+    check(browser.count(".lanes .arrow") and not browser.count(".lanes .operation rect"), "the lanes are not filtered")
+    browser.each(".controls select", "(e.value = 1, e.dispatchEvent(new Event('input', {bubbles: true})))")
+    places = browser.each(".row .place", "e.textContent")
+    check(places and all("n2" in place for place in places), "the list does not follow the filter by node")
+    browser.click("[data-kind=message]")
+    check(not browser.count(".row"), "messages cannot be hidden")
+
+
+def explore(browser, page, axe, artifacts):
+    works_without_scripts(browser, page)
+    browser.open(page)
+    navigates(browser, page.stem)
+    audit(browser, axe, page.stem)
+    for test in (selects, zooms, filters):
+        test(browser)
+    check(not browser.complaints(), f"{page.stem}: {browser.complaints()}")
+    browser.open(page)
+    prints(browser, artifacts)
+
+
+def reveals_steps(browser, report):
+    browser.open(report)
+    check(not browser.count(".outcome"), "a game day shows an answer before a click")
+    browser.click("#s2")
+    browser.await_timelines()
+    check(browser.count(".outcome") == browser.count(".lanes") == 1, "a click does not show the run of one step")
 
 
 def keeps_notes(browser, brief, postmortem):
@@ -274,25 +395,46 @@ def keeps_answers(browser, brief):
     browser.send("Emulation.setEmulatedMedia", media="")
 
 
+@contextlib.contextmanager
+def started(chromium):
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as profile:
+        browser = Browser(chromium, profile)
+        try:
+            yield browser
+        finally:
+            browser.process.terminate()
+            browser.process.wait()
+
+
+def take_pictures(chromium, page, first_screen, timeline):
+    with started(chromium) as browser:
+        browser.open(pathlib.Path(page).resolve())
+        browser.picture(pathlib.Path(first_screen), whole=False)
+        browser.each("#timeline", "e.scrollIntoView()")
+        browser.picture(pathlib.Path(timeline), whole=False)
+
+
 def main():
+    if sys.argv[1] == "--pictures":
+        return take_pictures(*sys.argv[2:])
     chromium, axe, artifacts, *pages = sys.argv[1:]
     artifacts = pathlib.Path(artifacts)
     artifacts.mkdir(parents=True, exist_ok=True)
     axe = pathlib.Path(axe).read_text(encoding="utf-8")
     began = time.monotonic()
-    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as profile:
-        browser = Browser(chromium, profile)
-        try:
-            for page in map(pathlib.Path, pages):
-                look(browser, page.resolve(), axe, artifacts, page.stem)
-            days = {page.stem: page for page in map(pathlib.Path, pages)}
-            keeps_notes(browser, *(days[f"gameday-{name}"].resolve() for name in ("brief", "postmortem")))
-            keeps_answers(browser, days["gameday-brief"].resolve())
-        finally:
-            browser.process.terminate()
-            browser.process.wait()
+    with started(chromium) as browser:
+        named = {page.stem: page.resolve() for page in map(pathlib.Path, pages)}
+        for page in named.values():
+            fits(browser, page, artifacts)
+            if ALL_CASES:
+                in_every_mode(browser, page, axe, artifacts)
+        explore(browser, named["stale-local-read"], axe, artifacts)
+        reveals_steps(browser, named["gameday-report"])
+        keeps_notes(browser, named["gameday-brief"], named["gameday-postmortem"])
+        keeps_answers(browser, named["gameday-brief"])
     print(f"{len(pages)} pages tested in {time.monotonic() - began:.0f} s; screenshots in {artifacts}")
     sys.exit(1 if failures else 0)
 
 
-main()
+if __name__ == "__main__":
+    main()

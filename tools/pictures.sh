@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# Makes the pictures of the manual again. Needs Chromium.
+# Makes the pictures of the manual again. Needs Chromium and Python.
 #
 # usage: tools/pictures.sh WRACK
 set -euo pipefail
-pictures=$(dirname "$(readlink -f "$0")")/../docs/pictures
+tools=$(dirname "$(readlink -f "$0")")
+pictures=$tools/../docs/pictures
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 
 "$1" run raft/leader-isolated --variant stale_local_read --out "$folder" >/dev/null
-chromium --headless --no-sandbox --hide-scrollbars --window-size=1200,870 --screenshot="$pictures/report.png" \
-    "file://$folder/raft/leader-isolated/stale_local_read/0/report.html"
+page=$folder/raft/leader-isolated/stale_local_read/0/report.html
+python3 "$tools/browser.py" --pictures chromium "$page" "$pictures"/{report,timeline}.png

@@ -1,7 +1,7 @@
-//! Draws the operations of an anomaly on a timeline: a lane a process, a bar an operation.
+//! Draws the operations of an anomaly as bars: a lane a process, a bar an operation.
 //!
-//! Source: the interval diagrams of Herlihy and Wing 1990, with faults as shaded bands. Long gaps without
-//! operations of the anomaly are cut out and marked.
+//! Source: the interval diagrams of Herlihy and Wing 1990, with faults as shaded bands. Long gaps in which
+//! no operation of the anomaly begins or ends are cut out and marked.
 
 mod axis;
 mod lanes;
@@ -10,26 +10,29 @@ use askama::Template;
 use std::collections::BTreeMap;
 
 use wrack_history::verdict::Counterexample;
-use wrack_history::{Moment, Operation, Run};
+use wrack_history::{Anomaly, Moment, Operation, Run};
 
+use crate::html::context::RunContext;
 use crate::plot::band::Band;
 use crate::plot::rows::{Tick, px, text_width};
 use crate::text;
 use axis::CutAxis;
 
 /// Maximum number of operations that are drawn and listed for one anomaly.
-pub(crate) const OPERATIONS_MAX: usize = 40;
+const OPERATIONS_MAX: usize = 40;
+/// Maximum number of drawn operations, unless they are a minimal counterexample.
+const EXAMPLES_MAX: usize = 6;
 /// Maximum number of faults that are shaded behind one anomaly.
 const BANDS_MAX: usize = 20;
 
-const WIDTH: u32 = 1_000;
-const LEFT: u32 = 116;
+const WIDTH: u32 = 700;
+const LEFT: u32 = 104;
 const RIGHT: u32 = 24;
-const HEAD: u32 = 22;
-const FOOT: u32 = 30;
+const HEAD: u32 = 18;
+const FOOT: u32 = 24;
 
 #[derive(Template)]
-#[template(path = "timeline.html")]
+#[template(path = "bars.html")]
 struct Drawing {
     id: String,
     title: String,
@@ -61,36 +64,54 @@ struct Cut {
     words: String,
 }
 
-pub(crate) struct Drawn {
-    pub(crate) svg: String,
+/// The drawing with its caption and legend.
+#[derive(Template)]
+#[template(path = "counterexample.html")]
+pub(crate) struct Figure {
+    caption: String,
+    /// The drawn outcomes that need a legend, with their meaning.
+    outcomes: Vec<(&'static str, &'static str)>,
+    has_order: bool,
     /// Whether the operation without a legal place is in the right half, where narrow screens begin.
-    pub(crate) from_end: bool,
+    from_end: bool,
+    drawing: Drawing,
 }
 
-/// Context of the operations.
-pub(crate) struct Behind<'a> {
-    /// The run, which names the clients.
-    pub(crate) run: &'a Run,
-    pub(crate) bands: &'a [Band],
-    /// The longest legal order, and the operations that cannot follow it.
-    pub(crate) found: Option<&'a Counterexample>,
+/// The operations of an anomaly that a page shows.
+pub(crate) fn operations<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<&'a Operation> {
+    let ids = both_ends(&anomaly.operations, OPERATIONS_MAX);
+    ids.into_iter().filter_map(|id| run.history.operation(id)).collect()
 }
 
-/// Draws operations, which must be in order of invocation; `None` if there are none.
-pub(crate) fn draw(
-    id: &str,
-    title: &str,
-    operations: &[&Operation],
-    behind: &Behind<'_>,
-) -> Option<Drawn> {
+/// An operation in a few words. Anomalies refer to transactions by their numbers, such as `T7`.
+pub(crate) fn label(operation: &Operation, with_key: bool) -> String {
+    let words = text::operation(operation, with_key);
+    match words.strip_prefix("txn").filter(|_| operation.function == "txn") {
+        Some(steps) => format!("T{}{steps}", operation.id),
+        None => words,
+    }
+}
+
+/// Omits the middle of a longer list, because the last operation usually shows the anomaly.
+fn both_ends<T: Copy>(all: &[T], most: usize) -> Vec<T> {
+    match all.len().checked_sub(most) {
+        Some(over) => [&all[..most / 2], &all[most / 2 + over..]].concat(),
+        None => all.to_vec(),
+    }
+}
+
+/// Draws the anomaly with this number on the page; `None` if it has no operations.
+pub(crate) fn figure(context: &RunContext<'_>, anomaly: &Anomaly, number: usize) -> Option<Figure> {
+    let (run, found) = (context.run, anomaly.counterexample.as_ref());
+    let most = if found.is_some() { OPERATIONS_MAX } else { EXAMPLES_MAX };
+    let operations = &both_ends(&operations(run, anomaly), most);
     let axis = CutAxis::over(operations, LEFT, WIDTH - RIGHT)?;
     let with_key = operations.iter().any(|operation| operation.key != operations[0].key);
-    let (lanes, floor) =
-        lanes::lanes(behind.run, operations, &axis, with_key, &points(operations, behind.found));
-    let from_end = axis.x(impossible(operations, behind.found)?) > f64::from(LEFT + WIDTH) / 2.0;
+    let (lanes, floor) = lanes::lanes(run, operations, &axis, with_key, &points(operations, found));
+    let ticks = axis.ticks().into_iter().filter(|_| context.timed);
     let drawing = Drawing {
-        id: id.into(),
-        title: title.into(),
+        id: context.id(&format!("anomaly-{number}")),
+        title: format!("Operations of anomaly {number}"),
         description: description(operations, with_key),
         width: WIDTH,
         height: floor + FOOT,
@@ -98,13 +119,33 @@ pub(crate) fn draw(
         right: WIDTH - RIGHT,
         head: HEAD,
         floor,
-        bands: drawn_bands(&axis, behind.bands),
-        cuts: axis.cuts().map(cut).collect(),
-        ticks: axis.ticks().into_iter().map(|(x, text)| Tick { x: px(x), text }).collect(),
+        bands: drawn_bands(&axis, &context.bands),
+        cuts: axis.cuts().map(|gap| cut(gap, context.timed)).collect(),
+        ticks: ticks.map(|(x, text)| Tick { x: px(x), text }).collect(),
         lanes,
     };
-    let svg = drawing.render().expect("a template renders into memory");
-    Some(Drawn { svg, from_end })
+    Some(Figure {
+        caption: caption(anomaly, operations.len()),
+        outcomes: outcomes(operations),
+        has_order: found.is_some_and(|found| !found.blocked.is_empty()),
+        from_end: axis.x(impossible(operations, found)?) > f64::from(LEFT + WIDTH) / 2.0,
+        drawing,
+    })
+}
+
+fn caption(anomaly: &Anomaly, drawn: usize) -> String {
+    let mut caption = String::from("Counterexample");
+    let key = anomaly.key.as_ref().filter(|key| !key.is_empty());
+    caption.extend(key.map(|key| format!(" on key {}", text::label(key))));
+    let all = anomaly.operations.len();
+    caption.extend((drawn < all).then(|| format!(": {drawn} of its {all} operations")));
+    caption
+}
+
+fn outcomes(operations: &[&Operation]) -> Vec<(&'static str, &'static str)> {
+    let mut outcomes = vec![("fail", "failed"), ("info", "unknown outcome")];
+    outcomes.retain(|(name, _)| operations.iter().any(|one| text::outcome(one.outcome) == *name));
+    outcomes
 }
 
 /// When the operation without a legal place is invoked; if none is known, the last operation.
@@ -156,17 +197,23 @@ fn drawn_bands(axis: &CutAxis, bands: &[Band]) -> Vec<DrawnBand> {
     const LABEL_GAP: f64 = 4.0;
     let mut free = 0.0;
     let mut drawn = Vec::new();
+    let mut bands = Vec::from_iter(bands);
+    bands.sort_by_key(|band| band.from_ns);
     for band in bands {
         let Some((x, end)) = axis.span(band.from_ns, band.to_ns) else {
             continue;
         };
         let label_x = f64::max(x + LABEL_GAP, free);
-        free = label_x + text_width(&band.label) + LABEL_GAP;
+        let labels = [format!("{} {}", band.label, band.kind), band.label.clone()];
+        let label = labels.into_iter().find(|label| label_x + text_width(label) <= end);
+        if let Some(label) = &label {
+            free = label_x + text_width(label) + LABEL_GAP;
+        }
         drawn.push(DrawnBand {
             x: px(x),
             width: px((end - x).max(2.0)),
             label_x: px(label_x),
-            label: band.label.clone(),
+            label: label.unwrap_or_default(),
             words: band.words.clone(),
         });
     }
@@ -174,11 +221,11 @@ fn drawn_bands(axis: &CutAxis, bands: &[Band]) -> Vec<DrawnBand> {
     drawn
 }
 
-fn cut((x, end, left_out_ns): (f64, f64, u64)) -> Cut {
+fn cut((x, end, left_out_ns): (f64, f64, u64), timed: bool) -> Cut {
     Cut {
         x: px(x),
         width: px(end - x),
         middle: px((x + end) / 2.0),
-        words: text::short_duration(left_out_ns),
+        words: if timed { text::short_duration(left_out_ns) } else { "gap".into() },
     }
 }

@@ -11,7 +11,6 @@ mod checked;
 pub(crate) mod context;
 mod copies;
 mod coverage;
-pub(crate) mod events;
 mod faults;
 pub(crate) mod frame;
 mod functions;
@@ -19,24 +18,24 @@ mod impact;
 mod keys;
 pub(crate) mod mark;
 pub(crate) mod notes;
-mod operations;
 mod origin;
 mod overview;
 pub(crate) mod panel;
 mod promises;
 mod running;
-mod signals;
+pub(crate) mod signals;
 mod slos;
 mod source;
-mod space_time;
 mod stacks;
+mod story;
 pub(crate) mod sweep;
+mod timeline;
 
 use wrack_history::Run;
 use wrack_history::check::Check;
 
-use crate::plot::{blast, latency, nodes, strip, throughput};
-use crate::{columns, summary, text};
+use crate::plot::{blast, latency, throughput};
+use crate::{summary, text};
 use charts::Charts;
 use context::RunContext;
 use frame::Group;
@@ -50,41 +49,38 @@ pub(crate) fn page(run: &Run, baseline: Option<&Run>) -> String {
 /// runs can share a page.
 pub(crate) fn group(run: &Run, baseline: Option<&Run>, prefix: &str) -> Group {
     let context = RunContext::of(run, prefix);
-    let panels = [
-        Some(banner::panel(&context)),
-        overview::panel(&context),
-        Some(about::panel(&context)),
+    let open = [
+        Some(banner::of_run(&context)),
+        timeline::panel(&context),
         Some(impact::panel(&context)),
-        Some(anomalies::panel(&context)),
+        Some(promises::panel(&context)),
+    ];
+    let folded = [
+        baseline::panel(&context, baseline),
+        anomalies::panel(&context),
         causes::panel(&context),
         running::trail(&context),
         running::invariants(&context),
         running::assertions(&context),
         running::errors(&context),
         running::exits_and_damage(&context),
-        stacks::of_run(&context),
-        space_time::panel(&context),
-        Some(promises::panel(&context)),
         running::left_out(&context),
         running::answers(&context),
-        baseline::panel(&context, baseline),
-        blast_radius(&context),
-        events::panel(&context),
-        running::logs(&context),
         Some(faults::panel(&context)),
-        lanes(&context),
+        blast_radius(&context),
         over_time(&context),
         functions::panel(&context),
+        copies::of_nodes(&context),
         copies::panel(&context),
         budget::panel(&context),
         Some(slos::panel(&context)),
-        operations::panel(&context),
         Some(coverage::panel(&context)),
+        Some(about::panel(&context)),
         source::panel(&context),
         Some(origin::panel(&context)),
         Some(notes::panel(prefix)),
     ];
-    grouped(&context, panels)
+    grouped(&context, open, folded)
 }
 
 /// The report of an imported history as one HTML file.
@@ -92,29 +88,32 @@ pub(crate) fn group(run: &Run, baseline: Option<&Run>, prefix: &str) -> Group {
 /// Shape and bounds: as `html`. At most 1,000 keys are listed, those with violations first.
 pub fn check_page(check: &Check) -> String {
     let context = RunContext { timed: check.has_times(), ..RunContext::of(&check.run, "") };
-    let panels = [
-        Some(checked::panel(check)),
-        Some(anomalies::panel(&context)),
+    let open = [
+        Some(banner::of_check(&context, check)),
+        timeline::panel(&context),
+        Some(checked::assumptions(check)),
         Some(promises::panel(&context)),
+    ];
+    let folded = [
+        anomalies::panel(&context),
+        checked::faults(check),
         over_time(&context).filter(|_| context.timed),
         functions::panel(&context),
-        operations::panel(&context),
         keys::panel(&context),
         Some(keys::meaning(check)),
     ];
     let title = format!("{}: {}", check.run.verdict, text::label(&check.path));
-    frame::page(&title, "check", vec![grouped(&context, panels)])
+    frame::page(&title, "check", vec![grouped(&context, open, folded)])
 }
 
-fn grouped(context: &RunContext<'_>, panels: impl IntoIterator<Item = Option<Panel>>) -> Group {
-    let first = summary::first_anomaly(context.run);
-    Group {
-        heading: String::new(),
-        end_ns: context.axis.end_ns,
-        anomaly_ns: first.and_then(|anomaly| anomaly.at_ns),
-        columns: columns::packed(context.run),
-        panels: panels.into_iter().flatten().collect(),
-    }
+fn grouped(
+    context: &RunContext<'_>,
+    open: impl IntoIterator<Item = Option<Panel>>,
+    folded: impl IntoIterator<Item = Option<Panel>>,
+) -> Group {
+    let folded = folded.into_iter().flatten().map(Panel::folded);
+    let panels = open.into_iter().flatten().chain(folded).collect();
+    Group { end_ns: context.axis.end_ns, ..Group::apart(panels) }
 }
 
 fn blast_radius(context: &RunContext<'_>) -> Option<Panel> {
@@ -131,14 +130,6 @@ fn blast_radius(context: &RunContext<'_>) -> Option<Panel> {
     context.charts("blast-radius", "Blast radius", Audience::Executive, lead, [chart])
 }
 
-fn lanes(context: &RunContext<'_>) -> Option<Panel> {
-    let canvas = context.canvas();
-    let mut charts = vec![strip::chart(&canvas, context.run), nodes::chart(context.run, &canvas)];
-    charts.extend(copies::of_nodes(context));
-    let lead = "Faults that were injected, and the role and state of each node over time.";
-    context.charts("lanes", "Nodes", Audience::OnCall, lead, charts)
-}
-
 fn over_time(context: &RunContext<'_>) -> Option<Panel> {
     let canvas = context.canvas();
     let charts =
@@ -146,7 +137,10 @@ fn over_time(context: &RunContext<'_>) -> Option<Panel> {
     context.charts("over-time", "Latency and throughput", Audience::OnCall, "", charts)
 }
 
-fn name(run: &Run) -> String {
-    let (scenario, variant) = (text::label(&run.scenario), text::label(&run.variant));
-    format!("{scenario} {variant}, seed {}", run.whole_seed())
+/// `raft/leader-isolated, stale_local_read, seed 0`.
+pub(crate) fn name(run: &Run) -> String {
+    let mut parts = vec![text::label(&run.scenario)];
+    parts.extend((!summary::is_plain(run)).then(|| text::label(&run.variant)));
+    parts.push(format!("seed {}", run.whole_seed()));
+    parts.join(", ")
 }

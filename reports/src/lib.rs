@@ -7,9 +7,9 @@
 //! Sizes are bounded: plots are binned, labels are clipped, and lists count what they omit.
 
 mod alerts;
+mod bars;
 mod blast;
 mod check;
-mod columns;
 mod cycle;
 mod export;
 mod gameday;
@@ -23,7 +23,6 @@ mod scoreboard;
 mod sides;
 mod sweep;
 mod text_table;
-mod timeline;
 mod unaided;
 mod under;
 
@@ -72,7 +71,8 @@ pub use wrack_plain_text::human::{brief as human_brief, text as human};
 /// on-call and everything. The page is readable without scripts. All texts of the run are escaped.
 /// Units: virtual time since the run began.
 /// Bounds: at most 2 MB for 100,000 operations. A plot has at most 120 bins, and a page shows at most 200
-/// faults, 10 anomalies with drawings, 100 more as text, and 24 nodes. Omitted entries are counted.
+/// faults, 10 anomalies with drawings, 100 more as text, and 1,500 events of each kind on its timeline.
+/// Omitted entries are counted. It opens at most 4,000 pixels long, because most panels are folded.
 pub fn html(run: &Run) -> String {
     html::page(run, None)
 }

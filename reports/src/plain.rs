@@ -18,6 +18,20 @@ impl Escaper for Html {
     }
 }
 
+/// A sentence as HTML, in which the text between two backticks is code.
+pub(crate) fn prose(text: impl fmt::Display) -> String {
+    let mut escaped = String::new();
+    Html.write_escaped_str(&mut escaped, &text.to_string()).expect("it writes into memory");
+    let (mut html, mut rest) = (String::new(), escaped.as_str());
+    while let Some((before, after)) = rest.split_once('`')
+        && let Some((code, after)) = after.split_once('`')
+    {
+        html.extend([before, "<code>", code, "</code>"]);
+        rest = after;
+    }
+    html + rest
+}
+
 /// Whether XML 1.0 forbids the character, or a terminal can interpret it as a command.
 fn is_control(letter: char) -> bool {
     let is_space = matches!(letter, '\t' | '\n' | '\r');

@@ -3,6 +3,7 @@
 mod export;
 mod gameday;
 mod sample;
+mod timeline;
 
 use wrack_history::check::Check;
 use wrack_history::check::{Assumption, SESSIONS_ONLY};
@@ -203,9 +204,7 @@ fn every_text_of_a_run_is_escaped() {
 fn measurements_have_charts_with_values() {
     let run = Run { picture: hostile_picture(), ..sample::invalid(500) };
     let page = without_scripts(&html(&run));
-    for id in
-        ["space-time-1", "clocks", "replica-lag", "event-lag", "backlog", "budget-left", "burn"]
-    {
+    for id in ["clocks", "replica-lag", "event-lag", "backlog", "budget-left", "burn"] {
         assert!(page.contains(&format!("id=\"{id}-title\"")), "{id}");
     }
     for words in [
@@ -241,7 +240,7 @@ fn five_hundred_nodes_and_long_names_have_a_page() {
     let page = html(&run);
     assert!(page.len() < 2_000_000, "{} bytes", page.len());
     assert!(page.contains("more nodes are not drawn"));
-    assert!(page.contains("Page 32 of 32"), "every message has a page");
+    assert!(page.matches("<td>message</td>").count() == 1_500, "every message is on the timeline");
 }
 
 #[test]
@@ -389,7 +388,7 @@ fn every_fault_and_promise_and_objective_is_in_both_reports() {
         assert!(report.contains("no effect"));
         for judgement in &run.judgements {
             let name = wrack_plain_text::text::name_of(&judgement.code);
-            assert!(plain.contains(judgement.code.as_str()) && text.contains(&name));
+            assert!(report.contains(&name));
         }
         for slo in &run.slos {
             assert!(report.contains(&slo.objective) && report.contains(&slo.observed));
@@ -402,36 +401,35 @@ fn panels_are_in_order_and_each_chart_has_a_name_and_values() {
     let page = html(&sample::invalid(500));
     let ids = [
         "verdict",
-        "overview",
-        "about",
+        "timeline",
         "impact",
-        "anomalies",
         "promises",
-        "blast-radius",
+        "anomalies",
         "faults",
-        "lanes",
+        "blast-radius",
         "over-time",
         "functions",
         "slos",
         "coverage",
+        "about",
         "source",
         "origin",
         "notes",
     ];
     let places = ids.map(|id| page.find(&format!("id=\"{id}\"")).expect(id));
     assert!(places.is_sorted(), "{places:?}");
-    for id in ["blast", "phases", "latency", "throughput", "nodes-over-time", "anomaly-1"] {
+    for id in ["blast", "latency", "throughput", "nodes-over-time", "anomaly-1"] {
         assert!(page.contains(&format!("aria-labelledby=\"{id}-title {id}-description\"")));
         assert!(page.contains(&format!("<title id=\"{id}-title\">")));
         assert!(page.contains(&format!("<desc id=\"{id}-description\">")));
     }
-    for id in ["blast", "phases", "latency", "throughput", "by-function", "nodes-over-time"] {
+    for id in ["blast", "latency", "throughput", "by-function", "nodes-over-time"] {
         assert!(page.contains(&format!("<details class=\"numbers-of\" id=\"{id}-numbers\">")));
     }
-    for id in ["phases", "throughput", "latency"] {
+    for id in ["phases", "throughput"] {
         assert!(page.contains(&format!("<title id=\"overview-{id}-title\">")));
     }
-    assert_eq!(without_scripts(&page).matches("<svg class=\"chart").count(), 10);
+    assert_eq!(without_scripts(&page).matches("<svg class=\"chart").count(), 8);
 }
 
 #[test]
@@ -603,7 +601,7 @@ fn a_history_without_times_has_no_charts_over_time() {
         check.assumed = vec![Assumption { name: "times", value: value.into(), words }];
         let page = check_html(&check);
         assert_eq!(measured.iter().find(|words| page.contains(**words)), None);
-        assert!(page.contains("<th scope=\"row\">read</th>") && page.contains("card untimed"));
+        assert!(page.contains("<th scope=\"row\">read</th>") && page.contains("explorer untimed"));
     }
 }
 
@@ -636,7 +634,8 @@ fn a_story_of_steps_keeps_its_lines() {
 #[test]
 fn a_narrow_screen_begins_at_the_operation_without_a_legal_place() {
     let mut run = sample::invalid(50);
-    let line = "<div class=\"scroll from-end\" role=\"group\" aria-label=\"Timeline of anomaly 1\"";
+    let line =
+        "<div class=\"scroll from-end\" role=\"group\" aria-label=\"Operations of anomaly 1\"";
     assert!(html(&run).contains(line), "the last of its operations is at the right end");
     let anomaly = &mut run.judgements[0].anomalies[0];
     let found =
@@ -647,10 +646,10 @@ fn a_narrow_screen_begins_at_the_operation_without_a_legal_place() {
 
 /// Signals of the timeline with their times in seconds.
 fn signals(page: &str) -> Vec<(f64, &str)> {
-    let rows = page.split("<tr class=\"event-seen\" data-ns=\"").skip(1);
+    let rows = timeline::rows(page, "signal").into_iter();
     rows.map(|row| {
         let (ns, rest) = row.split_once('"').unwrap();
-        let seen = rest.split_once("signal</span> ").unwrap().1;
+        let seen = rest.split_once("<span>").unwrap().1;
         (ns.parse::<f64>().unwrap() / 1e9, seen.split_once('<').unwrap().0)
     })
     .collect()
@@ -699,8 +698,7 @@ fn a_valid_run_without_the_expected_anomaly_is_explained() {
     let run =
         Run { variant: "stale_local_read".into(), expected: "LIN".into(), ..sample::valid(500) };
     assert!(
-        html(&run)
-            .contains("is expected to show linearizable (LIN), but this seed did not show it")
+        html(&run).contains("is expected to violate linearizable, but this seed did not show it")
     );
     assert!(human(&run, &Links::default()).contains(
         "stale_local_read is expected to break linearizable, but this seed did not show it"

@@ -1,4 +1,4 @@
-//! A time axis that leaves out long gaps without operations.
+//! A time axis that leaves out long gaps in which no operation begins or ends.
 
 use wrack_history::duration::{MICROSECOND, MILLISECOND, SECOND};
 use wrack_history::{Moment, Operation};
@@ -8,11 +8,11 @@ use crate::plot::{merged, round_step};
 /// A gap is cut out if it is longer than this multiple of the total duration of the operations.
 const GAP_FACTOR: u64 = 2;
 /// Width of a cut in the drawing.
-const CUT_WIDTH: f64 = 56.0;
+const CUT_WIDTH: f64 = 44.0;
 /// Maximum number of cuts, because each of them takes space.
 const CUTS_MAX: usize = 6;
 /// Space for the label of a cut on either side, in which no time is labelled.
-const CUT_LABEL_ROOM: f64 = 38.0;
+const CUT_LABEL_ROOM: f64 = 32.0;
 /// Minimum distance between labels.
 const TICK_DISTANCE: f64 = 92.0;
 
@@ -135,22 +135,22 @@ fn tick_label(ns: u64, step: u64) -> String {
     format!("{}.{fraction:0width$} s", ns / SECOND, width = decimals as usize)
 }
 
-/// The interval of each operation with a margin. Open operations are as long as the longest.
+/// Both ends of each operation with a margin, so that the middle of a very long one can be cut out.
 fn spans(operations: &[&Operation]) -> Vec<(u64, u64)> {
     let length = |operation: &&Operation| match operation.complete {
         Moment::NEVER => None,
         complete => Some(complete.ns.saturating_sub(operation.invoke.ns)),
     };
-    let longest = operations.iter().filter_map(length).max().unwrap_or(MILLISECOND);
-    let margin = longest / 8 + 1;
-    operations
-        .iter()
-        .map(|operation| {
-            let from = operation.invoke.ns;
-            let to = from.saturating_add(length(operation).unwrap_or(longest));
-            (from.saturating_sub(margin), to.saturating_add(margin))
-        })
-        .collect()
+    let mut lengths = Vec::from_iter(operations.iter().filter_map(length));
+    lengths.sort_unstable();
+    let median = lengths.get(lengths.len() / 2).copied().unwrap_or(MILLISECOND);
+    let margin = median / 8 + 1;
+    let ends = operations.iter().flat_map(|operation| {
+        let (from, length) = (operation.invoke.ns, length(operation).unwrap_or(median));
+        let (to, part) = (from.saturating_add(length), length.min(median));
+        [(from, from.saturating_add(part)), (to - part, to)]
+    });
+    ends.map(|(from, to)| (from.saturating_sub(margin), to.saturating_add(margin))).collect()
 }
 
 /// Merges spans with short gaps between them; at most [`CUTS_MAX`] gaps remain.

@@ -1,4 +1,4 @@
-//! The layout of a timeline: lanes of processes, bars and labels of operations.
+//! The layout of a counterexample: lanes of processes, bars and labels of operations.
 
 use std::collections::BTreeMap;
 
@@ -10,12 +10,14 @@ use crate::plot::rows::{px, text_width};
 use crate::text;
 
 /// Height of a bar with the label above it.
-const LEVEL_HEIGHT: u32 = 38;
-const LANE_GAP: u32 = 8;
+const LEVEL_HEIGHT: u32 = 35;
+const LANE_GAP: u32 = 3;
 const BAR_HEIGHT: u32 = 12;
-/// Bold text is this much wider than normal text.
-const BOLD: f64 = 1.14;
+/// The text of a label is this much wider than other text.
+const LABEL_STRETCH: f64 = 1.06;
 const BAR_WIDTH_MIN: f64 = 4.0;
+/// A longer label would be wider than the lane.
+const LABEL_CHARS_MAX: usize = 76;
 /// Maximum length of a client's name beside a lane.
 const CLIENT_CHARS_MAX: usize = 15;
 
@@ -41,8 +43,6 @@ pub(super) struct Bar {
     pub(super) open_to: Option<Open>,
     pub(super) label_x: String,
     pub(super) label_y: u32,
-    /// `start` or `end`.
-    pub(super) anchor: &'static str,
     pub(super) label: String,
     pub(super) words: String,
     /// The linearization point: horizontal position and number in the legal order.
@@ -59,7 +59,7 @@ pub(super) struct Open {
     pub(super) y: u32,
 }
 
-/// The lanes in order of processes, and the vertical end of the last one.
+/// The lanes in order of their first operations, and the vertical end of the last one.
 pub(super) fn lanes(
     run: &Run,
     operations: &[&Operation],
@@ -71,6 +71,8 @@ pub(super) fn lanes(
     for operation in operations {
         by_process.entry(operation.process).or_default().push(operation);
     }
+    let mut by_process = Vec::from_iter(by_process);
+    by_process.sort_by_key(|(_, operations)| operations[0].invoke.ns);
     let mut y = HEAD;
     let mut lanes = Vec::with_capacity(by_process.len());
     for (process, operations) in by_process {
@@ -114,7 +116,6 @@ struct Place {
     end: f64,
     from: f64,
     to: f64,
-    label_at_end: bool,
     label: String,
 }
 
@@ -126,25 +127,14 @@ impl Place {
             Moment::NEVER => axis.right(),
             complete => axis.x(complete.ns).max(x + BAR_WIDTH_MIN),
         };
-        let label = text::operation(operation, with_key);
-        let width = text_width(&label) * BOLD;
-        let label_at_end = x + width > axis.right() + f64::from(super::RIGHT);
+        let label = text::clip(&super::label(operation, with_key), LABEL_CHARS_MAX);
+        let width = text_width(&label) * LABEL_STRETCH;
+        let label_x = x.min(axis.right() - width);
         let reach = if operation.is_info() { axis.right() } else { end };
-        Self {
-            x,
-            end,
-            from: if label_at_end { (end - width).min(x) } else { x },
-            to: reach.max(if label_at_end { end } else { x + width }) + GAP,
-            label_at_end,
-            label,
-        }
+        Self { x, end, from: label_x, to: reach.max(label_x + width) + GAP, label }
     }
 
     fn bar(self, operation: &Operation, axis: &CutAxis, y: u32) -> Bar {
-        let (label_x, anchor) = match self.label_at_end {
-            true => (self.end, "end"),
-            false => (self.x, "start"),
-        };
         let bar_y = y + LEVEL_HEIGHT - BAR_HEIGHT - 4;
         let open = operation.outcome == Outcome::Info && self.end < axis.right();
         Bar {
@@ -158,9 +148,8 @@ impl Place {
                 to: px(axis.right() + 12.0),
                 y: bar_y + BAR_HEIGHT / 2,
             }),
-            label_x: px(label_x),
+            label_x: px(self.from),
             label_y: bar_y - 5,
-            anchor,
             words: words(operation, &self.label),
             legal: None,
             blocked: false,

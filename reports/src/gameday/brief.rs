@@ -10,6 +10,9 @@ use crate::html::notes;
 use crate::html::panel::{Audience, Panel};
 use crate::text;
 
+/// A day with more steps has them folded.
+const OPEN_MAX: usize = 3;
+
 #[derive(Template)]
 #[template(path = "gameday-head.html")]
 struct Head<'a> {
@@ -77,9 +80,12 @@ pub fn page(playlist: &Playlist, has_answers: bool) -> String {
         let runbook = Runbook { stages: &playlist.runbook };
         panels.push(Panel::new("runbook", "Runbook", Audience::OnCall, runbook));
     }
-    panels.extend(
-        playlist.steps.iter().zip(1..).map(|(step, number)| before(step, number, has_answers)),
-    );
+    let steps = playlist.steps.iter().zip(1..);
+    let steps = steps.map(|(step, number)| before(step, number, has_answers));
+    match playlist.steps.len() > OPEN_MAX {
+        true => panels.extend(super::folded(steps)),
+        false => panels.extend(steps),
+    }
     panels.push(stops(&playlist.stops, has_answers));
     panels.push(notes::panel(""));
     let reader = if has_answers { "Facilitator" } else { "Briefing" };
@@ -112,7 +118,7 @@ fn checks(checks: &[Check], has_answers: bool) -> Panel {
             text::counted(seeds.end - seeds.start, "seeds"),
             match &variant.anomaly {
                 None => "valid".into(),
-                Some(code) => format!("invalid as expected: {}", text::code_and_name(code)),
+                Some(code) => format!("invalid as expected: {}", text::shown(code)),
             }
         )
     };
@@ -168,7 +174,7 @@ fn answer(step: &Step, signals: Vec<&Signal>) -> Answer {
 fn expected_text(expected: &str) -> String {
     match expected {
         "valid" => "all guarantees hold".into(),
-        code => text::code_and_name(code),
+        code => text::shown(code),
     }
 }
 

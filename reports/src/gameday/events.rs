@@ -1,11 +1,9 @@
-//! The timeline of a run, with the signals that monitoring would have shown.
+//! The events of a post-mortem, with the signals that monitoring would have shown.
 
-use askama::Template;
 use wrack_history::{Fact, Run};
 
-use super::context::RunContext;
-use super::panel::{Audience, Panel};
-use super::signals;
+use crate::html::context::RunContext;
+use crate::html::signals::{self, Signal};
 use crate::{fact, summary, text};
 
 /// Maximum number of listed events; the others are counted.
@@ -13,47 +11,28 @@ const EVENTS_MAX: usize = 400;
 /// Maximum number of listed anomalies.
 const ANOMALIES_MAX: usize = 40;
 
-#[derive(Template)]
-#[template(path = "events.html")]
-struct Events {
-    lead: String,
-    rows: Vec<Event>,
-    left_out: usize,
-}
-
 /// An event of the run, or a signal of its monitoring.
-pub(crate) struct Event {
-    pub(crate) ns: u64,
+pub(super) struct Event {
+    pub(super) ns: u64,
     /// When, in words.
-    pub(crate) at: String,
+    pub(super) at: String,
     /// `fault`, `node`, `anomaly` or `seen`.
-    pub(crate) kind: &'static str,
+    pub(super) kind: &'static str,
     /// A word for the kind.
-    pub(crate) word: &'static str,
+    pub(super) word: &'static str,
     /// The event; empty for a signal.
-    pub(crate) happened: String,
+    pub(super) happened: String,
     /// What an operator would have seen; empty if the event was not visible.
-    pub(crate) seen: String,
-}
-
-pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
-    let (rows, left_out) = events(context);
-    if rows.is_empty() {
-        return None;
-    }
-    let seen = rows.iter().filter(|row| row.kind == "seen").count();
-    let lead = lead(context, seen);
-    let body = Events { lead, rows, left_out };
-    Some(context.panel("events", "Timeline and visible signals", Audience::OnCall, body))
+    pub(super) seen: String,
 }
 
 /// Events and signals in order of time, and how many are omitted. Events of nodes are omitted first.
-pub(crate) fn events(context: &RunContext<'_>) -> (Vec<Event>, usize) {
+pub(super) fn events(context: &RunContext<'_>) -> (Vec<Event>, usize) {
     let mut rows = Vec::new();
     faults(context, &mut rows);
     anomalies(context.run, &mut rows);
     healed(context.run, &mut rows);
-    rows.extend(signals::seen(context));
+    rows.extend(signals::seen(context).into_iter().map(saw));
     nodes(context.run, &mut rows);
     let left_out = rows.len().saturating_sub(EVENTS_MAX);
     rows.truncate(EVENTS_MAX);
@@ -69,36 +48,14 @@ fn healed(run: &Run, rows: &mut Vec<Event>) {
     }
 }
 
-fn lead(context: &RunContext<'_>, seen: usize) -> String {
-    let broken = context.run.anomalies().next().is_some();
-    let nothing = match context.blast.slow_ns {
-        Some(_) => "Monitoring of errors and latency would have shown nothing",
-        None => {
-            "Monitoring of errors would have shown nothing, and there were too few operations to define a slow one"
-        }
-    };
-    match (broken, seen) {
-        (true, 0) => format!("{nothing}, although there was an anomaly."),
-        (true, _) => {
-            "The right column shows what monitoring of errors and latency would have shown. The \
-                      anomaly itself is visible in neither."
-                .into()
-        }
-        (false, 0) => format!("{nothing}."),
-        (false, _) => {
-            "The right column shows what monitoring of errors and latency would have shown.".into()
-        }
-    }
-}
-
 fn happened(ns: u64, kind: &'static str, word: &'static str, text: String) -> Event {
     Event { ns, at: text::moment(ns), kind, word, happened: text, seen: String::new() }
 }
 
 /// A signal without an event.
-pub(super) fn saw(ns: u64, text: String) -> Event {
+fn saw(Signal { ns, words }: Signal) -> Event {
     let (happened, at) = (String::new(), text::moment(ns));
-    Event { ns, at, kind: "seen", word: "signal", happened, seen: text }
+    Event { ns, at, kind: "seen", word: "signal", happened, seen: words }
 }
 
 fn faults(context: &RunContext<'_>, rows: &mut Vec<Event>) {

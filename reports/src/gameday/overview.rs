@@ -1,51 +1,67 @@
 //! The summary of a game day: preconditions, and the result of each step.
 
 use askama::Template;
+use wrack_history::Run;
 use wrack_history::gameday::{GameDay, SignalSeen, Standing, StepDone};
 
-use super::mark;
+use super::{folded, mark};
 use crate::html::mark::Mark;
 use crate::html::panel::{Audience, Panel};
 use crate::text;
 
 #[derive(Template)]
 #[template(path = "gameday-overview.html")]
-struct Overview {
+struct Summary {
     headline: Mark,
     statement: String,
     stopped: String,
-    checks: Vec<(Mark, String, String)>,
-    steps: Vec<Row>,
 }
 
-struct Row {
-    number: usize,
-    mark: Mark,
-    title: String,
-    what: String,
-    found: String,
-    signals: Vec<(Mark, String)>,
-    /// The id of the step's part of the page; absent if the step did not run.
-    link: Option<String>,
+#[derive(Template)]
+#[template(path = "gameday-checked.html")]
+struct Checks<'a> {
+    checks: Vec<(Mark, &'a str, &'a str)>,
 }
 
-/// The panel. Steps that ran link to their part of the page, by `prefix` and number.
-pub(super) fn panel(day: &GameDay, prefix: &str) -> Panel {
-    let checks = day.checks.iter();
-    let checks =
-        checks.map(|check| (mark(check.standing), check.title.clone(), check.found.clone()));
+pub(super) fn summary(day: &GameDay) -> Panel {
     let stopped = day.stopped.as_ref().map(|stopped| match stopped.after_step {
         0 => format!("No step ran: {}.", stopped.because),
         step => format!("Stopped after step {step}: {}.", stopped.because),
     });
-    let body = Overview {
+    let body = Summary {
         headline: mark(day.standing),
         statement: statement(day),
         stopped: stopped.unwrap_or_default(),
-        checks: checks.collect(),
-        steps: day.steps.iter().zip(1..).map(|(step, number)| row(step, number, prefix)).collect(),
     };
-    Panel::new("overview", "Summary", Audience::Executive, body)
+    Panel::new("overview", "", Audience::Executive, body)
+}
+
+/// The preconditions, if the day has any. They are folded, because their titles give answers away.
+pub(super) fn checks(day: &GameDay) -> Option<Panel> {
+    if day.checks.is_empty() {
+        return None;
+    }
+    let checks = day.checks.iter().map(|one| (mark(one.standing), &*one.title, &*one.found));
+    let body = Checks { checks: checks.collect() };
+    let panel = Panel::new("checks", "Preconditions", Audience::Executive, body);
+    Some(panel.counted(text::counted(day.checks.len() as u64, "checks")).folded())
+}
+
+/// A folded panel with the outcome of each step. `panel_of` gets the step, its number and its run.
+pub(super) fn steps(
+    day: &GameDay,
+    runs: &[(usize, Run)],
+    panel_of: impl Fn(&StepDone, usize, Option<&Run>) -> Panel,
+) -> Vec<Panel> {
+    let panel = |(place, step): (usize, &StepDone)| {
+        let run = runs.iter().find(|(of, _)| *of == place).map(|(_, run)| run);
+        let mark = match step.example_seed {
+            Some(_) => mark(step.standing),
+            None => Mark { kind: "none", word: "not run" },
+        };
+        Panel { mark: Some(mark), ..panel_of(step, place + 1, run) }
+    };
+    folded(day.steps.iter().enumerate().map(panel))
 }
 
 /// The result in one sentence.
@@ -63,21 +79,13 @@ fn statement(day: &GameDay) -> String {
     )
 }
 
-fn row(step: &StepDone, number: usize, prefix: &str) -> Row {
+/// `linearizable violated in 3 of 5 seeds`.
+pub(super) fn found(step: &StepDone) -> String {
     let StepDone { scenario, variant, expected, found, seeds, .. } = step;
-    let (ran, seeds) = (step.example_seed.is_some(), text::counted(*seeds, "seeds"));
-    let hidden = if step.hidden { ", hidden from the participants" } else { "" };
-    Row {
-        number,
-        mark: mark(step.standing),
-        title: step.title.clone(),
-        what: format!("{scenario} {variant}{hidden}"),
-        found: match ran {
-            true => format!("{} in {found} of {seeds}", text::shown(expected)),
-            false => "not run".into(),
-        },
-        signals: step.signals.iter().map(|signal| described(signal, step)).collect(),
-        link: ran.then(|| format!("{prefix}{number}")),
+    let seeds = text::counted(*seeds, "seeds");
+    match step.example_seed {
+        Some(_) => format!("{} in {found} of {seeds}", text::shown(expected)),
+        None => format!("{scenario} {variant} did not run"),
     }
 }
 

@@ -5,14 +5,14 @@ use wrack_history::Run;
 use wrack_history::gameday::{GameDay, StepDone};
 use wrack_history::served::longest_recovery;
 
-use super::{brief, overview};
+use super::events::{self, Event};
+use super::{brief, overview, report};
 use crate::html::context::RunContext;
-use crate::html::events::{self, Event};
 use crate::html::frame::{self, Group};
 use crate::html::mark::Mark;
 use crate::html::notes;
 use crate::html::panel::{Audience, Panel};
-use crate::{cause, summary, text};
+use crate::{cause, html, summary, text};
 
 #[derive(Template)]
 #[template(path = "gameday-postmortem.html")]
@@ -40,12 +40,12 @@ struct Blanks;
 pub fn page(day: &GameDay, runs: &[(usize, Run)]) -> String {
     let commands = vec![("Repeat", day.replay.clone())];
     let head = brief::head_of("Post-mortem of a game day", &day.title, &day.objective, commands);
-    let mut panels = vec![head, overview::panel(day, "step-")];
-    for (place, run) in runs {
-        if let Some(step) = day.steps.get(*place) {
-            panels.push(after(step, place + 1, run));
-        }
-    }
+    let mut panels = vec![head, overview::summary(day)];
+    panels.extend(overview::steps(day, runs, |step, number, run| match run {
+        Some(run) => after(step, number, run),
+        None => report::answer(step, number, None),
+    }));
+    panels.extend(overview::checks(day));
     panels.push(Panel::new("lessons", "Lessons learned", Audience::OnCall, Blanks));
     panels.push(notes::panel(""));
     let title = format!("Post-mortem: {}", text::label(&day.title));
@@ -69,8 +69,8 @@ fn after(step: &StepDone, number: usize, run: &Run) -> Panel {
         pages: pages(step),
         replay: &run.replay,
     };
-    let title = format!("Step {number}: {}", text::clip(&step.title, 120));
-    Panel::new(format!("step-{number}"), title, Audience::Executive, body)
+    let (id, title) = (format!("step-{number}"), format!("Step {number}"));
+    Panel::new(id, title, Audience::Executive, body).counted(text::clip(&step.title, 120))
 }
 
 /// The key facts of a step: result, cause, times of faults, anomalies, alerts and recovery.
@@ -91,8 +91,9 @@ fn described(step: &StepDone, run: &Run) -> Vec<(&'static str, String)> {
         None => "none would have fired".into(),
     };
     vec![
-        ("Scenario", format!("{} {}, seed {}", step.scenario, step.variant, run.seed)),
+        ("Scenario", html::name(run)),
         ("Result", summary::statement(run)),
+        ("All seeds", overview::found(step)),
         ("Cause", cause::cause(run).unwrap_or_else(unknown)),
         ("First fault", first_fault.map_or("none was injected".into(), text::moment)),
         ("First anomaly", diverged(run, after)),

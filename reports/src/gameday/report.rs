@@ -1,27 +1,26 @@
-//! The report of a game day: a summary, then the report of one run of each step.
+//! The report of a game day: a summary, then the question of each step. A click shows its answer.
 
 use askama::Template;
-use wrack_history::gameday::GameDay;
+use wrack_history::gameday::{GameDay, StepDone};
 use wrack_history::{Run, shell};
 
 use super::{brief, overview};
+use crate::html::frame::{self, Group};
+use crate::html::mark::Mark;
 use crate::html::panel::{Audience, Panel};
-use crate::html::{
-    self,
-    frame::{self, Group},
-};
-use crate::text;
+use crate::{html, text};
 
 #[derive(Template)]
-#[template(path = "gameday-divider.html")]
-struct Divider<'a> {
-    id: &'a str,
-    number: usize,
-    title: &'a str,
-    question: &'a str,
+#[template(path = "gameday-result.html")]
+struct Answer<'a> {
+    /// Absent if it is the title of the run.
+    title: Option<&'a str>,
+    found: String,
+    signals: Vec<(Mark, String)>,
+    run: Option<Group>,
 }
 
-/// The report of a game day: an overview, and one run of each step. `runs` has indices of steps.
+/// The report of a game day: a summary, and one run of each step. `runs` has indices of steps.
 ///
 /// Shape and bounds: as `html`, for each run.
 pub fn page(day: &GameDay, runs: &[(usize, Run)]) -> String {
@@ -33,16 +32,23 @@ pub fn page(day: &GameDay, runs: &[(usize, Run)]) -> String {
         ("Post-mortem", format!("{program} gameday postmortem {playlist}{folder}")),
     ];
     let head = brief::head_of("Game day", &day.title, &day.objective, commands);
-    let mut groups = vec![Group::apart(vec![head, overview::panel(day, "s")])];
-    for (place, run) in runs {
-        let number = place + 1;
-        let mut group = html::group(run, None, &format!("s{number}-"));
-        let Some(step) = day.steps.get(*place) else { continue };
-        let id = format!("s{number}");
-        let divider = Divider { id: &id, number, title: &step.title, question: &step.question };
-        group.heading = format!("{id}-heading ");
-        group.panels.insert(0, Panel::new(&id, "", Audience::Executive, divider));
-        groups.push(group);
-    }
-    frame::page(&format!("Game day: {}", text::label(&day.title)), "gameday", groups)
+    let mut panels = vec![head, overview::summary(day)];
+    panels.extend(overview::steps(day, runs, answer));
+    panels.extend(overview::checks(day));
+    let title = format!("Game day: {}", text::label(&day.title));
+    frame::page(&title, "gameday", vec![Group::apart(panels)])
+}
+
+pub(super) fn answer(step: &StepDone, number: usize, run: Option<&Run>) -> Panel {
+    let id = format!("s{number}");
+    let group =
+        |run| Group { heading: format!("{id} "), ..html::group(run, None, &format!("{id}-")) };
+    let body = Answer {
+        title: run.is_none_or(|run| run.title != step.title).then_some(&step.title),
+        found: overview::found(step),
+        signals: step.signals.iter().map(|signal| overview::described(signal, step)).collect(),
+        run: run.map(group),
+    };
+    let panel = Panel::new(id, format!("Step {number}"), Audience::Executive, body);
+    panel.counted(text::paragraph(&step.question))
 }

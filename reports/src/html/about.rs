@@ -1,4 +1,4 @@
-//! What was run: story, hypothesis, identity, and the command that repeats it.
+//! What was run: story, hypothesis and cluster.
 
 use askama::Template;
 use wrack_history::Run;
@@ -10,8 +10,7 @@ use crate::{summary, text};
 
 #[derive(Template)]
 #[template(path = "about.html")]
-struct About<'a> {
-    run: &'a Run,
+struct About {
     story: String,
     /// Whether the story is a list of steps, one a line.
     has_steps: bool,
@@ -22,13 +21,12 @@ struct About<'a> {
 pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
     let run = context.run;
     let about = About {
-        run,
         story: text::paragraph(&run.story),
         has_steps: has_steps(&run.story),
         hypothesis: text::paragraph(&run.hypothesis),
         identity: identity(run),
     };
-    context.panel("about", "", Audience::Executive, about)
+    context.panel("about", "Scenario", Audience::Executive, about)
 }
 
 /// Whether a story is a generated list of steps with times: `0.200 s  client-2: read`. Other stories are
@@ -46,21 +44,24 @@ fn engine(run: &Run) -> String {
     }
 }
 
+fn is_of_system(run: &Run) -> bool {
+    Abilities::of_engine(&run.engine).is_some_and(|it| it.is_black_box)
+}
+
 /// What [`Run::messages`] counts.
 pub(super) fn messages(run: &Run) -> &'static str {
-    let is_of_system = Abilities::of_engine(&run.engine).is_some_and(|it| it.is_black_box);
-    if is_of_system && run.peer_messages.is_none() { "Requests of clients" } else { "Messages" }
+    if is_of_system(run) && run.peer_messages.is_none() {
+        "Requests of clients"
+    } else {
+        "Messages"
+    }
 }
 
 fn identity(run: &Run) -> Vec<(&'static str, String)> {
     let clients = u64::from(run.clients);
     let servers = (run.nodes.len() as u64).saturating_sub(clients);
-    let mut identity = vec![
-        ("Design", text::label(&run.design)),
-        ("Variant", text::label(&run.variant)),
-        ("Seed", run.whole_seed().to_string()),
-        ("Engine", engine(run)),
-    ];
+    let subject = if is_of_system(run) { "System" } else { "Design" };
+    let mut identity = vec![(subject, text::label(&run.design)), ("Engine", engine(run))];
     if !run.nodes.is_empty() {
         let (asking, readers) = summary::clients(run);
         let mut cluster =

@@ -1,21 +1,18 @@
-//! Anomalies: each as text, on a timeline, and as a table of its operations.
+//! Anomalies: one of each cause with its proof, and the others as text.
 
 use std::collections::BTreeSet;
 
 use askama::Template;
-use wrack_history::picture::{Step, StepKind};
 use wrack_history::verdict::Counterexample;
 use wrack_history::{Anomaly, Operation, Run};
 
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
-use crate::plot::band::Band;
-use crate::{cause, cycle, summary, text, timeline};
+use super::story::Steps;
+use crate::{bars, cause, cycle, summary, text};
 
 /// Maximum number of anomalies with their operations.
 const DRAWN_MAX: usize = 10;
-/// The number of causes that are expanded when the page opens.
-const OPEN_MAX: usize = 3;
 /// Maximum number of further anomalies, which are listed as text.
 const TOLD_MAX: usize = 100;
 
@@ -23,8 +20,6 @@ const TOLD_MAX: usize = 100;
 #[template(path = "anomalies.html")]
 struct Anomalies<'a> {
     drawn: Vec<Drawn<'a>>,
-    /// The others are in a collapsed section.
-    open_max: usize,
     described: Vec<(String, String)>,
     left_out: usize,
 }
@@ -32,21 +27,18 @@ struct Anomalies<'a> {
 struct Drawn<'a> {
     heading: String,
     about: Vec<String>,
-    explanation: String,
-    cause: Option<&'a str>,
-    timeline: Option<timeline::Drawn>,
-    steps: Vec<StoryStep>,
-    steps_left_out: u32,
+    account: Option<Account<'a>>,
     proof: Option<Proof<'a>>,
     operations: Vec<Row<'a>>,
     note: String,
 }
 
-struct StoryStep {
-    at: String,
-    /// Its label, which is also its CSS class.
-    kind: &'static str,
-    words: String,
+/// What the first screen and the timeline show of the first anomaly, and this panel of the others.
+struct Account<'a> {
+    explanation: String,
+    cause: Option<&'a str>,
+    bars: Option<bars::Figure>,
+    steps: Option<Steps>,
 }
 
 struct Proof<'a> {
@@ -70,9 +62,12 @@ struct Row<'a> {
     error: &'a str,
 }
 
-pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
+pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
     let run = context.run;
     let count = run.anomalies().count();
+    if count == 0 {
+        return None;
+    }
     let groups = cause::grouped(run);
     let drawn = groups.iter().take(DRAWN_MAX).enumerate();
     let others = groups
@@ -84,56 +79,37 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
         .map(|one| (text::name_of(&one.code), text::full_sentence(&one.explanation)));
     let described: Vec<_> = described.collect();
     let body = Anomalies {
-        open_max: groups.len().min(OPEN_MAX),
         left_out: count - drawn.len() - described.len(),
         drawn: drawn.map(|(position, group)| draw(context, position + 1, group)).collect(),
         described,
     };
     let panel = context.panel("anomalies", "Anomalies", Audience::OnCall, body);
-    panel.counted(match count {
+    Some(panel.counted(match count {
         1 => "1 anomaly".into(),
         _ => format!("{} anomalies", summary::anomalies_found(&run.judgements)),
-    })
+    }))
 }
 
 fn draw<'a>(context: &RunContext<'a>, number: usize, group: &[&'a Anomaly]) -> Drawn<'a> {
     let anomaly = group[0];
-    let (run, bands): (&'a Run, &[Band]) = (context.run, &context.bands);
-    let known = anomaly.operations.iter().filter_map(|id| run.history.operation(*id));
-    let shown: Vec<&Operation> = known.take(timeline::OPERATIONS_MAX).collect();
-    let heading = text::code_and_name(&anomaly.code);
-    let story = cause::story(run, anomaly);
-    let title = format!("Operations of anomaly {number}, {heading}");
+    let run = context.run;
+    let shown = bars::operations(run, anomaly);
     Drawn {
+        heading: text::name_of(&anomaly.code),
         about: about(context, group),
-        cause: cause::of(run, anomaly).map(|cause| cause.text.as_str()),
-        explanation: text::full_sentence(&anomaly.explanation),
-        timeline: timeline::draw(
-            &context.id(&format!("anomaly-{number}")),
-            &title,
-            &shown,
-            &timeline::Behind { run, bands, found: anomaly.counterexample.as_ref() },
-        ),
+        account: (number > 1).then(|| Account {
+            explanation: text::full_sentence(&anomaly.explanation),
+            cause: cause::of(run, anomaly).map(|cause| cause.text.as_str()),
+            bars: bars::figure(context, anomaly, number),
+            steps: Steps::of(run, anomaly),
+        }),
         note: note(anomaly.operations.len(), shown.len()),
-        steps: story.map(|story| story.steps.iter().map(described).collect()).unwrap_or_default(),
-        steps_left_out: story.map_or(0, |story| story.left_out),
         proof: anomaly.counterexample.as_ref().map(|found| Proof {
             cycle: cycle::draw(&context.id(&format!("cycle-{number}")), &found.cycle),
             ..proof(run, found)
         }),
         operations: shown.into_iter().map(|operation| row(run, operation)).collect(),
-        heading,
     }
-}
-
-fn described(step: &Step) -> StoryStep {
-    let kind = match step.kind {
-        StepKind::Fault => "fault",
-        StepKind::Node => "node",
-        StepKind::Client => "client",
-        StepKind::Effect => "effect",
-    };
-    StoryStep { at: text::moment(step.ns), kind, words: text::sentence(&step.text) }
 }
 
 fn proof<'a>(run: &Run, found: &'a Counterexample) -> Proof<'a> {

@@ -108,7 +108,7 @@ fn promises(baseline: &Run, run: &Run) -> Vec<Row> {
         Some((one.verdict, text::label(one.observed.as_deref().unwrap_or_default())))
     };
     let whole = |run: &Run| Some((run.verdict, String::new()));
-    let promise = |code| row(&text::code_and_name(code), found(baseline, code), found(run, code));
+    let promise = |code| row(&text::name_of(code), found(baseline, code), found(run, code));
     let verdict = row("Verdict", whole(baseline), whole(run));
     [verdict].into_iter().chain(codes.into_iter().map(promise)).collect()
 }

@@ -1,57 +1,28 @@
-//! The head of the report of an imported history: file, verdict, assumptions.
+//! What only the report of an imported history has: assumptions, and the faults that it records.
 
 use askama::Template;
-use wrack_history::Verdict;
 use wrack_history::check::Check;
 
-use super::mark::Mark;
 use super::panel::{Audience, Panel};
-use crate::{summary, text, under};
+use super::running::List;
+use crate::{text, under};
 
 #[derive(Template)]
 #[template(path = "checked.html")]
-struct Checked<'a> {
-    path: &'a str,
-    headline: Mark,
-    statement: String,
-    details: Vec<String>,
-    evidence: String,
-    assumed: Vec<(&'a str, &'a str)>,
-    faults: Vec<String>,
-    replay: &'a str,
+struct Assumptions<'a> {
+    check: &'a Check,
 }
 
-/// The panel, which contains the heading of the page.
-pub(crate) fn panel(check: &Check) -> Panel {
-    Panel::new("verdict", "", Audience::Executive, Checked::of(check))
+pub(crate) fn assumptions(check: &Check) -> Panel {
+    Panel::new("assumptions", "Assumptions", Audience::Executive, Assumptions { check })
 }
 
-impl<'a> Checked<'a> {
-    fn of(check: &'a Check) -> Self {
-        let run = &check.run;
-        Self {
-            path: &check.path,
-            headline: Mark { word: summary::headline(run.verdict), ..Mark::verdict(run.verdict) },
-            statement: summary::statement(run),
-            details: match run.verdict {
-                Verdict::Valid => Vec::new(),
-                Verdict::Unknown => summary::doubts(run),
-                Verdict::Invalid => {
-                    let first = summary::first_anomaly(run).into_iter();
-                    let under = |anomaly| {
-                        let under = under::sentence(run, anomaly).filter(|_| check.has_times());
-                        under.map(|under| text::full_sentence(&format!("it occurred {under}")))
-                    };
-                    let described = |anomaly: &'a wrack_history::Anomaly| {
-                        [Some(text::sentence(&anomaly.explanation)), under(anomaly)]
-                    };
-                    first.flat_map(described).flatten().collect()
-                }
-            },
-            evidence: summary::examined_of(run),
-            assumed: check.assumed.iter().map(|a| (a.name, a.words.as_str())).collect(),
-            faults: if check.has_times() { under::faults(run) } else { Vec::new() },
-            replay: &run.replay,
-        }
+pub(crate) fn faults(check: &Check) -> Option<Panel> {
+    let count = check.run.faults.len() as u64;
+    if count == 0 || !check.has_times() {
+        return None;
     }
+    let lead = "The faults that the history records.";
+    let body = List { lead, lines: under::faults(&check.run) };
+    Some(Panel::new("faults", "Faults", Audience::OnCall, body).counted(text::count(count)))
 }

@@ -62,8 +62,8 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
     context.charts("copies", title, Audience::OnCall, lead, charts)
 }
 
-/// Commit indices and clock offsets, which belong to the panel of nodes.
-pub(crate) fn of_nodes(context: &RunContext<'_>) -> [Option<Chart>; 2] {
+/// Commit indices and clock offsets; `None` if the run measured neither.
+pub(crate) fn of_nodes(context: &RunContext<'_>) -> Option<Panel> {
     let commits = context.lines(Lines {
             id: "commits",
             title: "Commit index",
@@ -84,7 +84,7 @@ pub(crate) fn of_nodes(context: &RunContext<'_>) -> [Option<Chart>; 2] {
             lines: of(context, series::CLOCK_OFFSET),
         },
     );
-    [commits, clocks]
+    context.charts("lanes", "Commit index and clocks", Audience::OnCall, "", [commits, clocks])
 }
 
 fn lag(context: &RunContext<'_>) -> Option<Chart> {

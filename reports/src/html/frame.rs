@@ -6,19 +6,34 @@ use sha2::Digest;
 
 use super::panel::Panel;
 
-const STYLE: &str = include_str!("../../templates/style.css");
-const SCRIPT: &str = include_str!("../../templates/page.js");
+const STYLE: &str = concat!(
+    include_str!("../../templates/style.css"),
+    include_str!("../../templates/first-screen.css"),
+    include_str!("../../templates/timeline.css"),
+);
+/// The files share one scope. The last one starts the page.
+const SCRIPT: &str = concat!(
+    "'use strict';\n",
+    include_str!("../../templates/scripts/elements.js"),
+    include_str!("../../templates/scripts/scale.js"),
+    include_str!("../../templates/scripts/events.js"),
+    include_str!("../../templates/scripts/lanes.js"),
+    include_str!("../../templates/scripts/list.js"),
+    include_str!("../../templates/scripts/timeline.js"),
+    include_str!("../../templates/scripts/controls.js"),
+    include_str!("../../templates/scripts/charts.js"),
+    include_str!("../../templates/scripts/notes.js"),
+    include_str!("../../templates/scripts/page.js"),
+);
 
 /// Panels with a common time axis: those of one run.
+#[derive(Template)]
+#[template(path = "group.html")]
 pub(crate) struct Group {
     /// On pages with several runs: the id of this run's heading and a space, for unique names of panels.
     pub(crate) heading: String,
     /// The end of the axis, in virtual nanoseconds; 0 if there is none.
     pub(crate) end_ns: u64,
-    /// When the first reported anomaly became visible, in virtual nanoseconds.
-    pub(crate) anomaly_ns: Option<u64>,
-    /// Packed operations for the script; may be empty.
-    pub(crate) columns: String,
     /// From top to bottom.
     pub(crate) panels: Vec<Panel>,
 }
@@ -26,7 +41,7 @@ pub(crate) struct Group {
 impl Group {
     /// Panels without a run.
     pub(crate) fn apart(panels: Vec<Panel>) -> Self {
-        Self { heading: String::new(), end_ns: 0, anomaly_ns: None, columns: String::new(), panels }
+        Self { heading: String::new(), end_ns: 0, panels }
     }
 }
 

@@ -7,6 +7,7 @@ use wrack_plain_text::traffic;
 
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
+use super::signals;
 use crate::plot::time::tick_label;
 use crate::{summary, text};
 
@@ -14,6 +15,7 @@ use crate::{summary, text};
 #[template(path = "impact.html")]
 struct Impact {
     tiles: Vec<Tile>,
+    monitoring: &'static str,
 }
 
 /// A number with its explanation.
@@ -32,12 +34,22 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
         pace(context.run),
         silent(context),
         worst(context),
-        Some(faults(context.run)),
         detected(context.run),
         recovered(context.run),
     ];
-    let body = Impact { tiles: tiles.into_iter().flatten().collect() };
+    let body =
+        Impact { tiles: tiles.into_iter().flatten().collect(), monitoring: monitoring(context) };
     context.panel("impact", "Impact", Audience::Executive, body)
+}
+
+fn monitoring(context: &RunContext<'_>) -> &'static str {
+    match (signals::seen(context).is_empty(), context.blast.slow_ns) {
+        (false, _) => "The signals on the timeline are what monitoring would have shown.",
+        (true, Some(_)) => "Monitoring of errors and latency would have shown nothing.",
+        (true, None) => {
+            "Monitoring of errors would have shown nothing. Latency has too few samples."
+        }
+    }
 }
 
 fn wrong(run: &Run) -> Tile {
@@ -108,20 +120,6 @@ fn worst(context: &RunContext<'_>) -> Option<Tile> {
         ),
         status: "doubt",
     })
-}
-
-fn faults(run: &Run) -> Tile {
-    let effective = run.faults.iter().filter(|fault| fault.effect > 0).count();
-    let all = run.faults.len();
-    Tile {
-        name: "Faults with an effect",
-        value: format!("{effective} of {all}"),
-        words: match run.faults.first() {
-            Some(first) => format!("first: {}", text::label(&first.kind)),
-            None => "no fault was injected".into(),
-        },
-        status: if effective < all { "doubt" } else { "calm" },
-    }
 }
 
 /// The first alert that would have paged the on-call engineer.

@@ -11,13 +11,14 @@ use crate::text;
 #[template(path = "origin.html")]
 struct Origin {
     meaning: String,
+    repeats: bool,
     identity: Vec<(&'static str, String)>,
 }
 
 pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
     let run = context.run;
     let (title, meaning) = meaning(run);
-    let body = Origin { meaning, identity: identity(run) };
+    let body = Origin { meaning, repeats: !run.not_deterministic, identity: identity(run) };
     context.panel("origin", title, Audience::Executive, body)
 }
 
@@ -57,8 +58,6 @@ fn meaning(run: &Run) -> (&'static str, String) {
 fn identity(run: &Run) -> Vec<(&'static str, String)> {
     let all = [
         ("Wrack", run.wrack_version.clone()),
-        ("Engine", text::label(&run.engine)),
-        ("Seed", run.whole_seed().to_string()),
         ("Scenario file", text::label(&run.scenario_path)),
         ("Scenario hash", run.scenario_hash.clone()),
         ("Trace hash", run.trace_hash.clone()),

@@ -1,36 +1,32 @@
-//! The whole run in one picture: faults, anomalies and alerts, throughput, latency and objectives.
+//! The whole run in one picture: faults, anomalies and alerts above the throughput.
 
 use askama::Template;
 
 use super::context::RunContext;
-use super::mark::Mark;
-use super::panel::{Audience, Panel};
-use super::slos;
 use crate::plot::{Canvas, Chart, latency, strip, throughput};
-use crate::text;
 
 /// With plots of this height, the picture fits on the first screen below the verdict.
-const HEIGHT: u32 = 104;
+const HEIGHT: u32 = 80;
 
 #[derive(Template)]
 #[template(path = "overview.html")]
-struct Overview {
+pub(super) struct Overview {
+    strip: Option<String>,
     charts: Vec<Chart>,
-    /// Each with its name and whether it was met.
-    objectives: Vec<(String, Mark)>,
 }
 
-/// The panel; `None` if there is nothing to draw.
-pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
-    let canvas = &Canvas { prefix: &context.id("overview-"), height: HEIGHT, ..context.canvas() };
-    let charts = [
-        strip::chart(canvas, context.run),
-        throughput::chart(canvas, &context.bins),
-        latency::chart(canvas, &context.bins),
-    ];
-    let charts: Vec<Chart> = charts.into_iter().flatten().collect();
-    let objectives = context.run.slos.iter().map(|slo| (text::label(&slo.name), slos::mark(slo)));
-    let objectives = objectives.collect();
-    (!charts.is_empty())
-        .then(|| context.panel("overview", "", Audience::OnCall, Overview { charts, objectives }))
+impl Overview {
+    /// Latency takes the space that a run without an anomaly has left.
+    pub(super) fn of(context: &RunContext<'_>) -> Self {
+        if !context.timed {
+            return Self { strip: None, charts: Vec::new() };
+        }
+        let prefix = &context.id("overview-");
+        let canvas = &Canvas { prefix, height: HEIGHT, ..context.canvas() };
+        let mut charts = Vec::from_iter(throughput::chart(canvas, &context.bins));
+        if context.run.anomalies().next().is_none() {
+            charts.extend(latency::chart(canvas, &context.bins));
+        }
+        Self { strip: strip::drawing(canvas, context.run), charts }
+    }
 }

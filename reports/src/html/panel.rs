@@ -1,5 +1,7 @@
 //! One panel of a page: title, audience and content.
 
+use super::mark::Mark;
+
 /// The smallest view that shows a panel. The view "Everything" shows all panels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Audience {
@@ -33,6 +35,10 @@ pub(crate) struct Panel {
     pub(crate) count: String,
     /// The CSS classes of the views that show it.
     pub(crate) classes: &'static str,
+    /// Whether only its title shows until a click.
+    pub(crate) is_folded: bool,
+    /// A status beside the title of a folded panel.
+    pub(crate) mark: Option<Mark>,
     /// HTML with all texts already escaped.
     pub(crate) body: String,
 }
@@ -49,8 +55,14 @@ impl Panel {
             title: title.into(),
             count: String::new(),
             classes: audience.classes(),
+            is_folded: false,
+            mark: None,
             body: body.render().expect("a template renders into memory"),
         }
+    }
+
+    pub(crate) fn folded(self) -> Self {
+        Self { is_folded: true, ..self }
     }
 
     /// Adds a few words beside the title.

@@ -15,7 +15,6 @@ struct Promises<'a> {
 }
 
 struct Row<'a> {
-    code: &'a str,
     name: String,
     expected: String,
     verdict: Mark,
@@ -24,7 +23,6 @@ struct Row<'a> {
     observed: &'a str,
     margin: String,
     examined: String,
-    algorithm: &'a str,
     reason: String,
 }
 
@@ -44,8 +42,7 @@ fn row<'a>(run: &Run, judgement: &'a Judgement) -> Row<'a> {
     let or_dash = |text: &'a Option<String>| text.as_deref().unwrap_or("–");
     let margin = margin::of_promise(judgement);
     Row {
-        code: &judgement.code,
-        name: text::guarantee(&judgement.code),
+        name: text::name_of(&judgement.code),
         expected: expected(run, judgement),
         verdict: Mark::verdict(judgement.verdict),
         found: match judgement.anomalies.len() {
@@ -60,7 +57,6 @@ fn row<'a>(run: &Run, judgement: &'a Judgement) -> Row<'a> {
             true => "nothing".into(),
             false => summary::examined_counts(judgement),
         },
-        algorithm: judgement.algorithm.as_deref().unwrap_or(""),
         reason: text::paragraph(judgement.reason.as_deref().unwrap_or("")),
     }
 }
@@ -72,7 +68,7 @@ fn expected(run: &Run, judgement: &Judgement) -> String {
     }
     let broken = judgement.verdict == Verdict::Invalid;
     if broken && run.expected != "valid" && !run.foreign.contains(&judgement.code) {
-        return format!("may follow from {}", text::label(&run.expected));
+        return format!("may follow from {}", text::name_of(&run.expected));
     }
     "valid".into()
 }

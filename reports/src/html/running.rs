@@ -1,8 +1,7 @@
 //! What only the report of a running system has: parts of the scenario that were left out, exits and damage, errors,
-//! invariants and assertions, who answered, and lines of the members' logs.
+//! invariants and assertions, and who answered.
 
 use askama::Template;
-use wrack_history::picture::Mark;
 use wrack_plain_text::members::{self, Event};
 use wrack_plain_text::{asserted, errors, running, trail};
 
@@ -10,12 +9,15 @@ use super::context::RunContext;
 use super::panel::{Audience, Panel};
 use crate::text;
 
-const LINE_CHARS_MAX: usize = 400;
+/// A folded panel shows this much of its first entry.
+const PREVIEW_CHARS_MAX: usize = 90;
 
+/// Sentences below an introduction.
 #[derive(Template)]
-#[template(path = "left-out.html")]
-struct LeftOut {
-    lines: Vec<String>,
+#[template(path = "list.html")]
+pub(super) struct List {
+    pub(super) lead: &'static str,
+    pub(super) lines: Vec<String>,
 }
 
 /// The parts of the scenario that do not apply to the system, and the guarantees that were not judged.
@@ -25,7 +27,8 @@ pub(crate) fn left_out(context: &RunContext<'_>) -> Option<Panel> {
         return None;
     }
     let lines = left_out.iter().map(|line| text::full_sentence(line)).collect();
-    let body = LeftOut { lines };
+    let lead = "These parts of the scenario do not apply to this system, and were not tested:";
+    let body = List { lead, lines };
     Some(context.panel("left-out", "Left out of the scenario", Audience::OnCall, body))
 }
 
@@ -39,7 +42,9 @@ struct Events {
 impl Events {
     /// The panel with this id and title, if there are events.
     fn panel(self, context: &RunContext<'_>, [id, title]: [&'static str; 2]) -> Option<Panel> {
-        (!self.events.is_empty()).then(|| context.panel(id, title, Audience::OnCall, self))
+        let first = self.events.first()?.words.trim_end_matches([':', '.']);
+        let preview = text::clip(first, PREVIEW_CHARS_MAX);
+        Some(context.panel(id, title, Audience::OnCall, self).counted(preview))
     }
 }
 
@@ -62,16 +67,15 @@ pub(crate) fn errors(context: &RunContext<'_>) -> Option<Panel> {
 
 /// The samples of each invariant, and what contains the values that broke one.
 pub(crate) fn invariants(context: &RunContext<'_>) -> Option<Panel> {
-    let lead = "The invariants of the description. Below a broken one stand the messages and the lines of \
-                logs that contain the values of its first row.";
+    let lead = "The invariants of the description. A violated one lists the messages and log \
+                lines that contain the values of its first row.";
     let events = asserted::invariants(context.run);
     Events { lead, events }.panel(context, ["invariants", "Invariants"])
 }
 
 /// What contains the value of a lost element.
 pub(crate) fn trail(context: &RunContext<'_>) -> Option<Panel> {
-    let lead =
-        "The messages and the lines of logs that contain the value of the first lost element.";
+    let lead = "The messages and log lines that contain the value of the first lost element.";
     let events = trail::of_loss(context.run).into_iter().collect();
     Events { lead, events }.panel(context, ["trail", "The trail of a lost element"])
 }
@@ -102,41 +106,5 @@ pub(crate) fn answers(context: &RunContext<'_>) -> Option<Panel> {
         levels: running::levels(run),
     };
     (!body.answers.is_empty() || !body.notes.is_empty())
-        .then(|| context.panel("answers", "Answers of the members", Audience::OnCall, body))
-}
-
-#[derive(Template)]
-#[template(path = "logs.html")]
-struct Logs {
-    rows: Vec<Row>,
-}
-
-struct Row {
-    at: String,
-    node: String,
-    text: String,
-}
-
-/// What the members logged around the first reported anomaly.
-pub(crate) fn logs(context: &RunContext<'_>) -> Option<Panel> {
-    let run = context.run;
-    let row = |line: &Mark| Row {
-        at: text::moment(line.ns),
-        node: run
-            .nodes
-            .get(usize::from(line.node))
-            .map(|name| text::label(name))
-            .unwrap_or_default(),
-        text: text::clip(&line.text, LINE_CHARS_MAX),
-    };
-    let rows: Vec<Row> = run.picture.logs.iter().map(row).collect();
-    if rows.is_empty() {
-        return None;
-    }
-    let count = text::counted(rows.len() as u64, "lines");
-    Some(
-        context
-            .panel("logs", "Logs of the members", Audience::OnCall, Logs { rows })
-            .counted(count),
-    )
+        .then(|| context.panel("answers", "Answers and observations", Audience::OnCall, body))
 }

@@ -6,8 +6,17 @@ use wrack_history::served::{Due, Outage, due};
 use wrack_history::{Moment, Operation, Run};
 
 use super::context::RunContext;
-use super::events::{Event, saw};
 use crate::{alerts, text};
+
+/// What an operator would have seen, and when.
+pub(crate) struct Signal {
+    pub(crate) ns: u64,
+    pub(crate) words: String,
+}
+
+fn saw(ns: u64, words: String) -> Signal {
+    Signal { ns, words }
+}
 
 /// The operations that completed in one bin of time.
 #[derive(Clone, Default)]
@@ -33,10 +42,10 @@ struct Episode {
     longest_ns: u64,
 }
 
-pub(super) fn seen(context: &RunContext<'_>) -> Vec<Event> {
+pub(crate) fn seen(context: &RunContext<'_>) -> Vec<Signal> {
     let slow_ns = context.blast.slow_ns.unwrap_or(u64::MAX);
     let ended = gather(context, slow_ns);
-    let mut rows: Vec<Event> =
+    let mut rows: Vec<Signal> =
         episodes(&ended, |ended| &ended.failed).iter().map(failing).collect();
     let slow = episodes(&ended, |ended| &ended.slow);
     rows.extend(slow.iter().map(|episode| late(episode, slow_ns)));
@@ -75,7 +84,7 @@ impl Ended {
     }
 }
 
-fn failing(episode: &Episode) -> Event {
+fn failing(episode: &Episode) -> Signal {
     let Episode { from_ns, to_ns, count, all, .. } = *episode;
     let share = count * 1_000 / all.max(1);
     let words = format!(
@@ -89,7 +98,7 @@ fn failing(episode: &Episode) -> Event {
     saw(from_ns, words)
 }
 
-fn late(episode: &Episode, slow_ns: u64) -> Event {
+fn late(episode: &Episode, slow_ns: u64) -> Signal {
     let words = format!(
         "more than 1% of operations take longer than {}, until {}: {} at worst",
         text::short_duration(slow_ns),
@@ -99,7 +108,7 @@ fn late(episode: &Episode, slow_ns: u64) -> Event {
     saw(episode.from_ns, words)
 }
 
-fn silent(outage: &Outage) -> Event {
+fn silent(outage: &Outage) -> Signal {
     let words = format!(
         "no client has received a response since {}, until {}: {} waited",
         text::moment(outage.from_ns),
@@ -110,7 +119,7 @@ fn silent(outage: &Outage) -> Event {
 }
 
 /// Alerts that fire, and when they resolve.
-fn alerts(run: &Run) -> Vec<Event> {
+fn alerts(run: &Run) -> Vec<Signal> {
     let described = |alert: alerts::Fired| {
         let over =
             alert.over_ns.map(|ns| saw(ns, format!("the alert for {} resolves", alert.windows)));

@@ -79,12 +79,12 @@ fn objective(slo: &Slo) -> Option<String> {
 fn table(run: &Run, header: &str) -> Option<String> {
     let named = |kind: &str| header.strip_prefix(kind).map(|rest| rest.trim_matches('"'));
     if named("variants.") == Some(&run.variant) {
-        return Some(format!("this run: expected {}", text::label(&run.expected)));
+        return Some(format!("this run: expected {}", text::shown(&run.expected)));
     }
     let code = named("guarantees.")?;
     let mut judgements = run.judgements.iter();
     let broken = judgements.find(|one| one.code == code && one.verdict != Verdict::Valid)?;
-    Some(format!("{code}: {}", broken.verdict))
+    Some(format!("{}: {}", text::name_of(code), broken.verdict))
 }
 
 /// The faults that a `[[fault]]` entry injected. Entries are numbered in the order of the file.

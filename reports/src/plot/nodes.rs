@@ -30,7 +30,7 @@ pub(crate) fn chart(run: &Run, canvas: &Canvas<'_>) -> Option<Chart> {
     let caption = caption(servers);
     let id = canvas.id("nodes-over-time");
     let name = Name { id: &id, title: "Nodes over time", description: &caption };
-    let svg = draw(&name, axis, canvas.bands, rows(&lanes, axis));
+    let svg = draw(&name, axis, canvas.bands, rows(&lanes, axis)).with_ticks(axis).to_string();
     Some(Chart {
         id,
         title: "Role and state".into(),
@@ -57,14 +57,14 @@ fn caption(servers: usize) -> String {
 
 /// The state of a node for a span of time.
 #[derive(Clone)]
-struct Span {
-    from_ns: u64,
-    to_ns: u64,
-    state: State,
+pub(crate) struct Span {
+    pub(crate) from_ns: u64,
+    pub(crate) to_ns: u64,
+    pub(crate) state: State,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum State {
+pub(crate) enum State {
     Up,
     Role(SmolStr, u64),
     Crashed,
@@ -73,7 +73,7 @@ enum State {
 }
 
 /// The states of one node, from its first fact to the end.
-fn spans(facts: &[FactRecord], node: u16, end_ns: u64) -> Vec<Span> {
+pub(crate) fn spans(facts: &[FactRecord], node: u16, end_ns: u64) -> Vec<Span> {
     let mut spans: Vec<Span> = Vec::new();
     let mut before_pause = State::Up;
     for record in facts.iter().filter(|record| record.node == node) {
@@ -124,7 +124,6 @@ fn rows(lanes: &[(&SmolStr, Vec<Span>)], axis: &TimeAxis) -> Vec<Row> {
     let least_ns = axis.end_ns / (SEGMENTS_LEGIBLE / lanes.len() as u64);
     let row = |(name, spans): &(&SmolStr, Vec<Span>)| Row {
         name: name.to_string(),
-        key: name.to_string(),
         segments: legible(spans, least_ns).iter().map(|span| segment(name, span)).collect(),
     };
     lanes.iter().map(row).collect()
@@ -146,7 +145,7 @@ fn segment(name: &str, span: &Span) -> Segment {
     }
 }
 
-fn class(state: &State) -> &'static str {
+pub(crate) fn class(state: &State) -> &'static str {
     match state {
         State::Up | State::Changing => "is-up",
         State::Role(role, _) if is_exclusive(role) => "is-leading",
@@ -156,7 +155,7 @@ fn class(state: &State) -> &'static str {
     }
 }
 
-fn words(state: &State) -> String {
+pub(crate) fn words(state: &State) -> String {
     match state {
         State::Up => "up".into(),
         // Roles without elections have no epoch.

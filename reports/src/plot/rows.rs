@@ -7,9 +7,9 @@ use super::svg::Name;
 use super::time::{LEFT, RIGHT, TimeAxis, WIDTH, tick_label};
 use crate::text;
 
-const ROW_HEIGHT: u32 = 22;
-const ROW_GAP: u32 = 6;
-const TOP: u32 = 4;
+const ROW_HEIGHT: u32 = 15;
+const ROW_GAP: u32 = 3;
+const TOP: u32 = 2;
 const FOOT: u32 = 26;
 /// Approximate width of a character in a label, slightly more than the average.
 const CHAR_WIDTH: f64 = 6.9;
@@ -19,8 +19,6 @@ const NAME_CHARS_MAX: usize = 11;
 pub(crate) struct Row {
     /// The label at the left.
     pub(crate) name: String,
-    /// The node of the row, for the filter of the page; may be empty.
-    pub(crate) key: String,
     pub(crate) segments: Vec<Segment>,
 }
 
@@ -32,7 +30,7 @@ pub(crate) struct Segment {
     pub(crate) class: &'static str,
     /// Candidates for the label, the longest first. The first one that fits is drawn.
     pub(crate) labels: Vec<String>,
-    /// Whether the first label is drawn beside the segment if none fits inside.
+    /// Whether the last label is drawn beside the segment if none fits inside.
     pub(crate) beside: bool,
     /// The tooltip.
     pub(crate) words: String,
@@ -40,7 +38,7 @@ pub(crate) struct Segment {
 
 #[derive(Template)]
 #[template(path = "rows.html")]
-struct Drawing<'a> {
+pub(super) struct Drawing<'a> {
     name: &'a Name<'a>,
     width: u32,
     height: u32,
@@ -50,6 +48,13 @@ struct Drawing<'a> {
     behind: Vec<Surface>,
     ticks: Vec<Tick>,
     rows: Vec<DrawnRow>,
+}
+
+impl Drawing<'_> {
+    /// Adds the labels of the axis, for rows that have no other chart below them.
+    pub(super) fn with_ticks(self, axis: &TimeAxis) -> Self {
+        Self { height: self.floor + FOOT, ticks: ticks(axis), ..self }
+    }
 }
 
 struct Surface {
@@ -66,7 +71,6 @@ pub(crate) struct Tick {
 
 struct DrawnRow {
     name: String,
-    key: String,
     y: u32,
     middle: u32,
     height: u32,
@@ -91,20 +95,24 @@ struct DrawnLabel {
 }
 
 /// Draws the rows, with these faults shaded behind them.
-pub(super) fn draw(name: &Name<'_>, axis: &TimeAxis, bands: &[Band], rows: Vec<Row>) -> String {
+pub(super) fn draw<'a>(
+    name: &'a Name<'a>,
+    axis: &TimeAxis,
+    bands: &[Band],
+    rows: Vec<Row>,
+) -> Drawing<'a> {
     let floor = TOP + rows.len() as u32 * (ROW_HEIGHT + ROW_GAP);
-    let drawing = Drawing {
+    Drawing {
         name,
         width: WIDTH,
-        height: floor + FOOT,
+        height: floor,
         left: LEFT,
         right: WIDTH - RIGHT,
         floor,
         behind: behind(axis, bands),
-        ticks: ticks(axis),
+        ticks: Vec::new(),
         rows: (0..).zip(rows).map(|(index, row)| drawn_row(axis, index, row)).collect(),
-    };
-    drawing.render().expect("a template renders into memory")
+    }
 }
 
 /// Formats a coordinate with one decimal, which is finer than a screen.
@@ -142,7 +150,6 @@ fn drawn_row(axis: &TimeAxis, index: u32, row: Row) -> DrawnRow {
     let y = TOP + index * (ROW_HEIGHT + ROW_GAP) + ROW_GAP / 2;
     DrawnRow {
         name: text::clip(&row.name, NAME_CHARS_MAX),
-        key: text::label(&row.key),
         y,
         middle: y + ROW_HEIGHT / 2,
         height: ROW_HEIGHT,
@@ -170,7 +177,7 @@ fn inside(segment: &Segment, x: f64, end: f64) -> Option<DrawnLabel> {
 }
 
 fn beside(segment: &Segment, x: f64, end: f64) -> Option<DrawnLabel> {
-    let label = segment.labels.first().filter(|_| segment.beside)?;
+    let label = segment.labels.last().filter(|_| segment.beside)?;
     let fits_right = end + PADDING + text_width(label) <= f64::from(WIDTH - RIGHT);
     Some(DrawnLabel {
         x: px(if fits_right { end + PADDING } else { x - PADDING }),
@@ -187,6 +194,6 @@ pub(crate) fn reach(axis: &TimeAxis, segment: &Segment) -> (f64, f64) {
     if inside(segment, x, end).is_some() {
         return (x, end);
     }
-    let label = segment.labels.first().map_or(0.0, |label| text_width(label)) + 2.0 * PADDING;
+    let label = segment.labels.last().map_or(0.0, |label| text_width(label)) + 2.0 * PADDING;
     if end + label <= f64::from(WIDTH - RIGHT) { (x, end + label) } else { (x - label, end) }
 }

@@ -89,7 +89,20 @@ fn a_report_has_a_summary_and_a_part_for_each_step_that_ran() {
     for link in ["#s1\"", "#s2\""] {
         assert!(html.contains(link), "{link}");
     }
-    assert!(!html.contains("#s3\""));
+    assert!(html.contains("id=\"s2-timeline\"") && !html.contains("id=\"s3-"));
+}
+
+#[test]
+fn a_report_shows_the_questions_and_folds_the_answers() {
+    let (mut day, runs) = day("A day");
+    day.steps[0].title = "The leader is cut off".into();
+    day.steps[0].question = "Why is the value old?".into();
+    day.steps.resize(500, day.steps[2].clone());
+    let open = crate::timeline::unfolded(&gameday_report(&day, &runs));
+    assert!(open.contains("Why is the value old?") && open.contains("Later steps"));
+    for answer in ["The leader is cut off", "stale_local_read", "linearizable", "Step 21"] {
+        assert!(!open.contains(answer), "{answer}");
+    }
 }
 
 #[test]

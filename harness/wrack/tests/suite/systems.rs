@@ -156,7 +156,7 @@ fn check_result(folder: &Path) {
     let log = fs::read_to_string(result.join("members/n2.log")).unwrap();
     assert!(log.contains(" s  a member cannot be reached\n"), "{log}");
     let report = fs::read_to_string(result.join("report.html")).unwrap();
-    for expected in ["Logs of the members", "a member cannot be reached", "Answers"] {
+    for expected in ["<td>log</td>", "a member cannot be reached", "Answers"] {
         assert!(report.contains(expected), "{expected}");
     }
     let replay = || run(program(folder, false), &["replay", "wrack-out/cut-off/reference/0"]);

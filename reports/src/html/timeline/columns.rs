@@ -1,19 +1,17 @@
-//! All operations of a run as compressed columns for the script of a page. Nothing is cut off, and 100,000
-//! operations take less than a megabyte.
+//! The operations of a run as compressed columns for the script of a page.
 //!
-//! Shape before compression (raw deflate) and base64: one line of JSON with the names of clients, keys,
-//! functions and texts, then the columns. Each column is a sequence of variable-length integers with 7 bits
-//! a byte, lowest first.
+//! Shape before compression (raw deflate) and base64: one line of JSON with the texts of the operations, then
+//! the columns. Each column is a sequence of variable-length integers with 7 bits a byte, lowest first.
 //!
 //! | column | value |
 //! |---|---|
 //! | invoke | microseconds since the previous operation's invocation, in zigzag encoding |
+//! | id | the difference to the previous operation's id, in zigzag encoding |
 //! | took | microseconds plus 1; 0 if the operation never completed |
-//! | process, client, key, function | numbers; the last three index the names |
+//! | process, client | numbers |
 //! | outcome | 0 ok, 1 fail, 2 info |
-//! | argument, result | index into the texts |
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::io::Write as _;
 
 use base64::Engine;
@@ -22,85 +20,72 @@ use flate2::write::DeflateEncoder;
 use serde::Serialize;
 use wrack_history::{Moment, Operation, Run};
 
-use crate::text;
+use crate::{bars, summary, text};
 
-/// Longer arguments and results are clipped.
+pub(super) const OPERATIONS_MAX: usize = 200_000;
 const VALUE_CHARS_MAX: usize = 80;
-/// Limits the size of the page: texts beyond this number are all written as `…`.
-const TEXTS_MAX: usize = 150_000;
+const COLUMNS: [&str; 6] = ["invoke", "id", "took", "process", "client", "outcome"];
 const US: u64 = 1_000;
 
 #[derive(Serialize)]
 struct Head<'a> {
-    count: usize,
-    clients: Vec<String>,
-    keys: Vec<String>,
-    functions: Vec<String>,
-    texts: Vec<String>,
-    columns: [&'a str; 9],
+    labels: Vec<String>,
+    details: Vec<String>,
+    columns: &'a [&'a str],
 }
 
-/// Numbers names in order of first use.
-#[derive(Default)]
-struct Names {
-    numbers: BTreeMap<String, u64>,
-    names: Vec<String>,
-}
-
-impl Names {
-    fn number(&mut self, name: &str) -> u64 {
-        if let Some(number) = self.numbers.get(name) {
-            return *number;
-        }
-        let number = self.names.len() as u64;
-        self.numbers.insert(name.to_owned(), number);
-        self.names.push(name.to_owned());
-        number
-    }
-}
-
-/// The packed columns as base64 text; empty without operations.
-pub(crate) fn packed(run: &Run) -> String {
-    let operations = &run.history.operations;
-    if operations.is_empty() {
-        return String::new();
-    }
-    let (mut keys, mut functions, mut texts) =
-        (Names::default(), Names::default(), Names::default());
-    let mut columns: [Vec<u8>; 9] = Default::default();
-    let mut before = 0;
-    for operation in operations {
+/// The packed columns as base64 text.
+pub(super) fn packed(run: &Run) -> String {
+    let mut head = Head { labels: Vec::new(), details: Vec::new(), columns: &COLUMNS };
+    let mut columns = COLUMNS.map(|_| Vec::new());
+    let (mut invoke_before, mut id_before) = (0, 0);
+    for operation in nearest(run) {
         let invoke = (operation.invoke.ns / US) as i64;
         let row = [
-            zigzag(invoke - before),
+            zigzag(invoke - invoke_before),
+            zigzag(operation.id.wrapping_sub(id_before).cast_signed()),
             took(operation),
             u64::from(operation.process),
             u64::from(operation.session),
-            keys.number(&operation.key),
-            functions.number(&operation.function),
             operation.outcome as u64,
-            value(&mut texts, &operation.argument),
-            value(&mut texts, &operation.result),
         ];
-        before = invoke;
+        (invoke_before, id_before) = (invoke, operation.id);
         for (column, number) in columns.iter_mut().zip(row) {
             push(column, number);
         }
+        let label = bars::label(operation, true);
+        head.details.push(details(operation, &label));
+        head.labels.push(label);
     }
-    let clip = |names: Names| names.names.iter().map(|name| text::label(name)).collect();
-    let servers = run.nodes.len().saturating_sub(run.clients as usize);
-    let head = Head {
-        count: operations.len(),
-        clients: run.nodes.iter().skip(servers).map(|name| text::label(name)).collect(),
-        keys: clip(keys),
-        functions: clip(functions),
-        texts: texts.names,
-        columns: [
-            "invoke", "took", "process", "client", "key", "function", "outcome", "argument",
-            "result",
-        ],
-    };
     pack(&head, &columns)
+}
+
+/// Of too many operations, those of the first anomaly and those nearest to it.
+fn nearest(run: &Run) -> Vec<&Operation> {
+    let mut all = Vec::from_iter(&run.history.operations);
+    if all.len() > OPERATIONS_MAX {
+        let first = summary::first_anomaly(run);
+        let named = first.into_iter().flat_map(|first| bars::operations(run, first));
+        let named = BTreeSet::from_iter(named.map(|one| one.id));
+        let at_ns = first.and_then(|first| first.at_ns).unwrap_or(0);
+        all.sort_by_key(|one| (!named.contains(&one.id), one.invoke.ns.abs_diff(at_ns)));
+        all.truncate(OPERATIONS_MAX);
+        all.sort_by_key(|one| one.invoke.index);
+    }
+    all
+}
+
+/// A line for the error, and for each value if the label is clipped.
+fn details(operation: &Operation, label: &str) -> String {
+    let error = operation.details.as_ref().and_then(|details| details.error.as_ref());
+    let mut lines = Vec::from_iter(error.map(|error| format!("error: {error}")));
+    if label.contains('…') {
+        let Operation { key, argument, result, .. } = operation;
+        lines.extend((!key.is_empty()).then(|| format!("key: {key}")));
+        lines.extend((!argument.is_nil()).then(|| format!("argument: {argument}")));
+        lines.extend((!result.is_nil()).then(|| format!("result: {result}")));
+    }
+    Vec::from_iter(lines.iter().map(|line| text::clip(line, VALUE_CHARS_MAX))).join("\n")
 }
 
 fn pack(head: &Head<'_>, columns: &[Vec<u8>]) -> String {
@@ -112,17 +97,6 @@ fn pack(head: &Head<'_>, columns: &[Vec<u8>]) -> String {
         packed.write_all(column).expect(NEVER_FAILS);
     }
     base64::engine::general_purpose::STANDARD.encode(packed.finish().expect(NEVER_FAILS))
-}
-
-fn value(texts: &mut Names, value: &wrack_history::Value) -> u64 {
-    if value.is_nil() {
-        return texts.number("");
-    }
-    let words = match texts.names.len() < TEXTS_MAX {
-        true => text::clip(&value.to_string(), VALUE_CHARS_MAX),
-        false => "…".into(),
-    };
-    texts.number(&words)
 }
 
 fn took(operation: &Operation) -> u64 {

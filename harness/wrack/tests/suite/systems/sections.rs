@@ -70,11 +70,11 @@ fn check(kind: &Kind<'_>) {
     assert!(after("  cause: ").contains(kind.faults), "{said}");
     for (in_terminal, in_report, is_there) in [
         ("INVALID: ", ">Anomalies<", true),
-        ("\n  cause: ", "<b>Cause:</b>", true),
+        ("\n  cause: ", ">Cause</h2>", true),
         ("\nstory\n", "Sequence of events", true),
         (", answered by ", ", answered by ", true),
-        ("\nlast messages\n", "Messages around the anomaly", kind.has_messages),
-        ("\nlast log lines\n", "Logs of the members", kind.has_logs),
+        ("\nlast messages\n", "<td>message</td>", kind.has_messages),
+        ("\nlast log lines\n", "<td>log</td>", kind.has_logs),
         ("\n  replay  wrack ", "wrack run ", true),
     ] {
         assert_eq!(ran.out.contains(in_terminal), is_there, "{in_terminal}: {said}");

@@ -1,0 +1,219 @@
+//! Everything on a timeline that is not an operation, in one shape.
+
+use std::collections::BTreeSet;
+
+use wrack_history::picture::{Mark, Message};
+use wrack_history::{Anomaly, Fact, FactRecord, Moment, NodeIndex, Run};
+use wrack_plain_text::marks;
+
+use super::logs;
+use crate::html::context::RunContext;
+use crate::html::signals;
+use crate::plot::band::Band;
+use crate::plot::nodes;
+use crate::{bars, fact, summary, text};
+
+pub(super) const ANOMALIES_MAX: usize = 100;
+const TEXT_CHARS_MAX: usize = 400;
+
+/// At one time, events are listed in this order.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Kind {
+    Fault,
+    Stack,
+    Sync,
+    State,
+    #[default]
+    Fact,
+    Log,
+    Stall,
+    Message,
+    Signal,
+    Anomaly,
+}
+
+impl Kind {
+    fn words(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Fault => ("fault", "faults"),
+            Self::Stack => ("stack", "stacks"),
+            Self::Sync => ("sync", "syncs"),
+            Self::State => ("state", "states"),
+            Self::Fact => ("fact", "facts"),
+            Self::Log => ("log", "log lines"),
+            Self::Stall => ("stall", "stalls"),
+            Self::Message => ("message", "messages"),
+            Self::Signal => ("signal", "signals"),
+            Self::Anomaly => ("anomaly", "anomalies"),
+        }
+    }
+
+    /// The name by which the script knows it.
+    pub(super) fn name(self) -> &'static str {
+        self.words().0
+    }
+
+    pub(super) fn plural(self) -> &'static str {
+        self.words().1
+    }
+}
+
+#[derive(Clone, Default)]
+pub(super) struct Event {
+    pub(super) kind: Kind,
+    pub(super) ns: u64,
+    pub(super) end_ns: Option<u64>,
+    /// Absent for events of the whole run.
+    pub(super) node: Option<NodeIndex>,
+    pub(super) receiver: Option<NodeIndex>,
+    /// A CSS class that tells it from others of its kind; may be empty.
+    pub(super) class: &'static str,
+    /// A few words for the drawing; may be empty.
+    pub(super) label: String,
+    pub(super) text: String,
+    /// Further lines, such as the frames of a stack.
+    pub(super) lines: Vec<String>,
+    /// The ids of an anomaly's operations.
+    pub(super) operations: Vec<u64>,
+}
+
+impl Event {
+    pub(super) fn new(kind: Kind, ns: u64, text: &str) -> Self {
+        Self { kind, ns, text: text::clip(text, TEXT_CHARS_MAX), ..Self::default() }
+    }
+
+    pub(super) fn of_mark(kind: Kind, mark: &Mark) -> Self {
+        Self { node: Some(mark.node), ..Self::new(kind, mark.ns, &mark.text) }
+    }
+
+    pub(super) fn distance_ns(&self, ns: u64) -> u64 {
+        self.ns.saturating_sub(ns).max(ns.saturating_sub(self.end_ns.unwrap_or(self.ns)))
+    }
+
+    pub(super) fn time(&self) -> String {
+        self.end_ns.map_or_else(|| text::moment(self.ns), |end_ns| text::span(self.ns, end_ns))
+    }
+}
+
+pub(super) fn of(context: &RunContext<'_>) -> Vec<Event> {
+    let run = context.run;
+    let mut events = Vec::from_iter(context.bands.iter().map(fault));
+    let anomalies = summary::anomalies(run).into_iter().take(ANOMALIES_MAX);
+    events.extend(anomalies.map(|one| anomaly(context, one)));
+    events.extend(states(context));
+    events.extend(facts(run));
+    events.extend(run.picture.space_time.iter().flat_map(|one| &one.messages).map(message));
+    events.extend(logs::of(run));
+    if context.timed {
+        let signals = signals::seen(context);
+        events.extend(signals.iter().map(|one| Event::new(Kind::Signal, one.ns, &one.words)));
+    }
+    events
+}
+
+fn fault(band: &Band) -> Event {
+    Event {
+        end_ns: Some(band.to_ns),
+        class: if band.had_effect { "is-fault" } else { "is-ineffective" },
+        label: format!("{} {}", band.label, band.kind),
+        lines: vec![band.effect.clone()],
+        ..Event::new(Kind::Fault, band.from_ns, &band.detail)
+    }
+}
+
+/// An anomaly without a time stands where its last operation ends, or else at the end of the run.
+fn anomaly(context: &RunContext<'_>, anomaly: &Anomaly) -> Event {
+    let operations = bars::operations(context.run, anomaly);
+    let ends = operations.iter().map(|one| match one.complete {
+        Moment::NEVER => one.invoke.ns,
+        complete => complete.ns,
+    });
+    let ns = anomaly.at_ns.or(ends.max()).unwrap_or(u64::MAX).min(context.axis.end_ns);
+    let first = summary::first_anomaly(context.run);
+    let (class, words) = match first.is_some_and(|first| std::ptr::eq(first, anomaly)) {
+        true => ("first", "(explained above)"),
+        false => ("", anomaly.explanation.as_str()),
+    };
+    Event {
+        class,
+        label: text::shown(&anomaly.code),
+        operations: operations.iter().map(|one| one.id).collect(),
+        ..Event::new(Kind::Anomaly, ns, words)
+    }
+}
+
+fn states(context: &RunContext<'_>) -> Vec<Event> {
+    let run = context.run;
+    let servers = run.nodes.len().saturating_sub(run.clients as usize);
+    let mut events = Vec::new();
+    for node in (0..=NodeIndex::MAX).take(servers) {
+        let spans = nodes::spans(&run.facts, node, context.axis.end_ns);
+        events.extend(spans.iter().map(|span| Event {
+            end_ns: Some(span.to_ns),
+            node: Some(node),
+            class: nodes::class(&span.state),
+            label: nodes::words(&span.state),
+            ..Event::new(Kind::State, span.from_ns, "")
+        }));
+    }
+    events
+}
+
+/// What nodes reported, apart from their states. The result and its picture can have the same fact.
+fn facts(run: &Run) -> Vec<Event> {
+    let is_told = |one: &&FactRecord| {
+        is_state(&one.fact) || fact::is_change(&one.fact) || fact::is_remark(one, run)
+    };
+    let (mut events, mut told) = (Vec::new(), BTreeSet::new());
+    for record in run.facts.iter().filter(is_told) {
+        let text = fact::predicate(record, run).into();
+        let mark = Mark { ns: record.ns, node: record.node, text };
+        events.extend((!is_state(&record.fact)).then(|| Event::of_mark(Kind::Fact, &mark)));
+        told.insert((mark.ns, mark.node, mark.text));
+    }
+    let marks = run.picture.space_time.iter().flat_map(|one| &one.marks);
+    let marks = marks.filter(|mark| !told.contains(&(mark.ns, mark.node, mark.text.clone())));
+    events.extend(marks.map(|mark| match mark.text.as_str() {
+        marks::SYNCED => Event::of_mark(Kind::Sync, mark),
+        marks::SYNC_FAILED => Event { class: "failed", ..Event::of_mark(Kind::Sync, mark) },
+        _ => Event::of_mark(Kind::Fact, mark),
+    }));
+    events
+}
+
+fn is_state(fact: &Fact) -> bool {
+    matches!(
+        fact,
+        Fact::Booted { .. } | Fact::Crashed | Fact::Paused | Fact::Resumed | Fact::Role { .. }
+    )
+}
+
+fn message(message: &Message) -> Event {
+    let (class, fate) = match (message.lost, message.ended_ns) {
+        (true, _) => ("failed", " (lost)"),
+        (false, None) => ("in-flight", " (in flight)"),
+        (false, Some(_)) => ("", ""),
+    };
+    Event {
+        end_ns: message.ended_ns,
+        node: Some(message.from),
+        receiver: Some(message.to),
+        class,
+        label: text::label(&message.kind) + fate,
+        ..Event::new(Kind::Message, message.sent_ns, content(message))
+    }
+}
+
+/// The text without the kind: `{ term: 2 }` of `Peer(Append { term: 2 })`.
+fn content(message: &Message) -> &str {
+    let Message { text, kind, .. } = message;
+    let is_wrapper = |name: &str| name.chars().all(|it| it.is_alphanumeric() || it == '(');
+    match text.split_once(&format!("{kind} ")) {
+        Some(("", rest)) => rest,
+        Some((outer, rest)) if is_wrapper(outer) && rest.starts_with('{') => {
+            rest.trim_end_matches(')')
+        }
+        _ if text == kind => "",
+        _ => text,
+    }
+}

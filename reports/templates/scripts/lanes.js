@@ -1,0 +1,200 @@
+// Draws a timeline: the minimap, the ruler, and the lanes.
+
+const LANES_MAX = 48, LANES_HEIGHT = 372, FAULT_ROWS_MAX = 4, BAR = 15, LETTER = 6.5;
+// The outline of an event without a length, from its centre.
+const SHAPES = {
+  anomaly: 'm-2.5 -6h5l3.5 3.5v5l-3.5 3.5h-5l-3.5 -3.5v-5z',
+  signal: 'm0 -5l5 9h-10z',
+  sync: 'm-4 -3h8l-4 7z',
+  fact: 'm0 -4l4 4l-4 4l-4 -4z',
+  log: 'm-1.5 -5h3v10h-3z',
+  stack: 'm-6 -6h12v3h-12zm0 4.5h12v3h-12zm0 4.5h12v3h-12z',
+};
+// From the bottom to the top of the drawing.
+const LAYERS = ['state', 'fault', 'stall', 'message', 'operation', 'log', 'fact', 'sync', 'signal', 'stack', 'anomaly'];
+// The event that an element shows.
+const eventOf = new WeakMap();
+
+// One drawing of the events that a timeline shows.
+class Lanes {
+  lanes = new Map();
+  height = 0;
+  omitted = 0;
+  labelled = [];
+  texts = svg('g', { class: 'labels' });
+
+  constructor(timeline) {
+    this.timeline = timeline;
+    this.scale = timeline.scale;
+    this.addLanesOfRun();
+    this.addLanesOfNodes();
+  }
+
+  // Events stand on the line `y` of their lane.
+  addLane(key, name, height) {
+    this.lanes.set(key, { name, top: this.height, height, y: this.height + (height > 30 ? 27 : height / 2) });
+    this.height += height;
+  }
+
+  addLanesOfRun() {
+    const { shown } = this.timeline, ends = [];
+    this.rowOfFault = new Map();
+    for (const fault of shown.filter(event => event.kind === 'fault')) {
+      const free = ends.findIndex(end => end < fault.ns);
+      const row = free >= 0 ? free : Math.min(ends.length, FAULT_ROWS_MAX - 1);
+      ends[row] = Math.max(ends[row] ?? 0, fault.end);
+      this.rowOfFault.set(fault, `faults ${row}`);
+    }
+    ends.forEach((_, row) => this.addLane(`faults ${row}`, row ? '' : 'faults', 20));
+    if (shown.some(event => event.kind === 'anomaly' || event.kind === 'signal')) this.addLane('run', 'findings', 20);
+  }
+
+  // Of many nodes, those of the anomaly and of the selected event remain. Its clients come before the others.
+  addLanesOfNodes() {
+    const { shown, servers, involved, selected } = this.timeline;
+    const nodes = new Set(), withState = new Set();
+    for (const event of shown) {
+      nodes.add(event.node).add(event.receiver);
+      if (event.kind === 'state') withState.add(event.node);
+    }
+    nodes.delete(undefined);
+    const wanted = new Set([...involved].flatMap(event => [event.node, event.receiver]));
+    const isWanted = node => wanted.has(node) || node === selected?.node;
+    const kept = [...nodes].sort((a, b) => isWanted(b) - isWanted(a) || a - b).slice(0, LANES_MAX);
+    const isLast = node => node >= servers && !wanted.has(node);
+    kept.sort((a, b) => isLast(a) - isLast(b) || a - b);
+    const heightOf = node => withState.has(node) ? 36 : 21;
+    const spare = LANES_HEIGHT - kept.reduce((sum, node) => sum + heightOf(node), this.height);
+    const extra = clamp(Math.floor(spare / kept.filter(node => node < servers).length), 0, 36);
+    for (const node of kept) this.addLane(node, this.timeline.name(node), heightOf(node) + (node < servers ? extra : 0));
+    this.omitted = nodes.size - kept.length;
+  }
+
+  draw(drawing) {
+    const { left, right } = this.scale, { height } = this;
+    const layers = new Map(LAYERS.map(kind => [kind, svg('g', { class: kind })]));
+    const top = svg('g', { class: 'operation' });
+    for (const event of this.distinct()) {
+      const isOnTop = event.kind === 'operation' && this.timeline.involved.has(event);
+      (isOnTop ? top : layers.get(event.kind)).prepend(this.element(event));
+    }
+    const gaps = this.scale.gaps.map(gap => svg('rect', { class: 'veil', ...this.scale.extent(gap.from, gap.to), height }));
+    const frame = { x: left, width: right - left + 8, height, viewBox: `${left} 0 ${right - left + 8} ${height}` };
+    const plane = svg('svg', frame, ...layers.values(), ...gaps, top, this.texts);
+    filled(drawing, { height }).replaceChildren(...this.background(), plane);
+  }
+
+  background() {
+    const { left, right, from, to } = this.scale, { cursor } = this.timeline;
+    const rule = (style, x) => svg('path', { class: style, d: `M${x} 0V${this.height}` });
+    const parts = this.scale.ticks().map(tick => rule('by-grid', tick.x));
+    for (const { name, top, height } of this.lanes.values()) {
+      if (!name) continue;
+      const place = { class: 'lane-name', x: left - 8, y: top + 11 };
+      parts.push(svg('path', { class: 'by-grid', d: `M0 ${top + 0.5}H${right + 12}` }));
+      parts.push(svg('text', place, clip(name, Math.floor((left - 10) / LETTER))));
+    }
+    if (from <= cursor && cursor <= to) parts.push(rule('cursor', this.scale.x(cursor)));
+    return parts;
+  }
+
+  lane(event) {
+    return this.lanes.get(event.node ?? this.rowOfFault.get(event) ?? 'run');
+  }
+
+  // One of the events that would cover each other, so that the size of the drawing does not depend on the run.
+  // The prominent ones come first, and get their labels first.
+  distinct() {
+    const { shown, involved, selected } = this.timeline, spots = new Map(), prominent = [];
+    for (const event of shown) {
+      const lane = this.lane(event);
+      if (!lane || event.kind === 'message' && !this.lanes.has(event.receiver)) continue;
+      if (event === selected || involved.has(event)) {
+        prominent.push(event);
+        continue;
+      }
+      const spot = `${lane.y} ${event.kind} ${event.style} ${event.receiver} ${Math.floor(this.scale.x(event.ns) / 3)}`;
+      if (!spots.has(spot) || spots.get(spot).end < event.end) spots.set(spot, event);
+    }
+    const isLate = event => event.kind === 'message' || event.style === 'ok';
+    const others = [...spots.values()].sort((a, b) => isLate(a) - isLate(b));
+    this.hasFewMessages = others.filter(event => event.kind === 'message').length < 30;
+    return prominent.sort((a, b) => (a.kind === 'message') - (b.kind === 'message')).concat(others);
+  }
+
+  element(event) {
+    const element = svg('g', { class: `${event.style} ${this.timeline.emphasis(event)}` });
+    if (event.kind === 'message') element.append(...this.arrow(event));
+    else element.append(event.kind in SHAPES ? this.point(event) : this.bar(event));
+    eventOf.set(element, event);
+    return element;
+  }
+
+  point(event) {
+    const x = this.scale.x(event.ns), { y } = this.lane(event);
+    if (event.kind === 'anomaly') this.labelBeside(event.label, { x: x - 6, width: 12, y }, 'involved');
+    return svg('path', { d: `M${x} ${y}${SHAPES[event.kind]}` });
+  }
+
+  bar(event) {
+    const lane = this.lane(event), extent = this.scale.extent(event.ns, event.end, 2);
+    const y = event.kind === 'state' ? lane.top + 10 : lane.y, height = event.kind === 'stall' ? 6 : BAR;
+    const text = event.kind === 'fault' ? `${event.label}: ${event.text}` : event.label;
+    const room = Math.floor((extent.width - 8) / LETTER), isInvolved = this.timeline.involved.has(event);
+    if (isInvolved && room < text.length) this.labelBeside(clip(text, 44), { ...extent, y }, 'involved');
+    else if (room >= Math.min(text.length, 7)) this.label(clip(text, room), { x: extent.x + 4, y }, `on-${isInvolved ? 'involved' : event.style}`);
+    else if (event.kind === 'fault') this.labelBeside(event.label, { ...extent, y }, '');
+    return svg('rect', { ...extent, y: y - height / 2, height, rx: 2 });
+  }
+
+  // A message that did not arrive ends halfway.
+  arrow(event) {
+    const arrived = !event.style, x = this.scale.x(event.ns);
+    const [y, target] = [event.node, event.receiver].map(node => this.lanes.get(node).y);
+    const toX = Math.max(this.scale.x(event.end), arrived ? x : x + 10);
+    const edge = event.receiver < this.timeline.servers ? 0 : Math.sign(target - y) * BAR / 2;
+    const toY = arrived ? target - edge : (y + target) / 2;
+    if (this.hasFewMessages || event === this.timeline.selected || arrived && this.timeline.involved.has(event)) {
+      const nearer = event.node < event.receiver ? { x, y } : { x: toX, y: toY };
+      const { height } = this.lanes.get(Math.min(event.node, event.receiver));
+      this.labelBeside(clip(event.label, 28), { x: nearer.x - 3, y: nearer.y + (height > 44 ? 14 : 0), width: 6 }, 'of-message');
+    }
+    const d = `M${x} ${y}L${toX} ${toY}`;
+    return [svg('path', { class: 'grip', d }), svg('path', { class: 'arrow', d })];
+  }
+
+  labelBeside(text, { x, width, y }, style) {
+    const places = [x - 5 - text.length * LETTER, x + width + 5];
+    places.some(x => this.label(text, { x, y }, `beside ${style}`));
+  }
+
+  // Adds a label if there is space for it, and tells whether there was.
+  label(text, { x, y }, style) {
+    const end = x + text.length * LETTER;
+    const overlaps = other => other.x < end && x < other.end && Math.abs(other.y - y) < 12;
+    if (!text || x < this.scale.left || end > this.scale.right || this.labelled.some(overlaps)) return false;
+    this.labelled.push({ x, end, y });
+    this.texts.append(svg('text', { class: style, x, y }, text));
+    return true;
+  }
+}
+
+function drawRuler(drawing, scale) {
+  const ticks = scale.ticks().filter(tick => tick.x < scale.right - 18);
+  drawing.replaceChildren(...ticks.map(({ x, text }) => svg('text', { x, y: 12 }, text)));
+  for (const { from, to } of scale.gaps) {
+    const { x, width } = scale.extent(from, to);
+    const shown = duration(Math.min(to, scale.to) - Math.max(from, scale.from));
+    if (width > 0) drawing.append(svg('text', { class: 'of-gap', x: x + width / 2, y: 12 }, `‹${shown}›`));
+  }
+}
+
+function drawMinimap(drawing, { whole, range, landmarks }) {
+  const box = (style, from, to) => svg('rect', { class: style, ...whole.extent(from, to, 2), y: 7, height: 12 });
+  drawing.replaceChildren(
+    svg('text', { class: 'lane-name', x: whole.left - 8, y: 13 }, 'whole run'),
+    box('in-lane', whole.from, whole.to),
+    ...landmarks.map(event => box(event.kind === 'fault' ? 'in-fault' : 'is-anomaly', event.ns, event.end)),
+    svg('rect', { class: 'window', ...whole.extent(range.from, range.to, 4), y: 3, height: 20, rx: 3 }),
+  );
+}
