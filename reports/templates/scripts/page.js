@@ -36,7 +36,7 @@ function connectRun(run) {
   connectCharts(run, end, range => started?.then(timeline => timeline.show(range)));
   if (!root || !('DecompressionStream' in window)) return;
   new ResizeObserver(([{ contentRect }]) => {
-    if (!contentRect.width || contentRect.width === width) return;
+    if (contentRect.width < WIDTH_MIN || contentRect.width === width) return;
     width = contentRect.width;
     if (started) started.then(timeline => requestAnimationFrame(() => timeline.draw()));
     else started = readEvents(root, end).then(read => new Timeline(root, end, read));

@@ -4,12 +4,13 @@ const KINDS = {
   operation: 'operations', message: 'messages', sync: 'syncs', fault: 'faults', state: 'states', fact: 'facts',
   log: 'log lines', stack: 'stacks', signal: 'signals', minor: 'minor stalls',
 };
-const RANGE_NS_MIN = 1e4;
+const RANGE_NS_MIN = 1e4, WIDTH_MIN = 200;
 // Results have the messages this long around an operation, and before an anomaly without operations.
 const MESSAGE_MARGIN_NS = 6e6, NODES_MARGIN_NS = 6e7;
 const kindOf = event => event.style === 'minor' ? 'minor' : event.kind;
 
 class Timeline {
+  width = WIDTH_MIN;
   hidden = new Set(['minor']);
   // The operations of the anomaly, and the messages of their clients.
   involved = new Set();
@@ -100,6 +101,7 @@ class Timeline {
     const margin = lengths.length ? clamp(lengths[(lengths.length - 1) >> 1] * 0.7, 5e5, marginMax) : NODES_MARGIN_NS;
     this.selected = completed.at(-1) ?? anomaly;
     this.cursor = anomaly.ns;
+    if (!operations.length) return this.show({ from: anomaly.ns - margin, to: anomaly.ns + MESSAGE_MARGIN_NS });
     this.show(rangeAround([anomaly.ns, ...operations.map(one => one.ns), ...completed.map(one => one.end)], margin));
   }
 
@@ -126,7 +128,9 @@ class Timeline {
 
   draw() {
     const part = selector => $(selector, this.root), { from, to } = this.range;
-    const width = Math.max(part('.lanes').clientWidth, 240), edges = [width < 600 ? 70 : 104, width - 12];
+    // A timeline that is hidden or squeezed keeps its last width.
+    if (part('.lanes').clientWidth >= WIDTH_MIN) this.width = part('.lanes').clientWidth;
+    const { width } = this, edges = [width < 600 ? 70 : 104, width - 12];
     this.scale = new Scale(this.range, ...edges);
     this.whole = new Scale({ from: 0, to: this.end }, ...edges);
     this.shown = this.matching.filter(event => event.ns <= to && from <= event.end);
