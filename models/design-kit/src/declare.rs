@@ -14,32 +14,34 @@ pub use wrack_sim::{Cluster, Design, Flow, NodeId, Wire};
 pub use crate::node::Task;
 use crate::{Message, Node};
 
-/// Declares a design. [The front page](crate) has an example; `variants` and `parameters` may be left out.
+/// Declares a design. [The front page](crate) has an example; `variants`, `parameters` and `kinds` may be left out.
 ///
 /// | part | declares |
 /// |---|---|
 /// | `struct` | the design, with a `DesignInfo` whose variants, parameters and nodes follow |
-/// | `variants` | `enum Variant`: `Reference`, and the broken ones with their names in scenario files |
+/// | `variants` | `enum Variant`: `Reference`, and the broken ones with their names in scenario files. `{ broken: false }` follows one that keeps the guarantees |
 /// | `parameters` | `struct Rules`, with these fields and `variant`. Each names a function of `ParameterInfo`, without its name and doc |
 /// | `nodes` | a [`Group`](crate::Group) for each entry: its name, perhaps the parameter that counts its nodes, and its `async fn(&Node, Rules)` |
 /// | `clients` | the group that takes requests |
+/// | `kinds` | what faults select by a name in `messages`, if that is not the name of a call: `"lock" = [Lock, Unlock]` are these calls and their answers, `[Fetch.calls]` and `[Fetch.answers]` one direction |
 #[macro_export]
 macro_rules! design {
     (
         $(#[$doc:meta])* $visibility:vis struct $design:ident = $info:expr;
-        $(variants { $($(#[doc = $variant_doc:literal])+ $variant:ident = $variant_name:literal),* $(,)? })?
+        $(variants { $($(#[doc = $variant_doc:literal])+ $variant:ident = $variant_name:literal $({ broken: $broken:literal })?),* $(,)? })?
         $(parameters { $(
             $(#[doc = $parameter_doc:literal])+
             $parameter:ident: $type:ty = $kind:ident($($argument:expr),*) $(.$more:ident($($more_argument:expr),*))*
         ),* $(,)? })?
         nodes { $($group:ident = $name:literal $(* $count:ident)? => $run:path),+ $(,)? }
         clients = $entries:ident;
+        $(kinds { $($message_kind:literal = [$($call:ident $(.$direction:ident)?),+ $(,)?]),+ $(,)? })?
     ) => {
         $(#[$doc])*
         $visibility struct $design;
 
         $crate::declare_rules! {
-            variants { $($($(#[doc = $variant_doc])+ $variant = $variant_name),*)? }
+            variants { $($($(#[doc = $variant_doc])+ $variant = $variant_name $({ broken: $broken })?),*)? }
             parameters { $($(
                 $(#[doc = $parameter_doc])+
                 $parameter: $type = $kind($($argument),*) $(.$more($($more_argument),*))*
@@ -75,6 +77,9 @@ macro_rules! design {
                 }
 
                 fn kind(message: &$crate::Message) -> &'static str {
+                    $($(if $(Selection::of::<$call>()$(.$direction())?.contains(message))||+ {
+                        return $message_kind;
+                    })+)?
                     declared_kind(message, Self::INFO)
                 }
 
@@ -98,7 +103,6 @@ macro_rules! design {
 /// |---|---|
 /// | a visibility before `variants` | that of `Variant`, `Rules` and its fields |
 /// | `reference = "…";` | the description of the reference |
-/// | `{ broken: false }` after a variant | it keeps the guarantees |
 /// | a parameter without a type | it gets no field, and the design reads it from the settings |
 /// | no `nodes` | `n1`, `n2` … |
 #[doc(hidden)]
@@ -272,6 +276,31 @@ impl Layout {
 pub fn declared_kind(message: &Message, info: &DesignInfo) -> &'static str {
     let mut kinds = info.messages.iter().map(|kind| kind.name);
     kinds.find(|kind| kind.eq_ignore_ascii_case(&message.kind)).unwrap_or_default()
+}
+
+/// The messages of one type of call, in `kinds` of [`design!`].
+pub struct Selection {
+    kind: &'static str,
+    /// `None` for both directions.
+    is_answer: Option<bool>,
+}
+
+impl Selection {
+    pub fn of<C: crate::Call>() -> Self {
+        Self { kind: C::KIND, is_answer: None }
+    }
+
+    pub fn calls(self) -> Self {
+        Self { is_answer: Some(false), ..self }
+    }
+
+    pub fn answers(self) -> Self {
+        Self { is_answer: Some(true), ..self }
+    }
+
+    pub fn contains(&self, message: &Message) -> bool {
+        message.kind == self.kind && self.is_answer.is_none_or(|is| is == message.is_answer())
+    }
 }
 
 /// The type of a field of `Rules`.

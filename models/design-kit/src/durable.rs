@@ -1,6 +1,8 @@
 //! State that survives crashes: each change is appended, synced, and only then applied.
 
-use std::cell::{Ref, RefCell};
+use std::cell::{Cell, Ref, RefCell};
+use std::ops::Deref;
+use std::rc::Rc;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -71,6 +73,60 @@ impl<S: State> Turn<'_, S> {
         node.append(&record);
         node.sync().await.ok()?;
         Some(state.borrow_mut().apply(record, node))
+    }
+}
+
+/// A [`Durable`] whose writers share syncs: the records that arrive during one sync all go into the next.
+///
+/// A writer does not know which records come before its own. So checks that depend on the state, such as that for a
+/// retry, belong in [`State::apply`].
+/// Source: DeWitt et al. 1984.
+pub struct GroupCommit<'a, S: State> {
+    durable: Durable<'a, S>,
+    waiting: RefCell<Vec<Waiting<S>>>,
+}
+
+/// A record that is not in the log yet, and the place for its outcome. Its writer waits until this is dropped.
+struct Waiting<S: State> {
+    record: S::Record,
+    outcome: Rc<Cell<Option<S::Outcome>>>,
+}
+
+impl<'a, S: State> GroupCommit<'a, S> {
+    /// Applies the log of a node that boots to the state of a new one.
+    pub fn recover(node: &'a Node, new: S) -> Self {
+        Self { durable: Durable::recover(node, new), waiting: RefCell::default() }
+    }
+
+    /// As [`Turn::write`], with one sync for all records that wait. They are applied in the order of their arrival.
+    pub async fn write(&self, record: S::Record) -> Option<S::Outcome> {
+        let outcome = Rc::new(Cell::new(None));
+        self.waiting.borrow_mut().push(Waiting { record, outcome: Rc::clone(&outcome) });
+        let is_done = || Rc::strong_count(&outcome) == 1;
+        self.node.until(|| is_done() || self.lock.is_free()).await;
+        if !is_done() {
+            self.write_waiting().await?;
+        }
+        outcome.take()
+    }
+
+    async fn write_waiting(&self) -> Option<()> {
+        let _turn = self.turn().await;
+        let group = self.waiting.take();
+        group.iter().for_each(|waiting| self.node.append(&waiting.record));
+        self.node.sync().await.ok()?;
+        for Waiting { record, outcome } in group {
+            outcome.set(Some(self.state.borrow_mut().apply(record, self.node)));
+        }
+        Some(())
+    }
+}
+
+impl<'a, S: State> Deref for GroupCommit<'a, S> {
+    type Target = Durable<'a, S>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.durable
     }
 }
 

@@ -6,9 +6,10 @@
 //! | to | use |
 //! |---|---|
 //! | answer clients | [`Node::serve`] |
-//! | call other nodes, and answer them | [`calls!`], [`Node::call`], [`Node::insist`], [`Node::on`] |
+//! | call other nodes, and answer them | [`calls!`], [`Node::call`], [`Node::call_within`], [`Node::insist`], [`Node::on`] |
 //! | do something regularly | [`Node::every`] |
-//! | keep state through crashes | [`Durable`] |
+//! | wait for a condition, or stop when it ends | [`Node::until`], [`Node::during`] |
+//! | keep state through crashes | [`Durable`], or [`GroupCommit`] if writers share syncs |
 //! | execute the usual functions once | [`Machine`], or its parts [`Table`] and [`Sessions`] |
 //! | have a part that is not under test | [`database`], [`broker`], [`cache`], [`lease`], [`external`] |
 //!
@@ -66,7 +67,7 @@ mod node;
 mod sessions;
 mod table;
 
-pub use durable::{Durable, State, Turn, recover};
+pub use durable::{Durable, GroupCommit, State, Turn, recover};
 pub use machine::{DONE, Machine};
 pub use message::{Call, Message};
 pub use mirror::Mirror;

@@ -7,10 +7,11 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 use std::future::poll_fn;
 use std::ops::{Deref, Range};
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::Poll;
 
+use serde::de::DeserializeOwned;
 use smallvec::SmallVec;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fact::{Incident, Reported};
@@ -135,7 +136,7 @@ impl Node {
     }
 
     /// Answers calls of one type, each in a task of its own, for ever. The handler also gets the caller. After `None`,
-    /// the caller gets no answer. The network may deliver a call twice.
+    /// the caller gets no answer. The network may deliver a call twice. This also takes what another node [tells](Self::tell).
     pub async fn on<C: Call>(&self, handle: impl AsyncFn(C, NodeId) -> Option<C::Answer>) {
         let handle = &handle;
         spawning(&mut || {
@@ -203,16 +204,27 @@ impl Node {
 
     /// Calls a node once. `None` after 300 ms without an answer: the call may have been executed, or may still be.
     pub async fn call<C: Call>(&self, to: impl Address, call: C) -> Option<C::Answer> {
+        self.call_within(ANSWER_NS, to, call).await
+    }
+
+    /// As [`call`](Self::call), with another timeout.
+    pub async fn call_within<C: Call>(
+        &self,
+        timeout_ns: u64,
+        to: impl Address,
+        call: C,
+    ) -> Option<C::Answer> {
         let (number, message) = self.numbered(&call);
-        Some(self.exchange(to.id(self), number, message).await?.content())
+        self.within(timeout_ns, self.exchange(to.id(self), number, message)).await
     }
 
     /// Calls a node every 300 ms until it answers. It may execute the call several times.
     pub async fn insist<C: Call>(&self, to: impl Address, call: C) -> C::Answer {
         let (number, message) = self.numbered(&call);
         loop {
-            if let Some(answer) = self.exchange(to.id(self), number, message.clone()).await {
-                return answer.content();
+            let exchange = self.exchange(to.id(self), number, message.clone());
+            if let Some(answer) = self.within(ANSWER_NS, exchange).await {
+                return answer;
             }
         }
     }
@@ -227,13 +239,13 @@ impl Node {
         (number, Message::new(C::KIND, Purpose::Call(number), call))
     }
 
-    async fn exchange(&self, to: NodeId, number: u64, message: Message) -> Option<Message> {
+    async fn exchange<A: DeserializeOwned>(&self, to: NodeId, number: u64, message: Message) -> A {
         self.send(to, Wire::Peer(message));
-        let answer = poll_fn(|_| {
+        poll_fn(|_| {
             let answer = self.take_latest(|message| message.purpose == Purpose::Answer(number));
-            answer.map_or(Poll::Pending, |(_, answer)| Poll::Ready(answer))
-        });
-        self.within(ANSWER_NS, answer).await
+            answer.map_or(Poll::Pending, |(_, answer)| Poll::Ready(answer.content()))
+        })
+        .await
     }
 
     /// Waits until a condition holds that another part of this node, or a control, makes true.
@@ -249,6 +261,20 @@ impl Node {
             Poll::Pending
         })
         .await;
+    }
+
+    /// Runs a future as long as a condition holds, which it checks before each step. `None` if that ends first.
+    pub async fn during<T>(
+        &self,
+        condition: impl Fn() -> bool,
+        future: impl Future<Output = T>,
+    ) -> Option<T> {
+        let (mut end, mut future) = (pin!(self.until(|| !condition())), pin!(future));
+        poll_fn(|waker| match end.as_mut().poll(waker) {
+            Poll::Ready(()) => Poll::Ready(None),
+            Poll::Pending => future.as_mut().poll(waker).map(Some),
+        })
+        .await
     }
 
     /// The settings of the control of this name, if it is active. The call then counts as an effect of its fault.
@@ -297,9 +323,13 @@ pub struct Locked<'a>(&'a Lock);
 impl Lock {
     /// Waits for the lock.
     pub async fn take(&self, node: &Node) -> Locked<'_> {
-        node.until(|| !self.0.get()).await;
+        node.until(|| self.is_free()).await;
         self.0.set(true);
         Locked(self)
+    }
+
+    pub(crate) fn is_free(&self) -> bool {
+        !self.0.get()
     }
 }
 
