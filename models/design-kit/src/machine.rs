@@ -1,5 +1,6 @@
 //! A table and the sessions of its clients, which change in one step.
 
+use serde::{Deserialize, Serialize};
 use wrack_history::Value;
 use wrack_sim::{Reply, Request};
 
@@ -9,7 +10,7 @@ use crate::{Applied, Recall, Sessions, Table};
 pub const DONE: Reply = Reply::Ok(Value::Nil);
 
 /// A state machine that executes each command once, however often it arrives.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Machine {
     /// The keys and their values.
     pub table: Table,
