@@ -84,6 +84,7 @@ impl<S: State> Turn<'_, S> {
 pub struct GroupCommit<'a, S: State> {
     durable: Durable<'a, S>,
     waiting: RefCell<Vec<Waiting<S>>>,
+    failpoint: Option<&'static str>,
 }
 
 /// A record that is not in the log yet, and the place for its outcome. Its writer waits until this is dropped.
@@ -95,7 +96,20 @@ struct Waiting<S: State> {
 impl<'a, S: State> GroupCommit<'a, S> {
     /// Applies the log of a node that boots to the state of a new one.
     pub fn recover(node: &'a Node, new: S) -> Self {
-        Self { durable: Durable::recover(node, new), waiting: RefCell::default() }
+        Self { durable: Durable::recover(node, new), waiting: RefCell::default(), failpoint: None }
+    }
+
+    /// The same, with a failpoint at which records are appended and not yet synced.
+    #[must_use]
+    pub fn with_failpoint(self, name: &'static str) -> Self {
+        Self { failpoint: Some(name), ..self }
+    }
+
+    /// Appends a record and applies it at once, ahead of those that wait. The next sync makes it durable, and a crash or
+    /// a disk error before that loses it. This suits an acknowledgement, whose loss only repeats work.
+    pub fn write_unsynced(&self, record: S::Record) -> S::Outcome {
+        self.node.append(&record);
+        self.state.borrow_mut().apply(record, self.node)
     }
 
     /// As [`Turn::write`], with one sync for all records that wait. They are applied in the order of their arrival.
@@ -114,6 +128,9 @@ impl<'a, S: State> GroupCommit<'a, S> {
         let _turn = self.turn().await;
         let group = self.waiting.take();
         group.iter().for_each(|waiting| self.node.append(&waiting.record));
+        if let Some(name) = self.failpoint {
+            self.node.failpoint(name);
+        }
         self.node.sync().await.ok()?;
         for Waiting { record, outcome } in group {
             outcome.set(Some(self.state.borrow_mut().apply(record, self.node)));

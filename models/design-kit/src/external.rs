@@ -65,9 +65,15 @@ pub async fn run(node: &Node, _rules: impl Sized) {
 pub struct Front {
     /// A second of the node's clock, and the number of calls in it.
     calls: Cell<(u64, i64)>,
+    failpoint: Option<&'static str>,
 }
 
 impl Front {
+    /// A front that has this failpoint in the place of [`PERFORMED`].
+    pub fn with_failpoint(name: &'static str) -> Self {
+        Self { failpoint: Some(name), ..Self::default() }
+    }
+
     /// Does the work of a call, unless the quota is used up, and returns the answer, unless that is withheld.
     pub async fn admit<T>(&self, node: &Node, work: impl Future<Output = Option<T>>) -> Option<T> {
         let settings = node.control(UNRELIABLE.name).unwrap_or_default();
@@ -76,7 +82,7 @@ impl Front {
         self.calls.set((second, calls));
         if settings.integer("quota").is_none_or(|quota| calls <= quota) {
             let answer = work.await?;
-            node.failpoint(PERFORMED.name);
+            node.failpoint(self.failpoint.unwrap_or(PERFORMED.name));
             if !settings
                 .per_million("timeout")
                 .is_some_and(|share| node.random(|stream| stream.chance(share)))

@@ -220,10 +220,20 @@ impl Node {
 
     /// Calls a node every 300 ms until it answers. It may execute the call several times.
     pub async fn insist<C: Call>(&self, to: impl Address, call: C) -> C::Answer {
+        self.insist_every(ANSWER_NS, to, call).await
+    }
+
+    /// As [`insist`](Self::insist), at another interval. A late answer to an earlier attempt counts.
+    pub async fn insist_every<C: Call>(
+        &self,
+        interval_ns: u64,
+        to: impl Address,
+        call: C,
+    ) -> C::Answer {
         let (number, message) = self.numbered(&call);
         loop {
             let exchange = self.exchange(to.id(self), number, message.clone());
-            if let Some(answer) = self.within(ANSWER_NS, exchange).await {
+            if let Some(answer) = self.within(interval_ns, exchange).await {
                 return answer;
             }
         }

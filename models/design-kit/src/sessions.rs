@@ -34,6 +34,13 @@ pub enum Recall<'a> {
     Superseded,
 }
 
+impl Recall<'_> {
+    /// The earlier answer, if there is one.
+    pub fn reply(self) -> Option<Reply> {
+        if let Self::Answered(reply) = self { Some(reply.clone()) } else { None }
+    }
+}
+
 impl Sessions {
     /// Looks a command up. One without an identity is always new.
     pub fn recall(&self, identity: impl Into<Option<Idempotency>>) -> Recall<'_> {
