@@ -9,7 +9,7 @@ cd "$(dirname "$0")/.."
 folder=$(mkdir -p "${CARGO_TARGET_DIR:-target}" && cd "${CARGO_TARGET_DIR:-target}" && pwd)
 host=$(rustc --print host-tuple)
 # Slow to build, so `cargo install` omits them by default.
-features=mysql,postgresql,redis,tls
+features=clients
 
 case $host in
     *-linux-gnu) ;;
