@@ -30,7 +30,7 @@ python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv)
 needs shellcheck shellcheck
 needs npm npm
 needs g++ /usr/bin/c++
-needs javac default-jdk-headless
+needs default-jdk-headless /usr/bin/javac
 needs openssl /usr/bin/openssl
 needs chromium chromium chromium-browser google-chrome
 # Members of systems run as another user, who has another PATH.
