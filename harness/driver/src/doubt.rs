@@ -90,7 +90,7 @@ pub enum Refusal {
     /// The description does not fit the system. The text shows the exchange, and what to change.
     #[error("the description does not fit the system, as its rehearsal shows:\n{0}")]
     Unfit(String),
-    /// A failpoint of the scenario names no function of the system, or several.
+    /// A failpoint names no function of the system, or several; or a variable of Wrack has no valid value.
     #[error("{0}")]
     Misnamed(String),
     /// This machine cannot run programs in virtual time.

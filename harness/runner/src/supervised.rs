@@ -147,7 +147,7 @@ fn perform<T: DeserializeOwned>(order: &Order<'_>, task: &Task) -> Result<Perfor
     let (mut wanted, mut loops) = (commands::programs(system), Vec::new());
     let (mut report, layout) = loop {
         let (mut input, sequel) = input(order, task, Layout::of(system, &wanted), &loops)?;
-        let report = supervisors::supervise(&mut input, sequel);
+        let report = supervisors::supervise(&mut input, sequel, supervisors::budget()?);
         let report = report.map_err(|why| Refusal::NoVirtualTime(why.to_string()))?;
         CPU_NS.fetch_add(report.cpu_ns, Ordering::Relaxed);
         if let Some(found) = report.found_loop {

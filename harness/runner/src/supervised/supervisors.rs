@@ -11,6 +11,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::SystemTime;
 
 use serde::Serialize;
+use wrack_driver::Refusal;
 use wrack_virtual_time::{Report, SNAPSHOT_MB, Sequel};
 
 use super::director::{Input, SUPERVISOR};
@@ -41,25 +42,38 @@ pub fn snapshots() -> String {
     pool().totals.to_string()
 }
 
-/// The memory for the snapshots that wait. With 0, there are none at all.
+/// The bytes for the snapshots that wait. With 0, there are none at all.
+///
+/// Errors: the variable is no number.
 #[expect(clippy::disallowed_methods, reason = "snapshots change only the speed")]
-fn budget() -> u64 {
-    let megabytes = std::env::var(SNAPSHOT_MB).ok().and_then(|number| number.trim().parse().ok());
-    megabytes.unwrap_or(USUAL_MB).saturating_mul(1 << 20)
+pub(super) fn budget() -> Result<u64, Refusal> {
+    let value = std::env::var_os(SNAPSHOT_MB).unwrap_or_default();
+    let megabytes = match value.to_string_lossy().trim() {
+        "" => USUAL_MB,
+        text => text.parse().map_err(|_| {
+            let advice = format!("write a number of megabytes, such as {USUAL_MB}, or 0 for none");
+            Refusal::Misnamed(format!("{SNAPSHOT_MB} is {text:?}; {advice}"))
+        })?,
+    };
+    Ok(megabytes.saturating_mul(1 << 20))
 }
 
 /// Executes a run. If the input wants a snapshot, it starts from nothing only where there can be none.
-pub(super) fn supervise(input: &mut Input, sequel: Sequel) -> io::Result<Report> {
+pub(super) fn supervise(input: &mut Input, sequel: Sequel, budget: u64) -> io::Result<Report> {
     let (core, _claim) = wrack_virtual_time::claim_core();
     let (sequel, mut wasted_ns) = (&Sequel { core, ..sequel }, 0);
-    if input.setup.takes_snapshot && budget() > 0 {
+    if input.setup.takes_snapshot && budget > 0 {
         let start = *blake3::hash(&serde_json::to_vec(input)?).as_bytes();
         let known = pool().unfit.get(&start).cloned();
         let why = match known {
             Some(why) => why,
             None => match from_snapshot(start, input, sequel) {
-                Ok(report) => return Ok(report),
-                Err((why, cpu_ns)) => {
+                Ok((report, supervisor)) => {
+                    let dismissed = pool().put(supervisor, budget);
+                    drop(dismissed);
+                    return Ok(report);
+                }
+                Err(Obstacle { why, cpu_ns }) => {
                     wasted_ns = cpu_ns;
                     input.layout.recognisable(&why)
                 }
@@ -77,27 +91,37 @@ pub(super) fn supervise(input: &mut Input, sequel: Sequel) -> io::Result<Report>
 /// The hash of an input.
 type Start = [u8; 32];
 
-/// Errors: why the run has not taken place, and the processor time of the attempt.
-fn from_snapshot(start: Start, input: &Input, sequel: &Sequel) -> Result<Report, (String, u64)> {
-    let failed = |error: io::Error| (error.to_string(), 0);
+/// Why a run has not continued from a snapshot.
+struct Obstacle {
+    why: String,
+    /// The processor time of the attempt.
+    cpu_ns: u64,
+}
+
+/// Also returns the supervisor, if it can serve further runs.
+fn from_snapshot(
+    start: Start,
+    input: &Input,
+    sequel: &Sequel,
+) -> Result<(Report, Option<Supervisor>), Obstacle> {
+    let failed = |error: io::Error| Obstacle { why: error.to_string(), cpu_ns: 0 };
     let waiting = pool().take(start).filter(Supervisor::is_current);
+    let is_new = waiting.is_none();
     let mut supervisor =
         waiting.map_or_else(|| Supervisor::start(start, input), Ok).map_err(failed)?;
     let report = supervisor.run(sequel).map_err(failed)?;
     // Without one, the run was given up during its start.
-    let Some(snapshot) = report.snapshot.clone() else { return Ok(report) };
-    let restored = snapshot.map_err(|why| (why, report.cpu_ns))?;
-    pool().totals.note(restored, supervisor.bytes == 0);
-    if supervisor.bytes == 0 {
+    let Some(snapshot) = report.snapshot.clone() else { return Ok((report, None)) };
+    let restored = snapshot.map_err(|why| Obstacle { why, cpu_ns: report.cpu_ns })?;
+    pool().totals.note(restored, is_new);
+    if is_new {
         let path = |file: &wrack_virtual_time::Input| {
             input.layout.recognisable(&file.path.to_string_lossy())
         };
         supervisor.files = report.inputs.iter().map(|file| version(path(file).into())).collect();
         supervisor.bytes = restored.bytes;
     }
-    let dismissed = pool().put(supervisor);
-    drop(dismissed);
-    Ok(report)
+    Ok((report, Some(supervisor)))
 }
 
 impl Pool {
@@ -107,9 +131,9 @@ impl Pool {
     }
 
     /// Returns those for which there is no room any more.
-    fn put(&mut self, supervisor: Supervisor) -> Vec<Supervisor> {
-        self.idle.push(supervisor);
-        let mut left = budget();
+    fn put(&mut self, supervisor: Option<Supervisor>, budget: u64) -> Vec<Supervisor> {
+        self.idle.extend(supervisor);
+        let mut left = budget;
         let fits =
             |one: &&Supervisor| left.checked_sub(one.bytes).map(|rest| left = rest).is_some();
         let kept =

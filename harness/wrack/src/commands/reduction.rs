@@ -11,6 +11,7 @@ use wrack_scenario::Scenario;
 
 use super::now;
 use super::rerun::Rerun;
+use super::system::snapshots;
 use super::work::{Queue, Task, Terms, Work, signal, unless_interrupted};
 use crate::exit::Failure;
 
@@ -51,6 +52,7 @@ impl Reduction {
             work.tell("left out: the cause, because the command had to end\n");
             Some(Ok(best))
         });
+        work.tell(&snapshots());
         if outcome.is_none() {
             signal::verify_none()?;
         }

@@ -58,8 +58,12 @@ impl fmt::Display for Totals {
                 "{runs} continued from {taken} of up to {megabytes} MiB ({save_ms} ms to save, {restore_ms} ms to restore)"
             )?;
         }
-        self.obstacles.iter().take(TOLD_MAX).try_for_each(|(why, runs)| {
-            writeln!(f, "{} had no snapshot: {why}", counted(*runs, "runs"))
-        })
+        for (why, runs) in self.obstacles.iter().take(TOLD_MAX) {
+            writeln!(f, "{} had no snapshot: {why}", counted(*runs, "runs"))?;
+        }
+        match self.obstacles.values().skip(TOLD_MAX).sum() {
+            0 => Ok(()),
+            runs => writeln!(f, "{} had no snapshot for other reasons", counted(runs, "runs")),
+        }
     }
 }

@@ -92,6 +92,17 @@ fn what_cannot_be_saved_or_restored_is_named_and_changes_nothing() {
 }
 
 #[test]
+fn a_budget_that_is_no_number_is_refused() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let folder = of_python(&store_in_python(), "");
+    let mut command = program(folder.path(), true);
+    command.env("WRACK_SNAPSHOT_MB", "2G");
+    run(command, &super::RUN).exits(65).eprints("WRACK_SNAPSHOT_MB is \"2G\"; write a number");
+}
+
+#[test]
 fn other_runtimes_come_back() {
     if lacks(&[Need::Namespaces, Need::Node, Need::Java, Need::Redis, Need::Sentinel, Need::Etcd]) {
         return;
