@@ -5,13 +5,11 @@
 
 use nix::libc::{self, EFAULT, EINVAL, EPERM};
 use syscalls::Sysno;
-use wrack_tracee::{Registers, Rule, Stops, Test, Tid};
+use wrack_tracee::{CODE_64, Registers, Rule, Stops, Test, Tid};
 
 /// An argument with this value leaves an id as it is.
 const UNCHANGED: u32 = u32::MAX;
 const GROUPS_MAX: usize = 65_536;
-/// The code segment of a 64-bit program. Others have other numbers for their calls.
-const CODE_64: u64 = 0x33;
 /// The calls that always stop.
 const CALLS: &str = "newfstatat fstat statx stat lstat getuid geteuid getgid getegid getresuid \
     getresgid getgroups setuid setgid setreuid setregid setresuid setresgid setfsuid setfsgid \

@@ -126,6 +126,7 @@ pub use self::{
     contain::{begin, contain, deputy, is_inside},
     disk::Disk,
     hosts::Hosts,
+    mounts::unescaped,
     overlay::overlay,
     process::Process,
     user::behind_sudo,

@@ -47,8 +47,8 @@ fn parse(line: &[u8]) -> Option<(PathBuf, Mount)> {
     (source != DISK.as_bytes()).then_some((unescaped(path)?, Mount { flags, kind }))
 }
 
-/// A backslash and three octal digits stand for a byte.
-fn unescaped(field: &[u8]) -> Option<PathBuf> {
+/// The path in a field of `mountinfo`, where a backslash and three octal digits stand for a byte.
+pub fn unescaped(field: &[u8]) -> Option<PathBuf> {
     let mut parts = field.split(|byte| *byte == b'\\');
     let mut path = parts.next()?.to_vec();
     for part in parts {

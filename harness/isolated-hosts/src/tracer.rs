@@ -5,12 +5,9 @@ use std::io;
 use std::process::Command;
 
 use nix::unistd::Pid;
-use wrack_tracee::{Registers, Resume, Status, Tid, Watched};
+use wrack_tracee::{Registers, Resume, SKIPPED, Status, Tid, Watched};
 
 use crate::{Identity, Treatment, guest};
-
-/// The number of a call that the kernel skips.
-const SKIPPED: u64 = u64::MAX;
 
 #[derive(Default)]
 pub(crate) struct Tracer {

@@ -28,6 +28,10 @@ pub use watch::{Watched, compiled, poll, spawn_watched, stop_at};
 /// The number of the system call with which a traced program reaches its supervisor. No kernel has
 /// it.
 pub const ASK: u64 = 0x57_524b;
+/// The number of a call that the kernel skips.
+pub const SKIPPED: u64 = u64::MAX;
+/// The code segment of a 64-bit program. Others have other numbers for their calls.
+pub const CODE_64: u64 = 0x33;
 
 fn checked(result: libc::c_long) -> io::Result<libc::c_long> {
     if result < 0 { Err(io::Error::last_os_error()) } else { Ok(result) }

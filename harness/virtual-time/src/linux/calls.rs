@@ -44,7 +44,7 @@ use rustix::io::{Errno, Result};
 use rustix::process::{PidfdGetfdFlags, pidfd_getfd};
 use syscalls::Sysno;
 use wrack_history::duration::{MICROSECOND, MILLISECOND};
-use wrack_tracee::{ASK, Registers, Resume, Status, Tid};
+use wrack_tracee::{ASK, Registers, Resume, SKIPPED, Status, Tid};
 
 pub use arguments::{Fd, Signal};
 pub use containers::{Container, Origin};
@@ -71,8 +71,6 @@ use declare::{Arguments, RawCall};
 const SLACK_NS: u64 = 50 * MICROSECOND;
 /// The interval at which a call is tried again if nothing reports its readiness.
 const RETRY_NS: u64 = MILLISECOND;
-/// The number of a call that the kernel skips.
-const SKIPPED: u64 = u64::MAX;
 
 /// What becomes of a call.
 pub enum Step {

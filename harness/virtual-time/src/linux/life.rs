@@ -6,7 +6,9 @@ use std::path::Path;
 use std::{fs, io};
 
 use syscalls::Sysno;
-use wrack_tracee::{ARCH_SET_CPUID, Clock as SharedClock, Reading, Registers, Resume, Status, Tid};
+use wrack_tracee::{
+    ARCH_SET_CPUID, CODE_64, Clock as SharedClock, Reading, Registers, Resume, Status, Tid,
+};
 
 use super::calls::{Caller, note_program, with_arguments};
 use super::host::Clock;
@@ -25,8 +27,6 @@ const READS_MAX: i64 = 1_000;
 const READS_OF_WRACK_MAX: i64 = 100_000;
 /// The path by which Wrack starts itself.
 pub const WRACK: &str = "/proc/self/exe";
-/// The code segment of a 64-bit program.
-const CODE_64: u64 = 0x33;
 /// The instruction `syscall`.
 const SYSCALL: [u8; 2] = [0x0f, 0x05];
 

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::{fs, io};
 
 use rustix::fs::{makedev, stat};
+use wrack_isolated_hosts::unescaped;
 use wrack_tracee::Tid;
 
 /// A line of `mountinfo`, without its ids.
@@ -25,7 +26,8 @@ impl Mount {
         let (mut own, mut system) = (own.split(' ').skip(2), system.split(' '));
         let device = own.next()?.split_once(':')?;
         let device = makedev(device.0.parse().ok()?, device.1.parse().ok()?);
-        let [root, place] = [own.next()?, own.next()?].map(|it| it.replace("\\040", " ").into());
+        let mut path = || unescaped(own.next()?.as_bytes());
+        let (root, place) = (path()?, path()?);
         let is_read_only = own.next()?.starts_with("ro");
         let (kind, options) = (system.next()?.into(), system.nth(1)?.into());
         Some(Self { device, root, place, is_read_only, kind, options })

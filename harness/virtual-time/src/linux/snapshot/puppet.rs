@@ -3,7 +3,7 @@
 use std::io;
 
 use syscalls::Sysno;
-use wrack_tracee::{ARCH_SET_CPUID, ASK, Clock, Registers, Resume, Status, Tid};
+use wrack_tracee::{ARCH_SET_CPUID, ASK, Clock, Registers, Resume, SKIPPED, Status, Tid};
 
 use super::refuse;
 use crate::linux::calls::with_arguments;
@@ -16,8 +16,6 @@ const CODE: [u8; 16] = {
     [0x0f, 0x05, 0x48, 0x89, 0xc7, 0xb8, a, b, c, d, 0x0f, 0x05, 0, 0, 0, 0]
 };
 const CODE_BYTES: u64 = 12;
-/// The number of a call that the kernel skips.
-const SKIPPED: u64 = u64::MAX;
 
 /// A thread that does what the supervisor wants. Its code and its data are in the page of the clock.
 #[derive(Clone, Copy)]
