@@ -19,7 +19,9 @@ use std::time::Duration;
 
 pub use clock::{Clock, Reading};
 pub use filter::{Rule, Stops, Test};
-pub use own::{are_copies, fork, is_entry, replace, signal_file, with_number};
+pub use own::{
+    are_copies, fork, is_entry, replace, signal_file, with_number, withhold_descriptors,
+};
 pub use thread::{
     BREAKPOINTS, Expiry, NO_REGISTERS, ProcessorTime, Registers, Resume, Status, Tid, wait,
 };
@@ -54,8 +56,7 @@ pub fn spawn(command: &mut Command, rules: &[Rule], inherited: RawFd) -> io::Res
                 libc::signal(signal, libc::SIG_DFL);
             }
             libc::sigprocmask(libc::SIG_SETMASK, &std::mem::zeroed(), std::ptr::null_mut());
-            // Linux can do this since 5.11.
-            libc::syscall(libc::SYS_close_range, 3, inherited - 1, libc::CLOSE_RANGE_CLOEXEC);
+            withhold_descriptors(inherited - 1);
             checked(libc::personality(libc::ADDR_NO_RANDOMIZE as libc::c_ulong).into())?;
             checked(libc::ptrace(libc::PTRACE_TRACEME, 0, 0, 0))?;
             checked(libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV).into())?;

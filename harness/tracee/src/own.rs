@@ -15,6 +15,12 @@ pub fn fork() -> io::Result<Option<Tid>> {
     Ok((child != 0).then_some(Tid(child as i32)))
 }
 
+/// Keeps the descriptors from 3 up to `last` from the programs that this process executes. Linux can do this since 5.11.
+pub fn withhold_descriptors(last: RawFd) {
+    // SAFETY: the call takes numbers, and leaves the descriptors open.
+    unsafe { libc::syscall(libc::SYS_close_range, 3, last, libc::CLOSE_RANGE_CLOEXEC) };
+}
+
 /// Makes an open descriptor refer to another file. Its owner notices nothing.
 pub fn replace(number: RawFd, file: BorrowedFd<'_>) -> io::Result<()> {
     // SAFETY: the call takes numbers, and leaves the descriptor open.

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io;
+use std::os::fd::RawFd;
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 
@@ -28,8 +29,9 @@ const LIMITS: [(Resource, Option<u64>, Option<u64>, char); 8] = [
 ];
 
 /// Makes this process end with the thread that started it, and not by Ctrl-C, which that thread
-/// handles.
+/// handles. It passes on no descriptor that Wrack has inherited: a snapshot would empty a pipe, such as that of `make -j`.
 pub fn detach() {
+    wrack_tracee::withhold_descriptors(RawFd::MAX);
     let _ = rustix::process::setpgid(None, None);
     let _ = rustix::process::set_parent_process_death_signal(Some(Signal::KILL));
     // If the parent has ended before that call, nobody reads the output any more.

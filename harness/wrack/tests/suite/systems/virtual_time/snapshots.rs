@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 use std::time::Duration;
 
 use tempfile::TempDir;
@@ -10,7 +11,7 @@ use super::super::needs::{Need, lacks};
 use super::super::{patiently, program, run};
 use super::stacks::build;
 use super::{of_python, project, store, store_in_python};
-use crate::program::root;
+use crate::program::{root, wrack};
 
 const SWARM: &str =
     "[swarm]\nfaults = [\"crash\", \"power-failure\"]\nabsent = \"0%\"\ntimes = 1\n";
@@ -89,6 +90,19 @@ fn what_cannot_be_saved_or_restored_is_named_and_changes_nothing() {
             told,
         );
     }
+}
+
+#[test]
+fn descriptors_that_wrack_inherits_are_left_alone() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let folder = of_python(&store_in_python(), "");
+    let script = r#"mkfifo fifo && echo unread | { "$@" 7<&0 8<>fifo 9>>file </dev/null; cat; }"#;
+    let mut shell = Command::new("sh");
+    shell.args(["-c", script, "sh"]).arg(wrack().get_program()).current_dir(folder.path());
+    let words = ["sweep", "./faults.toml", "--system", "system.toml", "--seeds", "0..1"];
+    run(shell, &words).eprints("continued from 1 snapshot").prints("unread");
 }
 
 #[test]
