@@ -127,12 +127,17 @@ impl<'a> Fitting<'a> {
         };
         let named = self.scenario.guarantees.iter().map(|promise| &promise.code);
         let judged = promises.iter().chain(named);
-        // With what a seed draws, a guarantee may have nothing to judge.
-        let may_be_unknown = is_general(&self.scenario) && self.system.expect.is_none();
+        let share_per_million = match (is_general(&self.scenario), &self.system.expect) {
+            (false, _) => 1_000_000,
+            // With what a seed draws, a guarantee may have nothing to judge.
+            (true, None) => 900_000,
+            // Most seeds draw other faults than the known bug needs.
+            (true, Some(_)) => 10_000,
+        };
         self.scenario.variants = vec![Expectation {
             variant: SmolStr::new_static("reference"),
             anomaly: self.system.expect.clone(),
-            share_per_million: if may_be_unknown { 900_000 } else { 1_000_000 },
+            share_per_million,
             follows: judged.filter(|_| self.system.expect.is_some()).map(follow).collect(),
             parameters: Default::default(),
         }];

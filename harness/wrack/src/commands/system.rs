@@ -221,6 +221,22 @@ mod tests {
     }
 
     #[test]
+    fn a_search_need_not_meet_a_known_bug_in_every_seed() {
+        let designs = Catalogue::builtin();
+        let names = designs.names();
+        let system = super::all(&designs).into_iter().find(|one| one.name == "redis").unwrap();
+        let text = wrack_scenario::search_of_system(&system, &names).unwrap();
+        let given = wrack_scenario::Given { system: Some(&system), time: None };
+        let scenario = wrack_scenario::read_for("search/redis.toml", &text, &names, given).unwrap();
+        let fitted = fit(&scenario, Subject::new(system, PathBuf::new()), &designs).unwrap();
+        let expected = &fitted.variants[0];
+        assert_eq!(
+            (expected.anomaly.as_deref(), expected.share_per_million),
+            (Some("LIN"), 10_000)
+        );
+    }
+
+    #[test]
     fn a_scenario_with_a_system_in_real_time_is_not_repeated() {
         let text = "title = 't'\nstory = 's'\nhypothesis = 'h'\n[workload]\nname = 'echo'\n\
                     [system]\nprotocol = 'maelstrom'\ncommand = 'node'\ntime = 'real'";
