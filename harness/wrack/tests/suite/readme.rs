@@ -1,18 +1,46 @@
-//! Every command in the README and in the pages below runs, and prints what the page shows.
+//! Every command in the README and in some pages runs, and prints what the page shows.
 
 use std::path::Path;
 
 use crate::program::{Ran, root, wrack};
 
-const PAGES: [&str; 4] =
-    ["README.md", "docs/judge-a-history.md", "docs/game-days.md", "docs/search.md"];
-
-/// Commands in `sh` blocks that another test runs.
-const ELSEWHERE: [(&str, &str); 3] = [
-    ("cd my-check && cargo test", "the tests in `init` run it"),
+/// Commands in `sh` blocks that this module does not run, and why.
+const ELSEWHERE: [(&str, &str); 4] = [
     ("bash ci/test.sh", "it runs this test"),
-    ("cargo install --path harness/wrack", "`ci/test.sh --all` installs from the repository"),
+    ("sudo apt install redis-server redis-sentinel", "`ci/install.sh` installs them"),
+    (
+        "cargo install --path harness/wrack --features clients",
+        "`ci/test.sh --all` installs from the repository",
+    ),
+    (REAL_FAILURE, "it is among the tests of virtual time"),
 ];
+
+/// The README's command whose output is its block `text`.
+pub const REAL_FAILURE: &str = "wrack run systems/failover --system redis --time virtual";
+
+/// Later commands read what earlier ones have written.
+const USUAL: &str = "```sh
+wrack run raft/leader-isolated --variant stale_local_read
+wrack list scenarios
+wrack run raft --seeds 0..5 --variant all
+wrack sweep optimistic-lock --seeds 0..100
+wrack sweep search/paxos --guided --seeds 0..100 --out search
+wrack shrink wrack-out/raft/leader-isolated/stale_local_read/0
+wrack replay wrack-out/raft/leader-isolated/stale_local_read/0
+wrack gate crdt --seeds 0..2
+wrack run raft/append-retried --engine turmoil
+wrack check harness/importers/tests/data/lost-update.plume.txt --model rw-register
+wrack check wrack-out/raft/leader-isolated/stale_local_read/0/history.jsonl --model cas-register --follow
+wrack gameday run leaders-go-away
+wrack scoreboard outbox
+wrack references paxos --seeds 0..20
+wrack explain linearizable
+wrack explain charged twice
+wrack new my-scenario
+wrack run my-scenario.toml -v
+wrack new --copy raft/leader-isolated
+wrack verify-determinism raft
+```";
 
 /// The lines of all fenced blocks of this language.
 fn blocks(text: &str, language: &str) -> Vec<Vec<String>> {
@@ -35,18 +63,36 @@ fn execute(command: &str, folder: &Path) -> crate::program::Ran {
     Ran::of(wrack().args(words.split_whitespace()).current_dir(folder))
 }
 
-#[test]
-fn every_command_of_the_manual_runs_and_prints_what_it_shows() {
-    // The commands run in a folder of their own, which contains what the pages refer to.
+pub fn page(name: &str) -> String {
+    std::fs::read_to_string(root().join(name)).unwrap()
+}
+
+/// Runs the commands of a page, of which there must be this many or more, in a folder with what they refer to.
+#[track_caller]
+fn follow(page: &str, least: usize) {
     let folder = tempfile::tempdir().unwrap();
     for name in ["scenarios", "harness"] {
         std::os::unix::fs::symlink(root().join(name), folder.path().join(name)).unwrap();
     }
-    for page in PAGES {
-        let text = std::fs::read_to_string(root().join(page)).unwrap();
-        let executed = execute_all(&text, folder.path());
-        assert!(executed >= 3, "{page} has only {executed} commands");
-    }
+    let executed = execute_all(page, folder.path());
+    assert!(executed >= least, "only {executed} commands");
+}
+
+#[test]
+fn every_command_of_the_manual_runs_and_prints_what_it_shows() {
+    follow(&page("README.md"), 1);
+    follow(&page("docs/judge-a-history.md"), 3);
+    follow(&page("docs/game-days.md"), 3);
+}
+
+#[test]
+fn the_commands_of_the_search_print_what_their_page_shows() {
+    follow(&page("docs/search.md"), 3);
+}
+
+#[test]
+fn each_command_works_with_usual_arguments() {
+    follow(USUAL, 20);
 }
 
 fn execute_all(page: &str, folder: &Path) -> usize {
@@ -71,7 +117,7 @@ fn execute_all(page: &str, folder: &Path) -> usize {
 
 #[test]
 fn the_readme_names_the_commands_that_other_tests_run() {
-    let readme = std::fs::read_to_string(root().join("README.md")).unwrap();
+    let readme = page("README.md");
     for (command, _) in ELSEWHERE {
         assert!(readme.contains(command), "{command}");
     }

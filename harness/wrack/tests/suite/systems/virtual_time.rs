@@ -18,6 +18,7 @@ use tempfile::TempDir;
 use super::needs::{Need, lacks};
 use super::{block, commands, missing, program, run};
 use crate::program::{Ran, root};
+use crate::readme;
 
 /// One member whose command is the argument, with the requests of the stores in `harness/benchmarks/virtual`.
 fn store(command: &str) -> String {
@@ -461,19 +462,27 @@ fn mariadb_takes_back_what_was_read_unless_it_has_a_binary_log() {
 }
 
 #[test]
-fn sentinel_loses_a_write_and_etcd_survives_power_failures() {
-    if lacks(&[Need::Etcd, Need::Sentinel, Need::Namespaces]) {
+fn etcd_survives_power_failures() {
+    if lacks(&[Need::Etcd, Need::Namespaces]) {
         return;
     }
     let all = fault("power-failure", "").replace("\"n1\"", "{ some = \"all\" }");
     let folder = project("", "", &all);
-    let words = |system| ["run", "./faults.toml", "--system", system, "--time", "virtual"];
+    let words = ["run", "./faults.toml", "--system", "etcd", "--time", "virtual"];
     let path = folder.path().join("faults.toml");
     fs::write(&path, fs::read_to_string(&path).unwrap().replace("quiet = \"2s", "quiet = \"4s"))
         .unwrap();
-    check(folder.path(), &words("etcd"), 0, "valid");
-    let cut = fault("partition", "clients_with_target = 1")
-        .replace("1500ms", "100ms")
-        .replace("\"1s\"", "\"2900ms\"");
-    check(project("", "", &cut).path(), &words("redis"), 0, "the run repeats");
+    check(folder.path(), &words, 0, "valid");
+}
+
+#[test]
+fn redis_fails_as_the_readme_shows() {
+    if lacks(&[Need::Redis, Need::Sentinel, Need::Namespaces]) {
+        return;
+    }
+    let words = Vec::from_iter(readme::REAL_FAILURE.split(' ').skip(1));
+    let ran = check(tempfile::tempdir().unwrap().path(), &words, 0, "INVALID");
+    let page = readme::page("README.md");
+    let shown = block(&page, &format!("{}\n```", readme::REAL_FAILURE));
+    assert_eq!(missing(shown, &ran.out), None, "{}", ran.out);
 }
