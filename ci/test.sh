@@ -37,6 +37,12 @@ cargo_test() {
     cargo test "${build[@]}" --no-fail-fast "$@"
 }
 
+# The slow ones are in the suite, which --all runs as a whole.
+quick_tests() {
+    mapfile -t slow <ci/slow-tests.txt
+    cargo_test --tests -- --exact "${slow[@]/#/--skip=}"
+}
+
 # `cargo fmt` misses templates, and modules that a macro declares.
 formatting() {
     git ls-files --error-unmatch Cargo.toml >/dev/null || { echo "this needs a clone of the repository" && exit 77; }
@@ -106,7 +112,7 @@ step "tests of this script and its tools" python3 -B -m unittest discover -s too
 step "build of program and tests, with lints" cargo build "${build[@]}" --all-targets --keep-going
 if failed; then finish; fi
 
-step "tests" cargo_test --tests
+step "tests, except the $(wc -l <ci/slow-tests.txt) of ci/slow-tests.txt" quick_tests
 step "examples in the documentation" cargo_test --doc
 step "example service without fsync" cargo_test --features kv-service/no-fsync --test holds without_fsync
 step "public API, compared with the last release" python3 -B tools/promise/api.py check "${build[@]}"
