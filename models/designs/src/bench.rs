@@ -202,3 +202,26 @@ pub fn peers<P: Payload>(sent: Vec<(NodeId, Wire<P>)>) -> Vec<(NodeId, P)> {
 pub fn contents<P: Payload>(sent: Vec<(NodeId, Wire<P>)>) -> Vec<P> {
     peers(sent).into_iter().map(|(_, peer)| peer).collect()
 }
+
+/// All nodes of a design, in the order of their ids.
+pub fn cluster<D: Design>(variant: &str) -> Vec<Bench<D>> {
+    let nodes = (D::INFO.nodes)(&wrack_history::catalogue::defaults(D::INFO.parameters)).len();
+    (0..nodes as u16).map(|id| Bench::new(variant, id)).collect()
+}
+
+/// Completes the syncs of a node, and delivers what it has sent and all that follows. Returns the `Debug` text of each
+/// message to a node, with its receiver. No time passes.
+pub fn settle<D: Design>(
+    nodes: &mut [Bench<D>],
+    from: u16,
+    mut sent: Sent<D>,
+) -> Vec<(u16, String)> {
+    sent.extend(nodes[usize::from(from)].synced());
+    let mut delivered = Vec::new();
+    for (to, peer) in peers(sent) {
+        delivered.push((to.0, format!("{peer:?}")));
+        let next = nodes[to.index()].receive(from, peer);
+        delivered.extend(settle(nodes, to.0, next));
+    }
+    delivered
+}

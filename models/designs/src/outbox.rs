@@ -17,8 +17,8 @@
 //! |---|---|---|
 //! | `orders` | store the order, the client's idempotency key and the row in one record | `dual_write` |
 //! | `relay` | publish, wait for the broker's confirmation, then mark | `mark_before_publish` |
-//! | `table` | a claim is a lease, so the rows of a crashed relay become free again | `dead_relay` |
-//! | `table` | only one relay at a time has a row | `unclaimed_with_dedupe`: duplicate work without anomalies |
+//! | `orders` | a claim is a lease, so the rows of a crashed relay become free again | `dead_relay` |
+//! | `orders` | only one relay at a time has a row | `unclaimed_with_dedupe`: duplicate work without anomalies |
 //! | `consumer` | store a row's number and its effect in one record, and process each row once | `claimed_without_dedupe` |
 //! | `broker` | deliver an event until it is acknowledged | events that a busy consumer missed are lost |
 //!
@@ -28,106 +28,89 @@
 //! (`apply_as_it_comes` is the variant that does not). Then one slow row delays all rows behind it.
 //! The consumer remembers every row. A production consumer forgets rows that cannot arrive.
 
-use wrack_design_kit::declare::Declared;
-use wrack_design_kit::declare_rules;
-use wrack_history::catalogue::{DesignInfo, NamedDoc};
-use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_sim::{Cluster, Design, Flow, NodeId};
+use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use self::message::{Message, Peer};
-
-mod broker;
-mod consumer;
-mod message;
-mod orders;
-mod relay;
-mod table;
-
-/// The transactional outbox as a design.
-pub struct Outbox;
-
-const INFO: DesignInfo = DesignInfo {
-    name: "outbox",
-    codes: &["P09", "P11"],
-    title: "Transactional outbox: one transaction for the change and its announcement",
-    doc: "An order service writes each order, the idempotency key of its request, and a row of its \
-          outbox as one record on its disk, and then answers. Relays poll the outbox every `poll`. \
-          A relay claims rows for the duration of a lease, publishes them to a broker, waits until \
-          the broker has synced them, and marks them. The broker delivers an event until the \
-          consumer acknowledges it. The consumer writes the row's number and its effect as one \
-          record, and ignores a row that it has already processed.\n\n\
-          The promise: every acknowledged order soon has exactly one effect at the consumer, and \
-          the orders are linearizable as a set. This holds through crashes and restarts of any \
-          node, pauses of any length, clocks that step or drift, and any network faults. It needs \
-          disks that keep synced data. The order of effects is not guaranteed, unless `order = \
-          \"rows\"` makes the consumer wait for the next row. Then a scenario may also require \
-          ORD.",
-    roles: &["relay", "standby"],
-    failpoints: &NamedDoc::all([
-        ("outbox.received", "an order has arrived; nothing is written yet"),
-        ("outbox.order_appended", "orders and marks are on the log of the service, not yet synced"),
-        ("outbox.committed_before_publish", "the order is durable; no other node knows it yet"),
-        ("outbox.claimed", "a relay has claimed rows; it has not processed them yet"),
-        (
-            "outbox.marked_before_publish",
-            "the rows are marked; they are not published yet (only in `mark_before_publish`)",
-        ),
-        ("outbox.events_appended", "events are on the broker's log, not yet synced"),
-        (
-            "outbox.kept_by_broker",
-            "the broker has synced the events; the relay has no confirmation yet",
-        ),
-        (
-            "outbox.confirmed_before_deliver",
-            "the relay has its confirmation; the events are not delivered yet",
-        ),
-        (
-            "outbox.published_before_mark",
-            "the relay has the confirmation; the rows are not marked yet",
-        ),
-        ("outbox.delivered", "events have arrived at the consumer; nothing is written yet"),
-        ("outbox.effects_appended", "effects are on the consumer's log, not yet synced"),
-        (
-            "outbox.consumed_before_acknowledge",
-            "the effects are durable; the broker has no acknowledgement yet",
-        ),
-        (
-            "outbox.acknowledged_before_forget",
-            "the broker has the acknowledgement; it has not written it yet",
-        ),
-    ]),
-    messages: &NamedDoc::all([
-        ("claim", "a relay's request for rows, and the response"),
-        ("mark", "the rows that a relay has published"),
-        ("publish", "events for the broker, and its confirmation"),
-        ("delivery", "events for the consumer, and its acknowledgement"),
-    ]),
-    controls: &NamedDoc::all([
-        ("bus-outage", "the broker ignores all messages"),
-        ("relay-scale", "sets the number of active relays (`count`) and their `jitter`"),
-    ]),
-    facts: &NamedDoc::all([
-        ("effect", "the consumer processed an order"),
-        ("queued", "an order and its row are durable"),
-        ("taken", "a row is marked"),
-    ]),
-    situations: &[NamedDoc::new(
-        "an event is delivered again and recognised",
-        "The consumer has already processed its row.",
-    )],
-    functions: &["read", "add"],
-    guarantees: &["ASSERT", "DUP", "LIN", "LIVE", "LOST", "MISS", "PHANTOM"],
-    tolerates: crate::crash_recovery!("bus-outage", "relay-down", "relay-scale"),
-    sources: &[
-        "Richardson: Microservices Patterns, 2018, section 3.3 (transactional outbox)",
-        "Helland: Life beyond Distributed Transactions, CIDR 2007",
-        "Hohpe and Woolf: Enterprise Integration Patterns, 2003 (idempotent receiver)",
-        "PostgreSQL manual: SELECT, FOR UPDATE SKIP LOCKED",
-    ],
-    ..Rules::INFO
+use serde::{Deserialize, Serialize};
+use wrack_design_kit::declare::Parameter;
+use wrack_design_kit::{
+    GroupCommit, MILLISECOND, Machine, Node, Recall, SECOND, State, calls, crash_recovery, design,
+    is_read, join,
 };
+use wrack_history::catalogue::NamedDoc;
+use wrack_history::{Fact, Setting, SmolStr};
+use wrack_sim::{Reply, Request};
 
-declare_rules! {
+mod delivery;
+
+design! {
+    /// The transactional outbox as a design.
+    pub struct Outbox = DesignInfo {
+        name: "outbox",
+        codes: &["P09", "P11"],
+        title: "Transactional outbox: one transaction for the change and its announcement",
+        doc: "An order service writes each order, the idempotency key of its request, and a row of its \
+              outbox as one record on its disk, and then answers. Relays poll the outbox every `poll`. \
+              A relay claims rows for the duration of a lease, publishes them to a broker, waits until \
+              the broker has synced them, and marks them. The broker delivers an event until the \
+              consumer acknowledges it. The consumer writes the row's number and its effect as one \
+              record, and ignores a row that it has already processed.\n\n\
+              The promise: every acknowledged order soon has exactly one effect at the consumer, and \
+              the orders are linearizable as a set. This holds through crashes and restarts of any \
+              node, pauses of any length, clocks that step or drift, and any network faults. It needs \
+              disks that keep synced data. The order of effects is not guaranteed, unless `order = \
+              \"rows\"` makes the consumer wait for the next row. Then a scenario may also require \
+              ORD.",
+        roles: &["relay", "standby"],
+        failpoints: &NamedDoc::all([
+            ("outbox.received", "an order has arrived; nothing is written yet"),
+            ("outbox.order_appended", "orders and marks are on the log of the service, not yet synced"),
+            ("outbox.committed_before_publish", "the order is durable; no other node knows it yet"),
+            ("outbox.claimed", "a relay has claimed rows; it has not processed them yet"),
+            (
+                "outbox.marked_before_publish",
+                "the rows are marked; they are not published yet (only in `mark_before_publish`)",
+            ),
+            ("outbox.events_appended", "events are on the broker's log, not yet synced"),
+            ("outbox.kept_by_broker", "the broker has synced the events; the relay has no confirmation yet"),
+            ("outbox.confirmed_before_deliver", "the relay has its confirmation; the events are not delivered yet"),
+            ("outbox.published_before_mark", "the relay has the confirmation; the rows are not marked yet"),
+            ("outbox.delivered", "events have arrived at the consumer; nothing is written yet"),
+            ("outbox.effects_appended", "effects are on the consumer's log, not yet synced"),
+            ("outbox.consumed_before_acknowledge", "the effects are durable; the broker has no acknowledgement yet"),
+            ("outbox.acknowledged_before_forget", "the broker has the acknowledgement; it has not written it yet"),
+        ]),
+        messages: &NamedDoc::all([
+            ("claim", "a relay's request for rows, and the response"),
+            ("mark", "the rows that a relay has published"),
+            ("publish", "events for the broker, and its confirmation"),
+            ("delivery", "events for the consumer, and its acknowledgement"),
+        ]),
+        controls: &NamedDoc::all([
+            ("bus-outage", "the broker ignores all messages"),
+            ("relay-scale", "sets the number of active relays (`count`) and their `jitter`"),
+        ]),
+        facts: &NamedDoc::all([
+            ("effect", "the consumer processed an order"),
+            ("queued", "an order and its row are durable"),
+            ("taken", "a row is marked"),
+        ]),
+        situations: &[NamedDoc::new(
+            "an event is delivered again and recognised",
+            "The consumer has already processed its row.",
+        )],
+        functions: &["read", "add"],
+        guarantees: &["ASSERT", "DUP", "LIN", "LIVE", "LOST", "MISS", "PHANTOM"],
+        tolerates: crash_recovery!("bus-outage", "relay-down", "relay-scale"),
+        sources: &[
+            "Richardson: Microservices Patterns, 2018, section 3.3 (transactional outbox)",
+            "Helland: Life beyond Distributed Transactions, CIDR 2007",
+            "Hohpe and Woolf: Enterprise Integration Patterns, 2003 (idempotent receiver)",
+            "PostgreSQL manual: SELECT, FOR UPDATE SKIP LOCKED",
+        ],
+        ..DesignInfo::BLANK
+    };
     variants {
         /// With `order = "rows"`: the consumer processes every event when it arrives. With one
         /// relay the events happen to arrive in order. With several relays, a cancellation
@@ -170,47 +153,213 @@ declare_rules! {
         lease: u64 = duration(2 * SECOND).drawn_from(500 * MILLISECOND as i64, 2 * SECOND as i64),
         /// whether the consumer processes rows as they arrive, or in the order in which they were
         /// committed
-        order = choice(&["none", "rows"], "none"),
+        order: ByRows = choice(&["none", "rows"], "none"),
         /// how long the broker waits for an acknowledgement before it delivers an event again
         redelivery: u64 = duration(500 * MILLISECOND)
             .drawn_from(200 * MILLISECOND as i64, 500 * MILLISECOND as i64),
     }
-    nodes { "orders", "broker", "consumer", "relay" * relays }
+    nodes {
+        ORDERS = "orders" => orders,
+        BROKER = "broker" => delivery::broker,
+        CONSUMER = "consumer" => delivery::consumer,
+        RELAYS = "relay" * relays => relay,
+    }
+    clients = ORDERS;
+    kinds { "delivery" = [Deliver, Acknowledge] }
 }
 
-const ORDERS: NodeId = NodeId(0);
-const BROKER: NodeId = NodeId(1);
-const CONSUMER: NodeId = NodeId(2);
-const FIRST_RELAY: NodeId = NodeId(3);
+/// Whether the parameter `order` is `rows`.
+#[derive(Clone, Copy, Debug)]
+struct ByRows(bool);
 
-impl Design for Outbox {
-    type Peer = Peer;
-    type Node = Flow<Message>;
-    const INFO: &'static DesignInfo = &INFO;
+impl Parameter for ByRows {
+    fn of(setting: Setting) -> Option<Self> {
+        Some(Self(setting == Setting::Choice("rows".into())))
+    }
+}
 
-    fn boot(cluster: &Cluster, id: NodeId) -> Flow<Message> {
-        let rules = Rules::of(cluster);
-        let in_order = cluster.settings.choice("order").as_deref() == Some("rows")
-            && rules.variant != Variant::ApplyAsItComes;
-        match id {
-            ORDERS => Flow::new(move |cx| orders::orders(cx, rules)),
-            BROKER => Flow::new(move |cx| broker::broker(cx, rules.redelivery)),
-            CONSUMER => Flow::new(move |cx| consumer::consumer(cx, rules.variant, in_order)),
-            _ => Flow::new(move |cx| relay::relay(cx, rules)),
-        }
+/// The announcement of an order.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Event {
+    /// The number of its row in the outbox, from 1.
+    row: u64,
+    order: Arc<Request>,
+    /// On the wall clock of the order service, for dashboards only.
+    placed_ns: u64,
+}
+
+calls! {
+    /// Claims the oldest free rows.
+    Claim {} -> Vec<Event>;
+    /// These rows are published.
+    Mark { rows: Vec<u64> } -> ();
+    /// Returns once the events are durable.
+    Publish { events: Vec<Event> } -> ();
+    /// Events by their offsets in the broker's log.
+    Deliver { events: BTreeMap<u64, Event> } -> ();
+    /// The consumer has these events on its disk.
+    Acknowledge { offsets: Vec<u64> } -> ();
+}
+
+/// The queue in the facts `queued` and `taken`.
+const QUEUE: SmolStr = SmolStr::new_static("outbox");
+const CLAIM_ROWS_MAX: usize = 50;
+/// How long a relay waits for an answer.
+const ANSWER_NS: u64 = 200 * MILLISECOND;
+const SCALE: &str = "relay-scale";
+
+#[derive(Serialize, Deserialize)]
+enum Transaction {
+    /// An order, its idempotency key and its row are one record, so a crash keeps all or none.
+    Place {
+        order: Arc<Request>,
+        placed_ns: u64,
+    },
+    Mark {
+        rows: Vec<u64>,
+    },
+}
+
+#[derive(Default)]
+struct Orders {
+    machine: Machine,
+    count: u64,
+    has_outbox: bool,
+    /// The rows that are not marked, each with the end of its claim. A claim is a lock in memory, like that of
+    /// `SELECT … FOR UPDATE SKIP LOCKED`. A restart releases it, which repeats events but loses none.
+    outbox: BTreeMap<u64, Scheduled>,
+}
+
+/// An event that is not handed out again before a time.
+struct Scheduled {
+    event: Event,
+    due_ns: Cell<u64>,
+}
+
+impl Scheduled {
+    fn new(event: Event) -> Self {
+        Self { event, due_ns: Cell::new(0) }
     }
 
-    fn kind(message: &Peer) -> &'static str {
-        match message {
-            Peer::Claim { .. } | Peer::Claimed { .. } => "claim",
-            Peer::Mark { .. } => "mark",
-            Peer::Publish { .. } | Peer::Published { .. } => "publish",
-            Peer::Deliver { .. } | Peer::Acknowledge { .. } => "delivery",
+    /// The event if it is due. It is then due again after `wait_ns`.
+    fn take(&self, node: &Node, wait_ns: u64) -> Option<Event> {
+        (self.due_ns.get() <= node.now()).then_some(())?;
+        self.due_ns.set(node.now().saturating_add(wait_ns));
+        Some(self.event.clone())
+    }
+}
+
+impl State for Orders {
+    type Record = Transaction;
+    /// The event of a new order.
+    type Outcome = Option<Event>;
+
+    fn apply(&mut self, transaction: Transaction, node: &Node) -> Option<Event> {
+        match transaction {
+            Transaction::Place { order, placed_ns } => {
+                (self.machine.sessions.recall(order.idempotency) == Recall::New).then_some(())?;
+                self.machine.execute(&order);
+                self.count += 1;
+                let event = Event { row: self.count, order, placed_ns };
+                if self.has_outbox {
+                    node.note(Fact::Queued {
+                        queue: QUEUE,
+                        operation: event.order.tag.operation(),
+                    });
+                    self.outbox.insert(event.row, Scheduled::new(event.clone()));
+                }
+                Some(event)
+            }
+            Transaction::Mark { rows } => {
+                for row in rows.iter().filter_map(|row| self.outbox.remove(row)) {
+                    node.note(Fact::Taken {
+                        queue: QUEUE,
+                        operation: row.event.order.tag.operation(),
+                    });
+                }
+                None
+            }
         }
     }
+}
 
-    fn entries(_: &Cluster) -> Vec<NodeId> {
-        vec![ORDERS]
+async fn orders(node: &Node, rules: Rules) {
+    let has_outbox = rules.variant != Variant::DualWrite;
+    let store = GroupCommit::recover(node, Orders { has_outbox, ..Orders::default() })
+        .with_failpoint("outbox.order_appended");
+    let lease_ns = match rules.variant {
+        Variant::UnclaimedRelays | Variant::UnclaimedWithDedupe => 0,
+        Variant::DeadRelay => u64::MAX,
+        _ => rules.lease,
+    };
+    let claim = async |Claim {}, _| {
+        let outbox = &store.get().outbox;
+        let free = outbox.values().filter_map(|row| row.take(node, lease_ns));
+        Some(free.take(CLAIM_ROWS_MAX).collect())
+    };
+    let serve = async |request: Arc<Request>| {
+        if is_read(&request.function) {
+            return Some(Reply::Ok(store.get().machine.table.read(&request.key)));
+        }
+        let key = request.idempotency;
+        if store.get().machine.sessions.recall(key) == Recall::New {
+            node.failpoint("outbox.received");
+            let place = Transaction::Place { order: request, placed_ns: node.wall() };
+            if let Some(event) = store.write(place).await? {
+                node.failpoint("outbox.committed_before_publish");
+                if !has_outbox {
+                    node.tell(BROKER, &Publish { events: vec![event] });
+                }
+            }
+        }
+        store.get().machine.sessions.recall(key).reply()
+    };
+    join!(
+        node.serve(serve),
+        node.on(claim),
+        node.on(async |Mark { rows }, _| store.write(Transaction::Mark { rows }).await.map(drop)),
+    );
+}
+
+async fn relay(node: &Node, rules: Rules) {
+    let place = i64::from(node.id().0 - node.all(RELAYS)[0].0);
+    let mut was_active = None;
+    loop {
+        let scale = node.control(SCALE);
+        let settings = scale.clone().unwrap_or_default();
+        let is_active = place < settings.integer("count").unwrap_or(rules.active);
+        if was_active.replace(is_active) != Some(is_active) {
+            node.role(if is_active { "relay" } else { "standby" }, 0);
+        }
+        let jitter = settings.per_million("jitter").unwrap_or(rules.jitter);
+        let spread_ns = rules.poll / 1_000_000 * u64::from(jitter);
+        let wait_ns =
+            node.random(|stream| stream.between(rules.poll - spread_ns, rules.poll + spread_ns));
+        node.sleep(wait_ns).await;
+        if is_active
+            && let Some(events) = node.call_within(ANSWER_NS, ORDERS, Claim {}).await
+            && !events.is_empty()
+        {
+            if scale.is_some() {
+                node.touched(SCALE, events.len() as u64);
+            }
+            node.failpoint("outbox.claimed");
+            publish(node, events, rules.variant).await;
+        }
+    }
+}
+
+/// Publishes first, and marks afterwards. If the relay stops in between, the next one publishes the rows again.
+async fn publish(node: &Node, events: Vec<Event>, variant: Variant) {
+    let mark = Mark { rows: events.iter().map(|event| event.row).collect() };
+    let publishing = node.call_within(ANSWER_NS, BROKER, Publish { events });
+    if variant == Variant::MarkBeforePublish {
+        node.tell(ORDERS, &mark);
+        node.failpoint("outbox.marked_before_publish");
+        publishing.await;
+    } else if publishing.await.is_some() {
+        node.failpoint("outbox.published_before_mark");
+        node.tell(ORDERS, &mark);
     }
 }
 

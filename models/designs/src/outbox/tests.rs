@@ -1,12 +1,11 @@
-//! Runs of the whole design with crashes at each failpoint, and tests of the broker alone.
+//! Runs of the whole design with crashes at each failpoint, and tests of single nodes.
 
 use wrack_history::duration::SECOND;
 use wrack_history::{Setting, Settings};
-use wrack_sim::{Control, NodeId, Tag};
+use wrack_sim::{Control, Design};
 
-use super::message::{Event, Peer};
-use super::{BROKER, CONSUMER, FIRST_RELAY, INFO, Outbox};
-use crate::bench::{Bench, peers};
+use super::Outbox;
+use crate::bench::{cluster, contents, request};
 use crate::test_run::{Outcome, SEEDS, TestRun};
 
 fn crashes(variant: &'static str, failpoint: &'static str, seed: u64) -> Outcome {
@@ -16,7 +15,7 @@ fn crashes(variant: &'static str, failpoint: &'static str, seed: u64) -> Outcome
 #[test]
 fn each_order_takes_effect_once_with_crashes_at_any_failpoint() {
     let variants = ["reference", "unclaimed_with_dedupe"];
-    for failpoint in INFO.failpoints.iter().map(|point| point.name) {
+    for failpoint in Outbox::INFO.failpoints.iter().map(|point| point.name) {
         for (variant, seed) in
             variants.into_iter().flat_map(|one| SEEDS.map(move |seed| (one, seed)))
         {
@@ -52,32 +51,34 @@ fn each_broken_variant_fails_at_the_failpoint_of_its_incident() {
 }
 
 #[test]
+fn only_one_relay_has_a_row_until_its_lease_expires() {
+    let claims = |variant| {
+        let mut nodes = cluster::<Outbox>(variant);
+        nodes[0].ask(&request(1, "add", 1.into()));
+        nodes[0].synced();
+        let claim = contents(nodes[3].fire(0_u64)).remove(0);
+        [SECOND, 3 * SECOND - 1, 3 * SECOND].map(|now_ns| {
+            nodes[0].now_ns = now_ns;
+            format!("{:?}", nodes[0].receive(3, claim.clone())).contains("row: 1")
+        })
+    };
+    assert_eq!(claims("reference"), [true, false, true]);
+    assert_eq!(claims("dead_relay"), [true, false, false]);
+    assert_eq!(claims("unclaimed_relays"), [true, true, true]);
+}
+
+#[test]
 fn a_broker_with_limited_retention_keeps_only_the_newest_events() {
-    let event = |row| Event {
-        row,
-        key: "k".into(),
-        order: (row as i64).into(),
-        placed_ns: 0,
-        tag: Tag::of(row),
-    };
-    let delivered = |sent| {
-        let row = |(_, peer): (NodeId, Peer)| match peer {
-            Peer::Deliver { event, .. } => Some(event.row),
-            _ => None,
-        };
-        Vec::from_iter(peers(sent).into_iter().filter_map(row))
-    };
-    let mut broker = Bench::<Outbox>::new("reference", BROKER.0);
-    let events = [1, 2, 3].map(event).to_vec();
-    broker.receive(FIRST_RELAY.0, Peer::Publish { number: 1, events });
-    assert_eq!(delivered(broker.synced()), [1, 2, 3]);
+    let mut nodes = cluster::<Outbox>("dual_write");
+    let [orders, broker, ..] = &mut nodes[..] else { unreachable!() };
+    for number in 1..=3 {
+        orders.ask(&request(number, "add", 1.into()));
+        broker.receive_and_sync(0, contents(orders.synced()).remove(0));
+    }
     let settings = Settings::default().with("retained", Setting::Integer(1));
-    let mut outage = Control { name: "bus-outage", settings, is_over: false };
-    broker.control(&outage);
-    broker.receive(CONSUMER.0, Peer::Acknowledge { offsets: vec![3] });
-    outage.is_over = true;
-    broker.control(&outage);
-    broker.now_ns += SECOND;
-    let sent = broker.receive(CONSUMER.0, Peer::Acknowledge { offsets: Vec::new() });
-    assert_eq!(delivered(sent), [3], "the broker also ignores acknowledgements during an outage");
+    broker.control(&Control { name: "bus-outage", settings, is_over: false });
+    let written = broker.disk.sync_point();
+    broker.disk.make_durable(written);
+    let again = format!("{:?}", broker.restart());
+    assert_eq!([1, 2, 3].map(|row| again.contains(&format!("row: {row}"))), [false, false, true]);
 }

@@ -1,0 +1,177 @@
+//! The second half of the way: the broker delivers each event at least once, and the consumer processes it at most once.
+
+use std::cell::Cell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use wrack_design_kit::{GroupCommit, Node, State, join};
+use wrack_history::{Fact, Settings};
+
+use super::{Acknowledge, BROKER, CONSUMER, Deliver, Event, Publish, Rules, Scheduled, Variant};
+
+const OUTAGE: &str = "bus-outage";
+
+#[derive(Serialize, Deserialize)]
+enum Entry {
+    Published(Vec<Event>),
+    /// It needs no sync: if a crash loses it, the consumer gets these offsets once more.
+    Acknowledged(Vec<u64>),
+}
+
+#[derive(Default)]
+struct Topic {
+    /// The events that are not acknowledged, by their offsets.
+    waiting: BTreeMap<u64, Scheduled>,
+    last_offset: u64,
+}
+
+impl State for Topic {
+    type Record = Entry;
+    type Outcome = ();
+
+    fn apply(&mut self, entry: Entry, _: &Node) {
+        match entry {
+            Entry::Published(events) => {
+                for event in events {
+                    self.last_offset += 1;
+                    self.waiting.insert(self.last_offset, Scheduled::new(event));
+                }
+            }
+            Entry::Acknowledged(offsets) => {
+                for offset in offsets {
+                    self.waiting.remove(&offset);
+                }
+            }
+        }
+    }
+}
+
+pub(super) async fn broker(node: &Node, rules: Rules) {
+    let topic =
+        GroupCommit::recover(node, Topic::default()).with_failpoint("outbox.events_appended");
+    let in_service = || node.fault(OUTAGE).is_none().then_some(());
+    let deliver_due = || {
+        let waiting = &topic.get().waiting;
+        let due = waiting
+            .iter()
+            .filter_map(|(offset, one)| Some((*offset, one.take(node, rules.redelivery)?)));
+        let events = BTreeMap::from_iter(due);
+        if !events.is_empty() {
+            node.tell(CONSUMER, &Deliver { events });
+        }
+    };
+    let has_news = Cell::new(false);
+    let publish = async |Publish { events }, _| {
+        in_service()?;
+        topic.write(Entry::Published(events)).await?;
+        node.failpoint("outbox.kept_by_broker");
+        has_news.set(true);
+        Some(())
+    };
+    let deliver = async {
+        loop {
+            if has_news.take() {
+                node.failpoint("outbox.confirmed_before_deliver");
+            }
+            if node.control(OUTAGE).is_none() {
+                deliver_due();
+            }
+            node.within(rules.redelivery / 2, node.until(|| has_news.get())).await;
+        }
+    };
+    let forget = async |Acknowledge { offsets }, _| {
+        in_service()?;
+        node.failpoint("outbox.acknowledged_before_forget");
+        topic.write_unsynced(Entry::Acknowledged(offsets));
+        None
+    };
+    // An outage may drop all but the newest events.
+    let drop_oldest = async |outage: Settings| {
+        let retained = outage.integer("retained").map_or(usize::MAX, |count| count as usize);
+        let oldest: Vec<_> = topic.get().waiting.keys().rev().skip(retained).copied().collect();
+        if !oldest.is_empty() {
+            node.touched(OUTAGE, oldest.len() as u64);
+            topic.write_unsynced(Entry::Acknowledged(oldest));
+        }
+    };
+    join!(node.on(publish), node.on(forget), node.on_control(OUTAGE, drop_oldest), deliver);
+}
+
+/// The effects, and the rows by which duplicates are recognised. Both come from one record: with two, a crash between
+/// them would lose an effect or repeat it.
+#[derive(Default)]
+struct Inbox {
+    recognises_duplicates: bool,
+    keeps_order: bool,
+    processed: BTreeSet<u64>,
+    effects: u64,
+    /// Rows that wait for an earlier one.
+    held: BTreeMap<u64, Event>,
+}
+
+impl Inbox {
+    fn recognises(&self, event: &Event) -> bool {
+        self.recognises_duplicates && self.processed.contains(&event.row)
+    }
+
+    /// Takes the first held row, if it need not wait.
+    fn next(&mut self) -> Option<Event> {
+        let next_row = self.processed.last().map_or(1, |row| row + 1);
+        let first = self.held.first_entry()?;
+        (!self.keeps_order || *first.key() <= next_row).then(|| first.remove())
+    }
+}
+
+impl State for Inbox {
+    type Record = Vec<Event>;
+    /// The events that have taken effect.
+    type Outcome = Vec<Event>;
+
+    fn apply(&mut self, events: Vec<Event>, node: &Node) -> Vec<Event> {
+        let mut processed = Vec::new();
+        for event in events {
+            if !self.recognises(&event) {
+                self.held.insert(event.row, event);
+            }
+            while let Some(event) = self.next() {
+                self.processed.insert(event.row);
+                self.effects += 1;
+                node.effect(event.order.tag, &event.order.key, &event.order.argument, self.effects);
+                processed.push(event);
+            }
+        }
+        processed
+    }
+}
+
+pub(super) async fn consumer(node: &Node, Rules { variant, order, .. }: Rules) {
+    let new = Inbox {
+        recognises_duplicates: !matches!(
+            variant,
+            Variant::UnclaimedRelays | Variant::ClaimedWithoutDedupe
+        ),
+        keeps_order: order.0 && variant != Variant::ApplyAsItComes,
+        ..Inbox::default()
+    };
+    let inbox = GroupCommit::recover(node, new).with_failpoint("outbox.effects_appended");
+    node.on(async |Deliver { events }, _| {
+        let offsets: Vec<_> = events.keys().copied().collect();
+        let new: Vec<_> =
+            events.into_values().filter(|event| !inbox.get().recognises(event)).collect();
+        if new.len() < offsets.len() {
+            node.sometimes("an event is delivered again and recognised");
+        }
+        node.failpoint("outbox.delivered");
+        if !new.is_empty() {
+            for Event { order, placed_ns, .. } in inbox.write(new).await? {
+                // A dashboard shows the difference between two wall clocks.
+                let lag_ns = node.wall().wrapping_sub(placed_ns).cast_signed();
+                node.note(Fact::Processed { operation: order.tag.operation(), lag_ns });
+            }
+        }
+        node.failpoint("outbox.consumed_before_acknowledge");
+        node.tell(BROKER, &Acknowledge { offsets });
+        None
+    })
+    .await;
+}
