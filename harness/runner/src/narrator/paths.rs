@@ -207,7 +207,9 @@ impl<'a> Timeline<'a> {
                 .any(|one| one.peer == inner.node);
             let is_peer =
                 inner.node == outer.caller || self.group(inner.node) == self.group(outer.node);
-            (is_at_once && (!is_peer || calls.len() == 1)).then_some(inner)
+            // A leader that calls one peer replicates to it.
+            let leads = self.role(outer.node, outer.sent_ns).is_some_and(|one| one.is_exclusive());
+            (is_at_once && (!is_peer || calls.len() == 1 && !leads)).then_some(inner)
         };
         std::iter::successors(self.answer(operation), passed_on).take(8).last()
     }
