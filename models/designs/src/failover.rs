@@ -2,9 +2,9 @@
 //!
 //! ```text
 //!   client ── write ──▶ db-1 (primary) ── Stream ──▶ db-2, db-3        on two of three disks: committed
-//!          ◀── ok ───        │         ◀─ Joined ──
+//!          ◀── ok ───        │         ◀─ history ─
 //!   monitor ── Lead 1 ──▶ db-1                                          the health check, no answer for a second
-//!           ── Fence 2 ─▶ db-2, db-3 ── Joined 2, their last entries ─▶ monitor
+//!           ── Fence 2 ─▶ db-2, db-3 ── their last entries ─▶ monitor
 //!           ── Lead 2 ──▶ db-2                                          the most advanced one
 //!                         db-1 ◀── Stream ── db-2                       rejoins, and discards what it alone had
 //! ```
@@ -28,71 +28,65 @@
 //! The monitor is a single point of failure for failovers, not for data: without it, the last primary continues. Reads
 //! cost as much as writes. Read replicas for sessions are a design of their own, `replicas`.
 
-use wrack_design_kit::declare::Declared;
-use wrack_design_kit::declare_rules;
-use wrack_history::catalogue::{DesignInfo, NamedDoc};
-use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_sim::{Cluster, Design, Flow, NodeId};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 
-use self::message::{Message, Peer};
+use wrack_design_kit::{MILLISECOND, Node, SECOND, calls, crash_recovery, design};
+use wrack_history::catalogue::NamedDoc;
+use wrack_sim::NodeId;
+
+use self::log::{Entry, Place};
 
 mod database;
 mod log;
-mod message;
-mod monitor;
-mod primary;
-mod state;
 
-/// The design of a primary whose replicas take over.
-pub struct Failover;
-
-const INFO: DesignInfo = DesignInfo {
-    name: "failover",
-    codes: &["P17"],
-    title: "Failover: replicas follow a primary, and one of them replaces it",
-    doc: "A primary writes all requests into its log and streams the log to its replicas. It answers \
-          a request once a majority of the databases has it on disk (semi-synchronous replication). \
-          A monitor checks the health of the primary. If there is no answer for the time `patience`, \
-          the monitor begins a new epoch, makes a majority join it, and promotes the most advanced of \
-          these databases. They refuse the former primary from then on. When it is back, it follows \
-          the new one, and discards the entries that only its own log has. At regular intervals a \
-          report reads all rows of one replica, which does nothing else meanwhile.\n\n\
-          The guarantees: clients see a single state machine (linearizability), no acknowledged \
-          command is lost, no command takes effect twice, and no update overwrites another. They hold \
-          through crashes and restarts of any node, pauses of any length, clocks that step or drift, \
-          and any network fault, also if the monitor is wrong about the primary. Disks must keep what \
-          they synced.",
-    roles: &["leader", "follower"],
-    failpoints: &NamedDoc::all([
-        ("database.synced", "the log is durable; no other node is notified"),
-        ("primary.committed", "a majority has the entries; no client has an answer"),
-    ]),
-    messages: &[NamedDoc::new("replication", "the log on its way to a replica")],
-    facts: &NamedDoc::all([
-        ("effect", "a command took effect"),
-        ("replicated", "a database has applied all entries up to a position"),
-    ]),
-    situations: &NamedDoc::all([
-        (
-            "a former primary discards what was never acknowledged",
-            "Its log has entries that the log of the new primary does not have.",
-        ),
-        ("a retried command is recognised", "It is in the log twice, and takes effect once."),
-        ("the primary is gone", "It has not answered the monitor for the time `patience`."),
-    ]),
-    functions: wrack_design_kit::FUNCTIONS,
-    guarantees: &["ASSERT", "DUP", "LIN", "LIVE", "LOST", "LUPD", "PHANTOM"],
-    tolerates: crate::crash_recovery!("replica-lag"),
-    sources: &[
-        "MySQL: Semisynchronous Replication; PostgreSQL: Log-Shipping Standby Servers, pg_rewind",
-        "Apache Kafka, KIP-101: leader epochs in place of high watermarks for truncation",
-        "Oki and Liskov: Viewstamped Replication, PODC 1988",
-        "GitHub: October 21 post-incident analysis, 2018; GitHub availability this week, 2012",
-    ],
-    ..Rules::INFO
-};
-
-declare_rules! {
+design! {
+    /// The design of a primary whose replicas take over.
+    pub struct Failover = DesignInfo {
+        name: "failover",
+        codes: &["P17"],
+        title: "Failover: replicas follow a primary, and one of them replaces it",
+        doc: "A primary writes all requests into its log and streams the log to its replicas. It answers \
+              a request once a majority of the databases has it on disk (semi-synchronous replication). \
+              A monitor checks the health of the primary. If there is no answer for the time `patience`, \
+              the monitor begins a new epoch, makes a majority join it, and promotes the most advanced of \
+              these databases. They refuse the former primary from then on. When it is back, it follows \
+              the new one, and discards the entries that only its own log has. At regular intervals a \
+              report reads all rows of one replica, which does nothing else meanwhile.\n\n\
+              The guarantees: clients see a single state machine (linearizability), no acknowledged \
+              command is lost, no command takes effect twice, and no update overwrites another. They hold \
+              through crashes and restarts of any node, pauses of any length, clocks that step or drift, \
+              and any network fault, also if the monitor is wrong about the primary. Disks must keep what \
+              they synced.",
+        roles: &["leader", "follower"],
+        failpoints: &NamedDoc::all([
+            ("database.synced", "the log is durable; no other node is notified"),
+            ("primary.committed", "a majority has the entries; no client has an answer"),
+        ]),
+        messages: &[NamedDoc::new("replication", "the log on its way to a replica")],
+        facts: &NamedDoc::all([
+            ("effect", "a command took effect"),
+            ("replicated", "a database has applied all entries up to a position"),
+        ]),
+        situations: &NamedDoc::all([
+            (
+                "a former primary discards what was never acknowledged",
+                "Its log has entries that the log of the new primary does not have.",
+            ),
+            ("a retried command is recognised", "It is in the log twice, and takes effect once."),
+            ("the primary is gone", "It has not answered the monitor for the time `patience`."),
+        ]),
+        functions: wrack_design_kit::FUNCTIONS,
+        guarantees: &["ASSERT", "DUP", "LIN", "LIVE", "LOST", "LUPD", "PHANTOM"],
+        tolerates: crash_recovery!("replica-lag"),
+        sources: &[
+            "MySQL: Semisynchronous Replication; PostgreSQL: Log-Shipping Standby Servers, pg_rewind",
+            "Apache Kafka, KIP-101: leader epochs in place of high watermarks for truncation",
+            "Oki and Liskov: Viewstamped Replication, PODC 1988",
+            "GitHub: October 21 post-incident analysis, 2018; GitHub availability this week, 2012",
+        ],
+        ..DesignInfo::BLANK
+    };
     variants {
         /// Reports run on the primary, because its data are always current. It is too busy to
         /// answer the health check and is replaced. The report starts again on the next primary,
@@ -122,40 +116,87 @@ declare_rules! {
         /// time that a report takes, every five seconds; 0s for no reports
         report: u64 = duration(2 * SECOND).drawn_from(0, 2 * SECOND as i64),
     }
-    nodes { "db" * databases, "monitor" }
+    nodes { DATABASES = "db" * databases => database::run, MONITOR = "monitor" => monitor }
+    clients = DATABASES;
+    kinds { "replication" = [Stream] }
 }
 
-impl Rules {
-    fn database_ids(&self) -> impl Iterator<Item = NodeId> + use<> {
-        (0..self.databases as u16).map(NodeId)
-    }
+calls! {
+    /// Joins this epoch, to accept nothing from earlier ones. Returns the end of the durable log.
+    Fence { epoch: u64 } -> Option<Place>;
+    /// The log of the primary after a position; the entries up to `committed` are on enough disks. Returns the history of
+    /// the durable log.
+    Stream { epoch: u64, after: usize, entries: Vec<Entry>, committed: usize } -> Vec<Place>;
+    /// Makes a database the primary of its epoch. Repeated as the health check.
+    Lead { epoch: u64 } -> ();
+    /// Reads all rows, once for each epoch and due time: a failover closes the connection, so the report starts again.
+    Report { epoch: u64, due_ns: u64 } -> ();
 }
 
-impl Design for Failover {
-    type Peer = Peer;
-    type Node = Flow<Message>;
-    const INFO: &'static DesignInfo = &INFO;
+/// The cell with the last epoch of the monitor.
+const EPOCH: &str = "epoch";
+/// How long the monitor waits for a majority, and for any other answer.
+const FENCE_NS: u64 = 500 * MILLISECOND;
+const ANSWER_NS: u64 = 200 * MILLISECOND;
+/// The time between two checks of the primary, and between two reports.
+const CHECK_NS: u64 = 100 * MILLISECOND;
+const REPORTS_NS: u64 = 5 * SECOND;
 
-    fn boot(cluster: &Cluster, id: NodeId) -> Flow<Message> {
-        let rules = Rules::of(cluster);
-        match id.index() < rules.databases {
-            true => Flow::new(move |cx| database::database(cx, rules)),
-            false => Flow::new(move |cx| monitor::monitor(cx, rules)),
+async fn monitor(node: &Node, rules: Rules) {
+    let last: u64 = node.cell(EPOCH).expect("the disk of the monitor is sound").unwrap_or(0);
+    let mut report_due_ns = node.now() + REPORTS_NS;
+    for epoch in last + 1.. {
+        node.put(EPOCH, &epoch);
+        if node.sync().await.is_ok()
+            && let Some(primary) = fence(node, epoch, rules).await
+        {
+            watch(node, rules, Term { primary, epoch }, &mut report_due_ns).await;
+            node.sometimes("the primary is gone");
         }
     }
+}
 
-    fn kind(message: &Peer) -> &'static str {
-        match message {
-            Peer::Stream { .. } => "replication",
-            _ => "",
+/// Makes a majority join an epoch, and returns the most advanced of them. It has every acknowledged write.
+async fn fence(node: &Node, epoch: u64, rules: Rules) -> Option<NodeId> {
+    let ends = RefCell::new(BTreeMap::new());
+    let is_minority = || ends.borrow().len() <= rules.databases / 2;
+    let fencing = node.share(node.all(DATABASES), rules.databases, async |database| {
+        let end = node.call_within(FENCE_NS, database, Fence { epoch }).await?;
+        ends.borrow_mut().insert(database, end)
+    });
+    node.during(is_minority, fencing).await;
+    (!is_minority()).then_some(())?;
+    ends.take().into_iter().max_by_key(|(_, end)| *end).map(|(database, _)| database)
+}
+
+struct Term {
+    primary: NodeId,
+    epoch: u64,
+}
+
+/// Returns once the primary has not answered for the time `patience`. Meanwhile it requests the reports.
+async fn watch(node: &Node, rules: Rules, Term { primary, epoch }: Term, report_due_ns: &mut u64) {
+    let reader = match rules.variant {
+        Variant::AnalyticsOnPrimary => primary,
+        _ => NodeId((primary.0 + 1) % rules.databases as u16),
+    };
+    let mut answered_ns = node.now();
+    while node.now() < answered_ns + rules.patience {
+        if node.call_within(ANSWER_NS, primary, Lead { epoch }).await.is_some() {
+            answered_ns = node.now();
         }
-    }
-
-    /// Clients talk to the databases only.
-    fn entries(cluster: &Cluster) -> Vec<NodeId> {
-        Rules::of(cluster).database_ids().collect()
+        let report = Report { epoch, due_ns: *report_due_ns };
+        if rules.report > 0
+            && node.now() >= report.due_ns
+            && node.call_within(ANSWER_NS, reader, report).await.is_some()
+        {
+            *report_due_ns = node.now() + REPORTS_NS;
+        }
+        node.sleep(CHECK_NS).await;
     }
 }
 
-#[cfg(test)]
-mod tests;
+#[test]
+fn each_command_takes_effect_once_after_crashes_at_any_failpoint() {
+    crate::test_run::check_failpoints::<Failover>("add", 300, |_, _| {});
+}

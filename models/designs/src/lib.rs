@@ -4,7 +4,6 @@
 //! not depend on faults or checkers.
 
 pub mod access;
-mod ask;
 pub mod audit;
 mod authority;
 pub mod backup;

@@ -1,8 +1,5 @@
 //! A database: primary or replica, as the monitor decides.
 //!
-//! ```text
-//! gather messages ─▶ append ─▶ one sync for all ─▶ answer nodes ─▶ commit, answer clients ─▶ stream to the replicas
-//! ```
 //! - *Durable before visible.* What a node reports to others is on its disk.
 //! - *Committed before answered.* The primary answers a request once a majority has it on disk. Reads are entries of
 //!   the log, too, so a primary that was replaced cannot answer them from its old state.
@@ -10,238 +7,219 @@
 //!   acknowledged. It commits them all together with the first entry of its own epoch.
 //! - *A former primary rejoins as replica.* It discards the entries that its log does not share with the new primary.
 
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use wrack_design_kit::is_read;
-use wrack_history::{Fact, SmolStr};
-use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
+use wrack_design_kit::{
+    Applied, GroupCommit, Lock, MILLISECOND, Machine, Node, Recall, SECOND, is_read, join,
+};
+use wrack_history::Fact;
+use wrack_sim::{NodeId, Reply, Request};
 
-use super::log::{Entry, history};
-use super::message::{Message, Peer};
-use super::primary::{Primary, STREAM_NS};
-use super::state::State;
-use super::{Rules, Variant};
-use crate::recover;
+use super::log::{Change, Log, Place, common, history, matching};
+use super::{DATABASES, Fence, Lead, Report, Rules, Stream, Variant};
 
-/// The cell that holds the newest epoch that the node has joined.
-const EPOCH: &str = "epoch";
+/// The interval at which a primary sends to a replica without news or without an answer.
+const STREAM_NS: u64 = 50 * MILLISECOND;
+const STREAM_ENTRIES_MAX: usize = 1_000;
+/// After this time without replicas, the variant `falls_back_to_async` continues alone.
+const ALONE_NS: u64 = SECOND;
 
-struct Database {
-    cx: FlowContext<Message>,
+struct Database<'a> {
+    node: &'a Node,
     rules: Rules,
-    epoch: u64,
-    /// The primary of this epoch, if it is known.
-    primary: Option<NodeId>,
-    /// Present while this node is the primary.
-    leading: Option<Primary>,
-    log: Vec<Entry>,
-    /// The epoch and the number of entries that survive a crash.
-    durable: (u64, usize),
-    /// How many entries are on enough disks, as far as the node knows.
-    committed: usize,
-    state: State,
-    /// The epoch of the last report, and when it was due.
-    reported: (u64, u64),
+    log: GroupCommit<'a, Log>,
+    epoch: Cell<u64>,
+    /// The result of the committed entries, and their number.
+    machine: RefCell<Machine>,
+    committed: Cell<usize>,
+    /// The primary of the epoch, if it is known.
+    leader: Cell<Option<NodeId>>,
+    /// A report holds it, and all other work waits.
+    busy: Lock,
 }
 
-/// A database as a flow.
-pub async fn database(cx: FlowContext<Message>, rules: Rules) {
-    let epoch = cx.cell(EPOCH).expect("the disk is sound").unwrap_or(0);
-    let log: Vec<Entry> = recover(&cx);
-    let mut database = Database {
-        cx,
-        rules,
-        epoch,
-        primary: None,
-        leading: None,
-        durable: (epoch, log.len()),
-        log,
-        committed: 0,
-        state: State::default(),
-        reported: (0, 0),
-    };
-    loop {
-        database.serve().await;
-    }
+/// What a primary knows since its promotion.
+struct Primary {
+    /// The number of entries on the disk of each replica.
+    copies: RefCell<BTreeMap<NodeId, usize>>,
+    heard_ns: Cell<u64>,
 }
 
-impl Database {
-    /// Handles all messages that have arrived.
-    async fn serve(&mut self) {
-        let batch = self.cx.within(STREAM_NS, self.cx.recv_all()).await.unwrap_or_default();
-        let mut answers = Vec::new();
-        for (from, message) in batch {
-            match message {
-                Wire::Request(request) => self.accept(request),
-                Wire::Peer(peer) => {
-                    let answer = self.receive(from, peer).await;
-                    answers.extend(answer.map(|answer| (from, answer)));
-                }
-                Wire::Response(_) => {}
+pub(super) async fn run(node: &Node, rules: Rules) {
+    let log = GroupCommit::recover(node, Log::default());
+    let (epoch, reported) = (Cell::new(log.get().epoch), Cell::new((0, 0)));
+    let (machine, committed, leader, busy) = Default::default();
+    let this = Database { node, rules, log, epoch, machine, committed, leader, busy };
+    join!(
+        node.on(async |Fence { epoch }, _| {
+            this.join(epoch).await?;
+            Some(history(&this.log.get().entries).first().copied())
+        }),
+        node.on(async |Lead { epoch }, _| this.promote(epoch).await),
+        node.on(async |stream, primary| this.follow(stream, primary).await),
+        node.serve(async |request| this.serve(request).await),
+        node.every(0, async || {
+            node.until(|| this.is_primary()).await;
+            node.during(|| this.is_primary(), this.lead()).await
+        }),
+        node.on(async |Report { epoch, due_ns }, _| {
+            let _busy = this.busy.take(node).await;
+            if (epoch, due_ns) > reported.get() {
+                node.sleep(rules.report).await;
+                reported.set((epoch, due_ns));
             }
-        }
-        if !self.cx.is_durable() && self.cx.sync().await.is_err() {
-            return self.revert();
-        }
-        self.durable = (self.epoch, self.log.len());
-        self.cx.failpoint("database.synced");
-        for (to, answer) in answers {
-            self.cx.send(to, Wire::Peer(answer));
-        }
-        self.commit();
-        self.apply();
-        self.stream();
+            Some(())
+        }),
+    );
+}
+
+impl Database<'_> {
+    fn is_primary(&self) -> bool {
+        self.leader.get() == Some(self.node.id())
     }
 
-    fn accept(&mut self, request: Arc<Request>) {
+    /// `None` if the disk fails, or if the database is in a later epoch afterwards. Either ends its time as primary.
+    async fn write(&self, epoch: u64, change: Change) -> Option<()> {
+        let written = self.log.write((epoch, change)).await;
+        let current = self.log.get().epoch;
+        if self.epoch.replace(current) < current {
+            self.node.role("follower", current);
+            self.leader.take();
+        }
+        if written.is_none() {
+            self.leader.take();
+            return None;
+        }
+        self.node.failpoint("database.synced");
+        (current == epoch).then_some(())
+    }
+
+    /// `None` unless the database is in this epoch afterwards.
+    async fn join(&self, epoch: u64) -> Option<()> {
+        self.busy.take(self.node).await;
+        if epoch > self.epoch.get() {
+            self.write(epoch, Change::Join).await?;
+        }
+        (epoch == self.epoch.get()).then_some(())
+    }
+
+    async fn promote(&self, epoch: u64) -> Option<()> {
+        self.join(epoch).await?;
+        if self.is_primary() {
+            // The health check includes the disk.
+            return self.write(epoch, Change::Join).await;
+        }
+        self.leader.set(Some(self.node.id()));
+        self.node.role("leader", epoch);
+        self.write(epoch, Change::Append(None)).await
+    }
+
+    async fn serve(&self, request: Arc<Request>) -> Option<Reply> {
+        self.busy.take(self.node).await;
         if self.rules.variant == Variant::ReplicaAsAuthority && is_read(&request.function) {
-            return self.cx.respond(&request, self.read_from_replica(&request));
+            let any = self.node.random(|stream| stream.below(self.rules.databases as u64));
+            return Some(match self.is_primary() {
+                true => Reply::Redirect(Some(NodeId(any as u16))),
+                false => Reply::Ok(self.machine.borrow().table.read(&request.key)),
+            });
         }
-        let place = self.log.len() + 1;
-        match &mut self.leading {
-            Some(primary) => {
-                primary.waiting.insert(place, Arc::clone(&request));
-                self.append(Entry { epoch: self.epoch, request: Some(request) });
+        if !self.is_primary() {
+            return Some(Reply::Redirect(self.leader.get()));
+        }
+        self.write(self.epoch.get(), Change::Append(Some(request))).await;
+        None
+    }
+
+    async fn follow(&self, stream: Stream, primary: NodeId) -> Option<Vec<Place>> {
+        let Stream { epoch, after, mut entries, committed } = stream;
+        self.join(epoch).await?;
+        self.leader.set(Some(primary));
+        let known = matching(self.log.get().entries.get(after..).unwrap_or_default(), &entries);
+        let (first, end) = (after + known, after + entries.len());
+        if first < end {
+            if first < self.log.get().entries.len() {
+                self.node.sometimes("a former primary discards what was never acknowledged");
             }
-            None => self.cx.respond(&request, Reply::Redirect(self.primary)),
-        }
-    }
-
-    /// The variant `replica_as_authority`: the primary sends reads to a replica, which answers from its own copy.
-    fn read_from_replica(&self, request: &Request) -> Reply {
-        let any = self.cx.random(|stream| stream.below(self.rules.databases as u64));
-        match self.leading {
-            Some(_) => Reply::Redirect(Some(NodeId(any as u16))),
-            None => Reply::Ok(self.state.table.read(&request.key)),
-        }
-    }
-
-    /// Handles a message, and returns the answer, which is sent once everything is on disk.
-    async fn receive(&mut self, from: NodeId, peer: Peer) -> Option<Peer> {
-        match peer {
-            Peer::Fence { epoch } if epoch >= self.epoch => self.join(epoch),
-            Peer::Stream { epoch, after, entries, committed } if epoch >= self.epoch => {
-                self.join(epoch);
-                self.primary = Some(from);
-                let end = after + entries.len();
-                self.follow(after, entries);
-                self.committed = self.committed.max(committed.min(end));
+            // Only a broken variant discards committed entries.
+            if first < self.committed.get() {
+                self.machine.take();
+                self.committed.take();
             }
-            Peer::Joined { epoch, history } if epoch == self.epoch => {
-                let primary = self.leading.as_mut()?;
-                primary.heard(from, (&self.log, &history), self.cx.now());
-                return None;
+            self.write(epoch, Change::Follow(first, entries.split_off(known))).await?;
+        }
+        self.apply(committed.min(end), usize::MAX);
+        Some(history(&self.log.get().entries))
+    }
+
+    /// Streams to all replicas, and commits, for ever.
+    async fn lead(&self) {
+        let (node, inherited) = (self.node, self.log.get().entries.len());
+        let primary = Primary { copies: RefCell::default(), heard_ns: node.now().into() };
+        let replicas = node.all(DATABASES).into_iter().filter(|id| *id != node.id());
+        let is_due = || self.log.get().commits(self.committed.get()..self.copied(&primary));
+        let commit = async {
+            loop {
+                node.until(is_due).await;
+                node.failpoint("primary.committed");
+                self.apply(self.copied(&primary), inherited);
             }
-            Peer::Lead { epoch, check } if epoch == self.epoch => {
-                self.lead();
-                return Some(Peer::Done { check });
+        };
+        join!(
+            commit,
+            node.share(replicas, self.rules.databases, async |id| self.stream(id, &primary).await)
+        );
+    }
+
+    /// Sends a replica what it lacks, for ever. It gets no entries until it has returned its history.
+    async fn stream(&self, replica: NodeId, primary: &Primary) {
+        let (node, epoch) = (self.node, self.epoch.get());
+        let (mut after, mut limit) = (0, 0);
+        loop {
+            self.busy.take(node).await;
+            let entries = self.log.get().entries.iter().skip(after).take(limit).cloned().collect();
+            let committed = self.committed.get();
+            let stream = Stream { epoch, after, entries, committed };
+            let history = node.insist_every(STREAM_NS, replica, stream).await;
+            (after, limit) = (common(&self.log.get().entries, &history), STREAM_ENTRIES_MAX);
+            primary.copies.borrow_mut().insert(replica, after);
+            primary.heard_ns.set(node.now());
+            let has_news =
+                || self.log.get().entries.len() > after || self.committed.get() > committed;
+            node.within(STREAM_NS, node.until(has_news)).await;
+        }
+    }
+
+    /// How many entries are on enough disks.
+    fn copied(&self, primary: &Primary) -> usize {
+        let is_alone = primary.heard_ns.get() + ALONE_NS < self.node.now();
+        let mut copies = Vec::from_iter(primary.copies.borrow().values().copied());
+        copies.sort_unstable();
+        match self.rules.variant {
+            Variant::AsyncFailover => self.log.get().entries.len(),
+            Variant::FallsBackToAsync if is_alone => self.log.get().entries.len(),
+            _ => copies.into_iter().nth_back(self.rules.databases / 2 - 1).unwrap_or(0),
+        }
+    }
+
+    /// Applies the entries up to a position, and answers the clients of those after `answered`.
+    fn apply(&self, committed: usize, answered: usize) {
+        let (log, mut machine) = (self.log.get(), self.machine.borrow_mut());
+        let Some(new @ [_, ..]) = log.entries.get(self.committed.get()..committed) else { return };
+        for (position, entry) in (self.committed.replace(committed) + 1..).zip(new) {
+            let Some(request) = &entry.request else { continue };
+            if let Recall::Answered(_) = machine.sessions.recall(request.idempotency) {
+                self.node.sometimes("a retried command is recognised");
             }
-            Peer::Report { epoch, due_ns, check } => {
-                if (epoch, due_ns) > self.reported {
-                    self.cx.sleep(self.rules.report).await;
-                    self.reported = (epoch, due_ns);
-                }
-                return Some(Peer::Done { check });
+            let Some(Applied { reply, change }) = machine.execute(request) else { continue };
+            if let Some(change) = change {
+                self.node.effect(request.tag, &request.key, &change, position as u64);
             }
-            _ => return None,
-        }
-        Some(Peer::Joined { epoch: self.epoch, history: history(&self.log) })
-    }
-
-    /// Leaves the earlier epoch. From now on the node accepts nothing from its primary.
-    fn join(&mut self, epoch: u64) {
-        if epoch > self.epoch {
-            self.cx.put(EPOCH, &epoch);
-            (self.epoch, self.primary, self.leading) = (epoch, None, None);
-            self.note_role("follower");
-        }
-    }
-
-    fn lead(&mut self) {
-        if self.leading.is_none() {
-            self.primary = Some(self.cx.id());
-            self.leading = Some(Primary::new(self.cx.now()));
-            self.note_role("leader");
-            self.append(Entry { epoch: self.epoch, request: None });
-        }
-    }
-
-    fn note_role(&self, role: &'static str) {
-        self.cx.note(Fact::Role { role: SmolStr::new_static(role), epoch: self.epoch });
-    }
-
-    fn append(&mut self, entry: Entry) {
-        self.cx.append(&entry);
-        self.log.push(entry);
-    }
-
-    /// Makes the log equal to that of the primary, up to the last of these entries.
-    fn follow(&mut self, after: usize, entries: Vec<Entry>) {
-        for (index, entry) in (after..).zip(entries) {
-            if self.log.get(index).is_some_and(|own| own.epoch != entry.epoch) {
-                self.cx.sometimes("a former primary discards what was never acknowledged");
-                self.cx.truncate(index);
-                self.shorten(index);
-            }
-            if self.log.len() == index {
-                self.append(entry);
-            }
-        }
-    }
-
-    /// Discards the entries after the first `length`. In the reference none of them is committed.
-    fn shorten(&mut self, length: usize) {
-        self.log.truncate(length);
-        self.durable.1 = self.durable.1.min(length);
-        self.committed = self.committed.min(length);
-        if length < self.state.applied {
-            self.state = State::default();
-        }
-    }
-
-    /// Handles a disk error: the disk has dropped what was not durable, and so does the node.
-    fn revert(&mut self) {
-        let (epoch, length) = self.durable;
-        self.shorten(length);
-        (self.epoch, self.primary, self.leading) = (epoch, None, None);
-    }
-
-    /// As primary, commits what is on enough disks, if the last of it is an entry of this epoch.
-    fn commit(&mut self) {
-        let Some(primary) = &self.leading else { return };
-        let copied = primary.copied(&self.log, &self.rules, self.cx.now());
-        if copied > self.committed && self.log[copied - 1].epoch == self.epoch {
-            self.committed = copied;
-            self.cx.failpoint("primary.committed");
-        }
-    }
-
-    /// Applies the committed entries. A primary answers their clients.
-    fn apply(&mut self) {
-        if self.state.applied == self.committed {
-            return;
-        }
-        for entry in &self.log[self.state.applied..self.committed] {
-            let reply = self.state.apply(entry.request.as_deref(), &self.cx);
-            let primary = self.leading.as_mut();
-            let client = primary.and_then(|primary| primary.waiting.remove(&self.state.applied));
-            if let (Some(request), Some(reply)) = (client, reply) {
-                self.cx.respond(&request, reply);
+            if position > answered {
+                self.node.respond(request, reply);
             }
         }
-        self.cx.note(Fact::Replicated { position: self.committed as u64 });
-    }
-
-    /// As primary, sends each replica what it lacks.
-    fn stream(&mut self) {
-        let Some(primary) = &mut self.leading else { return };
-        let (log, committed) = (&self.log, self.committed);
-        if !primary.is_due((log.len(), committed), self.cx.now()) {
-            return;
-        }
-        for replica in self.rules.database_ids().filter(|replica| *replica != self.cx.id()) {
-            let news = primary.stream(replica, self.epoch, (log, committed));
-            self.cx.send(replica, Wire::Peer(news));
-        }
+        self.node.note(Fact::Replicated { position: committed as u64 });
     }
 }

@@ -9,9 +9,11 @@
 //! position are equal up to there. PostgreSQL compares the history of its timelines in this way, and Kafka the epochs
 //! of its leaders.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use wrack_design_kit::{Node, State};
 use wrack_sim::Request;
 
 /// An entry of the log: a client's request, or none at the start of an epoch.
@@ -28,6 +30,59 @@ pub struct Place {
     pub epoch: u64,
     /// Position of its last entry, from 1.
     pub position: usize,
+}
+
+/// What a database has on its disk.
+#[derive(Default)]
+pub struct Log {
+    /// The newest epoch that it has joined.
+    pub epoch: u64,
+    pub entries: Vec<Entry>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub enum Change {
+    Join,
+    Append(Option<Arc<Request>>),
+    /// Makes the log equal to that of the primary, from this index to the last of these entries.
+    Follow(usize, Vec<Entry>),
+}
+
+impl Log {
+    /// Whether a primary may commit the entries with these indexes: the last one is of its own epoch.
+    pub fn commits(&self, indexes: Range<usize>) -> bool {
+        self.entries
+            .get(indexes)
+            .and_then(<[Entry]>::last)
+            .is_some_and(|last| last.epoch == self.epoch)
+    }
+}
+
+impl State for Log {
+    /// A change, and the epoch in which it is made.
+    type Record = (u64, Change);
+    type Outcome = ();
+
+    fn apply(&mut self, (epoch, change): Self::Record, _: &Node) {
+        match change {
+            Change::Join => self.epoch = self.epoch.max(epoch),
+            // The database has joined a later epoch meanwhile.
+            _ if epoch < self.epoch => {}
+            Change::Append(request) => self.entries.push(Entry { epoch, request }),
+            Change::Follow(first, entries) => {
+                let Some(own) = self.entries.get(first..) else { return };
+                let known = matching(own, &entries);
+                if known < entries.len() {
+                    self.entries.splice(first + known.., entries.into_iter().skip(known));
+                }
+            }
+        }
+    }
+}
+
+/// How many entries are equal at the start of two parts of logs that begin at the same position.
+pub fn matching(own: &[Entry], other: &[Entry]) -> usize {
+    own.iter().zip(other).take_while(|(own, other)| own.epoch == other.epoch).count()
 }
 
 /// The end of each epoch in the log, the newest first.
@@ -53,10 +108,16 @@ pub fn common(log: &[Entry], history: &[Place]) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use super::{Entry, common, history};
+    use super::{Entry, Log, common, history};
 
     fn log(epochs: &[u64]) -> Vec<Entry> {
         epochs.iter().map(|epoch| Entry { epoch: *epoch, request: None }).collect()
+    }
+
+    #[test]
+    fn a_new_primary_commits_earlier_entries_with_one_of_its_own_epoch() {
+        let log = Log { epoch: 2, entries: log(&[1, 1, 2]) };
+        assert_eq!([log.commits(0..2), log.commits(0..3)], [false, true]);
     }
 
     #[test]
