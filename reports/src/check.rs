@@ -28,7 +28,7 @@ pub fn text(check: &Check, explain: bool) -> String {
         let under = first.and_then(|anomaly| under::sentence(run, anomaly));
         lines.extend(under.map(|under| format!("  {under}")));
     }
-    lines.extend(section("anomalies", anomalies(run)));
+    lines.extend(section("other anomalies", anomalies(run)));
     if explain {
         let found = summary::anomalies(run)
             .into_iter()

@@ -13,9 +13,13 @@ use wrack_history::gate::{Case, Class, Finding, Gate, Level};
 
 use crate::text;
 
-/// `new LIN`. Unknown results and nondeterminism have no name of their own, so they show the class alone.
+/// `new linearizable (LIN)`. Unknown results and nondeterminism have no name of their own, so they show the class alone.
 fn heading(finding: &Finding) -> String {
-    let (class, name) = (finding.class.word(), text::code_and_name(&finding.name));
+    let name = match finding.name.strip_prefix("missed ") {
+        Some(code) => format!("missed {}", text::code_and_name(code)),
+        None => text::code_and_name(&finding.name),
+    };
+    let class = finding.class.word();
     match finding.class {
         Class::Unknown | Class::Nondeterminism => class.into(),
         _ if finding.name == "baseline" => name,
@@ -41,9 +45,9 @@ fn sentence(finding: &Finding) -> String {
     format!("{words} {}", rows.collect::<Vec<_>>().join("; ")).trim_end().into()
 }
 
-/// `raft/leader-isolated reference`; `gate` for findings about the whole gate.
+/// `raft/leader-isolated stale_local_read`; `gate` for findings about the whole gate.
 fn place(case: Option<&Case>) -> String {
-    case.map_or_else(|| "gate".into(), |case| format!("{} {}", case.scenario, case.variant))
+    case.map_or_else(|| "gate".into(), |case| text::case(&case.scenario, &case.variant))
 }
 
 /// The findings that CI systems track as open problems, the most severe first. Each has an identity that is
@@ -53,7 +57,8 @@ fn open(gate: &Gate) -> Vec<(Option<&Case>, &Finding, String)> {
     let mut known = BTreeMap::<String, u64>::new();
     let open = gate.all().into_iter().filter(|(_, finding)| finding.level > Level::Note);
     open.map(|(case, finding)| {
-        let identity = format!("{}: {}", place(case), finding.name);
+        let group = case.map(|case| format!("{} {}", case.scenario, case.variant));
+        let identity = format!("{}: {}", group.as_deref().unwrap_or("gate"), finding.name);
         let count = known.entry(identity.clone()).or_default();
         *count += 1;
         (case, finding, format!("{identity} {count}"))

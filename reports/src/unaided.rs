@@ -31,9 +31,9 @@ pub struct Unaided {
 }
 
 const PREFACE: &str = "\
-# What the general search finds
+# What the search without a scenario finds
 
-For each broken variant: in how many searches the general search of its design finds any anomaly, and the median of
+For each broken variant: in how many searches the search of its design finds any anomaly, and the median of
 the runs and of the processor time that a search needs on one core. No scenario helps it. Variants whose anomaly only a
 scenario requires to be absent are not searched. In Wrack's repository, this command writes the page:
 `wrack scoreboard --unaided --searches 10 --time-limit 60s --format markdown`.

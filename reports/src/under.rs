@@ -26,16 +26,16 @@ fn is_under(run: &Run, anomaly: &Anomaly, fault: &ResolvedFault) -> bool {
     spans.any(|(begin, end)| begin <= to && from <= end)
 }
 
-/// The active faults of an anomaly as a clause: `under F1 partition, 1.000 s to 2.000 s`.
+/// The active faults of an anomaly as a clause: `during F1 partition, 1.000 s to 2.000 s`.
 pub(crate) fn sentence(run: &Run, anomaly: &Anomaly) -> Option<String> {
     let faults = run.faults.iter().enumerate().filter(|(_, one)| is_under(run, anomaly, one));
     let faults: Vec<String> = faults.map(|(place, fault)| named(place, fault)).collect();
-    (!faults.is_empty()).then(|| format!("under {}", text::list(&faults)))
+    (!faults.is_empty()).then(|| format!("during {}", text::list(&faults)))
 }
 
 /// `F1 partition (n3 from the others), 5.000 s to 12.000 s`.
 fn named(place: usize, fault: &ResolvedFault) -> String {
-    let detail = match fault.detail.as_str() {
+    let detail = match wrack_plain_text::fault::detail(fault).as_str() {
         "" => String::new(),
         detail => format!(" ({})", text::clip(detail, 120)),
     };

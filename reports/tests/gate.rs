@@ -244,7 +244,7 @@ fn code_quality_matches_the_format_of_gitlab() {
 fn terminal_text_begins_with_the_most_severe_finding_and_ends_with_a_summary() {
     let text = wrack_reports::gate_human(&everything());
     let first = text.lines().next().unwrap();
-    assert!(first.starts_with("FAILURE: raft/a reference: new linearizable (LIN): n1"), "{first}");
+    assert!(first.starts_with("FAILURE: raft/a: new linearizable (LIN): n1"), "{first}");
     assert!(text.ends_with("failure: 1 of 3 groups passed; 60 runs\n"), "{text}");
     assert!(!text.contains('\u{1b}'));
 }

@@ -529,12 +529,13 @@ fn ids_are_unique_and_tags_are_closed() {
 #[test]
 fn an_anomaly_is_drawn_with_its_operations_and_faults() {
     let page = html(&sample::invalid(500));
-    for label in ["write 4 → ok", "write 5 → ok", "write 6 → info", "write 9 → fail", "read → 4"]
+    for label in
+        ["write(4) → ok", "write(5) → ok", "write(6) → info", "write(9) → fail", "read → 4"]
     {
         assert!(page.contains(&format!(">{label}</text>")), "{label}");
         assert!(page.contains(&format!("<code>{label}</code>")), "{label}");
     }
-    assert!(page.contains("process 6: write 6 → info, invoked 11.990 s, never completed"));
+    assert!(page.contains("process 6: write(6) → info, invoked 11.990 s, never completed"));
     assert!(page.contains("<title>F1 partition: n1 from the others</title>"));
     let mut run = sample::invalid(500);
     run.nodes[8] = "final-reader-12".into();
@@ -701,7 +702,7 @@ fn a_valid_run_without_the_expected_anomaly_is_explained() {
         html(&run).contains("is expected to violate linearizable, but this seed did not show it")
     );
     assert!(human(&run, &Links::default()).contains(
-        "stale_local_read is expected to break linearizable, but this seed did not show it"
+        "stale_local_read is expected to violate linearizable, but this seed did not show it"
     ));
 }
 

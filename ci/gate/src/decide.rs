@@ -147,10 +147,7 @@ fn doubts(policy: &Policy, group: &Observed) -> Vec<Finding> {
         texts.push(format!("{twice} seeds ran twice: that is too few to check determinism"));
     }
     if group.share == Level::Unknown {
-        let expected = &group.expected;
-        texts.push(format!(
-            "{seeds} seeds are too few to expect {expected}, which none of them showed"
-        ));
+        texts.push(format!("{seeds} seeds are too few to expect the anomaly, and none showed it"));
     }
     let unknown = |text: String| plain(Level::Unknown, Class::Unknown, "unknown", &text);
     let runs = group.unknown.as_ref();
@@ -203,8 +200,8 @@ fn problems(known: &Known<'_>, group: &Observed, baseline: Option<&BaselineGroup
         };
         let missed = Seen {
             text: format!(
-                "{} is expected, but only {} of {} seeds showed it",
-                group.expected, group.found, group.seeds
+                "the anomaly is expected, but only {} of {} seeds showed it",
+                group.found, group.seeds
             ),
             ..Seen::default()
         };
@@ -228,7 +225,7 @@ fn consequence(group: &Observed, name: &str) -> String {
     let is_anomaly = matches!(Problem::named(name), Problem::Anomaly(_));
     match is_anomaly && *found > 0 && expected != "valid" {
         true => format!(
-            " (if it follows from {expected}, name it in `follows` of [variants.{variant}])"
+            " (if it follows from the expected one, name it in `follows` of [variants.{variant}])"
         ),
         false => String::new(),
     }

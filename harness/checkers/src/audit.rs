@@ -20,7 +20,7 @@ use wrack_history::{Anomaly, FactRecord, Judgement, Settings};
 
 use crate::profile::{End, Needs, Profile};
 use crate::tally::KeepFirst;
-use crate::words::{noun, of};
+use crate::words::keyed;
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -117,7 +117,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             }
         };
         judgement.keep_first(Anomaly {
-            explanation: format!("{}{} {wrong}", noun(operation), of(operation)),
+            explanation: format!("{} {wrong}", keyed(operation)),
             operations: vec![operation.id],
             key: Some(operation.key.clone()),
             at_ns: Some(at_ns),
@@ -157,12 +157,12 @@ mod tests {
         let rejected = |reports, why: &str| case(reports).rejects(why);
         rejected(
             vec![],
-            "write 7 by process 1 of k took effect, but the audit trail has no entry for it",
+            "write(7) on k by process 1 took effect, but the audit trail has no entry for it",
         );
-        rejected(vec![audited(0, 1), audited(0, 2)], "write 7 by process 1 of k has 2 entries");
+        rejected(vec![audited(0, 1), audited(0, 2)], "write(7) on k by process 1 has 2 entries");
         rejected(
             vec![audited(0, 1), audited(1, 2)],
-            "write 8 by process 2 of k has an entry, but never took effect",
+            "write(8) on k by process 2 has an entry, but never took effect",
         );
     }
 
@@ -171,7 +171,7 @@ mod tests {
         let purged = |ms| case(vec![audited(0, 1), (ms, Reported::Purged(1))]);
         purged(3_600_050).accepts();
         let why =
-            "write 7 by process 1 of k got its entry at 0.050 s, which was deleted at 2.000 s";
+            "write(7) on k by process 1 got its entry at 0.050 s, which was deleted at 2.000 s";
         purged(2_000).rejects(why);
     }
 }

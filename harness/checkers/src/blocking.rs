@@ -155,8 +155,8 @@ mod tests {
 
     #[test]
     fn a_part_in_doubt_after_the_bound_is_an_anomaly() {
-        let promised = "n2 prepared its part of transfer [1, 2, 3] by process 1 at 0.001 s and was \
-                        in doubt until";
+        let promised = "n2 prepared its part of transfer(3 from 1 to 2) by process 1 at 0.001 s \
+            and was in doubt until";
         let healed = "although the faults were healed at 0.100 s";
         case("1 n1 prepared 0\n50 n1 booted\n51 n1 prepared 0", 300).rejects(&format!(
             "{promised} 0.300 s, {healed}: it was still in doubt when the run ended"

@@ -23,12 +23,12 @@
 use std::collections::BTreeSet;
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, ParameterKind};
-use wrack_history::{Judgement, Operation, Settings};
+use wrack_history::{Judgement, Settings};
 
 use crate::anomaly::anomaly_of;
 use crate::profile::{End, Profile};
 use crate::tally::{KeepFirst, Tally};
-use crate::words::{done_at, list};
+use crate::words::{done_at, list, within};
 use crate::{Evidence, Guarantee, Judge};
 use expected::Expected;
 
@@ -102,7 +102,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             let (process, at) = (read.process, done_at(read));
             judgement.keep_first(anomaly_of(
                 read,
-                format!("process {process} read {}{why} at {at}", of(read)),
+                format!("process {process} read {why}{} at {at}", within(read)),
             ));
         }
         totals.extend(expected.total);
@@ -115,10 +115,6 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     judgement.observed = Some(format!("{wrong} wrong reads"));
     tally.tell(&mut judgement);
     judgement
-}
-
-fn of(read: &Operation) -> String {
-    if read.key.is_empty() { String::new() } else { format!("of {} ", read.key) }
 }
 
 #[cfg(test)]

@@ -25,6 +25,7 @@ use wrack_sequential::may_change;
 
 use crate::anomaly::named_key;
 use crate::final_reads::{changes_over, settled_reads};
+use crate::phrase::place;
 use crate::profile::{End, Profile};
 use crate::tally::{KeepFirst, Sizes, Tally};
 use crate::words::{done_at, of, short};
@@ -165,7 +166,7 @@ fn anomaly(one: &Operation, other: &Operation) -> Anomaly {
         explanation: format!(
             "after all changes{} had completed, process {} read {} at {}, and process {} read {} \
              at {}",
-            of(one),
+            place("to", &one.key),
             one.process,
             short(&one.result),
             done_at(one),
@@ -214,15 +215,15 @@ mod tests {
                               p3 read k 1 7..8 [8]";
         GUARANTEE.on("log", whole_and_part).accepts();
         GUARANTEE.on("list", "p1 read k - 1..2 [1,2]\n p2 read k - 1..2 [2,1]").rejects(
-            "after all changes of k had completed, process 1 read [1, 2] at 0.002 s, and process 2 \
-             read [2, 1] at 0.002 s",
+            "after all changes to k had completed, process 1 read [1, 2] at 0.002 s, and process \
+             2 read [2, 1] at 0.002 s",
         );
     }
 
     #[test]
     fn replicas_that_end_up_different_are_an_anomaly() {
-        let explanation = "after all changes of k had completed, process 1 read 2 at 0.022 s, and \
-                           process 2 read 1 at 0.049 s";
+        let explanation = "after all changes to k had completed, process 1 read 2 at 0.022 s, \
+            and process 2 read 1 at 0.049 s";
         let history = "p1 write k 2 10..20
                        p1 read  k - 21..22 2
                        p2 read  k - 40..49 1";
@@ -242,7 +243,7 @@ mod tests {
         };
         GUARANTEE.on("set", &sets("[1,2]")).doubts(why);
         GUARANTEE.on("set", &sets("[1,2,3]")).rejects(
-            "after all changes of k had completed, process 1 read [1] at 0.022 s, and process 2 \
+            "after all changes to k had completed, process 1 read [1] at 0.022 s, and process 2 \
              read [1, 2, 3] at 0.049 s",
         );
     }

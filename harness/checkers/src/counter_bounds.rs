@@ -24,7 +24,7 @@ use crate::anomaly::anomaly_of;
 use crate::final_reads::settled_reads;
 use crate::profile::Profile;
 use crate::tally::{KeepFirst, Sizes, Tally};
-use crate::words::{done_at, noun, of};
+use crate::words::{done_at, keyed, noun};
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -102,8 +102,8 @@ fn anomaly(read: &Operation, least: i128, most: i128) -> Anomaly {
         true => format!("only {least}"),
         false => format!("{least} to {most}"),
     };
-    let (what, key, at) = (noun(read), of(read), done_at(read));
-    anomaly_of(read, format!("{what}{key} at {at} contradicts the adds, which allow {range}"))
+    let (what, at) = (keyed(read), done_at(read));
+    anomaly_of(read, format!("{what} at {at} contradicts the adds, which allow {range}"))
 }
 
 /// The smallest and the largest value that a read may return.
@@ -193,7 +193,7 @@ mod tests {
                  p2 add  k 9 31..33 fail
                  p3 read k - 35..36 {read}"
             );
-            let explanation = format!("read {read} by process 3 of k at 0.036 s {why}");
+            let explanation = format!("read of k = {read} by process 3 at 0.036 s {why}");
             GUARANTEE.on("counter", &history).rejects(&explanation);
         };
         rejected(0, "contradicts the adds, which allow 1 to 3");
@@ -209,7 +209,7 @@ mod tests {
         let settled = Settings::default().with("reads", Setting::Choice("settled".into()));
         GUARANTEE.on("counter", history).settings(settled).accepts();
         GUARANTEE.on("counter", history).rejects(
-            "read 0 by process 2 of k at 0.026 s contradicts the adds, which allow only 1",
+            "read of k = 0 by process 2 at 0.026 s contradicts the adds, which allow only 1",
         );
     }
 

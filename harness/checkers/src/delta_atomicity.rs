@@ -27,15 +27,15 @@ pub const GUARANTEE: Guarantee = Guarantee {
               the bound, the history would be linearizable.\n\n\
               Any order of versions that explains all reads is sufficient. Operations are read, \
               write, delete and cas, and values may repeat. Only reads may be old: a cas compares \
-              the newest version. DELTA is stricter than STALE: a version is old as soon as a \
-              client has read a newer one, even if that one was never acknowledged.\n\n\
+              the newest version. This is stricter than `bounded-staleness`: a version is old as \
+              soon as a client has read a newer one, even if that one was never acknowledged.\n\n\
               The report states the smallest bound that would hold, or a lower and an upper limit \
               of it if the search reaches its budget.\n\n\
-              Sets, counters and registers with concurrent values are judged as by STALE. In \
-              addition, a change counts from the end of the first read that nothing explains \
-              without it.\n\n\
-              Typical causes of a violation are those of STALE: a lost invalidation, a lagging \
-              replica, a time to live longer than the bound.\n\n\
+              Sets, counters and registers with concurrent values are judged as by \
+              `bounded-staleness`. In addition, a change counts from the end of the first read \
+              that nothing explains without it.\n\n\
+              Typical causes of a violation: a lost invalidation, a lagging replica, a time to \
+              live longer than the bound.\n\n\
               Source: Golab, Li and Shah, Analyzing Consistency Properties for Fun and Profit, \
               2011.",
         parameters: &[

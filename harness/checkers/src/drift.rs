@@ -247,12 +247,12 @@ impl Drift<'_> {
             Some(key) => {
                 let held = held.map_or_else(|| "nothing".to_owned(), short);
                 let right = right.as_ref().map_or_else(
-                    || "no change up to there had written this key".to_owned(),
+                    || "no change up to that one had written this key".to_owned(),
                     |change| {
                         format!("change {} had set it to {}", change.position, short(&change.value))
                     },
                 );
-                format!("{claim} and held {held} under {key}, but {right}")
+                format!("{claim} and held {key} = {held}, but {right}")
             }
         };
         Anomaly {
@@ -304,8 +304,8 @@ mod tests {
         let copy =
             [(1, 10, derived(1, "a", 5)), (1, 20, derived(2, "b", 7)), (1, 40, derived(4, "b", 8))];
         case(&copy).rejects(
-            "n2 reported at 0.040 s that it had applied everything up to change 4, and held 5 \
-             under a, but change 3 had set it to 6",
+            "n2 reported at 0.040 s that it had applied everything up to change 4, and held a = \
+             5, but change 3 had set it to 6",
         );
     }
 
@@ -318,8 +318,8 @@ mod tests {
             (1, 40, derived(3, "a", 5)),
         ];
         case(&copy).rejects(
-            "n2 reported at 0.040 s that it had applied everything up to change 3, and held 5 \
-             under a, but change 3 had set it to 6",
+            "n2 reported at 0.040 s that it had applied everything up to change 3, and held a = \
+             5, but change 3 had set it to 6",
         );
     }
 
@@ -327,8 +327,8 @@ mod tests {
     fn what_the_base_never_had_is_an_anomaly() {
         let copy = [(1, 10, derived(1, "a", 5)), (1, 20, derived(1, "c", 9))];
         case(&copy).rejects(
-            "n2 reported at 0.020 s that it had applied everything up to change 1, and held 9 \
-             under c, but no change up to there had written this key",
+            "n2 reported at 0.020 s that it had applied everything up to change 1, and held c = \
+             9, but no change up to that one had written this key",
         );
         let all = [(0, 5), (1, 7), (2, 6), (3, 8)].map(|(change, value)| {
             let key = if change % 2 == 0 { "a" } else { "b" };

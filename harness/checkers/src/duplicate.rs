@@ -20,7 +20,7 @@ use crate::anomaly::anomaly_of;
 use crate::effects::{Effect, by_operation};
 use crate::profile::{Needs, Profile};
 use crate::tally::KeepFirst;
-use crate::words::{list, noun, of};
+use crate::words::{keyed, list};
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -76,8 +76,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
 
 fn anomaly(operation: &Operation, effects: &[&Effect]) -> Anomaly {
     let positions: Vec<u64> = effects.iter().map(|effect| effect.position).collect();
-    let (places, key) = (list(&positions), of(operation));
-    let what = format!("{}{key}", noun(operation));
+    let (places, what) = (list(&positions), keyed(operation));
     let explanation = match operation.outcome {
         Outcome::Fail => format!("{what} failed, but took effect at position {places}"),
         _ if !may_change(operation) => {
@@ -107,7 +106,7 @@ mod tests {
         GUARANTEE
             .on("counter", "p1 add k 7 10..20 7")
             .facts(effects("k", &[(0, 7, 1), (0, 14, 3)]))
-            .rejects("add 7 by process 1 of k took effect 2 times, at positions 1 and 3");
+            .rejects("add(7) on k by process 1 took effect 2 times, at positions 1 and 3");
     }
 
     #[test]
@@ -115,11 +114,11 @@ mod tests {
         GUARANTEE
             .on("counter", "p1 add k 7 10..20 fail")
             .facts(effects("k", &[(0, 7, 1)]))
-            .rejects("add 7 by process 1 of k failed, but took effect at position 1");
+            .rejects("add(7) on k by process 1 failed, but took effect at position 1");
         GUARANTEE
             .on("cas-register", "p1 cas k [1,2] 10..20 false")
             .facts(effects("k", &[(0, 2, 5)]))
-            .rejects("cas 1 to 2 by process 1 of k was refused, but took effect at position 5");
+            .rejects("cas(1, 2) on k by process 1 was refused, but took effect at position 5");
     }
 
     #[test]

@@ -48,6 +48,7 @@ mod order;
 mod orphans;
 mod oversell;
 mod phantom;
+pub mod phrase;
 pub mod profile;
 mod promised;
 mod queue;

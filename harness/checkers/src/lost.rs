@@ -46,11 +46,12 @@ use crate::anomaly::anomaly_of;
 use crate::changes::Kind;
 use crate::final_reads::final_reads;
 use crate::lost_update::Sum;
+use crate::phrase::place;
 use crate::profile::{End, Profile};
 use crate::register::left;
 use crate::shapes::doubt_misfits;
 use crate::tally::KeepFirst;
-use crate::words::{count, done_at, list, noun, of, short};
+use crate::words::{count, done_at, keyed, list, noun, short};
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -177,11 +178,7 @@ fn doubt_unwritten(judgement: &mut Judgement, evidence: &Evidence<'_>) {
         if let Some(read) =
             reads.iter().find(|read| replaced(operations, read, evidence.initial).is_none())
         {
-            judgement.doubt(format!(
-                "the final {}{} is not the value of a write",
-                noun(read),
-                of(read)
-            ));
+            judgement.doubt(format!("the final {} is not the value of a write", keyed(read)));
         }
     }
 }
@@ -327,20 +324,25 @@ impl Lost<'_> {
         let Self { writes, read, instead, causally } = self;
         let first = writes[0];
         let what = match writes.as_slice() {
-            [only] => format!("{}{} was", noun(only), of(only)),
+            [only] => format!("{} was", keyed(only)),
             writes
                 if writes
                     .iter()
                     .any(|one| one.function == "cas" || one.function != first.function) =>
             {
                 let nouns: Vec<String> = writes.iter().map(|write| noun(write)).collect();
-                format!("{}{} ({}) were", count(writes.len(), "change"), of(first), list(&nouns))
+                format!(
+                    "{}{} ({}) were",
+                    count(writes.len(), "change"),
+                    place("to", &first.key),
+                    list(&nouns)
+                )
             }
             writes => {
                 let values: Vec<String> =
                     writes.iter().map(|write| short(&write.argument)).collect();
                 let kind = count(writes.len(), &first.function);
-                format!("{kind}{} ({}) were", of(first), list(&values))
+                format!("{kind}{} ({}) were", place("on", &first.key), list(&values))
             }
         };
         let last = done_at(writes[writes.len() - 1]);
@@ -393,8 +395,8 @@ mod tests {
                        p4 read  k - 40..50  2
                        p4 read  k - 100..110 1";
         GUARANTEE.on("register", history).phases(50, 90, 120).rejects(
-            "write 2 by process 2 of k was acknowledged by 0.035 s, but the final read at 0.110 s \
-             returned 1, the value of an earlier write that had completed at 0.020 s",
+            "write(2) on k by process 2 was acknowledged by 0.035 s, but the final read at 0.110 \
+             s returned 1, the value of an earlier write that had completed at 0.020 s",
         );
     }
 
@@ -403,8 +405,8 @@ mod tests {
         let history = "p1 write k 1 10..20
                        p4 read  k - 100..110";
         GUARANTEE.on("register", history).phases(50, 90, 120).rejects(
-            "write 1 by process 1 of k was acknowledged by 0.020 s, but the final read at \
-             0.110 s returned nil, the initial value",
+            "write(1) on k by process 1 was acknowledged by 0.020 s, but the final read at 0.110 \
+             s returned nil, the initial value",
         );
     }
 
@@ -416,12 +418,12 @@ mod tests {
         let history = "p1 write k 1 10..20
                        p4 read  k - 100..110 0";
         case(history).rejects(
-            "write 1 by process 1 of k was acknowledged by 0.020 s, but the final read at \
-             0.110 s returned 0, the initial value",
+            "write(1) on k by process 1 was acknowledged by 0.020 s, but the final read at 0.110 \
+             s returned 0, the initial value",
         );
         let history = "p1 write k 1 10..20
                        p4 read  k - 100..110";
-        case(history).doubts("the final read nil by process 4 of k is not the value of a write");
+        case(history).doubts("the final read of k = nil by process 4 is not the value of a write");
     }
 
     #[test]
@@ -434,8 +436,8 @@ mod tests {
         GUARANTEE.on("set", history).phases(50, 90, 120).accepts();
         let lost = format!("{history}\n p9 add k 4 11..12\n p9 add k 5 13..14");
         GUARANTEE.on("set", &lost).phases(50, 90, 120).rejects(
-            "2 adds of k (4 and 5) were acknowledged by 0.014 s, but the final read at 0.110 s did \
-             not return them",
+            "2 adds on k (4 and 5) were acknowledged by 0.014 s, but the final read at 0.110 s \
+             did not return them",
         );
     }
 
@@ -445,14 +447,14 @@ mod tests {
                            p1 add    k 1 10..20
                            p4 read   k - 100..110 []";
         GUARANTEE.on("set", added_again).phases(50, 90, 120).rejects(
-            "add 1 by process 1 of k was acknowledged by 0.020 s, but the final read at 0.110 s \
+            "add(1) on k by process 1 was acknowledged by 0.020 s, but the final read at 0.110 s \
              did not return it",
         );
         let late = "p1 add    k 1 10..20
                     p4 read   k - 100..110 []
                     p1 remove k 1 111..112";
         GUARANTEE.on("set", late).phases(50, 90, 120).rejects(
-            "add 1 by process 1 of k was acknowledged by 0.020 s, but the final read at 0.110 s \
+            "add(1) on k by process 1 was acknowledged by 0.020 s, but the final read at 0.110 s \
              did not return it",
         );
     }
@@ -461,8 +463,8 @@ mod tests {
     fn an_entry_missing_in_a_read_of_the_whole_log_is_lost() {
         let read = |range: &str| format!("p1 append k 1 10..20 0\n p4 read k {range} 100..110 []");
         GUARANTEE.on("log", &read("-")).phases(50, 90, 120).rejects(
-            "append 1 by process 1 of k was acknowledged by 0.020 s, but the final read at 0.110 s \
-             did not return it",
+            "append(1) on k by process 1 was acknowledged by 0.020 s, but the final read at \
+             0.110 s did not return it",
         );
         GUARANTEE.on("log", &read("1")).phases(50, 90, 120).accepts();
     }
@@ -473,7 +475,7 @@ mod tests {
             |sum: u32| format!("p1 add k 1 1..2\n p2 add k 2 3..4\n p3 read k - 100..110 {sum}");
         GUARANTEE.on("counter", &sum(3)).phases(50, 90, 120).accepts();
         GUARANTEE.on("counter", &sum(2)).phases(50, 90, 120).rejects(
-            "the final read 2 by process 3 of k at 0.110 s should have returned at least 3: 2 \
+            "the final read of k = 2 by process 3 at 0.110 s should have returned at least 3: 2 \
              increments acknowledged, 0 with unknown outcome",
         );
     }

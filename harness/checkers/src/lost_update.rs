@@ -31,7 +31,7 @@ use crate::profile::Profile;
 use crate::register::{found, left};
 use crate::shapes::doubt_misfits;
 use crate::tally::KeepFirst;
-use crate::words::{count, done_at, noun, of, sentence};
+use crate::words::{count, done_at, keyed, sentence};
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -231,10 +231,9 @@ impl<'a> Sum<'a> {
         let Self { read, doubtful, .. } = self;
         let adds = count(self.ok, "increment");
         let explanation = format!(
-            "the final {}{} at {} should have returned {bound}: {adds} acknowledged, \
+            "the final {} at {} should have returned {bound}: {adds} acknowledged, \
              {doubtful} with unknown outcome",
-            noun(read),
-            of(read),
+            keyed(read),
             done_at(read),
         );
         anomaly_of(read, explanation)
@@ -278,8 +277,8 @@ mod tests {
                        p3 add  k -5 12..?
                        p4 read k - 100..110 -4";
         GUARANTEE.on("counter", history).phases(50, 90, 120).rejects(
-            "the final read -4 by process 4 of k at 0.110 s should have returned at least -3: 2 \
-             increments acknowledged, 1 with unknown outcome",
+            "the final read of k = -4 by process 4 at 0.110 s should have returned at least -3: \
+             2 increments acknowledged, 1 with unknown outcome",
         );
     }
 
@@ -288,9 +287,8 @@ mod tests {
         let history = "p1 add k 1 10..20 1
                        p2 add k 2 11..21 2";
         GUARANTEE.on("counter", history).rejects(
-            "process 1 invoked add 1 of k and received 1 at 0.020 s, and process 2 invoked add 2 \
-             of k and received 2 at 0.021 s: both updated the value 0, so one of the updates is \
-             lost",
+            "process 1's add(1) on k returned 1 at 0.020 s, and process 2's add(2) on k returned \
+             2 at 0.021 s: both updated the value 0, so one of the updates is lost",
         );
     }
 
@@ -308,9 +306,8 @@ mod tests {
                        p2 cas   k [1,2] 30..40 true
                        p3 cas   k [1,3] 31..41 true";
         GUARANTEE.on("cas-register", history).rejects(
-            "process 2 invoked cas 1 to 2 of k and received true at 0.040 s, and process 3 invoked \
-             cas 1 to 3 of k and received true at 0.041 s: both updated the value 1, so one of the \
-             updates is lost",
+            "process 2's cas(1, 2) on k succeeded at 0.040 s, and process 3's cas(1, 3) on k \
+             succeeded at 0.041 s: both updated the value 1, so one of the updates is lost",
         );
         let history = "p1 write k 1     10..20
                        p2 cas   k [1,2] 30..40 true
@@ -325,7 +322,7 @@ mod tests {
                        p4 read k - 100..110 2";
         let case = GUARANTEE.on("counter", history).phases(50, 90, 120);
         case.rejects(
-            "the final read 2 by process 4 of k at 0.110 s should have returned at most 1: 1 \
+            "the final read of k = 2 by process 4 at 0.110 s should have returned at most 1: 1 \
              increment acknowledged, 0 with unknown outcome",
         );
         case.facts(effects("k", &[(0, 1, 1), (0, 2, 2)])).accepts();

@@ -18,7 +18,7 @@ use wrack_sequential::is_acknowledged_change;
 use crate::anomaly::anomaly_of;
 use crate::profile::{End, Needs, Profile};
 use crate::tally::KeepFirst;
-use crate::words::{done_at, noun, of};
+use crate::words::{done_at, keyed};
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -95,8 +95,8 @@ fn added_by_several(operations: &[Operation]) -> BTreeSet<(&SmolStr, &Value)> {
 }
 
 fn anomaly(operation: &Operation) -> Anomaly {
-    let (what, key, at) = (noun(operation), of(operation), done_at(operation));
-    anomaly_of(operation, format!("{what}{key} was acknowledged at {at}, but never took effect"))
+    let (what, at) = (keyed(operation), done_at(operation));
+    anomaly_of(operation, format!("{what} was acknowledged at {at}, but never took effect"))
 }
 
 #[cfg(test)]
@@ -118,7 +118,7 @@ mod tests {
     #[test]
     fn an_ok_write_without_an_effect_is_missing() {
         GUARANTEE.on("cas-register", HISTORY).facts(effects("k", &[(2, 9, 1)])).rejects(
-            "write 7 by process 1 of k was acknowledged at 0.020 s, but never took effect",
+            "write(7) on k by process 1 was acknowledged at 0.020 s, but never took effect",
         );
     }
 

@@ -83,7 +83,7 @@ mod tests {
                        p2@2 read  k - 50..60 2
                        p4@2 read  k - 61..62 1";
         case(history).rejects(
-            "process 4 read 1 of k at 0.062 s, but its session had already read the newer version \
+            "process 4 read k = 1 at 0.062 s, but its session had already read the newer version \
              2 at 0.060 s",
         );
     }

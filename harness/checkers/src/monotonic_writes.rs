@@ -16,7 +16,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 
 use crate::profile::Profile;
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
-use crate::words::{done_at, noun, of, short};
+use crate::words::{done_at, keyed, reading};
 use crate::{Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -56,7 +56,7 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn known(Knowledge { origin, followed }: Knowledge<'_>) -> String {
-    let (what, at) = (format!("{}{}", noun(origin), of(origin)), done_at(origin));
+    let (what, at) = (keyed(origin), done_at(origin));
     match followed {
         None => {
             format!(
@@ -65,10 +65,9 @@ fn known(Knowledge { origin, followed }: Knowledge<'_>) -> String {
             )
         }
         Some((read, write)) => format!(
-            "but its session had read {}{} at {}, which session {} {} after {what}, \
+            "but its session had read {} at {}, which session {} {} after {what}, \
              acknowledged at {at}",
-            short(&read.result),
-            of(read),
+            reading(read),
             done_at(read),
             write.session,
             sessions::made_by(write),
@@ -107,13 +106,13 @@ mod tests {
         );
         let recorded = effects_of(&[(0, "a", 1, 1), (1, "b", 2, 2)]);
         GUARANTEE.on("register", &history).facts(recorded).rejects(
-            "process 2 read nil of a at 0.070 s, but its session had read 2 of b at 0.060 s, which \
-             session 1 wrote after write 1 by process 1 of a, acknowledged at 0.020 s",
+            "process 2 read a = nil at 0.070 s, but its session had read b = 2 at 0.060 s, which \
+             session 1 wrote after write(1) on a by process 1, acknowledged at 0.020 s",
         );
         GUARANTEE.on("register", &history).rejects(
             "no order of versions explains these operations, because nil of a would have to be \
-             both newer and older than 1: process 1 invoked write 1 of a and received ok at 0.020 \
-             s, process 2 read 2 of b at 0.060 s and process 2 read nil of a at 0.070 s",
+             both newer and older than 1: process 1 wrote a = 1 at 0.020 s, process 2 read b = 2 \
+             at 0.060 s and process 2 read a = nil at 0.070 s",
         );
     }
 
@@ -124,9 +123,8 @@ mod tests {
                        p3@2 write a 3 30..40";
         let recorded = effects_of(&[(1, "a", 2, 1), (2, "a", 3, 2), (0, "a", 1, 3)]);
         GUARANTEE.on("register", history).facts(recorded).rejects(
-            "process 2 invoked write 2 of a and received ok at 0.040 s, but its version is older \
-             than the earlier write 1 by process 1 of a of the same session, acknowledged at 0.020 \
-             s",
+            "process 2 wrote a = 2 at 0.040 s, but its version is older than the earlier \
+             write(1) on a by process 1 of the same session, acknowledged at 0.020 s",
         );
     }
 }

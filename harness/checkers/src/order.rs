@@ -35,8 +35,9 @@ pub const GUARANTEE: Guarantee = Guarantee {
               The order of the source is the order of its commits: that of its queue, or of its \
               changes. For each key at each consumer, a change that takes effect for the first \
               time comes after all changes that took effect before it. Changes of different keys \
-              may overtake each other. A change that never takes effect violates MISS, and one \
-              that takes effect twice violates DUP.\n\n\
+              may overtake each other. A change that never takes effect violates \
+              `no-missing-effects`, and one that takes effect twice violates \
+              `no-duplicate-effects`.\n\n\
               Typical causes of a violation: two relays or consumers process the same key; the \
               partition is chosen at random and not by key; an event is redelivered or delayed \
               after its successor.",
@@ -172,7 +173,7 @@ impl Violation {
         let Self { key, before, after, .. } = self;
         Anomaly {
             explanation: format!(
-                "on {}, operation {} of {key} took effect at {}, although the later operation {} \
+                "on {}, operation {} on {key} took effect at {}, although the later operation {} \
                  had already taken effect at {}",
                 node(nodes, self.node),
                 after.operation,
@@ -236,7 +237,7 @@ mod tests {
             (1, 6, effect(1, "a", 1, 2)),
         ];
         GUARANTEE.on("set", "").facts(facts(recorded)).rejects(
-            "on n2, operation 1 of a took effect at 0.006 s, although the later operation 2 had \
+            "on n2, operation 1 on a took effect at 0.006 s, although the later operation 2 had \
              already taken effect at 0.005 s",
         );
     }
@@ -252,7 +253,7 @@ mod tests {
         case(in_order).accepts();
         let backwards = [(1, 3, derived("a", 6)), (1, 4, derived("a", 5)), (1, 5, derived("a", 5))];
         case(backwards).rejects(
-            "on n2, operation 1 of a took effect at 0.004 s, although the later operation 2 had \
+            "on n2, operation 1 on a took effect at 0.004 s, although the later operation 2 had \
              already taken effect at 0.003 s",
         );
     }

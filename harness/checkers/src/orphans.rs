@@ -158,7 +158,7 @@ fn anomaly(orphan: Orphan, Resource { owner, by, .. }: &Resource, due_ns: u64) -
                 "{resource} was created at {from} for {owner}, which had {older} already, and both still existed at {due}"
             ),
             None => format!(
-                "{resource} has no owner since {from}, because {owner} is deleted, and it still existed at {due}"
+                "{resource} has had no owner since {from}, because {owner} is deleted, and it still existed at {due}"
             ),
         },
         key: Some(owner.clone()),
@@ -191,7 +191,7 @@ mod tests {
         };
         until(4_000).accepts();
         until(4_001).rejects(
-            "m1 has no owner since 0.020 s, because web is deleted, and it still existed at 4.000 s",
+            "m1 has had no owner since 0.020 s, because web is deleted, and it still existed at 4.000 s",
         );
     }
 

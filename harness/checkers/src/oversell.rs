@@ -27,7 +27,7 @@ use crate::anomaly::anomaly_of;
 use crate::effects::by_operation;
 use crate::profile::Profile;
 use crate::tally::KeepFirst;
-use crate::words::{noun, of};
+use crate::words::keyed;
 use crate::{Evidence, Guarantee, Judge, doubted};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -84,7 +84,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             let before = sold;
             sold += pieces(order);
             if before <= stock && sold > stock {
-                let (what, at) = (format!("{}{}", noun(order), of(order)), seconds(ns));
+                let (what, at) = (keyed(order), seconds(ns));
                 let why = format!(
                     "{what} was confirmed at {at}, when {before} of {stock} pieces were sold"
                 );
@@ -133,18 +133,18 @@ mod tests {
     #[test]
     fn a_piece_that_is_sold_twice_is_an_anomaly() {
         case(&HISTORY.replace("50 false", "50 true")).rejects(
-            "buy 1 by process 3 of k was confirmed at 0.050 s, when 3 of 3 pieces were sold",
+            "buy(1) on k by process 3 was confirmed at 0.050 s, when 3 of 3 pieces were sold",
         );
         let stock = Settings::default().with("stock", Setting::Integer(2));
         case(HISTORY).settings(stock).rejects(
-            "buy 1 by process 2 of k was confirmed at 0.040 s, when 2 of 2 pieces were sold",
+            "buy(1) on k by process 2 was confirmed at 0.040 s, when 2 of 2 pieces were sold",
         );
     }
 
     #[test]
     fn an_order_that_took_effect_counts_without_an_answer() {
         case(HISTORY).facts(effects("k", &[(0, 2, 1), (1, 1, 2), (3, 1, 3)])).rejects(
-            "buy 1 by process 4 of k was confirmed at 0.000 s, when 3 of 3 pieces were sold",
+            "buy(1) on k by process 4 was confirmed at 0.000 s, when 3 of 3 pieces were sold",
         );
     }
 

@@ -22,7 +22,7 @@ use crate::profile::{Needs, Profile};
 use crate::register::{found, is_refused, left};
 use crate::shapes::doubt_misfits;
 use crate::tally::KeepFirst;
-use crate::words::{done_at, noun, of};
+use crate::words::{done_at, noun, reading, within};
 use crate::{Evidence, Guarantee, Judge, doubted};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -158,8 +158,12 @@ impl<'a> Sources<'a> {
         let operations = [Some(read), source].into_iter().flatten();
         let mut operations: Vec<u64> = operations.map(|operation| operation.id).collect();
         operations.sort_unstable();
-        let (process, key, at) = (read.process, of(read), done_at(read));
-        let explanation = format!("process {process} read {value}{key} at {at}, but {why}");
+        let found = match *value == read.result {
+            true => reading(read),
+            false => format!("{value}{}", within(read)),
+        };
+        let (process, at) = (read.process, done_at(read));
+        let explanation = format!("process {process} read {found} at {at}, but {why}");
         Anomaly { operations, ..anomaly_of(read, explanation) }
     }
 }
@@ -193,24 +197,24 @@ mod tests {
     #[test]
     fn a_value_that_was_never_written_or_later_or_without_success_is_a_phantom() {
         let rejected = |history: &str, why: &str| {
-            let explanation = format!("process 2 read 1 of k at 0.030 s, but {why}");
+            let explanation = format!("process 2 read k = 1 at 0.030 s, but {why}");
             GUARANTEE.on("cas-register", history).rejects(&explanation);
         };
         rejected("p2 read k - 20..30 1", "no client wrote it");
         rejected(
             "p2 read  k - 20..30 1
              p1 write k 1 31..40",
-            "write 1 by process 1 was invoked only at 0.031 s",
+            "write(1) by process 1 was invoked only at 0.031 s",
         );
         rejected(
             "p1 write k 1 10..19 fail
              p2 read  k - 20..30 1",
-            "write 1 by process 1 had failed",
+            "write(1) by process 1 had failed",
         );
         rejected(
             "p1 cas  k [7,1] 10..19 false
              p2 read k - 20..30 1",
-            "cas 7 to 1 by process 1 was refused",
+            "cas(7, 1) by process 1 was refused",
         );
     }
 
@@ -221,7 +225,7 @@ mod tests {
         GUARANTEE
             .on("register", "p2 read k - 20..30")
             .initial(7.into())
-            .rejects("process 2 read nil of k at 0.030 s, but no client wrote it");
+            .rejects("process 2 read k = nil at 0.030 s, but no client wrote it");
         let initial = Value::list([7.into()]);
         GUARANTEE.on("set", "p2 read k - 20..30 [7]").initial(initial).accepts();
         GUARANTEE.on("set", "p2 read k - 20..30").accepts();
@@ -233,6 +237,6 @@ mod tests {
                        p2 read k - 20..30 [1,7]";
         GUARANTEE
             .on("set", history)
-            .rejects("process 2 read 7 of k at 0.030 s, but no client wrote it");
+            .rejects("process 2 read 7 in k at 0.030 s, but no client wrote it");
     }
 }

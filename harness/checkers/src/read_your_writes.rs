@@ -82,7 +82,7 @@ mod tests {
                        p1@1 write k 2 15..25
                        p9@1 read  k - 30..40 1";
         case(history).rejects(
-            "process 9 read 1 of k at 0.040 s, which is older than its session's own write 2 by \
+            "process 9 read k = 1 at 0.040 s, which is older than its session's own write(2) by \
              process 1, acknowledged at 0.025 s",
         );
     }

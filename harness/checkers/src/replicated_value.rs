@@ -37,7 +37,7 @@ use crate::deliveries::{Deliveries, Object};
 use crate::final_reads::final_reads;
 use crate::profile::{End, Needs, Profile};
 use crate::tally::{KeepFirst, Sizes};
-use crate::words::{done_at, list, noun, of, short};
+use crate::words::{done_at, keyed, list, short};
 use crate::{Evidence, Guarantee, Judge, doubted};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -128,11 +128,10 @@ fn judge_acknowledged(evidence: &Evidence<'_>, deliveries: &Deliveries, judgemen
         }
     }
     if let Some(first) = missing.first() {
-        let nouns: Vec<String> = missing.iter().map(|one| noun(one)).collect();
+        let nouns: Vec<String> = missing.iter().map(|one| keyed(one)).collect();
         let explanation = format!(
-            "{}{} was acknowledged by {}, but no replica recorded an update for it",
+            "{} was acknowledged by {}, but no replica recorded an update for it",
             list(&nouns),
-            of(first),
             done_at(first)
         );
         let operations = missing.iter().take(20).map(|one| one.id).collect();
@@ -141,9 +140,9 @@ fn judge_acknowledged(evidence: &Evidence<'_>, deliveries: &Deliveries, judgemen
 }
 
 fn wrong_value(read: &Operation, expected: &Value) -> Anomaly {
-    let (what, key, at, expected) = (noun(read), of(read), done_at(read), short(expected));
+    let (what, at, expected) = (keyed(read), done_at(read), short(expected));
     let why = format!("should have returned {expected}, the value of all updates together");
-    anomaly_of(read, format!("{what}{key} at {at} {why}"))
+    anomaly_of(read, format!("{what} at {at} {why}"))
 }
 
 /// The change of an update, with the number of the update.
@@ -286,7 +285,7 @@ mod tests {
         ];
         case("set", &history("[7]"), told).accepts();
         case("set", &history("[]"), told).rejects(
-            "read [] by process 3 of k at 0.110 s should have returned [7], the value of all \
+            "read of k = [] by process 3 at 0.110 s should have returned [7], the value of all \
              updates together",
         );
         let all: &[Delivery<'_>] = &[
@@ -311,8 +310,8 @@ mod tests {
         ];
         case("counter", history, told).accepts();
         case("counter", &history.replace("110 1", "110 3"), told).rejects(
-            "read 3 by process 3 of k at 0.110 s should have returned 1, the value of all updates \
-             together",
+            "read of k = 3 by process 3 at 0.110 s should have returned 1, the value of all \
+             updates together",
         );
     }
 
@@ -324,8 +323,8 @@ mod tests {
             &[(0, 1, &[(0, 0)], 0)],
         )
         .rejects(
-            "increment 1 by process 2 of k was acknowledged by 0.004 s, but no replica recorded an \
-             update for it",
+            "increment(1) on k by process 2 was acknowledged by 0.004 s, but no replica recorded \
+             an update for it",
         );
     }
 
@@ -345,8 +344,8 @@ mod tests {
         let judgement = case("register", history, told).judge();
         assert_eq!(judgement.distribution("siblings").unwrap().max, 2);
         case("register", &history.replace("[4,6]", "[6]"), told).rejects(
-            "read [6] by process 3 of k at 0.110 s should have returned [4, 6], the value of all \
-             updates together",
+            "read of k = [6] by process 3 at 0.110 s should have returned [4, 6], the value of \
+             all updates together",
         );
     }
 
@@ -363,8 +362,8 @@ mod tests {
         ];
         case("set", history, told).accepts();
         case("set", &history.replace("[5,4]", "[4,5,4]"), told).rejects(
-            "read [4, 5, 4] by process 3 of k at 0.110 s should have returned [4, 5], the value of \
-             all updates together",
+            "read of k = [4, 5, 4] by process 3 at 0.110 s should have returned [4, 5], the \
+             value of all updates together",
         );
     }
 

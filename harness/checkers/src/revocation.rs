@@ -18,10 +18,11 @@ use wrack_history::value::short;
 use wrack_history::{Anomaly, History, Judgement, Operation, Outcome, Settings, Value};
 
 use crate::anomaly::anomaly_of;
+use crate::phrase::place;
 use crate::profile::Profile;
 use crate::shapes::doubt_misfits;
 use crate::tally::KeepFirst;
-use crate::words::{done_at, of};
+use crate::words::done_at;
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -134,9 +135,9 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
 
 fn anomaly(Attempt { access, revocation }: &Attempt<'_>, after_ns: u64) -> Anomaly {
     let explanation = format!(
-        "principal {}{} was allowed access at {}, {} after its revocation was acknowledged at {}",
+        "user {} was granted access{} at {}, {} after the revocation was acknowledged at {}",
         short(&access.argument),
-        of(access),
+        place("to", &access.key),
         done_at(access),
         seconds(after_ns),
         done_at(revocation),
@@ -164,7 +165,7 @@ mod tests {
         );
         accepted("p1 add k 5 5005..5020\np2 contains k 5 5000..5010 true");
         GUARANTEE.on("set", &format!("{REVOKED}p4 add k 5 100..110 fail\np2 contains k 5 3000..3010 true")).rejects(
-            "principal 5 of k was allowed access at 3.010 s, 2.970 s after its revocation was acknowledged at 0.030 s",
+            "user 5 was granted access to k at 3.010 s, 2.970 s after the revocation was acknowledged at 0.030 s",
         );
     }
 

@@ -27,7 +27,7 @@ use crate::anomaly::anomaly_of;
 use crate::conservation::books::Books;
 use crate::profile::{Needs, Profile};
 use crate::tally::KeepFirst;
-use crate::words::{list, noun, of};
+use crate::words::{keyed, list};
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -147,7 +147,7 @@ fn steps<'a>(evidence: &Evidence<'a>) -> BTreeMap<u64, Steps<'a>> {
 fn anomaly(operation: &Operation, steps: &Steps<'_>, why: &str) -> Anomaly {
     let amounts = steps.amounts.iter().map(|(book, amount)| format!("{amount} in the {book}"));
     let amounts = list(&amounts.collect::<Vec<_>>());
-    let explanation = format!("{}{} {why}: {amounts}", noun(operation), of(operation));
+    let explanation = format!("{} {why}: {amounts}", keyed(operation));
     Anomaly {
         at_ns: Some(steps.longest.1).filter(|ns| *ns > 0),
         ..anomaly_of(operation, explanation)
@@ -190,7 +190,7 @@ mod tests {
     fn a_step_that_is_never_undone_is_an_anomaly() {
         let left = [(40, "flight", 2, 1, 1)];
         case(HISTORY, &[&DONE[..], &left].concat()).rejects(
-            "buy 1 by process 2 of k was half done from 0.040 s to the end of the run: 1 in the \
+            "buy(1) on k by process 2 was half done from 0.040 s to the end of the run: 1 in the \
              flight and 0 in the hotel",
         );
     }
@@ -199,19 +199,19 @@ mod tests {
     fn a_step_that_is_undone_after_the_bound_is_an_anomaly() {
         let late = [(40, "flight", 2, 1, 1), (4_001, "flight", 3, 1, -1)];
         case(HISTORY, &[&DONE[..], &late].concat()).rejects(
-            "buy 1 by process 2 of k was half done from 0.040 s to 4.001 s: 0 in the flight and 0 \
-             in the hotel",
+            "buy(1) on k by process 2 was half done from 0.040 s to 4.001 s: 0 in the flight and \
+             0 in the hotel",
         );
     }
 
     #[test]
     fn the_client_is_told_what_happened() {
         case(&HISTORY.replace("20 true", "20 false"), &DONE).rejects(
-            "buy 2 by process 1 of k was refused, but not undone: 2 in the flight and 2 in the hotel",
+            "buy(2) on k by process 1 was refused, but not undone: 2 in the flight and 2 in the hotel",
         );
         let undone = [(60, "flight", 2, 0, -2), (61, "hotel", 2, 0, -2)];
         case(HISTORY, &[&DONE[..], &undone].concat()).rejects(
-            "buy 2 by process 1 of k was confirmed, but undone: 0 in the flight and 0 in the hotel",
+            "buy(2) on k by process 1 was confirmed, but undone: 0 in the flight and 0 in the hotel",
         );
     }
 

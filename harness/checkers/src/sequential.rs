@@ -214,9 +214,8 @@ mod tests {
                        p2 read  x - 3..4";
         GUARANTEE.on("register", history).rejects(
             "CyclicOrder: each operation must precede the next, and the last must precede the \
-             first: process 1 read nil of y at 0.004 s, process 2 invoked write 1 of y and \
-             received ok at 0.002 s, process 2 read nil of x at 0.004 s and process 1 invoked \
-             write 1 of x and received ok at 0.002 s",
+             first: process 1 read y = nil at 0.004 s, process 2 wrote y = 1 at 0.002 s, process \
+             2 read x = nil at 0.004 s and process 1 wrote x = 1 at 0.002 s",
         );
     }
 
@@ -229,8 +228,8 @@ mod tests {
                        p1 read  x - 5..6";
         GUARANTEE.on("register", history).rejects(
             "no legal order of all operations respects the order of each process: the longest \
-             valid beginning contains 2 operations of 3, and none of these can follow it: process \
-             1 read nil of x",
+             valid beginning contains 2 operations of 3, and none of these can follow it: \
+             process 1 read x = nil",
         );
     }
 

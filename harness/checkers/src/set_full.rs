@@ -27,7 +27,7 @@ use crate::anomaly::anomaly_of;
 use crate::profile::Profile;
 use crate::shapes::doubt_misfits;
 use crate::tally::{KeepFirst, Sizes, Tally, some_ids};
-use crate::words::{done_at, of, short};
+use crate::words::{done_at, of, short, within};
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -203,7 +203,7 @@ impl Element<'_> {
         };
         let (process, key) = (read.process, of(add));
         let explanation = format!(
-            "{element}{key} was known to be in the set at {since}, but the read of process \
+            "{element} was known to be in the set{key} at {since}, but the read of process \
                  {process} that began at {at} did not return it, and it {later}"
         );
         let operations = some_ids([*add, read].into_iter().chain(*last_found));
@@ -212,8 +212,8 @@ impl Element<'_> {
 }
 
 fn impossible(read: &Operation, value: &Value, why: &str) -> Anomaly {
-    let (process, key, at) = (read.process, of(read), done_at(read));
-    anomaly_of(read, format!("process {process} read {}{key} {why} at {at}", short(value)))
+    let (process, key, at) = (read.process, within(read), done_at(read));
+    anomaly_of(read, format!("process {process} read {}{key} at {at}, {why}", short(value)))
 }
 
 struct Set<'a> {
@@ -280,21 +280,21 @@ impl<'a> Set<'a> {
                     let before = from_initial
                         .map(|place| std::mem::replace(&mut initial_seen_in[place], back));
                     match before {
-                        None => _ = wrong.get_or_insert((read, value, "which no client added,")),
+                        None => _ = wrong.get_or_insert((read, value, "which no client added")),
                         Some(last) if last == back => {
-                            _ = wrong.get_or_insert((read, value, "twice"))
+                            _ = wrong.get_or_insert((read, value, "more than once"))
                         }
                         Some(_) => (),
                     }
                     continue;
                 };
                 if std::mem::replace(&mut seen_in[number as usize], back) == back {
-                    wrong.get_or_insert((read, value, "twice"));
+                    wrong.get_or_insert((read, value, "more than once"));
                     continue;
                 }
                 let element = &mut self.elements[number as usize];
                 if from_initial.is_none() && read.precedes(element.add) {
-                    wrong.get_or_insert((read, value, "before any client added it,"));
+                    wrong.get_or_insert((read, value, "before any client added it"));
                 }
                 element.last_found.get_or_insert(read);
                 element.known = earlier(element.known, Some(read.complete));
@@ -329,12 +329,12 @@ mod tests {
     fn an_element_read_before_its_add_or_twice_is_an_anomaly() {
         GUARANTEE
             .on("set", "p1 read k - 1..2 [1]\n p2 add k 1 3..4\n p1 read k - 5..6 [1]")
-            .rejects("process 1 read 1 of k before any client added it, at 0.002 s");
+            .rejects("process 1 read 1 in k at 0.002 s, before any client added it");
         let initial = wrack_history::Value::list([0.into()]);
         GUARANTEE
             .on("g-set", "p1 add k 5 1..2\n p1 read k - 3..4 [0,0,5]")
             .initial(initial)
-            .rejects("process 1 read 0 of k twice at 0.004 s");
+            .rejects("process 1 read 0 in k at 0.004 s, more than once");
     }
 
     #[test]
@@ -348,8 +348,8 @@ mod tests {
         assert_eq!(judgement.distribution("time until stable").unwrap().max, 10_000_000);
         let immediate = Settings::default().with("immediate", Setting::Flag(true));
         GUARANTEE.on("set", history).settings(immediate).rejects(
-            "1 of k was known to be in the set at 0.020 s, but the read of process 2 that began at \
-             0.030 s did not return it, and it was returned only by later reads",
+            "1 was known to be in the set of k at 0.020 s, but the read of process 2 that began \
+             at 0.030 s did not return it, and it was returned only by later reads",
         );
     }
 
@@ -359,12 +359,12 @@ mod tests {
                        p2 read k - 30..40 [1]
                        p2 read k - 50..60 []";
         GUARANTEE.on("set", history).rejects(
-            "1 of k was known to be in the set at 0.040 s, but the read of process 2 that began at \
-             0.050 s did not return it, and it was last returned to process 2 at 0.040 s",
+            "1 was known to be in the set of k at 0.040 s, but the read of process 2 that began \
+             at 0.050 s did not return it, and it was last returned to process 2 at 0.040 s",
         );
         GUARANTEE.on("set", "p1 add k 1 10..20\n p2 read k - 30..40").rejects(
-            "1 of k was known to be in the set at 0.020 s, but the read of process 2 that began at \
-             0.030 s did not return it, and it was never returned",
+            "1 was known to be in the set of k at 0.020 s, but the read of process 2 that began \
+             at 0.030 s did not return it, and it was never returned",
         );
     }
 
@@ -374,9 +374,9 @@ mod tests {
             let history = format!("p1 add k 1 10..20\n p2 read k - 30..40 {read}");
             GUARANTEE.on("set", &history).rejects(why);
         };
-        rejected("[1,1]", "process 2 read 1 of k twice at 0.040 s");
-        rejected("[1,7]", "process 2 read 7 of k which no client added, at 0.040 s");
-        rejected("[7]", "process 2 read 7 of k which no client added, at 0.040 s");
+        rejected("[1,1]", "process 2 read 1 in k at 0.040 s, more than once");
+        rejected("[1,7]", "process 2 read 7 in k at 0.040 s, which no client added");
+        rejected("[7]", "process 2 read 7 in k at 0.040 s, which no client added");
     }
 
     #[test]

@@ -3,11 +3,11 @@
 use wrack_history::{Judgement, Operation, Value};
 
 use crate::Evidence;
-use crate::words::{noun, of};
+use crate::words::keyed;
 
 /// Why a read cannot be judged.
 pub(crate) fn misfit(read: &Operation, model: &str) -> String {
-    format!("{}{} does not fit the model {model}", noun(read), of(read))
+    format!("{} does not fit the model {model}", keyed(read))
 }
 
 /// Makes a valid verdict unknown if a read has another shape than its model.

@@ -77,7 +77,7 @@ pub const GUARANTEE: Guarantee = Guarantee {
                 "early",
                 false,
                 "Whether a cache violates the guarantee as soon as it accepts an older version than \
-                 before, if the design rules that out. The general search judges this.",
+                 before, if the design rules that out. The search without a scenario judges this.",
             ),
             REMOVES,
         ],
@@ -171,7 +171,7 @@ mod tests {
                            p1 write k 3 9000..?
                            p2 read  k - 5010..5020 1";
 
-    const NEVER: &str = "at least 3.000 s, because write 2 by process 1 of k never arrives";
+    const NEVER: &str = "at least 3.000 s, because write(2) on k by process 1 never arrives";
 
     fn case(bound_ms: u64) -> Case<'static> {
         let bound = Setting::Duration(bound_ms * 1_000_000);
@@ -192,11 +192,11 @@ mod tests {
     #[test]
     fn an_older_read_is_stale() {
         case(2_999).rejects(
-            "process 2 read 1 of k at 5.020 s, but the newer write 2 by process 1 had completed at \
-             2.010 s, 3.000 s before the read began: more than 2.999s",
+            "process 2 read k = 1 at 5.020 s, but the newer write(2) by process 1 had completed \
+             at 2.010 s, 3.000 s before the read began: more than 2.999s",
         );
         let judgement = case(2_999).judge();
-        let observed = format!("{NEVER}; broken: 1 of 1 keys (k) and 1 of 1 sessions (0)");
+        let observed = format!("{NEVER}; violated by 1 of 1 keys (k) and 1 of 1 sessions (0)");
         assert_eq!(judgement.observed, Some(observed));
         let staleness = judgement.distribution("staleness").unwrap();
         assert_eq!((staleness.max, staleness.count()), (3_000_000_000, 1));
@@ -212,7 +212,7 @@ mod tests {
             .initial(0.into())
             .settings(Settings::default().with("bound", Setting::Duration(0)))
             .rejects(
-                "process 2 read 0 of k at 5.020 s, but the newer write 2 by process 1 had \
+                "process 2 read k = 0 at 5.020 s, but the newer write(2) by process 1 had \
                  completed at 2.010 s, 3.000 s before the read began: more than 0s",
             );
     }
@@ -231,7 +231,7 @@ mod tests {
     fn a_read_of_a_value_that_no_client_wrote_keeps_no_bound() {
         let history = format!("{HISTORY}\n p2 read k - 6000..6010 99");
         Case { history: &history, ..case(9_000) }.rejects(
-            "process 2 read 99 of k at 6.010 s, but that is not the initial value, and no write of it took effect",
+            "process 2 read k = 99 at 6.010 s, but that is not the initial value, and no write of it took effect",
         );
     }
 

@@ -50,7 +50,7 @@ impl<'a> Tally<'a> {
         judgement.shares = all.into_iter().filter(|share| share.total > 0).collect();
         let broken: Vec<String> = judgement.shares.iter().filter_map(words).collect();
         if let (Some(observed), [_, ..]) = (&mut judgement.observed, broken.as_slice()) {
-            *observed += &format!("; broken: {}", list(&broken));
+            *observed += &format!("; violated by {}", list(&broken));
         }
     }
 }
@@ -172,7 +172,8 @@ mod tests {
         let mut judgement = Judgement { observed: Some("much".into()), ..Judgement::new("STALE") };
         tally.tell(&mut judgement);
         sizes.tell(&mut judgement);
-        let words = "much; broken: 1 of 2 keys (b), 1 of 2 sessions (2) and 1 of 1 regions (eu)";
+        let words = "much; violated by 1 of 2 keys (b), 1 of 2 sessions (2) and 1 of 1 regions \
+            (eu)";
         assert_eq!(judgement.observed.as_deref(), Some(words));
         let all = judgement.distribution("staleness").unwrap();
         assert_eq!((all.max, all.count()), (1_000_003, 3));

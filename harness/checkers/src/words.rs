@@ -7,72 +7,84 @@ use wrack_history::duration::{SECOND, seconds};
 pub(crate) use wrack_history::value::short;
 use wrack_history::{NodeIndex, Operation, Outcome, SmolStr, Value};
 
-/// A cas by what it compares and sets: `cas 3 to 7`.
-fn cas(operation: &Operation) -> String {
-    match operation.argument.as_pair() {
-        Some((expected, new)) => format!("cas {expected} to {new}"),
-        None => format!("cas {}", operation.argument),
-    }
+use crate::phrase::{self, binding, is_read, place};
+
+/// The operation as a noun, for a text that has named its key: `write(7) by process 2`.
+pub(crate) fn noun(operation: &Operation) -> String {
+    noun_under(operation, "")
 }
 
-/// The operation as a noun: `write 7 by process 2`.
-pub(crate) fn noun(operation: &Operation) -> String {
-    let what = match operation.function.as_str() {
-        "cas" => cas(operation),
-        "read" if operation.is_ok() => format!("read {}", short(&operation.result)),
-        function if operation.argument.is_nil() && !operation.result.is_nil() => {
-            format!("{function} of {}", short(&operation.result))
+/// The same with its key: `write(7) on k1 by process 2`, `read of k1 = 4 by process 2`.
+pub(crate) fn keyed(operation: &Operation) -> String {
+    noun_under(operation, &operation.key)
+}
+
+fn noun_under(operation: &Operation, key: &str) -> String {
+    let (call, result) = (phrase::call(operation), short(&operation.result));
+    let what = match operation.argument.is_nil() && !operation.result.is_nil() {
+        _ if is_read(operation) && operation.is_ok() => {
+            format!("{call} of {}", binding(key, &result))
         }
-        function if operation.argument.is_nil() => function.to_owned(),
-        function => format!("{function} {}", short(&operation.argument)),
+        true => format!("{call} of {result}{}", place("on", key)),
+        false if key.is_empty() => call,
+        false => phrase::request(operation),
     };
     format!("{what} by process {}", operation.process)
 }
 
-/// The operation as a clause, without a time: `process 3 read 4 of k1`.
+/// The operation as a clause, without a time: `process 3 read k1 = 4`.
 pub(crate) fn sentence(operation: &Operation) -> String {
-    let process = operation.process;
-    let refused = operation.result == Value::Bool(false);
-    match (operation.function.as_str(), operation.outcome) {
-        ("read" | "read-bounded" | "read-cached", Outcome::Ok) => {
-            let found = short(&operation.result);
-            format!("process {process} read {found}{}", of(operation))
+    let Operation { process, key, argument, result, .. } = operation;
+    match (operation.function.as_str(), result) {
+        _ if !operation.is_ok() => with_outcome(operation),
+        _ if is_read(operation) => format!("process {process} read {}", reading(operation)),
+        ("write", Value::Nil) => {
+            format!("process {process} wrote {}", binding(key, &short(argument)))
         }
-        ("contains", Outcome::Ok) => {
-            let found = if refused { "did not find" } else { "found" };
-            format!("process {process} {found} {}{}", short(&operation.argument), of(operation))
+        ("contains", Value::Bool(is_there)) => {
+            let found = if *is_there { "found" } else { "did not find" };
+            format!("process {process} {found} {}{}", short(argument), within(operation))
         }
-        ("cas", Outcome::Ok) if refused => {
-            format!("process {process} was refused {}{}", cas(operation), of(operation))
-        }
-        (function, outcome) => {
-            let (argument, key) = (short(&operation.argument), of(operation));
-            let invoked = match function {
-                "cas" => cas(operation),
-                _ if operation.argument.is_nil() => function.to_owned(),
-                _ => format!("{function} {argument}"),
-            };
-            let learned = match outcome {
-                Outcome::Ok if finds_nothing(operation) => " and found nothing".to_owned(),
-                Outcome::Ok if operation.result.is_nil() => " and received ok".to_owned(),
-                Outcome::Ok => format!(" and received {}", short(&operation.result)),
-                Outcome::Fail => " and failed".to_owned(),
-                Outcome::Info => " with unknown outcome".to_owned(),
-            };
-            format!("process {process} invoked {invoked}{key}{learned}")
-        }
+        _ => with_outcome(operation),
     }
 }
 
-/// Whether the operation tried to take the next element, and there was none.
-fn finds_nothing(operation: &Operation) -> bool {
-    let takes = matches!(operation.function.as_str(), "dequeue" | "pop" | "delete-min");
-    takes && operation.result.is_nil()
+/// `process 3's cas(1, 2) on k1 succeeded`.
+fn with_outcome(operation: &Operation) -> String {
+    let mut what = phrase::request(operation);
+    let is_transaction = phrase::is_transaction(operation);
+    if is_transaction {
+        what += &format!(" ({})", list(&phrase::steps(operation, ELEMENTS_MAX)));
+    }
+    let outcome = match (operation.outcome, &operation.result) {
+        (Outcome::Fail, _) => "failed".to_owned(),
+        (Outcome::Info, _) => "had an unknown outcome".to_owned(),
+        _ if is_transaction => "committed".to_owned(),
+        _ if phrase::finds_nothing(operation) => "returned nothing".to_owned(),
+        (_, result) if phrase::tells_membership(operation) => format!("returned {result}"),
+        (_, Value::Nil | Value::Bool(true)) => "succeeded".to_owned(),
+        (_, Value::Bool(false)) => "was refused".to_owned(),
+        (_, result) => format!("returned {}", short(result)),
+    };
+    format!("process {}'s {what} {outcome}", operation.process)
+}
+
+/// The number of elements that are shown of a list that a transaction has read.
+pub(crate) const ELEMENTS_MAX: usize = 8;
+
+/// What a read returned: `k1 = 4`.
+pub(crate) fn reading(read: &Operation) -> String {
+    binding(&read.key, &short(&read.result))
 }
 
 /// ` of k1`; empty if there is only one object.
 pub(crate) fn of(operation: &Operation) -> String {
-    if operation.key.is_empty() { String::new() } else { format!(" of {}", operation.key) }
+    place("of", &operation.key)
+}
+
+/// ` in k1`, for an element of a set or a queue; empty if there is only one object.
+pub(crate) fn within(operation: &Operation) -> String {
+    place("in", &operation.key)
 }
 
 /// The time at which the client received the outcome: `12.031 s`. It has enough digits to differ from
@@ -127,7 +139,7 @@ impl Moments {
     pub fn span(self, operation: &Operation) -> String {
         let begin = self.at(operation.invoke.ns);
         match operation.complete.ns {
-            u64::MAX => format!("(from {begin} on)"),
+            u64::MAX => format!("(invoked at {begin})"),
             end => format!("({begin} to {})", self.at(end)),
         }
     }

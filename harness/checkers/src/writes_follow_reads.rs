@@ -19,7 +19,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 
 use crate::profile::Profile;
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
-use crate::words::{done_at, of, short};
+use crate::words::{done_at, reading};
 use crate::{Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -59,14 +59,13 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn known(Knowledge { origin, followed }: Knowledge<'_>) -> String {
-    let (what, at) = (format!("{}{}", short(&origin.result), of(origin)), done_at(origin));
+    let (what, at) = (reading(origin), done_at(origin));
     match followed {
         None => format!("but its version is older than {what}, which its session had read at {at}"),
         Some((read, write)) => format!(
-            "but its session had read {}{} at {}, which session {} {} after it had read {what} \
+            "but its session had read {} at {}, which session {} {} after it had read {what} \
              at {at}",
-            short(&read.result),
-            of(read),
+            reading(read),
             done_at(read),
             write.session,
             sessions::made_by(write),
@@ -105,13 +104,13 @@ mod tests {
         );
         let recorded = effects_of(&[(0, "a", 1, 1), (2, "b", 2, 2)]);
         GUARANTEE.on("register", &history).facts(recorded).rejects(
-            "process 3 read nil of a at 0.070 s, but its session had read 2 of b at 0.060 s, which \
-             session 2 wrote after it had read 1 of a at 0.022 s",
+            "process 3 read a = nil at 0.070 s, but its session had read b = 2 at 0.060 s, which \
+             session 2 wrote after it had read a = 1 at 0.022 s",
         );
         GUARANTEE.on("register", &history).rejects(
             "no order of versions explains these operations, because nil of a would have to be \
-             both newer and older than 1: process 2 read 1 of a at 0.022 s, process 3 read 2 of b \
-             at 0.060 s and process 3 read nil of a at 0.070 s",
+             both newer and older than 1: process 2 read a = 1 at 0.022 s, process 3 read b = 2 \
+             at 0.060 s and process 3 read a = nil at 0.070 s",
         );
     }
 
@@ -124,8 +123,8 @@ mod tests {
             .on("register", history)
             .facts(effects_of(&[(2, "a", 2, 1), (0, "a", 1, 3)]))
             .rejects(
-                "process 2 invoked write 2 of a and received ok at 0.040 s, but its version is \
-                 older than 1 of a, which its session had read at 0.022 s",
+                "process 2 wrote a = 2 at 0.040 s, but its version is older than a = 1, which \
+                 its session had read at 0.022 s",
             );
     }
 }

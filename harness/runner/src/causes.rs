@@ -9,7 +9,7 @@ use wrack_history::picture::{Causes, Continued, Decisive};
 use wrack_history::{Anomaly, Branch, Fact, Run, SmolStr, TraceEvent, TraceKind};
 use wrack_plain_text::fact::clause;
 use wrack_plain_text::operation::process_invocation;
-use wrack_plain_text::text;
+use wrack_plain_text::{fault, text};
 use wrack_scenario::{Expectation, Scenario};
 
 use crate::{Case, parallel};
@@ -122,7 +122,10 @@ impl Effort {
 fn events(run: &Run, anomaly: &Anomaly, end_ns: u64) -> Vec<Event> {
     let faults = run.history.nemesis.iter().map(|event| {
         let what = if event.injected { "begins" } else { "ends" };
-        (event.at.ns, format!("{} {what}: {}", event.name, event.detail))
+        (
+            event.at.ns,
+            format!("{} {what}: {}", event.name, fault::reworded(&event.name, &event.detail)),
+        )
     });
     let facts = run.facts.iter().filter(|record| is_turning(&record.fact));
     let facts = facts.map(|record| (record.ns, clause(record, run)));
@@ -146,7 +149,7 @@ fn steps(run: &Run, after_ns: u64, before_ns: u64) -> Vec<Event> {
                 format!("{node} receives {message} from {}", name(event.peer))
             }
             TraceKind::Timer => format!("a timer of {node} fires"),
-            TraceKind::Synced => format!("{node} has synced its disk"),
+            TraceKind::Synced => format!("{node} completes a disk sync"),
             _ => return None,
         };
         Some((event.ns, what))
@@ -205,7 +208,7 @@ mod tests {
         let trace = Some(Trace { events, messages, ..Trace::default() });
         let run = Run { nodes: vec!["n1".into(), "n2".into()], trace, ..Run::default() };
         let arrived = "n2 receives Vote from n1; a timer of n2 fires".to_owned();
-        let synced = "n2 has synced its disk".to_owned();
+        let synced = "n2 completes a disk sync".to_owned();
         assert_eq!(steps(&run, 1, 4), [(2, arrived), (3, synced)]);
     }
 }

@@ -272,8 +272,8 @@ fn taken_for_granted((guarantee, settings): &Asked) -> Option<Assumption> {
 /// RYW without MW permits a session to read its own earlier write, which few users expect.
 fn writes_in_any_order(judgements: &[Judgement]) -> Option<Assumption> {
     let of = |code| judgements.iter().find(|judgement| judgement.code == code);
-    let words = "a session's later write can have the older version, so that RYW alone permits write 1, \
-                 write 2, read 1: add --guarantee MW to exclude that";
+    let words = "a session's later write can have the older version, so read-your-writes alone \
+                 permits write 1, write 2, read 1: add --guarantee monotonic-writes to exclude that";
     (of("RYW")?.verdict == Verdict::Valid && of("MW").is_none()).then(|| Assumption {
         name: "own-writes",
         value: "any order".into(),

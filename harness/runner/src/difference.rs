@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::duration::seconds;
 use wrack_history::fault::ResolvedFault;
-use wrack_history::{Operation, Run, Trace};
+use wrack_history::{Judgement, Operation, Run, Trace};
 use wrack_plain_text::operation::sentence;
+use wrack_plain_text::text;
 
 use crate::determinism;
 
@@ -28,19 +29,8 @@ pub fn differences(a: &Run, b: &Run) -> Vec<String> {
     field("engine", &a.engine, &b.engine);
     field("verdict", &a.verdict, &b.verdict);
     field("trace hash", &a.trace_hash, &b.trace_hash);
-    let judged = |run: &Run| -> BTreeMap<String, String> {
-        let one = |judgement: &wrack_history::Judgement| {
-            let words = judgement.anomalies.first().map(|anomaly| anomaly.explanation.clone());
-            let words = words.map(|words| format!(": {words}")).unwrap_or_default();
-            (judgement.code.to_string(), format!("{}{words}", judgement.verdict))
-        };
-        run.judgements.iter().map(one).collect()
-    };
-    lines.extend(of_names("promise", &judged(a), &judged(b)));
-    let faults = |run: &Run| -> BTreeMap<(u32, u32), String> {
-        run.faults.iter().map(|fault| ((fault.id, fault.occurrence), fault_words(fault))).collect()
-    };
-    lines.extend(of_names("fault", &named(&faults(a)), &named(&faults(b))));
+    lines.extend(of_names("guarantee", &judged(a), &judged(b)));
+    lines.extend(of_names("fault", &faults(a), &faults(b)));
     lines.extend(operations(a, b));
     // The version can explain a difference, but is none.
     if !lines.is_empty() && a.wrack_version != b.wrack_version {
@@ -66,17 +56,31 @@ pub fn first_event(a: &Trace, b: &Trace) -> Option<Vec<String>> {
     Some(lines)
 }
 
-fn named(faults: &BTreeMap<(u32, u32), String>) -> BTreeMap<String, String> {
-    let name = |((id, occurrence), words): (&(u32, u32), &String)| {
-        (format!("{id}.{occurrence}"), words.clone())
+/// The result of each guarantee. Explanations are left out, because their words differ between versions.
+fn judged(run: &Run) -> BTreeMap<String, String> {
+    let one = |judgement: &Judgement| {
+        let first = judgement.anomalies.first().map(|first| {
+            let key = first.key.as_ref().map(|key| format!(" on {key}")).unwrap_or_default();
+            let at = first.at_ns.map(|ns| format!(" at {}", seconds(ns))).unwrap_or_default();
+            format!("{key}{at}, by the operations {:?}", first.operations)
+        });
+        let result = format!("{}{}", judgement.verdict, first.unwrap_or_default());
+        (text::name_of(&judgement.code), result)
     };
-    faults.iter().map(name).collect()
+    run.judgements.iter().map(one).collect()
+}
+
+fn faults(run: &Run) -> BTreeMap<String, String> {
+    let one =
+        |fault: &ResolvedFault| (format!("{}.{}", fault.id, fault.occurrence), fault_words(fault));
+    run.faults.iter().map(one).collect()
 }
 
 fn fault_words(fault: &ResolvedFault) -> String {
     let time = |ns: Option<u64>| ns.map_or_else(|| "never".into(), seconds);
     let (from, to) = (time(fault.injected_ns), time(fault.healed_ns));
-    let ResolvedFault { kind, detail, effect, unit, .. } = fault;
+    let ResolvedFault { kind, effect, unit, .. } = fault;
+    let detail = wrack_plain_text::fault::detail(fault);
     format!("{kind} ({detail}) from {from} to {to}, {effect} {unit}")
 }
 

@@ -7,6 +7,7 @@ use wrack_history::gameday::Standing;
 use wrack_history::run::Pooled;
 use wrack_history::setting::percent;
 use wrack_history::{Run, Seed, SmolStr, Verdict};
+use wrack_plain_text::text;
 use wrack_scenario::Expectation;
 
 /// The part of a run that a group needs.
@@ -210,14 +211,16 @@ impl Group {
 
     /// What falls short of the expected result, besides unexpected anomalies, one line each.
     pub fn reasons(&self) -> Vec<String> {
-        let Self { expected, found, seeds, .. } = self;
+        let Self { found, seeds, .. } = self;
+        let expected = format!("the violation of {}", text::name_of(&self.expected));
         let required = percent(self.required_per_million as u32);
         let share = match self.share_standing() {
             _ if self.absent > 0 => {
                 Some(format!("{} of {} seeds did not run", self.absent, seeds + self.absent))
             }
             Standing::NotAsExpected => Some(format!(
-                "{expected} was found in {found} of {seeds} seeds, but the scenario requires it in {required} (`share`)"
+                "{expected} was found in {found} of {seeds} seeds, but the scenario requires it in \
+                 {required} (`share`)"
             )),
             Standing::Unknown => Some(format!(
                 "{expected} was not found, but the scenario expects it in only {required} of the seeds: run at least {}",

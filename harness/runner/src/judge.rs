@@ -232,7 +232,8 @@ fn undecided(code: &str, reason: &str) -> Judgement {
 pub(crate) fn undecided_lines(judgements: &[Judgement]) -> impl Iterator<Item = String> {
     let unknown = judgements.iter().filter(|judgement| judgement.verdict == Verdict::Unknown);
     unknown.map(|Judgement { code, reason, .. }| {
-        format!("{code}: {}", reason.as_deref().unwrap_or("a limit was reached"))
+        let name = wrack_plain_text::text::name_of(code);
+        format!("{name}: {}", reason.as_deref().unwrap_or("a limit was reached"))
     })
 }
 

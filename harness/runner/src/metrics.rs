@@ -322,7 +322,7 @@ fn silent_drops(run: &Run) -> Observed {
     let judgement = run.judgements.iter().find(|judgement| judgement.code == "LOST");
     match judgement.and_then(|judgement| judgement.examined.get("silent drops")) {
         Some(drops) => Observed::Number(*drops),
-        None => Observed::Nothing("the scenario does not promise LOST in causal order"),
+        None => Observed::Nothing("the scenario does not promise no-lost-writes in causal order"),
     }
 }
 

@@ -3,6 +3,7 @@
 use wrack_history::fault::{NO_EFFECT, ResolvedFault};
 use wrack_history::{Catalogue, Run, SmolStr, shell};
 use wrack_plain_text::operation::outcome;
+use wrack_plain_text::text;
 use wrack_scenario::{Expectation, Follow, Remarks, Scenario};
 
 use crate::case::Case;
@@ -63,8 +64,10 @@ pub fn file(
     if let Some(reference) = reference(story, design) {
         variants.insert(0, reference);
     }
+    let subject = text::case(&story.scenario.design, &goal.variant);
+    let finding = format!("{} in {subject}", text::shown(&goal.code));
     let scenario = Scenario {
-        title: format!("{} in {}: {}", goal.code, goal.variant, origin.scenario.title),
+        title: format!("{finding}: {}", origin.scenario.title),
         story: story.tell(),
         variants,
         revision: Some(determinism::revision()),
@@ -73,7 +76,7 @@ pub fn file(
     let mut remarks = remarks(&scenario, story.run);
     remarks.file = Some(origin.path.clone().into());
     remarks.head = vec![
-        format!("{} of {} in {} {}.", origin.what, goal.code, scenario.design, goal.variant),
+        format!("{}: {finding}.", origin.what),
         format!("Found with {}, seed {}.", origin.scenario.name, goal.seed),
         format!("Run it: {}", story.command_of(shell::program_elsewhere(), &origin.path)),
     ];
@@ -88,7 +91,7 @@ fn remarks(scenario: &Scenario, run: &Run) -> Remarks {
         found.map_or_else(|| "never invoked".into(), outcome)
     };
     let touched = |fault: &ResolvedFault| {
-        let (detail, unit) = (&fault.detail, &fault.unit);
+        let (detail, unit) = (wrack_plain_text::fault::detail(fault), &fault.unit);
         match fault.effect {
             0 => format!("{detail}: {NO_EFFECT}"),
             effect => format!("{detail}: {effect} {unit}"),

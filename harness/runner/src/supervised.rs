@@ -160,7 +160,7 @@ fn perform<T: DeserializeOwned>(order: &Order<'_>, task: &Task) -> Result<Perfor
         }
     };
     report.caveats.extend(loops.iter().map(|Loop { program, place, .. }| {
-        format!("{program} spins in {place}; the run began anew, to preempt it there")
+        format!("{program} spins in {place}; the run was restarted to preempt it there")
     }));
     layout.make_recognisable(&mut report.inputs);
     layout.make_recognisable(&mut report.unmodelled);

@@ -66,7 +66,7 @@ pub(crate) fn execute(order: &Order<'_>) -> Record {
     if let Some(scenario) = without_fresh_keys(order.scenario, &record) {
         record = execute(&Order { scenario: &scenario, ..*order });
         record.note([Observed::Note(
-            "the rehearsal failed on fresh keys, so the run keeps its first ones".into(),
+            "the smoke test failed on fresh keys, so the run keeps its initial keys".into(),
         )]);
     }
     if subject.system.programs.is_none() && !record.is_void() {

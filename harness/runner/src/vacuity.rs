@@ -7,6 +7,7 @@ use wrack_checkers::guards;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{History, ScheduledFault, SmolStr};
+use wrack_plain_text::fault::detail;
 use wrack_scenario::system::CONNECTED;
 use wrack_scenario::{Scenario, System};
 use wrack_sequential::{is_acknowledged_change, observes, only_observes};
@@ -95,7 +96,7 @@ fn too_weak(
     fault: &ResolvedFault,
     history: &History,
 ) -> Option<String> {
-    let name = format!("{} {} ({})", fault.kind, fault.occurrence + 1, fault.detail);
+    let name = format!("{} {} ({})", fault.kind, fault.occurrence + 1, detail(fault));
     if entry.min_effect == 0 {
         return None;
     }

@@ -44,7 +44,7 @@ pub enum Command {
     List {
         /// What to list
         what: Kind,
-        /// List only the entries that fit these words best: `charged twice`
+        /// List only the entries that best match these words: `charged twice`
         words: Vec<String>,
         /// Output format
         #[arg(long, value_enum, default_value_t)]
@@ -241,7 +241,7 @@ pub struct Run {
     /// Seed; by default the seed in the scenario file, or 0
     #[arg(long, value_name = "N", conflicts_with = "seeds")]
     pub seed: Option<Seed>,
-    /// Range of seeds, without B
+    /// Range of seeds; B is excluded
     #[arg(long, value_name = "A..B", value_parser = seeds)]
     pub seeds: Option<Range<u64>>,
     /// Variant to run, or `all`
@@ -251,10 +251,10 @@ pub struct Run {
     pub on: On,
     #[command(flatten)]
     pub running: Running,
-    /// Run so many times, with one seed after the other
+    /// Run N times, with consecutive seeds
     #[arg(long, value_name = "N", conflicts_with = "seeds", value_parser = clap::value_parser!(u64).range(1..))]
     pub repeat: Option<u64>,
-    /// Start the running system, show how each function is sent and its answer is read, and end
+    /// Run only the smoke test: start the system, and show each request and how its answer is read
     #[arg(long, conflicts_with_all = ["seeds", "repeat", "format"])]
     pub rehearse: bool,
     #[command(flatten)]
@@ -268,7 +268,7 @@ pub struct Run {
     /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
-    /// Show all of a valid run, and the default values in use
+    /// Show all details of a valid run, and the default values in use
     #[arg(short, long)]
     pub verbose: bool,
 }
@@ -287,10 +287,10 @@ impl Run {
 /// A running system in the place of the design.
 #[derive(Debug, Default, Args)]
 pub struct Running {
-    /// Running system in the place of the design: a file, or a name of `wrack list systems`
+    /// Running system to test instead of the design: a file, or a name of `wrack list systems`
     #[arg(long, value_name = "SYSTEM", conflicts_with = "engine")]
     pub system: Option<PathBuf>,
-    /// How time passes for the system; by default as its file says, or real
+    /// Virtual or wall-clock time for the system; by default as its file says, or real
     #[arg(long, value_enum)]
     pub time: Option<TimeKind>,
     /// Start the members of the system on this machine's network, where links fail only if the system has `ports`
@@ -377,8 +377,8 @@ pub struct Check {
     /// A file is read to its current end; for a growing file, pipe the output of `tail -f -n +1`. The verdict is that of
     /// a check without this flag, or unknown. An anomaly that later lines can still explain is only noted until the
     /// input ends. Up to 512 MiB of text are kept and checked again as they grow. Wrack's own JSON Lines can have any
-    /// length with --model and LIN of register, cas-register, g-set and set, SETFULL, LOG, or one of RYW, MR, MW and
-    /// WFR; beyond 4 MiB, their verdict is unknown where it needs the whole history, as for a cas.
+    /// length with --model and one of these guarantees: linearizable (of register, cas-register, g-set and set),
+    /// no-lost-elements, append-only-log, or a session guarantee. Beyond 4 MiB, their verdict is unknown where it needs the whole history, as for a cas.
     #[arg(long, conflicts_with_all = [
         "parts", "report", "certificate", "consistency", "explain", "failed_cas", "max_states", "ignored",
         "time_limit", "clock_error",
@@ -405,12 +405,12 @@ pub struct Check {
     pub from: Option<String>,
     #[command(flatten)]
     pub layout: Layout,
-    /// Guarantee to check, such as LIN or STALE:bound=1s; by default depends on the model
+    /// Guarantee to check, such as linearizable or bounded-staleness:bound=1s; by default depends on the model
     ///
     /// Several guarantees are checked against one common order of versions.
-    #[arg(long = "guarantee", value_name = "CODE[:NAME=VALUE]")]
+    #[arg(long = "guarantee", value_name = "NAME[:SETTING=VALUE]")]
     pub guarantees: Vec<String>,
-    /// What proves the order of versions, for RYW, MR, MW and WFR
+    /// What proves the order of versions, for the session guarantees, such as read-your-writes
     #[arg(long, value_enum)]
     pub order: Option<VersionOrder>,
     /// Isolation level that transactions must satisfy, also by Elle's name; by default all levels are reported
@@ -507,7 +507,7 @@ pub struct Sweep {
     pub scenarios: Scenarios,
     #[command(flatten)]
     pub running: Running,
-    /// Range of seeds, without B; by default 0..1000, or unlimited with a time limit
+    /// Range of seeds; B is excluded. By default 0..1000, or unlimited with a time limit
     #[arg(long, value_name = "A..B", value_parser = seeds)]
     pub seeds: Option<Range<u64>>,
     /// Time limit, in real time: 10m. That is the default for systems in virtual time, unless --seeds is given
@@ -571,7 +571,7 @@ pub struct Matrix {
     /// Folder for the logs of a running system
     #[arg(long, value_name = "DIR", default_value = "wrack-out")]
     pub out: PathBuf,
-    /// Range of seeds, without B
+    /// Range of seeds; B is excluded
     #[arg(long, value_name = "A..B", default_value = "0..3", value_parser = seeds)]
     pub seeds: Range<u64>,
     /// Largest number of seeds to try until a broken variant shows its anomaly
@@ -603,7 +603,7 @@ pub struct Gate {
     /// Output folder for reports and unexpected runs
     #[arg(long, value_name = "DIR", default_value = "wrack-gate")]
     pub out: PathBuf,
-    /// Range of seeds, without B; by default from the policy
+    /// Range of seeds; B is excluded. By default from the policy
     #[arg(long, value_name = "A..B", value_parser = seeds)]
     pub seeds: Option<Range<u64>>,
     #[command(flatten)]
@@ -712,22 +712,21 @@ pub struct Scoreboard {
     /// Scenarios: files, folders or names; by default all of `wrack list scenarios`
     #[arg(long, value_name = SCENARIO)]
     pub scenarios: Vec<PathBuf>,
-    /// Range of seeds, without B. With `--unaided`, searches begin at A and use as many as they need
+    /// Range of seeds; B is excluded. With `--unaided`, searches begin at A and use as many as they need
     #[arg(long, value_name = "A..B", default_value = "0..20", value_parser = seeds)]
     pub seeds: Range<u64>,
     /// Repeat each scenario with faults at random times instead of at chosen events, and show how many seeds
     /// still find the anomaly
     #[arg(long)]
     pub undirected: bool,
-    /// Measure the general search of each design instead, which no scenario helps: runs and processor time until it
-    /// finds any anomaly
+    /// Measure the search without a scenario instead: runs and CPU time until it finds any anomaly
     #[arg(long, conflicts_with_all = ["scenarios", "undirected"])]
     pub unaided: bool,
     /// Number of searches for each variant, with `--unaided`
     #[arg(long, value_name = "N", default_value_t = 3, requires = "unaided",
         value_parser = clap::value_parser!(u64).range(1..))]
     pub searches: u64,
-    /// Processor time after which a search gives up, with `--unaided`
+    /// CPU time after which a search gives up, with `--unaided`
     #[arg(long, value_name = "TIME", default_value = "20s", requires = "unaided", value_parser = time)]
     pub time_limit: Duration,
     #[command(flatten)]
@@ -744,7 +743,7 @@ pub struct References {
     /// Scenarios: files, folders or names; by default all of `wrack list scenarios`
     #[arg(value_name = SCENARIO)]
     pub scenarios: Vec<PathBuf>,
-    /// Range of seeds, without B
+    /// Range of seeds; B is excluded
     #[arg(long, value_name = "A..B", default_value = "0..100", value_parser = seeds)]
     pub seeds: Range<u64>,
     /// Output folder for scenarios that reproduce an anomaly

@@ -157,7 +157,7 @@ pub fn used(word: &Path, found: &[Source]) -> Option<String> {
         [Source::File(path)] => path.display().to_string(),
         [Source::Piped(_)] => return None,
         [Source::Search { path, .. }] if path == word => return None,
-        [Source::Search { path, .. }] => format!("the general search {}", path.display()),
+        [Source::Search { path, .. }] => format!("the built-in search {}", path.display()),
         [one] => format!("the built-in {}", one.path().display()),
         all => format!("the {} built-in scenarios of {word_shown}", all.len()),
     })

@@ -50,7 +50,7 @@ pub struct Trial {
 /// # }
 /// #[test]
 /// fn a_crash_loses_nothing() {
-///     wrack::scenario("scenarios/node-crashes.toml").design::<MyDesign>().seeds(0..200).assert_ok();
+///     wrack::scenario("scenarios/orders-crash.toml").design::<MyDesign>().seeds(0..200).assert_ok();
 /// }
 /// ```
 pub fn scenario(path: impl Into<String>) -> Trial {
@@ -247,14 +247,19 @@ impl Tally {
         if *standing == Standing::AsExpected {
             return Ok(());
         }
+        let expected = text::code_and_name(expected);
+        let subject = match variant.as_str() {
+            text::REFERENCE => path.to_owned(),
+            variant => format!("{path}: {variant}"),
+        };
         let mut message = match self.seeds.len() {
-            0 => format!("{path}: {variant} showed {expected} in only {found} of {seeds} seeds\n"),
+            0 => format!("{subject} violated {expected} in only {found} of {seeds} seeds\n"),
             count => {
                 let few = self.seeds.iter().take(SEEDS_NAMED_MAX).map(u64::to_string);
                 let few = few.collect::<Vec<_>>().join(", ");
                 let more = if count > SEEDS_NAMED_MAX { " …" } else { "" };
                 format!(
-                    "{path}: {variant}, expected {expected}: {count} of {seeds} seeds are not as \
+                    "{subject}, expected {expected}: {count} of {seeds} seeds are not as \
                      expected: {few}{more}\n"
                 )
             }

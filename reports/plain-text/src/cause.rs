@@ -5,7 +5,7 @@
 use wrack_history::picture::{Cause, Story};
 use wrack_history::{Anomaly, Run};
 
-use crate::{asserted, human, summary, text, trail};
+use crate::{asserted, fault, summary, text, trail};
 
 /// How a cause begins that tells only what else happened.
 pub const NOT_FOUND: &str = "Cause not found";
@@ -74,7 +74,7 @@ pub fn untested(run: &Run, active: &[usize]) -> String {
     if run.faults.is_empty() {
         return "The run had no faults".into();
     }
-    let named = active.iter().map(|at| human::fault_in_time(&run.faults[*at]));
+    let named = active.iter().map(|at| fault::in_time(&run.faults[*at]));
     let named = text::first_few(named, NAMED_MAX);
     let list = if active.is_empty() { "none".into() } else { text::list(&named) };
     format!("Active faults: {list}. It was not tested which faults the anomaly needs")

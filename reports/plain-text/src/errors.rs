@@ -8,7 +8,7 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::{NodeIndex, Run};
 
 use crate::members::Event;
-use crate::{cause, human, text};
+use crate::{cause, fault, text};
 
 /// Errors that are alike, on all members.
 pub struct Group {
@@ -54,7 +54,7 @@ pub fn groups(run: &Run) -> Vec<Group> {
 /// A sentence for each group, with the lines of its first error.
 pub fn events(run: &Run) -> Vec<Event> {
     let event = |group: Group| {
-        let origin = origin(run, &group, human::fault_in_time);
+        let origin = origin(run, &group, fault::in_time);
         let Errors { class, title, mut lines, count, last_ns } = group.errors;
         let last = (count > 1).then(|| format!(", last at {}", text::moment(last_ns)));
         let words =
@@ -65,18 +65,18 @@ pub fn events(run: &Run) -> Vec<Event> {
     groups(run).into_iter().map(event).collect()
 }
 
-/// `of web, first at 1.200 s during pause (…)`.
+/// `from web, first at 1.200 s during the pause of db (…)`.
 pub fn origin(run: &Run, group: &Group, name: fn(&ResolvedFault) -> String) -> String {
     let Group { errors, first_ns, members, .. } = group;
     let members = Vec::from_iter(members.iter().map(|node| text::node(run, *node)));
     let (first, at) = (if errors.count > 1 { "first " } else { "" }, text::moment(*first_ns));
-    format!("of {}, {first}at {at} {}", text::list(&members), circumstances(run, *first_ns, name))
+    format!("from {}, {first}at {at} {}", text::list(&members), circumstances(run, *first_ns, name))
 }
 
-/// `43 answers`, `1 exception`.
+/// `43 error responses`, `1 exception`.
 fn counted(count: u64, class: ErrorClass) -> String {
     let plural = match class {
-        ErrorClass::Status => "answers",
+        ErrorClass::Status => "error responses",
         ErrorClass::Fatal => "fatal errors",
         ErrorClass::Exception => "exceptions",
         ErrorClass::Logged => "logged errors",

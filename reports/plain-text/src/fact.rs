@@ -52,7 +52,7 @@ pub fn predicate(record: &FactRecord, run: &Run) -> String {
         }
         Some(Reported::Purged(entry)) => return format!("deletes the entries up to {entry}"),
         Some(Reported::Counted(incident)) => {
-            return format!("counts one of the {}", incident.metric());
+            return format!("increments the metric {}", incident.metric());
         }
         _ => {}
     }
@@ -66,7 +66,7 @@ pub fn predicate(record: &FactRecord, run: &Run) -> String {
             format!("considers itself {} in epoch {epoch}", text::label(role))
         }
         Fact::Voted { term, candidate } => format!("votes for {} in term {term}", node(candidate)),
-        Fact::Truncated { from } => format!("removes its log from index {from} on"),
+        Fact::Truncated { from } => format!("truncates its log at index {from}"),
         Fact::Effect { key, value, position, operation } => {
             format!("sets {key} to {value} at position {} ({})", place(*position), name(operation))
         }
@@ -84,19 +84,18 @@ pub fn predicate(record: &FactRecord, run: &Run) -> String {
             format!("accepts a write to {resource} by {writer} in epoch {epoch}")
         }
         Fact::Acknowledged { operation } => format!("acknowledges {}", name(operation)),
-        Fact::Queued { queue, operation } => format!("puts {} into {queue}", name(operation)),
-        Fact::Taken { queue, operation } => format!("takes {} out of {queue}", name(operation)),
+        Fact::Queued { queue, operation } => format!("adds {} to {queue}", name(operation)),
+        Fact::Taken { queue, operation } => format!("removes {} from {queue}", name(operation)),
         Fact::Posted { book, entry, operation, .. } => {
-            format!("enters {} into {book} at {entry}", name(operation))
+            format!("posts {} to {book} as entry {entry}", name(operation))
         }
-        Fact::Processed { operation, .. } => format!("has processed {}", name(operation)),
+        Fact::Processed { operation, .. } => format!("marks {} as processed", name(operation)),
         Fact::Compared { operation, base, found, accepted } => {
             let verb = if *accepted { "accepts" } else { "rejects" };
             format!("{verb} {}: based on version {base}, found {found}", name(operation))
         }
         Fact::CacheRead { operation, hit } => {
-            let verb = if *hit { "answers from its cache" } else { "does not find in its cache" };
-            format!("{verb} {}", name(operation))
+            format!("has a cache {} for {}", if *hit { "hit" } else { "miss" }, name(operation))
         }
         Fact::Prepared { operation, .. } => format!("prepares its part of {}", name(operation)),
         Fact::Settled { operation, committed, .. } => {
@@ -104,7 +103,10 @@ pub fn predicate(record: &FactRecord, run: &Run) -> String {
             format!("{verb} its part of {}", name(operation))
         }
         Fact::Recovered { operations } => {
-            format!("has the effects of {} operations on its disk after a boot", operations.len())
+            format!(
+                "has the effects of {} on its disk after a boot",
+                text::counted(operations.len() as u64, "operations")
+            )
         }
         Fact::AssertionFailed { name, message } => {
             format!("violates {}: {}", text::label(name), text::clip(message, 200))
@@ -116,9 +118,9 @@ pub fn predicate(record: &FactRecord, run: &Run) -> String {
             format!("replaces its log up to index {index} by a snapshot")
         }
         Fact::Installed { index, .. } => format!("starts from a snapshot up to index {index}"),
-        Fact::Committed { index, .. } => format!("knows that index {index} is committed"),
+        Fact::Committed { index, .. } => format!("learns that index {index} is committed"),
         Fact::Applied { index, .. } => format!("applies the entry at index {index}"),
-        Fact::Replicated { position } => format!("has all changes up to {}", place(*position)),
+        Fact::Replicated { position } => format!("catches up to position {}", place(*position)),
         Fact::Custom { name, value: Value::Nil } => name.to_string(),
         Fact::Custom { name, value } => match members(name, value, run) {
             Some(members) => format!("counts {members} as members"),

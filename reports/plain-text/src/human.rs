@@ -63,7 +63,7 @@ fn report(run: &Run, links: &Links<'_>, is_verbose: bool) -> String {
         ));
     }
     lines.extend(section("operations", traffic::lines(run)));
-    lines.extend(section("anomalies", anomalies(run)));
+    lines.extend(section("other anomalies", anomalies(run)));
     lines.extend(section("trail", with_lines(trail::of_loss(run).into_iter().collect())));
     lines.extend(section("invariants", with_lines(asserted::invariants(run))));
     lines.extend(section("assertions", asserted::lines(run, is_verbose)));
@@ -132,17 +132,20 @@ fn notes(run: &Run) -> Vec<String> {
         let doubts = summary::doubts(run);
         notes.extend(doubts.iter().skip(1).map(|doubt| format!("  also: {doubt}")));
     }
-    let (variant, expected) = (&run.variant, text::name_of(&run.expected));
+    let (subject, expected) = (summary::subject(&run.variant), text::name_of(&run.expected));
     if !run.as_expected && !summary::is_plain(run) {
-        notes
-            .push(format!("  not as expected: the scenario expects this of {variant}: {expected}"));
+        let wanted = match run.expected.as_str() {
+            "valid" => "to be valid".to_owned(),
+            _ => format!("to violate {expected}"),
+        };
+        notes.push(format!("  not as expected: the scenario expects {subject} {wanted}"));
         notes.extend(summary::not_listed_of(run).iter().map(|line| format!("  {line}")));
     } else if summary::expected_not_found(run) {
         notes.push(format!(
-            "  {variant} is expected to break {expected}, but this seed did not show it"
+            "  {subject} is expected to violate {expected}, but this seed did not show it"
         ));
     } else if run.as_expected && run.verdict == Verdict::Invalid {
-        notes.push(format!("  as expected: the scenario says that {variant} breaks {expected}"));
+        notes.push(format!("  as expected: the scenario says that {subject} violates {expected}"));
     }
     notes.extend(running::notes(run).iter().map(|note| format!("  {note}")));
     notes
@@ -159,35 +162,46 @@ pub fn section(heading: &str, lines: impl IntoIterator<Item = String>) -> Vec<St
     heading.into_iter().chain(indented).collect()
 }
 
-/// One anomaly for each cause, with the number of the others; empty if the first line already shows all.
+/// The anomalies besides that of the first line: one for each cause, with the number of the others.
 pub fn anomalies(run: &Run) -> Vec<String> {
-    if run.anomalies().count() < 2 {
-        return Vec::new();
-    }
-    let groups: Vec<Vec<&Anomaly>> = match run.picture.why.is_empty() {
+    let mut groups: Vec<Vec<&Anomaly>> = match run.picture.why.is_empty() {
         true => summary::anomalies(run).into_iter().map(|anomaly| vec![anomaly]).collect(),
         false => cause::grouped(run),
     };
-    let line = |group: &Vec<&Anomaly>| match group.len() - 1 {
-        0 => summary::finding(group[0]),
-        more => {
-            let keys =
-                summary::keys(run, group).map(|keys| format!("; {keys}")).unwrap_or_default();
-            let why =
-                cause::of(run, group[0]).filter(|why| !why.text.starts_with(cause::NOT_FOUND));
-            let alike = if why.is_some() { "with this cause" } else { "like it" };
-            format!("{} (and {more} more {alike}{keys})", summary::finding(group[0]))
+    if groups.is_empty() {
+        return Vec::new();
+    }
+    let first = groups.remove(0);
+    let like_first = others(run, &first, "the same cause as the first", "like the first");
+    let line = |group: &Vec<&Anomaly>| {
+        let finding = match group[0].explanation == first[0].explanation {
+            true => format!("{}: as above", summary::violation(&group[0].code)),
+            false => summary::finding(group[0]),
+        };
+        match others(run, group, "this cause", "like it") {
+            Some(others) => format!("{finding} (and {others})"),
+            None => finding,
         }
     };
     // Many early anomalies of one guarantee must not hide another guarantee.
-    let is_repeated =
-        |place: usize| groups[..place].iter().any(|other| other[0].code == groups[place][0].code);
+    let is_repeated = |place: usize| {
+        groups[..place].iter().chain([&first]).any(|other| other[0].code == groups[place][0].code)
+    };
     let mut shown: Vec<usize> = (0..groups.len()).collect();
     shown.sort_by_cached_key(|place| is_repeated(*place));
     shown.truncate(ANOMALIES_MAX);
     shown.sort_unstable();
     let lines = shown.into_iter().map(|place| line(&groups[place]));
-    lines.chain(left_out(groups.len(), ANOMALIES_MAX)).collect()
+    like_first.into_iter().chain(lines).chain(left_out(groups.len(), ANOMALIES_MAX)).collect()
+}
+
+/// How many anomalies follow the first of a group: `2 more with this cause; keys k0 and k1`.
+fn others(run: &Run, group: &[&Anomaly], same_cause: &str, alike: &str) -> Option<String> {
+    let others = group.get(1..).filter(|others| !others.is_empty())?;
+    let keys = summary::keys(run, group).map(|keys| format!("; {keys}")).unwrap_or_default();
+    let why = cause::of(run, group[0]).filter(|why| !why.text.starts_with(cause::NOT_FOUND));
+    let how = if why.is_some() { format!("with {same_cause}") } else { alike.into() };
+    Some(format!("{} more {how}{keys}", others.len()))
 }
 
 fn faults(run: &Run) -> Vec<String> {
@@ -206,31 +220,20 @@ fn fault(fault: &ResolvedFault) -> String {
             format!("{}, {open} open", text::effect(effect, &fault.unit))
         }
     };
-    let detail = match fault.detail.as_str() {
+    let detail = match crate::fault::detail(fault).as_str() {
         "" => String::new(),
         detail => format!(": {detail}"),
     };
-    format!("{}{detail}, {}: {touched}", fault.kind, span(fault))
-}
-
-/// `partition (n3 from the others; 5.000 s to 12.000 s)`.
-pub fn fault_in_time(fault: &ResolvedFault) -> String {
-    format!("{} ({}; {})", fault.kind, text::clip(&fault.detail, 120), span(fault))
-}
-
-fn span(fault: &ResolvedFault) -> String {
-    match (fault.injected_ns, fault.healed_ns) {
-        (None, _) => "never injected".to_owned(),
-        (Some(from), None) => format!("at {}", text::moment(from)),
-        (Some(from), Some(to)) => text::span(from, to),
-    }
+    format!("{}{detail}, {}: {touched}", fault.kind, crate::fault::span(fault))
 }
 
 /// `valid    bounded-staleness: bound 5s; observed 0.112 s at most; examined 1,480 reads`.
 pub fn promise(judgement: &Judgement) -> String {
     let mut parts = Vec::new();
     parts.extend(judgement.bound.as_ref().map(|bound| format!("bound {bound}")));
-    parts.extend(judgement.observed.as_ref().map(|seen| format!("observed {seen}")));
+    let observed = if parts.is_empty() { "" } else { "observed " };
+    parts.extend(judgement.observed.as_ref().map(|seen| format!("{observed}{seen}")));
+    parts.extend(summary::violating_keys(judgement));
     if !judgement.examined.is_empty() {
         parts.push(format!("examined {}", summary::examined_counts(judgement)));
     }

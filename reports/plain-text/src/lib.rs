@@ -6,6 +6,7 @@ pub mod asserted;
 pub mod cause;
 pub mod errors;
 pub mod fact;
+pub mod fault;
 pub mod human;
 pub mod marks;
 pub mod members;

@@ -1,5 +1,7 @@
-//! Operations as clauses, for stories: `client-2: write 7 under k0`.
+//! Operations as clauses, for stories: `client-2: write(7) on k0`.
 
+use wrack_checkers::phrase;
+pub use wrack_checkers::phrase::request;
 use wrack_history::duration::seconds;
 use wrack_history::value::short;
 use wrack_history::{Operation, Outcome, Run};
@@ -11,27 +13,44 @@ pub fn sentence(operation: &Operation, run: &Run) -> String {
     format!("{}: {}.", process_invocation(operation, run), outcome(operation))
 }
 
-/// The client and its request: `client-2: write 7 under k0`.
+/// The client and its request: `client-2: write(7) on k0`.
 pub fn invocation(operation: &Operation, run: &Run) -> String {
     format!("{}: {}", client(operation, run), request(operation))
 }
 
-/// Like [`invocation`], with the process number that anomalies use.
+/// Like [`invocation`], with the process number that anomalies use, and the steps of a transaction.
 pub fn process_invocation(operation: &Operation, run: &Run) -> String {
     let (client, process) = (client(operation, run), operation.process);
-    format!("{client} (process {process}): {}", request(operation))
+    format!("{client} (process {process}): {}", whole(operation))
 }
 
 fn client(operation: &Operation, run: &Run) -> String {
     text::client(run, operation).unwrap_or_else(|| format!("session {}", operation.session))
 }
 
-/// The request alone: `write 7 under k0`.
-pub fn request(operation: &Operation) -> String {
-    let Operation { function, key, argument, .. } = operation;
-    let argument = if argument.is_nil() { String::new() } else { format!(" {}", short(argument)) };
-    let under = if key.is_empty() { String::new() } else { format!(" under {key}") };
-    format!("{function}{argument}{under}")
+/// The request, with the steps of a transaction: `T15 (read x = 1, write y = 2)`.
+pub fn whole(operation: &Operation) -> String {
+    const STEPS_CHARS_MAX: usize = 120;
+    const ELEMENTS_MAX: usize = 2;
+    if !phrase::is_transaction(operation) {
+        return request(operation);
+    }
+    let steps = phrase::steps(operation, ELEMENTS_MAX).join(", ");
+    format!("{} ({})", request(operation), text::clip(&steps, STEPS_CHARS_MAX))
+}
+
+/// What a node did that ended the operation with ok: `acknowledged write(7) on k0`.
+pub fn answer(operation: &Operation, run: &Run) -> String {
+    const CHARS_MAX: usize = 50;
+    let is_access = operation.function == "contains"
+        && run.judgements.iter().any(|judgement| judgement.code == "AUTHZ");
+    if is_access {
+        let verb = if operation.result == true.into() { "granted" } else { "denied" };
+        let resource = phrase::place("to", &operation.key);
+        return format!("{verb} user {} access{resource}", short(&operation.argument));
+    }
+    let result = short(&operation.result);
+    phrase::answer(operation).replacen(&result, &text::clip(&result, CHARS_MAX), 1)
 }
 
 /// The result of an operation and its time.
@@ -47,9 +66,10 @@ pub fn result(operation: &Operation) -> String {
     let error = operation.details.as_ref().and_then(|details| details.error.as_deref());
     let why = error.map(|error| format!(" ({error})")).unwrap_or_default();
     match operation.outcome {
-        Outcome::Ok if operation.result.is_nil() && operation.function != "read" => "ok".into(),
-        Outcome::Ok => format!("ok {}", short(&operation.result)),
+        Outcome::Ok if phrase::is_transaction(operation) => "committed".into(),
+        Outcome::Ok if operation.result.is_nil() && !phrase::is_read(operation) => "ok".into(),
+        Outcome::Ok => format!("returned {}", short(&operation.result)),
         Outcome::Fail => format!("failed{why}"),
-        Outcome::Info => format!("indeterminate{why}"),
+        Outcome::Info => format!("outcome unknown{why}"),
     }
 }

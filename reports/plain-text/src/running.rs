@@ -61,7 +61,7 @@ pub fn levels(run: &Run) -> Vec<String> {
 pub fn level(name: &str, holds: Option<bool>) -> String {
     let word = match holds {
         Some(true) => "holds",
-        Some(false) => "broken",
+        Some(false) => "violated",
         None => "unknown",
     };
     format!("{name:<34} {word}")

@@ -8,6 +8,8 @@ use wrack_history::{Anomaly, Judgement, Run, Verdict, shell};
 
 use crate::text;
 
+const BROKEN_KEYS: &str = "broken keys";
+
 /// The evidence in one line: operations by outcome, what was examined, and how many faults had an effect.
 pub fn evidence(run: &Run) -> String {
     let mut parts = vec![operations(&run.counts)];
@@ -43,9 +45,7 @@ fn leading(run: &Run) -> Option<&Judgement> {
 /// The evidence of an imported history, which has no objectives.
 pub fn examined_of(run: &Run) -> String {
     let parts = [Some(operations(&run.counts)), leading(run).map(examined)];
-    let by = leading(run).and_then(|judgement| judgement.algorithm.as_ref());
-    let by = by.map(|algorithm| format!("decided by {algorithm}"));
-    parts.into_iter().flatten().chain(by).collect::<Vec<_>>().join("; ")
+    parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
 /// The operations of the legal order, by their numbers in the list of the counterexample.
@@ -74,13 +74,22 @@ fn examined(judgement: &Judgement) -> String {
 
 /// `1,480 reads on 5 keys`. Keys always come last.
 pub fn examined_counts(judgement: &Judgement) -> String {
-    let things = judgement.examined.iter().filter(|(what, _)| *what != "keys");
+    let things =
+        judgement.examined.iter().filter(|(what, _)| *what != "keys" && *what != BROKEN_KEYS);
     let things: Vec<String> = things.map(|(what, number)| text::counted(*number, what)).collect();
     match judgement.examined.get("keys") {
         Some(keys) if things.is_empty() => text::counted(*keys, "keys"),
         Some(keys) => format!("{} on {}", text::list(&things), text::counted(*keys, "keys")),
         None => text::list(&things),
     }
+}
+
+/// `4 of 5 keys violate it`, if the checker has counted them among several.
+pub fn violating_keys(judgement: &Judgement) -> Option<String> {
+    let broken = *judgement.examined.get(BROKEN_KEYS).filter(|broken| **broken > 0)?;
+    let all = *judgement.examined.get("keys").filter(|all| **all > 1)?;
+    let verb = if broken == 1 { "violates" } else { "violate" };
+    Some(format!("{} of {} keys {verb} it", text::count(broken), text::count(all)))
 }
 
 /// `3 of 3 faults had an effect`.
@@ -127,11 +136,15 @@ fn rank(run: &Run, anomaly: &Anomaly) -> (u64, bool, bool) {
 
 /// An anomaly in plain words: `not linearizable: process 2 read …`.
 pub fn finding(anomaly: &Anomaly) -> String {
-    let broken = match wrack_checkers::profile(&anomaly.code).broken {
-        "" => &anomaly.code,
+    format!("{}: {}", violation(&anomaly.code), text::paragraph(&anomaly.explanation))
+}
+
+/// An anomaly of a guarantee in a few words: `not linearizable`.
+pub(crate) fn violation(code: &str) -> &str {
+    match wrack_checkers::profile(code).broken {
+        "" => code,
         words => words,
-    };
-    format!("{broken}: {}", text::paragraph(&anomaly.explanation))
+    }
 }
 
 /// Number of clients of the workload and of final readers, which only read the remaining state at the end.
@@ -162,7 +175,7 @@ pub fn keys(run: &Run, anomalies: &[&Anomaly]) -> Option<String> {
 fn may_omit_keys(judgement: &Judgement) -> bool {
     let kept: BTreeSet<_> = judgement.anomalies.iter().map(|one| &one.key).collect();
     let broken = judgement.shares.iter().find(|share| share.of == "keys").map(|share| share.broken);
-    let most = broken.or(judgement.examined.get("broken keys").copied());
+    let most = broken.or(judgement.examined.get(BROKEN_KEYS).copied());
     judgement.anomalies.len() >= ANOMALIES_KEPT && most.is_none_or(|most| most > kept.len() as u64)
 }
 
@@ -203,7 +216,8 @@ pub fn not_listed(
     }
     let named: Vec<String> =
         foreign.iter().map(|(code, more)| text::name_of(code) + more).collect();
-    let mut lines = vec![format!("unexpected anomalies of {of}: {}", text::list(&named))];
+    let mut lines =
+        vec![format!("unexpected anomalies of {}: {}", subject(of), text::list(&named))];
     if found && expected != "valid" {
         let follows = foreign
             .iter()
@@ -227,7 +241,12 @@ pub fn not_listed_of(run: &Run) -> Vec<String> {
 
 /// Whether the run is of a design or system as it is meant to be, so that no variant needs to be named.
 pub fn is_plain(run: &Run) -> bool {
-    run.variant == "reference" && run.expected == "valid"
+    run.variant == text::REFERENCE && run.expected == "valid"
+}
+
+/// What a sentence calls the tested variant.
+pub fn subject(variant: &str) -> &str {
+    if variant == text::REFERENCE { "the system" } else { variant }
 }
 
 /// Whether the scenario expects an anomaly of the variant and this seed did not show it.
@@ -339,6 +358,7 @@ mod tests {
         let many = [judgement("LIN", &[(Some(1), "a"); 10]), judgement("STALE", &[(Some(2), "b")])];
         let run = Run { judgements: many.into(), ..Run::default() };
         assert_eq!(keys(&run, &anomalies(&run)[..10]).unwrap(), "key a, and perhaps others later");
-        assert!(crate::human::anomalies(&run)[9].starts_with(&super::finding(anomalies(&run)[10])));
+        let others = crate::human::anomalies(&run);
+        assert!(others[9].starts_with(super::violation("STALE")), "{others:?}");
     }
 }

@@ -1,10 +1,13 @@
 //! Formats numbers, names and operations in the same way for all reports.
 
+use wrack_checkers::phrase;
 use wrack_history::duration::{MICROSECOND, MILLISECOND, SECOND};
 use wrack_history::fault::NO_EFFECT;
 use wrack_history::gameday::Sign;
-use wrack_history::{NodeIndex, Operation, Outcome, Run, Value};
+use wrack_history::{NodeIndex, Operation, Outcome, Run};
 
+/// The default variant, and the only one of a running system.
+pub const REFERENCE: &str = "reference";
 /// Maximum length of a label, value or name.
 pub const LABEL_CHARS_MAX: usize = 48;
 /// Maximum length of a paragraph.
@@ -41,6 +44,7 @@ pub fn counted(number: u64, plural: &str) -> String {
 pub fn effect(number: u64, unit: &str) -> String {
     match unit.split_once(' ') {
         _ if number == 0 => NO_EFFECT.into(),
+        Some(("times", verb)) => format!("{verb} {}", counted(number, "times")),
         Some((noun, rest)) if number == 1 && noun.len() > 2 => {
             format!("{} {rest}", counted(1, noun))
         }
@@ -143,6 +147,11 @@ pub fn outcome(outcome: Outcome) -> &'static str {
     }
 }
 
+/// A scenario with its variant. The default variant has no name in texts, because it may be a user's own system.
+pub fn case(scenario: &str, variant: &str) -> String {
+    if variant == REFERENCE { scenario.into() } else { format!("{scenario} {variant}") }
+}
+
 /// The name of a node.
 pub fn node(run: &Run, node: NodeIndex) -> String {
     let name = run.nodes.get(usize::from(node));
@@ -158,19 +167,12 @@ pub fn client(run: &Run, operation: &Operation) -> Option<String> {
 /// Maximum length of a value in the summary of an operation.
 const VALUE_CHARS_MAX: usize = 24;
 
-/// An operation with its result, in a few words: `write 4 → ok`, `read → 4`.
+/// An operation with its result, in a few words: `write(4) → ok`, `read(k0) → 4`.
 pub fn operation(operation: &Operation, with_key: bool) -> String {
-    if let Some(parts) = transaction(operation) {
-        return format!("txn {parts} → {}", outcome(operation.outcome));
+    if phrase::is_transaction(operation) {
+        return format!("{} → {}", crate::operation::whole(operation), outcome(operation.outcome));
     }
-    let mut words = clip(&operation.function, VALUE_CHARS_MAX);
-    if with_key && !operation.key.is_empty() {
-        words = format!("{words} {}", clip(&operation.key, VALUE_CHARS_MAX));
-    }
-    if !operation.argument.is_nil() {
-        let argument = clip(&operation.argument.to_string(), VALUE_CHARS_MAX);
-        words = format!("{words} {argument}");
-    }
+    let request = if with_key { phrase::request(operation) } else { phrase::call(operation) };
     let answer = match operation.outcome {
         // A read without a result shows `nil`; a write without a result shows `ok`.
         Outcome::Ok if operation.argument.is_nil() || !operation.result.is_nil() => {
@@ -178,31 +180,7 @@ pub fn operation(operation: &Operation, with_key: bool) -> String {
         }
         other => outcome(other).into(),
     };
-    format!("{words} → {answer}")
-}
-
-/// The parts of a transaction: `append 255 8, r 253 [1, 3, 4]`. The result repeats the argument, so only
-/// one of them is shown.
-fn transaction(operation: &Operation) -> Option<String> {
-    const PARTS_CHARS_MAX: usize = 96;
-    let described = if operation.is_ok() { &operation.result } else { &operation.argument };
-    let parts =
-        described.as_list().filter(|parts| operation.function == "txn" && !parts.is_empty())?;
-    let part = |part: &Value| match part.as_list()? {
-        [Value::Text(name), key, value] => Some(format!("{name} {key} {}", ending(value))),
-        _ => None,
-    };
-    let parts = parts.iter().map(part).collect::<Option<Vec<_>>>()?;
-    Some(clip(&parts.join(", "), PARTS_CHARS_MAX))
-}
-
-/// The end of a long value, because new elements of a list are at its end.
-fn ending(value: &Value) -> String {
-    let text = value.to_string();
-    match text.char_indices().rev().nth(VALUE_CHARS_MAX) {
-        Some((place, before)) => format!("…{}", &text[place + before.len_utf8()..]),
-        None => text,
-    }
+    format!("{} → {answer}", clip(&request, 3 * VALUE_CHARS_MAX))
 }
 
 /// The name by which people know a guarantee, or else its code: `linearizable`.
@@ -226,18 +204,17 @@ pub fn shown(result: &str) -> String {
     }
 }
 
+/// What a scenario expects of a variant, by `valid` or the code of a guarantee: `violates linearizable`.
+pub fn expectation(expected: &str) -> String {
+    if expected == "valid" { expected.into() } else { format!("violates {}", name_of(expected)) }
+}
+
 /// A sign of a game day: `no-orphans violated`, `page fires`.
 pub fn sign(sign: &Sign) -> String {
     match sign {
         Sign::Anomaly(code) => shown(code),
         other => other.to_string(),
     }
-}
-
-/// The title of a guarantee; empty for codes that Wrack does not define.
-pub fn guarantee(code: &str) -> String {
-    let known = wrack_checkers::by_code(code);
-    known.map_or_else(String::new, |known| known.info.name.replace('-', " "))
 }
 
 /// The name of a guarantee with its code, where it has both: `linearizable (LIN)`.
@@ -250,7 +227,7 @@ pub fn code_and_name(code: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::Moment;
+    use wrack_history::{Moment, Value};
 
     use super::*;
 
@@ -301,10 +278,10 @@ mod tests {
             complete: Moment::NEVER,
             details: None,
         };
-        let read = "txn append 255 8, r 3 … 34, 35, 36, 37, 38, 39] → ok";
+        let read = "T0 (append 8 to key 255, read key 3 = [… 38, 39]) → ok";
         assert_eq!(operation(&one, true), read);
-        one.outcome = Outcome::Fail;
-        assert_eq!(operation(&one, true), "txn append 255 8, r 3 nil → fail");
+        (one.outcome, one.result) = (Outcome::Fail, Value::Nil);
+        assert_eq!(operation(&one, true), "T0 (append 8 to key 255, read key 3) → fail");
     }
 
     #[test]

@@ -112,9 +112,8 @@ fn checks(checks: &[Check], has_answers: bool) -> Panel {
     let how = |plan: &Plan| {
         let Plan { scenario, variant, seeds } = plan;
         format!(
-            "runs {} {} with {}, must be {}",
-            scenario.name,
-            variant.variant,
+            "runs {} with {}, must be {}",
+            text::case(&scenario.name, &variant.variant),
             text::counted(seeds.end - seeds.start, "seeds"),
             match &variant.anomaly {
                 None => "valid".into(),
@@ -159,8 +158,8 @@ fn answer(step: &Step, signals: Vec<&Signal>) -> Answer {
     let about = [
         ("Hypothesis", text::paragraph(&scenario.hypothesis)),
         ("Scenario", scenario.path.clone()),
-        ("Design", scenario.design.to_string()),
-        ("Variant", format!("{}, expected: {expected}; {runs}", variant.variant)),
+        ("Design", text::case(&scenario.design, &variant.variant)),
+        ("Expected", format!("{expected}; {runs}")),
         ("Faults", faults.join(", ")),
     ];
     Answer {

@@ -85,7 +85,7 @@ pub(super) fn found(step: &StepDone) -> String {
     let seeds = text::counted(*seeds, "seeds");
     match step.example_seed {
         Some(_) => format!("{} in {found} of {seeds}", text::shown(expected)),
-        None => format!("{scenario} {variant} did not run"),
+        None => format!("{} did not run", text::case(scenario, variant)),
     }
 }
 

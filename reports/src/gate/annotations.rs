@@ -29,7 +29,7 @@ fn line(case: Option<&Case>, finding: &Finding) -> String {
     let Some(case) = case else {
         return command(finding.level, &[("title", &heading(finding))], &words);
     };
-    let title = format!("{} {}: {}", case.scenario, case.variant, heading(finding));
+    let title = format!("{}: {}", super::place(Some(case)), heading(finding));
     let line = case.line.to_string();
     command(finding.level, &[("file", &case.path), ("line", &line), ("title", &title)], &words)
 }

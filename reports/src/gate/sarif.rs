@@ -48,9 +48,9 @@ pub fn json(gate: &Gate) -> String {
 
 fn rule(name: &str) -> Value {
     let title = text::code_and_name(name);
-    let help = match text::guarantee(name).as_str() {
-        "" => "The message of each alert contains the command that replays the run.".into(),
-        _ => format!(
+    let help = match title == text::label(name) {
+        true => "The message of each alert contains the command that replays the run.".into(),
+        false => format!(
             "`wrack explain {name}` defines the guarantee. The message of each alert contains the command that \
              replays the run."
         ),
@@ -66,7 +66,12 @@ fn rule(name: &str) -> Value {
 fn result((case, finding, identity): (&Case, &Finding, &String)) -> Value {
     let replay = finding.replay.as_ref();
     let replay = replay.map_or_else(String::new, |command| format!(" Replay: {command}"));
-    let words = format!("{} {}: {}{replay}", case.variant, heading(finding), sentence(finding));
+    let words = format!(
+        "{}: {}: {}{replay}",
+        super::place(Some(case)),
+        heading(finding),
+        sentence(finding)
+    );
     let mut result = json!({
         "ruleId": finding.name,
         "level": level(finding.level),

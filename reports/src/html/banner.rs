@@ -82,7 +82,7 @@ impl<'a> Banner<'a> {
 fn expectation(run: &Run) -> Option<Mark> {
     match run.as_expected {
         true if run.expected == "valid" => None,
-        true => Some(Mark::good("as expected of this variant")),
+        true => Some(Mark::good("as expected")),
         false if summary::is_plain(run) && run.verdict != Verdict::Valid => None,
         false => Some(Mark::bad("not as expected")),
     }
@@ -113,18 +113,21 @@ fn remarks(run: &Run) -> Vec<String> {
 }
 
 fn surprise(run: &Run) -> Option<String> {
-    let variant = text::label(&run.variant);
+    let subject = match run.variant.as_str() {
+        text::REFERENCE => "the system".to_owned(),
+        variant => format!("the variant {}", text::label(variant)),
+    };
     if summary::expected_not_found(run) {
         let wanted = text::name_of(&run.expected);
         return Some(format!(
-            "The variant {variant} is expected to violate {wanted}, but this seed did not show it. \
+            "The scenario expects {subject} to violate {wanted}, but this seed did not show it. \
              A sweep judges whether enough seeds do."
         ));
     }
     if run.as_expected || summary::is_plain(run) {
         return None;
     }
-    let expects = format!("Expected of the variant {variant}: {}", text::shown(&run.expected));
+    let expects = format!("Expected of {subject}: {}", text::shown(&run.expected));
     let lines: Vec<_> = [expects].into_iter().chain(summary::not_listed_of(run)).collect();
     Some(lines.join("; ") + ".")
 }

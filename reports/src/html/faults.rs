@@ -46,7 +46,7 @@ fn row(position: usize, fault: &ResolvedFault) -> Row {
     Row {
         label: label(position),
         kind: kind(fault),
-        detail: text::clip(&fault.detail, 200),
+        detail: text::clip(&wrack_plain_text::fault::detail(fault), 200),
         nodes: nodes(fault),
         injected: fault.injected_ns.map_or("never".into(), text::moment),
         healed: fault.healed_ns.map_or("–".into(), text::moment),

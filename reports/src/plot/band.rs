@@ -59,10 +59,11 @@ fn band(position: usize, fault: &ResolvedFault) -> Option<Band> {
     let last_effect = fault.effect_span_ns.map(|(_, last)| last);
     let to_ns = fault.healed_ns.or(last_effect).unwrap_or(from_ns);
     let (label, kind) = (label(position), text::label(&fault.kind));
+    let detail = wrack_plain_text::fault::detail(fault);
     Some(Band {
-        words: format!("{label} {kind}: {}", text::label(&fault.detail)),
+        words: format!("{label} {kind}: {}", text::label(&detail)),
         effect: text::effect(fault.effect, &text::label(&fault.unit)),
-        detail: text::clip(&fault.detail, DETAIL_CHARS_MAX),
+        detail: text::clip(&detail, DETAIL_CHARS_MAX),
         label,
         kind,
         from_ns,

@@ -101,7 +101,8 @@ fn a_finding_that_is_not_in_the_baseline_is_new_and_fails() {
 #[test]
 fn the_text_explains_how_to_declare_a_consequence_of_the_expected_anomaly() {
     let beside = Observed { expected: "LOST".into(), found: 20, ..bad(&[3]) };
-    let follows = "if it follows from LOST, name it in `follows` of [variants.reference]";
+    let follows =
+        "if it follows from the expected one, name it in `follows` of [variants.reference]";
     check(&gate(&default(), None, &[beside]), Level::Failure, Class::New, follows);
 }
 
@@ -196,7 +197,12 @@ fn a_broken_variant_that_is_not_found_fails() {
         ..good()
     };
     let now = gate(&default(), None, std::slice::from_ref(&missed));
-    check(&now, Level::Failure, Class::New, "LIN is expected, but only 3 of 20 seeds showed it");
+    check(
+        &now,
+        Level::Failure,
+        Class::New,
+        "the anomaly is expected, but only 3 of 20 seeds showed it",
+    );
     assert_eq!(now.cases[0].findings[0].name, "missed LIN");
     let too_few = Observed { share: Level::Unknown, ..missed };
     check(&gate(&default(), None, &[too_few]), Level::Unknown, Class::Unknown, "too few to expect");

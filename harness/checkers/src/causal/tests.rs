@@ -37,10 +37,9 @@ fn a_session_that_observed_a_write_does_not_read_an_overwritten_value() {
                    p3@3 read  x - 7..8 2
                    p3@3 read  x - 9..10 1";
     GUARANTEE.on("register", history).rejects(
-        "WriteCORead: the second write overwrote the first and causally precedes the read, but the \
-         read returned the first: process 1 invoked write 1 of x and received ok at 0.002 s, \
-         process 2 invoked write 2 of x and received ok at 0.006 s and process 3 read 1 of x at \
-         0.010 s",
+        "WriteCORead: the second write overwrote the first and causally precedes the read, but \
+         the read returned the first: process 1 wrote x = 1 at 0.002 s, process 2 wrote x = 2 at \
+         0.006 s and process 3 read x = 1 at 0.010 s",
     );
 }
 
@@ -88,7 +87,7 @@ fn the_figures_of_the_paper_are_judged_as_the_paper_says() {
 fn a_value_that_was_never_written_and_an_effect_before_its_cause_are_anomalies() {
     GUARANTEE
         .on("register", "p1 read x - 1..2 7")
-        .rejects("ThinAirRead: the value was never written: process 1 read 7 of x at 0.002 s");
+        .rejects("ThinAirRead: the value was never written: process 1 read x = 7 at 0.002 s");
     let history = "p1@1 read  x - 1..2 1
                    p1@1 write y 1 3..4
                    p2@2 read  y - 1..2 1
@@ -107,9 +106,9 @@ fn a_write_with_unknown_outcome_precedes_only_its_readers() {
     let known =
         format!("{history}\n p2@2 write y 1 5..6\n p9@1 read y - 7..8 1\n p9@1 read x - 9..10");
     GUARANTEE.on("register", &known).rejects(
-        "WriteCOInitRead: the write causally precedes the read, but the read returned the initial \
-         value: process 1 invoked write 1 of x with unknown outcome and process 9 read nil of x at \
-         0.010 s",
+        "WriteCOInitRead: the write causally precedes the read, but the read returned the \
+         initial value: process 1's write(1) on x had an unknown outcome and process 9 read x = \
+         nil at 0.010 s",
     );
 }
 

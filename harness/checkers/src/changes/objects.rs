@@ -8,7 +8,7 @@ use super::{Change, Found, Kind, Object, Read, Sight};
 use crate::Evidence;
 use crate::deliveries::Deliveries;
 use crate::shapes::misfit;
-use crate::words::{noun, of};
+use crate::words::keyed;
 
 /// The history and facts from which the objects are made.
 pub(crate) struct Objects<'e, 'a> {
@@ -73,12 +73,7 @@ impl<'e, 'a> Objects<'e, 'a> {
                 Ok(Kind::Counter)
             }
             (Kind::Siblings, "write") => Ok(Kind::Siblings),
-            _ => Err(format!(
-                "{}{} is not among {}",
-                noun(change),
-                of(change),
-                self.kind.algorithm()
-            )),
+            _ => Err(format!("{} is not among {}", keyed(change), self.kind.algorithm())),
         }
     }
 

@@ -34,13 +34,13 @@ fn a_read_of_a_set_is_behind_from_the_first_add_that_it_lacks() {
                    p1 add  k 2 1000..1010
                    p2 read k - 3010..3020 [2]";
     case("STALE", "set", history).settings(bound(2_999)).rejects(
-        "process 2 read [2] of k at 3.020 s, which lacks add 1 by process 1, acknowledged 3.000 s \
-         before the read began: more than 2.999s",
+        "process 2 read k = [2] at 3.020 s, which lacks add(1) by process 1, acknowledged 3.000 \
+         s before the read began: more than 2.999s",
     );
     let observed = |history: &str| case("STALE", "set", history).judge().observed.unwrap();
     assert_eq!(
         observed(history),
-        "at least 3.000 s, because add 1 by process 1 of k never arrives"
+        "at least 3.000 s, because add(1) on k by process 1 never arrives"
     );
     assert_eq!(
         observed(&format!("{history}\n p2 read k - 4000..4010 [1,2]")),
@@ -153,9 +153,9 @@ fn a_consumer_lacks_a_change_until_its_effect() {
     );
     assert_eq!(
         case(Some(4_010), 3_000).anomalies[0].explanation,
-        "add 7 by process 1 of k was acknowledged at 0.010 s, but n3 processed it only 4.000 s later: more than 3s"
+        "add(7) on k by process 1 was acknowledged at 0.010 s, but n3 processed it only 4.000 s later: more than 3s"
     );
-    assert!(case(None, 3_000).observed.unwrap().starts_with("at least 9.000 s, because add 7"));
+    assert!(case(None, 3_000).observed.unwrap().starts_with("at least 9.000 s, because add(7)"));
     assert_eq!(
         [3_000, 9_000].map(|ms| case(None, ms).verdict),
         [Verdict::Invalid, Verdict::Unknown]

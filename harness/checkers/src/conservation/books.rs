@@ -12,7 +12,7 @@ use wrack_history::{Anomaly, Fact, FactRecord, Judgement, Operation, SmolStr};
 
 use crate::Evidence;
 use crate::tally::KeepFirst;
-use crate::words::{list, noun, of};
+use crate::words::{keyed, list};
 
 type Amounts<'a> = &'a [(SmolStr, i64)];
 
@@ -119,7 +119,7 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) {
 
 fn name(operations: &FxHashMap<u64, &Operation>, operation: u64) -> String {
     match operations.get(&operation) {
-        Some(operation) => format!("{}{}", noun(operation), of(operation)),
+        Some(operation) => keyed(operation),
         None => "an operation that no client invoked".to_owned(),
     }
 }
@@ -160,8 +160,8 @@ mod tests {
     fn an_entry_that_is_missing_in_one_book_is_an_anomaly() {
         let entries = [("gateway", 1, 0, 7, -7), ("gateway", 2, 1, 5, -5), ("ledger", 1, 1, 5, -5)];
         case(&entries).rejects(
-            "at the end of the run, account settlement has different amounts for charge 7 by \
-             process 1 of k: 7 in the gateway and 0 in the ledger",
+            "at the end of the run, account settlement has different amounts for charge(7) on k \
+             by process 1: 7 in the gateway and 0 in the ledger",
         );
     }
 
@@ -169,8 +169,8 @@ mod tests {
     fn an_operation_booked_twice_is_an_anomaly() {
         let entries = [("gateway", 1, 0, 7, -7), ("ledger", 1, 0, 7, -7), ("ledger", 2, 0, 7, -7)];
         case(&entries).rejects(
-            "at the end of the run, account settlement has different amounts for charge 7 by \
-             process 1 of k: 7 in the gateway and 14 in the ledger",
+            "at the end of the run, account settlement has different amounts for charge(7) on k \
+             by process 1: 7 in the gateway and 14 in the ledger",
         );
     }
 
@@ -178,7 +178,7 @@ mod tests {
     fn an_entry_that_does_not_add_up_is_an_anomaly() {
         let entries = [("gateway", 1, 0, 7, -7), ("ledger", 1, 0, 7, -6)];
         case(&entries)
-            .rejects("entry 1 of the ledger for charge 7 by process 1 of k adds up to 1, not 0");
+            .rejects("entry 1 of the ledger for charge(7) on k by process 1 adds up to 1, not 0");
     }
 
     #[test]

@@ -8,6 +8,7 @@ use super::finding::{Breaks, Finding, Step};
 use super::level::Level;
 use super::transactions::Transactions;
 use super::{graph, kinds, words};
+use crate::phrase;
 use crate::words::Moments;
 
 /// Converts a violation of a level to a finding.
@@ -42,7 +43,7 @@ pub fn describe(history: &Transactions<'_>, level: Level, broken: Broken) -> Fin
             let words = format!(
                 "lost-update: {one} and {other} both read the same version of {}, and both \
                  overwrote it. In either order, the second one did not observe the first",
-                named(key)
+                phrase::key(&named(key))
             );
             let kind = graph::Kind::ReadWrite;
             let [one, other] = writers;
@@ -63,7 +64,7 @@ pub fn describe(history: &Transactions<'_>, level: Level, broken: Broken) -> Fin
             let words = format!(
                 "{kind}: {one} and {other} both wrote {}. If {one}'s version is older: {}. If {other}'s \
                  version is older: {}",
-                named(key),
+                phrase::key(&named(key)),
                 circle(history, &cycles[0]),
                 circle(history, &cycles[1])
             );

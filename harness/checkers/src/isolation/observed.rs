@@ -309,12 +309,12 @@ impl<'a> Observer<'a> {
     }
 
     fn named(&self, key: u32, value: &Value) -> String {
-        format!("{value} of {}", super::words::key(self.keys[key as usize]))
+        super::words::version(self.style, self.keys[key as usize], value)
     }
 
     fn of_a_failure(&self, key: u32, value: &Value, writer: u32) -> String {
         let writer = super::words::name(&self.operations[writer as usize]);
-        format!("read {} of {writer}, which failed", self.named(key, value))
+        format!("read {} from {writer}, which failed", self.named(key, value))
     }
 
     fn doubt(&mut self, key: u32, value: &Value, why: &str) {

@@ -1,17 +1,19 @@
 //! Describes transactions and the steps of cycles.
 
-use wrack_history::{Operation, SmolStr, Value};
+use wrack_history::{Operation, Value};
 
 use super::finding::Step;
 use super::graph::{Kind, NONE};
 use super::transactions::{Overwriter, Style, Transactions};
-use crate::words::{Moments, short};
+pub use crate::phrase::key_name as key;
+use crate::phrase::{self, binding, ending};
+use crate::words::{ELEMENTS_MAX, Moments};
 
-/// The name of a key. Texts have no quotes.
-pub fn key(key: &Value) -> SmolStr {
-    match key {
-        Value::Text(text) => text.clone(),
-        other => SmolStr::from(other.to_string()),
+/// A value of a key, `x = 5`, or an element of its list, `5 in x`.
+pub fn version(style: Style, of: &Value, value: &Value) -> String {
+    match (style, value.as_list()) {
+        (Style::ListAppend, None) => format!("{value}{}", phrase::place("in", &key(of))),
+        _ => binding(&key(of), &value.to_string()),
     }
 }
 
@@ -20,23 +22,20 @@ pub fn name(operation: &Operation) -> String {
     format!("T{}", operation.id)
 }
 
-/// Describes an anomaly that one transaction shows: `G1a: T3 of process 1 read 5 of x, which …`.
+/// Describes an anomaly that one transaction shows: `G1a: T3 of process 1 read x = 5, which …`.
 pub fn observed(operation: &Operation, kind: &str, words: &str) -> String {
     format!("{kind}: {} of process {} {words}", name(operation), operation.process)
 }
 
-/// A transaction with its micro-operations, and its times if they are known: `T3, process 1: r x
-/// nil, append y 2`.
+/// A transaction with its micro-operations, and its times if they are known: `T3, process 1: read x
+/// = nil, append 2 to y`.
 pub fn whole(operation: &Operation, moments: Option<Moments>) -> String {
-    let list = match &operation.result {
-        Value::List(list) => list,
-        _ => match &operation.argument {
-            Value::List(list) => list,
-            _ => return name(operation),
-        },
-    };
-    let done: Vec<String> = list.iter().take(MICROS_MAX).map(micro).collect();
-    let more = list.len().saturating_sub(MICROS_MAX);
+    let mut done = phrase::steps(operation, ELEMENTS_MAX);
+    if done.is_empty() {
+        return name(operation);
+    }
+    let more = done.len().saturating_sub(MICROS_MAX);
+    done.truncate(MICROS_MAX);
     let more = if more > 0 { format!(" and {more} more") } else { String::new() };
     let when = match (moments, operation.is_ok()) {
         (None, _) => String::new(),
@@ -53,15 +52,6 @@ pub fn whole(operation: &Operation, moments: Option<Moments>) -> String {
 
 /// Largest number of micro-operations in a description.
 const MICROS_MAX: usize = 12;
-
-fn micro(value: &Value) -> String {
-    match value.as_list() {
-        Some([Value::Text(function), of, value]) => {
-            format!("{function} {} {}", key(of), short(value))
-        }
-        _ => value.to_string(),
-    }
-}
 
 /// Sets the key of each step.
 pub fn with_keys(history: &Transactions<'_>, steps: &mut [Step]) {
@@ -125,18 +115,16 @@ pub fn reason(history: &Transactions<'_>, step: &Step) -> String {
     match step.kind {
         Kind::WriteRead => match read_from(history, step) {
             Some((key, version)) => format!(
-                "{other} read {} of {}, which {one} {}",
-                read_value(history, key, version),
-                self::key(history.keys[key as usize]),
+                "{other} read {}, which {one} {}",
+                reading(history, key, version),
                 wrote(history)
             ),
             None => format!("{other} read a value that {one} {}", wrote(history)),
         },
         Kind::ReadWrite => match overwritten(history, step) {
             Some((key, version, written)) => format!(
-                "{one} read {} of {} before {other} {} {}",
-                read_value(history, key, version),
-                self::key(history.keys[key as usize]),
+                "{one} read {} before {other} {} {}",
+                reading(history, key, version),
                 wrote(history),
                 history.versions[written as usize].value
             ),
@@ -161,22 +149,26 @@ fn forced(history: &Transactions<'_>, step: &Step, one: &str, other: &str) -> St
         return format!("{other} overwrote a value that {one} {}", wrote(history));
     };
     let value = |version: u32| history.versions[version as usize].value;
-    let of = self::key(history.keys[key as usize]);
+    let of = history.keys[key as usize];
+    let named = |value| version(history.style, of, value);
     let (earlier, later) = (value(earlier), value(later));
     match (step.kind, step.reader) {
         (Kind::WriteWrite, _) => {
+            let of = phrase::key(&self::key(of));
             format!("{other} {} {later} to {of} after {one}'s {earlier}", wrote(history))
         }
         (_, Some(reader)) => {
             let reader = name(history.operation(reader));
             format!(
-                "{reader} had observed {one} and still read {other}'s {later} of {of}, so {one}'s \
-                 {earlier} is older"
+                "{reader} had observed {one} and still read {} from {other}, so {one}'s {earlier} \
+                 is older",
+                named(later)
             )
         }
         (_, None) => format!(
-            "{one}'s {earlier} of {of} is older than {other}'s {later}, because the opposite order \
-             would also close a cycle"
+            "{one}'s {} is older than {other}'s {later}, because the opposite order would also \
+             close a cycle",
+            named(earlier)
         ),
     }
 }
@@ -188,10 +180,11 @@ fn wrote(history: &Transactions<'_>) -> &'static str {
     }
 }
 
-/// The value that a read of this version returned.
-fn read_value(history: &Transactions<'_>, key: u32, version: u32) -> String {
-    match (history.style, version) {
-        (Style::Register, NONE) => "the initial value".to_owned(),
+/// What a read of this version returned: `x = 5`.
+fn reading(history: &Transactions<'_>, key: u32, version: u32) -> String {
+    let name = self::key(history.keys[key as usize]);
+    let value = match (history.style, version) {
+        (Style::Register, NONE) => return format!("the initial value of {}", phrase::key(&name)),
         (Style::ListAppend, NONE) => "[]".to_owned(),
         (Style::Register, version) => history.versions[version as usize].value.to_string(),
         (Style::ListAppend, version) => {
@@ -199,7 +192,9 @@ fn read_value(history: &Transactions<'_>, key: u32, version: u32) -> String {
             let chain = &history.chains[key as usize];
             let list = chain.iter().take(place.saturating_add(1));
             let list = list.map(|version| history.versions[*version as usize].value.clone());
-            short(&Value::list(list))
+            // The last element is the version.
+            ending(&Value::list(list), 4)
         }
-    }
+    };
+    binding(&name, &value)
 }

@@ -35,7 +35,7 @@ fn a_read_of_what_was_overwritten_before_it_began_is_stale() {
                    p4 read  k1 -  45..50 7
                    p3 read  k1 -  51..60 4";
     GUARANTEE.on("register", history).rejects(
-        "process 3 read 4 of k1 at 0.060 s, but write 7 by process 2 had overwritten 4 at 0.040 s",
+        "process 3 read k1 = 4 at 0.060 s, but write(7) by process 2 had overwritten 4 at 0.040 s",
     );
 }
 
@@ -45,11 +45,9 @@ fn a_cas_that_found_a_newer_value_shows_that_a_read_is_stale() {
     let history = "p1 write k 23    10..?
                    p2 cas   k [23,35] 30..40 true
                    p3 read  k -     51..60";
-    GUARANTEE.on(
-        "cas-register",history)
-    .rejects(
-        "process 3 read nil of k at 0.060 s, but cas 23 to 35 by process 2 had already found the newer value 23 \
-         at 0.040 s",
+    GUARANTEE.on("cas-register", history).rejects(
+        "process 3 read k = nil at 0.060 s, but cas(23, 35) by process 2 had already found the \
+         newer value 23 at 0.040 s",
     );
 }
 
@@ -64,14 +62,14 @@ fn a_counterexample_shows_operations_as_their_clients_invoked_them() {
                  p1 cas k [1,2] 30..40 true
                  p1 write k 3 50..60
                  p2 read k - 70..80 2";
-    let cas = "process 1 invoked cas 1 to 2 of k and received true (0.030 s to 0.040 s), of which \
-               only the new value 2 matters here";
+    let cas = "process 1's cas(1, 2) on k succeeded (0.030 s to 0.040 s), of which only the new \
+        value 2 matters here";
     assert_eq!(steps("cas-register", stale)[0], cas);
     let missed = "p1 add k 1 10..20
                   p1 add k 2 30..40
                   p1 add k 3 50..60
                   p2 read k - 70..80 [1,3]";
-    let read = "process 2 read [1, 3] of k (0.070 s to 0.080 s), of which only [] matters here";
+    let read = "process 2 read k = [1, 3] (0.070 s to 0.080 s), of which only [] matters here";
     assert_eq!(steps("g-set", missed)[1], read);
 }
 
@@ -82,7 +80,7 @@ fn a_read_never_goes_back() {
                    p3 read  k -  31..35 2
                    p4 read  k -  36..40 1";
     GUARANTEE.on("register", history).rejects(
-        "process 4 read 1 of k at 0.040 s, but process 3 had already found the newer value 2 at \
+        "process 4 read k = 1 at 0.040 s, but process 3 had already found the newer value 2 at \
          0.035 s",
     );
 }
@@ -91,17 +89,17 @@ fn a_read_never_goes_back() {
 fn a_read_returns_a_value_that_was_written_before() {
     GUARANTEE
         .on("register", "p1 read k - 10..20 9")
-        .rejects("process 1 read 9 of k at 0.020 s, but no client wrote 9");
+        .rejects("process 1 read k = 9 at 0.020 s, but no client wrote 9");
     let history = "p1 write k 9 1..5 fail
                    p2 read k - 10..20 9";
     GUARANTEE
         .on("register", history)
-        .rejects("process 2 read 9 of k at 0.020 s, but write 9 by process 1 had failed");
+        .rejects("process 2 read k = 9 at 0.020 s, but write(9) by process 1 had failed");
     let history = "p2 read k - 10..20 9
                    p1 write k 9 21..25";
     GUARANTEE.on("register", history).rejects(
-        "process 2 read 9 of k at 0.020 s, but write 9 by process 1 was invoked only at 0.021 s, \
-         after that",
+        "process 2 read k = 9 at 0.020 s, but write(9) by process 1 was invoked only later, at \
+         0.021 s",
     );
 }
 
@@ -111,9 +109,9 @@ fn two_cas_from_one_value_are_a_lost_update() {
                    p2 cas   k [1,2] 21..30 true
                    p3 cas   k [1,3] 22..31 true";
     GUARANTEE.on("cas-register", history).rejects(
-        "process 2 invoked cas 1 to 2 of k and received true at 0.030 s, and process 3 invoked \
-         cas 1 to 3 of k and received true at 0.031 s: both replaced 1, but write 1 by process 1 \
-         is the only operation that wrote it",
+        "process 2's cas(1, 2) on k succeeded at 0.030 s, and process 3's cas(1, 3) on k \
+         succeeded at 0.031 s: both replaced 1, but write(1) by process 1 is the only operation \
+         that wrote it",
     );
 }
 
@@ -122,8 +120,8 @@ fn a_refused_cas_found_another_value() {
     let refused = "p1 write k 1     10..20
                    p3 cas   k [1,3] 22..31 false";
     GUARANTEE.on("cas-register", refused).rejects(
-        "process 3 was refused cas 1 to 3 of k at 0.031 s, but write 1 by process 1 had completed \
-         at 0.020 s, and nothing that leaves another value was invoked between",
+        "process 3's cas(1, 3) on k was refused at 0.031 s, but write(1) by process 1 had \
+         completed at 0.020 s, and nothing that leaves another value was invoked between",
     );
     let doubtful = format!("{refused}\n p2 write k 5 21..?");
     GUARANTEE.on("cas-register", &doubtful).accepts();
@@ -141,13 +139,10 @@ fn a_pending_write_is_absorbed_by_a_later_write_but_never_by_a_cas() {
                    p2 write k 5     23..50
                    p3 cas   k [1,2] 24..30 true
                    p4 read  k -     51..60 2";
-    GUARANTEE.on(
-        "cas-register",history)
-    .rejects(
-        "no order of these 4 operations is legal: process 1 invoked write 1 of k and received ok \
-         (0.010 s to 0.020 s); process 2 invoked write 5 of k and received ok (0.023 s to 0.050 s); \
-         process 3 invoked cas 1 to 2 of k and received true (0.024 s to 0.030 s); process 4 read 2 \
-         of k (0.051 s to 0.060 s)",
+    GUARANTEE.on("cas-register", history).rejects(
+        "no order of these 4 operations is legal: process 1 wrote k = 1 (0.010 s to 0.020 s); \
+         process 2 wrote k = 5 (0.023 s to 0.050 s); process 3's cas(1, 2) on k succeeded (0.024 \
+         s to 0.030 s); process 4 read k = 2 (0.051 s to 0.060 s)",
     );
 }
 
@@ -162,8 +157,8 @@ fn a_set_read_finds_what_had_been_added() {
                    p2 add  k 2 15..16
                    p3 read k - 30..40 [1]";
     GUARANTEE.on("set", history).rejects(
-        "the read of k by process 3 at 0.040 s did not find 2, but add 2 by process 2 had already \
-         completed at 0.016 s",
+        "the read of k by process 3 at 0.040 s did not find 2, but add(2) by process 2 had \
+         already completed at 0.016 s",
     );
     let history = "p1 add  k 1 10..20
                    p2 read k - 30..40 [1,1]";
@@ -194,19 +189,18 @@ fn an_element_is_present_until_a_client_removes_it() {
     GUARANTEE.on("set", &history("70..85 true")).accepts();
     GUARANTEE.on("set", &history("70..85 false")).accepts();
     GUARANTEE.on("set", &history("90..95 true")).rejects(
-        "process 4 found 1 of k at 0.095 s, but remove 1 by process 2 had already completed at \
+        "process 4 found 1 in k at 0.095 s, but remove(1) by process 2 had already completed at \
          0.080 s, and no client added it since",
     );
     let history = "p1 add k 1 10..20 true
                    p2 add k 1 15..25 true";
     GUARANTEE.on("set", history).rejects(
-        "no order of these 2 operations is legal: process 1 invoked add 1 of k and received true \
-         (0.010 s to 0.020 s); process 2 invoked add 1 of k and received true (0.015 s to 0.025 \
-         s)",
+        "no order of these 2 operations is legal: process 1's add(1) on k returned true (0.010 s \
+         to 0.020 s); process 2's add(1) on k returned true (0.015 s to 0.025 s)",
     );
     GUARANTEE.on("set", "p1 remove k 1 10..20 true").rejects(
-        "process 1 invoked remove 1 of k and received true at 0.020 s, but 1 was not there \
-         initially, and no client added it since",
+        "process 1's remove(1) on k returned true at 0.020 s, but 1 was not there initially, and \
+         no client added it since",
     );
 }
 
@@ -233,14 +227,14 @@ fn a_counter_loses_no_add() {
                    p2 add  k 1 15..30 1
                    p3 add  k 5 16..?";
     GUARANTEE.on("counter", history).rejects(
-        "process 1 invoked add 1 of k and received 1 at 0.020 s, and process 2 invoked add 1 of \
-         k and received 1 at 0.030 s: both added to 0, so one of them is lost",
+        "process 1's add(1) on k returned 1 at 0.020 s, and process 2's add(1) on k returned 1 \
+         at 0.030 s: both added to 0, so one of them is lost",
     );
     let history = "p1 add  k 1 10..20
                    p2 add  k 1 15..30
                    p3 read k - 40..50 1";
     GUARANTEE.on("counter", history).rejects(
-        "process 3 read 1 of k at 0.050 s, so the sum of k was 1 before it, but 2 increments of 2 \
+        "process 3 read k = 1 at 0.050 s, so the sum of k was 1 before it, but 2 increments of 2 \
          in all had already completed",
     );
 }
@@ -444,9 +438,9 @@ fn a_counterexample_shows_the_longest_legal_order_and_what_stops_it() {
     assert_eq!(
         texts,
         [
-            "process 1 invoked write 1 of k and received ok (0.001 s to 0.002 s)",
-            "process 2 invoked write 2 of k and received ok (0.003 s to 0.004 s)",
-            "process 4 read 1 of k (0.010 s to 0.011 s)",
+            "process 1 wrote k = 1 (0.001 s to 0.002 s)",
+            "process 2 wrote k = 2 (0.003 s to 0.004 s)",
+            "process 4 read k = 1 (0.010 s to 0.011 s)",
         ]
     );
     assert_eq!(

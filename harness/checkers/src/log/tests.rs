@@ -45,13 +45,13 @@ fn an_acknowledged_entry_that_no_read_returns_is_lost_if_a_later_one_is_returned
     let from_the_second = history("p2 poll k - 10..11 [[1,b],[2,c]]");
     GUARANTEE.on("log", &from_the_second).accepts();
     GUARANTEE.on("log", &from_the_second).settings(choice("begin", "first")).rejects(
-        "lost: append \"a\" by process 1 to k was acknowledged at 0.002 s, but no read returned \
+        "lost: append(\"a\") by process 1 to k was acknowledged at 0.002 s, but no read returned \
          it, although process 2 read later entries at 0.011 s",
     );
     rejected(
         "p4 append k d 7..8
          p2 read k - 10..11 [a,b,c]",
-        "lost: append \"d\" by process 4 to k was acknowledged at 0.008 s, but no read returned \
+        "lost: append(\"d\") by process 4 to k was acknowledged at 0.008 s, but no read returned \
          it, although process 2 read the whole log at 0.011 s",
     );
 }
@@ -66,7 +66,7 @@ fn an_entry_that_no_read_covers_is_not_lost() {
     );
     GUARANTEE.on("log", &polled).accepts();
     GUARANTEE.on("log", &polled).settings(choice("begin", "first")).rejects(
-        "lost: append \"a\" by process 1 to k was acknowledged at 0.002 s, but no read returned \
+        "lost: append(\"a\") by process 1 to k was acknowledged at 0.002 s, but no read returned \
          it, although process 3 read later entries at 0.015 s",
     );
 }
@@ -193,7 +193,7 @@ fn a_subscriber_may_continue_at_any_offset_after_a_rebalance() {
          p3 subscribe - - 7..8
          p2 poll k - 10..11 [[0,a]]
          p3 poll k - 12..13 [[2,c]]",
-        "lost: append \"b\" by process 1 to k was acknowledged at 0.004 s, but no read returned \
+        "lost: append(\"b\") by process 1 to k was acknowledged at 0.004 s, but no read returned \
          it, although process 3 read later entries at 0.013 s",
     );
     rejected(

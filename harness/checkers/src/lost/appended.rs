@@ -15,6 +15,7 @@ use wrack_history::{Anomaly, Judgement, Operation, SmolStr, Value};
 
 use super::{LOST_WRITES, count_of};
 use crate::Evidence;
+use crate::phrase;
 use crate::tally::KeepFirst;
 use crate::words::{done_at, short};
 
@@ -136,10 +137,11 @@ impl<'a> List<'a> {
         operations.sort_unstable();
         Anomaly {
             explanation: format!(
-                "T{} appended {} to {name} (acknowledged at {}), but no read returns it, although \
+                "T{} appended {} to {} (acknowledged at {}), but no read returns it, although \
                  T{} read {} at {} with the later append of {}",
                 append.by.id,
                 append.element,
+                phrase::key(&name),
                 done_at(append.by),
                 read.id,
                 short(&Value::list(found.iter().cloned())),

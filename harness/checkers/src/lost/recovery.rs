@@ -16,7 +16,7 @@ use wrack_sequential::may_change;
 use super::Losses;
 use crate::Evidence;
 use crate::tally::KeepFirst;
-use crate::words::{count, list, node, noun, of};
+use crate::words::{count, keyed, list, node, noun};
 
 /// Judges every recovery.
 pub(super) fn judge<'a>(
@@ -126,7 +126,7 @@ impl<'a> Recovery<'a> {
 
 fn anomaly(evidence: &Evidence<'_>, record: &FactRecord, missing: &[&Operation]) -> Anomaly {
     let what = match missing {
-        [only] => format!("{}{}", noun(only), of(only)),
+        [only] => keyed(only),
         missing => {
             let nouns: Vec<String> = missing.iter().map(|write| noun(write)).collect();
             format!("{} ({})", count(missing.len(), "operation"), list(&nouns))
@@ -176,7 +176,7 @@ mod tests {
             |recovered: &[u64]| GUARANTEE.on("set", ADDS).facts(recovery(&[0, 1], recovered));
         case(&[0, 1, 2]).accepts();
         case(&[0]).rejects(
-            "n1 had acknowledged add 2 by process 2 of k, but when it recovered at 0.041 s, its \
+            "n1 had acknowledged add(2) on k by process 2, but when it recovered at 0.041 s, its \
              disk contained neither this nor a newer write",
         );
     }
@@ -190,8 +190,8 @@ mod tests {
         };
         case(&[1]).accepts();
         case(&[0]).rejects(
-            "n1 had acknowledged write 2 by process 2 of k, but when it recovered at 0.041 s, its \
-             disk contained neither this nor a newer write",
+            "n1 had acknowledged write(2) on k by process 2, but when it recovered at 0.041 s, \
+             its disk contained neither this nor a newer write",
         );
     }
 

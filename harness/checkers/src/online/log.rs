@@ -111,7 +111,7 @@ impl Logs {
                     (appended.times, appended.found, self.initial.contains(value))
                 {
                     let why = format!(
-                        "phantom: {} to {} failed at {}, but process {} had been handed {} at {}",
+                        "phantom: {} to {} failed at {}, but process {} had received {} at {}",
                         noun(append),
                         name(&append.key),
                         done_at(append),
@@ -153,7 +153,7 @@ impl Logs {
         log.at.insert(at, (value.clone(), by));
         if let Some((.., poll)) = log.gaps.iter().find(|(from, to, _)| (*from..*to).contains(&at)) {
             let why = format!(
-                "skipped: process {} passed over offset {at} of {} at {}, where {} stands, as \
+                "skipped: process {} skipped offset {at} of {} at {}, which holds {}, as \
                  process {process} learned at {when}",
                 poll.process,
                 name(key),
@@ -192,7 +192,7 @@ impl Logs {
             if self.forgotten.has(value) != Some(false) {
                 let why = || {
                     let name = name(&key);
-                    format!("{} may have stood in {name} before, and was forgotten", short(value))
+                    format!("{} may have been in {name} before, and was forgotten", short(value))
                 };
                 self.doubt.get_or_insert_with(why);
                 return Ok(());
@@ -242,7 +242,7 @@ impl Logs {
         }
         let forgot = log.upto.is_some_and(|upto| from <= upto);
         if forgot || log.gaps.len() == GAPS_MAX {
-            let why = || format!("process {process} passed over offsets of {name} at {at}");
+            let why = || format!("process {process} skipped offsets of {name} at {at}");
             self.doubt.get_or_insert_with(why);
         } else {
             log.gaps.push((from, to, note));
@@ -315,13 +315,13 @@ impl Online for Logs {
                     let behind = offset.and_then(|offset| log.furthest.behind(offset));
                     let whole = log.whole.filter(|(invoke, _)| over < invoke);
                     let whole = whole.map(|(_, by)| (by, "the whole log"));
-                    let read = behind.map(|by| (*by, "entries behind it")).or(whole);
+                    let read = behind.map(|by| (*by, "later entries")).or(whole);
                     let Some((by, what)) = read else { continue };
                     if lost.as_ref().is_some_and(|(first, _)| first < over) {
                         continue;
                     }
                     let explanation = format!(
-                        "lost: append {} by process {} to {} was acknowledged at {}, but no read \
+                        "lost: append({}) by process {} to {} was acknowledged at {}, but no read \
                          ever found it; process {} found {what} at {}",
                         short(value),
                         note.process,

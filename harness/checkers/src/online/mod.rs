@@ -117,14 +117,14 @@ impl Note {
         Self { id: operation.id, process: operation.process, did, ns }
     }
 
-    /// `write 2 by process 1`.
+    /// `write(2) by process 1`.
     fn noun(&self, value: &Value) -> String {
-        let did = match self.did {
-            Did::Write => "write",
-            Did::Cas => "cas to",
-            Did::Read => "read of",
-        };
-        format!("{did} {} by process {}", short(value), self.process)
+        let (value, process) = (short(value), self.process);
+        match self.did {
+            Did::Write => format!("write({value}) by process {process}"),
+            Did::Cas => format!("cas(…, {value}) by process {process}"),
+            Did::Read => format!("read of {value} by process {process}"),
+        }
     }
 }
 

@@ -50,8 +50,9 @@ use wrack_history::{Anomaly, Operation, Outcome, SmolStr, Value};
 
 use super::forgotten::{ForgottenValue, ForgottenValues};
 use super::{Note, Online};
+use crate::phrase;
 use crate::register::{found, is_refused};
-use crate::words::{noun, of, short};
+use crate::words::{noun, short};
 use broken::Broken;
 
 pub(super) struct Registers {
@@ -164,8 +165,8 @@ impl Online for Registers {
         }
         if key.versions.contains_key(value) {
             let why = || {
-                let (value, of) = (short(value), of(operation));
-                format!("{value}{of} was written again while it could still be read")
+                let (value, to) = (short(value), phrase::place("to", &operation.key));
+                format!("{value} was written{to} again while it could still be read")
             };
             return self.give_up(operation, why);
         }

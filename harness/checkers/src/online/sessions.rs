@@ -36,6 +36,7 @@ use wrack_history::{Anomaly, Operation, Outcome, SmolStr, Value};
 use super::register::asked;
 use super::written::Written;
 use super::{Note, Online};
+use crate::phrase::place;
 use crate::register::{found, is_refused};
 use crate::sessions::{Knows, OwedBy, Rule, rule, unwritten};
 use crate::words::{noun, of, short};
@@ -129,8 +130,8 @@ impl Sessions {
         self.written.insert(value);
         let twice = order.find(value).is_some() || *value == self.initial;
         if twice || (order.forgot && again) {
-            let (value, of) = (short(value), of(write));
-            return self.give_up(format!("{value}{of} was written again, or may have been"));
+            let (value, to) = (short(value), place("to", &write.key));
+            return self.give_up(format!("{value} was written{to} again, or may have been"));
         }
         let epoch = match self.owed_by {
             OwedBy::Followers => self.knowledge.entry(write.session).or_default().write(),

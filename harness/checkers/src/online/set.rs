@@ -31,7 +31,7 @@ use wrack_history::{Anomaly, Operation, Outcome, SmolStr, Value};
 
 use super::{Online, anomaly};
 use crate::shapes::fits;
-use crate::words::{noun, of, short};
+use crate::words::{keyed, noun, short};
 use key::{Key, Stop};
 
 /// The conditions that reads must meet.
@@ -139,7 +139,7 @@ impl Online for Sets {
             self.give_up(operation, why);
         }
         if operation.is_ok() && (operation.function == "contains" || !fits(operation, "set")) {
-            self.give_up(operation, format!("{} is no read of a whole set", noun(operation)));
+            self.give_up(operation, format!("{} is not a read of a whole set", noun(operation)));
         }
         let (asked, code) = (self.asked, self.code());
         let key = self.keys.get_mut(&operation.key).expect("it was invoked");
@@ -151,9 +151,8 @@ impl Online for Sets {
             ("add", Outcome::Ok) => key.acknowledge(operation),
             ("add", Outcome::Fail) => key.take_back(operation),
             ("remove", Outcome::Fail) => Err(Stop::Doubt(format!(
-                "{}{} failed, and it is unknown whether reads missed the element because of it",
-                noun(operation),
-                of(operation)
+                "{} failed, and it is unknown whether reads missed the element because of it",
+                keyed(operation)
             ))),
             ("read", Outcome::Ok) => key.read(operation, asked, &self.initial),
             _ => Ok(()),

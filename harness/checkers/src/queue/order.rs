@@ -4,7 +4,7 @@ use wrack_history::Operation;
 
 use super::messages::Queue;
 use super::violations::Finding;
-use crate::words::{done_at, of, short};
+use crate::words::{done_at, short, within};
 
 /// The publish and the receive of one message.
 type Way<'a> = (&'a Operation, &'a Operation);
@@ -23,7 +23,7 @@ impl<'a> Queue<'a> {
         let (first, second) = (short(&publish.argument), short(&later.argument));
         let explanation = format!(
             "reordered: {first}{} was published before {second}, but was first received at {}, and {second} already at {}",
-            of(receive),
+            within(receive),
             done_at(receive),
             done_at(earlier)
         );

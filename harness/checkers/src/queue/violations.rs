@@ -4,8 +4,9 @@ use wrack_history::{Anomaly, Operation, Value};
 
 use super::messages::{Fate, Message, Queue, Receipt};
 use crate::anomaly::anomaly_of;
+use crate::phrase::place;
 use crate::tally::some_ids;
-use crate::words::{count, done_at, of, short};
+use crate::words::{count, done_at, short, within};
 
 /// Why a queue is not valid.
 pub(super) enum Finding {
@@ -23,7 +24,7 @@ impl Finding {
     }
 
     fn repeated(value: &Value, publish: &Operation) -> Self {
-        let (message, key) = (short(value), of(publish));
+        let (message, key) = (short(value), within(publish));
         Self::Doubt(format!(
             "the verdict depends on whether the publishes of {message}{key} are one message: give each message its own \
              value, and record all attempts with one idempotency key as one operation"
@@ -34,8 +35,11 @@ impl Finding {
 impl<'a> Queue<'a> {
     pub(super) fn stray(&self) -> Option<Finding> {
         let answer = self.stray?;
-        let (function, key, at) =
-            (&answer.function, of(answer), wrack_history::duration::format(answer.invoke.ns));
+        let (function, key, at) = (
+            &answer.function,
+            place("on", &answer.key),
+            wrack_history::duration::format(answer.invoke.ns),
+        );
         Some(Finding::Doubt(format!(
             "the {function}{key} at {at} names no message that was received: record it with the key and the value of its receive"
         )))
@@ -50,7 +54,7 @@ impl<'a> Queue<'a> {
             })
         });
         let (receive, value) = early.min_by_key(|(receive, _)| receive.complete)?;
-        let (message, key, at) = (short(value), of(receive), done_at(receive));
+        let (message, key, at) = (short(value), within(receive), done_at(receive));
         let explanation =
             format!("phantom: {message}{key} was received at {at}, but no client had published it");
         Some(Finding::anomaly(explanation, &[receive]))
@@ -70,7 +74,7 @@ impl<'a> Queue<'a> {
                 .first()
                 .map(|(publish, _)| Finding::repeated(&publish.argument, publish));
         };
-        let (message, key) = (short(&first.argument), of(first));
+        let (message, key) = (short(&first.argument), within(first));
         let Some(drain) = self.drain else {
             return Some(Finding::Doubt(format!(
                 "the queue{key} was not drained, so it may still contain {message}: receive until it is empty"
@@ -107,7 +111,7 @@ impl<'a> Queue<'a> {
         else {
             return doubtful;
         };
-        let (message, key, [again, first]) = (short(value), of(both[0]), both.map(done_at));
+        let (message, key, [again, first]) = (short(value), within(both[0]), both.map(done_at));
         let explanation =
             format!("duplicated: {message}{key} was received at {first} and again at {again}");
         Some(Finding::anomaly(explanation, &both))
@@ -150,7 +154,7 @@ fn loss(missing: &[(&Operation, &Message<'_>)], takers: usize, drain: &Operation
             count(missing.len(), "message")
         ),
     };
-    let (message, key, at) = (short(&first.argument), of(first), done_at(first));
+    let (message, key, at) = (short(&first.argument), within(first), done_at(first));
     let empty = done_at(drain);
     let others = missing[1..].iter().map(|(publish, _)| *publish);
     Finding::anomaly(

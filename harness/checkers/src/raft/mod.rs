@@ -94,7 +94,7 @@ pub const GUARANTEE: Guarantee = Guarantee {
             false,
             "Whether two more rules are judged, which can break without harm: majorities that could \
              elect a leader share a node, and no node is elected while another one answers reads by \
-             its lease. The general search judges them.",
+             its lease. The search without a scenario judges them.",
         )],
     },
     judge: Judge::Facts(|| Box::<Raft>::default()),

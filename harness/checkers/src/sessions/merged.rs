@@ -13,7 +13,7 @@ use crate::anomaly::anomaly_of;
 use crate::changes::{Object, Read, Rules, Session, Unplaced};
 use crate::staleness::told;
 use crate::tally::{KeepFirst, Tally, some_ids};
-use crate::words::{done_at, noun, of, short};
+use crate::words::{done_at, keyed, short};
 
 /// A change that a session has learned.
 #[derive(Clone, Copy)]
@@ -291,9 +291,8 @@ impl<'m, 'o, 'a> Walk<'m, 'o, 'a> {
         let why = match followed {
             None => format!("its session {learned}"),
             Some((proof, later)) => format!(
-                "its session read the effect of {}{} at {}, whose session {learned}",
-                noun(later),
-                of(later),
+                "its session read the effect of {} at {}, whose session {learned}",
+                keyed(later),
                 done_at(proof),
             ),
         };

@@ -12,7 +12,7 @@ use super::measure::{Measure, VISIBILITY};
 use crate::Evidence;
 use crate::anomaly::anomaly_of;
 use crate::tally::{KeepFirst, Sizes};
-use crate::words::{done_at, node, noun, of};
+use crate::words::{done_at, keyed, node};
 
 /// Returns the largest staleness of the consumer; `None` if there is none, or no change for it.
 pub(super) fn judge<'h>(measure: &mut Measure<'_, 'h, '_>, evidence: &Evidence<'h>) -> Option<u64> {
@@ -40,10 +40,9 @@ pub(super) fn judge<'h>(measure: &mut Measure<'_, 'h, '_>, evidence: &Evidence<'
         if arrived_ns.is_none() {
             measure.never_arrives(change, ns, true);
             if ns <= measure.bound && late.is_empty() {
-                let (what, key) = (noun(change), of(change));
-                let why = format!(
-                    "the run ended within the bound, and the consumer still lacked {what}{key}"
-                );
+                let what = keyed(change);
+                let why =
+                    format!("the run ended within the bound, and the consumer still lacked {what}");
                 measure.judgement.doubt(why);
             }
         }
@@ -84,9 +83,8 @@ fn anomaly(
         None => format!("still lacked it {} later, at the end", later(evidence.phases.end_ns)),
     };
     let explanation = format!(
-        "{}{} was acknowledged at {}, but {name} {fate}: more than {}",
-        noun(change),
-        of(change),
+        "{} was acknowledged at {}, but {name} {fate}: more than {}",
+        keyed(change),
         done_at(change),
         duration::format(bound)
     );

@@ -11,7 +11,7 @@ use crate::Evidence;
 use crate::changes::Unplaced;
 use crate::tally::{KeepFirst, Sizes, Tally, region};
 use crate::versions::Version;
-use crate::words::{done_at, noun, of, sentence};
+use crate::words::{done_at, keyed, sentence};
 
 /// A read, and how far it is behind.
 pub(super) struct Lag<'a> {
@@ -148,12 +148,7 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
         let bound = match self.open.filter(|(_, ns)| self.is_open_for_good || *ns == most) {
             _ if self.has_no_bound => "no bound would hold".to_owned(),
             Some((change, _)) => {
-                format!(
-                    "at least {}, because {}{} never arrives",
-                    below(most),
-                    noun(change),
-                    of(change)
-                )
+                format!("at least {}, because {} never arrives", below(most), keyed(change))
             }
             None if self.is_undecided => format!("at least {}", below(most)),
             None => format!("{} would hold", above(most)),

@@ -7,8 +7,8 @@ pub const ALL: &[&MetricInfo] = &[
     &MetricInfo {
         name: "write-success",
         doc: "Authoritative write success: the share of writes that were served, as `availability` counts it, and not \
-              lost. Writes that a rule refused, such as a failed cas, are not counted. Losses are those that the \
-              guarantee LOST finds; for a counter, the fewest adds that explain its sum. A loss counts \
+              lost. Writes that a rule refused, such as a failed cas, are not counted. Losses are those that \
+              `no-lost-writes` finds; for a counter, the fewest adds that explain its sum. A loss counts \
               even if its write was due within one deadline of the end.",
         higher_is_better: true,
         kind: ParameterKind::PerMillion,
@@ -130,7 +130,7 @@ pub const ALL: &[&MetricInfo] = &[
     &MetricInfo {
         name: "convergence",
         doc: "The time from the acceptance of an update by one replica until the last replica has it, at a \
-              quantile over all updates. The design must promise SEC.",
+              quantile over all updates. The design must promise `strong-eventual-consistency`.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },
@@ -145,7 +145,7 @@ pub const ALL: &[&MetricInfo] = &[
     &MetricInfo {
         name: "dual-belief",
         doc: "The total time during which two or more nodes considered themselves leader (or owner), from the \
-              first leader to the end of the quiet phase, in true time. SPLIT and LIN show whether it did any \
+              first leader to the end of the quiet phase, in true time. `fencing` and `linearizable` show whether it did any \
               harm. The design must report its roles.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
@@ -247,14 +247,14 @@ pub const ALL: &[&MetricInfo] = &[
     &MetricInfo {
         name: "siblings",
         doc: "The largest number of values that a final read of one register returned, where concurrent writes are \
-              all kept. The design must promise CRDT.",
+              all kept. The design must promise `correct-merges`.",
         higher_is_better: false,
         kind: ParameterKind::Integer { min: 0, max: 1_000_000 },
     },
     &MetricInfo {
         name: "silent-drops",
         doc: "Acknowledged writes that are lost, that began after the surviving write had completed, and that no \
-              promise of causal order covers. The scenario must list the guarantee LOST with `order = \"causal\"`.",
+              promise of causal order covers. The scenario must list `no-lost-writes` with `order = \"causal\"`.",
         higher_is_better: false,
         kind: ParameterKind::Integer { min: 0, max: 1_000_000_000 },
     },

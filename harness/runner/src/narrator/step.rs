@@ -9,6 +9,7 @@ use wrack_history::picture::{self, Mark, Meaning, StepKind};
 use wrack_history::served::Demand;
 use wrack_history::{Fact, FactRecord, Moment, NodeIndex, Operation, TraceEvent, TraceKind};
 use wrack_plain_text::fact::{clause, is_change};
+use wrack_plain_text::fault::detail;
 use wrack_plain_text::operation::{invocation, process_invocation, result};
 
 use super::{Role, Timeline};
@@ -116,7 +117,7 @@ impl<'a> Timeline<'a> {
         match what {
             What::Fault { number, fault, begins } => {
                 let verb = if begins { "begins" } else { "ends" };
-                (StepKind::Fault, format!("F{number} {} {verb}: {}", fault.kind, fault.detail))
+                (StepKind::Fault, format!("F{number} {} {verb}: {}", fault.kind, detail(fault)))
             }
             What::Invoked(operation) => {
                 (StepKind::Client, format!("{}: invoked", request(operation)))
@@ -197,7 +198,7 @@ impl<'a> Timeline<'a> {
             successor.map(|one| {
                 format!(" while {} already had epoch {}", self.name(one.node), one.epoch)
             }),
-            fault.map(|(number, fault)| format!(", under F{number} {}", fault.kind)),
+            fault.map(|(number, fault)| format!(", during F{number} {}", fault.kind)),
         ];
         parts.into_iter().flatten().collect()
     }

@@ -29,7 +29,7 @@ pub(super) fn lines(report: &Report, secrets: &Secrets) -> Vec<Mark> {
         let line = |(_, what): &(u64, String)| Mark {
             ns: ns - report.span_ns.0,
             node: host.0,
-            text: format!("wrack: the power failure takes back {}", secrets.mask(what)).into(),
+            text: format!("wrack: the power failure loses {}", secrets.mask(what)).into(),
         };
         Vec::from_iter(taken_back.iter().take(CHANGES_LOGGED).map(line))
     };
@@ -59,7 +59,7 @@ pub(crate) fn explain(order: &Order<'_>, judgements: &[Judgement], record: &mut 
             count => Some(format!("{count} more, which members/{member}.log lists")),
         };
         let shown = changes.iter().take(CHANGES_SHOWN).map(|(_, what)| what.clone()).chain(more);
-        notes.extend(shown.map(|what| format!("{subject} took back {what}")));
+        notes.extend(shown.map(|what| format!("{subject} lost {what}")));
     }
     let secrets = &subject(order).system.secrets;
     record.note(notes.iter().map(|note| Observed::Note(secrets.mask(note).into())));
@@ -70,6 +70,6 @@ fn model_in_words(scenario: &Scenario, has_lost_nothing: bool) -> String {
         DiskModel::Linux => "linux (what ext4 or XFS may do with their default mounts)",
         DiskModel::Posix => "posix (all that POSIX permits, which is more than ext4 or XFS do)",
     };
-    let rest = if has_lost_nothing { "; no earlier power failure took anything back" } else { "" };
-    format!("the model of disks is {model}{rest}")
+    let rest = if has_lost_nothing { "; no earlier power failure lost data" } else { "" };
+    format!("the disk model is {model}{rest}")
 }

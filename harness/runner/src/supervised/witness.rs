@@ -92,14 +92,14 @@ pub(crate) fn repeat(order: &Order<'_>, first: &mut Record) {
             first.recording.trace = second.recording.trace;
             first.samples.transfers = second.samples.transfers;
             let calls = count(report.calls.len() as u64);
-            format!("the run repeats: a second one made the same {calls} system calls")
+            format!("deterministic: a rerun matched all {calls} system calls")
         }
         Some(again) => {
-            format!("the run does NOT repeat: {}", difference([report, again], &first.names))
+            format!("NOT deterministic: {}", difference([report, again], &first.names))
         }
         None => {
             let doubts: Vec<_> = second.doubts.iter().map(ToString::to_string).collect();
-            format!("the run does NOT repeat: {}", doubts.join("; "))
+            format!("NOT deterministic: {}", doubts.join("; "))
         }
     };
     first.note([Observed::Note(note.into())]);

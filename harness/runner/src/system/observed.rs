@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wrack_checkers::{Evidence, Fate};
+use wrack_checkers::{Evidence, Fate, phrase};
 use wrack_driver::Doubt;
 use wrack_history::fact::Observed;
 use wrack_history::fault::ResolvedFault;
@@ -27,7 +27,7 @@ pub(super) fn never_executed(history: &History) -> Vec<Doubt> {
         let last = last.unwrap_or_else(|| "it was declined".into());
         let count = all.len();
         Doubt::Untested(format!(
-            "none of {count} operations {function} succeeded; the last one: {last}"
+            "none of {count} `{function}` operations succeeded; the last one: {last}"
         ))
     };
     functions.into_iter().filter(|(_, (is_executed, _))| !is_executed).map(doubt).collect()
@@ -81,14 +81,16 @@ pub(crate) fn name_members(record: &mut Record, judgements: &mut [Judgement]) {
     let told = |id: &u64| {
         let (member, operation): (&SmolStr, _) =
             (&record.names[*members.get(id)?], history.operation(*id)?);
-        let shown = [&operation.argument, &operation.result]
-            .into_iter()
-            .find_map(|value| value.as_integer());
-        Some(format!(
-            "{member} answered {}{}",
-            operation.function,
-            shown.map(|one| format!(" {one}")).unwrap_or_default()
-        ))
+        let call = phrase::call(operation);
+        Some(match (phrase::is_read(operation), operation.result.as_list()) {
+            _ if !operation.is_ok() => format!("{member} received {call}"),
+            (true, None) => format!("{member} returned {}", operation.result),
+            (true, Some(_)) => format!("{member} served the read"),
+            (false, _) => {
+                let keyless = Operation { key: SmolStr::default(), ..operation.clone() };
+                format!("{member} {}", phrase::answer(&keyless))
+            }
+        })
     };
     for anomaly in judgements.iter_mut().flat_map(|judgement| &mut judgement.anomalies) {
         let mut all: Vec<String> = anomaly.operations.iter().filter_map(told).collect();

@@ -35,7 +35,7 @@ pub enum Time {
     /// A message is delivered, and the clock stands still until its receiver waits for the next one. Only for programs
     /// without timers.
     Virtual,
-    /// As on a clock.
+    /// Wall-clock time.
     Real,
 }
 

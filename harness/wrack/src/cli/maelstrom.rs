@@ -16,7 +16,7 @@ pub enum Maelstrom {
     /// command writes a scenario for its flags, and runs it: `wrack sweep`, `wrack shrink` and all other commands
     /// accept this file.
     ///
-    /// The exit code is 0 if the run is valid, 1 if a node broke a guarantee, and 2 if the run proves nothing.
+    /// The exit code is 0 if the run is valid, 1 if a node violated a guarantee, and 2 if the run proves nothing.
     Test(Box<MaelstromTest>),
 }
 
@@ -26,7 +26,7 @@ pub struct MaelstromTest {
     /// Program that runs a node
     #[arg(long, value_name = "FILE")]
     pub bin: PathBuf,
-    /// What clients ask for
+    /// Workload of the clients
     #[arg(short, long, value_name = "NAME", default_value = "lin-kv", value_parser = PossibleValuesParser::new(Requests::NAMES))]
     pub workload: String,
     /// Number of nodes, called n0, n1 and so on; by default there are n1 to n5
@@ -62,7 +62,7 @@ pub struct MaelstromTest {
     /// Seconds from the start or the end of a fault to the next change; 10 by default
     #[arg(long, value_name = "SECONDS", value_parser = positive)]
     pub nemesis_interval: Option<f64>,
-    /// Neighbours that nodes are told, for broadcast; grid by default, and tree is tree2
+    /// Topology that nodes receive, for broadcast; grid by default, and tree is tree2
     #[arg(long, value_name = "SPEC", value_parser = PossibleValuesParser::new(TOPOLOGIES.iter().copied().chain(["tree"])))]
     pub topology: Option<String>,
     /// Share of operations that must succeed: a number from 0 to 1, or total
@@ -178,7 +178,7 @@ impl MaelstromTest {
 pub enum TimeKind {
     /// The clock jumps when all programs wait: the same seed gives the same run
     Virtual,
-    /// As on a clock: no two runs are the same
+    /// Wall-clock time: no two runs are the same
     Real,
 }
 

@@ -262,7 +262,8 @@ fn acknowledged(guarantees: &mut [Asked]) -> Result<(), Failure> {
             asked = true;
         }
     }
-    let why = "--order applies to RYW, MR, MW and WFR: add one of them with --guarantee";
+    let why =
+        "--order applies to session guarantees: add one, such as --guarantee read-your-writes";
     if asked { Ok(()) } else { Err(Failure::usage(why)) }
 }
 

@@ -98,12 +98,13 @@ fn compare(
     let there = there.lines().chain(std::iter::repeat(""));
     for ((case, here), there) in cases.iter().zip(here).zip(there) {
         let Case { scenario, variant, .. } = case;
+        let name = wrack_plain_text::text::case(&scenario.name, &variant.variant);
         if here.trim_end() == there {
-            print(format!("same: {} {}\n", scenario.name, variant.variant))?;
+            print(format!("same: {name}\n"))?;
             continue;
         }
         exit = Exit::NotAsExpected;
-        print(format!("DIFFERENT: {} {}\n", scenario.name, variant.variant))?;
+        print(format!("DIFFERENT: {name}\n"))?;
         print(format!("  this process:   {here}  second process: {there}\n"))?;
         print(first_difference(*case, seed_of(scenario, options))? + "\n")?;
     }

@@ -53,7 +53,7 @@ fn scenario(scenario: &Scenario) -> String {
     let (story, hypothesis) = (wrap(story), wrap(hypothesis));
     let mut page = format!("{path}: {title}\n\n{story}\n\n{hypothesis}\n\nVariants of {design}\n");
     for variant in &scenario.variants {
-        writeln!(page, "  {} → {}", variant.variant, text::name_of(variant.expected()))
+        writeln!(page, "  {}: {}", variant.variant, text::expectation(variant.expected()))
             .expect("writing to a string");
     }
     let (program, word) = (shell::program(), shell::word(path));

@@ -146,10 +146,10 @@ fn systems(designs: &Catalogue) -> Vec<Row> {
         return vec![Row::new("…", missing)];
     }
     let row = |system: wrack_scenario::System| {
-        let expect = system.expect.as_deref().unwrap_or("valid");
+        let expect = text::expectation(system.expect.as_deref().unwrap_or("valid"));
         let package = system.package.map(|name| format!("; Debian package {name}"));
         let package = package.unwrap_or_default();
-        Row::new(system.name.as_str(), format!("{} (→ {expect}{package})", system.title))
+        Row::new(system.name.as_str(), format!("{} ({expect}{package})", system.title))
     };
     super::system::all(designs).into_iter().map(row).collect()
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use wrack_history::duration::seconds;
 use wrack_history::picture::Causes;
 use wrack_history::{Run, shell};
-use wrack_plain_text::{cause, summary};
+use wrack_plain_text::{cause, summary, text};
 use wrack_runner::causes::causes;
 use wrack_runner::replay::{View, steps};
 use wrack_runner::{Case, TraceLevel, engines, swarm};
@@ -152,7 +152,8 @@ fn show(run: &Run, options: &cli::Replay, notes: &[String]) -> Result<(), Failur
     let lines = steps(run, &view);
     print_with(|to| {
         let (Run { scenario, variant, verdict, .. }, seed) = (run, run.whole_seed());
-        writeln!(to, "{scenario}, variant {variant}, seed {seed}: {verdict}")?;
+        let variant = (variant != text::REFERENCE).then(|| format!(", variant {variant}"));
+        writeln!(to, "{scenario}{}, seed {seed}: {verdict}", variant.unwrap_or_default())?;
         for line in notes {
             writeln!(to, "{line}")?;
         }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{Run, ScheduledFault, shell};
-use wrack_plain_text::summary;
+use wrack_plain_text::{summary, text};
 use wrack_runner::catalogue::DesignEntry;
 use wrack_runner::shrink::{Goal, NoStory};
 use wrack_runner::{Case, determinism, engines, swarm};
@@ -135,16 +135,17 @@ impl Rerun {
     ///
     /// Errors: Wrack cannot read the scenario that it wrote.
     pub fn not_reproduced(&self, goal: &Goal, why: &NoStory) -> Result<String, Failure> {
-        let Goal { code, variant, seed } = goal;
+        let (name, seed) = (text::name_of(&goal.code), goal.seed);
+        let run = format!("{}, seed {seed}", text::case(&self.result.scenario, &goal.variant));
         match why {
             NoStory::NotReproduced => {
                 let older = revision_change(&self.result).map(|why| format!("; {why}"));
                 let older = older.unwrap_or_default();
-                Ok(format!("{code} was not reproduced: variant {variant}, seed {seed}{older}"))
+                Ok(format!("the violation of {name} was not reproduced: {run}{older}"))
             }
             NoStory::Lost => Ok(format!(
-                "{code} was reproduced, but not by a scenario with the explicit operations and faults of the run: \
-                 variant {variant}, seed {seed}"
+                "the violation of {name} was reproduced, but not by a scenario with the explicit \
+                 operations and faults of the run: {run}"
             )),
             NoStory::Unreadable(diagnostics) => {
                 anstream::eprintln!("{}", diagnostics.render(true));

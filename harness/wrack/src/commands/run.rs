@@ -271,7 +271,7 @@ pub(super) fn explain(group: &Group) {
     let Group { standing, scenario, variant, .. } = group;
     if *standing != Standing::AsExpected {
         let why = shortfalls(&GroupSummary::from(group));
-        anstream::eprint!("{standing}: {scenario} {variant}\n{why}");
+        anstream::eprint!("{standing}: {}\n{why}", wrack_plain_text::text::case(scenario, variant));
     }
 }
 
@@ -288,7 +288,11 @@ fn group_line(group: &Group, case: Case<'_>) -> String {
         unknown if unknown == *seeds => format!("no verdict in {unknown} of {seeds} seeds"),
         unknown => format!("{expected} in {found} of {seeds} seeds, no verdict in {unknown}"),
     };
-    let line = format!("{standing}: {scenario} {variant} → {result}{pooled}\n");
+    let subject = match case.design.info.variants {
+        [_] => scenario.clone(),
+        _ => format!("{scenario} {variant}"),
+    };
+    let line = format!("{standing}: {subject} → {result}{pooled}\n");
     line + &shortfalls(&GroupSummary::from(group))
 }
 

@@ -93,7 +93,7 @@ fn human(shrunk: &Shrunk, goal: &Goal, path: &Path) -> String {
     let mut text = format!(
         "{} in {}: {}, {end}\n",
         wrack_plain_text::text::code_and_name(&goal.code),
-        goal.variant,
+        wrack_plain_text::summary::subject(&goal.variant),
         counted(shrunk.runs, "runs")
     );
     text += &line("operations", &before.operations, &after.operations);

@@ -114,7 +114,8 @@ fn rehearse_all(cases: &[Case<'_>], seed: u64, work: &mut Work) -> Result<(), Fa
     for case in cases.iter().filter(|case| case.design.abilities.has_rehearsal) {
         let mut queue = Queue::serial();
         queue.push(SharedCase::of(*case).task(move |case| rehearse_for_sweep(case, seed)));
-        work.wait_for(&mut queue, |_| format!("rehearsing {}", case.scenario.name))?.transpose()?;
+        work.wait_for(&mut queue, |_| format!("smoke test of {}", case.scenario.name))?
+            .transpose()?;
     }
     Ok(())
 }

@@ -139,7 +139,7 @@ impl Work {
                 queue_of_runs(case.design.abilities.is_costly)
             },
             tasks: seeds.map(move |seed| shared.task(move |case| run(case, seed))),
-            status: format!("{} {}", case.scenario.name, case.variant.variant),
+            status: wrack_plain_text::text::case(&case.scenario.name, &case.variant.variant),
         }
     }
 

@@ -90,7 +90,8 @@ fn human(report: &Report, advice: &dyn Fn(&GroupReport) -> Option<String>) -> St
                 format!("{} in {found} of {seeds} seeds", wrack_plain_text::text::shown(expected))
             }
         };
-        text += &format!("{standing}: {scenario} {variant}: {found}\n");
+        let case = wrack_plain_text::text::case(scenario, variant);
+        text += &format!("{standing}: {case}: {found}\n");
         if let Some(first) = group.failures.first() {
             text += &format!(
                 "  {} not as expected, the first with seed {first}\n",
@@ -150,7 +151,8 @@ fn kinds(all: &[SignatureReport]) -> String {
         let (name, seeds) = (name(kind), seeds(kind));
         let expected = if kind.expected { "" } else { " (NOT EXPECTED)" };
         let with = (!with.is_empty()).then(|| format!("  with it: {}", with.join("; ")));
-        let line = format!("{scenario} {variant} {name}{expected} in {seeds}, such as {example}");
+        let case = wrack_plain_text::text::case(scenario, variant);
+        let line = format!("{case} {name}{expected} in {seeds}, such as {example}");
         [line].into_iter().chain(with)
     };
     document(blocks.into_iter().flat_map(lines).collect())

@@ -104,7 +104,7 @@ fn gate(scenario: &str) -> (Option<i32>, String, String) {
 fn the_gate_fails_on_a_broken_reference_and_names_it() {
     let (code, text, junit) = gate("scenarios/raft/leader-isolated.toml");
     assert_eq!(code, Some(1), "{text}");
-    let expected = "FAILURE: raft/leader-isolated reference: new linearizable (LIN)";
+    let expected = "FAILURE: raft/leader-isolated: new linearizable (LIN)";
     assert!(text.contains(expected), "{text}");
     assert!(text.contains("at scenarios/raft/leader-isolated.toml:"), "{text}");
     assert!(junit.contains("<failure") && junit.contains("new linearizable"), "{junit}");
@@ -113,7 +113,7 @@ fn the_gate_fails_on_a_broken_reference_and_names_it() {
 fn the_gate_fails_on_a_design_that_is_not_deterministic() {
     let (code, text, junit) = gate("scenarios/optimistic-lock/conflicting-writers.toml");
     assert_eq!(code, Some(1), "{text}");
-    assert!(text.contains("reference: nondeterminism"), "{text}");
+    assert!(text.contains(": nondeterminism"), "{text}");
     assert!(text.contains("the same seed gave two different runs"), "{text}");
     assert!(junit.contains("nondeterminism"), "{junit}");
 }

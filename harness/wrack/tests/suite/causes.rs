@@ -7,7 +7,7 @@ use wrack::Catalogue;
 use wrack_history::catalogue::{DesignInfo, VariantInfo};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{Run, SmolStr};
-use wrack_plain_text::{cause, human, summary};
+use wrack_plain_text::{cause, summary};
 use wrack_runner::shrink::{Budget, Goal, shrink};
 use wrack_runner::{Case, parallel, resolve, swarm};
 use wrack_scenario::{Expectation, Scenario};
@@ -133,7 +133,7 @@ fn check_faults(case: Case<'_>, run: &Run) -> usize {
     let has_it = |other: &Run| other.anomalies().any(|one| one == first);
     let named = Vec::from_iter(why.faults.iter().map(|number| &run.faults[*number as usize - 1]));
     for fault in &named {
-        assert!(why.text.contains(&human::fault_in_time(fault)), "{said}");
+        assert!(why.text.contains(&wrack_plain_text::fault::in_time(fault)), "{said}");
         let earlier = with_only(case, run, |other| other.injected_ns < fault.injected_ns);
         assert!(!has_it(&earlier), "the harm was done before {fault:?}: {said}");
         if !why.text.contains("No single fault") {
@@ -143,7 +143,10 @@ fn check_faults(case: Case<'_>, run: &Run) -> usize {
             );
         }
     }
-    if why.text.contains("No fault is needed") {
+    if ["It also occurs without faults", "without faults, at another"]
+        .iter()
+        .any(|it| why.text.contains(it))
+    {
         let calm = with_only(case, run, |_| false);
         assert!(named.is_empty() && calm.anomalies().any(|one| one.code == first.code), "{said}");
     }
@@ -214,7 +217,10 @@ fn of_a_repeated_crash_the_cause_names_the_one_that_lost_the_write() {
         variants.async_audit = { expect = "AUD" }
     "#;
     let cause = printed(scenario, &["--variant", "async_audit"]);
-    assert!(cause.ends_with("It needs the crash (trail; 1.000 s to 1.300 s)."), "{cause}");
+    assert!(
+        cause.ends_with("It occurs only with the crash of trail (1.000 s to 1.300 s)."),
+        "{cause}"
+    );
     assert!(cause.contains("sends `Log"), "{cause}");
     assert_eq!(printed(scenario, &["--variant", "async_audit", "--keep", "none"]), cause);
 }
@@ -230,7 +236,8 @@ fn a_wrong_merge_is_told_with_its_message() {
     let (told, key) = (&cause::of(&run, first).unwrap().text, first.key.as_ref().unwrap());
     let (_, merge) = told.rsplit_once(": at ").unwrap();
     assert!(
-        merge.contains("after `Shipment") && merge.contains(&format!("gives {key} another value")),
+        merge.contains("sync for `Shipment")
+            && merge.contains(&format!("gives {key} a different value")),
         "{told}"
     );
 }
@@ -256,7 +263,7 @@ fn without_a_reference_that_holds_the_cause_is_the_step_that_a_checker_saw_or_is
     assert!(seen.contains("first goes wrong") && seen.contains("receives `Event"), "{seen}");
     let unseen = told("event-sourcing/rebuild", "clock_in_handler");
     assert!(
-        unseen.starts_with("Cause not found. ") && unseen.contains("It needs the replay"),
+        unseen.starts_with("Cause not found. ") && unseen.contains("only with the replay fault"),
         "{unseen}"
     );
 }

@@ -47,7 +47,7 @@ fn a_contradiction_is_explained_step_by_step() {
     let ran = check_data("etcd-stale.log", &["--model", "cas-register", "--explain"]);
     for line in [
         "counterexample: linearizable",
-        "(1) process 2 invoked write 179 and received ok",
+        "(1) process 2 wrote 179",
         "the legal order (1) (2) leaves the value 196",
         "this operation cannot come next: (3) process 5 read 179",
         "of the failed cas, 4 observed another value",
@@ -293,7 +293,7 @@ fn a_history_is_followed_to_its_first_anomaly() {
     follow(2, &register).exits(0);
     let ran = follow(1, &register);
     ran.exits(1);
-    let why = "INVALID: not linearizable: process 1 read 1 of k at";
+    let why = "INVALID: not linearizable: process 1 read k = 1 at";
     ran.prints(why);
     check_text("whole.jsonl", &(history(1) + &line(END)), &register).exits(1);
     let json = ["--model", "register", "--guarantee", "RYW", "--format", "json"];

@@ -19,8 +19,8 @@ fn every_command_that_takes_scenarios_takes_names_in_an_empty_folder() {
     let folder = tempfile::tempdir().unwrap();
     let check = |words: &[&str], code, contains: &str| check(folder.path(), words, code, contains);
     check(&["run", NAME], 0, "using the built-in raft/leader-isolated");
-    check(&["replay", NAME], 0, "raft/leader-isolated, variant reference, seed 0: valid");
-    check(&["explain", NAME], 0, "stale_local_read → linearizable");
+    check(&["replay", NAME], 0, "raft/leader-isolated, seed 0: valid");
+    check(&["explain", NAME], 0, "stale_local_read: violates linearizable");
     check(&["verify-determinism", NAME], 0, "same: raft/leader-isolated stale_local_read");
     check(&["matrix", NAME, "--seeds", "0..1", "--engine", "sim"], 0, "raft/leader-isolated");
     check(&["sweep", "retries", "--seeds", "0..8"], 0, "using the 3 built-in scenarios of retries");

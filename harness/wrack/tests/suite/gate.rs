@@ -300,7 +300,7 @@ fn a_path_without_a_folder_names_the_same_scenario_in_the_second_process() {
     let gated = Gated::good();
     let here = |words: &[&str]| run_in(&gated.folder, words);
     here(&["gate", "short.toml", "--seeds", "0..1"]).exits(0).says("pass: ");
-    here(&["verify-determinism", "short.toml"]).exits(0).says("same: short reference");
+    here(&["verify-determinism", "short.toml"]).exits(0).says("same: short\n");
 }
 
 #[test]

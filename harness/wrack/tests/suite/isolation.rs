@@ -96,7 +96,8 @@ fn a_level_of_elle_is_judged_as_itself_or_refused_with_a_stronger_one() {
 fn a_lost_update_is_explained_step_by_step() {
     let ran = check_data("lost-update.plume.txt", &["--model", "rw-register", "--explain"]);
     ran.exits(1);
-    for line in ["lost-update", "both overwrote it", "snapshot-isolation                 broken"] {
+    for line in ["lost-update", "both overwrote it", "snapshot-isolation                 violated"]
+    {
         ran.prints(line);
     }
     let skew = check_data("rw-write-skew-t0.jsonl", &["--model", "rw-register", "--explain"]);

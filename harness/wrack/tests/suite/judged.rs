@@ -97,7 +97,7 @@ fn an_anomaly_names_the_fault_during_which_it_occurred() {
     let under = lost.replace("\"ns\":2000000000", "\"ns\":2500000000");
     check_text("a.jsonl", &under, &REGISTER)
         .exits(1)
-        .prints("under F1 partition (n1), 1.000 s to 2.500 s")
+        .prints("during F1 partition (n1), 1.000 s to 2.500 s")
         .prints("2 operations open, 0 of them not ok; 1 anomaly");
     let json = check_text("a.jsonl", &under, &["--model", "register", "--format", "json"]).json();
     assert_eq!(json["faults"][0]["anomalies"], serde_json::json!([0]));
@@ -226,7 +226,7 @@ fn equal_anomalies_are_printed_once_and_close_times_stay_distinct() {
                    {:type :ok, :process 7, :f :txn, :value [[:r 5 [1]] [:r 5 [1]]], :time 1040}";
     let ran = check_text("a.edn", aborted, &["--model", "list-append", "--explain"]);
     ran.exits(1).prints("0.000001030 s to 0.000001040 s");
-    assert_eq!(ran.out.matches("read 1 of 5 of T0, which failed").count(), 1, "{}", ran.out);
+    assert_eq!(ran.out.matches("read key 5 = 1 from T0, which failed").count(), 1, "{}", ran.out);
     ran.exits(1).prints("examined 2 reads on 1 key");
 }
 

@@ -474,5 +474,5 @@ fn programs_replace_a_design_and_their_runs_are_repeated() {
     run(folder.path(), &["run", "./adds.toml", "--system", "nodes.toml"]);
     let result = folder.path().join("wrack-out/adds/reference/0");
     let again = run(&root(), &["replay", result.to_str().unwrap()]);
-    assert!(again.out.starts_with("adds, variant reference, seed 0: valid\n\n"), "{}", again.out);
+    assert!(again.out.starts_with("adds, seed 0: valid\n\n"), "{}", again.out);
 }

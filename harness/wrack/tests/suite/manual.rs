@@ -76,10 +76,13 @@ fn design(info: &DesignInfo, scenarios: &[Scenario]) -> String {
         let shown = runs.find(|(_, run)| run.variant == variant.name).map(|(scenario, run)| {
             let Scenario { title, name, .. } = scenario;
             format!(
-                "{}: `wrack run {name} --variant {}` → {}",
+                "{}: `wrack run {name} --variant {}` {}",
                 cell(title),
                 run.variant,
-                name_of(run.expected())
+                match run.expected() {
+                    "valid" => "is valid".to_owned(),
+                    code => format!("violates {}", name_of(code)),
+                }
             )
         });
         writeln!(

@@ -238,7 +238,8 @@ fn clients_keep_their_names_across_files_and_timeouts() {
     let writer = table("oslo,write,1,9000010,9000020,ok\noslo,write,2,9000030,9000040,ok\n");
     let reader = table("lima,read,,9000041,9000042,timeout\nlima,read,1,9000050,9000060,ok\n");
     let out = check_all(&[&writer, &reader], "--explain").out;
-    let expected = "lima read 1 at 9.000060 s, but write 2 by oslo had overwritten 1 at 9.000040 s";
+    let expected =
+        "lima read 1 at 9.000060 s, but write(2) by oslo had overwritten 1 at 9.000040 s";
     assert!(out.contains(expected) && out.contains("(3) lima read 1"), "{out}");
     let out = check_all(&[&writer.replace("oslo", "3"), &reader.replace("lima", "8")], "").out;
     assert!(out.contains("process 8 read 1"), "{out}");

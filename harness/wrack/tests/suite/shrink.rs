@@ -120,7 +120,7 @@ fn an_anomaly_that_is_not_reproduced_is_not_written() {
     for command in ["shrink", "keep"] {
         run(&[command, result.to_str().unwrap(), "--out", shrunk.to_str().unwrap()])
             .exits(1)
-            .eprints("LIN was not reproduced: variant reference, seed 0");
+            .eprints("the violation of linearizable was not reproduced: ");
     }
     assert!(!shrunk.exists());
 }
@@ -164,7 +164,7 @@ fn replay_shows_the_stored_history_of_an_older_revision() {
         revisions.as_str(),
         "not linearizable: process ",
         "partition begins: n4 and client-4",
-        ": read under k4",
+        ": read(k4)",
     ] {
         shown.prints(line);
     }

@@ -25,7 +25,7 @@ fn the_output_has_the_smallest_bound_of_puts_deletes_and_cas() {
     for code in ["STALE", "DELTA"] {
         let check = |bound| run(&["check", &path, "--guarantee", &format!("{code}:bound={bound}")]);
         check("3s").exits(0).prints("3.000 s would hold");
-        check("2s").exits(1).prints("3.000 s would hold; broken: 1 of 2 keys (ann)");
+        check("2s").exits(1).prints("3.000 s would hold; violated by 1 of 2 keys (ann)");
         check("500ms")
             .exits(1)
             .prints("had replaced that value by 0.210 s, 1.000 s before the read began");

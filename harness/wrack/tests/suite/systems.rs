@@ -345,7 +345,7 @@ scenario = "short.toml"
     let expected: [(&[&str], &[&str]); 3] = [
         (&["matrix", "./short.toml", "--seeds", "0..1"], &["raft (sim)", "shop (external)"]),
         (&["gate", "./short.toml", "--seeds", "0..1"], &["of 1 group passed; 1 run"]),
-        (&["gameday", "run", "./day.toml"], &["step 1", "short reference → valid in"]),
+        (&["gameday", "run", "./day.toml"], &["step 1", "short → valid in"]),
     ];
     thread::scope(|scope| {
         for (words, expected) in expected {

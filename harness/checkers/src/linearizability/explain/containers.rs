@@ -140,7 +140,7 @@ impl<'a> Explainer<'a> {
             stays => {
                 let spans: Vec<String> = stays.iter().map(|stay| self.presence(stay)).collect();
                 format!(
-                    "{}, but {what} was inside the whole time: {}",
+                    "{}, but {what} was present the whole time: {}",
                     self.sentence(during),
                     list(&spans),
                 )
@@ -153,7 +153,7 @@ impl<'a> Explainer<'a> {
     fn was_put_in_before(&self, stay: &Stay<'_>) -> String {
         match stay.insertion {
             Some(insertion) => self.completed(insertion),
-            None => format!("{} was inside initially", stay.value),
+            None => format!("{} was present initially", stay.value),
         }
     }
 

@@ -145,8 +145,8 @@ impl<'a> Explainer<'a> {
             let earlier = learned.iter().find(higher)?;
             let full = self.full(earlier.operation);
             let text = format!(
-                "{}, so the sum was {} before it, but process {} had already learned {} at {}, \
-                 and nothing takes away from it",
+                "{}, so the sum was {} before it, but process {} had already read {} at {}, \
+                 and no operation decreases it",
                 self.sentence(later.operation),
                 later.base,
                 full.process,

@@ -57,7 +57,7 @@ impl<'a> Explainer<'a> {
         });
         let why = match failed {
             Some(failed) => format!("but {} had failed", self.noun(failed)),
-            None => "which no combination of writes and appends results in".to_owned(),
+            None => "which no combination of writes and appends produces".to_owned(),
         };
         let text = format!("{}, {why}", self.sentence(read));
         explanation(text, [read].into_iter().chain(failed.copied()))

@@ -126,7 +126,7 @@ impl<'a> Explainer<'a> {
         format!("{} at {}", sentence(full), done_at(full))
     }
 
-    /// `write 1 by process 2 had already completed at 0.020 s`.
+    /// `write(1) by process 2 had already completed at 0.020 s`.
     fn completed(&self, change: &Operation) -> String {
         format!("{} had already completed at {}", self.noun(change), done_at(self.full(change)))
     }
@@ -142,7 +142,7 @@ impl<'a> Explainer<'a> {
         let (what, at) = (self.noun(change), seconds(change.invoke.ns));
         match change.outcome {
             Outcome::Fail => format!("{what} had failed"),
-            _ => format!("{what} was invoked only at {at}, after that"),
+            _ => format!("{what} was invoked only later, at {at}"),
         }
     }
 

@@ -3,7 +3,7 @@
 use wrack_history::{Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
-use crate::words::{done_at, of};
+use crate::words::{done_at, within};
 
 impl<'a> Explainer<'a> {
     pub(super) fn multi_register(&self) -> Option<Explanation<'a>> {
@@ -12,9 +12,9 @@ impl<'a> Explainer<'a> {
                 .find(|(register, value)| self.is_from_nowhere(register, value))?;
             let full = self.full(read);
             let text = format!(
-                "process {} read {value} in {register}{} at {}, but no client wrote {value} there",
+                "process {} read {register} = {value}{} at {}, but no client wrote {value} there",
                 full.process,
-                of(full),
+                within(full),
                 done_at(full),
             );
             explanation(text, [read])

@@ -16,7 +16,7 @@ impl<'a> Explainer<'a> {
         let (removal, inserted) = (last.removal?, last.insertion?);
         let went_in = match first.insertion {
             Some(insertion) => self.completed_before(insertion, inserted),
-            None => format!("{} was inside initially", first.value),
+            None => format!("{} was present initially", first.value),
         };
         let came_out = match first.removal {
             Some(later) => format!("before {} began", self.noun(later)),

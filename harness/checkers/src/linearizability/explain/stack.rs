@@ -19,7 +19,7 @@ impl<'a> Explainer<'a> {
         let (pushed, popped) = (above.insertion?, below.removal?);
         let under = match below.insertion {
             Some(insertion) => format!("after {}", self.noun(insertion)),
-            None => format!("and {} was inside initially", below.value),
+            None => format!("and {} was present initially", below.value),
         };
         let is_take = |one: &Operation| one.is_info() && one.argument.is_nil();
         if above.removal.is_none() && self.small.iter().any(is_take) {
@@ -50,7 +50,7 @@ impl<'a> Explainer<'a> {
         }
         let spans: Vec<String> = stays.iter().map(|stay| self.presence(stay)).collect();
         let text = format!(
-            "something was inside all the time: {}; but none of these was pushed before and popped \
+            "the stack was never empty: {}; but none of these was pushed before and popped \
              after all others, so none of them can have been at the bottom",
             list(&spans),
         );

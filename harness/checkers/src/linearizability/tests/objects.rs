@@ -24,13 +24,13 @@ fn a_list_keeps_its_entries_in_their_places() {
                    p2 append k 2 30..40
                    p3 read   k - 10..50 [2,1]";
     GUARANTEE.on("list", history).rejects(
-        "the read of k by process 3 at 0.050 s found 2 before 1, but append 1 by process 1 had \
-         completed at 0.020 s, before append 2 by process 2 began",
+        "the read of k by process 3 at 0.050 s found 2 before 1, but append(1) by process 1 had \
+         completed at 0.020 s, before append(2) by process 2 began",
     );
     let history = "p1 append k 1 10..20
                    p3 read   k - 21..50";
     GUARANTEE.on("list", history).rejects(
-        "the read of k by process 3 at 0.050 s did not find 1, but append 1 by process 1 had \
+        "the read of k by process 3 at 0.050 s did not find 1, but append(1) by process 1 had \
          already completed at 0.020 s",
     );
     GUARANTEE
@@ -74,8 +74,8 @@ fn a_log_gives_an_offset_once() {
     let history = "p1 append k 7 10..20 0
                    p2 append k 8 11..21 0";
     GUARANTEE.on("log", history).rejects(
-        "process 1 invoked append 7 of k and received 0 at 0.020 s, and process 2 invoked append 8 \
-         of k and received 0 at 0.021 s: two entries at one offset",
+        "process 1's append(7) on k returned 0 at 0.020 s, and process 2's append(8) on k \
+         returned 0 at 0.021 s: two entries at one offset",
     );
 }
 
@@ -91,31 +91,31 @@ fn a_text_loses_no_append() {
                    p2 append k b. 21..30
                    p3 read   k -  40..50 a.";
     GUARANTEE.on("kv", history).rejects(
-        "the read of k by process 3 at 0.050 s did not find \"b.\", but append \"b.\" by process \
-         2 had already completed at 0.030 s",
+        "the read of k by process 3 at 0.050 s did not find \"b.\", but append(\"b.\") by \
+         process 2 had already completed at 0.030 s",
     );
     let history = "p1 append k a. 10..20
                    p2 append k b. 30..40
                    p3 read   k -  41..50 b.a.";
     GUARANTEE.on("kv", history).rejects(
-        "the read of k by process 3 at 0.050 s found \"b.\" before \"a.\", but append \"a.\" by \
-         process 1 had completed at 0.020 s, before append \"b.\" by process 2 began",
+        "the read of k by process 3 at 0.050 s found \"b.\" before \"a.\", but append(\"a.\") by \
+         process 1 had completed at 0.020 s, before append(\"b.\") by process 2 began",
     );
     let history = "p1 write  k w. 10..20
                    p1 append k a. 21..30
                    p3 read   k -  40..50 w.";
     GUARANTEE.on("kv", history).rejects(
-        "the read of k by process 3 at 0.050 s did not find \"a.\", but append \"a.\" by process \
-         1 had already completed at 0.030 s",
+        "the read of k by process 3 at 0.050 s did not find \"a.\", but append(\"a.\") by \
+         process 1 had already completed at 0.030 s",
     );
     let history = "p1 write k 1 10..20
                    p2 write k 2 21..30
                    p3 read  k - 40..50 1";
     GUARANTEE.on("kv", history).rejects(
-        "process 3 read 1 of k at 0.050 s, but write 2 by process 2 had overwritten 1 at 0.030 s",
+        "process 3 read k = 1 at 0.050 s, but write(2) by process 2 had overwritten 1 at 0.030 s",
     );
     GUARANTEE.on("kv", "p1 append k a. 1..2 fail\n p3 read k - 40..50 a.").rejects(
-        "process 3 read \"a.\" of k at 0.050 s, but append \"a.\" by process 1 had failed",
+        "process 3 read k = \"a.\" at 0.050 s, but append(\"a.\") by process 1 had failed",
     );
 }
 
@@ -186,11 +186,11 @@ fn a_lost_transfer_is_explained_from_the_last_read_before_it() {
     assert_eq!(
         judgement.anomalies[0].explanation,
         "starting from the balances that the read of k by process 2 at 0.004 s found, whether or \
-         not 1 other transfer took effect, no order of these 2 operations is legal: process 1 \
-         invoked transfer [\"a\", \"b\", 20] of k and received ok (0.005 s to 0.006 s); process 2 \
-         read [[\"a\", 85], [\"b\", 15]] of k (0.007 s to 0.008 s); it found 85 in account \"a\", \
-         but the transfers leave 65 to 70; it found 15 in account \"b\", but the transfers leave \
-         30 to 35"
+         not 1 other transfer took effect, no order of these 2 operations is legal: process 1's \
+         transfer(20 from \"a\" to \"b\") on k succeeded (0.005 s to 0.006 s); process 2 read k \
+         = [[\"a\", 85], [\"b\", 15]] (0.007 s to 0.008 s); it found 85 in account \"a\", but \
+         the transfers leave 65 to 70; it found 15 in account \"b\", but the transfers leave 30 \
+         to 35"
     );
     assert_eq!(judgement.anomalies[0].operations, [1, 2, 4]);
 }

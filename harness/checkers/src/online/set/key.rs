@@ -8,7 +8,7 @@ use wrack_history::{Operation, Value};
 
 use super::super::Note;
 use super::Asked;
-use crate::words::{done_at, noun, of, short};
+use crate::words::{done_at, keyed, of, short, within};
 
 #[derive(Default)]
 pub(super) struct Key {
@@ -124,7 +124,7 @@ impl Key {
 
     /// Records that an add has not taken effect.
     pub fn take_back(&mut self, add: &Operation) -> Result<(), Stop> {
-        let (value, of_key) = (short(&add.argument), of(add));
+        let (value, of_key) = (short(&add.argument), within(add));
         let element = self.element(&add.argument);
         let Some(place) = element.adds.iter().position(|one| one.note.id == add.id) else {
             return Ok(());
@@ -140,8 +140,8 @@ impl Key {
         Err(match adds == 0 {
             true => Stop::Broken(
                 format!(
-                    "{}{of_key} failed at {at}, but process {} had found {value} at {}",
-                    noun(add),
+                    "{} failed at {at}, but process {} had found {value} at {}",
+                    keyed(add),
                     seen.process,
                     seconds(seen.ns)
                 ),
@@ -159,8 +159,8 @@ impl Key {
         let found = read.result.as_list().unwrap_or_default();
         let (note, process, at) = (Note::of(read), read.process, done_at(read));
         let impossible = |value: &Value, why: &str| {
-            let (value, of) = (short(value), of(read));
-            let explanation = format!("process {process} read {value}{of} {why} at {at}");
+            let (value, key) = (short(value), within(read));
+            let explanation = format!("process {process} read {value}{key} at {at}, {why}");
             Err(Stop::Broken(explanation, Vec::new()))
         };
         let mut since = read.invoke.index + 1;
@@ -175,11 +175,11 @@ impl Key {
                 if initial.contains(value) {
                     continue;
                 }
-                return impossible(value, "before any client added it,");
+                return impossible(value, "before any client added it");
             };
             let element = &mut self.elements[number as usize];
             if std::mem::replace(&mut element.found_in, self.reads) == self.reads {
-                return impossible(value, "twice");
+                return impossible(value, "more than once");
             }
             let add = element.adds.first();
             if asked == Asked::Linearizable
@@ -227,7 +227,7 @@ impl Key {
         let missing = known.clone().find(|number| misses(*number) && !removed(*number));
         let Some(missing) = missing else { return Ok(()) };
         let by = element(missing).known.and_then(|(_, by)| by);
-        let (value, of_key, process) = (self.value(missing), of(read), read.process);
+        let (value, of_key, process) = (self.value(missing), within(read), read.process);
         let from = by.map_or_else(|| "the beginning".to_owned(), |by| seconds(by.ns));
         let mut others: Vec<u64> = by.map(|by| by.id).into_iter().collect();
         let explanation = match latest {

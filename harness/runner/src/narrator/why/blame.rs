@@ -2,11 +2,13 @@
 
 use wrack_history::duration::SECOND;
 use wrack_history::fault::failpoints::NEW_PLACE;
-use wrack_plain_text::{cause, human, text};
+use wrack_plain_text::{cause, fault, text};
 
 use super::needed::Blame;
 use super::scene::Scene;
 use super::trials::{Doubt, Shown};
+
+const BREAKS_ANYWAY: &str = "The guarantee is also violated without faults, but this anomaly";
 
 /// The faults that change only what happens to messages.
 const OF_MESSAGES: [&str; 10] = [
@@ -62,14 +64,14 @@ pub(super) fn sentence(scene: &Scene<'_>, blame: &Blame, told: &[usize]) -> (Str
     let list = list(scene, &named);
     let words = match blame {
         Blame::None { .. } | Blame::Earlier if run.faults.is_empty() => {
-            "No fault was needed".into()
+            "The run had no faults".into()
         }
-        Blame::Earlier => "No fault is needed: none had acted before it".into(),
+        Blame::Earlier => "It occurred before any fault had an effect".into(),
         Blame::Tried(shown) => return (tried(scene, shown), shown.needed.clone()),
-        Blame::Suspected(_) => format!("It was not tested whether it needs the {list}"),
-        Blame::None { is_same: true } => "No fault is needed: it also happens without them".into(),
+        Blame::Suspected(_) => format!("It was not tested whether it needs {list}"),
+        Blame::None { is_same: true } => "It also occurs without faults".into(),
         Blame::None { is_same: false } => {
-            "No fault is needed: without them the guarantee breaks at another moment".into()
+            "The guarantee is also violated without faults, at another time".into()
         }
         Blame::Each { is_complete, breaks_anyway, .. } => {
             let others = match (all.len() - named.len(), is_complete) {
@@ -81,16 +83,16 @@ pub(super) fn sentence(scene: &Scene<'_>, blame: &Blame, told: &[usize]) -> (Str
                 ),
             };
             let subject = match breaks_anyway {
-                true => "The guarantee also breaks without faults, but this anomaly",
+                true => BREAKS_ANYWAY,
                 false => "It",
             };
-            format!("{subject} needs the {list}{others}")
+            format!("{subject} occurs only with {list}{others}")
         }
         Blame::Several { enough: Some(_) } => {
-            format!("No single fault is needed: the {list} is enough, but others lead to it, too")
+            format!("No single fault is needed: {list} is enough, but so are others")
         }
         Blame::Several { enough: None } => {
-            "No single fault is needed: it is gone without all of them, but not without any one"
+            "No single fault is needed: it disappears without faults, but not if only one is removed"
                 .into()
         }
         Blame::NotRepeated { active } => {
@@ -100,7 +102,7 @@ pub(super) fn sentence(scene: &Scene<'_>, blame: &Blame, told: &[usize]) -> (Str
             );
         }
         Blame::Untested => {
-            "Which faults it needs was not found within the limit of repetitions".into()
+            "The limit of reruns was reached before the faults that it needs were found".into()
         }
     };
     (words, named)
@@ -108,19 +110,19 @@ pub(super) fn sentence(scene: &Scene<'_>, blame: &Blame, told: &[usize]) -> (Str
 
 fn list(scene: &Scene<'_>, faults: &[usize]) -> String {
     let words = |at: &usize| {
-        let usual = || human::fault_in_time(&scene.timeline.run.faults[*at]);
+        let usual = || fault::in_time(&scene.timeline.run.faults[*at]);
         triggered(scene, *at).unwrap_or_else(usual)
     };
     text::list(&Vec::from_iter(faults.iter().map(words)))
 }
 
-/// What a failpoint did to a member: `crash of n1 at 1.000 s (failpoint synced)`.
+/// What a failpoint did to a member: `the crash of n1 at 1.000 s (failpoint synced)`.
 fn triggered(scene: &Scene<'_>, at: usize) -> Option<String> {
     let point = scene.timeline.run.faults[at].settings.choice("point")?;
     let stop = scene.timeline.is_observed().then(|| scene.decisive(at))??;
     let point = stop.point().filter(|_| point == NEW_PLACE).unwrap_or(point);
     let (hit, names) = (stop.hit.name(), scene.names(scene.together(stop)));
-    Some(format!("{hit} of {names} at {} (failpoint {point})", text::moment(stop.ns)))
+    Some(format!("the {hit} of {names} at {} (failpoint {point})", text::moment(stop.ns)))
 }
 
 /// The last sentences for a costly run.
@@ -131,29 +133,29 @@ fn tried(scene: &Scene<'_>, shown: &Shown) -> String {
         faults += ", which acted while no operation was open";
     }
     let words = match (doubt, breaks_anyway) {
-        (None, false) => format!("It needs the {faults}"),
+        (None, false) => format!("It occurs only with {faults}"),
         (None, true) => {
-            format!("The guarantee also breaks without faults, but this anomaly needs the {faults}")
+            format!("{BREAKS_ANYWAY} occurs only with {faults}")
         }
         (Some(Doubt::Timing), _) => format!(
-            "It is gone without the {faults}. That fault may only set its timing: it is also gone \
-             with other random draws after the fault"
+            "It disappears without {faults}. That fault may only affect timing: it also \
+             disappears with other random draws after the fault"
         ),
         (Some(Doubt::Untested), _) => format!(
-            "It is gone without the {faults}. It was not tested whether that fault only sets its \
+            "It disappears without {faults}. It was not tested whether that fault only affects \
              timing"
         ),
     };
     let (earlier, they) = match (others, &near[..]) {
         (0, _) => return words,
-        (1, [_]) => (format!("the earlier {}", list(scene, near)), "that"),
+        (1, [_]) => (list(scene, near), "that"),
         (1, _) => ("one earlier fault".to_owned(), "that"),
         (_, []) => (format!("the {others} earlier faults"), "they"),
-        _ => (format!("the {others} earlier faults, such as the {}", list(scene, near)), "they"),
+        _ => (format!("the {others} earlier faults, such as {}", list(scene, near)), "they"),
     };
     match are_others_tested {
         true => format!(
-            "{words}. Without {earlier} it is gone, too, but {they} may only set its timing"
+            "{words}. It also disappears without {earlier}, but {they} may only affect timing"
         ),
         false => format!("{words}. It was not tested without {earlier}"),
     }

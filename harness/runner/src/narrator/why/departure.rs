@@ -72,7 +72,7 @@ impl<'s> Comparison<'s> {
         self.first.step().ns()
     }
 
-    /// The mistaken step on the way to an anomaly. Where none is found, the first difference.
+    /// The faulty step on the way to an anomaly. Where none is found, the first difference.
     pub fn tell(&self, scene: &Scene<'_>) -> Vec<String> {
         // What is left undone is dated by the operation, and goes wrong later.
         let until_ns = if self.first_ns() > scene.at_ns { u64::MAX } else { scene.until_ns() };
@@ -106,7 +106,7 @@ impl<'s> Comparison<'s> {
         // Nodes that start differently do so after every crash, whatever that has to do with the anomaly.
         let is_start = self.first_ns() == 0 && first.step().cue.event.kind == TraceKind::Boot;
         if let Some(step) = mistaken.or_else(repeated).filter(|_| !is_start || habit.is_none()) {
-            return vec![format!("The mistaken step: {step}")];
+            return vec![format!("The faulty step: {step}")];
         }
 
         let mut others = tied.iter().map(|(_, one)| one);
@@ -125,11 +125,15 @@ impl<'s> Comparison<'s> {
         let second = second.or_else(|| witness.map(|step| wording.step(step)));
         let first = (is_clear || second.is_none() && wording.differing_label(first).is_some())
             .then(|| {
-                format!("The first departure from the {}: {}", self.name, wording.difference(first))
+                format!(
+                    "The first difference from the {}: {}",
+                    self.name,
+                    wording.difference(first)
+                )
             });
         first
             .into_iter()
-            .chain(second.map(|step| format!("On the way to the anomaly: {step}")))
+            .chain(second.map(|step| format!("Leading up to the anomaly: {step}")))
             .collect()
     }
 

@@ -5,9 +5,9 @@ use std::ops::RangeInclusive;
 
 use wrack_history::duration::SECOND;
 use wrack_history::fault::ResolvedFault;
-use wrack_history::value::short;
+
 use wrack_history::{Anomaly, Fact, NodeIndex, Operation, TraceEvent, TraceKind};
-use wrack_plain_text::operation::{request, result};
+use wrack_plain_text::operation::{self, request, result};
 use wrack_plain_text::text::{self, moment};
 
 use super::needed::Blame;
@@ -246,10 +246,12 @@ impl<'a> Scene<'a> {
         let words =
             match (operation.is_ok(), only_reads(operation) || operation.result == false.into()) {
                 (true, false) => format!("{name} acknowledged {what} at {at}{how}"),
-                (true, true) => format!(
-                    "{name} answered {what} with {} at {at}{how}",
-                    text::clip(&short(&operation.result), 50)
-                ),
+                (true, true) => {
+                    format!(
+                        "{name} {} at {at}{how}",
+                        operation::answer(operation, self.timeline.run)
+                    )
+                }
                 (false, _) => format!("{name} answered {what} at {at}{how}: {}", result(operation)),
             };
         Some((answer, words))
@@ -267,11 +269,11 @@ impl<'a> Scene<'a> {
             let ns = *hop.arrived_ns.first().filter(|ns| **ns <= operation.complete.ns)?;
             let stop = self.stop(hop.to, ns..=self.soon_after(ns))?;
             let (name, what) = (self.name(hop.to), request(operation));
-            Some(stop.within(format!("{name} had {what} since {}, and {stop}", moment(ns))))
+            Some(stop.within(format!("{name} received {what} at {}, and {stop}", moment(ns))))
         })
     }
 
-    /// What a node did with an operation, and when: `committed add 7 at 1.000 s`.
+    /// What a node did with an operation, and when: `committed add(7) at 1.000 s`.
     pub fn took(&self, operation: &Operation, node: NodeIndex) -> Option<(u64, String)> {
         let verb = |fact: &Fact| match fact {
             Fact::Effect { .. }

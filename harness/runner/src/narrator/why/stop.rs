@@ -129,7 +129,7 @@ impl fmt::Display for Stop<'_> {
             Hit::Crash => "crashed",
             Hit::PowerFailure => "lost power",
             Hit::Pause => "was paused",
-            Hit::Stall => "had a thread held back",
+            Hit::Stall => "had a thread stalled",
         };
         let point = self.failpoint.map(|name| format!(" at `{name}`")).unwrap_or_default();
         write!(to, "{verb}{point} at {}", moment(self.ns))?;

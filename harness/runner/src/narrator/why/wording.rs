@@ -105,7 +105,7 @@ impl<'s> Wording<'s> {
         if surplus.is_empty() {
             let (name, again) = (self.scene.name(step.node()), moment(step.ns()));
             return format!(
-                "{}. On the way to the anomaly, {name} does so at {again}",
+                "{}. Leading up to the anomaly, {name} does the same at {again}",
                 self.difference(first)
             );
         }
@@ -133,7 +133,7 @@ impl<'s> Wording<'s> {
             .filter(|_| step.ns() == difference.step().ns())
             .map(|late| self.when(late, self.reference, step));
         Some(match (does, when) {
-            (Some(does), Some(when)) => format!("first {does}, and goes on only {when}"),
+            (Some(does), Some(when)) => format!("first {does}, and continues only {when}"),
             (Some(does), None) => format!("instead {does}"),
             (None, when) => format!("does that only {}", when?),
         })
@@ -158,7 +158,7 @@ impl<'s> Wording<'s> {
                 );
                 let deeds = self.deeds(deeds, self.own);
                 let own = format!("{opening}, and after its next sync {deeds}");
-                format!("{own}. The {reference} instead at once {does}")
+                format!("{own}. The {reference} instead immediately {does}")
             }
             (None, true) => {
                 format!("{} and sends nothing. The {reference} {does}{later}", self.opening(step))
@@ -174,12 +174,14 @@ impl<'s> Wording<'s> {
         let merged = merged.min_by_key(|(deed, _)| !deed.has_key_of(self.scene.anomaly));
         if let Some((deed, key)) = merged.filter(|_| !difference.is_decision()) {
             let merges = self.deeds([deed], self.own);
-            let result = format!("another value than the {reference} has after the same updates");
+            let result =
+                format!("a different value than the {reference} has after the same updates");
             return format!("{merges}. That gives {key} {result}");
         }
         let Some((deed, twin, [part, twin_part])) = self.contrast(&own, &other) else {
             let label = self.differing_label(difference);
-            let what = label.map_or("other content".into(), |label| format!("another `{label}`"));
+            let what =
+                label.map_or("different content".into(), |label| format!("a different `{label}`"));
             return format!("{}, with {what} than the {reference}", self.deeds(own, self.own));
         };
         match [self.deeds([deed], self.own), self.deeds([twin], self.reference)] {
@@ -206,7 +208,7 @@ impl<'s> Wording<'s> {
         })
     }
 
-    /// `at 1.000 s, after a sync of its disk`, for one of `steps` that catches up on an earlier one.
+    /// `at 1.000 s, after a disk sync`, for one of `steps` that catches up on an earlier one.
     fn when(&self, late: &Step<'_>, steps: &'s [Step<'s>], earlier: &Step<'_>) -> String {
         let after = match late.cue.event.kind {
             TraceKind::Synced => {
@@ -215,9 +217,9 @@ impl<'s> Wording<'s> {
                     .filter(|one| one.ns() > earlier.ns() && earlier.cue.kind == late.cue.kind)
                 {
                     Some(stored) => {
-                        format!("after {} and a sync of its disk", self.message(&stored.cue))
+                        format!("after {} and a disk sync", self.message(&stored.cue))
                     }
-                    None => "after a sync of its disk".into(),
+                    None => "after a disk sync".into(),
                 }
             }
             TraceKind::Deliver => format!("when it receives {}", self.message(&late.cue)),

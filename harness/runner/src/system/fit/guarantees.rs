@@ -4,6 +4,7 @@ use wrack_checkers::profile::Needs;
 use wrack_checkers::{EXIT, Judge};
 use wrack_history::catalogue::defaults;
 use wrack_history::{Setting, SmolStr};
+use wrack_plain_text::text::name_of;
 use wrack_scenario::Promise;
 use wrack_scenario::system::own::OWN;
 use wrack_scenario::system::{ACKNOWLEDGE, TRANSACTION, promised, protocol};
@@ -34,9 +35,10 @@ impl Fitting<'_> {
         let described = system.promises.iter().flatten().filter(|_| system.programs.is_none());
         let mut dropped = Vec::new();
         for (code, is_named) in named.chain(described.map(|code| (code.clone(), false))) {
+            let name = name_of(&code);
             if let Some(other) = replacement(&code, self.model()) {
-                let instead = format!("{other} judges it by what clients read");
-                self.left_out.add(format!("the guarantee {code}: {instead}"));
+                let instead = format!("{} judges it by what clients read", name_of(other));
+                self.left_out.add(format!("the guarantee {name}: {instead}"));
                 promises.push(other.into());
                 dropped.push(code);
                 continue;
@@ -51,9 +53,9 @@ impl Fitting<'_> {
                 continue;
             };
             match self.of_design.contains(&code.as_str()) && is_named {
-                true => self.left_out.add(format!("the guarantee {code} of the design: {why}")),
+                true => self.left_out.add(format!("the guarantee {name} of the design: {why}")),
                 false => self.refused.add(format!(
-                    "the guarantee {code} cannot be judged on a running system: {why}"
+                    "the guarantee {name} cannot be judged on a running system: {why}"
                 )),
             }
             dropped.push(code);
@@ -99,7 +101,7 @@ impl Fitting<'_> {
     fn name_unjudged(&mut self, promises: &[SmolStr]) {
         let is_judged = |code: &str| self.is_named(code) || promises.iter().any(|one| one == code);
         let others = self.of_design.iter().filter(|code| !is_judged(code) && self.applies(code));
-        let others = others.copied().collect::<Vec<_>>().join(", ");
+        let others = others.map(|code| name_of(code)).collect::<Vec<_>>().join(", ");
         if !others.is_empty() {
             let what = "guarantees of the design that the system is not judged by";
             self.left_out.add(format!("{what}: {others}"));
@@ -111,14 +113,14 @@ impl Fitting<'_> {
         let mut bounds = vec![("LIVE", "within", Setting::Duration(SERVES_WITHIN_NS))];
         if self.applies("QUEUE") && !self.system.has(ACKNOWLEDGE) && !self.is_named("QUEUE") {
             self.left_out.add(format!(
-                "lost messages: without `{ACKNOWLEDGE}`, QUEUE demands at-most-once, \
+                "lost messages: without `{ACKNOWLEDGE}`, queue-delivery demands at-most-once, \
                  unless a `[[guarantee]]` says more"
             ));
             bounds.push(("QUEUE", "delivery", Setting::Choice("at-most-once".into())));
         }
         if self.works_late() && !self.is_named("SUM") && promises.contains(&"SUM".into()) {
             self.left_out.add(
-                "SUM for reads before the final ones: with `settles_within`, changes may be late",
+                "counter-bounds for reads before the final ones: with `settles_within`, changes may be late",
             );
             bounds.push(("SUM", "reads", Setting::Choice("settled".into())));
         }
@@ -152,7 +154,10 @@ impl Fitting<'_> {
         let mut usual = Vec::from_iter(usual.map(SmolStr::new_static));
         if self.works_late() && !self.is_named("LIN") && usual.contains(&"LIN".into()) {
             usual.retain(|code| code != "LIN");
-            self.left_out.add("LIN: with `settles_within`, changes may be late; name LIN in `promises` to judge it");
+            self.left_out.add(
+                "linearizable: with `settles_within`, changes may be late; name it in `promises` \
+                 to judge it",
+            );
         }
         usual
     }

@@ -111,7 +111,7 @@ impl Teller<'_> {
         let (_, fate) = self.syncs.attempts.get(&inode).filter(|(tick, _)| *tick > at.tick)?;
         Some(match fate {
             Fate::Honest => "had not finished",
-            Fate::Lying => "was a lie of the disk",
+            Fate::Lying => "was falsely confirmed",
             Fate::Failing => "failed",
         })
     }
@@ -148,7 +148,7 @@ impl Teller<'_> {
         };
         let written = |at: Moment| {
             let (bytes, since) = (lost.bytes, seconds(at.ns));
-            tell(at, format!("the writing of {bytes} bytes to {name} from {since} on{length}"))
+            tell(at, format!("{bytes} bytes written to {name} since {since}{length}"))
         };
         let cut = |at: Moment| {
             tell(at, format!("the truncation or extension of {name} at {}{length}", seconds(at.ns)))

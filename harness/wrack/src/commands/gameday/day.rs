@@ -348,7 +348,10 @@ fn not_run(step: &Step) -> StepDone {
 fn group_line(group: &Group) -> String {
     let Group { scenario, variant, expected, found, seeds, .. } = group;
     let expected = wrack_plain_text::text::shown(expected);
-    let line = format!("{scenario} {variant} → {expected} in {found} of {seeds} seeds");
+    let line = format!(
+        "{} → {expected} in {found} of {seeds} seeds",
+        wrack_plain_text::text::case(scenario, variant)
+    );
     let shortfalls = shortfalls(&GroupSummary::from(group));
     match shortfalls.lines().next().filter(|_| group.standing != Standing::AsExpected) {
         Some(why) => format!("{line}; {}", why.trim_start()),

@@ -18,7 +18,7 @@ use crate::commands::work::{Queue, SharedCase, Task, Work, unless_interrupted};
 use crate::exit::Failure;
 use crate::{cli, results};
 
-const NOT_REPEATED: &str = "the run does NOT repeat: a second one with its seed differed";
+const NOT_REPEATED: &str = "NOT deterministic: a rerun with the same seed differed";
 
 pub struct Examples<'a> {
     options: &'a cli::Sweep,
@@ -62,7 +62,11 @@ impl<'a> Examples<'a> {
         }
         new.retain(|anomaly| run.foreign.contains(&anomaly.code));
         let awaited = Awaited {
-            name: format!("{} {}, seed {}", run.scenario, run.variant, run.whole_seed()),
+            name: format!(
+                "{}, seed {}",
+                wrack_plain_text::text::case(&run.scenario, &run.variant),
+                run.whole_seed()
+            ),
             command: case.command(&run.whole_seed()),
             announced: new.first().map(|first| Signature::of(first, &run).kind()),
         };

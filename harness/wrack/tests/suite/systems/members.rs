@@ -93,7 +93,11 @@ fn a_member_that_exits_after_a_fault_is_restarted_unless_that_is_forbidden() {
         assert!(project.read(&format!("{RESULT}/{file}")).contains("the database has gone"));
     }
     project.change("[system.kinds.db]", "restart = 'no'\n[system.kinds.db]");
-    project.check(&RUN, 1, &["after the crash at 1.000 s, and stays down", "the run repeats"]);
+    project.check(
+        &RUN,
+        1,
+        &["after the crash at 1.000 s, and stays down", "deterministic: a rerun matched"],
+    );
     project.check(&["keep", RESULT, "--out", "kept"], 0, &[]);
     project.check(&["gate", "kept/001-case.toml"], 1, &["new no-unexpected-exits (EXIT)"]);
 }
@@ -119,7 +123,11 @@ fn after_damage_a_member_may_refuse_to_start_but_not_serve_wrong_data() {
     rot.check(&RUN, 0, &[&refusal[..], &["flipped at offset", " of log"]].concat());
     Project::new("checks", &fault("disk-error", "store", "for = '500ms'")).check(&RUN, 0, &refusal);
     let torn = Project::new("trusts", &fault("bit-rot", "store", "damage = 'torn'\nrecords = 20"));
-    torn.check(&RUN, 1, &["store has log truncated at offset", "linearizable", "the run repeats"]);
+    torn.check(
+        &RUN,
+        1,
+        &["store has log truncated at offset", "linearizable", "deterministic: a rerun matched"],
+    );
 }
 
 #[test]

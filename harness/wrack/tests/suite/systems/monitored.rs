@@ -138,8 +138,8 @@ fn errors_are_reported_and_change_the_verdict_only_if_they_are_forbidden() {
         "[[fault]]\nkind = 'latency'\ndelay = '1ms'\nat = '100ms'\nfor = '800ms'\nmin_effect = 0\n";
     let Some(project) = Project::new("raises", "#", pause) else { return };
     let told = [
-        "answers of web, first at 0.",
-        " during latency (",
+        "error responses from web, first at 0.",
+        " during the latency fault (",
         "status 500",
         "KeyError: 'customer 9'",
     ];
@@ -174,7 +174,7 @@ fn programs_assert_in_the_format_of_the_sdks() {
     project.change("[swarm]\nfaults = ['latency']", "");
     let failed = ["\"a set is small\" was false on web at ", "shop.py:12, with {\"size\":10}"];
     project.change("#", "environment.FAIL = 'yes'").check(IN_REAL_TIME, 1, &failed);
-    project.check(RUN, 1, &[&failed[..], &["the run repeats"]].concat());
+    project.check(RUN, 1, &[&failed[..], &["deterministic: a rerun matched"]].concat());
     project.check(&["keep", RESULT, "--out", "kept"], 0, &[]);
     project.check(&["gate", "kept/001-case.toml"], 1, &["(ASSERT)"]);
 }
@@ -204,7 +204,7 @@ fn a_broken_invariant_shows_the_requests_with_its_values() {
     let request = "POST /charges {\"order\": 7, \"amount\": 7}";
     let both = [format!("web ⇒ provider: {request}"), format!("web ⇒ provider, again: {request}")];
     for words in [RUN, IN_REAL_TIME] {
-        let cause = "cause: provider got the same request from web at ";
+        let cause = "cause: provider received the same request from web at ";
         project.check(words, 1, &[&both[0], &both[1], cause]);
         assert!(project.read(&format!("{RESULT}/report.html")).contains("provider, again"));
     }

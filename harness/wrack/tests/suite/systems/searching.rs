@@ -40,10 +40,10 @@ fn a_finding_is_told_before_its_cause_and_outlasts_a_signal() {
     }
     let project = project();
     let all = interrupt(&project, "sweep ./case.toml --jobs 1", "  run it: wrack run ");
-    for part in ["searching for 10 minutes", "found: case reference, seed 0, after 1 run and "] {
+    for part in ["searching for 10 minutes", "found: case, seed 0, after 1 run and "] {
         assert!(all.contains(part), "{all}");
     }
-    assert!(all.contains("left out: the cause of case reference, seed 0"), "{all}");
+    assert!(all.contains("left out: the cause of case, seed 0"), "{all}");
     assert!(project.read(&format!("{EXAMPLE}/result.json")).contains("has left a file"));
     assert_eq!(project.read("wrack-sweep/runs.jsonl").lines().count(), 1);
     let resumed = ["sweep", "./case.toml", "--jobs", "1", "--resume", "--time-limit", "1ms"];
@@ -57,10 +57,12 @@ fn an_example_gets_its_cause_and_the_logs_of_its_members() {
         return;
     }
     let (project, words) = (project(), ["sweep", "./case.toml", "--seeds", "0..2"]);
-    let ran = project.check(&words, 1, &["explained: case reference, seed 0\n  cause: "]);
+    let ran = project.check(&words, 1, &["explained: case, seed 0\n  cause: "]);
     assert_eq!(ran.err.matches("found: ").count(), 1, "{}", ran.err);
     assert!(project.read(&format!("{EXAMPLE}/members/store.log")).contains("has left a file"));
-    assert!(project.read(&format!("{EXAMPLE}/result.json")).contains("the run repeats"));
+    assert!(
+        project.read(&format!("{EXAMPLE}/result.json")).contains("deterministic: a rerun matched")
+    );
 }
 
 #[test]

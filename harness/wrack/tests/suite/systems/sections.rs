@@ -89,7 +89,7 @@ fn each_kind_of_run_tells_its_anomaly_in_the_same_sections() {
     }
     let design = Kind {
         command: "run ./design.toml --variant blind_rmw -v",
-        faults: "No fault was needed.",
+        faults: "The run had no faults.",
         has_messages: true,
         has_logs: false,
     };
@@ -102,7 +102,7 @@ fn each_kind_of_run_tells_its_anomaly_in_the_same_sections() {
     };
     let virtual_time = Kind {
         command: "run ./system.toml -v --time virtual",
-        faults: "It needs the crash (n1; 0.600 s to 0.700 s).",
+        faults: "It occurs only with the crash of n1 (0.600 s to 0.700 s).",
         ..programs
     };
     let virtual_time = cfg!(target_arch = "x86_64").then_some(virtual_time);

@@ -207,7 +207,7 @@ fn only_a_power_failure_loses_writes_and_only_those_that_were_not_synced() {
     let cut = fault("power-failure", "lucky = \"0%\"");
     check(of_python(&synced, &cut).path(), &seeds, 0, "valid in 3 of 3");
     check(of_python(&unsynced, &fault("crash", "")).path(), &RUN, 0, "valid");
-    check(of_python(&unsynced, &cut).path(), &RUN, 1, "the run repeats");
+    check(of_python(&unsynced, &cut).path(), &RUN, 1, "deterministic: a rerun matched");
 }
 
 #[test]
@@ -227,8 +227,8 @@ fn some_seeds_find_a_race_across_one_system_call() {
     let found = check(folder.path(), &words, 1, "linearizable");
     let (_, command) = found.out.split_once("run it: wrack ").unwrap();
     let words: Vec<_> = command.lines().next().unwrap().split_whitespace().collect();
-    let ran = check(folder.path(), &words, 1, "the run repeats");
-    assert!(ran.out.find("the run repeats") < ran.out.find("\n\n"), "{}", ran.out);
+    let ran = check(folder.path(), &words, 1, "deterministic: a rerun matched");
+    assert!(ran.out.find("deterministic: a rerun matched") < ran.out.find("\n\n"), "{}", ran.out);
     let mut results = fs::read_dir(folder.path().join(RESULT).parent().unwrap()).unwrap();
     let result = results.next().unwrap().unwrap().path();
     let read = |file: &str| fs::read_to_string(result.join(file)).unwrap();
@@ -360,7 +360,7 @@ fn a_run_that_does_not_repeat_names_the_file_that_has_changed() {
         std::os::unix::fs::PermissionsExt::from_mode(0o666),
     )
     .unwrap();
-    let ran = check(folder.path(), &RUN, 1, "the run does NOT repeat: system call");
+    let ran = check(folder.path(), &RUN, 1, "NOT deterministic: system call");
     assert!(ran.out.contains("/runs, which has changed"), "{}", ran.out);
 }
 

@@ -88,7 +88,7 @@ fn the_planted_bugs_of_the_shop_are_found() {
 
 #[test]
 fn databases_keep_their_isolation_level_and_no_higher_one() {
-    let broken = "\n  serializable                       broken";
+    let broken = "\n  serializable                       violated";
     if !lacks(&[Need::Namespaces, Need::PostgreSql, Need::MariaDb]) {
         check_built_in(&[
             ("lists", "postgresql-serializable", "valid    serializable"),

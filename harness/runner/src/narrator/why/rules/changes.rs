@@ -23,7 +23,7 @@ pub fn acknowledged_before_sync(scene: &Scene<'_>) -> Option<Told> {
         let sync = timeline.first(TraceKind::Synced, answer.node, answer.asked_ns..=crash_ns);
         (sync.is_none() && timeline.consulted(&answer).is_empty()).then_some(())?;
         let (name, what, at) = (scene.name(answer.node), request(one), moment(answer.sent_ns));
-        let words = format!("{name} acknowledged {what} at {at} without a sync of its disk");
+        let words = format!("{name} acknowledged {what} at {at} before syncing its disk");
         told([Some(crash.within(format!("{words}, and {crash}")))])
     })
 }

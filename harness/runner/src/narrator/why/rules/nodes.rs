@@ -23,7 +23,8 @@ pub fn exit(scene: &Scene<'_>) -> Option<Told> {
         Some(restart) => format!("its restart at {}", moment(restart.ns)),
         None => "the run began".into(),
     };
-    let words = format!("The process of {} that exited had run since {since}", scene.name(node));
+    let words =
+        format!("The process of {} that exited had been running since {since}", scene.name(node));
     Some(members::after_stops(scene, vec![words.into()]))
 }
 
@@ -51,19 +52,17 @@ pub fn orphan(scene: &Scene<'_>) -> Option<Told> {
         .unwrap_or(scene.at_ns)
         .max(*first_ns + 50 * MILLISECOND);
     let (name, at) = (scene.name(*first), moment(*first_ns));
-    let words = format!("{name} had {resource} created for {owner} at {at}");
+    let words = format!("{name} created {resource} for {owner} at {at}");
     let creation = match scene.stop(*first, *first_ns..=until_ns) {
         Some(stop) => stop.within(format!("{words}, and {stop}")),
         None => words.into(),
     };
     let fate = match (created.get(1), released_ns) {
-        (Some((ns, second, other)), _) => format!(
-            "{} had {other} created for it as well, at {}",
-            scene.name(*second),
-            moment(*ns)
-        ),
+        (Some((ns, second, other)), _) => {
+            format!("{} also created {other} for it at {}", scene.name(*second), moment(*ns))
+        }
         (None, Some(ns)) => format!(
-            "The object was gone at {}, and no node destroyed {resource} in time",
+            "The object was deleted at {}, and no node destroyed {resource} in time",
             moment(ns)
         ),
         (None, None) => return None,
@@ -105,9 +104,9 @@ fn stop_and_return(scene: &Scene<'_>, stop: Stop<'_>) -> Sentence {
     let later = |kind| scene.timeline.first(kind, stop.node, stop.ns..=scene.at_ns);
     let then = match (later(TraceKind::Resume), later(TraceKind::Boot)) {
         (Some(ns), _) if !stop.is_crash() => {
-            format!(", and went on where it was at {}", moment(ns))
+            format!(", and resumed at {}", moment(ns))
         }
-        (_, Some(_)) => ", and restarted with only what its disk had".into(),
+        (_, Some(_)) => ", and restarted from its disk".into(),
         _ => String::new(),
     };
     stop.within(scene.stopped(stop).words + &then)
@@ -123,6 +122,6 @@ fn last_loss(scene: &Scene<'_>) -> Option<(u64, Sentence)> {
     let lost = timeline.events(0..=scene.at_ns).iter().rfind(is_it)?;
     let (kind, at) = (&timeline.trace.message(lost)?.kind, moment(lost.ns));
     let [from, to] = [lost.node, lost.peer].map(|node| scene.name(node));
-    let words = format!("Messages to {to} were lost, last {kind} from {from} at {at}");
+    let words = format!("Messages to {to} were lost; the last was {kind} from {from} at {at}");
     Some((lost.ns, words.into()))
 }

@@ -27,7 +27,7 @@ pub fn no_leader(scene: &Scene<'_>) -> Option<Told> {
     let leads = |node| timeline.role(node, scene.at_ns).is_some_and(|role| role.is_exclusive());
     (count == 0 && !timeline.takeovers(0..=scene.at_ns).any(|one| leads(one.node))).then_some(())?;
     told([plain(format!(
-        "No node was {role} while clients waited. The last one had been {}, from {} on",
+        "No node was {role} while clients waited. The last one was {}, since {}",
         scene.name(last.node),
         moment(last.since_ns)
     ))])
@@ -49,13 +49,10 @@ pub fn overload(scene: &Scene<'_>) -> Option<Told> {
     let alike = timeline
         .path(one)
         .filter(|hop| (hop.from, hop.to, hop.kind) == (last.from, last.to, last.kind));
-    let times = match alike.clone().count() {
-        1 => String::new(),
-        count => format!(" {count} times"),
-    };
+    let count = alike.clone().count();
+    let when = if count == 1 { "at".into() } else { format!("{count} times, first at") };
     let (from, to) = (scene.name(last.from), scene.name(last.to));
-    let sent =
-        format!("{from} sent {} to {to}{times} from {} on", request(one), moment(last.sent_ns));
+    let sent = format!("{from} sent {} to {to} {when} {}", request(one), moment(last.sent_ns));
     let fate = match (alike.flat_map(|hop| hop.arrived_ns.first()).min(), timeline.origin(one)) {
         (None, _) => "It never arrived".into(),
         (Some(_), Some(answer)) if answer.node == last.to && answer.sent_ns == answer.asked_ns => {
@@ -66,7 +63,7 @@ pub fn overload(scene: &Scene<'_>) -> Option<Told> {
                 "{to} executed it {} later, but its client had no answer in time",
                 text::short_duration(done.ns.saturating_sub(*ns))
             ),
-            None => format!("It arrived, and ended as {}", result(one)),
+            None => format!("It arrived, but did not succeed: {}", result(one)),
         },
     };
     let load = |to_ns: u64| timeline.heard(last.to, to_ns.saturating_sub(SECOND)..=to_ns).count();
@@ -74,10 +71,10 @@ pub fn overload(scene: &Scene<'_>) -> Option<Told> {
         load(last.sent_ns),
         timeline.run.faults.iter().filter_map(|fault| fault.injected_ns).min().map(load),
     );
-    let load = before.filter(|before| !times.is_empty() && *before > 0 && now >= 2 * before).map(
+    let load = before.filter(|before| count != 1 && *before > 0 && now >= 2 * before).map(
         |before| {
             format!(
-                "{to} then received {now} messages a second, and {before} before the first fault"
+                "{to} then received {now} messages per second, against {before} before the first fault"
             )
         },
     );

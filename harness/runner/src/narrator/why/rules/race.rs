@@ -59,7 +59,7 @@ fn unaware(scene: &Scene<'_>, pair: [&Operation; 2]) -> Option<String> {
     let names = answers.map(|by| scene.name(by.node)).join(" and ");
     let times = answers.map(|by| moment(by.sent_ns)).join(" and ");
     let neither = if early.precedes(late) { "Neither" } else { "The two overlapped, and neither" };
-    let unseen = format!("{neither} node had seen the operation of the other");
+    let unseen = format!("{neither} node had seen the other's operation");
     Some(format!("{names} acknowledged {both}, at {times}. {unseen}"))
 }
 
@@ -72,5 +72,5 @@ fn overlapped(scene: &Scene<'_>, pair: [&Operation; 2]) -> Option<String> {
     let nodes =
         scene.names([scene.timeline.answer(early)?.node, scene.timeline.answer(late)?.node]);
     let (both, from) = (pair.map(request).join(" and "), moment(late.invoke.ns));
-    Some(format!("The operations {both} overlapped at {nodes}, from {from} on"))
+    Some(format!("The operations {both} overlapped at {nodes}, starting at {from}"))
 }

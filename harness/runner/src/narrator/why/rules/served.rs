@@ -4,6 +4,7 @@ mod chosen;
 mod fate;
 
 use wrack_history::Operation;
+use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{self, moment};
 
 use super::members::{self, Blow};
@@ -66,7 +67,10 @@ fn first_fault_ns(scene: &Scene<'_>) -> Option<u64> {
 fn takeover(scene: &Scene<'_>) -> Option<(u64, Sentence)> {
     let role = scene.timeline.takeovers(first_fault_ns(scene)?..=scene.at_ns).next_back()?;
     let (name, at) = (scene.name(role.node), moment(role.since_ns));
-    Some((role.since_ns, format!("{name} called itself {} at {at}", text::label(role.name)).into()))
+    Some((
+        role.since_ns,
+        format!("{name} reported being {} at {at}", text::label(role.name)).into(),
+    ))
 }
 
 /// If clients waited in vain: what any member logged since the first needed fault.
@@ -94,7 +98,7 @@ fn overlaps(scene: &Scene<'_>, told: &[&Operation]) -> Option<String> {
     let overlap = |[one, other]: [&Operation; 2]| {
         let from_ns = one.invoke.ns.max(other.invoke.ns);
         let span = text::span(from_ns, one.complete.ns.min(other.complete.ns));
-        let words = format!("{} overlapped {} from {span}", fate::name(one), fate::name(other));
+        let words = format!("{} overlapped {} from {span}", request(one), request(other));
         (!one.precedes(other) && !other.precedes(one)).then_some(words)
     };
     let all = Vec::from_iter(pairs.filter_map(|pair| overlap(pair.map(|at| all[at]))));

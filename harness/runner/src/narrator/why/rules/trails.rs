@@ -25,7 +25,8 @@ pub fn repeated_request(scene: &Scene<'_>) -> Option<Told> {
         false => format!("from {} at {}", scene.name(sent.node), moment(sent.ns)),
     });
     let sends = list(&Vec::from_iter(sends));
-    let mut sentences = vec![format!("{to} got the same request {sends}: {}", again.text).into()];
+    let mut sentences =
+        vec![format!("{to} received the same request {sends}: {}", again.text).into()];
     sentences.extend(members::after_stops(scene, Vec::new()).sentences);
     Some(Told { sentences, explains: true })
 }

@@ -1,5 +1,6 @@
 //! The cue and the deeds of a step in words.
 
+use wrack_checkers::phrase;
 use wrack_history::{Fact, FactRecord, Operation, TraceKind};
 use wrack_plain_text::fact::predicate;
 use wrack_plain_text::operation::{invocation, request};
@@ -21,8 +22,8 @@ impl<'s> Wording<'s> {
             TraceKind::Deliver => format!("receives {}", received(step)),
             TraceKind::Synced if !step.cue.content.is_empty() => "fails to sync its disk".into(),
             TraceKind::Synced => match self.stored(step, self.own) {
-                Some(stored) => format!("has synced its disk after {}", received(stored)),
-                None => "has synced its disk".into(),
+                Some(stored) => format!("completes the disk sync for {}", received(stored)),
+                None => "completes a disk sync".into(),
             },
             TraceKind::Boot if step.cue.event.detail == 0 => "starts".into(),
             TraceKind::Boot => "restarts".into(),
@@ -30,7 +31,7 @@ impl<'s> Wording<'s> {
             TraceKind::Control => {
                 text::label(step.cue.content.split(" Settings").next().unwrap_or_default())
             }
-            _ => "acts on a timer".into(),
+            _ => "handles a timer".into(),
         };
         format!("at {}, {} {cue}", moment(step.ns()), self.scene.name(step.node()))
     }
@@ -81,7 +82,7 @@ impl<'s> Wording<'s> {
         told.sort_unstable();
         let words = |deed: &Act<'_>| match deed.fact {
             Some(fact) => self.fact(deed, fact, steps),
-            None if deed.is_situation() => format!("notes {}", text::label(&deed.kind)),
+            None if deed.is_situation() => format!("reports {}", text::label(&deed.kind)),
             None => self.sending(deed, &deeds),
         };
         told.into_iter().map(|at| words(deeds[at])).collect()
@@ -97,7 +98,7 @@ impl<'s> Wording<'s> {
                 || !cue.operations.is_empty() && one.operations == cue.operations
         };
         if let Some(first) = earlier.clone().filter(is_repeated).last() {
-            return format!(" (as already at {})", moment(first.event.ns));
+            return format!(" (first received at {})", moment(first.event.ns));
         }
         let sent_ns = timeline.sent_ns(cue.event);
         let is_newer = |one: &Act<'_>| {
@@ -143,11 +144,11 @@ impl<'s> Wording<'s> {
             }
             (Fact::Delivered { .. }, Some(one)) => format!("merges {}", request(one)),
             (Fact::Effect { .. }, Some(one)) => format!("executes {}", request(one)),
-            (Fact::CacheRead { hit: true, .. }, _) => "uses its cache".into(),
-            (Fact::CacheRead { hit: false, .. }, _) => "does not use its cache".into(),
+            (Fact::CacheRead { hit: true, .. }, _) => "has a cache hit".into(),
+            (Fact::CacheRead { hit: false, .. }, _) => "has a cache miss".into(),
             (_, Some(one)) => predicate(record, run).replace(&invocation(one, run), &request(one)),
             (Fact::Custom { name, .. }, _) if predicate(record, run).starts_with(name.as_str()) => {
-                format!("notes `{}`", predicate(record, run))
+                format!("reports `{}`", predicate(record, run))
             }
             _ => predicate(record, run),
         };
@@ -160,18 +161,14 @@ impl<'s> Wording<'s> {
             && matches!(record.fact, Fact::Effect { .. })
             && earlier.any(|one| one.kind == deed.kind && one.operations == deed.operations);
         text::clip(&words, FACT_CHARS_MAX)
-            + if is_again || deed.kind == MERGED_AGAIN { " once more" } else { "" }
+            + if is_again || deed.kind == MERGED_AGAIN { " again" } else { "" }
     }
 
     fn sending(&self, deed: &Act<'_>, all: &[&Act<'_>]) -> String {
         let reply =
             deed.content.strip_prefix("Response(").and_then(|rest| rest.split_once("reply: "));
         if let Some((_, reply)) = reply {
-            let what = self.operation(deed).map_or("a request".into(), request);
-            return format!(
-                "answers {what} with `{}`",
-                Term::of(reply).brief(self.scene.timeline.run)
-            );
+            return replying(self.operation(deed), &Term::of(reply).brief(self.scene.timeline.run));
         }
         let receivers =
             all.iter().filter(|one| one.content == deed.content).map(|one| one.event.peer);
@@ -182,7 +179,7 @@ impl<'s> Wording<'s> {
     fn content(&self, act: &Act<'_>) -> String {
         let brief = Term::of(act.content).brief(self.scene.timeline.run);
         match self.operation(act).map(request).filter(|carried| !brief.contains(carried)) {
-            Some(carried) => format!("`{brief}` with {carried}"),
+            Some(carried) => format!("`{brief}` for {carried}"),
             None => format!("`{brief}`"),
         }
     }
@@ -194,5 +191,21 @@ impl<'s> Wording<'s> {
         operations.min_by_key(|one| {
             (!anomaly.operations.contains(&one.id), anomaly.key.as_ref() != Some(&one.key))
         })
+    }
+}
+
+/// A reply to a client: `acknowledges write(7) on k0`, `returns 7 for k0`.
+fn replying(operation: Option<&Operation>, reply: &str) -> String {
+    let what = operation.map_or("a request".into(), request);
+    let Some(result) = reply.strip_prefix("Ok(").and_then(|rest| rest.strip_suffix(')')) else {
+        return format!("replies `{reply}` to {what}");
+    };
+    let result = if result == "Nil" { "nil" } else { result };
+    match operation {
+        Some(one) if phrase::is_read(one) => {
+            format!("returns {result}{}", phrase::place("for", &one.key))
+        }
+        _ if result == "nil" => format!("acknowledges {what}"),
+        _ => format!("returns {result} for {what}"),
     }
 }

@@ -42,8 +42,9 @@ fn shop(callee: &str, fault: &str) -> Option<Shop> {
 fn a_lost_answer_of_a_provider_charges_twice_unless_the_call_has_a_key() {
     let fault = "kind = 'http-failure'\ntarget = 'pay'\nrequest = 'POST /charges'\naction = 'lose'\nshare = '100%'";
     let Some(shop) = shop(PROVIDER, fault) else { return };
-    let (cause, fault) = ("cause: pay got the same request", "executed without an answer by pay");
-    shop.expect(RUN, 1, &[TWICE[0], cause, "the run repeats", fault]);
+    let (cause, fault) =
+        ("cause: pay received the same request", "executed without an answer by pay");
+    shop.expect(RUN, 1, &[TWICE[0], cause, "deterministic: a rerun matched", fault]);
     shop.expect(&format!("keep {RESULT} --out kept"), 0, &[]);
     shop.expect("run kept/001-case.toml", 1, &TWICE);
     shop.edit("KEYS = 'no'", "KEYS = 'yes'");

@@ -27,7 +27,7 @@ fn own_operations_run_alone_and_are_shrunk_to_what_breaks_an_invariant() {
     shop.edit("'once'", "'again'").expect(
         RUN,
         1,
-        &["no order is refunded twice", "the run repeats"],
+        &["no order is refunded twice", "deterministic: a rerun matched"],
     );
     shop.expect(&format!("shrink {RESULT} --max-runs 20 --out small"), 0, &[]);
     let small = shop.read("small/case-reference.toml");

@@ -64,7 +64,7 @@ invariant = [{ name = 'never', request = 'GET /kv/none', is = 1 }]";
     let other = Shop::new("register", "").unwrap();
     drop(shop);
     other.write("tests/kept/001-case.toml", &kept);
-    other.expect("run tests/kept/001-case.toml", 1, &["never", "the run repeats"]);
+    other.expect("run tests/kept/001-case.toml", 1, &["never", "deterministic: a rerun matched"]);
 }
 
 #[test]

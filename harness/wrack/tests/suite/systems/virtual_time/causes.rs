@@ -44,12 +44,13 @@ fn a_cause_has_the_line_of_the_one_fault_that_it_needs_and_what_the_disk_lost() 
     let cause = check_cause(
         &folder,
         &[
-            "n1 acknowledged write ",
+            "n1 acknowledged write(",
             ", and lost power at 1.5",
             &format!("in Handler.do_GET (store.py:{line})"),
-            ". The disk of n1 lost the writing of ",
-            ". n1 answered read ",
-            ". It needs the power-failure (n1; 1.5",
+            ". The disk of n1 lost ",
+            " bytes written to ",
+            ". n1 returned ",
+            ". It occurs only with the power failure of n1 (1.5",
         ],
     );
     assert!(!cause.contains("pause") && !cause.contains("crash"), "{cause}");
@@ -80,8 +81,8 @@ fn a_race_needs_no_fault_and_names_the_operations_that_overlapped() {
     edit(&folder, "name = \"register\"", "name = \"append-set\"");
     edit(&folder, "keys = 8\nrate = \"40/s\"", "keys = 1\nrate = \"400/s\"\noperations = 60");
     let parts =
-        ["n1 answered read under k0 without ", "At their clients, add ", " overlapped add "];
-    let cause = check_cause(&folder, &[&parts[..], &["No fault is needed: "]].concat());
+        ["n1 answered read(k0) without the element ", "At their clients, add(", " overlapped add("];
+    let cause = check_cause(&folder, &[&parts[..], &[" without faults"]].concat());
     assert!(!cause.contains("pause"), "{cause}");
 }
 
@@ -100,8 +101,10 @@ fn shrunk_and_kept_scenarios_name_the_place_that_a_failpoint_stood_for() {
         let trap = fault("failpoint", &format!("point = \"{point}\"\naction = \"power-failure\""));
         let folder = of_python(&syncs, &trap.replace("1500ms", at));
         edit(&folder, "rate =", "pace = \"closed\"\nrate =");
-        let cause =
-            check_cause(&folder, &["It needs the power failure of n1 at ", "(failpoint place:"]);
+        let cause = check_cause(
+            &folder,
+            &["It occurs only with the power failure of n1 at ", "(failpoint place:"],
+        );
         let place = &cause[cause.find("place:").unwrap()..][..14];
         let (keep, shrink) =
             (["keep", RESULT], ["shrink", RESULT, "--max-runs", "10", "--jobs", "1"]);

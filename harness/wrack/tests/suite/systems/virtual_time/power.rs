@@ -47,7 +47,7 @@ fn an_anomaly_names_the_model_and_what_was_taken_back() {
                    os.rename('new', 'log')";
     let cut = without_luck() + POSIX;
     let folder = of_python(&store_with(replace), &cut);
-    let ran = check(folder.path(), &RUN, 1, "the model of disks is posix");
+    let ran = check(folder.path(), &RUN, 1, "the disk model is posix");
     let stored = |file: &str| fs::read_to_string(folder.path().join(RESULT).join(file)).unwrap();
     for text in [ran.out, stored("result.json"), stored("report.html"), log(&folder)] {
         assert!(text.contains("back the rename of new to log at 1."), "{text}");
