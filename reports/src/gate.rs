@@ -13,7 +13,8 @@ use wrack_history::gate::{Case, Class, Finding, Gate, Level};
 
 use crate::text;
 
-/// `new linearizable (LIN)`. Unknown results and nondeterminism have no name of their own, so they show the class alone.
+/// `new linearizable (LIN)`.
+/// Unknown results and nondeterminism have no name of their own, so they show the class alone.
 fn heading(finding: &Finding) -> String {
     let name = match finding.name.strip_prefix("missed ") {
         Some(code) => format!("missed {}", text::code_and_name(code)),

@@ -15,9 +15,10 @@ pub const ENTRY: Entry = Entry::new(
         doc: "A text under each key that many clients edit concurrently. `add` inserts a word that no other \
               operation of the run inserts; the design defines its position. `remove` deletes a word \
               that an earlier operation was planned to insert, whether it exists or not, and `read` \
-              returns all words in order. The model `set` checks which words exist, each once. `convergence` and \
-              `strong-eventual-consistency` check that all replicas have the same order. If a client retries at another replica, \
-              a word can occur twice, so use clients without retries.",
+              returns all words in order. The model `set` checks which words exist, each once. \
+              `convergence` and `strong-eventual-consistency` check that all replicas have the \
+              same order. If a client retries at another replica, a word can occur twice, so use \
+              clients without retries.",
         functions: &["add", "remove", "read"],
         model: "set",
         parameters: &[WRITES_PER_KEY],

@@ -378,7 +378,8 @@ pub struct Check {
     /// a check without this flag, or unknown. An anomaly that later lines can still explain is only noted until the
     /// input ends. Up to 512 MiB of text are kept and checked again as they grow. Wrack's own JSON Lines can have any
     /// length with --model and one of these guarantees: linearizable (of register, cas-register, g-set and set),
-    /// no-lost-elements, append-only-log, or a session guarantee. Beyond 4 MiB, their verdict is unknown where it needs the whole history, as for a cas.
+    /// no-lost-elements, append-only-log, or a session guarantee. Beyond 4 MiB, their verdict is unknown where it needs
+    /// the whole history, as for a cas.
     #[arg(long, conflicts_with_all = [
         "parts", "report", "certificate", "consistency", "explain", "failed_cas", "max_states", "ignored",
         "time_limit", "clock_error",

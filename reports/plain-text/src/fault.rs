@@ -10,7 +10,8 @@ const DETAIL_CHARS_MAX: usize = 120;
 /// So many clients in a row are counted instead of named.
 const CLIENTS_MIN: usize = 3;
 
-/// A kind of fault (empty for all), a form of its stored detail, and the same for people. Each row that fits is applied.
+/// A kind of fault (empty for all), a form of its stored detail, and the same for people.
+/// Each row that fits is applied, in this order.
 const FORMS: [[&str; 3]; 20] = [
     ["", "{share}% of {kind} messages{rest}", "{share}% of `{kind}` messages{rest}"],
     ["clock-uncertainty", "up to {ns} wrong at {node}, {how}", "{node} off by up to {ns}, {how}"],
@@ -83,7 +84,8 @@ pub(crate) fn span(fault: &ResolvedFault) -> String {
     }
 }
 
-/// A text of the form `from` in the form `to`. The gaps of a form are filled from its end, each with as little as possible.
+/// A text of the form `from` in the form `to`.
+/// The gaps of a form are filled from its end, each with as little as possible.
 fn converted(mut text: &str, mut from: &str, to: &str) -> Option<String> {
     let mut converted = to.to_owned();
     while let Some((head, tail)) = from.rsplit_once('{') {

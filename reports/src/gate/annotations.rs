@@ -15,6 +15,7 @@ pub fn lines(gate: &Gate) -> String {
     let all = gate.all();
     let more = match all.len().saturating_sub(SHOWN_MAX) {
         0 => String::new(),
+        1 => "; 1 more finding is in gate.json".into(),
         more => format!("; {more} more findings are in gate.json"),
     };
     let shown = all.iter().take(SHOWN_MAX).map(|(case, finding)| line(*case, finding));

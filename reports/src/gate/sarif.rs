@@ -23,7 +23,7 @@ pub fn json(gate: &Gate) -> String {
     // Findings about the whole gate have no file, so they are notifications.
     let mut notifications: Vec<_> = gate.findings.iter().map(notification).collect();
     if let Some(more) = open.len().checked_sub(RESULTS_MAX).filter(|more| *more > 0) {
-        let text = format!("{more} more findings are in gate.json");
+        let text = format!("gate.json has {}", text::counted(more as u64, "more findings"));
         notifications.push(json!({ "level": "warning", "message": { "text": text } }));
     }
     let sarif = json!({

@@ -180,7 +180,7 @@ fn distributions(context: &RunContext<'_>) -> impl Iterator<Item = Chart> {
     });
     let charts = (1..).zip(all).filter_map(|(number, (code, distribution))| {
         let id = context.id(&format!("distribution-{number}"));
-        cumulative::chart(id, code, distribution)
+        cumulative::chart(id, &text::name_of(code), distribution)
     });
     charts.take(DISTRIBUTIONS_MAX)
 }

@@ -83,6 +83,7 @@ pub(crate) fn chart(canvas: &Canvas<'_>, lines: Lines<'_>) -> Option<Chart> {
     legend.extend(lines.limit.as_ref().map(|(_, name)| Key::line("limit", name.clone())));
     let more = match left_out {
         0 => String::new(),
+        1 => " 1 more line is not drawn; the stored result contains it.".into(),
         more => format!(" {more} more lines are not drawn; the stored result contains them."),
     };
     Some(Chart {

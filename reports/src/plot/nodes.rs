@@ -51,6 +51,7 @@ fn caption(servers: usize) -> String {
                  or epoch of the role.";
     match servers.saturating_sub(NODES_MAX) {
         0 => words.into(),
+        1 => format!("{words} 1 more node is not drawn."),
         left_out => format!("{words} {} more nodes are not drawn.", text::count(left_out as u64)),
     }
 }

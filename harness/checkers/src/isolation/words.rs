@@ -1,6 +1,6 @@
 //! Describes transactions and the steps of cycles.
 
-use wrack_history::{Operation, Value};
+use wrack_history::{Operation, Outcome, Value};
 
 use super::finding::Step;
 use super::graph::{Kind, NONE};
@@ -44,7 +44,8 @@ pub fn whole(operation: &Operation, moments: Option<Moments>) -> String {
             format!(", {from} to {to}")
         }
         (Some(moments), false) => {
-            format!(", from {}, indeterminate", moments.at(operation.invoke.ns))
+            let end = if operation.outcome == Outcome::Fail { "failed" } else { "outcome unknown" };
+            format!(", invoked at {}, {end}", moments.at(operation.invoke.ns))
         }
     };
     format!("{}, process {}{when}: {}{more}", name(operation), operation.process, done.join(", "))

@@ -145,8 +145,8 @@ pub const ALL: &[&MetricInfo] = &[
     &MetricInfo {
         name: "dual-belief",
         doc: "The total time during which two or more nodes considered themselves leader (or owner), from the \
-              first leader to the end of the quiet phase, in true time. `fencing` and `linearizable` show whether it did any \
-              harm. The design must report its roles.",
+              first leader to the end of the quiet phase, in true time. `fencing` and `linearizable` show whether \
+              it did any harm. The design must report its roles.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },

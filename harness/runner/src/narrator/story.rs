@@ -8,6 +8,7 @@ use wrack_history::picture::Story;
 use wrack_history::{Anomaly, Fact, FactRecord, NodeIndex, Operation, Run, SmolStr};
 use wrack_plain_text::fact::is_change;
 use wrack_plain_text::operation::sentence;
+use wrack_plain_text::text::counted;
 use wrack_plain_text::{cause, summary};
 
 use super::step::{Step, What};
@@ -37,7 +38,7 @@ pub(crate) fn whole(run: &Run, anomaly: &Anomaly) -> String {
     };
     let mut lines = Vec::from_iter(steps.iter().take(STEPS_MAX).map(line));
     if steps.len() > STEPS_MAX {
-        lines.push(format!("… and {} more steps.", steps.len() - STEPS_MAX));
+        lines.push(format!("… and {}.", counted((steps.len() - STEPS_MAX) as u64, "more steps")));
     }
     lines.push(summary::finding(anomaly));
     lines.extend(cause::of(run, anomaly).map(|cause| format!("Cause: {}", cause.text)));

@@ -244,7 +244,7 @@ fn a_pipe_that_stays_open_is_followed_to_its_first_anomaly() {
     for text in [recorded(&stale), events(&stale)] {
         piped(&text, false, &REGISTER)
             .exits(1)
-            .prints("INVALID: not linearizable: process 1 read 1")
+            .prints("INVALID: not linearizable: process 1 read k0 = 1")
             .prints("later lines are not judged");
     }
 }

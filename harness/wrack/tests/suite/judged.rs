@@ -204,7 +204,9 @@ fn lost_writes_count_in_addition_to_levels_unless_they_are_ignored() {
     let level = ["--model", "list-append", "--consistency", "snapshot-isolation"];
     check_text("a.edn", &edn(&read("[[:r 1 [1 2 3]]]"), true), &level).exits(0).prints("valid");
     let lost = edn(&read("[[:r 1 [1 3]]]"), true);
-    check_text("a.edn", &lost, &level).exits(1).prints("INVALID: a lost write: T1 appended 2 to 1");
+    check_text("a.edn", &lost, &level)
+        .exits(1)
+        .prints("INVALID: a lost write: T1 appended 2 to key 1");
     let ignored = [&level[..], &["--ignore", "LOST"]].concat();
     check_text("a.edn", &lost, &ignored).exits(0).prints("ignored anomalies: LOST");
     let past = [
@@ -226,7 +228,7 @@ fn equal_anomalies_are_printed_once_and_close_times_stay_distinct() {
                    {:type :ok, :process 7, :f :txn, :value [[:r 5 [1]] [:r 5 [1]]], :time 1040}";
     let ran = check_text("a.edn", aborted, &["--model", "list-append", "--explain"]);
     ran.exits(1).prints("0.000001030 s to 0.000001040 s");
-    assert_eq!(ran.out.matches("read key 5 = 1 from T0, which failed").count(), 1, "{}", ran.out);
+    assert_eq!(ran.out.matches("read 1 in key 5 from T0, which failed").count(), 1, "{}", ran.out);
     ran.exits(1).prints("examined 2 reads on 1 key");
 }
 

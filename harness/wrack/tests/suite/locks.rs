@@ -143,7 +143,7 @@ fn long_histories_of_an_unordered_queue_with_timeouts_are_decided() {
     let stays = "9000,enqueue,-1,,ok,90000,90001\n\
                  9000,dequeue,,,ok,90002,90003\n\
                  9000,dequeue,,-1,ok,90004,90005\n";
-    says(&judge(history(u64::MAX) + stays), 1, "found nothing at 90.003 s, but enqueue -1");
+    says(&judge(history(u64::MAX) + stays), 1, "returned nothing at 90.003 s, but enqueue(-1)");
 }
 
 /// Checks consecutive operations of a bank: function, argument and result.
