@@ -98,6 +98,13 @@ impl<D: Design> Bench<D> {
         sent
     }
 
+    /// Delivers the messages for this node among those that another one sent, and completes the syncs that follow.
+    pub fn deliver(&mut self, from: u16, sent: Sent<D>) -> Sent<D> {
+        let id = self.id;
+        let own = peers(sent).into_iter().filter(|(to, _)| *to == id);
+        own.flat_map(|(_, peer)| self.receive_and_sync(from, peer)).collect()
+    }
+
     /// Delivers a request from a client.
     pub fn ask(&mut self, request: &Arc<Request>) -> Sent<D> {
         let message = Wire::Request(Arc::clone(request));

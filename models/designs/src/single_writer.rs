@@ -1,11 +1,9 @@
 //! Single writer: one owner changes an entity, and all commands go to it.
 //!
 //! ```text
-//!   client ── increment ──▶ owner ── journal ── fsync ──▶ store           one sync each, shared by
-//!          ◀───── ok ──────   │   ◀──────── Accepted ──── (epoch checked)  all pending commands
-//!   client ── read ───────▶ owner ── Confirm ──▶ store
-//!          ◀──── value ────   │   ◀─ Confirmed ──          no newer epoch has loaded
-//!   lease  ── Granted(epoch) ─▶ owner                      renewed at a third of its length
+//!   lease  ── Granted(epoch) ─▶ owner ── Load ──▶ store             lower epochs are fenced from now on
+//!   client ── increment ──▶ owner ── journal ── Write ──▶ store     one sync each, for all pending commands
+//!   client ── read ───────▶ owner ── Confirm ──▶ store              no higher epoch has loaded
 //!   client ── increment ──▶ standby ── Redirect ──▶ client
 //! ```
 //! A read–modify–write needs neither lock nor retry loop if only one node executes it. The difficulty
@@ -15,112 +13,93 @@
 //! | where | rule | without it |
 //! |---|---|---|
 //! | `owner` | serve only under a lease, counted from when its request was sent | `blind_writers` |
-//! | `ownership` | answer only what the store has accepted | `ack_early` |
+//! | `owner` | answer only what the store has accepted | `ack_early` |
 //! | `store` | reject epochs below the highest one seen | `no_fencing` |
 //! | `store` | compare the epoch of each write, not only when an owner loads | `unchecked_token` |
 //! | `store` | keep the highest epoch on disk before an owner serves under it | `token_volatile` |
 //! | `store` | keep a command and its answer in one record | retries take effect twice |
-//! | `journal` | write a command before it is sent, finish it after a crash | commands are silently dropped |
+//! | `owner` | write a command to the journal before it is sent, finish it after a crash | commands are silently dropped |
 //! | `lease` | never grant an epoch twice, nor a lease that has not expired | `dual_owner` |
 //!
-//! `no_fencing` and `unchecked_token` accept the same late write, so the scenario lease-expires-in-a-pause runs
-//! identically with both, event for event. They differ for the `Confirm` and `Load` of a former owner: without a
-//! fence the store answers both as if it were still owner, and with an unchecked token it rejects both. No scenario
-//! shows that to a client, because an owner that continues after a pause checks its own lease before it reads. The
-//! tests of the store show it.
+//! `no_fencing` and `unchecked_token` accept the same late write. They differ for the `Confirm` and `Load` of a former
+//! owner, which only `no_fencing` accepts. A pause does not show that, because an owner checks its lease before it reads.
 //!
 //! # Limits
 //! The store and the lease service are single points of failure: both must return before the design can
-//! continue. If an owner never returns, no node serves until its lease has expired.
+//! continue. If an owner never returns, no node serves until its lease has expired. Logs are never compacted.
 
-use wrack_design_kit::declare::Declared;
-use wrack_design_kit::declare_rules;
-use wrack_history::catalogue::{DesignInfo, NamedDoc};
-use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_sim::{Cluster, Design, Flow, NodeId};
+use wrack_design_kit::{MILLISECOND, SECOND, crash_recovery, design};
+use wrack_history::catalogue::NamedDoc;
 
-use self::blind::BlindWriter;
-use self::message::{Message, Peer};
-use self::owner::Owner;
-use crate::named;
-
-mod blind;
-mod journal;
 mod lease;
-mod message;
 mod owner;
-mod ownership;
-mod state;
 mod store;
 
-/// The single-writer design.
-pub struct SingleWriter;
-
-const INFO: DesignInfo = DesignInfo {
-    name: "single-writer",
-    codes: &["P01", "P22", "P23"],
-    title: "Single writer: one owner under a lease, and a store that fences the others",
-    doc: "One node owns the data. It holds them in memory, orders all commands, writes each into \
-          its journal and then into a store that outlives it, and answers once the store has \
-          accepted. The other nodes are standbys and redirect clients. A lease determines the \
-          owner, which renews it at a third of its length. The owner counts it from when it sent \
-          the request, on its own clock, less a guard. Each ownership has an epoch of its own. The \
-          store keeps the highest epoch durably and rejects lower ones. So an owner that was \
-          paused beyond its lease cannot write, and cannot read either, because the store must \
-          confirm the ownership for each read. Retried commands are recognised by their key, which \
-          the store keeps in the same record as their effect.\n\n\
-          The guarantees: clients see a single state machine (linearizability), no update \
-          overwrites another, no acknowledged command is lost, no command takes effect twice, and \
-          the store accepts no write of a former owner. They hold through crashes and restarts of \
-          any node, pauses of any length, clocks that step or drift, and any network fault. Disks \
-          must keep what they synced. MISS is not among the guarantees, because here it would \
-          repeat LOST for sets and registers, and LUPD for counters: a command that was \
-          acknowledged and has no effect.",
-    roles: &["owner", "standby"],
-    failpoints: &NamedDoc::all([
-        ("lease.granted", "the grant is durable; its holder has not received it"),
-        ("owner.received", "a command has arrived; nothing is written"),
-        ("owner.appended", "the command is in the journal, not yet synced"),
-        ("owner.synced", "the journal is synced; nothing is sent to the store"),
-        ("owner.before_store", "the lease was checked; the write is not yet sent"),
-        ("store.checked", "the epoch was checked; nothing is written"),
-        ("store.written", "the write is durable; its owner has no answer yet"),
-        ("owner.accepted", "the store accepted; no client is answered"),
-        ("owner.acked", "the clients are answered"),
-    ]),
-    facts: &NamedDoc::all([
-        ("accepted", "the store accepted a write of this epoch"),
-        ("acknowledged", "the owner answered a command"),
-        ("effect", "a command took effect in the store"),
-        ("recovered", "an owner that restarted found these commands in its journal"),
-    ]),
-    situations: &NamedDoc::all([
-        (
-            "a command is finished from the journal",
-            "An owner finds it in its journal after a restart, or after it lost its lease.",
-        ),
-        ("a late write is fenced", "The store rejects an old epoch."),
-        ("a lease runs out", "The owner detects that its lease has expired."),
-        ("a retried command is recognised", "The owner has received it before."),
-        (
-            "an owner is fenced inside its lease",
-            "The store has a higher epoch while the lease still runs on the owner's clock.",
-        ),
-    ]),
-    functions: wrack_design_kit::FUNCTIONS,
-    guarantees: &["ASSERT", "DUP", "LIN", "LIVE", "LOST", "LUPD", "PHANTOM", "SPLIT"],
-    tolerates: crate::crash_recovery!(),
-    sources: &[
-        "Gray and Cheriton: Leases: An Efficient Fault-Tolerant Mechanism, SOSP 1989",
-        "Burrows: The Chubby Lock Service for Loosely-Coupled Distributed Systems, OSDI 2006",
-        "Kleppmann: How to Do Distributed Locking, 2016",
-        "Ongaro: Consensus: Bridging Theory and Practice, 2014, sections 6.3 and 6.4",
-        "Helland: Life beyond Distributed Transactions, CIDR 2007",
-    ],
-    ..Rules::INFO
-};
-
-declare_rules! {
+design! {
+    /// The single-writer design.
+    pub struct SingleWriter = DesignInfo {
+        name: "single-writer",
+        codes: &["P01", "P22", "P23"],
+        title: "Single writer: one owner under a lease, and a store that fences the others",
+        doc: "One node owns the data. It holds them in memory, orders all commands, writes each into \
+              its journal and then into a store that outlives it, and answers once the store has \
+              accepted. The other nodes are standbys and redirect clients. A lease determines the \
+              owner, which renews it at a third of its length. The owner counts it from when it sent \
+              the request, on its own clock, less a guard. Each ownership has an epoch of its own. The \
+              store keeps the highest epoch durably and rejects lower ones. So an owner that was \
+              paused beyond its lease cannot write, and cannot read either, because the store must \
+              confirm the ownership for each read. Retried commands are recognised by their key, which \
+              the store keeps in the same record as their effect.\n\n\
+              The guarantees: clients see a single state machine (linearizability), no update \
+              overwrites another, no acknowledged command is lost, no command takes effect twice, and \
+              the store accepts no write of a former owner. They hold through crashes and restarts of \
+              any node, pauses of any length, clocks that step or drift, and any network fault. Disks \
+              must keep what they synced. MISS is not among the guarantees, because here it would \
+              repeat LOST for sets and registers, and LUPD for counters: a command that was \
+              acknowledged and has no effect.",
+        roles: &["owner", "standby"],
+        failpoints: &NamedDoc::all([
+            ("lease.granted", "the grant is durable; its holder has not received it"),
+            ("owner.received", "a command has arrived; nothing is written"),
+            ("owner.appended", "the command is in the journal, not yet synced"),
+            ("owner.synced", "the journal is synced; nothing is sent to the store"),
+            ("owner.before_store", "the lease was checked; the write is not yet sent"),
+            ("store.checked", "the epoch was checked; nothing is written"),
+            ("store.written", "the write is durable; its owner has no answer yet"),
+            ("owner.accepted", "the store accepted; no client is answered"),
+            ("owner.acked", "the clients are answered"),
+        ]),
+        facts: &NamedDoc::all([
+            ("accepted", "the store accepted a write of this epoch"),
+            ("acknowledged", "the owner answered a command"),
+            ("effect", "a command took effect in the store"),
+            ("recovered", "an owner that restarted found these commands in its journal"),
+        ]),
+        situations: &NamedDoc::all([
+            (
+                "a command is finished from the journal",
+                "An owner finds it in its journal after a restart, or after it lost its lease.",
+            ),
+            ("a late write is fenced", "The store rejects an old epoch."),
+            ("a lease runs out", "The owner detects that its lease has expired."),
+            ("a retried command is recognised", "The owner has received it before."),
+            (
+                "an owner is fenced inside its lease",
+                "The store has a higher epoch while the lease still runs on the owner's clock.",
+            ),
+        ]),
+        functions: wrack_design_kit::FUNCTIONS,
+        guarantees: &["ASSERT", "DUP", "LIN", "LIVE", "LOST", "LUPD", "PHANTOM", "SPLIT"],
+        tolerates: crash_recovery!(),
+        sources: &[
+            "Gray and Cheriton: Leases: An Efficient Fault-Tolerant Mechanism, SOSP 1989",
+            "Burrows: The Chubby Lock Service for Loosely-Coupled Distributed Systems, OSDI 2006",
+            "Kleppmann: How to Do Distributed Locking, 2016",
+            "Ongaro: Consensus: Bridging Theory and Practice, 2014, sections 6.3 and 6.4",
+            "Helland: Life beyond Distributed Transactions, CIDR 2007",
+        ],
+        ..DesignInfo::BLANK
+    };
     variants {
         /// The owner answers once a command is appended, before its fsync. This is fast, and
         /// correct until a crash: then commands that were answered and not yet synced are lost
@@ -157,44 +136,12 @@ declare_rules! {
         /// time before the end of its lease at which an owner stops, at most half of the lease
         guard: u64 = duration(SECOND).drawn_from(50 * MILLISECOND as i64, 200 * MILLISECOND as i64),
     }
-    nodes { "owner" * owners, "lease", "store" }
-}
-
-impl Design for SingleWriter {
-    type Peer = Peer;
-    type Node = Server;
-    const INFO: &'static DesignInfo = &INFO;
-
-    fn boot(cluster: &Cluster, id: NodeId) -> Server {
-        let rules = Rules::of(cluster);
-        let (lease, store) = (named(cluster, "lease"), named(cluster, "store"));
-        if id == lease {
-            return Server::Service(Flow::new(move |cx| lease::lease(cx, rules)));
-        }
-        if id == store {
-            return Server::Service(Flow::new(move |cx| store::store(cx, rules.variant)));
-        }
-        if rules.variant == Variant::BlindWriters {
-            return Server::Blind(BlindWriter { store });
-        }
-        Server::Owner(Box::new(Owner::new(rules, lease, store)))
+    nodes {
+        OWNERS = "owner" * owners => owner::run,
+        LEASE = "lease" => lease::run,
+        STORE = "store" => store::run,
     }
-
-    fn entries(cluster: &Cluster) -> Vec<NodeId> {
-        cluster.servers().take(Rules::of(cluster).owners).collect()
-    }
-}
-
-wrack_sim::nodes! {
-    /// A node of the design.
-    pub enum Server: Message {
-        /// An owner or standby.
-        Owner(Box<Owner>),
-        /// A service without ownership, in the variant `blind_writers`.
-        Blind(BlindWriter),
-        /// The lease service, or the store.
-        Service(Flow<Message>),
-    }
+    clients = OWNERS;
 }
 
 #[cfg(test)]

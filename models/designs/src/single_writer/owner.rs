@@ -1,281 +1,268 @@
 //! An owner, or a standby that tries to become one.
 //!
 //! ```text
-//! standby ── Granted ──▶ loading ── Loaded ──▶ owner ── lease over, fenced, disk error ──▶ standby
+//! standby ── Granted ──▶ Load ──▶ owner ── lease over, fenced, disk error ──▶ standby, with a new bid
 //! ```
-//! The rules, and why:
-//!
-//! - *The lease counts from when the bid was sent*, on the owner's own monotonic clock, less a guard.
-//!   Counted from the arrival of the grant, it would last longer than the service assumes. On the wall
-//!   clock, its length would change with every correction by an administrator.
-//! - *An owner loads the state before it serves.* The store then rejects all predecessors, so the state
-//!   that it returns contains all that they will ever write.
-//! - *Each ownership has its own bid and its own epoch.* A node that steps down bids under a new number,
-//!   so that no message from before can be mistaken for a later one.
-//! - *The lease avoids conflicts, the fence ensures safety.* The lease keeps two owners from competing.
-//!   Only the store can guarantee that just one of them writes.
+//! The owner executes a command at once on its copy of the state, and answers when the store has accepted it and all
+//! before it. A read also waits until the store confirms the epoch: an owner that was paused cannot know by itself that it
+//! still is one (ReadIndex: Ongaro, thesis 2014, §6.4).
 
+use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 
-use wrack_design_kit::is_read;
-use wrack_history::{Fact, SmolStr};
-use wrack_sim::disk::DiskError;
-use wrack_sim::{Cx, Node, NodeId, Reply, Request, Wire};
+use serde::{Deserialize, Serialize};
+use wrack_design_kit::{Call, Machine, Node, Recall, is_read, join, recover};
+use wrack_history::Fact;
+use wrack_sim::{NodeId, Reply, Request};
 
-use super::journal::Journal;
-use super::message::{Message, Peer};
-use super::ownership::Ownership;
-use super::state::State;
-use super::{Rules, Variant};
+use super::lease::{Acquire, Granted, Refused};
+use super::store::{Confirm, Fenced, Get, Load, Put, Write};
+use super::{LEASE, Rules, STORE, Variant};
 
-/// Interval at which an owner looks for messages that the store has not answered, in nanoseconds.
-const RESEND_NS: u64 = 200_000_000;
-
-wrack_sim::timers! {
-    pub enum OwnerTimer {
-        /// The next bid or renewal is due.
-        Bid,
-        /// The lease is over.
-        Expire,
-        /// Messages to the store may have been lost.
-        Resend,
-    }
+/// A record of the journal. The time on the wall clock is for people who read it.
+#[derive(Serialize, Deserialize)]
+struct Record {
+    command: Arc<Request>,
+    wall_ns: u64,
 }
 
-/// A lease, as its holder counts it.
-#[derive(Clone, Copy, Debug)]
-struct Held {
+/// One attempt to become owner, and its lease as the owner counts it.
+#[derive(Clone, Copy, Default)]
+struct Bid {
+    number: u64,
+    /// 0 before it has won, and after the owner has stepped down.
     epoch: u64,
+    renew_ns: u64,
     until_ns: u64,
 }
 
-/// An owner, or a standby.
-pub struct Owner {
+/// What an owner has under one epoch.
+#[derive(Default)]
+struct Ownership {
+    epoch: u64,
+    state: Machine,
+    /// How many commands it has executed, and how many of them the store has accepted.
+    executed: usize,
+    accepted: usize,
+}
+
+struct Owner<'a> {
+    node: &'a Node,
     rules: Rules,
-    lease_service: NodeId,
-    store: NodeId,
-    journal: Journal,
-    bid: u64,
-    held: Option<Held>,
-    /// Present once the state is loaded.
-    ownership: Option<Ownership>,
-    /// The owner according to the last refused bid.
-    holder: Option<NodeId>,
+    bid: Cell<Bid>,
+    /// The owner according to the last refusal.
+    holder: Cell<Option<NodeId>>,
+    /// Commands of the journal that wait for a sync, and durable ones that the store may lack. Both outlive an ownership.
+    unsynced: RefCell<Vec<Arc<Request>>>,
+    unfinished: RefCell<Vec<Arc<Request>>>,
+    is_owner: Cell<bool>,
+    ownership: RefCell<Ownership>,
 }
 
-impl Node for Owner {
-    type Message = Message;
-    type Timer = OwnerTimer;
-
-    fn start(&mut self, cx: &mut Cx<'_, Self>) {
-        self.journal = Journal::recover(cx);
-        self.stand_by(0, cx);
-        self.bid(cx);
+pub(super) async fn run(node: &Node, rules: Rules) {
+    if rules.variant == Variant::BlindWriters {
+        return node.serve(async |request| write_blindly(node, request).await).await;
     }
-
-    fn on_message(&mut self, _: NodeId, message: Message, cx: &mut Cx<'_, Self>) {
-        self.check_lease(cx);
-        match message {
-            Wire::Request(request) => self.on_request(request, cx),
-            Wire::Peer(peer) => self.on_peer(peer, cx),
-            Wire::Response(_) => {}
-        }
-    }
-
-    fn on_timer(&mut self, timer: OwnerTimer, cx: &mut Cx<'_, Self>) {
-        self.check_lease(cx);
-        match timer {
-            OwnerTimer::Bid => self.bid(cx),
-            OwnerTimer::Expire => {}
-            OwnerTimer::Resend => self.resend(cx),
-        }
-    }
-
-    fn on_synced(&mut self, tag: u64, result: Result<(), DiskError>, cx: &mut Cx<'_, Self>) {
-        self.check_lease(cx);
-        cx.failpoint("owner.synced");
-        if result.is_err() {
-            // Later results were computed from the lost records, so they are invalid, too.
-            self.step_down(cx);
-        }
-        self.journal.synced(tag as usize, result, cx);
-        self.journal.sync(cx);
-        if let Some(ownership) = &mut self.ownership {
-            ownership.send_durable(self.journal.durable(), cx);
-        }
-    }
+    let journal: Vec<_> = recover(node).into_iter().map(|record: Record| record.command).collect();
+    let operations = journal.iter().map(|request| request.tag.operation()).collect();
+    node.note(Fact::Recovered { operations });
+    let (bid, holder, unsynced, is_owner, ownership) = Default::default();
+    let unfinished = RefCell::new(journal);
+    let owner = Owner { node, rules, bid, holder, unsynced, unfinished, is_owner, ownership };
+    join!(
+        // This comes first: after a pause, the lease may have expired long ago.
+        owner.own_whenever_granted(),
+        owner.sync_journal(),
+        node.every(rules.lease / 25, async || owner.bid_when_due().await),
+        node.on(async |grant, _| owner.take(grant).await),
+        node.on(async |Refused { holder }, _| {
+            owner.holder.set(Some(holder));
+            None
+        }),
+        node.serve(async |request| owner.answer(request).await),
+    );
 }
 
-impl Owner {
-    /// An owner that has not started yet.
-    pub(super) fn new(rules: Rules, lease_service: NodeId, store: NodeId) -> Self {
-        Self {
-            rules,
-            lease_service,
-            store,
-            journal: Journal::default(),
-            bid: 0,
-            held: None,
-            ownership: None,
-            holder: None,
+/// The variant `blind_writers`: computes the next value from one that may be outdated by now.
+async fn write_blindly(node: &Node, request: Arc<Request>) -> Option<Reply> {
+    node.failpoint("owner.received");
+    let mut cell = node.call(STORE, Get { request: Arc::clone(&request) }).await?;
+    let applied = cell.apply(&request.function, &request.argument);
+    if is_read(&request.function) {
+        return Some(applied.reply);
+    }
+    node.failpoint("owner.before_store");
+    node.call(STORE, Put { request, cell, applied }).await
+}
+
+impl Owner<'_> {
+    async fn bid_when_due(&self) {
+        let node = self.node;
+        let wait_ns = self.bid.get().renew_ns.saturating_sub(node.now());
+        if wait_ns > 0 {
+            node.within(wait_ns, node.until(|| self.bid.get().epoch == 0)).await;
         }
+        node.tell(LEASE, &Acquire { bid: self.bid.get().number, sent_ns: node.now() });
     }
 
-    fn on_request(&mut self, request: Arc<Request>, cx: &mut Cx<'_, Self>) {
-        let Some(ownership) = &mut self.ownership else {
-            return self.turn_away(&request, cx);
-        };
-        if is_read(&request.function) {
-            return ownership.read(request, cx);
+    /// Counts the lease from when the bid was sent, on the monotonic clock, less the guard.
+    async fn take(&self, Granted { bid: number, sent_ns, epoch }: Granted) -> Option<()> {
+        let (Rules { lease, guard, .. }, now_ns) = (self.rules, self.node.now());
+        let (bid, until_ns) = (self.bid.get(), sent_ns + lease - guard.min(lease / 2));
+        if number == bid.number && until_ns > bid.until_ns.max(now_ns) {
+            self.bid.set(Bid { number, epoch, renew_ns: now_ns + lease / 3, until_ns });
+            // The timer makes the node notice the end of the lease.
+            self.node.sleep(until_ns - now_ns).await;
         }
-        if ownership.recognise(&request, cx) {
-            return;
-        }
-        cx.failpoint("owner.received");
-        let placed = self.journal.append(request, cx);
-        ownership.execute(placed);
-        if self.rules.variant == Variant::AckEarly {
-            ownership.answer_early(cx);
-        }
+        None
     }
 
-    /// Rejects a request, because this node is not the owner. A client may be redirected, but a
-    /// command must never fail for good: the network may deliver a duplicate of it when this node is
-    /// the owner. For a read that is harmless.
-    fn turn_away(&self, request: &Request, cx: &mut Cx<'_, Self>) {
-        let reply = match self.holder {
-            None if !is_read(&request.function) => {
-                Reply::Unknown(SmolStr::new_static("no owner is known"))
+    async fn own_whenever_granted(&self) {
+        let node = self.node;
+        node.role("standby", 0);
+        loop {
+            // With a new number, no grant from before can be mistaken for a later one.
+            self.bid.set(Bid { number: node.random(|stream| stream.word()), ..Bid::default() });
+            self.holder.set(None);
+            node.until(|| self.bid.get().epoch > 0).await;
+            let epoch = self.bid.get().epoch;
+            let is_held = || self.bid.get().epoch == epoch && node.now() < self.bid.get().until_ns;
+            if node.during(is_held, self.own(epoch)).await.is_none() && self.bid.get().epoch > 0 {
+                node.sometimes("a lease runs out");
             }
-            holder => Reply::Redirect(holder),
-        };
-        cx.respond(request, reply);
-    }
-
-    fn on_peer(&mut self, peer: Peer, cx: &mut Cx<'_, Self>) {
-        match peer {
-            Peer::Granted { bid, sent_ns, epoch } if bid == self.bid => {
-                self.granted(epoch, sent_ns, cx);
-            }
-            Peer::Refused { holder } => self.holder = Some(holder),
-            Peer::Loaded { epoch, state } => self.loaded(epoch, state, cx),
-            Peer::Accepted { epoch, serial } => {
-                if let Some(ownership) = self.ownership_of(epoch) {
-                    ownership.accepted(serial, cx);
-                }
-            }
-            Peer::Confirmed { epoch, round } => {
-                if let Some(ownership) = self.ownership_of(epoch) {
-                    ownership.confirmed(round, cx);
-                }
-            }
-            Peer::Fenced { epoch } if self.holds(epoch) => {
-                cx.sometimes("an owner is fenced inside its lease");
-                self.step_down(cx);
-            }
-            _ => {}
+            self.is_owner.set(false);
+            node.role("standby", epoch);
         }
     }
 
-    fn holds(&self, epoch: u64) -> bool {
-        self.held.is_some_and(|held| held.epoch == epoch)
+    fn step_down(&self) {
+        self.bid.update(|bid| Bid { epoch: 0, ..bid });
     }
 
-    fn ownership_of(&mut self, epoch: u64) -> Option<&mut Ownership> {
-        self.ownership.as_mut().filter(|ownership| ownership.epoch() == epoch)
-    }
-
-    /// Asks for the lease or for its renewal, and schedules the next attempt in case there is no answer.
-    fn bid(&mut self, cx: &mut Cx<'_, Self>) {
-        let (bid, sent_ns) = (self.bid, cx.now());
-        cx.send(self.lease_service, Wire::Peer(Peer::Acquire { bid, sent_ns }));
-        let after_ns = self.pause_ns(cx);
-        cx.arm(OwnerTimer::Bid, after_ns);
-    }
-
-    /// The time between two bids: a random time of up to a twentieth of a lease, and at least half of
-    /// that, so that standbys do not bid at the same time.
-    fn pause_ns(&self, cx: &mut Cx<'_, Self>) -> u64 {
-        let longest_ns = self.rules.lease / 20;
-        cx.random().between(longest_ns / 2, longest_ns)
-    }
-
-    fn granted(&mut self, epoch: u64, sent_ns: u64, cx: &mut Cx<'_, Self>) {
-        let guard_ns = self.rules.guard.min(self.rules.lease / 2);
-        let mut until_ns = sent_ns + self.rules.lease - guard_ns;
-        if until_ns <= cx.now() {
-            return;
+    /// Loads the state, and then sends durable commands to the store until it is fenced. One `Write` is in flight at a
+    /// time, so the store executes them in the owner's order.
+    async fn own(&self, epoch: u64) -> Option<()> {
+        let node = self.node;
+        let state = self.ask_store(Load { epoch }).await?;
+        node.until(|| self.unsynced.borrow().is_empty()).await;
+        self.begin(Ownership { epoch, state, ..Ownership::default() });
+        loop {
+            node.until(|| !self.unfinished.borrow().is_empty()).await;
+            let commands = self.unfinished.borrow().clone();
+            let count = commands.len();
+            // The lease can expire between its check and this write. Only the fence closes that gap.
+            node.failpoint("owner.before_store");
+            self.ask_store(Write { epoch, commands }).await?;
+            node.failpoint("owner.accepted");
+            self.unfinished.borrow_mut().drain(..count);
+            self.ownership.borrow_mut().accepted += count;
         }
-        match self.held {
-            Some(held) if held.epoch != epoch => return self.step_down(cx),
-            Some(held) => until_ns = until_ns.max(held.until_ns),
-            None => {}
+    }
+
+    async fn ask_store<T>(&self, call: impl Call<Answer = Result<T, Fenced>>) -> Option<T> {
+        let answer = self.node.insist(STORE, call).await;
+        if answer.is_err() {
+            self.node.sometimes("an owner is fenced inside its lease");
+            self.step_down();
         }
-        let is_new = self.held.replace(Held { epoch, until_ns }).is_none();
-        cx.arm(OwnerTimer::Expire, until_ns - cx.now());
-        cx.arm(OwnerTimer::Bid, self.rules.lease / 3);
+        answer.ok()
+    }
+
+    /// The commands that arrive during one sync share the next.
+    async fn sync_journal(&self) {
+        loop {
+            self.node.until(|| !self.unsynced.borrow().is_empty()).await;
+            let count = self.unsynced.borrow().len();
+            if self.node.sync().await.is_ok() {
+                self.node.failpoint("owner.synced");
+                self.unfinished.borrow_mut().extend(self.unsynced.borrow_mut().drain(..count));
+            } else {
+                // The disk has dropped the commands, and the owner's state depends on them.
+                self.unsynced.take();
+                self.step_down();
+            }
+        }
+    }
+
+    /// Becomes the owner, and first executes the commands that it had begun before.
+    fn begin(&self, mut ownership: Ownership) {
+        self.unfinished.borrow_mut().retain(|request| {
+            let is_new = ownership.is_new(request);
+            if is_new {
+                self.node.sometimes("a command is finished from the journal");
+                ownership.execute(request);
+            }
+            is_new
+        });
+        self.node.role("owner", ownership.epoch);
+        self.ownership.replace(ownership);
+        self.is_owner.set(true);
+    }
+
+    /// A command never fails for good: the network may deliver a duplicate of it when this node is the owner.
+    async fn answer(&self, request: Arc<Request>) -> Option<Reply> {
+        let is_owner = || self.is_owner.get();
+        match (is_owner(), is_read(&request.function), self.holder.get()) {
+            (false, false, None) => Some(Reply::Unknown("no owner is known".into())),
+            (false, _, holder) => Some(Reply::Redirect(holder)),
+            (true, true, _) => {
+                let reply = self.node.during(is_owner, self.read(&request)).await;
+                Some(reply.flatten().unwrap_or(Reply::Redirect(None)))
+            }
+            (true, false, _) => {
+                let reply = self.node.during(is_owner, self.change(request)).await;
+                reply.unwrap_or(Some(Reply::Unknown("the owner lost its ownership".into())))
+            }
+        }
+    }
+
+    async fn read(&self, request: &Request) -> Option<Reply> {
+        let value = self.ownership.borrow().state.table.read(&request.key);
+        let Ownership { epoch, executed, .. } = *self.ownership.borrow();
+        self.ask_store(Confirm { epoch }).await?;
+        self.accepted(executed).await;
+        Some(Reply::Ok(value))
+    }
+
+    /// Answers a new command itself, and returns the answer to a retry.
+    async fn change(&self, request: Arc<Request>) -> Option<Reply> {
+        let node = self.node;
+        let is_new = self.ownership.borrow().is_new(&request);
         if is_new {
-            self.resend(cx);
+            node.failpoint("owner.received");
+            node.append(&Record { command: Arc::clone(&request), wall_ns: node.wall() });
+            node.failpoint("owner.appended");
+            self.unsynced.borrow_mut().push(Arc::clone(&request));
+        } else {
+            node.sometimes("a retried command is recognised");
         }
+        let reply = self.ownership.borrow_mut().execute(&request)?;
+        if self.rules.variant != Variant::AckEarly {
+            let executed = self.ownership.borrow().executed;
+            self.accepted(executed).await;
+        }
+        if !is_new {
+            return Some(reply);
+        }
+        node.respond(&request, reply);
+        node.note(Fact::Acknowledged { operation: request.tag.operation() });
+        node.failpoint("owner.acked");
+        None
     }
 
-    /// The state of all earlier epochs has arrived, and none of them can change it any more. This node
-    /// is the owner from now on. First it finishes the commands that it had begun before.
-    fn loaded(&mut self, epoch: u64, state: Arc<State>, cx: &mut Cx<'_, Self>) {
-        if !self.holds(epoch) || self.ownership.is_some() {
-            return;
-        }
-        let state = Arc::unwrap_or_clone(state);
-        let mut ownership = Ownership::new(epoch, self.store, state);
-        for placed in self.journal.take_unconfirmed() {
-            if ownership.execute(placed) {
-                cx.sometimes("a command is finished from the journal");
-            }
-        }
-        note_role("owner", epoch, cx);
-        ownership.send_durable(self.journal.durable(), cx);
-        self.ownership = Some(ownership);
-    }
-
-    /// Resends lost messages, at regular intervals while the lease is held.
-    fn resend(&mut self, cx: &mut Cx<'_, Self>) {
-        let Some(Held { epoch, .. }) = self.held else {
-            return;
-        };
-        match &mut self.ownership {
-            Some(ownership) => ownership.send_again(cx),
-            None => cx.send(self.store, Wire::Peer(Peer::Load { epoch })),
-        }
-        cx.arm(OwnerTimer::Resend, RESEND_NS);
-    }
-
-    /// Must run before all other work: after a pause the lease may have expired long ago, and its timer
-    /// may be queued behind other events.
-    fn check_lease(&mut self, cx: &mut Cx<'_, Self>) {
-        if self.held.is_some_and(|held| held.until_ns <= cx.now()) {
-            cx.sometimes("a lease runs out");
-            self.step_down(cx);
-        }
-    }
-
-    fn step_down(&mut self, cx: &mut Cx<'_, Self>) {
-        let epoch = self.held.take().map_or(0, |held| held.epoch);
-        if let Some(ownership) = self.ownership.take() {
-            self.journal.keep_unconfirmed(ownership.end(cx));
-        }
-        self.stand_by(epoch, cx);
-        let after_ns = self.pause_ns(cx);
-        cx.arm(OwnerTimer::Bid, after_ns);
-    }
-
-    fn stand_by(&mut self, epoch: u64, cx: &mut Cx<'_, Self>) {
-        note_role("standby", epoch, cx);
-        self.holder = None;
-        self.bid = cx.random().word();
+    async fn accepted(&self, commands: usize) {
+        self.node.until(|| self.ownership.borrow().accepted >= commands).await;
     }
 }
 
-fn note_role(role: &'static str, epoch: u64, cx: &mut Cx<'_, Owner>) {
-    let role = SmolStr::new_static(role);
-    cx.note(Fact::Role { role, epoch });
+impl Ownership {
+    fn is_new(&self, request: &Request) -> bool {
+        self.state.sessions.recall(request.idempotency) == Recall::New
+    }
+
+    /// Executes a command unless it is a retry. `None` if its client has sent a later one since.
+    fn execute(&mut self, request: &Request) -> Option<Reply> {
+        self.executed += usize::from(self.is_new(request));
+        Some(self.state.execute(request)?.reply)
+    }
 }

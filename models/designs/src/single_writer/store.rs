@@ -1,242 +1,124 @@
 //! The store: it outlives every owner, and its state is the authoritative one.
 //!
 //! ```text
-//! gather ─▶ check the epoch ─▶ append ─▶ one sync for all ─▶ apply ─▶ answer
+//! check the epoch ─▶ append ─▶ one sync for all that wait ─▶ apply ─▶ answer
 //! ```
-//! - *Fence.* It durably keeps the highest epoch that has loaded the state, and rejects lower ones.
-//! - *Order.* It accepts the commands of an owner in its epoch by consecutive numbers. It ignores those
-//!   after a gap, and the owner sends them again. So duplicated and reordered messages have no effect.
-//! - *Durable before visible.* Nothing is applied, answered or loaded before it is on the disk.
-//!
-//! All messages that arrive during a sync share the next one (group commit).
-//! Source: Kleppmann, "How to do distributed locking", 2016 (fencing tokens); DeWitt et al. 1984
-//! (group commit).
+//! Its fence is the highest epoch that has loaded the state. It recognises repeated commands by their keys.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use wrack_design_kit::Recall;
-use wrack_history::{Fact, SmolStr, Value};
-use wrack_sim::{FlowContext, NodeId, Request, Wire};
+use wrack_design_kit::{Applied, Cell, GroupCommit, Machine, Node, Recall, State, calls, join};
+use wrack_history::Fact;
+use wrack_sim::{Reply, Request};
 
-use super::Variant;
-use super::message::{Command, Message, Overwrite, Peer};
-use super::state::State;
-use crate::recover;
+use super::{Rules, Variant};
 
-/// The name of the fenced resource in the fact `accepted`.
-const RESOURCE: SmolStr = SmolStr::new_static("store");
+calls! {
+    /// Fences all lower epochs, and returns the state as they have left it.
+    pub Load { epoch: u64 } -> Result<Machine, Fenced>;
+    /// Executes commands in this order.
+    pub Write { epoch: u64, commands: Vec<Arc<Request>> } -> Result<(), Fenced>;
+    /// Asks whether this is still the highest epoch.
+    pub Confirm { epoch: u64 } -> Result<(), Fenced>;
+    /// In `blind_writers`: returns the value of the key.
+    pub Get { request: Arc<Request> } -> Cell;
+    /// In `blind_writers`: replaces the value, whatever it is by now. A retry gets the first reply.
+    pub Put { request: Arc<Request>, cell: Cell, applied: Applied } -> Reply;
+}
 
-/// One record of the log; the state is a fold over them.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+/// A higher epoch has loaded the state.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Fenced;
+
+#[derive(Serialize, Deserialize)]
 enum Record {
-    /// Lower epochs are rejected from here on.
-    Fence { epoch: u64 },
-    /// The next command of this owner in this epoch.
-    Write { epoch: u64, writer: NodeId, command: Command },
-    /// A write without an epoch (variant `blind_writers`).
-    Overwrite(Arc<Overwrite>),
+    Fence(u64),
+    Commands(Vec<Arc<Request>>),
+    Overwrite(Put),
 }
 
-/// The progress of each epoch, by which a message is checked before it is logged.
-#[derive(Clone, Debug, Default)]
-struct Epochs {
-    /// The highest epoch that has loaded the state.
-    fence: u64,
-    /// The number of accepted commands, by epoch and owner.
-    accepted: BTreeMap<(u64, NodeId), u64>,
-}
-
-/// An answer that is sent once the disk has the records of its batch.
-enum Answer {
-    Plain(Peer),
-    Load { epoch: u64 },
-    Put(Arc<Overwrite>),
-}
-
-/// Records that were appended and are not durable yet.
-type Appended = Vec<Record>;
-
+#[derive(Default)]
 struct Store {
-    cx: FlowContext<Message>,
-    variant: Variant,
-    epochs: Epochs,
-    state: State,
+    fence: u64,
+    machine: Machine,
+    /// The number of changes.
+    version: u64,
 }
 
-/// The store as a flow, which handles one batch after the other.
-pub async fn store(cx: FlowContext<Message>, variant: Variant) {
-    let mut store = Store { cx, variant, epochs: Epochs::default(), state: State::default() };
-    store.recover();
-    loop {
-        let batch = store.cx.recv_all().await;
-        store.serve(batch).await;
+impl State for Store {
+    type Record = Record;
+    type Outcome = ();
+
+    fn apply(&mut self, record: Record, node: &Node) {
+        match record {
+            Record::Fence(epoch) => self.fence = epoch.max(self.fence),
+            Record::Commands(commands) => {
+                for request in commands {
+                    let applied = self.machine.execute(&request);
+                    applied.inspect(|applied| self.note_effect(node, &request, applied));
+                }
+            }
+            Record::Overwrite(Put { request, cell, applied }) => {
+                if self.machine.sessions.recall(request.idempotency) == Recall::New {
+                    self.machine.sessions.remember(request.idempotency, &applied.reply);
+                    self.machine.table.put(&request.key, cell);
+                    self.note_effect(node, &request, &applied);
+                }
+            }
+        }
     }
 }
 
 impl Store {
-    fn recover(&mut self) {
-        let log = recover::<Record>(&self.cx);
-        for record in &log {
-            match record {
-                Record::Fence { epoch } => self.epochs.fence = *epoch,
-                Record::Write { epoch, writer, .. } => {
-                    *self.epochs.accepted.entry((*epoch, *writer)).or_default() += 1
-                }
-                Record::Overwrite(_) => {}
-            }
-            self.apply(record);
+    fn note_effect(&mut self, node: &Node, request: &Request, applied: &Applied) {
+        if let Some(change) = &applied.change {
+            self.version += 1;
+            node.effect(request.tag, &request.key, change, self.version);
         }
     }
+}
 
-    async fn serve(&mut self, batch: Vec<(NodeId, Message)>) {
-        let before = self.epochs.clone();
-        let (mut appended, mut answers) = (Appended::new(), Vec::new());
-        for (from, message) in batch {
-            if let Wire::Peer(peer) = message {
-                let answer = self.check(from, peer, &mut appended);
-                answers.extend(answer.map(|answer| (from, answer)));
+pub(super) async fn run(node: &Node, Rules { variant, .. }: Rules) {
+    let store = GroupCommit::recover(node, Store::default());
+    // It rises before its record is durable, so that no write of a lower epoch follows that record.
+    let fence = std::cell::Cell::new(match variant {
+        Variant::TokenVolatile => 0,
+        _ => store.get().fence,
+    });
+    let is_over = |epoch| epoch < fence.get() && variant != Variant::NoFencing;
+    join!(
+        node.on(async |Load { epoch }, _| {
+            if is_over(epoch) {
+                return Some(Err(Fenced));
             }
-        }
-        if !appended.is_empty() {
-            if self.cx.sync().await.is_err() {
-                // The disk has dropped the appended records, so the whole batch has no effect.
-                self.epochs = before;
-                return;
+            fence.set(epoch.max(fence.get()));
+            store.write(Record::Fence(epoch)).await?;
+            Some(Ok(store.get().machine.clone()))
+        }),
+        node.on(async |Write { epoch, commands }, writer| {
+            if is_over(epoch) && variant != Variant::UncheckedToken {
+                node.sometimes("a late write is fenced");
+                return Some(Err(Fenced));
             }
-            self.cx.failpoint("store.written");
-        }
-        for record in &appended {
-            self.note_accepted(record);
-            self.apply(record);
-        }
-        for (to, answer) in answers {
-            self.cx.send(to, Wire::Peer(self.answer(answer)));
-        }
-    }
-
-    /// Checks a message against the epochs, logs what it changes, and returns the answer.
-    fn check(&mut self, from: NodeId, message: Peer, appended: &mut Appended) -> Option<Answer> {
-        let answer = match message {
-            Peer::Load { epoch } | Peer::Write { epoch, .. } | Peer::Confirm { epoch, .. }
-                if self.is_over(epoch, &message) =>
-            {
-                if let Peer::Write { .. } = message {
-                    self.cx.sometimes("a late write is fenced");
-                }
-                Answer::Plain(Peer::Fenced { epoch })
+            node.failpoint("store.checked");
+            store.write(Record::Commands(commands)).await?;
+            node.failpoint("store.written");
+            node.note(Fact::Accepted { resource: "store".into(), epoch, writer: writer.0 });
+            Some(Ok(()))
+        }),
+        node.on(async |Confirm { epoch }, _| Some((!is_over(epoch)).then_some(()).ok_or(Fenced))),
+        node.on(async |Get { request }, _| {
+            Some(store.get().machine.table.cell(&request.key).cloned().unwrap_or_default())
+        }),
+        node.on(async |put: Put, _| {
+            let request = Arc::clone(&put.request);
+            store.write(Record::Overwrite(put)).await?;
+            node.failpoint("store.written");
+            match store.get().machine.sessions.recall(request.idempotency) {
+                Recall::Answered(reply) => Some(reply.clone()),
+                _ => None,
             }
-            Peer::Load { epoch } => {
-                if epoch > self.epochs.fence {
-                    self.epochs.fence = epoch;
-                    if self.variant != Variant::TokenVolatile {
-                        self.append(Record::Fence { epoch }, appended);
-                    }
-                }
-                Answer::Load { epoch }
-            }
-            Peer::Write { epoch, first, commands } => {
-                self.cx.failpoint("store.checked");
-                let serial = self.append_in_order((from, epoch), (first, &commands), appended);
-                Answer::Plain(Peer::Accepted { epoch, serial })
-            }
-            Peer::Confirm { epoch, round } => Answer::Plain(Peer::Confirmed { epoch, round }),
-            Peer::Get(request) => {
-                let cell = self.state.cell(&request.key);
-                Answer::Plain(Peer::Got(request, cell))
-            }
-            Peer::Put(write) => {
-                self.append(Record::Overwrite(Arc::clone(&write)), appended);
-                Answer::Put(write)
-            }
-            _ => return None,
-        };
-        Some(answer)
-    }
-
-    /// Whether a higher epoch has loaded the state. This comparison is the fence.
-    fn is_over(&self, epoch: u64, message: &Peer) -> bool {
-        let compares = match self.variant {
-            Variant::UncheckedToken => !matches!(message, Peer::Write { .. }),
-            Variant::NoFencing => false,
-            _ => true,
-        };
-        compares && epoch < self.epochs.fence
-    }
-
-    /// Appends the next commands of this owner. Skips those that the store already has and those after a
-    /// gap. Returns the number of the last command that it has.
-    fn append_in_order(
-        &mut self,
-        (writer, epoch): (NodeId, u64),
-        (first, commands): (u64, &[Command]),
-        appended: &mut Appended,
-    ) -> u64 {
-        let mut accepted = self.epochs.accepted.get(&(epoch, writer)).copied().unwrap_or(0);
-        for (serial, command) in (first..).zip(commands) {
-            if serial == accepted + 1 {
-                accepted = serial;
-                let command = command.clone();
-                self.append(Record::Write { epoch, writer, command }, appended);
-            }
-        }
-        self.epochs.accepted.insert((epoch, writer), accepted);
-        accepted
-    }
-
-    fn append(&self, record: Record, appended: &mut Appended) {
-        self.cx.append(&record);
-        appended.push(record);
-    }
-
-    fn note_accepted(&self, record: &Record) {
-        if let Record::Write { epoch, writer, .. } = record {
-            let (epoch, writer) = (*epoch, writer.0);
-            self.cx.note(Fact::Accepted { resource: RESOURCE, epoch, writer });
-        }
-    }
-
-    /// Applies a durable record, and notes its effect.
-    fn apply(&mut self, record: &Record) {
-        let (request, change) = match record {
-            Record::Fence { .. } => return,
-            Record::Write { command, .. } => {
-                let applied = self.state.apply(command);
-                let change = applied.and_then(|applied| applied.change);
-                (&command.request, change)
-            }
-            Record::Overwrite(write) => {
-                let took_effect = self.state.overwrite(write);
-                let change = write.applied.change.clone().filter(|_| took_effect);
-                (&write.request, change)
-            }
-        };
-        if let Some(change) = change {
-            self.note_effect(request, &change);
-        }
-    }
-
-    fn note_effect(&self, request: &Request, change: &Value) {
-        let version = self.state.version();
-        self.cx.effect(request.tag, &request.key, change, version);
-    }
-
-    fn answer(&self, answer: Answer) -> Peer {
-        match answer {
-            Answer::Plain(peer) => peer,
-            Answer::Load { epoch } => {
-                let state = Arc::new(self.state.clone());
-                Peer::Loaded { epoch, state }
-            }
-            Answer::Put(write) => {
-                let identity = write.request.idempotency;
-                let reply = match identity.map(|identity| self.state.recall(identity)) {
-                    Some(Recall::Answered(first)) => first.clone(),
-                    _ => write.applied.reply.clone(),
-                };
-                Peer::Stored(Arc::clone(&write.request), reply)
-            }
-        }
-    }
+        }),
+    );
 }
