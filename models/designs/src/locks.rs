@@ -25,75 +25,69 @@
 //! The lock service and the store are one node each, and must return after a crash. Where they are replicated, Raft or
 //! Paxos stands behind each of them. Reads take no lock, because the store returns all balances in one step.
 
-use wrack_design_kit::declare::Declared;
-use wrack_design_kit::declare_rules;
-use wrack_history::catalogue::{DesignInfo, NamedDoc};
-use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_sim::{Cluster, Design, Flow, NodeId};
+use wrack_design_kit::{MILLISECOND, SECOND, crash_recovery, design};
+use wrack_history::catalogue::NamedDoc;
 
-use self::message::{Message, Peer};
+use self::service::{Lock, Renew, Unlock};
+use self::store::{Load, Save};
 
-mod message;
 mod service;
 mod store;
 mod worker;
 
-/// The design of locks with a time to live.
-pub struct Locks;
-
-const INFO: DesignInfo = DesignInfo {
-    name: "locks",
-    codes: &["P24"],
-    title: "Distributed locks: they run out, and the store refuses a holder that comes too late",
-    doc: "Workers move money between accounts. Each takes a lock on both accounts from a lock \
-          service, always in the order of their names, reads the two balances, and writes the new \
-          ones. A worker renews its locks while it works or waits. If it is silent for `ttl`, the \
-          service gives its locks to the next one in the queue. Each grant has a token \
-          that is higher than all before. The worker sends its tokens to the store with every \
-          access, and the store refuses a token if it has seen a higher one for the account. The \
-          worker then begins again with new locks.\n\n\
-          The guarantees: no worker changes an account after its lock has gone to another one \
-          (SPLIT), clients see a single state machine (LIN with the whole bank as one object), no \
-          money is created or destroyed (CONS), no transfer takes effect twice (DUP), and nobody \
-          waits for ever (LIVE). They hold through crashes and restarts of any node, pauses of any \
-          length, any clock and any network fault. Disks must keep what they synced.",
-    failpoints: &NamedDoc::all([
-        (
-            "worker.locked_one",
-            "a worker has the first of two locks, and does not wait for the second yet",
-        ),
-        ("worker.locked", "a worker has both locks; it has read nothing"),
-        ("worker.before_save", "the new balances are computed; they are not sent"),
-        ("store.saved", "the new balances are durable; the worker has no answer yet"),
-    ]),
-    messages: &NamedDoc::all([
-        ("lock", "requests for locks, renewals, releases and grants"),
-        ("access", "reads and writes of the store, and its answers"),
-    ]),
-    facts: &NamedDoc::all([
-        ("accepted", "the store accepted a write with this token"),
-        ("effect", "a transfer took effect in the store"),
-    ]),
-    situations: &NamedDoc::all([
-        ("a lock runs out", "The service has not heard from its holder for `ttl`."),
-        ("a late holder is refused", "The store has seen a higher token."),
-        ("a lock has a queue", "A job waits for another one."),
-        ("a retried transfer is recognised", "The store has saved it before."),
-    ]),
-    functions: &["read", "transfer"],
-    guarantees: &["ASSERT", "CONS", "DUP", "LIN", "LIVE", "SPLIT"],
-    tolerates: crate::crash_recovery!(),
-    sources: &[
-        "Gray and Cheriton: Leases: An Efficient Fault-Tolerant Mechanism, SOSP 1989",
-        "Burrows: The Chubby Lock Service for Loosely-Coupled Distributed Systems, OSDI 2006",
-        "Kleppmann: How to Do Distributed Locking, 2016",
-        "Redis: Distributed Locks with Redis (delayed restarts)",
-        "Coffman, Elphick and Shoshani: System Deadlocks, 1971",
-    ],
-    ..Rules::INFO
-};
-
-declare_rules! {
+design! {
+    /// The design of locks with a time to live.
+    pub struct Locks = DesignInfo {
+        name: "locks",
+        codes: &["P24"],
+        title: "Distributed locks: they run out, and the store refuses a holder that comes too late",
+        doc: "Workers move money between accounts. Each takes a lock on both accounts from a lock \
+              service, always in the order of their names, reads the two balances, and writes the new \
+              ones. A worker renews its locks while it works or waits. If it is silent for `ttl`, the \
+              service gives its locks to the next one in the queue. Each grant has a token \
+              that is higher than all before. The worker sends its tokens to the store with every \
+              access, and the store refuses a token if it has seen a higher one for the account. The \
+              worker then begins again with new locks.\n\n\
+              The guarantees: no worker changes an account after its lock has gone to another one \
+              (SPLIT), clients see a single state machine (LIN with the whole bank as one object), no \
+              money is created or destroyed (CONS), no transfer takes effect twice (DUP), and nobody \
+              waits for ever (LIVE). They hold through crashes and restarts of any node, pauses of any \
+              length, any clock and any network fault. Disks must keep what they synced.",
+        failpoints: &NamedDoc::all([
+            (
+                "worker.locked_one",
+                "a worker has the first of two locks, and does not wait for the second yet",
+            ),
+            ("worker.locked", "a worker has both locks; it has read nothing"),
+            ("worker.before_save", "the new balances are computed; they are not sent"),
+            ("store.saved", "the new balances are durable; the worker has no answer yet"),
+        ]),
+        messages: &NamedDoc::all([
+            ("lock", "requests for locks, renewals, releases and grants"),
+            ("access", "reads and writes of the store, and its answers"),
+        ]),
+        facts: &NamedDoc::all([
+            ("accepted", "the store accepted a write with this token"),
+            ("effect", "a transfer took effect in the store"),
+        ]),
+        situations: &NamedDoc::all([
+            ("a lock runs out", "The service has not heard from its holder for `ttl`."),
+            ("a late holder is refused", "The store has seen a higher token."),
+            ("a lock has a queue", "A job waits for another one."),
+            ("a retried transfer is recognised", "The store has saved it before."),
+        ]),
+        functions: &["read", "transfer"],
+        guarantees: &["ASSERT", "CONS", "DUP", "LIN", "LIVE", "SPLIT"],
+        tolerates: crash_recovery!(),
+        sources: &[
+            "Gray and Cheriton: Leases: An Efficient Fault-Tolerant Mechanism, SOSP 1989",
+            "Burrows: The Chubby Lock Service for Loosely-Coupled Distributed Systems, OSDI 2006",
+            "Kleppmann: How to Do Distributed Locking, 2016",
+            "Redis: Distributed Locks with Redis (delayed restarts)",
+            "Coffman, Elphick and Shoshani: System Deadlocks, 1971",
+        ],
+        ..DesignInfo::BLANK
+    };
     variants {
         /// A lock ends only when its holder releases it. The holder crashes, and everybody waits
         /// for a process that does not exist any more. Liquibase keeps such a lock in a table: if a
@@ -118,38 +112,13 @@ declare_rules! {
         /// initial balance of every account; the same as that of the workload
         balance: i64 = integer((0, 1_000_000), 100),
     }
-    nodes { "locks", "store", "worker" * workers }
-}
-
-const SERVICE: NodeId = NodeId(0);
-const STORE: NodeId = NodeId(1);
-
-impl Design for Locks {
-    type Peer = Peer;
-    type Node = Flow<Message>;
-    const INFO: &'static DesignInfo = &INFO;
-
-    fn boot(cluster: &Cluster, id: NodeId) -> Flow<Message> {
-        let rules = Rules::of(cluster);
-        match id {
-            SERVICE => Flow::new(move |cx| service::service(cx, rules)),
-            STORE => Flow::new(move |cx| store::store(cx, rules)),
-            _ => Flow::new(move |cx| worker::worker(cx, rules)),
-        }
+    nodes {
+        SERVICE = "locks" => service::run,
+        STORE = "store" => store::run,
+        WORKERS = "worker" * workers => worker::run,
     }
-
-    fn kind(message: &Peer) -> &'static str {
-        match message {
-            Peer::Ask { question, .. } if !question.is_lock() => "access",
-            Peer::Answer { answer, .. } if !answer.is_lock() => "access",
-            _ => "lock",
-        }
-    }
-
-    /// The workers.
-    fn entries(cluster: &Cluster) -> Vec<NodeId> {
-        cluster.servers().skip(2).collect()
-    }
+    clients = WORKERS;
+    kinds { "lock" = [Lock, Renew, Unlock], "access" = [Load, Save] }
 }
 
 #[cfg(test)]

@@ -1,8 +1,5 @@
 //! The store: it keeps the balances, and refuses holders that have lost their locks.
 //!
-//! ```text
-//! compare the tokens ─▶ append ─▶ sync ─▶ apply ─▶ answer
-//! ```
 //! It keeps the highest token of each account on its disk, also that of a job that has only read. Otherwise a former holder
 //! could still write between the read and the write of the next one.
 
@@ -10,116 +7,106 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use wrack_design_kit::{Recall, Sessions};
+use wrack_design_kit::{Durable, Node, Recall, Sessions, State, calls, join};
 use wrack_history::{Fact, SmolStr};
-use wrack_sim::{FlowContext, NodeId, Reply, Wire};
+use wrack_sim::{Reply, Request};
 
-use super::message::{Answer, Change, Held, Message, Peer, Question};
 use super::{Rules, Variant};
-use crate::recover;
 
-/// One record of the log; the state is a fold over them.
-#[derive(Serialize, Deserialize)]
-struct Record {
-    /// Lower tokens are refused from here on.
-    held: Vec<Held>,
-    change: Option<Arc<Change>>,
+/// The token of each account that a job has locked.
+pub type Tokens = Vec<(SmolStr, u64)>;
+
+calls! {
+    /// Returns balances. The read of a client has no tokens.
+    pub Load { accounts: Vec<SmolStr>, tokens: Tokens } -> Result<Vec<i64>, Late>;
+    /// Replaces balances. A retry gets the reply of the first attempt.
+    pub Save { change: Change, tokens: Tokens } -> Result<Reply, Late>;
 }
 
-struct Store {
-    cx: FlowContext<Message>,
-    /// The initial balance of every account.
-    balance: i64,
+/// The job has lost a lock, and another one has used it since.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Late;
+
+/// The result of a transfer, as its worker computed it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Change {
+    pub request: Arc<Request>,
+    /// The new balances; none if the payer has too little.
+    pub balances: BTreeMap<SmolStr, i64>,
+    pub reply: Reply,
+}
+
+#[derive(Default)]
+struct Bank {
     balances: BTreeMap<SmolStr, i64>,
-    /// The highest token of each account.
-    tokens: BTreeMap<SmolStr, u64>,
+    highest: BTreeMap<SmolStr, u64>,
     sessions: Sessions,
     version: u64,
 }
 
-/// The store as a flow.
-pub async fn store(cx: FlowContext<Message>, rules: Rules) {
-    let fenced = rules.variant != Variant::NoToken;
-    let mut this = Store {
-        cx,
-        balance: rules.balance,
-        balances: BTreeMap::new(),
-        tokens: BTreeMap::new(),
-        sessions: Sessions::default(),
-        version: 0,
-    };
-    recover(&this.cx).iter().for_each(|record| this.apply(record));
-    loop {
-        let (from, message) = this.cx.recv().await;
-        let Wire::Peer(Peer::Ask { id, question, .. }) = message else {
-            continue;
-        };
-        let answer = match question {
-            Question::Load(_, held) | Question::Save(_, held) if fenced && this.is_late(&held) => {
-                this.cx.sometimes("a late holder is refused");
-                Some(Answer::Late)
-            }
-            Question::Load(names, held) => this.load(&names, held).await,
-            Question::Save(change, held) => this.save(from, change, held).await,
-            Question::Lock(_) => None,
-        };
-        if let Some(answer) = answer {
-            this.cx.send(from, Wire::Peer(Peer::Answer { id, answer }));
+impl State for Bank {
+    type Record = (Tokens, Option<Change>);
+    type Outcome = ();
+
+    fn apply(&mut self, (tokens, change): Self::Record, node: &Node) {
+        self.highest.extend(tokens);
+        let Some(Change { request, balances, reply }) = change else { return };
+        self.sessions.remember(request.idempotency, &reply);
+        if !balances.is_empty() {
+            self.balances.extend(balances);
+            self.version += 1;
+            node.effect(request.tag, &request.key, &request.argument, self.version);
         }
     }
 }
 
-impl Store {
-    /// Whether a later holder has used one of these locks. This comparison is the fence.
-    fn is_late(&self, held: &[Held]) -> bool {
-        held.iter().any(|(name, token)| self.tokens.get(name).is_some_and(|last| token < last))
-    }
-
-    /// The balances; none if the disk fails.
-    async fn load(&mut self, names: &[SmolStr], held: Vec<Held>) -> Option<Answer> {
-        if !held.is_empty() {
-            self.write(Record { held, change: None }).await?;
+pub(super) async fn run(node: &Node, Rules { variant, balance, .. }: Rules) {
+    let bank = Durable::recover(node, Bank::default());
+    // This comparison is the fence.
+    let is_late = |tokens: &Tokens| {
+        let is_outdated =
+            |(name, token): &(SmolStr, u64)| bank.get().highest.get(name) > Some(token);
+        let is_late = variant != Variant::NoToken && tokens.iter().any(is_outdated);
+        if is_late {
+            node.sometimes("a late holder is refused");
         }
-        let balance = |name| self.balances.get(name).copied().unwrap_or(self.balance);
-        Some(Answer::Loaded(names.iter().map(balance).collect()))
-    }
+        is_late
+    };
+    join!(
+        node.on(async |Load { accounts, tokens }, _| {
+            if !tokens.is_empty() {
+                let turn = bank.turn().await;
+                if is_late(&tokens) {
+                    return Some(Err(Late));
+                }
+                turn.write((tokens, None)).await?;
+            }
+            let of = |name| bank.get().balances.get(name).copied().unwrap_or(balance);
+            Some(Ok(accounts.iter().map(of).collect()))
+        }),
+        node.on(async |Save { change, tokens }, worker| {
+            let turn = bank.turn().await;
+            if is_late(&tokens) {
+                return Some(Err(Late));
+            }
+            if let Some(reply) = earlier_reply(&bank.get().sessions, &change.request) {
+                node.sometimes("a retried transfer is recognised");
+                return Some(Ok(reply));
+            }
+            turn.write((tokens.clone(), Some(change.clone()))).await?;
+            node.failpoint("store.saved");
+            for (resource, epoch) in tokens.into_iter().filter(|_| !change.balances.is_empty()) {
+                node.note(Fact::Accepted { resource, epoch, writer: worker.0 });
+            }
+            Some(Ok(change.reply))
+        }),
+    );
+}
 
-    /// Replaces balances, unless the transfer is a retry. There is no answer if the disk fails.
-    async fn save(&mut self, from: NodeId, change: Arc<Change>, held: Vec<Held>) -> Option<Answer> {
-        let known = match self.sessions.recall(change.request.idempotency) {
-            Recall::New => None,
-            Recall::Answered(reply) => Some(reply.clone()),
-            Recall::Superseded => Some(Reply::Unknown("the client has gone on".into())),
-        };
-        if let Some(reply) = known {
-            self.cx.sometimes("a retried transfer is recognised");
-            return Some(Answer::Saved(reply));
-        }
-        self.write(Record { held: held.clone(), change: Some(Arc::clone(&change)) }).await?;
-        self.cx.failpoint("store.saved");
-        for (resource, epoch) in held.into_iter().filter(|_| !change.balances.is_empty()) {
-            self.cx.note(Fact::Accepted { resource, epoch, writer: from.0 });
-        }
-        Some(Answer::Saved(change.reply.clone()))
-    }
-
-    /// Makes a record durable, and then applies it. `None` if the disk fails.
-    async fn write(&mut self, record: Record) -> Option<()> {
-        self.cx.append(&record);
-        self.cx.sync().await.ok()?;
-        self.apply(&record);
-        Some(())
-    }
-
-    fn apply(&mut self, record: &Record) {
-        self.tokens.extend(record.held.iter().cloned());
-        let Some(change) = &record.change else { return };
-        self.sessions.remember(change.request.idempotency, &change.reply);
-        self.balances.extend(change.balances.iter().cloned());
-        if !change.balances.is_empty() {
-            self.version += 1;
-            let request = &change.request;
-            self.cx.effect(request.tag, &request.key, &request.argument, self.version);
-        }
+fn earlier_reply(sessions: &Sessions, request: &Request) -> Option<Reply> {
+    match sessions.recall(request.idempotency) {
+        Recall::New => None,
+        Recall::Answered(reply) => Some(reply.clone()),
+        Recall::Superseded => Some(Reply::Unknown("the client has gone on".into())),
     }
 }
