@@ -7,7 +7,7 @@
 //!          ◀─ value ──
 //!   client ── write ─▶ app-2 ── Commit ──▶ database ── fsync ─┐
 //!                      app-1 ◀─ Invalidation 7 ───────────────┤     numbered, sent once
-//!          ◀── ok ───  app-2 ◀─ Committed ────────────────────┘
+//!          ◀── ok ───  app-2 ◀─ the version ──────────────────┘
 //!                      app-1 ── Watch after 7 ──▶ database          repeated periodically
 //!                            ◀─ News: 8, 9 ─────                    missed changes, and a renewed lease
 //! ```
@@ -20,8 +20,8 @@
 //! | `database` | announce a change after its commit, not before | `invalidate_before_commit` |
 //! | `app` | cache a fetched row only if no newer version of its key is known | `unversioned_fill` |
 //! | `app` | request missed invalidations, and serve no hits without a response | `lost_invalidation` |
-//! | `class` | keys whose changes are not announced get a short time to live of their own | `global_ttl` |
-//! | `authority` | store a write and its idempotency key in one record | retries take effect twice |
+//! | `app` | keys whose changes are not announced get a short time to live of their own | `global_ttl` |
+//! | `database` | store a write and its idempotency key in one record | retries take effect twice |
 //!
 //! # What it does not do
 //! The database is a single point of failure: without it writes fail, and after `fresh` reads fail
@@ -31,105 +31,100 @@
 //! reader that misses fetches the row by itself, so a hot key causes many fetches at once. Clocks
 //! may be wrong, but they must not stop while the app runs, because a lease is a duration.
 
-use wrack_design_kit::declare::Declared;
-use wrack_design_kit::declare_rules;
-use wrack_history::catalogue::{DesignInfo, NamedDoc, Tolerance};
-use wrack_history::duration::SECOND;
-use wrack_sim::{Cluster, Design, NodeId};
+use std::cell::RefCell;
+use std::sync::Arc;
 
-use self::app::App;
-use self::database::Database;
-use self::message::{Message, Peer};
-use crate::named;
+use serde::{Deserialize, Serialize};
+use wrack_design_kit::database::Row;
+use wrack_design_kit::{GroupCommit, Node, SECOND, calls, design, join};
+use wrack_history::SmolStr;
+use wrack_history::catalogue::NamedDoc;
+use wrack_sim::Request;
+
+use crate::authority::Authority;
 
 mod app;
-mod class;
-mod database;
-mod message;
 
-/// Cache-aside with versioned fill, numbered invalidation and classes of keys as a design.
-pub struct Cache;
-
-const INFO: DesignInfo = DesignInfo {
-    name: "cache",
-    codes: &["P06", "P08"],
-    title: "Cache-aside: apps cache rows, and the database announces changes",
-    doc: "Apps serve reads from memory. On a miss, an app fetches the row from the database, which \
-          stores a version with every key. The app caches the row unless it knows a newer version. \
-          Writes go through to the database. Once a write is durable, the database sends an \
-          invalidation to every app. Invalidations are numbered. When an app finds a gap in the \
-          numbers, and also periodically, it requests all invalidations after the last one that it \
-          knows. An app that gets no response for the time `fresh` stops serving hits until it \
-          does. Keys have classes: announced keys may be cached for long. Changes of quiet keys \
-          are not announced, so they are never cached for longer than `fresh`.\n\n\
-          The promise: no read is older than the bound, which a scenario may lower to `fresh` \
-          (STALE), and every value read was written. This holds through crashes and restarts of \
-          any node, evictions, changed times to live, and any network faults. It needs monotonic \
-          clocks that do not stop, and a disk that keeps synced data. A session that stays at one \
-          app reads its own writes and never goes back to an older version. So a scenario whose \
-          clients have no reason to move may promise RYW and MR.",
-    failpoints: &NamedDoc::all([
-        ("database.received", "a write has arrived; nothing is written yet"),
-        ("database.committed", "the write is durable; no invalidation is sent yet"),
-        ("database.announced", "the invalidations are sent; the writer has no response yet"),
-    ]),
-    messages: &NamedDoc::all([
-        ("invalidation", "invalidations, both those sent at once and those that an app requests"),
-        ("row", "a row that an app fetches"),
-    ]),
-    controls: &NamedDoc::all([
-        ("evict", "apps drop each cached key with a probability"),
-        ("ttl", "changes the time to live of a class of keys"),
-    ]),
-    facts: &NamedDoc::all([
-        ("cache_read", "an app served a read as a hit or a miss"),
-        ("cached", "an app cached a version of a row, never an older one than before"),
-        ("effect", "a write is durable in the database"),
-    ]),
-    situations: &NamedDoc::all([
-        ("a fill is too old", "A fetched row arrives after the app learned of a newer version."),
-        ("a retried write is recognised", "The database has already committed it."),
-        ("an invalidation was missed", "The number of the next one leaves a gap."),
-    ]),
-    functions: &["read", "write"],
-    guarantees: &["ASSERT", "LIVE", "PHANTOM", "STALE"],
-    // Any number of nodes may fail at once: all state that matters is on the database's disk, and
-    // apps fetch the rest again. A lease is a duration, so clocks must run, and at one rate.
-    tolerates: &Tolerance::any([
-        "clock-step",
-        "crash",
-        "disk-error",
-        "disk-full",
-        "duplicate",
-        "eviction",
-        "failpoint",
-        "grey-link",
-        "latency",
-        "loss",
-        "lost-invalidation",
-        "partition",
-        "pause",
-        "reorder",
-        "slow-disk",
-        "ttl-change",
-        "not client.key=colliding",
-        "not client.key=none and client.attempts>1",
-        "not client.key=none and duplicate.messages=all",
-        "not client.key=none and duplicate.messages=requests",
-        "not failpoint.clock=stops",
-        "not pause.clock=stops",
-    ]),
-    sources: &[
-        "Nishtala et al.: Scaling Memcache at Facebook, NSDI 2013, sections 3.2.1 and 4.1",
-        "Gray and Cheriton: Leases: An Efficient Fault-Tolerant Mechanism, SOSP 1989",
-        "Ports, Clements, Zhang, Madden and Liskov: Transactional Consistency and Automatic Management \
-         in an Application Data Cache, OSDI 2010",
-        "Lu, Meta: Cache Made Consistent, 2022",
-    ],
-    ..Rules::INFO
-};
-
-declare_rules! {
+design! {
+    /// Cache-aside with versioned fill, numbered invalidation and classes of keys as a design.
+    pub struct Cache = DesignInfo {
+        name: "cache",
+        codes: &["P06", "P08"],
+        title: "Cache-aside: apps cache rows, and the database announces changes",
+        doc: "Apps serve reads from memory. On a miss, an app fetches the row from the database, which \
+              stores a version with every key. The app caches the row unless it knows a newer version. \
+              Writes go through to the database. Once a write is durable, the database sends an \
+              invalidation to every app. Invalidations are numbered. When an app finds a gap in the \
+              numbers, and also periodically, it requests all invalidations after the last one that it \
+              knows. An app that gets no response for the time `fresh` stops serving hits until it \
+              does. Keys have classes: announced keys may be cached for long. Changes of quiet keys \
+              are not announced, so they are never cached for longer than `fresh`.\n\n\
+              The promise: no read is older than the bound, which a scenario may lower to `fresh` \
+              (STALE), and every value read was written. This holds through crashes and restarts of \
+              any node, evictions, changed times to live, and any network faults. It needs monotonic \
+              clocks that do not stop, and a disk that keeps synced data. A session that stays at one \
+              app reads its own writes and never goes back to an older version. So a scenario whose \
+              clients have no reason to move may promise RYW and MR.",
+        failpoints: &NamedDoc::all([
+            ("database.received", "a write has arrived; nothing is written yet"),
+            ("database.committed", "the write is durable; no invalidation is sent yet"),
+            ("database.announced", "the invalidations are sent; the writer has no response yet"),
+        ]),
+        messages: &NamedDoc::all([
+            ("invalidation", "invalidations, both those sent at once and those that an app requests"),
+            ("row", "a row that an app fetches"),
+        ]),
+        controls: &NamedDoc::all([
+            ("evict", "apps drop each cached key with a probability"),
+            ("ttl", "changes the time to live of a class of keys"),
+        ]),
+        facts: &NamedDoc::all([
+            ("cache_read", "an app served a read as a hit or a miss"),
+            ("cached", "an app cached a version of a row, never an older one than before"),
+            ("effect", "a write is durable in the database"),
+        ]),
+        situations: &NamedDoc::all([
+            ("a fill is too old", "A fetched row arrives after the app learned of a newer version."),
+            ("a retried write is recognised", "The database has already committed it."),
+            ("an invalidation was missed", "The number of the next one leaves a gap."),
+        ]),
+        functions: &["read", "write"],
+        guarantees: &["ASSERT", "LIVE", "PHANTOM", "STALE"],
+        // Any number of nodes may fail at once: all state that matters is on the database's disk, and
+        // apps fetch the rest again. A lease is a duration, so clocks must run, and at one rate.
+        tolerates: &Tolerance::any([
+            "clock-step",
+            "crash",
+            "disk-error",
+            "disk-full",
+            "duplicate",
+            "eviction",
+            "failpoint",
+            "grey-link",
+            "latency",
+            "loss",
+            "lost-invalidation",
+            "partition",
+            "pause",
+            "reorder",
+            "slow-disk",
+            "ttl-change",
+            "not client.key=colliding",
+            "not client.key=none and client.attempts>1",
+            "not client.key=none and duplicate.messages=all",
+            "not client.key=none and duplicate.messages=requests",
+            "not failpoint.clock=stops",
+            "not pause.clock=stops",
+        ]),
+        sources: &[
+            "Nishtala et al.: Scaling Memcache at Facebook, NSDI 2013, sections 3.2.1 and 4.1",
+            "Gray and Cheriton: Leases: An Efficient Fault-Tolerant Mechanism, SOSP 1989",
+            "Ports, Clements, Zhang, Madden and Liskov: Transactional Consistency and Automatic Management \
+             in an Application Data Cache, OSDI 2010",
+            "Lu, Meta: Cache Made Consistent, 2022",
+        ],
+        ..DesignInfo::BLANK
+    };
     variants {
         /// All keys share one time to live. An operator raises it for the announced keys, and rows
         /// of quiet keys then stay cached just as long. The price list of a partner is shown a
@@ -164,44 +159,103 @@ declare_rules! {
         /// how long an app serves hits after its last answered request for missed invalidations
         fresh: u64 = duration(3 * SECOND),
     }
-    nodes { "app" * apps, "database" }
+    nodes { APPS = "app" * apps => app::run, DATABASE = "database" => database }
+    clients = APPS;
+    kinds { "invalidation" = [Invalidation, Watch.answers], "row" = [Fetch.answers] }
 }
 
-impl Design for Cache {
-    type Peer = Peer;
-    type Node = Server;
-    const INFO: &'static DesignInfo = &INFO;
+calls! {
+    /// Returns the version of the key once the write is durable.
+    Commit { request: Arc<Request> } -> u64;
+    Fetch { request: Arc<Request> } -> Fetched;
+    /// A notice to every app, which is sent once. Announcements are numbered from 1.
+    Invalidation { number: usize, change: Change } -> ();
+    /// Returns the announcements after this number. It is `None` after a restart, when the cache is empty.
+    Watch { after: Option<usize> } -> News;
+}
 
-    fn boot(cluster: &Cluster, id: NodeId) -> Server {
-        let (rules, database) = (Rules::of(cluster), named(cluster, "database"));
-        match id == database {
-            true => Server::Database(Database::new(rules)),
-            false => Server::App(App::new(rules, database)),
-        }
+/// The announcement that a key has a new version.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Change {
+    key: SmolStr,
+    version: u64,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Fetched {
+    row: Row,
+    /// The newest version of any key.
+    as_of: u64,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct News {
+    changes: Vec<Change>,
+    /// The number of the last announcement.
+    upto: usize,
+    as_of: u64,
+}
+
+impl Rules {
+    /// Whether changes of a key are not announced, like those of an import job or another team.
+    fn is_quiet(self, key: &str) -> bool {
+        self.quiet_keys && key.bytes().last().is_some_and(|last| last % 2 == 1)
     }
 
-    fn kind(message: &Peer) -> &'static str {
-        match message {
-            Peer::Fetched { .. } => "row",
-            Peer::Invalidation(..) | Peer::News(_) => "invalidation",
-            _ => "",
-        }
-    }
-
-    /// Clients talk to the apps only.
-    fn entries(cluster: &Cluster) -> Vec<NodeId> {
-        cluster.servers().take(Rules::of(cluster).apps).collect()
+    fn announces(self, change: &Change) -> bool {
+        self.variant != Variant::NoInvalidation && !self.is_quiet(&change.key)
     }
 }
 
-wrack_sim::nodes! {
-    /// A node of the design.
-    pub enum Server: Message {
-        /// An app with its cache.
-        App(App),
-        /// The database.
-        Database(Database),
-    }
+async fn database(node: &Node, rules: Rules) {
+    let authority = GroupCommit::recover(node, Authority::default());
+    // Announcements are derived from the log, so a crash loses none.
+    let announced = RefCell::new(announcements(&authority.get(), rules));
+    let announce = |change: Change| {
+        if rules.announces(&change) {
+            announced.borrow_mut().push(change.clone());
+            let invalidation = Invalidation { number: announced.borrow().len(), change };
+            node.all(APPS).into_iter().for_each(|app| node.tell(app, &invalidation));
+        }
+    };
+    let announces_early = rules.variant == Variant::InvalidateBeforeCommit;
+    join!(
+        node.on(async |Commit { request }, _| {
+            let key = request.key.clone();
+            if authority.get().has_executed(&request) {
+                node.sometimes("a retried write is recognised");
+                return Some(authority.get().row(&key).version);
+            }
+            if announces_early {
+                // The new version is unknown yet, so the current one is announced.
+                announce(Change { key: key.clone(), version: authority.get().version() });
+            }
+            node.failpoint("database.received");
+            let version = authority.write(request).await??.version?;
+            node.failpoint("database.committed");
+            if !announces_early {
+                announce(Change { key, version });
+            }
+            node.failpoint("database.announced");
+            Some(version)
+        }),
+        node.on(async |Fetch { request }, _| {
+            let authority = authority.get();
+            Some(Fetched { row: authority.row(&request.key), as_of: authority.version() })
+        }),
+        node.on(async |Watch { after }, _| {
+            let announced = announced.borrow();
+            let missed = after.and_then(|after| announced.get(after..)).unwrap_or_default();
+            let as_of = authority.get().version();
+            Some(News { changes: missed.to_vec(), upto: announced.len(), as_of })
+        }),
+    );
+}
+
+fn announcements(authority: &Authority, rules: Rules) -> Vec<Change> {
+    let writes = authority.changes_after(0).iter().zip(1..);
+    let changes = writes.map(|(write, version)| Change { key: write.key.clone(), version });
+    changes.filter(|change| rules.announces(change)).collect()
 }
 
 #[cfg(test)]

@@ -1,239 +1,150 @@
 //! An app: it serves reads from its cache, and forwards everything else to the database.
 //!
-//! ```text
-//! read ─▶ cached, within its time to live, and the lease is valid? ─▶ hit
-//!                                └ no ─▶ fetch ─▶ answer; cache the row, unless a newer version is known
-//! ```
-//! Two rules bound the age of a hit. First, the app compares versions before it caches a row, so a
-//! cached row is at least as new as the last change of its key that the app knows of. Second, the
-//! app knows every change up to `fresh` ago. It periodically requests the changes that it has
-//! missed, and serves no hits when the responses stop. This is a lease on the cache, counted from
-//! the time of the request.
+//! Two rules bound the age of a hit. First, the app compares versions before it caches a row, so a cached row is at least
+//! as new as the last change of its key that the app knows of. Second, the app knows every change up to `fresh` ago, or
+//! serves no hits. This is a lease on the cache, counted from when the app asked for the changes.
 
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use wrack_design_kit::{is_read, keyed, own_key};
+use wrack_design_kit::database::Row;
+use wrack_design_kit::{DONE, Node, is_read, join};
 use wrack_history::{Fact, SmolStr, Value};
-use wrack_sim::{Control, Cx, Node, NodeId, Reply, Request, Wire};
+use wrack_sim::{Reply, Request};
 
-use super::class::Class;
-use super::message::{Message, News, Peer};
-use super::{Rules, Variant};
-use crate::authority::{Change, Row};
+use super::{Change, Commit, DATABASE, Fetch, Fetched, Invalidation, Rules, Variant, Watch};
+use crate::authority::PATIENCE_NS;
 use crate::evictable::{Entry, Evictable};
 
-/// Which announcements the app has received.
-#[derive(Clone, Copy)]
-struct Followed {
-    /// The app has received all announcements up to this number.
-    upto: u64,
-    /// The newest committed version when the app began to follow the announcements. A row older
-    /// than that may have changed without the app receiving the announcement.
-    since: u64,
-}
-
-wrack_sim::timers! {
-    pub enum AppTimer {
-        /// Request the missed announcements.
-        Watch,
-    }
-}
-
-/// An app with its cache.
-pub struct App {
+struct App<'a> {
+    node: &'a Node,
     rules: Rules,
-    database: NodeId,
-    entries: Evictable<Row>,
-    /// The newest version of each key that the app knows of.
-    known: BTreeMap<SmolStr, u64>,
-    followed: Option<Followed>,
-    /// When the app sent the last request for missed announcements that was answered.
-    fresh_at_ns: u64,
-    /// The times to live that an operator has set, by class.
-    ttls_ns: BTreeMap<Class, u64>,
+    entries: Evictable<'a, Row>,
+    /// The newest version of each key that it knows of.
+    known: RefCell<BTreeMap<SmolStr, u64>>,
+    /// It has all announcements up to this number, and whether it has seen a later one.
+    upto: Cell<Option<usize>>,
+    has_gap: Cell<bool>,
+    /// The version from which it has followed the announcements. An older row may have changed without its knowledge.
+    since: Cell<u64>,
+    fresh_until_ns: Cell<u64>,
 }
 
-impl App {
-    /// An app with an empty cache.
-    pub(super) fn new(rules: Rules, database: NodeId) -> Self {
-        Self {
-            rules,
-            database,
-            entries: Evictable::default(),
-            known: BTreeMap::new(),
-            followed: None,
-            fresh_at_ns: 0,
-            ttls_ns: BTreeMap::new(),
+pub(super) async fn run(node: &Node, rules: Rules) {
+    let (known, upto, has_gap, since, fresh_until_ns) = Default::default();
+    let entries = Evictable::new(node);
+    let app = App { node, rules, entries, known, upto, has_gap, since, fresh_until_ns };
+    join!(
+        app.entries.evict_on_control(),
+        app.watch(),
+        node.on(async |invalidation, _| app.invalidate(invalidation)),
+        node.serve(async |request| match is_read(&request.function) {
+            true => app.read(request).await,
+            false => app.write(request).await,
+        }),
+    );
+}
+
+impl App<'_> {
+    async fn write(&self, request: Arc<Request>) -> Option<Reply> {
+        let key = request.key.clone();
+        let version = self.node.call_within(PATIENCE_NS, DATABASE, Commit { request }).await?;
+        self.learn(Change { key, version });
+        Some(DONE)
+    }
+
+    async fn read(&self, request: Arc<Request>) -> Option<Reply> {
+        let (node, key, asked_ns) = (self.node, request.key.clone(), self.node.now());
+        let hit = self.entries.get(&key).filter(|entry| self.may_serve(&key, entry));
+        node.note(Fact::CacheRead { operation: request.tag.operation(), hit: hit.is_some() });
+        if let Some(entry) = hit {
+            return Some(Reply::Ok(entry.row.value));
+        }
+        let Fetched { row, as_of } =
+            node.call_within(PATIENCE_NS, DATABASE, Fetch { request }).await?;
+        if self.rules.variant == Variant::UnversionedFill || self.is_current(&key, &row, as_of) {
+            self.fill(&key, Entry { row: row.clone(), asked_ns });
+        } else {
+            node.sometimes("a fill is too old");
+        }
+        Some(Reply::Ok(row.value))
+    }
+
+    fn may_serve(&self, key: &str, entry: &Entry<Row>) -> bool {
+        let (Rules { ttl, quiet_ttl, fresh, .. }, now_ns) = (self.rules, self.node.now());
+        let (age_ns, set_ttl) = (now_ns - entry.asked_ns, self.ttl_of_operator(key));
+        match self.is_quiet(key) {
+            true => age_ns < set_ttl.unwrap_or(quiet_ttl).min(fresh),
+            false => age_ns < set_ttl.unwrap_or(ttl) && now_ns <= self.fresh_until_ns.get(),
         }
     }
 
-    /// Whether the app requests missed invalidations.
-    fn asks(&self) -> bool {
-        !matches!(self.rules.variant, Variant::LostInvalidation | Variant::NoInvalidation)
+    fn is_quiet(&self, key: &str) -> bool {
+        self.rules.is_quiet(key) && self.rules.variant != Variant::GlobalTtl
     }
 
-    fn class(&self, key: &str) -> Class {
-        Class::of(key, self.rules.quiet_keys && self.rules.variant != Variant::GlobalTtl)
+    fn ttl_of_operator(&self, key: &str) -> Option<u64> {
+        let settings = self.node.control("ttl")?;
+        let class = if self.is_quiet(key) { "quiet" } else { "announced" };
+        settings.duration("ttl").filter(|_| settings.choice("class").as_deref() == Some(class))
     }
 
-    /// The time to live of a cached row of this class. An operator's setting never raises that of
-    /// quiet keys above the maximum age of a hit.
-    fn ttl_ns(&self, class: Class) -> u64 {
-        let asked = self.ttls_ns.get(&class).copied();
-        match class {
-            Class::Announced => asked.unwrap_or(self.rules.ttl),
-            Class::Quiet => asked.unwrap_or(self.rules.quiet_ttl).min(self.rules.fresh),
+    /// Whether the app knows of no newer version than a fetched row, and would learn of one.
+    fn is_current(&self, key: &SmolStr, row: &Row, as_of: u64) -> bool {
+        self.learn(Change { key: key.clone(), version: row.version });
+        as_of >= self.since.get().max(self.known.borrow()[key])
+    }
+
+    fn fill(&self, key: &SmolStr, entry: Entry<Row>) {
+        if self.ttl_of_operator(key).is_some() {
+            self.node.touched("ttl", 1);
         }
+        let value = Value::pair(Value::Text(key.clone()), Value::Integer(entry.row.version as i64));
+        self.node.note(Fact::Custom { name: "cached".into(), value });
+        self.entries.insert(key, entry);
     }
 
-    /// The cached value, if it may be served.
-    fn hit(&self, key: &str, now_ns: u64) -> Option<Value> {
-        let (entry, class) = (self.entries.get(key)?, self.class(key));
-        let is_young = now_ns < entry.asked_ns.saturating_add(self.ttl_ns(class));
-        let is_fresh =
-            class == Class::Quiet || !self.asks() || now_ns <= self.fresh_at_ns + self.rules.fresh;
-        (is_young && is_fresh).then(|| entry.row.value.clone())
-    }
-
-    fn read(&mut self, request: Arc<Request>, cx: &mut Cx<'_, Self>) {
-        let asked_ns = cx.now();
-        let hit = self.hit(&request.key, asked_ns);
-        let operation = request.tag.operation();
-        cx.note(Fact::CacheRead { operation, hit: hit.is_some() });
-        match hit {
-            Some(value) => cx.respond(&request, Reply::Ok(value)),
-            None => {
-                cx.send(self.database, Wire::Peer(Peer::Fetch { request, asked_ns }));
-            }
+    /// Records that this version of a key exists, and drops an older row.
+    fn learn(&self, Change { key, version }: Change) {
+        if self.entries.get(&key).is_some_and(|entry| entry.row.version < version) {
+            self.entries.remove(&key);
         }
+        let mut known = self.known.borrow_mut();
+        let known = known.entry(key).or_default();
+        *known = version.max(*known);
     }
 
-    /// Records that this version of a key exists, and drops an older cached row.
-    fn learn(&mut self, change: &Change) {
-        let known = self.known.entry(change.key.clone()).or_default();
-        *known = (*known).max(change.version);
-        if self.entries.get(&change.key).is_some_and(|entry| entry.row.version < change.version) {
-            self.entries.remove(&change.key);
-        }
-    }
-
-    /// Caches a fetched row, unless a newer version of its key is known.
-    fn fill(&mut self, key: &SmolStr, fetched: (Entry<Row>, u64), cx: &mut Cx<'_, Self>) {
-        let (entry, as_of) = fetched;
-        if self.rules.variant != Variant::UnversionedFill {
-            let since = match self.followed {
-                Some(followed) => followed.since,
-                None if self.asks() => return,
-                None => 0,
-            };
-            self.learn(&Change { key: key.clone(), version: entry.row.version });
-            if as_of < since.max(self.known[key]) {
-                cx.sometimes("a fill is too old");
-                return;
-            }
-        }
-        if self.ttls_ns.contains_key(&self.class(key)) {
-            cx.touched("ttl", 1);
-        }
-        let version = Value::Integer(entry.row.version as i64);
-        let value = Value::pair(Value::Text(key.clone()), version);
-        cx.note(Fact::Custom { name: SmolStr::new_static("cached"), value });
-        self.entries.insert(key, entry, cx);
-    }
-
-    fn invalidate(&mut self, number: u64, change: &Change, cx: &mut Cx<'_, Self>) {
+    fn invalidate(&self, Invalidation { number, change }: Invalidation) -> Option<()> {
         self.learn(change);
-        let Some(followed) = &mut self.followed else { return };
-        if number == followed.upto + 1 {
-            followed.upto = number;
-        } else if number > followed.upto {
-            cx.sometimes("an invalidation was missed");
-            self.ask(cx);
+        let next = self.upto.get()? + 1;
+        if number == next {
+            self.upto.set(Some(number));
+        } else if number > next {
+            self.node.sometimes("an invalidation was missed");
+            self.has_gap.set(true);
         }
+        None
     }
 
-    /// Processes the response to a request for missed announcements. A response to a request from
-    /// before the last restart does not renew the lease.
-    fn catch_up(&mut self, news: &News) {
-        news.changes.iter().for_each(|change| self.learn(change));
-        match (&mut self.followed, news.after) {
-            (None, None) => {
-                self.followed = Some(Followed { upto: news.upto, since: news.as_of });
-            }
-            (Some(followed), Some(after)) if after <= followed.upto => {
-                followed.upto = followed.upto.max(news.upto);
-            }
-            _ => return,
+    /// Requests the announcements that it has missed: periodically, and after a gap.
+    async fn watch(&self) {
+        let (node, Rules { variant, fresh, .. }) = (self.node, self.rules);
+        if matches!(variant, Variant::LostInvalidation | Variant::NoInvalidation) {
+            return self.fresh_until_ns.set(u64::MAX);
         }
-        self.fresh_at_ns = self.fresh_at_ns.max(news.asked_ns);
-    }
-
-    fn ask(&self, cx: &mut Cx<'_, Self>) {
-        let (after, asked_ns) = (self.followed.map(|followed| followed.upto), cx.now());
-        cx.send(self.database, Wire::Peer(Peer::Watch { after, asked_ns }));
-    }
-
-    fn change_ttl(&mut self, control: &Control) {
-        let class = control.settings.choice("class").and_then(|class| Class::named(&class));
-        let (Some(class), Some(ttl_ns)) = (class, control.settings.duration("ttl")) else {
-            return;
-        };
-        match control.is_over {
-            true => self.ttls_ns.remove(&class),
-            false => self.ttls_ns.insert(class, ttl_ns),
-        };
-    }
-}
-
-impl Node for App {
-    type Message = Message;
-    type Timer = AppTimer;
-
-    fn start(&mut self, cx: &mut Cx<'_, Self>) {
-        if self.asks() {
-            self.on_timer(AppTimer::Watch, cx);
-        }
-    }
-
-    fn on_message(&mut self, _: NodeId, message: Message, cx: &mut Cx<'_, Self>) {
-        match message {
-            Wire::Request(request) if is_read(&request.function) => self.read(request, cx),
-            Wire::Request(request) => {
-                let request = keyed(request, || own_key(cx.random().word(), 0));
-                cx.send(self.database, Wire::Peer(Peer::Commit(request)));
-            }
-            Wire::Peer(Peer::Committed(request, version)) => {
-                self.learn(&Change { key: request.key.clone(), version });
-                cx.respond(&request, Reply::Ok(Value::Nil));
-            }
-            Wire::Peer(Peer::Fetched { request, asked_ns, row, as_of }) => {
-                let reply = Reply::Ok(row.value.clone());
-                self.fill(&request.key, (Entry { row, asked_ns }, as_of), cx);
-                cx.respond(&request, reply);
-            }
-            Wire::Peer(Peer::Invalidation(number, change)) => {
-                self.invalidate(number, &change, cx);
-            }
-            Wire::Peer(Peer::News(news)) => self.catch_up(&news),
-            _ => {}
-        }
-    }
-
-    fn on_timer(&mut self, timer: AppTimer, cx: &mut Cx<'_, Self>) {
-        match timer {
-            AppTimer::Watch => {
-                self.ask(cx);
-                cx.arm(AppTimer::Watch, self.rules.fresh / 4);
-            }
-        }
-    }
-
-    fn on_control(&mut self, control: &Control, cx: &mut Cx<'_, Self>) {
-        match control.name {
-            "evict" => self.entries.evict(control, cx),
-            "ttl" => self.change_ttl(control),
-            _ => {}
+        // No row is current before the first answer.
+        self.since.set(u64::MAX);
+        loop {
+            let asked_ns = node.now();
+            self.has_gap.set(false);
+            let news = node.insist(DATABASE, Watch { after: self.upto.get() }).await;
+            news.changes.into_iter().for_each(|change| self.learn(change));
+            self.upto.update(|upto| upto.max(Some(news.upto)));
+            self.since.update(|since| since.min(news.as_of));
+            self.fresh_until_ns.set(asked_ns + fresh);
+            let wait_ns = (asked_ns + fresh / 4).saturating_sub(node.now());
+            node.within(wait_ns, node.until(|| self.has_gap.get())).await;
         }
     }
 }
