@@ -7,6 +7,7 @@
 mod commands;
 mod director;
 mod functions;
+mod labels;
 mod layout;
 pub(crate) mod power_failures;
 mod search_path;

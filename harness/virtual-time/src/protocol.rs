@@ -339,8 +339,8 @@ pub struct Segment {
     pub sent_ns: u64,
     /// When it arrives; `None` if it is lost.
     pub arrives_ns: Option<u64>,
-    /// `port 6379`, with the port of the server.
-    pub kind: SmolStr,
+    /// The port of the server.
+    pub port: u16,
     /// Its beginning.
     pub text: String,
     /// Its data, if it is a segment of TCP that has any.

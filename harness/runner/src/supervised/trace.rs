@@ -4,16 +4,18 @@ use wrack_history::{SmolStr, Trace, TraceEvent, TraceKind, TracedMessage};
 use wrack_scenario::Secrets;
 use wrack_virtual_time::{PowerFailure, Report, Segment};
 
+use super::labels::{Labelled, Labeller};
+
 /// A power failure has an event [`TraceKind::Crash`] for each change that it took back, the latest first. Its detail is
 /// the time of that change.
 pub(super) fn of(report: &Report, names: &[SmolStr], secrets: &Secrets) -> Trace {
     let mut trace = Trace::default();
     let mut events = Vec::new();
-    for (number, Segment { link: (from, to), sent_ns, arrives_ns, kind, text, .. }) in
-        (1..).zip(&report.segments)
-    {
-        let words =
-            format!("{} ⇒ {}: {}", names[from.index()], names[to.index()], secrets.mask(text));
+    let mut labeller = Labeller::new(&report.segments, secrets);
+    for (number, segment) in (1..).zip(&report.segments) {
+        let Segment { link: (from, to), sent_ns, arrives_ns, .. } = segment;
+        let Labelled { label, text } = labeller.label(segment);
+        let words = format!("{} ⇒ {}: {text}", names[from.index()], names[to.index()]);
         let event = |kind, ns, (node, peer): (u16, u16)| {
             (TraceEvent { ns, detail: number, kind, node, peer }, words.as_str().into())
         };
@@ -22,7 +24,7 @@ pub(super) fn of(report: &Report, names: &[SmolStr], secrets: &Secrets) -> Trace
             Some(ns) => event(TraceKind::Deliver, *ns, (to.0, from.0)),
             None => event(TraceKind::Drop, *sent_ns, (from.0, to.0)),
         });
-        trace.messages.insert(number, TracedMessage { kind: kind.clone(), operations: Vec::new() });
+        trace.messages.insert(number, TracedMessage { kind: label.into(), operations: Vec::new() });
     }
     let of_disk = |kind, ns: u64, node| {
         Some(TraceEvent {

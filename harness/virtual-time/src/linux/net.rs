@@ -427,7 +427,7 @@ impl Net {
                 link: (node_of(from), node_of(to)),
                 sent_ns: now - *began_ns,
                 arrives_ns: arrival.map(|ns| ns - *began_ns),
-                kind: format!("port {port}").into(),
+                port,
                 text: text.split_whitespace().collect::<Vec<_>>().join(" "),
                 data: packet.data(),
             });

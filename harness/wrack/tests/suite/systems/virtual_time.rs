@@ -233,7 +233,7 @@ fn some_seeds_find_a_race_across_one_system_call() {
     let result = results.next().unwrap().unwrap().path();
     let read = |file: &str| fs::read_to_string(result.join(file)).unwrap();
     assert!(read("members/n1.log").contains("between read and pwrite64"));
-    assert!(read("picture.json").contains("HTTP/1.1 200 OK"), "{}", read("picture.json"));
+    assert!(read("picture.json").contains(r#""kind":"200 OK""#), "{}", read("picture.json"));
 }
 
 #[test]
