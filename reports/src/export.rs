@@ -10,4 +10,5 @@ pub(crate) mod openmetrics;
 #[cfg(feature = "openslo")]
 pub(crate) mod openslo;
 pub(crate) mod otlp;
+pub(crate) mod perfetto;
 mod ticks;

@@ -29,7 +29,7 @@ mod source;
 mod stacks;
 mod story;
 pub(crate) mod sweep;
-mod timeline;
+pub(crate) mod timeline;
 
 use wrack_history::Run;
 use wrack_history::check::Check;

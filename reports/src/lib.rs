@@ -25,6 +25,7 @@ mod sweep;
 mod text_table;
 mod unaided;
 mod under;
+mod varint;
 
 use wrack_history::Run;
 use wrack_plain_text::{cause, fact, summary, text};
@@ -36,6 +37,7 @@ pub use export::openmetrics::text as openmetrics;
 #[cfg(feature = "openslo")]
 pub use export::openslo::documents as openslo;
 pub use export::otlp::lines as otlp;
+pub use export::perfetto::trace as perfetto;
 pub use gameday::brief::page as gameday_brief;
 pub use gameday::postmortem::page as gameday_postmortem;
 pub use gameday::report::page as gameday_report;

@@ -232,6 +232,8 @@ pub enum ExportKind {
     Openslo,
     /// The operations as a table
     Csv,
+    /// A trace for ui.perfetto.dev: a track for each node, with messages as flows
+    Perfetto,
 }
 
 #[derive(Debug, Args)]

@@ -7,6 +7,11 @@ pub const SYNCED: &str = "syncs its disk";
 /// The mark of a sync that returned an error.
 pub const SYNC_FAILED: &str = "fails to sync its disk";
 
+/// The mark of a sync that has this text in a trace.
+pub fn of_sync(traced: &str) -> &'static str {
+    if traced.contains("Err(") { SYNC_FAILED } else { SYNCED }
+}
+
 /// What a log line says, if it is a note of Wrack and not a line of a program.
 pub fn note(line: &str) -> Option<&str> {
     line.strip_prefix("wrack: ")

@@ -57,6 +57,12 @@ impl Messages {
             false => Self::default(),
         }
     }
+
+    /// The same for any trace, such as that of a running system. Their causes and operations may then be missing.
+    pub fn all(run: &Run) -> Vec<Message> {
+        let read = |trace| TraceReader::over(trace, run.nodes.len()).list;
+        run.trace.as_ref().map(read).unwrap_or_default()
+    }
 }
 
 struct TraceReader {

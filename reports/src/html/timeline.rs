@@ -4,7 +4,7 @@
 //! draws both. Without the script, the table and a chart of the nodes' states remain.
 
 mod columns;
-mod events;
+pub(crate) mod events;
 mod logs;
 
 use askama::Template;
@@ -84,16 +84,22 @@ fn nearest(mut events: Vec<Event>, at_ns: Option<u64>) -> (Vec<Event>, Vec<(&'st
 
 /// What the result has and the page lacks.
 fn not_shown(run: &Run, mut dropped: Vec<(&str, usize)>) -> Option<String> {
+    let operations = run.history.operations.len().saturating_sub(columns::OPERATIONS_MAX);
+    dropped.push(("operations", operations));
+    let counts = beyond_bounds(run, dropped);
+    (!counts.is_empty()).then(|| format!("Omitted from this page: {counts}."))
+}
+
+/// These counts, and those of what is too much to be among the [events]; empty if all are 0.
+pub(crate) fn beyond_bounds(run: &Run, mut dropped: Vec<(&str, usize)>) -> String {
     dropped.extend([
-        ("operations", run.history.operations.len().saturating_sub(columns::OPERATIONS_MAX)),
         ("faults", run.faults.len().saturating_sub(FAULTS_MAX)),
         ("anomalies", run.anomalies().skip(events::ANOMALIES_MAX).count()),
         ("stacks", wrack_plain_text::stack::all(&run.facts).skip(logs::STACKS_MAX).count()),
     ]);
     dropped.retain(|(_, count)| *count > 0);
     let counts = dropped.iter().map(|(noun, count)| text::counted(*count as u64, noun));
-    let counts = text::list(&Vec::from_iter(counts));
-    (!counts.is_empty()).then(|| format!("Omitted from this page: {counts}."))
+    text::list(&Vec::from_iter(counts))
 }
 
 /// What the result itself lacks. An imported history has no engine, and never had more.

@@ -1,5 +1,7 @@
 //! Exports are read back with independent parsers.
 
+mod perfetto;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use opentelemetry_proto::tonic::trace::v1::{Span, TracesData};

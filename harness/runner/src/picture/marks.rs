@@ -42,9 +42,10 @@ pub(super) fn with_syncs(mut space_time: SpaceTime, trace: &Trace) -> SpaceTime 
     let syncs = trace.events.iter().zip(&trace.texts).filter(|(event, _)| {
         event.kind == TraceKind::Synced && distance_ns(event.ns, &space_time.windows) == Some(0)
     });
-    let syncs = syncs.rev().take(SYNCS_MAX).map(|(event, text)| {
-        let text = if text.contains("Err(") { marks::SYNC_FAILED } else { marks::SYNCED };
-        Mark { ns: event.ns, node: event.node, text: text.into() }
+    let syncs = syncs.rev().take(SYNCS_MAX).map(|(event, text)| Mark {
+        ns: event.ns,
+        node: event.node,
+        text: marks::of_sync(text).into(),
     });
     // What a node reports at the time of a sync follows from it.
     space_time.marks.splice(..0, syncs);

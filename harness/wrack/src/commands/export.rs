@@ -1,26 +1,32 @@
 //! `wrack export`: converts a result to the format of another tool.
 
+use std::io::{IsTerminal, stdout};
+use std::path::Path;
+
 use wrack_history::Run;
-use wrack_runner::engines;
-use wrack_scenario::Scenario;
 
 use super::replay::in_full;
-use super::{rerun, with_engine};
+use super::rerun::{self, Rerun};
 use crate::Catalogue;
-use crate::cli::{self, ExportKind};
+use crate::cli::{self, ExportKind, OnAgain};
 use crate::exit::{Exit, Failure};
 use crate::output::{print_with, write_file};
 use crate::results;
 
 /// Reads a result, and writes it in the selected format.
 pub fn export(designs: &Catalogue, options: &cli::Export) -> Result<Exit, Failure> {
+    if options.kind == ExportKind::Perfetto && options.out.is_none() && stdout().is_terminal() {
+        return Err(Failure::usage("a trace for Perfetto is binary: add --out run.pftrace"));
+    }
     let run = results::read(&options.result)?;
+    let traced = |run| with_trace(run, &options.result, designs);
     let bytes = match options.kind {
         ExportKind::Openmetrics => wrack_reports::openmetrics(&run).into_bytes(),
-        ExportKind::Otlp => wrack_reports::otlp(&with_trace(run, designs)).into_bytes(),
+        ExportKind::Otlp => wrack_reports::otlp(&traced(run)).into_bytes(),
         ExportKind::Grafana => wrack_reports::grafana(&run).into_bytes(),
         ExportKind::Openslo => openslo(&run, designs)?.into_bytes(),
         ExportKind::Csv => wrack_reports::csv(&run),
+        ExportKind::Perfetto => wrack_reports::perfetto(&traced(run)),
     };
     match &options.out {
         Some(path) => write_file(path, |to| to.write_all(&bytes))?,
@@ -41,7 +47,7 @@ fn openslo(run: &Run, designs: &Catalogue) -> Result<String, Failure> {
         let message = "the result contains no scenario, and therefore no objectives";
         return Err(Failure::input(message));
     }
-    let scenario = scenario_of(run, designs)?;
+    let scenario = rerun::scenario_of(run, &run.scenario_source, designs)?;
     if scenario.slos.is_empty() {
         let message = format!("{} declares no objective: add an [[slo]]", scenario.path);
         return Err(Failure::input(message));
@@ -49,29 +55,21 @@ fn openslo(run: &Run, designs: &Catalogue) -> Result<String, Failure> {
     Ok(wrack_reports::openslo(run, &scenario.slos))
 }
 
-/// The copy of the scenario in the result.
-fn scenario_of(run: &Run, designs: &Catalogue) -> Result<Scenario, Failure> {
-    rerun::scenario_of(run, &run.scenario_source, designs)
-}
-
-/// Adds the messages to a run. Results do not contain them, so the run is repeated. If this version of Wrack cannot
-/// repeat it, the messages are omitted, and a warning is printed.
-fn with_trace(run: Run, designs: &Catalogue) -> Run {
+/// Adds the messages to a run. Results do not contain all of them, so the run is repeated. If that fails, a warning is printed.
+fn with_trace(run: Run, folder: &Path, designs: &Catalogue) -> Run {
     let repeat = || {
-        let designs = with_engine(designs, engines::find(&run.engine)?).ok()?;
-        let scenario = scenario_of(&run, &designs).ok()?;
-        let variant = rerun::variant(&scenario, &run.variant).ok()?;
-        Some(in_full(&designs, &scenario, variant, run.seed))
+        let rerun =
+            Rerun::of(run.clone(), folder, designs, false, OnAgain { engine: None }).ok()?;
+        Some(in_full(&rerun.designs, &rerun.scenario, rerun.variant().ok()?, run.seed))
     };
-    let repeated = match run.scenario_source.is_empty() {
-        true => None,
-        false => repeat().filter(|repeated| repeated.trace_hash == run.trace_hash),
+    let (repeated, why) = match run.not_deterministic {
+        true => (None, "the run does not repeat"),
+        false => (repeat(), "this version of Wrack cannot repeat the run"),
     };
-    match repeated {
+    match repeated.filter(|repeated| repeated.trace_hash == run.trace_hash) {
         Some(repeated) => Run { trace: repeated.trace, ..run },
         None => {
-            let why = "this version of Wrack cannot repeat the run";
-            anstream::eprintln!("the output contains no messages: {why}");
+            anstream::eprintln!("the output lacks messages: {why}");
             run
         }
     }

@@ -59,6 +59,18 @@ fn traces_contain_the_messages_although_results_do_not() {
 }
 
 #[test]
+fn a_trace_for_perfetto_contains_the_messages_of_the_whole_run() {
+    let folder = tempfile::tempdir().unwrap();
+    let (result, file) = (result(folder.path(), "short", &[]), folder.path().join("trace"));
+    let words = ["export", "perfetto", result.to_str().unwrap(), "--out", file.to_str().unwrap()];
+    assert_eq!(run(&words).exits(0).err, "");
+    // The field of the category, with its size.
+    let trace = std::fs::read(file).unwrap();
+    let sent = trace.windows(7).filter(|bytes| bytes == b"\xb2\x01\x04sent").count();
+    assert_eq!(read_json(result.join("result.json"))["messages"], sent);
+}
+
+#[test]
 fn objectives_are_exported_to_openslo_and_read_back() {
     let folder = tempfile::tempdir().unwrap();
     let with = result(folder.path(), "with", &[("[minimum]\nopen_in_fault = 5", SLO)]);

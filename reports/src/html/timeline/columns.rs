@@ -20,6 +20,7 @@ use flate2::write::DeflateEncoder;
 use serde::Serialize;
 use wrack_history::{Moment, Operation, Run};
 
+use crate::varint::push;
 use crate::{bars, summary, text};
 
 pub(super) const OPERATIONS_MAX: usize = 200_000;
@@ -108,14 +109,6 @@ fn took(operation: &Operation) -> u64 {
 
 fn zigzag(number: i64) -> u64 {
     ((number << 1) ^ (number >> 63)).cast_unsigned()
-}
-
-fn push(column: &mut Vec<u8>, mut number: u64) {
-    while number >= 0x80 {
-        column.push(number as u8 | 0x80);
-        number >>= 7;
-    }
-    column.push(number as u8);
 }
 
 #[cfg(test)]

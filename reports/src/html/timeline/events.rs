@@ -13,12 +13,12 @@ use crate::plot::band::Band;
 use crate::plot::nodes;
 use crate::{bars, fact, summary, text};
 
-pub(super) const ANOMALIES_MAX: usize = 100;
+pub(crate) const ANOMALIES_MAX: usize = 100;
 const TEXT_CHARS_MAX: usize = 400;
 
 /// At one time, events are listed in this order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     Fault,
     Stack,
     Sync,
@@ -49,53 +49,53 @@ impl Kind {
     }
 
     /// The name by which the script knows it.
-    pub(super) fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         self.words().0
     }
 
-    pub(super) fn plural(self) -> &'static str {
+    pub(crate) fn plural(self) -> &'static str {
         self.words().1
     }
 }
 
 #[derive(Clone, Default)]
-pub(super) struct Event {
-    pub(super) kind: Kind,
-    pub(super) ns: u64,
-    pub(super) end_ns: Option<u64>,
+pub(crate) struct Event {
+    pub(crate) kind: Kind,
+    pub(crate) ns: u64,
+    pub(crate) end_ns: Option<u64>,
     /// Absent for events of the whole run.
-    pub(super) node: Option<NodeIndex>,
-    pub(super) receiver: Option<NodeIndex>,
+    pub(crate) node: Option<NodeIndex>,
+    pub(crate) receiver: Option<NodeIndex>,
     /// A CSS class that tells it from others of its kind; may be empty.
-    pub(super) class: &'static str,
+    pub(crate) class: &'static str,
     /// A few words for the drawing; may be empty.
-    pub(super) label: String,
-    pub(super) text: String,
+    pub(crate) label: String,
+    pub(crate) text: String,
     /// Further lines, such as the frames of a stack.
-    pub(super) lines: Vec<String>,
+    pub(crate) lines: Vec<String>,
     /// The ids of an anomaly's operations.
-    pub(super) operations: Vec<u64>,
+    pub(crate) operations: Vec<u64>,
 }
 
 impl Event {
-    pub(super) fn new(kind: Kind, ns: u64, text: &str) -> Self {
+    pub(crate) fn new(kind: Kind, ns: u64, text: &str) -> Self {
         Self { kind, ns, text: text::clip(text, TEXT_CHARS_MAX), ..Self::default() }
     }
 
-    pub(super) fn of_mark(kind: Kind, mark: &Mark) -> Self {
+    pub(crate) fn of_mark(kind: Kind, mark: &Mark) -> Self {
         Self { node: Some(mark.node), ..Self::new(kind, mark.ns, &mark.text) }
     }
 
-    pub(super) fn distance_ns(&self, ns: u64) -> u64 {
+    pub(crate) fn distance_ns(&self, ns: u64) -> u64 {
         self.ns.saturating_sub(ns).max(ns.saturating_sub(self.end_ns.unwrap_or(self.ns)))
     }
 
-    pub(super) fn time(&self) -> String {
+    pub(crate) fn time(&self) -> String {
         self.end_ns.map_or_else(|| text::moment(self.ns), |end_ns| text::span(self.ns, end_ns))
     }
 }
 
-pub(super) fn of(context: &RunContext<'_>) -> Vec<Event> {
+pub(crate) fn of(context: &RunContext<'_>) -> Vec<Event> {
     let run = context.run;
     let mut events = Vec::from_iter(context.bands.iter().map(fault));
     let anomalies = summary::anomalies(run).into_iter().take(ANOMALIES_MAX);
@@ -188,7 +188,7 @@ fn is_state(fact: &Fact) -> bool {
     )
 }
 
-fn message(message: &Message) -> Event {
+pub(crate) fn message(message: &Message) -> Event {
     let (class, fate) = match (message.lost, message.ended_ns) {
         (true, _) => ("failed", " (lost)"),
         (false, None) => ("in-flight", " (in flight)"),
