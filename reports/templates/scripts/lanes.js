@@ -171,7 +171,7 @@ class Lanes {
   // Adds a label if there is space for it, and tells whether there was.
   label(text, { x, y }, style) {
     const end = x + text.length * LETTER;
-    const overlaps = other => other.x < end && x < other.end && Math.abs(other.y - y) < 12;
+    const overlaps = other => other.x < end + LETTER && x < other.end + LETTER && Math.abs(other.y - y) < 12;
     if (!text || x < this.scale.left || end > this.scale.right || this.labelled.some(overlaps)) return false;
     this.labelled.push({ x, end, y });
     this.texts.append(svg('text', { class: style, x, y }, text));

@@ -4,7 +4,7 @@ const KINDS = {
   operation: 'operations', message: 'messages', sync: 'syncs', fault: 'faults', state: 'states', fact: 'facts',
   log: 'log lines', stack: 'stacks', signal: 'signals', minor: 'minor stalls',
 };
-const RANGE_NS_MIN = 1e4, WIDTH_MIN = 200;
+const RANGE_NS_MIN = 1e4, WIDTH_MIN = 200, OPERATIONS_MAX = 6;
 // Results have the messages this long around an operation, and before an anomaly without operations.
 const MESSAGE_MARGIN_NS = 6e6, NODES_MARGIN_NS = 6e7;
 const kindOf = event => event.style === 'minor' ? 'minor' : event.kind;
@@ -90,14 +90,16 @@ class Timeline {
     this.show({ from: event.ns - margin, to: event.end + margin });
   }
 
+  // Many operations would cover each other, so the first two and the last stand for them.
   showAnomaly(anomaly) {
-    const ids = new Set(anomaly.operations), operations = this.events.filter(event => ids.has(event.id));
+    const ids = new Set(anomaly.operations), all = this.events.filter(event => ids.has(event.id));
+    const operations = all.length > OPERATIONS_MAX ? [all[0], all[1], all.at(-1)] : all;
     const carries = message => operations.some(({ node, ns, end, isOpen }) =>
       !isOpen && [message.node, message.receiver].includes(node) && ns <= message.ns && message.ns < end);
-    this.involved = new Set([...operations, ...this.events.filter(event => event.kind === 'message' && carries(event))]);
+    this.involved = new Set([...all, ...this.events.filter(event => event.kind === 'message' && carries(event))]);
     const completed = operations.filter(one => !one.isOpen).sort((a, b) => a.end - b.end);
     const lengths = completed.map(one => one.end - one.ns).sort((a, b) => a - b);
-    const marginMax = this.involved.size > operations.length ? MESSAGE_MARGIN_NS : Infinity;
+    const marginMax = this.involved.size > all.length ? MESSAGE_MARGIN_NS : Infinity;
     const margin = lengths.length ? clamp(lengths[(lengths.length - 1) >> 1] * 0.7, 5e5, marginMax) : NODES_MARGIN_NS;
     this.selected = completed.at(-1) ?? anomaly;
     this.cursor = anomaly.ns;
