@@ -90,6 +90,16 @@ fn percent_encoded(text: &str, special: &str) -> String {
     visible(text).chars().map(one).collect()
 }
 
+/// A path as a part of a URL (RFC 3986).
+pub(crate) fn url_path(path: &str) -> String {
+    let one = |byte: u8| match byte {
+        b'\\' => "/".into(),
+        _ if byte.is_ascii_alphanumeric() || b"-._~/".contains(&byte) => char::from(byte).into(),
+        _ => format!("%{byte:02X}"),
+    };
+    path.bytes().map(one).collect()
+}
+
 /// The value of a label in OpenMetrics.
 pub(crate) fn label(text: &str) -> String {
     text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n").replace('\r', " ")

@@ -1,9 +1,13 @@
 //! The data of a sweep report: results of scenarios and variants over many seeds.
 
+pub(crate) mod human;
+
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 use wrack_history::{Seed, SmolStr};
+
+use crate::text;
 
 /// A sweep: scenarios and variants over many seeds.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -12,8 +16,12 @@ pub struct Sweep {
     pub seeds: Range<u64>,
     /// Every scenario and variant, in the order of the sweep.
     pub groups: Vec<SweepGroup>,
-    /// Every kind of failure with its seeds.
-    pub clusters: Vec<SweepCluster>,
+    /// The distinct findings, the most urgent first.
+    pub findings: Vec<SweepFinding>,
+    /// What has changed since the baseline, if there is one, in the order of the statuses.
+    pub changes: Option<Vec<SweepChange>>,
+    /// Whether the page is in the folder of the sweep, so that it can link to results.
+    pub is_beside_results: bool,
     /// How much of each program of a system the runs entered: a heading, and rows about the rest. A row has
     /// the name of a part, its entered functions, the size of the others, and the largest of those.
     pub functions: Vec<(String, Vec<[String; 4]>)>,
@@ -42,29 +50,129 @@ pub struct SweepGroup {
     pub at_most_per_million: Option<u64>,
     /// Situations and cells of a swarm, each with the number of seeds that reached it.
     pub coverage: BTreeMap<SmolStr, u64>,
-    /// Situations that the scenario requires and that no seed reached.
-    pub missing: Vec<String>,
+    /// The situations that no seed reached.
+    pub unreached: Vec<String>,
+    /// The kinds of faults that had an effect in no seed.
+    pub ineffective: Vec<String>,
+    /// The cells of the other kinds that no seed reached.
+    pub unreached_cells: Vec<String>,
+    /// What falls short of the expected result, apart from anomalies.
+    pub reasons: Vec<String>,
     /// A line for each group of errors of a running system.
     pub errors: Vec<String>,
     /// A line with the numbers of its places, and one for each.
     pub places: Vec<String>,
 }
 
-/// One kind of failure.
+impl SweepGroup {
+    pub(crate) fn name(&self) -> String {
+        text::case(&self.scenario, &self.variant)
+    }
+}
+
+/// What is probably one bug.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct SweepCluster {
+pub struct SweepFinding {
     /// The scenario's name.
     pub scenario: String,
     /// The variant's name.
     pub variant: String,
-    /// The anomaly's code.
-    pub code: SmolStr,
-    /// The functions of the operations in the anomaly: `write read`.
-    pub shape: SmolStr,
+    /// What broke, and what tells it from other findings.
+    pub title: String,
     /// Whether the scenario expects it.
     pub expected: bool,
     /// The seeds, ascending.
     pub seeds: Vec<Seed>,
-    /// The stored result of the first seed, relative to the sweep's folder.
-    pub example: String,
+    /// The number of all seeds of its scenario and variant.
+    pub seeds_run: u64,
+    /// The other guarantees that break with it, in words.
+    pub with: Vec<String>,
+    /// Its smallest seed, in words.
+    pub smallest: String,
+    /// The command that runs this seed.
+    pub command: Option<String>,
+    /// Its smallest stored run.
+    pub example: Option<SweepExample>,
+}
+
+impl SweepFinding {
+    pub(crate) fn group(&self) -> String {
+        text::case(&self.scenario, &self.variant)
+    }
+
+    /// `3 of 200 seeds (1.5%)`. Rounding gives neither 0% nor 100%.
+    pub(crate) fn share(&self) -> String {
+        let (seeds, all) = (self.seeds.len() as u64, self.seeds_run);
+        let percent = match (1_000 * seeds + all / 2) / all.max(1) {
+            0 => "below 0.1".into(),
+            tenths @ ..100 => (tenths as f64 / 10.0).to_string(),
+            tenths => ((tenths + 5) / 10).min(99 + u64::from(seeds == all)).to_string(),
+        };
+        format!("{} of {} ({percent}%)", text::count(seeds), text::counted(all, "seeds"))
+    }
+
+    pub(crate) fn cause(&self) -> Option<&str> {
+        self.example.as_ref()?.cause.as_deref()
+    }
+}
+
+/// A stored run of a finding.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct SweepExample {
+    /// Its seed, unless that is the smallest of the finding.
+    pub other_seed: Option<Seed>,
+    /// The anomaly in words.
+    pub anomaly: String,
+    /// The cause, unless the sweep ended before it was known.
+    pub cause: Option<String>,
+    /// The folder of the result, relative to that of the sweep.
+    pub result: String,
+}
+
+/// A finding of a sweep or of its baseline, compared with the other.
+#[derive(Clone, Debug, PartialEq)]
+pub struct SweepChange {
+    /// What has become of it.
+    pub status: SweepStatus,
+    /// The scenario's name.
+    pub scenario: String,
+    /// The variant's name.
+    pub variant: String,
+    /// That of the finding.
+    pub title: String,
+    /// The evidence for the status.
+    pub reason: String,
+}
+
+impl SweepChange {
+    pub(crate) fn group(&self) -> String {
+        text::case(&self.scenario, &self.variant)
+    }
+}
+
+/// What has become of a finding, the most urgent first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum SweepStatus {
+    /// The baseline does not have it.
+    New,
+    /// Both sweeps have it.
+    Known,
+    /// Only the baseline has it, which can be chance.
+    NotSeen,
+    /// Only the baseline has it, and that is no chance.
+    Gone,
+    /// Only one of the sweeps ran its scenario and variant.
+    NotCompared,
+}
+
+impl SweepStatus {
+    pub(crate) fn word(self) -> &'static str {
+        match self {
+            Self::New => "new",
+            Self::Known => "known",
+            Self::NotSeen => "not seen",
+            Self::Gone => "gone",
+            Self::NotCompared => "not compared",
+        }
+    }
 }

@@ -15,7 +15,8 @@ use wrack_history::picture::{
 use wrack_history::verdict::Counterexample;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, Moment, Outcome, Picture, Run, Verdict};
 use wrack_reports::{
-    Links, Sweep, SweepCluster, SweepGroup, check_html, html, html_against, human, sweep_html,
+    Links, Sweep, SweepExample, SweepFinding, SweepGroup, check_html, html, html_against, human,
+    sweep_html,
 };
 
 const HOSTILE: &str = "<script>alert('1')</script>\"'&\u{1b}[31m";
@@ -259,7 +260,7 @@ fn a_run_of_operations_with_unknown_outcome_has_a_page() {
 }
 
 #[test]
-fn a_sweep_has_a_seed_map_kinds_of_failure_and_coverage() {
+fn a_sweep_has_findings_gaps_a_seed_map_and_coverage() {
     let group = SweepGroup {
         scenario: HOSTILE.into(),
         variant: "reference".into(),
@@ -270,23 +271,30 @@ fn a_sweep_has_a_seed_map_kinds_of_failure_and_coverage() {
         failures: vec![3.into(), 700.into()],
         unknown: vec![5.into()],
         coverage: [(HOSTILE.into(), 0), ("a leader falls".into(), 7)].into(),
-        missing: vec![HOSTILE.into()],
+        reasons: vec![HOSTILE.into()],
+        ineffective: vec!["drift".into()],
         ..SweepGroup::default()
     };
-    let cluster = SweepCluster {
+    let finding = |result: &str| SweepFinding {
         scenario: HOSTILE.into(),
         variant: "reference".into(),
-        code: "LIN".into(),
-        shape: "write read".into(),
+        title: HOSTILE.into(),
         seeds: vec![3.into(), 700.into()],
-        example: "a/reference/3".into(),
-        ..SweepCluster::default()
+        seeds_run: 1_000,
+        command: Some(HOSTILE.into()),
+        example: Some(SweepExample {
+            cause: Some(HOSTILE.into()),
+            result: result.into(),
+            ..SweepExample::default()
+        }),
+        ..SweepFinding::default()
     };
     let sweep = Sweep {
         seeds: 0..1_000,
         groups: vec![group],
-        clusters: vec![cluster],
-        functions: Vec::new(),
+        findings: vec![finding("a/reference/3"), finding("a #b/reference/3")],
+        is_beside_results: true,
+        ..Sweep::default()
     };
     let page = sweep_html(&sweep);
     assert_eq!(page, sweep_html(&sweep.clone()));
@@ -294,6 +302,9 @@ fn a_sweep_has_a_seed_map_kinds_of_failure_and_coverage() {
         "NOT AS EXPECTED",
         "<title>seed 3</title>",
         "1 of 2 never reached",
+        "2 of 1,000 seeds (0.2%)",
+        "<dt>Faults without effect</dt><dd>drift</dd>",
+        "href=\"./a%20%23b/reference/3/report.html\"",
         "<code>wrack replay a/reference/3</code>",
     ] {
         assert!(page.contains(words), "{words}");

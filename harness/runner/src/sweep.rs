@@ -4,7 +4,9 @@
 //! order. Apart from the examples, its result depends only on the set of records. An interrupted sweep
 //! can therefore be resumed, and shards can be merged.
 
+mod findings;
 mod kinds;
+mod sighting;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,8 +22,10 @@ use crate::states::Moment;
 use crate::swarm::{self, Coverage};
 use crate::sweep_errors::SweepErrors;
 use crate::sweep_places::SweepPlaces;
+pub use findings::{Finding, Sightings};
 use kinds::Kinds;
-pub use kinds::{Kind, Signature};
+pub use kinds::Signature;
+pub use sighting::{Breach, Family, Sighting, Size};
 
 /// The result of one run in a sweep.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,6 +44,9 @@ pub struct Record {
     /// The signatures of its anomalies, each once.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub signatures: BTreeSet<Signature>,
+    /// What tells its anomalies from those of other runs. Records of earlier versions have none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sightings: Vec<Sighting>,
     /// Codes of unexpected anomalies.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub foreign: Vec<SmolStr>,
@@ -67,6 +74,9 @@ pub struct Record {
     /// Cells of a swarm that were reached.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub cells: BTreeSet<SmolStr>,
+    /// The kinds of its faults, and whether any of each kind had an effect.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub faults: BTreeMap<SmolStr, bool>,
     /// For a guided search, the states of the cluster that the run reached.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub states: Vec<Moment>,
@@ -83,6 +93,14 @@ fn is_false(flag: &bool) -> bool {
     !flag
 }
 
+fn effects(run: &Run) -> BTreeMap<SmolStr, bool> {
+    let mut effects = BTreeMap::new();
+    for fault in &run.faults {
+        *effects.entry(fault.kind.clone()).or_default() |= fault.effect > 0;
+    }
+    effects
+}
+
 impl Record {
     /// The record of a run in the group of this index; `swarm`: whether the scenario has one.
     pub fn new(group: u32, run: &Run, swarm: bool) -> Self {
@@ -93,6 +111,7 @@ impl Record {
             as_expected: run.as_expected,
             found: run.found(),
             signatures: run.anomalies().map(|anomaly| Signature::of(anomaly, run)).collect(),
+            sightings: Sighting::distinct(run),
             foreign: run.foreign.clone(),
             doubts: run.doubts.clone(),
             missed: Outcome::from(run).missed,
@@ -102,6 +121,7 @@ impl Record {
             errors: SweepErrors::of(run),
             places: SweepPlaces::of(&run.facts),
             cells: if swarm { swarm::cells(run) } else { BTreeSet::new() },
+            faults: effects(run),
             states: Vec::new(),
             functions: Functions::default(),
             simulated_ns: run.phases.end_ns,
@@ -142,6 +162,11 @@ pub struct GroupReport {
     pub at_most: Option<f64>,
     /// The simulated time, in virtual nanoseconds.
     pub simulated_ns: u64,
+    /// The distinct findings.
+    pub findings: Vec<Finding>,
+    /// The kinds of faults that had an effect in no seed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub ineffective: Vec<SmolStr>,
     /// Situations of the design, and the number of seeds that reached them.
     pub sometimes: BTreeMap<SmolStr, u64>,
     /// Cells of a swarm, and the number of seeds that reached them.
@@ -158,7 +183,7 @@ pub struct GroupReport {
     pub missing: Vec<String>,
 }
 
-/// One kind of failure, with every seed that shows it.
+/// A broken guarantee or assertion, with every seed that shows it.
 #[derive(Clone, Debug, Serialize)]
 pub struct SignatureReport {
     /// The scenario's name.
@@ -182,7 +207,7 @@ pub struct SignatureReport {
 pub struct Report {
     /// Every scenario and variant.
     pub groups: Vec<GroupReport>,
-    /// Every kind of failure, in order of groups.
+    /// Every broken guarantee and assertion, in order of groups.
     pub signatures: Vec<SignatureReport>,
     /// How much of the code of a system the runs entered. Only the files of a sweep have the names for that.
     #[serde(skip_serializing_if = "Summary::is_empty")]
@@ -204,6 +229,8 @@ pub struct Tally {
     sometimes: BTreeMap<SmolStr, u64>,
     /// The same for cells.
     cells: BTreeMap<SmolStr, u64>,
+    /// Whether each kind of fault has had an effect.
+    faults: BTreeMap<SmolStr, bool>,
     errors: SweepErrors,
     places: SweepPlaces,
     coverage: Coverage,
@@ -213,6 +240,7 @@ pub struct Tally {
     /// The number of planned seeds that did not run.
     absent: u64,
     kinds: Kinds,
+    sightings: Sightings,
 }
 
 impl Tally {
@@ -220,7 +248,11 @@ impl Tally {
     pub fn new(group: Group, expected: BTreeSet<SmolStr>, coverage: Coverage) -> Self {
         let never =
             |names: &BTreeSet<SmolStr>| names.iter().map(|name| (name.clone(), 0)).collect();
+        let drawn = coverage.cells.iter().map(|cell| swarm::kind_of(cell).into());
+        let drawn = drawn.chain(coverage.faults_required.iter().cloned());
         Self {
+            sightings: Sightings::new(&group.expected, expected.clone()),
+            faults: drawn.map(|kind| (kind, false)).collect(),
             group,
             expected,
             failures: Vec::new(),
@@ -262,7 +294,16 @@ impl Tally {
         self.places.add(&record.places);
         for cell in &record.cells {
             *self.cells.entry(cell.clone()).or_default() += 1;
+            self.faults.insert(swarm::kind_of(cell).into(), true);
         }
+        for (kind, had_effect) in &record.faults {
+            *self.faults.entry(kind.clone()).or_default() |= had_effect;
+        }
+        let sightings = match record.sightings.is_empty() {
+            true => Sighting::of_signatures(&record.signatures),
+            false => record.sightings.clone(),
+        };
+        sightings.into_iter().for_each(|sighting| self.sightings.add(sighting, &record.seed));
         for signature in &record.signatures {
             self.kinds.add(signature, &record.seed);
         }
@@ -275,9 +316,9 @@ impl Tally {
         self.absent
     }
 
-    /// Whether a failure of this kind was already found.
-    pub fn knows(&self, kind: &Kind) -> bool {
-        self.kinds.contains(kind)
+    /// The anomalies so far.
+    pub fn sightings(&self) -> &Sightings {
+        &self.sightings
     }
 
     /// Required seeds, situations or effects that are missing.
@@ -296,12 +337,7 @@ impl Tally {
         let required = self.coverage.situations_required.iter();
         let unreached = required.filter(|name| self.sometimes.get(*name).is_none_or(|n| *n == 0));
         let unreached = unreached.map(|name| format!("no seed reached \"{name}\""));
-        let had_effect = |kind: &&SmolStr| {
-            self.cells
-                .iter()
-                .any(|(cell, seeds)| *seeds > 0 && swarm::kind_of(cell) == kind.as_str())
-        };
-        let ineffective = self.coverage.faults_required.iter().filter(|kind| !had_effect(kind));
+        let ineffective = self.coverage.faults_required.iter().filter(|kind| !self.faults[*kind]);
         let ineffective = ineffective.map(|kind| format!("{kind} had no effect in any seed"));
         unreached.chain(ineffective).collect()
     }
@@ -315,6 +351,11 @@ impl Tally {
     /// Runs so far.
     pub fn seeds(&self) -> u64 {
         self.group.seeds
+    }
+
+    /// Runs so far whose result is not unknown.
+    pub fn judged(&self) -> u64 {
+        self.group.seeds - self.unknown.len() as u64
     }
 
     /// Runs so far that were not as expected.
@@ -345,7 +386,10 @@ pub fn report(tallies: &[Tally]) -> Report {
         let is_valid = group.expected == "valid" && group.standing == Standing::AsExpected;
         let standing = tally.standing();
         let as_expected = standing == Standing::AsExpected;
+        let ineffective = tally.faults.iter().filter(|(_, had_effect)| !**had_effect);
         GroupReport {
+            findings: tally.sightings.findings(),
+            ineffective: ineffective.map(|(kind, _)| kind.clone()).collect(),
             summary: GroupSummary { as_expected, ..GroupSummary::from(group) },
             standing,
             failures: sorted(&tally.failures),
@@ -401,6 +445,8 @@ mod tests {
             as_expected: !invalid,
             found: false,
             signatures: invalid.then_some(signature).into_iter().collect(),
+            sightings: Vec::new(),
+            faults: BTreeMap::new(),
             foreign: if invalid { vec!["LIN".into()] } else { Vec::new() },
             doubts: Vec::new(),
             missed: None,

@@ -137,11 +137,11 @@ pub enum Command {
     /// replaced so that no order explains it; the first line of the file names it and the reason. The same arguments
     /// give the same bytes on every machine. For a key-value store, use `register --keys N`.
     GenerateHistory(GenerateHistory),
-    /// Write the HTML report of a stored result
+    /// Write the HTML report of a stored result or sweep
     Report {
-        /// Folder of the result
+        /// Folder of the result or sweep
         result: PathBuf,
-        /// Folder of another result to compare with
+        /// Folder of another result to compare with, or of an earlier sweep
         #[arg(long = "compare", alias = "baseline", value_name = "RESULT")]
         baseline: Option<PathBuf>,
         /// Output file; by default beside the result

@@ -1,6 +1,8 @@
 //! Sweeps on disk: `sweep.json` contains the plan, `runs.jsonl` one line per run, and `summary.json` the results. The
-//! first run of each kind of failure is stored in full.
+//! first run of each finding is stored in full.
 
+mod comparison;
+pub mod findings;
 mod functions;
 mod plan;
 mod summary;
@@ -18,7 +20,7 @@ use crate::results::write_json;
 pub use functions::keep_listings;
 use plan::{FORMAT, PlannedGroup};
 pub use plan::{Plan, SeedOrder};
-pub use summary::finish;
+pub use summary::{finish, write_report};
 
 /// The file name of the plan.
 pub const PLAN: &str = "sweep.json";
@@ -99,6 +101,26 @@ impl Log {
     ) -> Result<(), Failure> {
         let path = self.folder.join(RUNS);
         write(&mut self.to).map_err(|error| Failure::file(path.display(), error))
+    }
+}
+
+/// A sweep as its folder has it.
+pub struct Stored {
+    folder: PathBuf,
+    plan: Plan,
+    tallies: Vec<Tally>,
+}
+
+impl Stored {
+    pub fn read(folder: &Path) -> Result<Self, Failure> {
+        let plan = read_plan(folder)?;
+        let mut tallies = plan.tallies();
+        read_records(&folder.join(RUNS), &plan, |record| {
+            tallies[record.group as usize].add(&record);
+            Ok(())
+        })?;
+        plan.absent(&mut tallies);
+        Ok(Self { folder: folder.to_owned(), plan, tallies })
     }
 }
 
@@ -193,11 +215,18 @@ pub fn copy_example(folders: &[PathBuf], example: &str, out: &Path) -> Result<()
         return Ok(());
     };
     let to = out.join(example);
-    let failed = |error: std::io::Error| Failure::file(to.display(), error);
-    std::fs::create_dir_all(&to).map_err(failed)?;
-    for entry in std::fs::read_dir(&from).map_err(failed)? {
-        let entry = entry.map_err(failed)?;
-        std::fs::copy(entry.path(), to.join(entry.file_name())).map_err(failed)?;
+    copy_folder(&from, &to).map_err(|error| Failure::file(to.display(), error))
+}
+
+fn copy_folder(from: &Path, to: &Path) -> std::io::Result<()> {
+    std::fs::create_dir_all(to)?;
+    for entry in std::fs::read_dir(from)? {
+        let entry = entry?;
+        let copy = to.join(entry.file_name());
+        match entry.file_type()?.is_dir() {
+            true => copy_folder(&entry.path(), &copy)?,
+            false => drop(std::fs::copy(entry.path(), copy)?),
+        }
     }
     Ok(())
 }

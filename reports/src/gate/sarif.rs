@@ -114,15 +114,7 @@ fn notification(finding: &Finding) -> Value {
 /// Converts a path to a URI reference (RFC 3986).
 fn uri(path: &str) -> String {
     let path = path.strip_prefix("./").unwrap_or(path);
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~/".contains(&byte);
-    let encoded: String = path
-        .bytes()
-        .map(|byte| match byte {
-            b'\\' => "/".into(),
-            byte if plain(byte) => char::from(byte).to_string(),
-            byte => format!("%{byte:02X}"),
-        })
-        .collect();
+    let encoded = crate::plain::url_path(path);
     if encoded.starts_with('/') { format!("file://{encoded}") } else { encoded }
 }
 

@@ -10,6 +10,7 @@ const STYLE: &str = concat!(
     include_str!("../../templates/style.css"),
     include_str!("../../templates/first-screen.css"),
     include_str!("../../templates/timeline.css"),
+    include_str!("../../templates/sweep.css"),
 );
 /// The files share one scope. The last one starts the page.
 const SCRIPT: &str = concat!(

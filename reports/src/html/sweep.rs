@@ -1,20 +1,23 @@
-//! The page of a sweep: results of each scenario and variant, kinds of failure, coverage.
+//! The page of a sweep: its findings, what has changed, and what it never reached. The rest is folded.
+
+mod findings;
+mod unreached;
 
 use askama::Template;
-use wrack_history::{Seed, shell};
+use wrack_history::Seed;
 
 use super::frame::{self, Group};
 use super::mark::Mark;
 use super::panel::{Audience, Panel};
 use crate::plot::rows::px;
-use crate::sweep::{Sweep, SweepCluster, SweepGroup};
+use crate::sweep::{Sweep, SweepChange, SweepFinding, SweepGroup};
 use crate::text;
 
 const WIDTH: f64 = 1_000.0;
 /// Maximum number of cells in a row of a seed map.
 const PLACES: u64 = 250;
-/// Maximum number of listed seeds for each kind of failure.
-const SEEDS_MAX: usize = 40;
+/// Maximum number of lines below the verdict.
+const REMARKS_MAX: usize = 3;
 /// Maximum number of rows of coverage for each group, those never reached first.
 const COVERAGE_MAX: usize = 300;
 
@@ -22,8 +25,15 @@ const COVERAGE_MAX: usize = 300;
 #[template(path = "sweep-head.html")]
 struct Head {
     mark: Mark,
-    title: String,
+    subject: String,
+    seeds: String,
     statement: String,
+    remarks: Vec<String>,
+}
+
+#[derive(Template)]
+#[template(path = "sweep-groups.html")]
+struct Groups {
     rows: Vec<GroupRow>,
 }
 
@@ -34,7 +44,7 @@ struct GroupRow {
     expected: String,
     found: String,
     bound: String,
-    missing: Vec<String>,
+    reasons: Vec<String>,
 }
 
 #[derive(Template)]
@@ -60,22 +70,6 @@ struct MapRow {
     cells: Vec<(String, String, String)>,
 }
 
-#[derive(Template)]
-#[template(path = "sweep-clusters.html")]
-struct Clusters {
-    rows: Vec<ClusterRow>,
-}
-
-struct ClusterRow {
-    what: String,
-    shape: String,
-    of: String,
-    mark: Mark,
-    count: String,
-    seeds: String,
-    replay: String,
-}
-
 /// Name of a group, situations with the number of seeds that reached them, and the number of omitted rows.
 type Covered = (String, Vec<(String, String, Mark)>, usize);
 
@@ -98,32 +92,29 @@ struct Functions {
     programs: Vec<(String, Vec<[String; 4]>)>,
 }
 
-#[derive(Template)]
-#[template(path = "sweep-meaning.html")]
-struct Meaning {
-    seeds: String,
-}
-
-/// The report of a sweep over many seeds as one HTML file: a map of seeds, kinds of failure, coverage.
+/// The report of a sweep over many seeds as one HTML file.
 ///
-/// Shape and policy: as `html`. Bounds: a map has at most 250 cells a row. At most 40 seeds are listed
-/// for each kind of failure, and at most 300 rows of coverage for each group. Omitted entries are counted.
+/// Shape and policy: as `html`, with links to the reports of stored results. Bounds: a map has at most 250 cells a row. At most 40
+/// seeds are listed for each finding, and at most 300 rows of coverage for each group. Omitted entries are counted.
 pub fn page(sweep: &Sweep) -> String {
     let head = head(sweep);
-    let title = format!("{}: sweep, {}", head.title, seeds_of(sweep));
-    let meaning = Meaning { seeds: seeds_of(sweep) };
-    let panels = [
+    let title = format!("{}: sweep, {}", head.mark.word, head.seeds);
+    let open = [
         Some(Panel::new("verdict", "", Audience::Executive, head)),
-        Some(Panel::new("seed-map", "Seed map", Audience::Executive, map(sweep))),
-        Some(clusters(sweep)),
+        findings::panel(sweep),
+        findings::changes(sweep),
+        Some(unreached::panel(sweep)),
+    ];
+    let folded = [
+        Some(groups(sweep)),
+        Some(Panel::new("seed-map", "Seed map", Audience::OnCall, map(sweep))),
         errors(sweep),
         super::stacks::of_sweep(sweep),
         coverage(sweep),
         functions(sweep),
-        Some(Panel::new("meaning", "Limits of this result", Audience::Executive, meaning)),
     ];
-    let panels = panels.into_iter().flatten().collect();
-    frame::page(&title, "sweep", vec![Group::apart(panels)])
+    let panels = open.into_iter().flatten().chain(folded.into_iter().flatten().map(Panel::folded));
+    frame::page(&title, "sweep", vec![Group::apart(panels.collect())])
 }
 
 fn seeds_of(sweep: &Sweep) -> String {
@@ -131,56 +122,90 @@ fn seeds_of(sweep: &Sweep) -> String {
     format!("{} from {}", text::counted(most, "seeds"), sweep.seeds.start)
 }
 
-fn head(sweep: &Sweep) -> Head {
-    let standing = |group: &SweepGroup| match group.as_expected {
+fn standing(group: &SweepGroup) -> Mark {
+    match group.as_expected {
         Some(true) => Mark::good("as expected"),
         None => Mark::doubt("unknown"),
         Some(false) => Mark::bad("not as expected"),
-    };
-    let marks: Vec<Mark> = sweep.groups.iter().map(standing).collect();
-    let any = |kind: &str| marks.iter().any(|mark| mark.kind == kind);
-    let mark = match () {
-        () if any("bad") => Mark::bad("NOT AS EXPECTED"),
-        () if any("doubt") || marks.is_empty() => Mark::doubt("UNKNOWN"),
-        () => Mark::good("AS EXPECTED"),
-    };
-    let runs: u64 = sweep.groups.iter().map(|group| group.seeds).sum();
-    let failures: u64 = sweep.groups.iter().map(|group| group.failures.len() as u64).sum();
-    let rows = sweep.groups.iter().zip(marks).map(|(group, mark)| GroupRow {
-        name: text::label(&group.scenario),
-        variant: text::label(&group.variant),
-        mark,
-        expected: text::label(&group.expected),
-        found: format!("{} of {}", text::count(group.found), text::counted(group.seeds, "seeds")),
-        bound: group.at_most_per_million.map_or_else(String::new, |share| {
-            format!(
-                "failure rate at most {}.{:02}%, at 95% confidence",
-                share / 10_000,
-                share % 10_000 / 100
-            )
-        }),
-        missing: group.missing.iter().take(20).map(|missing| text::paragraph(missing)).collect(),
-    });
-    Head {
-        title: mark.word.into(),
-        mark,
-        statement: statement(sweep, runs, failures),
-        rows: rows.collect(),
     }
 }
 
-fn statement(sweep: &Sweep, runs: u64, failures: u64) -> String {
-    let groups = text::counted(sweep.groups.len() as u64, "groups");
-    let kinds = match sweep.clusters.len() {
-        0 => "no anomaly".into(),
-        1 => "1 kind of failure".into(),
-        all => format!("{all} kinds of failure"),
+fn head(sweep: &Sweep) -> Head {
+    let any = |result| sweep.groups.iter().any(|group| group.as_expected == result);
+    let mark = match () {
+        () if any(Some(false)) => Mark::bad("NOT AS EXPECTED"),
+        () if any(None) || sweep.groups.is_empty() => Mark::doubt("UNKNOWN"),
+        () => Mark::good("AS EXPECTED"),
     };
-    let unexpected = match failures {
-        0 => "no unexpected result".into(),
-        failures => format!("{} with an unexpected result", text::counted(failures, "runs")),
+    let subject = match &sweep.groups[..] {
+        [group] => group.name(),
+        all => format!("{} scenarios and variants", text::count(all.len() as u64)),
     };
-    format!("{} of {groups}; {unexpected}; {kinds}.", text::counted(runs, "runs"))
+    Head {
+        mark,
+        subject,
+        seeds: seeds_of(sweep),
+        statement: statement(sweep),
+        remarks: remarks(sweep),
+    }
+}
+
+fn statement(sweep: &Sweep) -> String {
+    let runs = text::counted(sweep.groups.iter().map(|group| group.seeds).sum(), "runs");
+    let found = match sweep.findings.len() as u64 {
+        0 => "No anomaly".into(),
+        count => text::counted(count, "distinct findings"),
+    };
+    format!("{found} in {runs}.{}", sweep.changes.as_deref().map(tally).unwrap_or_default())
+}
+
+/// ` Since the baseline: 1 new and 2 gone.`
+fn tally(changes: &[SweepChange]) -> String {
+    let alike = changes.chunk_by(|one, next| one.status == next.status);
+    let counts = Vec::from_iter(alike.map(|all| format!("{} {}", all.len(), all[0].status.word())));
+    if counts.is_empty() {
+        String::new()
+    } else {
+        format!(" Since the baseline: {}.", text::list(&counts))
+    }
+}
+
+/// What the findings do not tell: other reasons for the result, or how sure their absence is.
+fn remarks(sweep: &Sweep) -> Vec<String> {
+    let remarks = sweep.groups.iter().flat_map(|group| {
+        let name = if sweep.groups.len() > 1 { group.name() + ": " } else { String::new() };
+        let bound = bound(group).filter(|_| name.is_empty());
+        group.reasons.iter().cloned().chain(bound).map(move |words| match name.as_str() {
+            "" => text::full_sentence(&words),
+            name => format!("{name}{}", text::paragraph(&words)),
+        })
+    });
+    text::first_few(remarks, REMARKS_MAX)
+}
+
+fn bound(group: &SweepGroup) -> Option<String> {
+    let percent = group.at_most_per_million? as f64 / 10_000.0;
+    Some(format!("at most {percent:.2}% of all seeds fail, at 95% confidence"))
+}
+
+fn groups(sweep: &Sweep) -> Panel {
+    let rows = sweep.groups.iter().map(|group| GroupRow {
+        name: text::label(&group.scenario),
+        variant: text::label(&group.variant),
+        mark: standing(group),
+        expected: text::shown(&text::label(&group.expected)),
+        found: format!("{} of {}", text::count(group.found), text::counted(group.seeds, "seeds")),
+        bound: bound(group).unwrap_or_default(),
+        reasons: group.reasons.iter().take(20).map(|reason| text::paragraph(reason)).collect(),
+    });
+    let good = sweep.groups.iter().filter(|group| group.as_expected == Some(true)).count();
+    Panel::new(
+        "groups",
+        "Scenarios and variants",
+        Audience::OnCall,
+        Groups { rows: rows.collect() },
+    )
+    .counted(format!("{good} of {} as expected", sweep.groups.len()))
 }
 
 fn map(sweep: &Sweep) -> Map {
@@ -194,11 +219,11 @@ fn one_map(sweep: &Sweep, number: usize, group: &SweepGroup) -> OneMap {
     let mut rows: Vec<(String, &'static str, &[Seed])> = Vec::new();
     rows.push(("not as expected".into(), "seed-bad", &group.failures));
     rows.push(("unknown".into(), "seed-doubt", &group.unknown));
-    let of = |one: &&SweepCluster| one.scenario == group.scenario && one.variant == group.variant;
-    for cluster in sweep.clusters.iter().filter(of) {
-        let class = if cluster.expected { "seed-wanted" } else { "seed-bad" };
-        let name = format!("{} {}", text::name_of(&cluster.code), cluster.shape);
-        rows.push((name, class, &cluster.seeds));
+    let is_its =
+        |one: &SweepFinding| one.scenario == group.scenario && one.variant == group.variant;
+    for (number, finding) in (1..).zip(&sweep.findings).filter(|(_, one)| is_its(one)) {
+        let class = if finding.expected { "seed-wanted" } else { "seed-bad" };
+        rows.push((format!("{number}. {}", finding.title), class, &finding.seeds));
     }
     rows.retain(|(_, _, seeds)| !seeds.is_empty());
     let described: Vec<String> = rows
@@ -211,7 +236,7 @@ fn one_map(sweep: &Sweep, number: usize, group: &SweepGroup) -> OneMap {
     };
     OneMap {
         id: format!("map-{}", number + 1),
-        title: format!("{} {}", text::label(&group.scenario), text::label(&group.variant)),
+        title: group.name(),
         description,
         height: rows.len().max(1) * ROW + 4,
         rows: (0..)
@@ -263,46 +288,6 @@ impl Span {
     }
 }
 
-fn clusters(sweep: &Sweep) -> Panel {
-    let row = |cluster: &SweepCluster| {
-        let shown = cluster.seeds.len().min(SEEDS_MAX);
-        let more = cluster.seeds.len().saturating_sub(SEEDS_MAX);
-        let more = if more > 0 {
-            format!(" and {} more", text::count(more as u64))
-        } else {
-            String::new()
-        };
-        ClusterRow {
-            what: text::code_and_name(&cluster.code),
-            shape: text::label(&cluster.shape),
-            of: format!("{} {}", text::label(&cluster.scenario), text::label(&cluster.variant)),
-            mark: if cluster.expected { Mark::good("expected") } else { Mark::bad("not expected") },
-            count: text::count(cluster.seeds.len() as u64),
-            seeds: format!("{}{more}", listed(&cluster.seeds[..shown])),
-            replay: match cluster.example.as_str() {
-                "" => "–".into(),
-                // A clipped command would do something else.
-                example => format!("{} replay {example}", shell::program()),
-            },
-        }
-    };
-    let body = Clusters { rows: sweep.clusters.iter().map(row).collect() };
-    let count = text::count(sweep.clusters.len() as u64);
-    Panel::new("clusters", "Kinds of failure", Audience::OnCall, body).counted(count)
-}
-
-/// Lists ascending seeds and joins consecutive ones: `1, 3, 20 to 24`.
-fn listed(seeds: &[Seed]) -> String {
-    let follows =
-        |one: &Seed, next: &Seed| one.branches.is_empty() && *next == Seed::from(one.first + 1);
-    let rows = seeds.chunk_by(follows);
-    let row = |row: &[Seed]| match row {
-        [first, _, .., last] => format!("{first} to {last}"),
-        few => few.iter().map(Seed::to_string).collect::<Vec<_>>().join(", "),
-    };
-    rows.map(row).collect::<Vec<_>>().join(", ")
-}
-
 fn errors(sweep: &Sweep) -> Option<Panel> {
     let group = |group: &SweepGroup| {
         (text::label(&group.scenario), text::first_few(group.errors.clone(), COVERAGE_MAX))
@@ -330,8 +315,7 @@ fn coverage(sweep: &Sweep) -> Option<Panel> {
             let mark = if seeds == 0 { Mark::doubt("never") } else { Mark::good("reached") };
             (text::clip(name, 120), text::count(seeds), mark)
         };
-        let name = format!("{} {}", text::label(&group.scenario), text::label(&group.variant));
-        (name, all.into_iter().take(COVERAGE_MAX).map(row).collect(), left_out)
+        (group.name(), all.into_iter().take(COVERAGE_MAX).map(row).collect(), left_out)
     };
     let groups: Vec<_> = covered.map(group).collect();
     let of = sweep.groups.iter().flat_map(|group| group.coverage.values());
@@ -341,23 +325,4 @@ fn coverage(sweep: &Sweep) -> Option<Panel> {
         return None;
     }
     Some(Panel::new("coverage", "Coverage", Audience::OnCall, Coverage { groups }).counted(count))
-}
-
-#[cfg(test)]
-mod tests {
-    use wrack_history::Seed;
-
-    use super::listed;
-
-    #[test]
-    fn consecutive_seeds_are_joined() {
-        let check = |seeds: &[&str], expected: &str| {
-            let seeds: Vec<Seed> = seeds.iter().map(|seed| seed.parse().unwrap()).collect();
-            assert_eq!(listed(&seeds), expected);
-        };
-        check(&["1", "3", "4", "20", "21", "22", "24"], "1, 3, 4, 20 to 22, 24");
-        check(&["0", "1", "2"], "0 to 2");
-        check(&["1", "1@2s:3", "2"], "1, 1@2s:3, 2");
-        check(&[], "");
-    }
 }

@@ -1,7 +1,4 @@
-//! Kinds of failure, so that a bug is one line of a sweep, and not one for each seed.
-//!
-//! A kind is a broken guarantee, or an assertion with its name. The functions of the operations do not tell bugs apart:
-//! one lost write shows as `add read` in one seed, and as `read add` in the next.
+//! The `signatures` of a summary: the seeds of each broken guarantee, and of each assertion.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +19,7 @@ pub struct Signature {
 }
 
 /// A code, and the name if it is that of assertions.
-pub type Kind = (SmolStr, Option<SmolStr>);
+type Kind = (SmolStr, Option<SmolStr>);
 
 impl Signature {
     /// That of an anomaly of this run.
@@ -38,8 +35,8 @@ impl Signature {
         }
     }
 
-    /// Its kind of failure.
-    pub fn kind(&self) -> Kind {
+    /// What it has in common with those of other runs.
+    pub(super) fn kind(&self) -> Kind {
         (self.code.clone(), (self.code == "ASSERT").then(|| self.shape.clone()))
     }
 }
@@ -55,10 +52,6 @@ impl Kinds {
         if seeds.last() != Some(seed) {
             seeds.push(seed.clone());
         }
-    }
-
-    pub fn contains(&self, kind: &Kind) -> bool {
-        self.0.contains_key(kind)
     }
 
     pub fn iter(&self) -> impl Iterator<Item = &(Signature, Vec<Seed>)> {

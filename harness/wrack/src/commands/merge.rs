@@ -31,9 +31,12 @@ pub fn merge(folders: &[PathBuf], out: &Path, format: Format) -> Result<Exit, Fa
     }
     log.flush()?;
     let report = sweep::report(&tallies);
-    for example in
-        report.signatures.iter().map(|signature| &signature.example).collect::<BTreeSet<_>>()
-    {
+    let mut examples = BTreeSet::from_iter(report.signatures.into_iter().map(|one| one.example));
+    for group in &report.groups {
+        let stored = |finding| sweeps::findings::stored(folders, &group.summary, finding);
+        examples.extend(group.findings.iter().filter_map(stored));
+    }
+    for example in &examples {
         sweeps::copy_example(folders, example, out)?;
     }
     sweeps::keep_listings(folders, out, &sweep::functions(&tallies))?;

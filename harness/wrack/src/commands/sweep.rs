@@ -61,7 +61,10 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     store.log.resume(&plan, &mut store.tallies, &mut schedule.orders)?;
     work.resume(store.tallies.iter().map(Tally::seeds).sum());
     store.keep_all(work.tasks("no result yet", schedule))?;
-    let Store { mut tallies, examples, .. } = store;
+    let Store { mut tallies, mut examples, .. } = store;
+    for (case, tally) in cases.iter().zip(&tallies).filter(|_| !work.is_over()) {
+        examples.add_smallest(*case, tally);
+    }
     let is_found = examples.ends_the_sweep();
     examples.finish(&mut work)?;
     if is_costly {
@@ -77,12 +80,12 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
         Some(advice::advice(*case, group))
     };
     let exit = sweeps::finish(&options.out, &plan, &tallies, json, &advice)?;
-    for (case, tally) in
-        cases.iter().zip(&tallies).filter(|(case, _)| case.design.abilities.is_black_box && !json)
-    {
-        tally
-            .first_failure()
-            .map_or(Ok(()), |seed| print(format!("run it: {}\n", case.command(seed))))?;
+    for (case, tally) in cases.iter().zip(&tallies) {
+        // A finding has its own command.
+        let is_untold = case.design.abilities.is_black_box && tally.sightings().is_empty();
+        if let Some(seed) = tally.first_failure().filter(|_| is_untold && !json) {
+            print(format!("run it: {}\n", case.command(seed)))?;
+        }
     }
     if is_cut {
         let why = match () {
@@ -258,8 +261,9 @@ impl Store<'_> {
         runs: &mut Runs<'_, '_>,
     ) -> Result<(), Failure> {
         let group = record.group as usize;
-        if let Some(run) = run {
-            self.examples.add((runs.tasks.cases[group], *run), &self.tallies[group], runs.work)?;
+        let known = self.tallies[group].sightings();
+        if let Some(run) = run.filter(|_| record.sightings.iter().any(|one| known.is_new(one))) {
+            self.examples.add((runs.tasks.cases[group], *run), known, runs.work)?;
         }
         self.log.add(&record)?;
         self.log.flush()?;

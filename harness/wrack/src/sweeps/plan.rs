@@ -107,6 +107,15 @@ impl Plan {
         Self { shard: None, ..self }
     }
 
+    /// Whether a seed is run and judged in the same way in both.
+    pub(super) fn runs_like(&self, other: &Self) -> bool {
+        (&self.engine, self.stop_early) == (&other.engine, other.stop_early)
+    }
+
+    pub(super) fn is_guided(&self) -> bool {
+        self.guided
+    }
+
     /// The seeds of this shard: every n-th seed, so that all shards take about the same time.
     fn seeds_of_shard(&self) -> impl Iterator<Item = u64> + use<> {
         let Shard { number, count } = self.shard.unwrap_or(Shard::WHOLE);

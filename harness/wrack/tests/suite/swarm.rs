@@ -94,9 +94,8 @@ fn a_design_is_searched_without_a_scenario() {
     let found = sweep("stale_map", &out);
     assert!(!found.out.contains("was not found"), "{}", found.out);
     found.exits(1);
-    let example = found.out.lines().filter_map(|line| line.split_once(", such as ")).next_back();
-    let (_, example) = example.expect("the sweep names a stored run");
-    let result = out.join(example);
+    let example = found.out.lines().find_map(|line| line.strip_prefix("  result: "));
+    let result = Path::new(example.expect("the sweep names a stored run"));
     run(&["replay", result.to_str().unwrap(), "--causes"]).exits(0).prints("100% of 100");
     let report = std::fs::read_to_string(result.join("report.html")).unwrap();
     assert!(report.contains("When it became likely"));

@@ -62,6 +62,36 @@ fn merged_shards_equal_the_whole_sweep() {
     assert_eq!(merge(&[&place("nowhere")], &place("nothing")).code, 2);
 }
 
+#[test]
+fn a_finding_is_gone_only_if_enough_seeds_lack_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let scenario = scenario(folder.path());
+    let swept = |variant: &str, seeds: &str| {
+        let out = folder.path().join(format!("{variant}-{seeds}")).to_str().unwrap().to_owned();
+        run(&["sweep", &scenario, "--variant", variant, "--seeds", seeds, "--out", &out]).exits(0);
+        out
+    };
+    let compare = |sweep: &str, baseline: &str| run(&["report", sweep, "--compare", baseline]);
+    let broken = swept("blind_rmw", "0..4");
+    let (few, enough) = (swept("reference", "0..1"), swept("reference", "0..4"));
+    compare(&few, &broken).exits(0).prints("  not seen: no-lost-updates").prints("too few seeds");
+    compare(&enough, &broken).exits(0).prints("  gone: no-lost-updates");
+    let new = compare(&broken, &enough);
+    new.prints("finding 1: no-lost-updates violated (expected) in 4 of 4 seeds (100%)")
+        .prints("  cause: ");
+    new.prints("  new: no-lost-updates")
+        .prints("in 4 of 4 seeds, and in 0 of 4 seeds of the baseline");
+    assert!(!new.out.contains("finding 2"), "{}", new.out);
+    let result = new.out.lines().find_map(|line| line.strip_prefix("  result: ")).unwrap();
+    compare(&broken, result).exits(65).eprints("compare two sweeps, or two results");
+
+    // Releases did not record sightings.
+    let runs = Path::new(&broken).join("runs.jsonl");
+    let old = std::fs::read_to_string(&runs).unwrap().replace("\"sightings\"", "\"unknown\"");
+    std::fs::write(runs, old).unwrap();
+    compare(&broken, &broken).prints("  known: no-lost-updates").prints("  smallest: seed 0\n");
+}
+
 /// Starts a sweep, and returns as soon as its first runs are stored.
 fn start(folder: &Path, seeds: &str, out: &Path) -> Child {
     let scenario = scenario(folder);

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use wrack_history::catalogue::{DesignInfo, ParameterKind};
 use wrack_history::setting::percent;
 use wrack_runner::Case;
-use wrack_runner::swarm::{kind_of, themes};
+use wrack_runner::swarm::themes;
 use wrack_runner::sweep::GroupReport;
 
 /// Names in a list are cut off after this number.
@@ -44,11 +44,7 @@ pub fn advice(case: Case<'_>, group: &GroupReport) -> String {
     }
     let situations = group.sometimes.iter().filter(|(_, seeds)| **seeds == 0);
     let missed: Vec<String> = situations.map(|(name, _)| format!("\"{name}\"")).collect();
-    let had_effect =
-        |kind: &str| group.cells.iter().any(|(cell, seeds)| *seeds > 0 && kind_of(cell) == kind);
-    // Cells exist only if the design has roles.
-    let useless = swarm.faults.iter().map(|kind| kind.as_str());
-    let useless = useless.filter(|kind| !design.roles.is_empty() && !had_effect(kind));
+    let useless = group.ineffective.iter().map(|kind| kind.as_str());
     let missed = missed.iter().map(String::as_str).chain(useless);
     let _ = writeln!(text, "  never reached or without effect: {}", named(missed));
     let hints = hints(design, swarm.parameters.iter().map(|(name, _)| name.as_str()).collect());

@@ -1,4 +1,4 @@
-//! The first run of each kind of failure: it is announced and stored at once, and explained beside the search.
+//! The first run of each finding is announced and stored at once, and explained beside the search. The smallest follows at the end.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::path::PathBuf;
@@ -7,11 +7,12 @@ use std::task::Poll;
 use std::time::Duration;
 
 use wrack_history::fact::Observed;
-use wrack_history::{Anomaly, FactRecord, Run};
+use wrack_history::{Anomaly, FactRecord, Run, Seed};
 use wrack_plain_text::human::document;
-use wrack_plain_text::{cause, summary};
+use wrack_plain_text::{cause, text};
 use wrack_runner::Case;
-use wrack_runner::sweep::{Kind, Signature, Tally};
+use wrack_runner::sweep::{Sighting, Sightings, Tally};
+use wrack_scenario::Abilities;
 
 use super::findings::Finding;
 use crate::commands::work::{Queue, SharedCase, Task, Work, unless_interrupted};
@@ -34,8 +35,8 @@ struct Awaited {
     /// Such as `raft/leader-isolated reference, seed 3`.
     name: String,
     command: String,
-    /// Its first unexpected kind of failure that was new.
-    announced: Option<Kind>,
+    /// Its first unexpected anomaly that was new.
+    announced: Option<Anomaly>,
 }
 
 enum Explained {
@@ -44,32 +45,28 @@ enum Explained {
     NotRepeated(Run),
 }
 
+impl Explained {
+    fn whole(case: Case<'_>, run: Run) -> Self {
+        Self::Whole(Run { picture: case.picture(&run), ..run })
+    }
+}
+
 impl<'a> Examples<'a> {
     pub fn new(options: &'a cli::Sweep) -> Self {
         Self { options, explained: Queue::serial(), awaited: VecDeque::new(), has_found: false }
     }
 
-    /// Takes a run with anomalies, which the tally does not contain yet.
+    /// Takes a run with anomalies that are new beside the `known` ones.
     pub fn add(
         &mut self,
         (case, mut run): (Case<'_>, Run),
-        tally: &Tally,
+        known: &Sightings,
         work: &mut Work,
     ) -> Result<(), Failure> {
-        let mut new = of_new_kinds(&run, tally);
-        if new.is_empty() {
-            return Ok(());
-        }
+        let mut new = new_anomalies(&run, known);
         new.retain(|anomaly| run.foreign.contains(&anomaly.code));
-        let awaited = Awaited {
-            name: format!(
-                "{}, seed {}",
-                wrack_plain_text::text::case(&run.scenario, &run.variant),
-                run.whole_seed()
-            ),
-            command: case.command(&run.whole_seed()),
-            announced: new.first().map(|first| Signature::of(first, &run).kind()),
-        };
+        let announced = new.first().copied().cloned();
+        let awaited = Awaited { announced, ..Awaited::new(case, &run.whole_seed()) };
         if !new.is_empty() {
             let finding = Finding::new(&run, &new, &awaited.command, work.spent());
             work.tell(&finding.text(&awaited.name));
@@ -84,6 +81,26 @@ impl<'a> Examples<'a> {
             self.awaited.push_back(awaited);
         }
         Ok(())
+    }
+
+    /// Runs and explains the smallest seed of each finding, unless it is stored. Of costly runs, any stored seed is enough.
+    pub fn add_smallest(&mut self, case: Case<'_>, tally: &Tally) {
+        let Abilities { repeats, is_costly, .. } = *case.design.abilities;
+        let folder = self.options.out.join(&case.scenario.name).join(case.variant.variant.as_str());
+        let is_stored = |seed: &Seed| folder.join(seed.file_name()).is_dir();
+        let mut findings = tally.sightings().findings();
+        findings.retain(|finding| match is_costly {
+            true => !finding.seeds.iter().any(is_stored),
+            false => repeats && !is_stored(&finding.smallest),
+        });
+        for seed in BTreeSet::from_iter(findings.into_iter().map(|finding| finding.smallest)) {
+            self.awaited.push_back(Awaited::new(case, &seed));
+            let (out, scenario) = (self.options.out.clone(), case.scenario.branched(&seed));
+            self.explained.push(
+                SharedCase::of(Case { scenario: &scenario, ..case })
+                    .task(move |case| Explained::whole(case, run_into(&out, case, seed.first))),
+            );
+        }
     }
 
     /// Whether the sweep has found what it was to find.
@@ -118,7 +135,7 @@ impl<'a> Examples<'a> {
     fn complete(&mut self, explained: Explained, work: &mut Work) -> Result<(), Failure> {
         let Awaited { name, announced, .. } = self.awaited.pop_front().expect("each task has one");
         let (said, mut run) = match explained {
-            Explained::Whole(run) => (announced.and_then(|kind| cause_of(&run, &kind)), run),
+            Explained::Whole(run) => (announced.and_then(|one| cause_of(&run, &one)), run),
             Explained::NotRepeated(run) => (Some(NOT_REPEATED.into()), run),
         };
         let report = self.store(&mut run)?.join("report.html");
@@ -147,13 +164,18 @@ impl<'a> Examples<'a> {
                     std::fs::remove_dir_all(out.join(results::folder_of(&first)).join("members"));
                 return Explained::NotRepeated(with_note(first, NOT_REPEATED));
             }
-            let run = again.unwrap_or(first);
-            Explained::Whole(Run { picture: case.picture(&run), ..run })
+            Explained::whole(case, again.unwrap_or(first))
         })
     }
 }
 
 impl Awaited {
+    fn new(case: Case<'_>, seed: &Seed) -> Self {
+        let name =
+            format!("{}, seed {seed}", text::case(&case.scenario.name, &case.variant.variant));
+        Self { name, command: case.command(seed), announced: None }
+    }
+
     fn left_out(&self) -> String {
         let Self { name, command, .. } = self;
         format!(
@@ -162,19 +184,17 @@ impl Awaited {
     }
 }
 
-/// The first anomaly of each kind of failure that the tally does not know, in order of time.
-fn of_new_kinds<'a>(run: &'a Run, tally: &Tally) -> Vec<&'a Anomaly> {
-    let (mut all, mut seen) = (summary::anomalies(run), BTreeSet::new());
-    all.retain(|anomaly| {
-        let kind = Signature::of(anomaly, run).kind();
-        !tally.knows(&kind) && seen.insert(kind)
-    });
-    all
+/// The first new anomaly of each breach, in order of time.
+fn new_anomalies<'a>(run: &'a Run, known: &Sightings) -> Vec<&'a Anomaly> {
+    let (mut all, mut seen) = (Sighting::all(run), BTreeSet::new());
+    all.retain(|(_, sighting)| known.is_new(sighting) && seen.insert(sighting.breach.clone()));
+    all.into_iter().map(|(anomaly, _)| anomaly).collect()
 }
 
-fn cause_of(run: &Run, kind: &Kind) -> Option<String> {
-    let mut anomalies = summary::anomalies(run).into_iter();
-    let anomaly = anomalies.find(|anomaly| Signature::of(anomaly, run).kind() == *kind)?;
+/// A run that was stopped early can have other anomalies than the whole one.
+fn cause_of(run: &Run, announced: &Anomaly) -> Option<String> {
+    let alike = run.anomalies().filter(|anomaly| anomaly.code == announced.code);
+    let anomaly = alike.min_by_key(|anomaly| *anomaly != announced)?;
     Some(format!("cause: {}", cause::of(run, anomaly)?.text))
 }
 

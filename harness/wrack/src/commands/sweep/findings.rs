@@ -1,4 +1,4 @@
-//! An unexpected kind of failure at the moment when a sweep finds it, and what that has taken.
+//! An unexpected finding at the moment when a sweep finds it, and what that has taken.
 
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -20,7 +20,7 @@ pub struct Finding<'a> {
     scenario: &'a str,
     variant: &'a str,
     seed: Seed,
-    /// These two have an entry for each kind of failure that no earlier run has shown.
+    /// These two have an entry for each finding that no earlier run has shown.
     codes: Vec<&'a SmolStr>,
     anomalies: Vec<String>,
     command: &'a str,

@@ -47,7 +47,7 @@ fn a_finding_is_told_before_its_cause_and_outlasts_a_signal() {
     assert!(project.read(&format!("{EXAMPLE}/result.json")).contains("has left a file"));
     assert_eq!(project.read("wrack-sweep/runs.jsonl").lines().count(), 1);
     let resumed = ["sweep", "./case.toml", "--jobs", "1", "--resume", "--time-limit", "1ms"];
-    project.check(&resumed, 1, &["(NOT EXPECTED) in 2 seeds, such as case/reference/0"]);
+    project.check(&resumed, 1, &["(NOT EXPECTED) in 2 of 2 seeds (100%) of case", EXAMPLE]);
     assert_eq!(project.read("wrack-sweep/findings.jsonl").lines().count(), 1);
 }
 

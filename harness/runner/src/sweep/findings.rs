@@ -1,0 +1,250 @@
+//! Groups the anomalies of many seeds into distinct findings.
+//!
+//! 1. Each [`Breach`] is a finding. The operations do not matter: one loss shows as `add read` and as `read add`.
+//! 2. A breach that mostly comes in the same place as a more frequent one is a part of that: one bug often breaks several guarantees.
+//! 3. A finding is split if no one [`Family`] of faults precedes it in all its seeds, because then no one fault explains them.
+//!
+//! Limits: bugs behind one guarantee that the same family exposes are one finding, and so are all of them if one needs no fault.
+//! A bug that two families expose independently is two.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+use wrack_history::{Seed, SmolStr};
+
+use super::sighting::{Breach, Family, Sighting, Size};
+
+/// What is probably one bug, in the runs of one scenario and variant.
+#[derive(Clone, Debug, Serialize)]
+pub struct Finding {
+    /// What broke.
+    #[serde(flatten)]
+    pub breach: Breach,
+    /// The families of faults that precede it in all its seeds.
+    pub after: BTreeSet<Family>,
+    /// Whether another finding has the same breach.
+    #[serde(skip)]
+    pub is_split: bool,
+    /// Whether the scenario expects the anomaly, or lists it as a consequence.
+    pub expected: bool,
+    /// The seeds, in order.
+    pub seeds: Vec<Seed>,
+    /// The seed with the fewest faults before the anomaly, and then the fewest operations.
+    pub smallest: Seed,
+    /// Its size.
+    pub size: Size,
+    /// All seeds in that order.
+    #[serde(skip)]
+    pub by_size: Vec<Seed>,
+    /// The other breaches that come with it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub with: Vec<Finding>,
+}
+
+impl Finding {
+    /// Whether an anomaly can be of this finding.
+    pub fn fits(&self, sighting: &Sighting) -> bool {
+        let is_open = self.after.is_empty() || sighting.after.is_empty();
+        self.breach.fits(&sighting.breach) && (is_open || !self.after.is_disjoint(&sighting.after))
+    }
+
+    /// The number of its seeds that do not show the other.
+    pub fn seeds_without(&self, other: &Self) -> usize {
+        self.seeds.iter().filter(|seed| other.seeds.binary_search(seed).is_err()).count()
+    }
+
+    fn of(mut seen: Vec<&Seen>, expected: bool) -> Self {
+        seen.sort_by_key(|one| (one.sighting.size, &one.seed));
+        let mut seeds = BTreeSet::new();
+        let by_size = seen.iter().map(|one| &one.seed).filter(|seed| seeds.insert(*seed));
+        let by_size = Vec::from_iter(by_size.cloned());
+        let Seen { seed, sighting } = seen[0];
+        let is_common = |family: &&Family| seen.iter().all(|it| it.sighting.after.contains(family));
+        Self {
+            breach: sighting.breach.clone(),
+            after: sighting.after.iter().filter(is_common).copied().collect(),
+            is_split: false,
+            expected,
+            seeds: seeds.into_iter().cloned().collect(),
+            smallest: seed.clone(),
+            size: sighting.size,
+            by_size,
+            with: Vec::new(),
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
+struct Seen {
+    seed: Seed,
+    sighting: Sighting,
+}
+
+/// All that has shown one breach.
+#[derive(Clone, Debug, Default)]
+struct Evidence {
+    seen: Vec<Seen>,
+    afters: BTreeSet<BTreeSet<Family>>,
+}
+
+impl Evidence {
+    fn seeds(&self, is_counted: impl Fn(&Sighting) -> bool) -> BTreeSet<&Seed> {
+        self.seen.iter().filter(|one| is_counted(&one.sighting)).map(|one| &one.seed).collect()
+    }
+
+    /// A finding for each needed family. The first one gets the anomalies that fit several.
+    fn split(&self) -> Vec<Finding> {
+        let mut families = needed(&self.afters);
+        families.sort_by_key(|family| Reverse(self.seeds(|it| it.after.contains(family)).len()));
+        let mut parts = BTreeMap::<_, Vec<&Seen>>::new();
+        for one in &self.seen {
+            let part = families.iter().position(|family| one.sighting.after.contains(family));
+            parts.entry(part).or_default().push(one);
+        }
+        let is_split = parts.len() > 1;
+        parts.into_values().map(|seen| Finding { is_split, ..Finding::of(seen, false) }).collect()
+    }
+}
+
+/// The fewest families that have one in each of these sets; none if a set is empty.
+fn needed(afters: &BTreeSet<BTreeSet<Family>>) -> Vec<Family> {
+    let mut choices: Vec<Vec<Family>> = vec![Vec::new()];
+    for family in BTreeSet::from_iter(afters.iter().flatten().copied()) {
+        let longer = Vec::from_iter(choices.iter().map(|one| [&one[..], &[family]].concat()));
+        choices.extend(longer);
+    }
+    choices.retain(|choice| afters.iter().all(|after| choice.iter().any(|it| after.contains(it))));
+    choices.into_iter().min_by_key(Vec::len).unwrap_or_default()
+}
+
+/// The anomalies of the runs of one group. Their order does not matter.
+#[derive(Clone, Debug, Default)]
+pub struct Sightings {
+    /// The code that the scenario expects, and all codes that it allows.
+    wanted: SmolStr,
+    expected: BTreeSet<SmolStr>,
+    evidence: BTreeMap<Breach, Evidence>,
+}
+
+impl Sightings {
+    pub(super) fn new(wanted: &str, expected: BTreeSet<SmolStr>) -> Self {
+        Self { wanted: wanted.into(), expected, evidence: BTreeMap::new() }
+    }
+
+    pub(super) fn add(&mut self, sighting: Sighting, seed: &Seed) {
+        let evidence = self.evidence.entry(sighting.breach.clone()).or_default();
+        evidence.afters.insert(sighting.after.clone());
+        evidence.seen.push(Seen { seed: seed.clone(), sighting });
+    }
+
+    /// Whether no run had an anomaly.
+    pub fn is_empty(&self) -> bool {
+        self.evidence.is_empty()
+    }
+
+    /// Whether a sighting would add a breach, or split one.
+    pub fn is_new(&self, Sighting { breach, after, .. }: &Sighting) -> bool {
+        let Some(Evidence { afters, .. }) = self.evidence.get(breach) else { return true };
+        let with_it = afters.iter().chain([after]).cloned().collect();
+        !self.expected.contains(&breach.code) && needed(&with_it).len() > needed(afters).len()
+    }
+
+    /// The number of seeds with an anomaly that can be of a finding, also of another sweep.
+    pub fn seeds_with(&self, finding: &Finding) -> u64 {
+        let seeds = self.evidence.values().flat_map(|one| one.seeds(|it| finding.fits(it)));
+        BTreeSet::from_iter(seeds).len() as u64
+    }
+
+    /// The findings, those of the most frequent breach first. An expected anomaly is one bug by declaration, with all that follows it.
+    pub fn findings(&self) -> Vec<Finding> {
+        let mut all = Vec::from_iter(&self.evidence);
+        all.sort_by_cached_key(|(breach, evidence)| {
+            (breach.code != self.wanted, Reverse(evidence.seeds(|_| true).len()))
+        });
+        let mut findings: Vec<Finding> = Vec::new();
+        for (breach, evidence) in all {
+            let own =
+                Finding::of(evidence.seen.iter().collect(), self.expected.contains(&breach.code));
+            let leads = findings.iter_mut().filter(|lead| comes_with(&own, evidence, lead));
+            match leads.min_by_key(|lead| own.seeds_without(lead)) {
+                Some(lead) => lead.with.push(own),
+                None if own.expected => findings.push(own),
+                None => findings.extend(evidence.split()),
+            }
+        }
+        findings
+    }
+}
+
+fn comes_with(own: &Finding, evidence: &Evidence, lead: &Finding) -> bool {
+    let is_apart = own.breach.stands_alone() || lead.breach.stands_alone();
+    if is_apart || own.expected != lead.expected || own.breach.code == lead.breach.code {
+        return false;
+    }
+    let together = evidence.seeds(|sighting| sighting.with.contains(&lead.breach.code));
+    own.expected || 2 * together.len() > own.seeds.len()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Family::{Clock, Disruption, Restart};
+    use super::*;
+
+    fn sighting(code: &str, after: &[Family], with: &[&str]) -> Sighting {
+        let (code, name) = code.split_once(' ').unwrap_or((code, ""));
+        Sighting {
+            breach: Breach { code: code.into(), name: name.into() },
+            after: after.iter().copied().collect(),
+            size: Size { faults: after.len() as u64, operations: 9 },
+            with: with.iter().map(|code| (*code).into()).collect(),
+        }
+    }
+
+    /// Each finding as its codes, and its seeds by size.
+    #[track_caller]
+    fn check(seen: &[(u64, Sighting)], expected: &[&str]) {
+        let mut all = Sightings::default();
+        seen.iter().for_each(|(seed, one)| all.add(one.clone(), &(*seed).into()));
+        let told = |finding: &Finding| {
+            let codes = [finding].into_iter().chain(&finding.with).map(|it| &*it.breach.code);
+            let seeds = finding.by_size.iter().map(|seed| seed.first);
+            format!("{} {:?}", Vec::from_iter(codes).join("+"), Vec::from_iter(seeds))
+        };
+        assert_eq!(Vec::from_iter(all.findings().iter().map(told)), expected);
+    }
+
+    #[test]
+    fn a_guarantee_is_split_only_if_no_family_of_faults_precedes_it_everywhere() {
+        let lost = |seed, after| (seed, sighting("LOST", after, &[]));
+        let mut seen = vec![lost(1, &[Restart, Disruption]), lost(2, &[Restart, Clock])];
+        seen.push(lost(3, &[Restart]));
+        check(&seen, &["LOST [3, 1, 2]"]);
+        seen.push(lost(4, &[Disruption]));
+        check(&seen, &["LOST [3, 1, 2]", "LOST [4]"]);
+        seen.push(lost(5, &[]));
+        check(&seen, &["LOST [5, 3, 4, 1, 2]"]);
+    }
+
+    #[test]
+    fn guarantees_that_break_in_one_place_are_one_finding_but_assertions_are_not() {
+        let seen = [
+            (1, sighting("LIN", &[], &["LOST", "ASSERT"])),
+            (1, sighting("LOST", &[], &["LIN"])),
+            (1, sighting("DUP", &[], &[])),
+            (1, sighting("ASSERT paid once", &[], &["LIN"])),
+            (2, sighting("ASSERT no debt", &[], &["LIN"])),
+            (2, sighting("LIN", &[], &["ASSERT"])),
+        ];
+        check(&seen, &["LIN+LOST [1, 2]", "ASSERT [2]", "ASSERT [1]", "DUP [1]"]);
+    }
+
+    #[test]
+    fn a_sighting_is_new_if_it_adds_a_finding() {
+        let mut all = Sightings::default();
+        all.add(sighting("LOST", &[Restart, Clock], &[]), &1.into());
+        let is_new = |code, after| all.is_new(&sighting(code, after, &[]));
+        assert!(is_new("LIN", &[Restart]) && is_new("LOST", &[Disruption]));
+        assert!(!is_new("LOST", &[Restart]) && !is_new("LOST", &[]));
+    }
+}

@@ -1,0 +1,108 @@
+//! The findings of a sweep, with what its stored results tell of them.
+
+use std::cmp::Reverse;
+use std::path::Path;
+
+use wrack_history::{Run, Seed};
+use wrack_plain_text::{cause, summary, text};
+use wrack_reports::{SweepExample, SweepFinding};
+use wrack_runner::GroupSummary;
+use wrack_runner::sweep::{Finding, GroupReport, Report, Sighting};
+
+use crate::results;
+
+/// Unexpected findings come first, and then the most frequent.
+pub fn all(folder: &Path, report: &Report) -> Vec<SweepFinding> {
+    let mut all = Vec::new();
+    for group in &report.groups {
+        all.extend(group.findings.iter().map(|finding| told(folder, group, finding)));
+    }
+    all.sort_by_key(|finding| (finding.expected, Reverse(finding.seeds.len())));
+    all
+}
+
+/// The folder of a seed's result, relative to the sweep.
+pub fn result_of(group: &GroupSummary, seed: &Seed) -> String {
+    format!("{}/{}/{}", group.scenario, group.variant, seed.file_name())
+}
+
+/// The smallest seed of a finding whose result is in one of these sweeps.
+pub fn stored(
+    folders: &[impl AsRef<Path>],
+    group: &GroupSummary,
+    finding: &Finding,
+) -> Option<String> {
+    let mut results = finding.by_size.iter().map(|seed| result_of(group, seed));
+    results.find(|result| folders.iter().any(|folder| folder.as_ref().join(result).is_dir()))
+}
+
+/// `no-lost-writes violated after a clock fault`, or `assertions violated: no order is charged twice`.
+pub fn title(finding: &Finding) -> String {
+    let mut title = text::shown(&finding.breach.code);
+    if !finding.breach.name.is_empty() {
+        title += &format!(": {}", finding.breach.name);
+    }
+    if finding.is_split {
+        let families = Vec::from_iter(finding.after.iter().map(|family| family.words().into()));
+        title += &format!(" after {}", text::list(&families));
+    }
+    title
+}
+
+fn told(folder: &Path, group: &GroupReport, finding: &Finding) -> SweepFinding {
+    let GroupSummary { scenario, variant, seeds, .. } = &group.summary;
+    let read = |finding| {
+        let result = stored(&[folder], &group.summary, finding)?;
+        Some((results::read(&folder.join(&result)).ok()?, result))
+    };
+    let own = read(finding);
+    let any_run = || group.findings.iter().find_map(read);
+    let command = |(run, _): &(Run, String)| command(run, &finding.smallest);
+    SweepFinding {
+        scenario: scenario.clone(),
+        variant: variant.clone(),
+        title: title(finding),
+        expected: finding.expected,
+        seeds: finding.seeds.clone(),
+        seeds_run: *seeds,
+        with: finding.with.iter().map(|other| companion(other, finding)).collect(),
+        smallest: smallest(finding),
+        command: own.as_ref().and_then(command).or_else(|| command(&any_run()?)),
+        example: own.and_then(|(run, result)| example(&run, result, finding)),
+    }
+}
+
+/// `no-lost-writes violated in 12 seeds, 2 of them without this finding`.
+fn companion(other: &Finding, finding: &Finding) -> String {
+    let words = format!("{} in {}", title(other), text::counted(other.seeds.len() as u64, "seeds"));
+    match other.seeds_without(finding) {
+        0 => words,
+        alone => format!("{words}, {alone} of them without this finding"),
+    }
+}
+
+fn smallest(Finding { smallest, size, .. }: &Finding) -> String {
+    let (faults, operations) = (size.faults, size.operations);
+    if faults + operations == 0 {
+        return format!("seed {smallest}");
+    }
+    let faults = if faults == 0 { "no fault".into() } else { text::counted(faults, "faults") };
+    format!("seed {smallest}, after {faults} and {}", text::counted(operations, "operations"))
+}
+
+/// The command of a run, with another seed.
+fn command(run: &Run, seed: &Seed) -> Option<String> {
+    let (before, after) = run.replay.rsplit_once(&format!(" --seed {}", run.whole_seed()))?;
+    Some(format!("{before} --seed {seed}{after}"))
+}
+
+fn example(run: &Run, result: String, finding: &Finding) -> Option<SweepExample> {
+    let fitting = Sighting::all(run).into_iter().filter(|(_, sighting)| finding.fits(sighting));
+    let (anomaly, _) = fitting.min_by_key(|(_, sighting)| sighting.size)?;
+    Some(SweepExample {
+        other_seed: Some(run.whole_seed()).filter(|seed| *seed != finding.smallest),
+        anomaly: summary::finding(anomaly),
+        cause: cause::of(run, anomaly).map(|cause| cause.text.clone()),
+        result,
+    })
+}
