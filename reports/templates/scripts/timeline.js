@@ -96,10 +96,10 @@ class Timeline {
     const operations = all.length > OPERATIONS_MAX ? [all[0], all[1], all.at(-1)] : all;
     const carries = message => operations.some(({ node, ns, end, isOpen }) =>
       !isOpen && [message.node, message.receiver].includes(node) && ns <= message.ns && message.ns < end);
-    this.involved = new Set([...all, ...this.events.filter(event => event.kind === 'message' && carries(event))]);
+    this.involved = new Set([...operations, ...this.events.filter(event => event.kind === 'message' && carries(event))]);
     const completed = operations.filter(one => !one.isOpen).sort((a, b) => a.end - b.end);
     const lengths = completed.map(one => one.end - one.ns).sort((a, b) => a - b);
-    const marginMax = this.involved.size > all.length ? MESSAGE_MARGIN_NS : Infinity;
+    const marginMax = this.involved.size > operations.length ? MESSAGE_MARGIN_NS : Infinity;
     const margin = lengths.length ? clamp(lengths[(lengths.length - 1) >> 1] * 0.7, 5e5, marginMax) : NODES_MARGIN_NS;
     this.selected = completed.at(-1) ?? anomaly;
     this.cursor = anomaly.ns;
