@@ -44,5 +44,5 @@ fn details(finding: &SweepFinding, folder: &Path) -> Vec<String> {
 }
 
 fn change(change @ SweepChange { status, title, reason, .. }: &SweepChange) -> String {
-    format!("  {}: {title} of {}: {reason}", status.word(), change.group())
+    format!("  {}: {title} ({}): {reason}", status.word(), change.group())
 }

@@ -156,6 +156,12 @@ impl Sightings {
         BTreeSet::from_iter(seeds).len() as u64
     }
 
+    /// Whether any of these anomalies follows no other family of faults than those of the finding.
+    pub fn surely_has(&self, finding: &Finding) -> bool {
+        let mut all = self.evidence.values().flat_map(|one| &one.seen);
+        all.any(|one| finding.fits(&one.sighting) && one.sighting.after.is_subset(&finding.after))
+    }
+
     /// The findings, those of the most frequent breach first. An expected anomaly is one bug by declaration, with all that follows it.
     pub fn findings(&self) -> Vec<Finding> {
         let mut all = Vec::from_iter(&self.evidence);

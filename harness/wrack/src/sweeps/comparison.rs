@@ -101,7 +101,12 @@ fn present(finding: &Finding, now: Group<'_>, then: Option<Group<'_>>) -> Ruling
     };
     let before = then.tally.sightings().seeds_with(finding);
     let shares = shares(then.share(before), now.share(finding.seeds.len() as u64));
+    let is_ambiguous = finding.is_split && !then.tally.sightings().surely_has(finding);
     match then.doubt(finding, now) {
+        _ if before > 0 && is_ambiguous => {
+            let doubt = "those seeds also had the faults of another finding";
+            (SweepStatus::Known, format!("{shares}; it may be new: {doubt}"))
+        }
         _ if before > 0 => (SweepStatus::Known, shares),
         None => (SweepStatus::New, shares),
         Some(doubt) => (SweepStatus::New, format!("{shares}; it may be older: {doubt}")),
