@@ -44,7 +44,9 @@ mod store;
 mod tests;
 pub mod types;
 
-use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, Tolerance, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, Tolerance};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::{Settings, SmolStr};
 use wrack_sim::{Cluster, Design, Flow, NodeId};
@@ -52,8 +54,9 @@ use wrack_sim::{Cluster, Design, Flow, NodeId};
 use message::Form;
 pub use message::Peer;
 pub(crate) use object::Kind;
+use object::Object;
 use replica::{Message, replica};
-use store::{Rules, merge_of};
+pub(crate) use store::Behaviour;
 
 /// Replicated data types as a design.
 pub struct Crdt;
@@ -77,43 +80,6 @@ const INFO: DesignInfo = DesignInfo {
           and no acknowledged update is lost. This holds through partitions of any length, \
           crashes, arbitrarily wrong clocks, and any network faults. It needs disks that keep \
           synced data.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "bad_merge",
-            "A merge takes the count of each replica from the received state, instead of the \
-             greater of the two. A delayed old state sets a counter back, permanently if it is the \
-             replica's own count. Hand-written gossip has had this bug. Needs `form` to be states \
-             or deltas.",
-        ),
-        VariantInfo::broken(
-            "naive_set_remove",
-            "A merge unites the elements of both sides, so an element that one side removed comes \
-             back from the other. Deleted items reappeared in this way in the shopping cart of \
-             Dynamo. Needs `form` to be states.",
-        ),
-        VariantInfo::broken(
-            "op_no_dedupe",
-            "An operation is applied each time that it arrives. The queue between the regions \
-             delivers at least once, and a counter counts the second delivery too. Needs `form` to \
-             be operations.",
-        ),
-        VariantInfo::broken(
-            "place_not_name",
-            "An edit of a text contains the position at which a word is inserted or deleted. A \
-             concurrent insert before that position shifts the words, so the same edit has \
-             different results on the two sides, and the texts diverge. Editors that send \
-             positions without transforming them have this bug. Needs `objects = \"text\"` and \
-             `form` to be operations.",
-        ),
-        VariantInfo::broken(
-            "scalar_version",
-            "The version of a register is one number for all replicas, which each write \
-             increments. Of two writes on the two sides of a partition, the one with the greater \
-             number replaces the other, which is lost. If the numbers are equal, each side keeps \
-             its own value permanently (timestamps as version numbers, before version vectors).",
-        ),
-    ],
     failpoints: FAILPOINTS,
     facts: FACTS,
     situations: SITUATIONS,
@@ -150,8 +116,35 @@ const INFO: DesignInfo = DesignInfo {
         "Roh, Jeon, Kim and Lee: Replicated Abstract Data Types, JPDC 2011",
         "Demers et al.: Epidemic Algorithms for Replicated Database Maintenance, PODC 1987",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
+
+declare_rules! {
+    variants {
+        /// A merge takes the count of each replica from the received state, instead of the greater
+        /// of the two. A delayed old state sets a counter back, permanently if it is the replica's
+        /// own count. Hand-written gossip has had this bug. Needs `form` to be states or deltas.
+        BadMerge = "bad_merge",
+        /// A merge unites the elements of both sides, so an element that one side removed comes
+        /// back from the other. Deleted items reappeared in this way in the shopping cart of
+        /// Dynamo. Needs `form` to be states.
+        NaiveSetRemove = "naive_set_remove",
+        /// An operation is applied each time that it arrives. The queue between the regions
+        /// delivers at least once, and a counter counts the second delivery too. Needs `form` to be
+        /// operations.
+        OpNoDedupe = "op_no_dedupe",
+        /// An edit of a text contains the position at which a word is inserted or deleted. A
+        /// concurrent insert before that position shifts the words, so the same edit has different
+        /// results on the two sides, and the texts diverge. Editors that send positions without
+        /// transforming them have this bug. Needs `objects = "text"` and `form` to be operations.
+        PlaceNotName = "place_not_name",
+        /// The version of a register is one number for all replicas, which each write increments.
+        /// Of two writes on the two sides of a partition, the one with the greater number replaces
+        /// the other, which is lost. If the numbers are equal, each side keeps its own value
+        /// permanently (timestamps as version numbers, before version vectors).
+        ScalarVersion = "scalar_version",
+    }
+}
 
 pub(crate) const FAILPOINTS: &[NamedDoc] = &NamedDoc::all([
     ("replica.appended", "updates are on the log, not yet synced"),
@@ -200,22 +193,35 @@ pub(crate) fn regions(settings: &Settings) -> Vec<SmolStr> {
     (1..=replicas).map(|number| format!("region-{number}").into()).collect()
 }
 
-pub(crate) fn boot(cluster: &Cluster, id: NodeId, kind: Kind) -> Flow<Message> {
-    let variant = cluster.variant.as_str();
-    let rules = Rules {
-        kind,
-        form: match cluster.settings.choice("form").as_deref() {
-            Some("deltas") => Form::Deltas,
-            Some("states") => Form::States,
-            _ => Form::Operations,
-        },
-        no_dedupe: variant == "op_no_dedupe",
-        merge: merge_of(variant),
-        wall_clock: variant == "wall_clock_lww",
-    };
+/// A replica that works as `behaviour` says.
+pub(crate) fn boot(cluster: &Cluster, id: NodeId, behaviour: Behaviour) -> Flow<Message> {
     let peers = cluster.servers().filter(|peer| *peer != id).collect();
     let gossip_ns = cluster.duration("gossip");
-    Flow::new(move |cx| replica(cx, rules, peers, gossip_ns))
+    Flow::new(move |cx| replica(cx, behaviour, peers, gossip_ns))
+}
+
+/// The behaviour of a replica without a flaw.
+pub(crate) fn correct(settings: &Settings, kind: Kind) -> Behaviour {
+    let form = match settings.choice("form").as_deref() {
+        Some("deltas") => Form::Deltas,
+        Some("states") => Form::States,
+        _ => Form::Operations,
+    };
+    Behaviour { kind, form, no_dedupe: false, merge: Object::merge, wall_clock: false }
+}
+
+impl Variant {
+    /// The correct behaviour with the flaw of this variant.
+    fn change(self, correct: Behaviour) -> Behaviour {
+        match (self, correct.kind) {
+            (Self::BadMerge, _) => Behaviour { merge: flaws::take_counts, ..correct },
+            (Self::NaiveSetRemove, _) => Behaviour { merge: flaws::unite_elements, ..correct },
+            (Self::OpNoDedupe, _) => Behaviour { no_dedupe: true, ..correct },
+            (Self::PlaceNotName, Kind::Text) => Behaviour { kind: Kind::Placed, ..correct },
+            (Self::ScalarVersion, Kind::Siblings) => Behaviour { kind: Kind::Scalar, ..correct },
+            _ => correct,
+        }
+    }
 }
 
 impl Design for Crdt {
@@ -226,13 +232,11 @@ impl Design for Crdt {
     fn boot(cluster: &Cluster, id: NodeId) -> Flow<Message> {
         let kind = match cluster.settings.choice("objects").as_deref() {
             Some("counter") => Kind::Counter,
-            Some("register") if cluster.variant == "scalar_version" => Kind::Scalar,
             Some("register") => Kind::Siblings,
             Some("set") => Kind::Set,
-            Some("text") if cluster.variant == "place_not_name" => Kind::Placed,
             Some("text") => Kind::Text,
             _ => Kind::Cart,
         };
-        boot(cluster, id, kind)
+        boot(cluster, id, Rules::of(cluster).variant.change(correct(&cluster.settings, kind)))
     }
 }

@@ -10,7 +10,7 @@
 //! # What it does not do
 //! Only operations travel: the library's states contain randomly seeded maps.
 
-use wrack_history::catalogue::{DesignInfo, VariantInfo};
+use wrack_history::catalogue::DesignInfo;
 use wrack_sim::{Cluster, Design, Flow, NodeId, Wire};
 
 use crate::crdt::{self, FACTS, FAILPOINTS, GOSSIP, Kind, Peer, REPLICAS, SITUATIONS, regions};
@@ -28,7 +28,6 @@ const INFO: DesignInfo = DesignInfo {
           The promise is that of `crdt`. Replicas that have received the same updates return the \
           same values at any time. The final value contains all acknowledged updates, and no \
           acknowledged update is lost.",
-    variants: &[VariantInfo { name: "reference", doc: "As described.", broken: false }],
     failpoints: FAILPOINTS,
     facts: FACTS,
     situations: SITUATIONS,
@@ -47,6 +46,6 @@ impl Design for CrdtsLibrary {
     const INFO: &'static DesignInfo = &INFO;
 
     fn boot(cluster: &Cluster, id: NodeId) -> Self::Node {
-        crdt::boot(cluster, id, Kind::CratesCart)
+        crdt::boot(cluster, id, crdt::correct(&cluster.settings, Kind::CratesCart))
     }
 }

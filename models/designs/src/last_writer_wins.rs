@@ -20,11 +20,14 @@
 //! were dropped in favour of one that had completed before they began. The writes of a replica
 //! whose clock is far ahead win until the other clocks reach that time.
 
-use wrack_history::catalogue::{DesignInfo, VariantInfo};
+use wrack_design_kit::declare::Declared;
+use wrack_design_kit::declare_rules;
+use wrack_history::catalogue::DesignInfo;
 use wrack_sim::{Cluster, Design, Flow, NodeId, Wire};
 
 use crate::crdt::{
-    self, FACTS, FAILPOINTS, FORM, GOSSIP, Kind, Peer, REPLICAS, SITUATIONS, TOLERATES, regions,
+    self, Behaviour, FACTS, FAILPOINTS, FORM, GOSSIP, Kind, Peer, REPLICAS, SITUATIONS, TOLERATES,
+    regions,
 };
 
 /// Multi-leader replication with last-writer-wins as a design.
@@ -45,15 +48,6 @@ const INFO: DesignInfo = DesignInfo {
           `code = \"LOST\"` and `order = \"causal\"`. Of concurrent writes only one is kept, which \
           need not be the latest. That is no anomaly here, and the metric `silent-drops` counts \
           it.",
-    variants: &[
-        VariantInfo { name: "reference", doc: "As described.", broken: false },
-        VariantInfo::broken(
-            "wall_clock_lww",
-            "A write gets its timestamp from the wall clock. On a node whose clock is behind, a \
-             write can be older than the value that it replaces, and is lost although it is \
-             acknowledged. Cassandra does this with clocks that disagree.",
-        ),
-    ],
     failpoints: FAILPOINTS,
     facts: FACTS,
     situations: SITUATIONS,
@@ -67,8 +61,17 @@ const INFO: DesignInfo = DesignInfo {
         "Kulkarni, Demirbas, Madeppa, Avva and Leone: Logical Physical Clocks, OPODIS 2014",
         "Kingsbury: Jepsen: Cassandra, 2013",
     ],
-    ..DesignInfo::BLANK
+    ..Rules::INFO
 };
+
+declare_rules! {
+    variants {
+        /// A write gets its timestamp from the wall clock. On a node whose clock is behind, a write
+        /// can be older than the value that it replaces, and is lost although it is acknowledged.
+        /// Cassandra does this with clocks that disagree.
+        WallClockLww = "wall_clock_lww",
+    }
+}
 
 impl Design for LastWriterWins {
     type Peer = Peer;
@@ -76,6 +79,8 @@ impl Design for LastWriterWins {
     const INFO: &'static DesignInfo = &INFO;
 
     fn boot(cluster: &Cluster, id: NodeId) -> Self::Node {
-        crdt::boot(cluster, id, Kind::LastWriter)
+        let wall_clock = Rules::of(cluster).variant == Variant::WallClockLww;
+        let correct = crdt::correct(&cluster.settings, Kind::LastWriter);
+        crdt::boot(cluster, id, Behaviour { wall_clock, ..correct })
     }
 }

@@ -12,7 +12,7 @@
 //! Words are whole numbers. Only the library's list is used. Its maps keep the last writer's value,
 //! which is the promise of `last-writer-wins`.
 
-use wrack_history::catalogue::{DesignInfo, VariantInfo};
+use wrack_history::catalogue::DesignInfo;
 use wrack_sim::{Cluster, Design, Flow, NodeId, Wire};
 
 use crate::crdt::{
@@ -32,7 +32,6 @@ const INFO: DesignInfo = DesignInfo {
           The promise is that of `crdt`. Replicas that have received the same updates return the \
           same words in the same order at any time. The final text contains every acknowledged \
           word that was not removed, exactly once, and no acknowledged update is lost.",
-    variants: &[VariantInfo { name: "reference", doc: "As described.", broken: false }],
     failpoints: FAILPOINTS,
     facts: FACTS,
     situations: SITUATIONS,
@@ -58,6 +57,6 @@ impl Design for YrsLibrary {
     const INFO: &'static DesignInfo = &INFO;
 
     fn boot(cluster: &Cluster, id: NodeId) -> Self::Node {
-        crdt::boot(cluster, id, Kind::YrsWords)
+        crdt::boot(cluster, id, crdt::correct(&cluster.settings, Kind::YrsWords))
     }
 }

@@ -21,7 +21,7 @@ use wrack_history::{Fact, Value};
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
 use super::message::{Peer, Shipment};
-use super::store::{Rules, Store};
+use super::store::{Behaviour, Store};
 use super::types::VersionVector;
 use crate::recover;
 
@@ -41,7 +41,7 @@ struct Neighbour {
 
 struct Replica {
     cx: FlowContext<Message>,
-    rules: Rules,
+    behaviour: Behaviour,
     store: Store,
     /// The shipments that the disk has synced.
     durable: Vec<Arc<Shipment>>,
@@ -59,10 +59,15 @@ struct Outcome {
 }
 
 /// The flow of a replica: processes batches of messages, and sends digests.
-pub async fn replica(cx: FlowContext<Message>, rules: Rules, peers: Vec<NodeId>, every_ns: u64) {
-    let store = Store::new(rules, cx.id().0);
+pub async fn replica(
+    cx: FlowContext<Message>,
+    behaviour: Behaviour,
+    peers: Vec<NodeId>,
+    every_ns: u64,
+) {
+    let store = Store::new(behaviour, cx.id().0);
     let neighbours = peers.iter().map(|peer| (*peer, Neighbour::default())).collect();
-    let mut replica = Replica { cx, rules, store, durable: Vec::new(), neighbours };
+    let mut replica = Replica { cx, behaviour, store, durable: Vec::new(), neighbours };
     replica.recover();
     for peer in peers.iter().cycle() {
         let wait_ns = replica.cx.random(|stream| stream.between(every_ns / 2, every_ns * 3 / 2));
@@ -91,7 +96,7 @@ impl Replica {
 
     /// Rebuilds the store from the durable shipments.
     fn rebuild(&mut self) -> Vec<Fact> {
-        self.store = Store::new(self.rules, self.cx.id().0);
+        self.store = Store::new(self.behaviour, self.cx.id().0);
         let facts =
             self.durable.iter().flat_map(|shipment| self.store.integrate(shipment)).collect();
         let updates = self.store.log().len();

@@ -17,14 +17,13 @@ use wrack_history::{SmolStr, Value};
 use wrack_sim::chance::Digest;
 use wrack_sim::{Idempotency, Request};
 
-use super::flaws;
 use super::message::{Change, Form, Shipment, Update};
 use super::object::{Command, Kind, Object};
 use super::types::{Dot, HybridClock, ReplicaId, Stamp, Timestamp, VersionVector};
 
 /// The settings of a cluster and the differences of a variant.
 #[derive(Clone, Copy, Debug)]
-pub struct Rules {
+pub struct Behaviour {
     /// The type of the objects.
     pub kind: Kind,
     /// The form in which updates travel.
@@ -45,7 +44,7 @@ struct Entry {
 
 /// One replica's objects, log and sessions.
 pub struct Store {
-    rules: Rules,
+    behaviour: Behaviour,
     id: ReplicaId,
     clock: HybridClock,
     objects: BTreeMap<SmolStr, Entry>,
@@ -58,9 +57,9 @@ pub struct Store {
 
 impl Store {
     /// The empty store of the replica with this number.
-    pub fn new(rules: Rules, id: ReplicaId) -> Self {
+    pub fn new(behaviour: Behaviour, id: ReplicaId) -> Self {
         Self {
-            rules,
+            behaviour,
             id,
             clock: HybridClock::default(),
             objects: BTreeMap::new(),
@@ -84,7 +83,7 @@ impl Store {
     pub fn read(&self, key: &str) -> Value {
         match self.objects.get(key) {
             Some(entry) => entry.object.read(),
-            None => Object::new(self.rules.kind).read(),
+            None => Object::new(self.behaviour.kind).read(),
         }
     }
 
@@ -98,16 +97,16 @@ impl Store {
     ///
     /// Errors: why the object rejects the command. The client receives this text.
     pub fn accept(&mut self, request: &Request, wall_ns: u64) -> Result<Shipment, SmolStr> {
-        let kind = self.rules.kind;
+        let kind = self.behaviour.kind;
         let command = Command::of(kind, &request.function, &request.argument)?;
         let entry = self.objects.entry(request.key.clone()).or_insert_with(|| Entry::new(kind));
-        let time = match self.rules.wall_clock {
+        let time = match self.behaviour.wall_clock {
             true => Timestamp { wall_ns, count: 0, replica: self.id },
             false => self.clock.tick(wall_ns, self.id),
         };
         let within = Stamp { dot: entry.updates.next(self.id), time };
         let operation = entry.object.prepare(&command, &within);
-        let (change, states) = match self.rules.form {
+        let (change, states) = match self.behaviour.form {
             Form::Operations => (Change::Operation(operation), Vec::new()),
             Form::Deltas => (Change::Delta(entry.object.delta(&operation)), Vec::new()),
             Form::States => {
@@ -140,20 +139,21 @@ impl Store {
     /// Whether the shipment contains an update that the replica lacks.
     pub fn is_news(&self, shipment: &Shipment) -> bool {
         let unknown = |update: &Arc<Update>| !self.vector.contains(update.stamp.dot);
-        self.rules.no_dedupe || shipment.updates.iter().any(unknown)
+        self.behaviour.no_dedupe || shipment.updates.iter().any(unknown)
     }
 
     /// Integrates a shipment that [fits](Self::fits). Returns one fact for each changed object.
     pub fn integrate(&mut self, shipment: &Shipment) -> Vec<Fact> {
         let mut touched = BTreeMap::<&SmolStr, Vec<UpdateName>>::new();
         let own = |update: &Arc<Update>| update.stamp.dot.replica == self.id;
-        let merge = if shipment.updates.iter().all(own) { Object::merge } else { self.rules.merge };
+        let merge =
+            if shipment.updates.iter().all(own) { Object::merge } else { self.behaviour.merge };
         for (key, state) in &shipment.states {
             merge(&mut self.entry(key).object, state);
         }
         for update in &shipment.updates {
             let known = self.vector.contains(update.stamp.dot);
-            if known && !self.rules.no_dedupe {
+            if known && !self.behaviour.no_dedupe {
                 continue;
             }
             self.apply(update, merge);
@@ -196,7 +196,7 @@ impl Store {
         let lacks = |update: &&Arc<Update>| !known.contains(update.stamp.dot);
         let updates: Vec<Arc<Update>> = self.log[from..].iter().filter(lacks).cloned().collect();
         let keys: BTreeSet<&SmolStr> = updates.iter().map(|update| &update.key).collect();
-        let states = match self.rules.form {
+        let states = match self.behaviour.form {
             Form::States => keys
                 .into_iter()
                 .map(|key| (key.clone(), self.objects[key].object.clone()))
@@ -207,7 +207,7 @@ impl Store {
     }
 
     fn entry(&mut self, key: &SmolStr) -> &mut Entry {
-        let kind = self.rules.kind;
+        let kind = self.behaviour.kind;
         self.objects.entry(key.clone()).or_insert_with(|| Entry::new(kind))
     }
 }
@@ -226,12 +226,4 @@ impl Entry {
 fn name(update: &Update) -> UpdateName {
     let Dot { replica, sequence } = update.stamp.dot;
     UpdateName { operation: update.tag.operation(), origin: replica, sequence }
-}
-
-pub fn merge_of(variant: &str) -> fn(&mut Object, &Object) {
-    match variant {
-        "bad_merge" => flaws::take_counts,
-        "naive_set_remove" => flaws::unite_elements,
-        _ => Object::merge,
-    }
 }

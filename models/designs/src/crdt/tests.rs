@@ -2,27 +2,19 @@
 
 use std::cmp::Ordering;
 
-use wrack_history::{Fact, Value};
+use wrack_history::{Fact, Settings, Value};
 use wrack_sim::Idempotency;
 
 use super::message::{Form, Shipment};
 use super::object::Kind;
-use super::store::{Rules, Store, merge_of};
+use super::store::{Behaviour, Store};
 use super::types::VersionVector;
+use super::{Variant, correct};
 use crate::bench::request;
 
-fn rules(form: Form, variant: &str) -> Rules {
-    Rules {
-        kind: Kind::Cart,
-        form,
-        no_dedupe: variant == "op_no_dedupe",
-        merge: merge_of(variant),
-        wall_clock: false,
-    }
-}
-
-fn stores(form: Form, variant: &str) -> [Store; 2] {
-    [0, 1].map(|id| Store::new(rules(form, variant), id))
+fn stores(form: Form, variant: Variant) -> [Store; 2] {
+    let correct = Behaviour { form, ..correct(&Settings::default(), Kind::Cart) };
+    [0, 1].map(|id| Store::new(variant.change(correct), id))
 }
 
 /// Executes a client's command at a replica. Returns the shipment that the replica logs.
@@ -49,7 +41,7 @@ const FORMS: [Form; 3] = [Form::Operations, Form::Deltas, Form::States];
 #[test]
 fn in_every_form_both_replicas_converge_to_the_same_cart() {
     for form in FORMS {
-        let [mut one, mut other] = stores(form, "reference");
+        let [mut one, mut other] = stores(form, Variant::Reference);
         execute(&mut one, 1, "add", 7);
         execute(&mut one, 2, "increment", 5);
         send(&one, &mut other, &VersionVector::default());
@@ -68,7 +60,7 @@ fn in_every_form_both_replicas_converge_to_the_same_cart() {
 #[test]
 fn a_duplicate_shipment_changes_nothing() {
     for form in FORMS {
-        let [mut one, mut other] = stores(form, "reference");
+        let [mut one, mut other] = stores(form, Variant::Reference);
         execute(&mut one, 1, "increment", 5);
         let first = send(&one, &mut other, &VersionVector::default());
         assert_eq!(first.len(), 1);
@@ -80,7 +72,7 @@ fn a_duplicate_shipment_changes_nothing() {
 #[test]
 fn a_shipment_that_leaves_a_gap_does_not_fit() {
     for form in FORMS {
-        let [mut one, other] = stores(form, "reference");
+        let [mut one, other] = stores(form, Variant::Reference);
         execute(&mut one, 1, "increment", 5);
         let first = one.vector().clone();
         execute(&mut one, 2, "increment", 1);
@@ -94,13 +86,13 @@ fn a_shipment_that_leaves_a_gap_does_not_fit() {
 #[test]
 fn a_replica_is_rebuilt_from_its_log() {
     for form in FORMS {
-        let [mut one, mut other] = stores(form, "reference");
+        let [mut one, mut other] = stores(form, Variant::Reference);
         execute(&mut other, 1, "add", 7);
         let mut disk = vec![other.ship(0, one.vector()).unwrap()];
         one.integrate(&disk[0]);
         disk.push(execute(&mut one, 2, "remove", 7));
         disk.push(execute(&mut one, 3, "increment", 2));
-        let mut again = Store::new(rules(form, "reference"), 0);
+        let [mut again, _] = stores(form, Variant::Reference);
         disk.iter().for_each(|shipment| drop(again.integrate(shipment)));
         assert_eq!((again.read("k"), again.vector()), (cart(2, &[]), one.vector()), "{form:?}");
         let place = |sequence| again.place(Idempotency { session: 1, sequence });
@@ -110,7 +102,7 @@ fn a_replica_is_rebuilt_from_its_log() {
 
 #[test]
 fn without_dedupe_a_duplicate_operation_counts_again() {
-    let [mut one, mut other] = stores(Form::Operations, "op_no_dedupe");
+    let [mut one, mut other] = stores(Form::Operations, Variant::OpNoDedupe);
     execute(&mut one, 1, "increment", 5);
     send(&one, &mut other, &VersionVector::default());
     send(&one, &mut other, &VersionVector::default());
@@ -119,7 +111,7 @@ fn without_dedupe_a_duplicate_operation_counts_again() {
 
 #[test]
 fn a_bad_merge_sets_a_count_back() {
-    let [mut one, mut other] = stores(Form::States, "bad_merge");
+    let [mut one, mut other] = stores(Form::States, Variant::BadMerge);
     execute(&mut one, 1, "increment", 5);
     let old = one.ship(0, other.vector()).unwrap();
     other.integrate(&old);
@@ -132,7 +124,7 @@ fn a_bad_merge_sets_a_count_back() {
 
 #[test]
 fn with_naive_remove_a_removed_element_comes_back() {
-    let [mut one, mut other] = stores(Form::States, "naive_set_remove");
+    let [mut one, mut other] = stores(Form::States, Variant::NaiveSetRemove);
     execute(&mut one, 1, "add", 7);
     send(&one, &mut other, &VersionVector::default());
     execute(&mut one, 2, "remove", 7);
