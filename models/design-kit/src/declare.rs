@@ -21,8 +21,8 @@ use crate::{Message, Node};
 /// | `struct` | the design, with a `DesignInfo` whose variants, parameters and nodes follow |
 /// | `variants` | `enum Variant`: `Reference`, and the broken ones with their names in scenario files. `{ broken: false }` follows one that keeps the guarantees |
 /// | `parameters` | `struct Rules`, with these fields and `variant`. Each names a function of `ParameterInfo`, without its name and doc |
-/// | `nodes` | a [`Group`](crate::Group) for each entry: its name, perhaps the parameter that counts its nodes, and its `async fn(&Node, Rules)` |
-/// | `clients` | the group that takes requests |
+/// | `nodes` | a [`Group`](crate::Group) for each entry: its name, perhaps the parameter that counts its nodes, and its `async fn(&Node, Rules)`. Counted nodes are `name-1`, `name-2` …, or have their number in place of a `{}` |
+/// | `clients` | the groups that take requests |
 /// | `kinds` | what faults select by a name in `messages`, if that is not the name of a call: `"lock" = [Lock, Unlock]` are these calls and their answers, `[Fetch.calls]` and `[Fetch.answers]` one direction |
 #[macro_export]
 macro_rules! design {
@@ -34,7 +34,7 @@ macro_rules! design {
             $parameter:ident: $type:ty = $kind:ident($($argument:expr),*) $(.$more:ident($($more_argument:expr),*))*
         ),* $(,)? })?
         nodes { $($group:ident = $name:literal $(* $count:ident)? => $run:path),+ $(,)? }
-        clients = $entries:ident;
+        clients = $($entries:ident),+;
         $(kinds { $($message_kind:literal = [$($call:ident $(.$direction:ident)?),+ $(,)?]),+ $(,)? })?
     ) => {
         $(#[$doc])*
@@ -89,7 +89,7 @@ macro_rules! design {
 
                 fn entries(cluster: &Cluster) -> Vec<NodeId> {
                     let layout = Declared::layout(&<Rules as Declared>::of(cluster));
-                    layout.ids().swap_remove($entries.0).map(NodeId).collect()
+                    [$($entries),+].iter().flat_map(|group| layout.ids().swap_remove(group.0)).map(NodeId).collect()
                 }
             }
         };
@@ -242,7 +242,7 @@ impl Layout {
     pub fn names(&self) -> Vec<SmolStr> {
         let of_group = |(name, count): &(&str, Option<usize>)| match count {
             None => vec![SmolStr::new(name)],
-            Some(count) => (1..=*count).map(|number| format!("{name}-{number}").into()).collect(),
+            Some(count) => (1..=*count).map(|number| numbered(name, number)).collect(),
         };
         self.0.iter().flat_map(of_group).collect()
     }
@@ -269,6 +269,13 @@ impl Layout {
             let node = Node::new(cx, &groups);
             node.drive(main(&node, rules)).await;
         })
+    }
+}
+
+fn numbered(name: &str, number: usize) -> SmolStr {
+    match name.split_once("{}") {
+        Some((before, after)) => format!("{before}{number}{after}").into(),
+        None => format!("{name}-{number}").into(),
     }
 }
 

@@ -9,7 +9,10 @@ use serde::de::DeserializeOwned;
 use wrack_sim::FlowContext;
 use wrack_sim::node::Payload;
 
-use crate::{Lock, Locked, Node};
+use crate::{Lock, Locked, MILLISECOND, Node};
+
+/// The wait before another attempt to write to a disk that has failed.
+const RETRY_NS: u64 = 20 * MILLISECOND;
 
 /// State that consists of the records in a node's log.
 pub trait State {
@@ -28,6 +31,7 @@ pub struct Durable<'a, S> {
     node: &'a Node,
     state: RefCell<S>,
     lock: Lock,
+    failpoint: Option<&'static str>,
 }
 
 /// The right to change a [`Durable`]: no other task does while this exists.
@@ -45,7 +49,13 @@ impl<'a, S: State> Durable<'a, S> {
     /// The same with records that the node has read itself.
     pub fn of(node: &'a Node, mut state: S, records: Vec<S::Record>) -> Self {
         records.into_iter().for_each(|record| drop(state.apply(record, node)));
-        Self { node, state: RefCell::new(state), lock: Lock::default() }
+        Self { node, state: RefCell::new(state), lock: Lock::default(), failpoint: None }
+    }
+
+    /// The same, with a failpoint at which a record is in the log and not yet synced.
+    #[must_use]
+    pub fn with_failpoint(self, name: &'static str) -> Self {
+        Self { failpoint: Some(name), ..self }
     }
 
     /// The state, with durable changes only. The reference must not be kept across an `await`.
@@ -62,6 +72,36 @@ impl<'a, S: State> Durable<'a, S> {
     pub async fn write(&self, record: S::Record) -> Option<S::Outcome> {
         self.turn().await.write(record).await
     }
+
+    /// Writes a record again and again, until the disk takes it.
+    pub async fn insist(&self, record: S::Record) -> S::Outcome
+    where
+        S::Record: Clone,
+    {
+        loop {
+            if let Some(outcome) = self.write(record.clone()).await {
+                return outcome;
+            }
+            self.node.sleep(RETRY_NS).await;
+        }
+    }
+
+    /// Appends a record and applies it at once, ahead of those that wait. The next sync makes it durable, and a crash or
+    /// a disk error before that loses it. This suits an acknowledgement, whose loss only repeats work.
+    pub fn write_unsynced(&self, record: S::Record) -> S::Outcome {
+        self.node.append(&record);
+        self.apply_in_memory(record)
+    }
+
+    /// Applies a record at once without writing it, as a variant that loses its state in a crash does.
+    pub fn apply_in_memory(&self, record: S::Record) -> S::Outcome {
+        self.state.borrow_mut().apply(record, self.node)
+    }
+
+    async fn sync(&self) -> Option<()> {
+        self.failpoint.inspect(|name| self.node.failpoint(name));
+        self.node.sync().await.ok()
+    }
 }
 
 impl<S: State> Turn<'_, S> {
@@ -71,7 +111,7 @@ impl<S: State> Turn<'_, S> {
     pub async fn write(&self, record: S::Record) -> Option<S::Outcome> {
         let Durable { node, state, .. } = self.durable;
         node.append(&record);
-        node.sync().await.ok()?;
+        self.durable.sync().await?;
         Some(state.borrow_mut().apply(record, node))
     }
 }
@@ -84,7 +124,6 @@ impl<S: State> Turn<'_, S> {
 pub struct GroupCommit<'a, S: State> {
     durable: Durable<'a, S>,
     waiting: RefCell<Vec<Waiting<S>>>,
-    failpoint: Option<&'static str>,
 }
 
 /// A record that is not in the log yet, and the place for its outcome. Its writer waits until this is dropped.
@@ -96,20 +135,13 @@ struct Waiting<S: State> {
 impl<'a, S: State> GroupCommit<'a, S> {
     /// Applies the log of a node that boots to the state of a new one.
     pub fn recover(node: &'a Node, new: S) -> Self {
-        Self { durable: Durable::recover(node, new), waiting: RefCell::default(), failpoint: None }
+        Self { durable: Durable::recover(node, new), waiting: RefCell::default() }
     }
 
-    /// The same, with a failpoint at which records are appended and not yet synced.
+    /// As [`Durable::with_failpoint`].
     #[must_use]
     pub fn with_failpoint(self, name: &'static str) -> Self {
-        Self { failpoint: Some(name), ..self }
-    }
-
-    /// Appends a record and applies it at once, ahead of those that wait. The next sync makes it durable, and a crash or
-    /// a disk error before that loses it. This suits an acknowledgement, whose loss only repeats work.
-    pub fn write_unsynced(&self, record: S::Record) -> S::Outcome {
-        self.node.append(&record);
-        self.state.borrow_mut().apply(record, self.node)
+        Self { durable: self.durable.with_failpoint(name), ..self }
     }
 
     /// As [`Turn::write`], with one sync for all records that wait. They are applied in the order of their arrival.
@@ -128,10 +160,7 @@ impl<'a, S: State> GroupCommit<'a, S> {
         let _turn = self.turn().await;
         let group = self.waiting.take();
         group.iter().for_each(|waiting| self.node.append(&waiting.record));
-        if let Some(name) = self.failpoint {
-            self.node.failpoint(name);
-        }
-        self.node.sync().await.ok()?;
+        self.sync().await?;
         for Waiting { record, outcome } in group {
             outcome.set(Some(self.state.borrow_mut().apply(record, self.node)));
         }

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | answer clients | [`Node::serve`] |
 //! | call other nodes, and answer them | [`calls!`], [`Node::call`], [`Node::call_within`], [`Node::insist`], [`Node::on`] |
+//! | collect votes, or wait for a quorum | [`Node::call_each`] |
 //! | do something regularly | [`Node::every`] |
 //! | wait for a condition, or stop when it ends | [`Node::until`], [`Node::during`] |
 //! | keep state through crashes | [`Durable`], or [`GroupCommit`] if writers share syncs |
@@ -52,6 +53,7 @@
 //! # assert_eq!(Shop::INFO.variants[1].doc, "A server answers before the database has.");
 //! ```
 
+mod answers;
 pub mod broker;
 pub mod cache;
 pub mod database;
@@ -67,6 +69,7 @@ mod node;
 mod sessions;
 mod table;
 
+pub use answers::Answers;
 pub use durable::{Durable, GroupCommit, State, Turn, recover};
 pub use machine::{DONE, Machine};
 pub use message::{Call, Message};

@@ -109,13 +109,21 @@ impl Node {
         }
     }
 
-    fn take_latest(&self, is_wanted: impl Fn(&Message) -> bool) -> Option<(NodeId, Message)> {
+    pub(crate) fn take_latest(
+        &self,
+        is_wanted: impl Fn(&Message) -> bool,
+    ) -> Option<(NodeId, Message)> {
         self.latest.borrow_mut().take_if(|(_, message)| is_wanted(message))
     }
 
     /// The nodes of a group.
     pub fn all(&self, group: Group) -> Vec<NodeId> {
         self.groups[group.0].clone().map(NodeId).collect()
+    }
+
+    /// The nodes of a group, without this one.
+    pub fn others(&self, group: Group) -> impl Iterator<Item = NodeId> {
+        self.groups[group.0].clone().map(NodeId).filter(|other| *other != self.id())
     }
 
     /// Answers the requests of clients, each in a task of its own, for ever. After `None`, the client gets no answer.
@@ -244,7 +252,7 @@ impl Node {
         self.send(to.id(self), Wire::Peer(Message::new(C::KIND, Purpose::Notice, call)));
     }
 
-    fn numbered<C: Call>(&self, call: &C) -> (u64, Message) {
+    pub(crate) fn numbered<C: Call>(&self, call: &C) -> (u64, Message) {
         let number = self.random(|stream| stream.word());
         (number, Message::new(C::KIND, Purpose::Call(number), call))
     }
