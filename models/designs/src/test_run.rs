@@ -6,7 +6,7 @@ use wrack_history::catalogue::defaults;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::load::{Environment, Pace, RetryKey, RetryPolicy};
 use wrack_history::setting::Delay;
-use wrack_history::{Fact, SmolStr};
+use wrack_history::{Fact, SmolStr, Value};
 use wrack_sim::client::{Argument, ClientPlan};
 use wrack_sim::network::{LinkAction, LinkRule, Messages, NodeSet, RuleId};
 use wrack_sim::world::{FailpointAction, Trap};
@@ -79,13 +79,21 @@ impl TestRun {
         Outcome(engine.finish())
     }
 
+    /// The argument of the operation with this number.
+    fn argument(self, number: i64) -> Value {
+        match self.function {
+            "transfer" => Value::list([number % 31, (number + 1) % 31, 1].map(Value::from)),
+            _ => number.into(),
+        }
+    }
+
     fn plan(self, client: u32, entries: &[NodeId]) -> ClientPlan {
         let operations = (0..OPERATIONS).map(|number| PlannedOperation {
             number,
             due_ns: u64::from(number) * 50 * MILLISECOND,
             key: format!("k{}", number % 3).into(),
             function: SmolStr::new_static(self.function),
-            argument: Argument::Value(i64::from(number * CLIENTS + client + 1).into()),
+            argument: Argument::Value(self.argument(i64::from(number * CLIENTS + client + 1))),
             to: None,
         });
         ClientPlan {

@@ -14,13 +14,13 @@
 //! voted yes cannot decide by itself. It keeps its accounts locked, and depends on a coordinator that returns
 //! and remembers the decision.
 //!
-//! | where | rule | without it |
-//! |---|---|---|
-//! | `shard` | a vote is durable before it is sent | `no_prepare_fsync` |
-//! | `coordinator` | a decision is durable before it is sent | `volatile_coordinator` |
-//! | `shard` | after a vote of yes, wait for the decision without a limit | `heuristic_abort` |
-//! | `shard` | log the answer to a retry as part of the transaction | a retry would move the money twice |
-//! | `shard` | never prepare a transaction again that is over | a delayed duplicate would move it twice |
+//! | rule | without it |
+//! |---|---|
+//! | a vote is durable before it is sent | `no_prepare_fsync` |
+//! | a decision is durable before it is sent | `volatile_coordinator` |
+//! | after a vote of yes, wait for the decision without a limit | `heuristic_abort` |
+//! | log the answer to a retry as part of the transaction | a retry would move the money twice |
+//! | never prepare a transaction again that is over | a delayed duplicate would move it twice |
 //!
 //! # Limits
 //! The coordinator is one node with a disk, where a production system has a replicated log. While it is down, no
@@ -28,93 +28,84 @@
 //! aborted, waits a random time and starts again. So there are no deadlocks, and no fairness. Logs are never
 //! compacted.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
-
-use wrack_design_kit::declare::Declared;
-use wrack_design_kit::declare_rules;
-use wrack_design_kit::is_read;
-use wrack_history::catalogue::{DesignInfo, NamedDoc};
-use wrack_history::duration::SECOND;
-use wrack_history::{SmolStr, Value};
-use wrack_sim::{Cluster, Design, Flow, NodeId, Request};
-
-use self::message::{Message, Part, Peer};
+use serde::{Deserialize, Serialize};
+use wrack_design_kit::{SECOND, calls, crash_recovery, design};
+use wrack_history::SmolStr;
+use wrack_history::catalogue::NamedDoc;
+use wrack_sim::{Idempotency, Tag};
 
 mod coordinator;
-mod message;
 mod shard;
 
-/// The two-phase commit design.
-pub struct TwoPhaseCommit;
-
-const INFO: DesignInfo = DesignInfo {
-    name: "two-phase-commit",
-    codes: &["P28"],
-    title: "Two-phase commit: shards vote, and the coordinator decides for all of them",
-    doc: "Accounts are spread over shards. The coordinator asks every shard of a transfer whether \
-          it can execute its part. The shard writes the part to its disk, locks the accounts and \
-          votes yes. Once all have voted yes, the coordinator writes the commit to its disk, \
-          answers the client, and sends the decision to the shards until all have acknowledged it. \
-          If it has no record of a transaction, the transaction was aborted. A read of several \
-          accounts is a transaction, too, and holds its locks until all balances are there.\n\n\
-          The guarantees: a transfer happens on both shards or on none (ATOM). Clients see a \
-          single state machine (strict serializability, which is LIN with the whole bank as one \
-          object). The total amount of money never changes, no transfer takes effect twice, and no \
-          shard stays in doubt once the coordinator is back (BLOCK). They hold through crashes and \
-          restarts of any node, pauses, disks that fail or fill up, and any network fault. Disks \
-          must keep what they synced. While the coordinator is down, no request is served and no \
-          transaction is decided, which is the cost of the protocol.",
-    failpoints: &NamedDoc::all([
-        ("shard.prepared", "a shard has prepared its part; its vote is not sent"),
-        ("shard.voted", "a shard has voted yes"),
-        ("coordinator.prepared", "all shards voted yes; nothing is decided"),
-        ("coordinator.decided", "the commit is durable; no shard or client is notified"),
-        (
-            "coordinator.told_one",
-            "the commit of a transfer was sent to one shard, and not to the other",
-        ),
-    ]),
-    messages: &NamedDoc::all([
-        ("prepare", "requests for votes, and the votes"),
-        ("decision", "decisions, and their acknowledgements"),
-        ("inquiry", "requests of a shard in doubt for the decision"),
-    ]),
-    facts: &NamedDoc::all([
-        ("prepared", "a shard has prepared its part, and is in doubt"),
-        ("settled", "a shard has executed its part, or dropped it"),
-        ("effect", "the shard that is debited has executed its part"),
-    ]),
-    situations: &NamedDoc::all([
-        (
-            "a coordinator that comes back finds a commit to tell",
-            "It crashed between its decision and the last acknowledgement.",
-        ),
-        ("a part meets a lock", "Two transactions need the same account."),
-        (
-            "a retried transaction is recognised",
-            "The client received no answer to its commit, and retries.",
-        ),
-        (
-            "a shard comes back in doubt",
-            "It crashed after its vote, and must ask for the decision.",
-        ),
-        ("a transaction met locks too often", "The coordinator gives up, and answers the client."),
-    ]),
-    functions: &["read", "transfer"],
-    guarantees: &["ASSERT", "ATOM", "BLOCK", "CONS", "DUP", "LIN", "LIVE"],
-    tolerates: crate::crash_recovery!(),
-    sources: &[
-        "Gray: Notes on Data Base Operating Systems, 1978",
-        "Mohan, Lindsay, Obermarck: Transaction Management in the R* Distributed Database Management \
-         System, TODS 1986",
-        "Bernstein, Hadzilacos, Goodman: Concurrency Control and Recovery in Database Systems, 1987, \
-         chapter 7",
-    ],
-    ..Rules::INFO
-};
-
-declare_rules! {
+design! {
+    /// The two-phase commit design.
+    pub struct TwoPhaseCommit = DesignInfo {
+        name: "two-phase-commit",
+        codes: &["P28"],
+        title: "Two-phase commit: shards vote, and the coordinator decides for all of them",
+        doc: "Accounts are spread over shards. The coordinator asks every shard of a transfer \
+              whether it can execute its part. The shard writes the part to its disk, locks the \
+              accounts and votes yes. Once all have voted yes, the coordinator writes the commit \
+              to its disk, answers the client, and sends the decision to the shards until all \
+              have acknowledged it. If it has no record of a transaction, the transaction was \
+              aborted. A read of several accounts is a transaction, too, and holds its locks \
+              until all balances are there.\n\n\
+              The guarantees: a transfer happens on both shards or on none (ATOM). Clients see a \
+              single state machine (strict serializability, which is LIN with the whole bank as \
+              one object). The total amount of money never changes, no transfer takes effect \
+              twice, and no shard stays in doubt once the coordinator is back (BLOCK). They hold \
+              through crashes and restarts of any node, pauses, disks that fail or fill up, and \
+              any network fault. Disks must keep what they synced. While the coordinator is down, \
+              no request is served and no transaction is decided, which is the cost of the \
+              protocol.",
+        failpoints: &NamedDoc::all([
+            ("shard.prepared", "a shard has prepared its part; its vote is not sent"),
+            ("shard.voted", "a shard has voted yes"),
+            ("coordinator.prepared", "all shards voted yes; nothing is decided"),
+            ("coordinator.decided", "the commit is durable; no shard or client is notified"),
+            (
+                "coordinator.told_one",
+                "the commit of a transfer was sent to one shard, and not to the other",
+            ),
+        ]),
+        messages: &NamedDoc::all([
+            ("prepare", "requests for votes, and the votes"),
+            ("decision", "decisions, and their acknowledgements"),
+            ("inquiry", "requests of a shard in doubt for the decision"),
+        ]),
+        facts: &NamedDoc::all([
+            ("prepared", "a shard has prepared its part, and is in doubt"),
+            ("settled", "a shard has executed its part, or dropped it"),
+            ("effect", "the shard that is debited has executed its part"),
+        ]),
+        situations: &NamedDoc::all([
+            (
+                "a coordinator that comes back finds a commit to tell",
+                "It crashed between its decision and the last acknowledgement.",
+            ),
+            ("a part meets a lock", "Two transactions need the same account."),
+            (
+                "a retried transaction is recognised",
+                "The client received no answer to its commit, and retries.",
+            ),
+            (
+                "a shard comes back in doubt",
+                "It crashed after its vote, and must ask for the decision.",
+            ),
+            ("a transaction met locks too often", "The coordinator gives up, and answers the client."),
+        ]),
+        functions: &["read", "transfer"],
+        guarantees: &["ASSERT", "ATOM", "BLOCK", "CONS", "DUP", "LIN", "LIVE"],
+        tolerates: crash_recovery!(),
+        sources: &[
+            "Gray: Notes on Data Base Operating Systems, 1978",
+            "Mohan, Lindsay, Obermarck: Transaction Management in the R* Distributed Database Management \
+             System, TODS 1986",
+            "Bernstein, Hadzilacos, Goodman: Concurrency Control and Recovery in Database Systems, 1987, \
+             chapter 7",
+        ],
+        ..DesignInfo::BLANK
+    };
     variants {
         /// A shard that is in doubt for longer than `give_up` drops its part and unlocks its
         /// accounts, so that customers do not wait for a coordinator that is down. The other shard
@@ -138,87 +129,56 @@ declare_rules! {
         /// time in doubt after which the variant `heuristic_abort` drops a part
         give_up: u64 = duration(SECOND),
     }
-    nodes { "coordinator", "shard" * shards }
+    nodes {
+        COORDINATOR = "coordinator" => coordinator::run,
+        SHARDS = "shard" * shards => shard::run,
+    }
+    clients = COORDINATOR;
 }
 
-const COORDINATOR: NodeId = NodeId(0);
-
-impl Rules {
-    /// The part of each shard; `None` if the request is malformed.
-    fn parts(&self, request: &Request) -> Option<BTreeMap<NodeId, Arc<Part>>> {
-        let list = request.argument.as_list()?;
-        let mut parts = Parts { shards: self.shards as u16, request, of_shard: BTreeMap::new() };
-        match (is_read(&request.function), list) {
-            (true, accounts) => {
-                for account in accounts {
-                    let name = account_name(&request.key, account);
-                    parts.of(account)?.reads.push(name);
-                }
-            }
-            (false, [from, to, Value::Integer(amount @ 1..)]) if from != to => {
-                for (account, change) in [(from, -amount), (to, *amount)] {
-                    let name = account_name(&request.key, account);
-                    parts.of(account)?.changes.push((name, change));
-                }
-            }
-            _ => return None,
-        }
-        let parts = parts.of_shard.into_iter().map(|(shard, part)| (shard, Arc::new(part)));
-        Some(parts.collect()).filter(|parts: &BTreeMap<_, _>| !parts.is_empty())
-    }
+calls! {
+    /// Asks a shard whether it can execute its part.
+    Prepare { transaction: u64, part: Part } -> Vote;
+    /// The answer says that the decision is durable at the shard.
+    Decision { transaction: u64, is_commit: bool } -> ();
+    /// A shard in doubt asks the coordinator to send its decision.
+    Inquiry { transaction: u64 } -> ();
 }
 
-/// The parts of a transaction while they are built.
-struct Parts<'a> {
-    shards: u16,
-    request: &'a Request,
-    of_shard: BTreeMap<NodeId, Part>,
+/// The part of one shard in a transaction.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Part {
+    tag: Tag,
+    /// The identity by which a retry of the whole transaction is recognised.
+    identity: Option<Idempotency>,
+    /// The change of each balance; negative for a debit.
+    changes: Vec<(SmolStr, i64)>,
+    reads: Vec<SmolStr>,
 }
 
-impl Parts<'_> {
-    /// The part of the shard that has this account; `None` if the account is not a number.
-    fn of(&mut self, account: &Value) -> Option<&mut Part> {
-        let shard = 1 + account.as_integer()?.rem_euclid(i64::from(self.shards)) as u16;
-        let part = self.of_shard.entry(NodeId(shard)).or_insert_with(|| Part {
-            tag: self.request.tag,
-            identity: self.request.idempotency,
-            changes: Vec::new(),
-            reads: Vec::new(),
-        });
-        Some(part)
-    }
-}
-
-/// The name of an account. Each key is a bank of its own.
-fn account_name(bank: &SmolStr, account: &Value) -> SmolStr {
-    format!("{bank}/{account}").into()
-}
-
-impl Design for TwoPhaseCommit {
-    type Peer = Peer;
-    type Node = Flow<Message>;
-    const INFO: &'static DesignInfo = &INFO;
-
-    fn boot(cluster: &Cluster, id: NodeId) -> Flow<Message> {
-        let rules = Rules::of(cluster);
-        match id {
-            COORDINATOR => Flow::new(move |cx| coordinator::coordinator(cx, rules)),
-            _ => Flow::new(move |cx| shard::shard(cx, rules)),
-        }
-    }
-
-    fn kind(message: &Peer) -> &'static str {
-        match message {
-            Peer::Prepare(..) | Peer::Vote(..) => "prepare",
-            Peer::Decision(..) | Peer::Acknowledge(_) => "decision",
-            Peer::Inquire(_) => "inquiry",
-        }
-    }
-
-    fn entries(_: &Cluster) -> Vec<NodeId> {
-        vec![COORDINATOR]
-    }
+/// The vote of a shard on its part, or of all shards on a transaction.
+#[derive(Debug, Serialize, Deserialize)]
+enum Vote {
+    /// It executes the part if the coordinator commits. Contains the balances to read.
+    Yes(Vec<(SmolStr, i64)>),
+    /// Another transaction has locked an account.
+    Busy,
+    /// The balance is too low. This answer to the request is final.
+    Refused,
+    /// The part was executed before.
+    Done,
+    /// The client has sent a later request since.
+    Stale,
 }
 
 #[cfg(test)]
-mod tests;
+mod tests {
+    use crate::test_run::check_failpoints;
+
+    #[test]
+    fn each_transfer_takes_effect_once_through_crashes_at_every_failpoint() {
+        check_failpoints::<super::TwoPhaseCommit>("transfer", 391, |outcome, run| {
+            assert!(outcome.reached("a part meets a lock"), "{run}");
+        });
+    }
+}

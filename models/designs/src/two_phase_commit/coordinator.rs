@@ -9,321 +9,226 @@
 //! used. So no number is used twice, and no shard has received a commit that is not in the log.
 //! Source: Mohan, Lindsay, Obermarck 1986 (presumed abort).
 
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use wrack_design_kit::is_read;
-use wrack_history::duration::MILLISECOND;
+use wrack_design_kit::{DONE, GroupCommit, MILLISECOND, Node, State, is_read, join};
 use wrack_history::{SmolStr, Value};
-use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
+use wrack_sim::{NodeId, Reply, Request};
 
-use super::message::{Message, Part, Peer, Vote};
-use super::{Rules, Variant};
-use crate::recover;
+use super::{Decision, Inquiry, Part, Prepare, Rules, SHARDS, Variant, Vote};
 
-/// Interval at which the coordinator checks its timeouts.
-const TICK_NS: u64 = 20 * MILLISECOND;
-/// How long the coordinator waits for votes, and for acknowledgements before it resends a decision.
+/// How long the coordinator waits for votes.
 const PREPARE_NS: u64 = 300 * MILLISECOND;
-#[derive(Serialize, Deserialize)]
+/// The longest delay before the first retry of a transaction; it doubles four times.
+const BACKOFF_NS: u64 = 20 * MILLISECOND;
+/// Number of retries of a transaction before its client is told that the outcome is unknown.
+const RETRIES_MAX: u32 = 12;
+
+#[derive(Clone, Serialize, Deserialize)]
 enum Record {
-    /// A boot: the numbers of its transactions start with this.
-    Epoch(u64),
+    Boot,
     /// The transaction is committed, and these shards must receive the decision.
     Commit(u64, Vec<NodeId>),
     /// All of them have acknowledged it.
     End(u64),
 }
 
-/// Number of retries of a transaction before its client is told that the outcome is unknown.
-const TRIES_MAX: u32 = 12;
-
-/// A transaction without a decision.
-struct Running {
-    request: Arc<Request>,
-    parts: BTreeMap<NodeId, Arc<Part>>,
-    votes: BTreeMap<NodeId, Vote>,
-    began_ns: u64,
-    tries: u32,
+#[derive(Default)]
+struct Log {
+    boots: u64,
+    /// Commits that some shards have not acknowledged.
+    committed: BTreeMap<u64, Vec<NodeId>>,
 }
 
-/// A committed transaction that some shards have not acknowledged.
-struct Committed {
-    waiting: BTreeSet<NodeId>,
-    /// Whether it changes any account; true for all that were recovered from the log.
-    changes: bool,
-    sent_ns: u64,
-}
+impl State for Log {
+    type Record = Record;
+    type Outcome = ();
 
-struct Coordinator {
-    cx: FlowContext<Message>,
-    rules: Rules,
-    epoch: u64,
-    /// Number of transactions that this boot has started.
-    count: u64,
-    running: BTreeMap<u64, Running>,
-    committed: BTreeMap<u64, Committed>,
-    /// Requests that wait for their next attempt: when it is due, and the number of earlier ones.
-    again: Vec<(u64, u32, Arc<Request>)>,
-}
-
-/// The coordinator as a flow, which handles one batch after the other, and checks timeouts in between.
-pub async fn coordinator(cx: FlowContext<Message>, rules: Rules) {
-    let mut this = Coordinator {
-        cx,
-        rules,
-        epoch: 0,
-        count: 0,
-        running: BTreeMap::new(),
-        committed: BTreeMap::new(),
-        again: Vec::new(),
-    };
-    this.recover().await;
-    loop {
-        let batch = this.cx.within(TICK_NS, this.cx.recv_all()).await;
-        let mut ready = Vec::new();
-        for (from, message) in batch.unwrap_or_default() {
-            ready.extend(this.receive(from, message));
+    fn apply(&mut self, record: Record, _: &Node) {
+        match record {
+            Record::Boot => self.boots += 1,
+            Record::Commit(transaction, shards) => _ = self.committed.insert(transaction, shards),
+            Record::End(transaction) => _ = self.committed.remove(&transaction),
         }
-        this.commit(ready).await;
-        this.check_timeouts();
     }
 }
 
-impl Coordinator {
-    async fn recover(&mut self) {
-        if self.rules.variant == Variant::VolatileCoordinator {
-            // Without a log it cannot know which numbers were used, so it starts with a random one.
-            self.epoch = self.cx.random(|stream| 1 + stream.below(1 << 30));
-            return;
-        }
-        for record in recover::<Record>(&self.cx) {
-            match record {
-                Record::Epoch(epoch) => self.epoch = epoch,
-                Record::Commit(transaction, parties) => {
-                    let waiting = parties.into_iter().collect();
-                    self.committed
-                        .insert(transaction, Committed { waiting, changes: true, sent_ns: 0 });
-                }
-                Record::End(transaction) => _ = self.committed.remove(&transaction),
-            }
-        }
-        if !self.committed.is_empty() {
-            self.cx.sometimes("a coordinator that comes back finds a commit to tell");
-        }
-        self.epoch += 1;
-        loop {
-            self.cx.append(&Record::Epoch(self.epoch));
-            if self.cx.sync().await.is_ok() {
-                return;
-            }
-            self.cx.sleep(TICK_NS).await;
-        }
-    }
+type Parts = BTreeMap<NodeId, Part>;
 
-    /// Handles a message. Returns a transaction that can be committed now.
-    fn receive(&mut self, from: NodeId, message: Message) -> Option<u64> {
-        match message {
-            Wire::Request(request) => self.on_request(request),
-            Wire::Peer(Peer::Vote(transaction, vote)) => return self.vote(from, transaction, vote),
-            Wire::Peer(Peer::Acknowledge(transaction)) => self.acknowledged(from, transaction),
-            Wire::Peer(Peer::Inquire(transaction)) => self.answer(from, transaction),
-            _ => {}
-        }
-        None
-    }
+struct Coordinator<'a> {
+    node: &'a Node,
+    is_volatile: bool,
+    log: GroupCommit<'a, Log>,
+    /// The number of the last transaction. Its upper half is that of the boot.
+    last: Cell<u64>,
+    undecided: RefCell<BTreeSet<u64>>,
+}
 
-    /// Starts a transaction, unless the request is a duplicate of a pending one.
-    fn on_request(&mut self, request: Arc<Request>) {
-        let same =
-            |other: &Request| (other.client, other.number) == (request.client, request.number);
-        let known = self.running.values().any(|running| same(&running.request))
-            || self.again.iter().any(|(_, _, other)| same(other));
-        if !known {
-            self.begin(request, 0);
-        }
+pub async fn run(node: &Node, rules: Rules) {
+    let log = GroupCommit::recover(node, Log::default());
+    let untold: Vec<u64> = log.get().committed.keys().copied().collect();
+    if !untold.is_empty() {
+        node.sometimes("a coordinator that comes back finds a commit to tell");
     }
+    log.insist(Record::Boot).await;
+    let last = Cell::new(log.get().boots << 32);
+    let is_volatile = rules.variant == Variant::VolatileCoordinator;
+    let this = Coordinator { node, is_volatile, log, last, undecided: RefCell::default() };
+    let pending = RefCell::new(BTreeSet::new());
+    join!(
+        node.share(&untold, untold.len(), async |commit| this.announce(*commit, true).await),
+        node.on(async |Inquiry { transaction }, shard| this.answer(shard, transaction)),
+        node.serve(async |request| {
+            // A duplicate of a pending request would only compete with it for the locks.
+            pending.borrow_mut().insert((request.client, request.number)).then_some(())?;
+            let reply = this.execute(&request).await;
+            pending.borrow_mut().remove(&(request.client, request.number));
+            reply
+        }),
+    );
+}
 
-    fn begin(&mut self, request: Arc<Request>, tries: u32) {
-        let Some(parts) = self.rules.parts(&request) else {
-            let why =
-                SmolStr::new_static("a transfer takes [from, to, amount], a read its accounts");
-            return self.cx.respond(&request, Reply::Fail(why));
+impl Coordinator<'_> {
+    /// Starts transactions for a request until one ends it. Returns the answer, unless the client has it.
+    async fn execute(&self, request: &Request) -> Option<Reply> {
+        let node = self.node;
+        let Some(parts) = parts(request, &node.all(SHARDS)) else {
+            return Some(Reply::Fail(
+                "a transfer takes [from, to, amount], a read its accounts".into(),
+            ));
         };
-        self.count += 1;
-        let transaction = (self.epoch << 32) | self.count;
-        for (shard, part) in &parts {
-            self.cx.send(*shard, Wire::Peer(Peer::Prepare(transaction, Arc::clone(part))));
-        }
-        let (votes, began_ns) = (BTreeMap::new(), self.cx.now());
-        self.running.insert(transaction, Running { request, parts, votes, began_ns, tries });
-    }
-
-    fn vote(&mut self, from: NodeId, transaction: u64, vote: Vote) -> Option<u64> {
-        let running = self.running.get_mut(&transaction)?;
-        if running.votes.len() == running.parts.len() {
-            // All have voted, and the commit is about to be logged, so this vote is a duplicate.
-            return None;
-        }
-        match vote {
-            Vote::Yes(_) | Vote::Done(_) => {
-                running.votes.insert(from, vote);
-                if running.votes.len() < running.parts.len() {
+        for retries in 0..=RETRIES_MAX {
+            self.last.update(|last| last + 1);
+            let transaction = self.last.get();
+            match self.decide(transaction, &parts).await {
+                Vote::Yes(balances) => {
+                    let announcement = self.announce(transaction, !is_read(&request.function));
+                    join!(announcement, async { node.respond(request, reply(request, &balances)) });
                     return None;
                 }
-                let yes = |vote: &&Vote| matches!(vote, Vote::Yes(_));
-                match running.votes.values().filter(yes).count() {
-                    yes if yes == running.parts.len() => return Some(transaction),
-                    0 => self.done_before(transaction),
-                    // Some shards executed it before, and the others will soon.
-                    _ => self.try_again(transaction),
+                Vote::Done => {
+                    node.sometimes("a retried transaction is recognised");
+                    return Some(DONE);
+                }
+                Vote::Refused => return Some(Reply::Ok(false.into())),
+                Vote::Stale => return None,
+                Vote::Busy => {
+                    let longest_ns = BACKOFF_NS << retries.min(4);
+                    node.sleep(node.random(|draw| draw.between(longest_ns / 4, longest_ns))).await;
                 }
             }
-            Vote::Busy => self.try_again(transaction),
-            Vote::Refused => {
-                let running = self.abort(transaction);
-                self.cx.respond(&running.request, Reply::Ok(Value::Bool(false)));
+        }
+        node.sometimes("a transaction met locks too often");
+        Some(Reply::Unknown("accounts are busy".into()))
+    }
+
+    /// The first phase. The transaction is committed if the result is yes, and aborted otherwise.
+    async fn decide(&self, transaction: u64, parts: &Parts) -> Vote {
+        self.undecided.borrow_mut().insert(transaction);
+        let vote = self.node.within(PREPARE_NS, self.collect_votes(transaction, parts)).await;
+        let mut vote = vote.flatten().unwrap_or(Vote::Busy);
+        if matches!(vote, Vote::Yes(_)) && self.commit(transaction, parts).await.is_none() {
+            vote = Vote::Busy;
+        }
+        self.undecided.borrow_mut().remove(&transaction);
+        if !matches!(vote, Vote::Yes(_) | Vote::Done) {
+            // A shard that misses this message will ask for the decision.
+            let abort = Decision { transaction, is_commit: false };
+            parts.keys().for_each(|shard| self.node.tell(*shard, &abort));
+        }
+        vote
+    }
+
+    /// The vote on which all shards agree, or the first one against the transaction.
+    async fn collect_votes(&self, transaction: u64, parts: &Parts) -> Option<Vote> {
+        let calls = parts.clone().into_iter().map(|(to, part)| (to, Prepare { transaction, part }));
+        let mut votes = self.node.call_each(calls);
+        let mut all = votes.next().await?;
+        while matches!(all, Vote::Yes(_) | Vote::Done)
+            && let Some(vote) = votes.next().await
+        {
+            all = match (all, vote) {
+                (Vote::Yes(some), Vote::Yes(more)) => Vote::Yes([some, more].concat()),
+                // Some shards have executed it, and the others will soon.
+                (Vote::Yes(_), Vote::Done) | (Vote::Done, Vote::Yes(_)) => Vote::Busy,
+                (_, vote) => vote,
+            };
+        }
+        Some(all)
+    }
+
+    /// `None` if the disk fails.
+    async fn commit(&self, transaction: u64, parts: &Parts) -> Option<()> {
+        self.node.failpoint("coordinator.prepared");
+        let record = Record::Commit(transaction, parts.keys().copied().collect());
+        match self.is_volatile {
+            true => self.log.apply_in_memory(record),
+            false => self.log.write(record).await?,
+        }
+        self.node.failpoint("coordinator.decided");
+        Some(())
+    }
+
+    /// The second phase: sends a commit until all of its shards have acknowledged it.
+    async fn announce(&self, transaction: u64, is_transfer: bool) {
+        let shards = self.log.get().committed[&transaction].clone();
+        let tell = async |shard: &NodeId| {
+            if is_transfer && *shard != shards[0] {
+                self.node.failpoint("coordinator.told_one");
             }
-            Vote::Stale => drop(self.abort(transaction)),
-        }
-        None
-    }
-
-    fn done_before(&mut self, transaction: u64) {
-        self.cx.sometimes("a retried transaction is recognised");
-        let running = self.running.remove(&transaction).expect("the transaction is running");
-        if let Some(Vote::Done(reply)) = running.votes.values().next() {
-            self.cx.respond(&running.request, reply.clone());
-        }
-    }
-
-    /// Aborts a transaction. A shard that misses this message will ask for the decision.
-    fn abort(&mut self, transaction: u64) -> Running {
-        let running = self.running.remove(&transaction).expect("the transaction is running");
-        for shard in running.parts.keys() {
-            self.cx.send(*shard, Wire::Peer(Peer::Decision(transaction, false)));
-        }
-        running
-    }
-
-    fn try_again(&mut self, transaction: u64) {
-        let Running { request, tries, .. } = self.abort(transaction);
-        if tries >= TRIES_MAX {
-            self.cx.sometimes("a transaction met locks too often");
-            return self
-                .cx
-                .respond(&request, Reply::Unknown(SmolStr::new_static("accounts are busy")));
-        }
-        let longest_ns = TICK_NS << tries.min(4);
-        let wait_ns = self.cx.random(|stream| stream.between(longest_ns / 4, longest_ns));
-        self.again.push((self.cx.now() + wait_ns, tries + 1, request));
-    }
-
-    /// Logs the decisions, and sends them once they are durable.
-    async fn commit(&mut self, ready: Vec<u64>) {
-        if ready.is_empty() {
-            return;
-        }
-        self.cx.failpoint("coordinator.prepared");
-        if self.rules.variant != Variant::VolatileCoordinator {
-            for transaction in &ready {
-                let parties = self.running[transaction].parts.keys().copied().collect();
-                self.cx.append(&Record::Commit(*transaction, parties));
-            }
-            if self.cx.sync().await.is_err() {
-                // The disk has dropped the records, and no shard has received a decision.
-                ready.into_iter().for_each(|transaction| self.try_again(transaction));
-                return;
-            }
-        }
-        self.cx.failpoint("coordinator.decided");
-        for transaction in ready {
-            let running = self.running.remove(&transaction).expect("the transaction is running");
-            let (waiting, sent_ns) = (running.parts.keys().copied().collect(), self.cx.now());
-            let changes = !is_read(&running.request.function);
-            let committed = Committed { waiting, changes, sent_ns };
-            self.send_decision(transaction, &committed);
-            self.committed.insert(transaction, committed);
-            self.cx.respond(&running.request, Reply::Ok(result(&running)));
-        }
-    }
-
-    fn send_decision(&self, transaction: u64, committed: &Committed) {
-        for (place, shard) in committed.waiting.iter().enumerate() {
-            if place == 1 && committed.changes {
-                self.cx.failpoint("coordinator.told_one");
-            }
-            self.cx.send(*shard, Wire::Peer(Peer::Decision(transaction, true)));
-        }
-    }
-
-    fn acknowledged(&mut self, from: NodeId, transaction: u64) {
-        let Some(committed) = self.committed.get_mut(&transaction) else {
-            return;
+            self.node.insist(*shard, Decision { transaction, is_commit: true }).await;
         };
-        committed.waiting.remove(&from);
-        if committed.waiting.is_empty() {
-            self.committed.remove(&transaction);
-            if self.rules.variant != Variant::VolatileCoordinator {
-                // This record is not synced. If it is lost, the decision is sent once more.
-                self.cx.append(&Record::End(transaction));
-            }
-        }
+        self.node.share(&shards, shards.len(), tell).await;
+        // This record needs no sync. If it is lost, the decision is sent once more.
+        self.log.write_unsynced(Record::End(transaction));
     }
 
-    /// Answers a shard in doubt. A transaction that is neither committed nor running was aborted.
-    fn answer(&self, from: NodeId, transaction: u64) {
-        let committed = self.committed.contains_key(&transaction);
-        let ours = transaction >> 32 == self.epoch;
-        let unknown = self.rules.variant == Variant::VolatileCoordinator && !ours;
-        if !committed && (unknown || self.running.contains_key(&transaction)) {
-            return;
-        }
-        self.cx.send(from, Wire::Peer(Peer::Decision(transaction, committed)));
-    }
-
-    fn check_timeouts(&mut self) {
-        let now_ns = self.cx.now();
-        let is_late = |running: &Running| now_ns >= running.began_ns + PREPARE_NS;
-        let late = self.running.iter().filter(|(_, running)| is_late(running));
-        let late: Vec<u64> = late.map(|(transaction, _)| *transaction).collect();
-        late.into_iter().for_each(|transaction| self.try_again(transaction));
-        let (due, later) =
-            std::mem::take(&mut self.again).into_iter().partition(|(due_ns, ..)| *due_ns <= now_ns);
-        self.again = later;
-        for (_, tries, request) in due {
-            self.begin(request, tries);
-        }
-        let mut committed = std::mem::take(&mut self.committed);
-        for (transaction, committed) in &mut committed {
-            if now_ns >= committed.sent_ns + PREPARE_NS {
-                committed.sent_ns = now_ns;
-                self.send_decision(*transaction, committed);
-            }
-        }
-        self.committed = committed;
+    /// Sends the decision to a shard in doubt, if there is one.
+    fn answer(&self, shard: NodeId, transaction: u64) -> Option<()> {
+        let is_forgotten = self.is_volatile && transaction >> 32 != self.log.get().boots;
+        let is_known = !is_forgotten && !self.undecided.borrow().contains(&transaction);
+        let is_commit = self.log.get().committed.contains_key(&transaction);
+        is_known.then(|| self.node.tell(shard, &Decision { transaction, is_commit }))
     }
 }
 
-/// The answer for the client: the balances in the order of its request.
-fn result(running: &Running) -> Value {
-    let request = &running.request;
-    if !is_read(&request.function) {
-        return Value::Nil;
+/// The part of each shard; `None` if the request is malformed.
+fn parts(request: &Request, shards: &[NodeId]) -> Option<Parts> {
+    let accounts = match (is_read(&request.function), request.argument.as_list()?) {
+        (true, accounts @ [_, ..]) => accounts.iter().map(|account| (account, None)).collect(),
+        (false, [from, to, Value::Integer(amount @ 1..)]) if from != to => {
+            vec![(from, Some(-amount)), (to, Some(*amount))]
+        }
+        _ => return None,
+    };
+    let (tag, identity) = (request.tag, request.idempotency);
+    let mut parts = Parts::new();
+    for (account, change) in accounts {
+        let shard = shards[account.as_integer()?.rem_euclid(shards.len() as i64) as usize];
+        let part = Part { tag, identity, changes: Vec::new(), reads: Vec::new() };
+        let part = parts.entry(shard).or_insert(part);
+        match change {
+            Some(change) => part.changes.push((name(request, account), change)),
+            None => part.reads.push(name(request, account)),
+        }
     }
-    let found: BTreeMap<&SmolStr, i64> = running
-        .votes
-        .values()
-        .flat_map(|vote| match vote {
-            Vote::Yes(balances) => balances.as_slice(),
-            _ => &[],
-        })
-        .map(|(account, balance)| (account, *balance))
-        .collect();
-    let accounts = request.argument.as_list().unwrap_or_default();
-    Value::list(accounts.iter().map(|account| {
-        let balance = found[&super::account_name(&request.key, account)];
-        Value::pair(account.clone(), balance.into())
-    }))
+    Some(parts)
+}
+
+/// The name of an account. Each key is a bank of its own.
+fn name(request: &Request, account: &Value) -> SmolStr {
+    format!("{}/{account}", request.key).into()
+}
+
+/// The answer to a committed request. That to a read has the balances in the order of its accounts.
+fn reply(request: &Request, balances: &[(SmolStr, i64)]) -> Reply {
+    if !is_read(&request.function) {
+        return DONE;
+    }
+    let balances: BTreeMap<_, _> = balances.iter().cloned().collect();
+    let with_balance =
+        |account: &Value| Value::pair(account.clone(), balances[&name(request, account)].into());
+    Reply::Ok(Value::list(request.argument.as_list().unwrap_or_default().iter().map(with_balance)))
 }
