@@ -10,6 +10,8 @@ use std::path::{Component, Path, PathBuf};
 use wrack_history::{Catalogue, shell, text};
 use wrack_scenario::{SEARCH, nearest, search};
 
+mod aliases;
+
 // The built-in files.
 include!(concat!(env!("OUT_DIR"), "/built-in.rs"));
 
@@ -103,9 +105,15 @@ pub fn find(word: &Path) -> Vec<Source> {
     }
 }
 
-/// Like [`find`], and a design without a scenario of its name stands for its [general search](search).
+/// Like [`find`], and knows the [aliases] of general searches.
+pub fn find_or_alias(word: &Path, catalogue: &Catalogue) -> Vec<Source> {
+    let alias = aliases::find(word, catalogue).filter(|_| !exists(word));
+    alias.map_or_else(|| find(word), |search| vec![search])
+}
+
+/// Like [`find_or_alias`], and a design without a scenario of its name stands for its [general search](search).
 pub fn find_or_search(word: &Path, catalogue: &Catalogue) -> Vec<Source> {
-    let found = find(word);
+    let found = find_or_alias(word, catalogue);
     let is_nothing = matches!(&found[..], [Source::File(path)] if !has_scenarios(path));
     let design = word.strip_prefix(SEARCH).unwrap_or(word).to_str();
     match design.filter(|_| is_nothing).and_then(|name| catalogue.design(name)) {

@@ -17,7 +17,7 @@ use super::{files, symptoms};
 use crate::Catalogue;
 use crate::exit::{self, Exit, Failure};
 use crate::output::print;
-use crate::source;
+use crate::source::{self, Source};
 
 /// The name of the page about recording histories.
 const HISTORY: &str = "history";
@@ -27,7 +27,7 @@ pub fn explain(designs: &Catalogue, name: &str) -> Result<Exit, Failure> {
     let catalogue = designs.names();
     let page = match page(&catalogue, name) {
         Some(page) => page.replace("`wrack ", &format!("`{} ", shell::program())),
-        None if source::exists(Path::new(name)) => scenarios(&catalogue, name)?,
+        None if is_scenario(&catalogue, Path::new(name)) => scenarios(&catalogue, name)?,
         None => match wrack_checkers::level_named(name) {
             Some(level) => return explain(designs, level.map_err(Failure::usage)?),
             None => {
@@ -40,6 +40,11 @@ pub fn explain(designs: &Catalogue, name: &str) -> Result<Exit, Failure> {
         },
     };
     print(page).map(|()| Exit::AsExpected)
+}
+
+fn is_scenario(catalogue: &Names, word: &Path) -> bool {
+    source::exists(word)
+        || matches!(source::find_or_alias(word, catalogue)[..], [Source::Search { .. }])
 }
 
 /// The descriptions of the scenarios with this path or name.

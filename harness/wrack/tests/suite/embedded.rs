@@ -23,7 +23,7 @@ fn every_command_that_takes_scenarios_takes_names_in_an_empty_folder() {
     check(&["explain", NAME], 0, "stale_local_read: violates linearizable");
     check(&["verify-determinism", NAME], 0, "same: raft/leader-isolated stale_local_read");
     check(&["matrix", NAME, "--seeds", "0..1", "--engine", "sim"], 0, "raft/leader-isolated");
-    check(&["sweep", "retries", "--seeds", "0..8"], 0, "using the 3 built-in scenarios of retries");
+    check(&["sweep", "retries", "--seeds", "0..8"], 0, "using the 2 built-in scenarios of retries");
     check(&["gate", "retries", "--seeds", "0..1"], 0, "pass: ");
     let strict = ["gate", "retries", "--seeds", "0..1", "--policy", "gate"];
     check(&strict, 2, "1 seeds ran: at least 20 are needed");
@@ -33,6 +33,18 @@ fn every_command_that_takes_scenarios_takes_names_in_an_empty_folder() {
     check(&["gameday", "postmortem", "leaders-go-away"], 0, "wrote wrack-gameday/postmortem.html");
     check(&["gameday", "run", "leaders-go-away", "--watch"], 64, "wrack new --copy gamedays/");
     check(&["list", "gamedays"], 0, "gamedays/leaders-go-away");
+}
+
+#[test]
+fn the_name_of_a_released_swarm_stands_for_the_search_of_its_reference() {
+    let folder = tempfile::tempdir().unwrap();
+    let check = |words: &[&str], code, contains: &str| check(folder.path(), words, code, contains);
+    check(&["run", "scenarios/ledger/swarm.toml"], 0, "using the general search ledger/swarm");
+    check(&["explain", "ledger/swarm"], 0, "Variants of payments\n  reference → valid\n\n");
+    check(&["gate", "ledger/swarm", "--seeds", "0..1"], 0, "pass: ");
+    check(&["run", "mine/ledger/swarm.toml"], 74, "there is no such file");
+    check(&["new", "--copy", "paxos/swarm", "ledger/swarm"], 0, "wrote ledger/swarm.toml");
+    check(&["explain", "ledger/swarm"], 0, "Variants of paxos");
 }
 
 #[test]
@@ -85,7 +97,7 @@ fn a_file_takes_precedence_over_a_built_in_scenario() {
     // A folder without scenarios does not hide the built-in family of the same name.
     std::fs::create_dir(path.join("retries")).unwrap();
     std::fs::write(path.join("retries/Cargo.toml"), "[package]").unwrap();
-    check(path, &["run", "retries"], 0, "using the 3 built-in scenarios of retries");
+    check(path, &["run", "retries"], 0, "using the 2 built-in scenarios of retries");
     check(path, &["run", "./retries"], 65, "retries/Cargo.toml");
     std::fs::write(path.join("gate"), "twice = 0").unwrap();
     check(path, &["gate", "retries", "--policy", "gate"], 65, "gate:1:9");

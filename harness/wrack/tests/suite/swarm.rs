@@ -201,3 +201,40 @@ fn a_guided_sweep_does_not_depend_on_the_number_of_jobs_and_can_be_resumed() {
         .exits(64)
         .eprints("there is none in raft/leader-isolated");
 }
+
+/// The designs whose general search must reach their situations. Others list theirs as `reach` in a scenario.
+const SEARCHED: &str = "crdt crdts failover inventory last-writer-wins locks optimistic-lock outbox \
+    partitioned-log paxos payments projection quorum replicas retries saga \
+    sharding single-writer snapshot-store two-phase-commit yrs";
+
+/// Situations of these designs that few seeds reach, or none.
+const RARE: &[(&str, &str)] = &[
+    ("optimistic-lock", "a request met too many conflicts"),
+    ("projection", "a retried command is recognised"),
+    ("replicas", "a write came before the one in front of it"),
+    ("single-writer", "a command is finished from the journal"),
+    ("single-writer", "an owner is fenced inside its lease"),
+    ("snapshot-store", "a transaction met too many conflicts"),
+    ("two-phase-commit", "a transaction met locks too often"),
+];
+
+#[test]
+fn the_general_search_reaches_the_situations_of_a_design() {
+    let names = wrack::Catalogue::builtin().names();
+    let count = if std::env::var_os("WRACK_ALL_CASES").is_some() { usize::MAX } else { 1 };
+    for design in SEARCHED.split(' ').filter_map(|name| names.design(name)).take(count) {
+        let mut missing = Vec::from_iter(design.situations.iter().map(|situation| situation.name));
+        missing.retain(|name| !RARE.contains(&(design.name, name)));
+        let mut seeds = (0..200).step_by(4);
+        while !missing.is_empty()
+            && let Some(first) = seeds.next()
+        {
+            let search = wrack::scenario(format!("search/{}", design.name));
+            let runs = search.seeds(first..first + 4).runs();
+            let reaches =
+                |run: &wrack_history::Run, name| run.sometimes.get(name).is_some_and(|n| *n > 0);
+            missing.retain(|name| !runs.iter().any(|run| reaches(run, *name)));
+        }
+        assert!(missing.is_empty(), "no seed of {} reaches {missing:?}", design.name);
+    }
+}

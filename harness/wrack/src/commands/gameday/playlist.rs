@@ -26,7 +26,7 @@ pub fn read_for(
     let shown = playlist.path().display().to_string();
     let known = RefCell::new(BTreeMap::<Source, Result<Scenario, String>>::new());
     let open = |file: &str| {
-        let source = scenario_source(playlist, file)?;
+        let source = scenario_source(designs, playlist, file)?;
         let mut known = known.borrow_mut();
         known.entry(source.clone()).or_insert_with(|| scenario(designs, &source, given)).clone()
     };
@@ -47,11 +47,12 @@ fn scenario(designs: &Catalogue, source: &Source, given: Given<'_>) -> Result<Sc
 }
 
 /// Finds a scenario of a playlist by its path relative to the playlist, or by its name as on the command line.
-fn scenario_source(playlist: &Source, word: &str) -> Result<Source, String> {
+fn scenario_source(designs: &Catalogue, playlist: &Source, word: &str) -> Result<Source, String> {
     let path = resolve(playlist.path(), word);
-    match path.exists() || !source::is_name(Path::new(word)) {
+    let word = Path::new(word);
+    match path.exists() || !source::is_name(word) {
         true => Ok(Source::File(path)),
-        false => source::one(Path::new(word)),
+        false => source::single(word, source::find_or_alias(word, &designs.names())),
     }
 }
 
@@ -74,7 +75,7 @@ pub fn files_of(designs: &Catalogue, playlist: &Source) -> impl Iterator<Item = 
     let opened = RefCell::new(vec![playlist.clone()]);
     let text = playlist.text().unwrap_or_default();
     let note = |file: &str| {
-        opened.borrow_mut().extend(scenario_source(playlist, file));
+        opened.borrow_mut().extend(scenario_source(designs, playlist, file));
         Err(String::new())
     };
     let _ = read_playlist("", &text, &designs.names(), note);
