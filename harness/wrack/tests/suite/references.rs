@@ -54,10 +54,10 @@ fn client_settings_that_a_design_does_not_survive_are_located_errors() {
 fn one_inconclusive_seed_does_not_fail_a_reference() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().to_str().unwrap();
-    let seeds = "835893389..835893390";
-    run(&["references", "two-phase-commit", "--seeds", seeds, "--out", out])
+    let seeds = "1..2";
+    run(&["references", "sharding", "--seeds", seeds, "--out", out])
         .exits(0)
-        .prints("1 of 2 seeds\n  seed 835893389: ");
+        .prints("1 of 2 seeds\n  seed 1: ");
 }
 
 #[test]
