@@ -45,7 +45,7 @@ mod tests;
 pub mod types;
 
 use wrack_design_kit::declare::Declared;
-use wrack_design_kit::declare_rules;
+use wrack_design_kit::{crash_recovery, declare_rules};
 use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, Tolerance};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::{Settings, SmolStr};
@@ -97,7 +97,7 @@ const INFO: DesignInfo = DesignInfo {
         GOSSIP,
     ],
     guarantees: &["ASSERT", "CONV", "CRDT", "LIVE", "LOST", "SEC"],
-    tolerates: crate::crash_recovery!(
+    tolerates: crash_recovery!(
         "not workload.name=append-set and design.objects!=set",
         "not workload.name=cart and design.objects!=cart",
         "not workload.name=counter and design.objects!=counter",
@@ -185,7 +185,7 @@ pub(crate) const GOSSIP: ParameterInfo = ParameterInfo::duration(
 )
 .drawn_from(50 * MILLISECOND as i64, 200 * MILLISECOND as i64);
 
-pub(crate) const TOLERATES: &[Tolerance] = crate::crash_recovery!();
+pub(crate) const TOLERATES: &[Tolerance] = crash_recovery!();
 
 /// The names of the replicas.
 pub(crate) fn regions(settings: &Settings) -> Vec<SmolStr> {

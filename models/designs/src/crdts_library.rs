@@ -10,6 +10,7 @@
 //! # What it does not do
 //! Only operations travel: the library's states contain randomly seeded maps.
 
+use wrack_design_kit::crash_recovery;
 use wrack_history::catalogue::DesignInfo;
 use wrack_sim::{Cluster, Design, Flow, NodeId, Wire};
 
@@ -34,7 +35,7 @@ const INFO: DesignInfo = DesignInfo {
     functions: &["read", "add", "remove", "increment"],
     parameters: &[REPLICAS, GOSSIP],
     guarantees: &["ASSERT", "CONV", "CRDT", "LIVE", "LOST", "SEC"],
-    tolerates: crate::crash_recovery!("not workload.name!=cart"),
+    tolerates: crash_recovery!("not workload.name!=cart"),
     nodes: regions,
     sources: &["The crate crdts, https://docs.rs/crdts"],
     ..DesignInfo::BLANK

@@ -56,10 +56,8 @@ pub mod yrs_library;
 #[cfg(test)]
 mod test_run;
 
-use wrack_design_kit::{crash_recovery, recover};
 use wrack_history::built_without;
 use wrack_history::catalogue::EngineInfo;
-use wrack_sim::{Cluster, NodeId};
 
 /// Registers every reference design, sorted by name.
 pub fn register(registry: &mut impl wrack_sim::Registry) {
@@ -123,9 +121,4 @@ pub fn missing() -> Vec<(&'static str, &'static EngineInfo)> {
         true => vec![("raft-tikv", &ARM_MAC)],
         false => Vec::new(),
     }
-}
-
-/// The node that a design declares under this name.
-fn named(cluster: &Cluster, name: &str) -> NodeId {
-    cluster.servers().find(|id| cluster.names[id.index()] == name).expect("the node is declared")
 }

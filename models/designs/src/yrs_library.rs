@@ -12,6 +12,7 @@
 //! Words are whole numbers. Only the library's list is used. Its maps keep the last writer's value,
 //! which is the promise of `last-writer-wins`.
 
+use wrack_design_kit::crash_recovery;
 use wrack_history::catalogue::DesignInfo;
 use wrack_sim::{Cluster, Design, Flow, NodeId, Wire};
 
@@ -38,7 +39,7 @@ const INFO: DesignInfo = DesignInfo {
     functions: &["read", "add", "remove"],
     parameters: &[FORM, REPLICAS, GOSSIP],
     guarantees: &["ASSERT", "CONV", "CRDT", "LIVE", "LOST", "SEC"],
-    tolerates: crate::crash_recovery!(
+    tolerates: crash_recovery!(
         "not workload.name!=text",
         // A retry at another region inserts the words a second time.
         "not client.attempts>1",

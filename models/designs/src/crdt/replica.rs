@@ -17,13 +17,13 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use wrack_design_kit::recover;
 use wrack_history::{Fact, Value};
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
 use super::message::{Peer, Shipment};
 use super::store::{Behaviour, Store};
 use super::types::VersionVector;
-use crate::recover;
 
 /// A message of the design.
 pub type Message = Wire<Peer>;
