@@ -164,7 +164,7 @@ fn a_failure_of_a_swarm_is_reduced_to_a_scenario_without_a_swarm() {
     assert!(!std::fs::read_to_string(story).unwrap().contains("[swarm]"));
     run(&["run", story, "--variant", "blind_rmw", "--out", out])
         .exits(0)
-        .prints("blind_rmw breaks no-lost-updates");
+        .prints("blind_rmw violates no-lost-updates");
 }
 
 #[test]
