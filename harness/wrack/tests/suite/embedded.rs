@@ -40,7 +40,7 @@ fn the_name_of_a_released_swarm_stands_for_the_search_of_its_reference() {
     let folder = tempfile::tempdir().unwrap();
     let check = |words: &[&str], code, contains: &str| check(folder.path(), words, code, contains);
     check(&["run", "scenarios/ledger/swarm.toml"], 0, "using the built-in search ledger/swarm");
-    check(&["explain", "ledger/swarm"], 0, "Variants of payments\n  reference → valid\n\n");
+    check(&["explain", "ledger/swarm"], 0, "Variants of payments\n  reference: valid\n\n");
     check(&["gate", "ledger/swarm", "--seeds", "0..1"], 0, "pass: ");
     check(&["run", "mine/ledger/swarm.toml"], 74, "there is no such file");
     check(&["new", "--copy", "paxos/swarm", "ledger/swarm"], 0, "wrote ledger/swarm.toml");
