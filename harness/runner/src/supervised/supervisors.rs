@@ -45,7 +45,6 @@ pub fn snapshots() -> String {
 /// The bytes for the snapshots that wait. With 0, there are none at all.
 ///
 /// Errors: the variable is no number.
-#[expect(clippy::disallowed_methods, reason = "snapshots change only the speed")]
 pub(super) fn budget() -> Result<u64, Refusal> {
     let value = std::env::var_os(SNAPSHOT_MB).unwrap_or_default();
     let megabytes = match value.to_string_lossy().trim() {
