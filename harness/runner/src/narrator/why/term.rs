@@ -107,6 +107,7 @@ impl<'a> Term<'a> {
             self.name.trim_end().rsplit_once(' ').unwrap_or(("", self.name.trim()));
         let inner = match (last, &self.parts[..]) {
             ("Request", [tag, ..]) if tag.name == "Tag" => tag.operation(run),
+            ("returns", []) if self.brackets == Some(["(", ")"]) => Some("returns ok".into()),
             ("Tag", _) => self.operation(run),
             ("NodeId", [node]) => node.name.parse().ok().map(|node| text::node(run, node)),
             ("Peer" | "Some" | "Integer" | "Bool" | "Text" | "List", [only]) => {
@@ -159,6 +160,7 @@ mod tests {
             r#"Put { to: n2, row: "a, b)" }"#
         );
         assert_eq!(brief("Peer(Get returns Some(List([[1], []])))"), "Get returns [[1], []]");
+        assert_eq!(brief("Peer(Publish returns ())"), "Publish returns ok");
         assert_eq!(
             brief("A { b: B { c: C { d: D { e: 1 } } } }"),
             "A { b: B { c: C { d: D { … } } } }"
