@@ -87,6 +87,10 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         books::judge(evidence, &mut judgement);
         return judgement;
     }
+    if matches!(evidence.model, "counter" | "stock") {
+        judgement.doubt("no book has an entry, and reads return no balances");
+        return judgement;
+    }
     let mut tally = Tally::default();
     let (mut wrong, mut totals) = (0, BTreeSet::new());
     for operations in evidence.by_key().values() {
@@ -241,6 +245,15 @@ mod tests {
         rejected("[[a,10]]", "the accounts \"a\" instead of \"a\" and \"b\"");
         rejected("[[a,10],[b,-]]", "[\"b\", nil], which is not an account with a balance,");
         rejected("7", "7, which is not a list of balances,");
+    }
+
+    #[test]
+    fn reads_of_a_counter_or_a_stock_are_no_balances_before_the_first_entry_of_a_book() {
+        for model in ["counter", "stock"] {
+            GUARANTEE
+                .on(model, "p1 read k - 1..2 5")
+                .doubts("no book has an entry, and reads return no balances");
+        }
     }
 
     #[test]
