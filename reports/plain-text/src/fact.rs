@@ -1,6 +1,6 @@
 //! Facts that nodes reported, as clauses: `n1 restarts`.
 
-use wrack_checkers::Fate;
+use wrack_checkers::{Fate, Monitored};
 use wrack_history::fact::{Reported, place};
 use wrack_history::served::Demand;
 use wrack_history::{Fact, FactRecord, Run, Value};
@@ -28,6 +28,7 @@ pub fn is_remark(record: &FactRecord, run: &Run) -> bool {
     run.peer_messages.is_some()
         && matches!(record.fact, Fact::Custom { .. })
         && !Demand::is_in(&record.fact)
+        && Monitored::of(&record.fact).is_none()
 }
 
 /// A fact without its node: `restarts`.

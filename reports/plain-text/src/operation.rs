@@ -50,7 +50,11 @@ pub fn answer(operation: &Operation, run: &Run) -> String {
         return format!("{verb} user {} access{resource}", short(&operation.argument));
     }
     let result = short(&operation.result);
-    phrase::answer(operation).replacen(&result, &text::clip(&result, CHARS_MAX), 1)
+    let brief = match operation.result.as_list() {
+        Some(all) if result.len() > CHARS_MAX => text::counted(all.len() as u64, "elements"),
+        _ => text::clip(&result, CHARS_MAX),
+    };
+    phrase::answer(operation).replacen(&result, &brief, 1)
 }
 
 /// The result of an operation and its time.
