@@ -184,7 +184,9 @@ fn an_upgrade_runs_the_other_command_and_is_rolled_back() {
         return;
     }
     let system = "upgrade = 'python3 {here}/service.py {address} next'\nready = 'http://{address}:8080/sum/k0'";
-    let more = "[[fault]]\nkind = 'upgrade'\ntarget = 'n1'\nat = '100ms'\nfor = '1s'";
+    // With more writes, both keys could be written again before a read shows their loss.
+    let more = "mix = { read = 9, write = 1 }\n\
+                [[fault]]\nkind = 'upgrade'\ntarget = 'n1'\nat = '400ms'\nfor = '1s'";
     let done = Case { system, more, ..Case::default() }.run();
     // The service keeps its data in memory.
     done.expect(1, &["upgrade", "invalid  linearizable"]);

@@ -226,8 +226,10 @@ def pipes():
         os.mkfifo("fifo")
         show("no reader", lambda: os.open("fifo", os.O_WRONLY | os.O_NONBLOCK))
         for own, other in [(os.O_RDONLY, os.O_WRONLY), (os.O_WRONLY, os.O_RDONLY | os.O_NONBLOCK)]:
-            later(lambda other=other: os.close(os.open("fifo", other)))
+            visitor = threading.Timer(SHORT, lambda other=other: os.close(os.open("fifo", other)))
+            visitor.start()
             waits("visited", lambda own=own: os.close(os.open("fifo", own)))
+            visitor.join()
         for script in ["echo a >fifo & sleep .05; cat fifo", "cat fifo & sleep .05; echo b >fifo"]:
             show("shell", lambda script=script: subprocess.check_output(script, shell=True))
         signal.signal(signal.SIGALRM, lambda *_: os.read(-1, 1))
