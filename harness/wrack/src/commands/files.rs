@@ -249,8 +249,8 @@ mod tests {
         assert!(designs.len() > 10 && designs.iter().all(|design| design == "raft"), "{designs:?}");
         let alone = read("raft/leader-isolated-tikv").unwrap_err();
         assert_eq!(alone.message, "1 error in the scenario: nothing was run");
-        catalogue.designs.retain(|design| design.name != "paxos");
-        let none = super::read(source::find(Path::new("paxos")), &catalogue).unwrap_err();
+        catalogue.designs.retain(|design| design.name != "failover");
+        let none = super::read(source::find(Path::new("failover")), &catalogue).unwrap_err();
         assert_eq!(none.message, "all scenarios were skipped: nothing was run");
     }
 }

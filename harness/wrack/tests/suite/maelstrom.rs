@@ -138,7 +138,7 @@ fn programs_that_are_no_nodes_are_explained() {
 /// Polls that return nothing do not hide them.
 #[test]
 fn entries_that_a_log_lost_at_its_end_are_found() {
-    check("-w kafka --node-count 1 -- loses-the-last-entries", 1, "lost: append ");
+    check("-w kafka --node-count 1 -- loses-the-last-entries", 1, "lost: append(");
 }
 
 #[test]

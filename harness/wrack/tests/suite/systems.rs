@@ -199,7 +199,7 @@ fn a_service_is_valid_without_its_bug_and_invalid_with_it() {
         "from the others, connections refused",
         "clock-step: +90.5s at n1",
         "milliseconds with a wrong clock",
-        "disk-full: 0 bytes fit at n3",
+        "disk-full: 0 bytes free at n3",
         "milliseconds without free space",
     ] {
         assert!(mended.out.contains(expected), "{expected}\n{}", mended.out);

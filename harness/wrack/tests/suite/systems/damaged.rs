@@ -30,7 +30,7 @@ fn damaged_data_is_an_anomaly_of_every_command() {
     let project = project("cut");
     project.change("'append-set'", "'counter'").change("add = ", "increment = ");
     project.change("/add/", "/increment/");
-    let told = [DAMAGE, r#": "{\"value\": 1"; the last change was increment "#];
+    let told = [DAMAGE, r#": "{\"value\": 1"; the last change was increment("#];
     assert!(!project.check(&RUN, 1, &told).out.contains("does not explain"));
     assert!(project.read(&format!("{RESULT}/report.html")).contains(DAMAGE));
     project.check(&["check", &format!("{RESULT}/history.jsonl"), "--model", "counter"], 1, &told);

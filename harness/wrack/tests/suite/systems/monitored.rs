@@ -103,10 +103,10 @@ fn a_charge_may_arrive_late_in_a_sum_that_must_only_settle() {
 #[test]
 fn with_a_bound_only_settled_reads_are_judged_unless_more_is_promised() {
     let Some(project) = Project::new("late", "settles_within = '9s'", "") else { return };
-    let left_out = "left out: LIN: with `settles_within`";
+    let left_out = "left out: linearizable: with `settles_within`";
     project.change("promises = ['LOST']", "").check(RUN, 0, &["late, not lost", left_out]);
     project.change("'append-set'", "'payments'").change("add = ", "charge = ");
-    let left_out = "left out: SUM for reads before the final ones";
+    let left_out = "left out: counter-bounds for reads before the final ones";
     project.change("'GET /{key}", "'GET /sum/{key}").check(RUN, 0, &["late, not lost", left_out]);
     project.change("settles_within = '9s'", "").check(RUN, 1, &["a wrong sum"]);
 }
