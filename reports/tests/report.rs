@@ -710,7 +710,8 @@ fn a_valid_run_without_the_expected_anomaly_is_explained() {
     let run =
         Run { variant: "stale_local_read".into(), expected: "LIN".into(), ..sample::valid(500) };
     assert!(
-        html(&run).contains("is expected to violate linearizable, but this seed did not show it")
+        html(&run)
+            .contains("stale_local_read to violate linearizable, but this seed did not show it")
     );
     assert!(human(&run, &Links::default()).contains(
         "stale_local_read is expected to violate linearizable, but this seed did not show it"
