@@ -118,7 +118,6 @@ step "example service without fsync" cargo_test --features kv-service/no-fsync -
 step "public API, compared with the last release" python3 -B tools/promise/api.py check "${build[@]}"
 step "examples and new projects of releases: $releases" python3 -B tools/promise/projects.py "$releases" "${build[@]}"
 step "gate: all variants over $seeds seeds, one of them twice" gate
-step "scoreboard: broken variants over 20 seeds" scoreboard_is_current
 step "reference designs with other clients and networks, seed $first" \
     "$wrack" references --seeds "$first..$((first + 1))" --out "$artifacts/references"
 step "etcd and an HTTP service on isolated hosts, as an ordinary user" bash tools/systems.sh "$wrack"
@@ -130,6 +129,7 @@ step "unit tests with all cases and debug assertions, seed $first" all_cases
 step "build of the program for packages" build_release
 failed || wrack=$(cat "$scratch/program")
 step "tests of the command line with that program, with all cases" with_all_cases with_release cargo_test --test suite
+step "scoreboard: broken variants over 20 seeds" scoreboard_is_current
 step "the same verdicts on simulator and turmoil" with_release bash tools/engines.sh
 step "reference designs with 50 random seeds" \
     "$wrack" references --seeds "$((first + 1))..$((first + 51))" --out "$artifacts/references"
