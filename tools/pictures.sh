@@ -8,6 +8,6 @@ pictures=$tools/../docs/pictures
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 
-"$1" run raft/leader-isolated --variant stale_local_read --out "$folder" >/dev/null
+WRACK_PROGRAM=wrack "$1" run raft/leader-isolated --variant stale_local_read --out "$folder" >/dev/null
 page=$folder/raft/leader-isolated/stale_local_read/0/report.html
 python3 "$tools/browser.py" --pictures chromium "$page" "$pictures"/{report,timeline}.png
