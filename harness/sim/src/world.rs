@@ -156,8 +156,8 @@ pub trait World {
 
     /// Descriptions of work that operations of clients have left to do, and that still makes
     /// progress. This includes messages, syncs and retries that they caused, and operations that a
-    /// design has recorded as [`Fact::Queued`] but not as [`Fact::Taken`]. Empty if there is none,
-    /// or if the engine cannot determine it.
+    /// design has recorded as [`Fact::Queued`] but not as [`Fact::Taken`], or only just so and
+    /// without their effect. Empty if there is none, or if the engine cannot determine it.
     fn under_way(&mut self) -> Vec<String> {
         Vec::new()
     }

@@ -288,7 +288,7 @@ impl State {
         if let Fact::Role { role, epoch } = &record.fact {
             self.members[node.index()].role = Some((role.clone(), *epoch));
         }
-        self.under_way.see(&record.fact);
+        self.under_way.see(&record.fact, self.now);
         let digest = Digest::of(&record.fact);
         let event = |now| traced(TraceKind::Note, now, (node, node), digest);
         if self.record.digest(&event(self.now)) {

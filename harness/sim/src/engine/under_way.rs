@@ -1,6 +1,6 @@
 //! Detects work that operations of clients have left to do.
 
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::duration::SECOND;
 use wrack_history::{Fact, SmolStr};
 
@@ -12,6 +12,8 @@ use crate::node::MessageClass;
 /// Timers of servers count only if they are due within this time. Retries are. Later ones, such as
 /// the end of a lease or of a cached value, are not part of an operation.
 const TIMERS_WITHIN_NS: u64 = 2 * SECOND;
+/// The time in which an operation that has left its queue is expected to take effect.
+const ARRIVES_WITHIN_NS: u64 = 2 * SECOND;
 /// Work that makes no progress for this long is considered stuck.
 const STUCK_AFTER_NS: u64 = 10 * SECOND;
 
@@ -23,6 +25,10 @@ const RESPONSE: &str = "response";
 pub(super) struct UnderWay {
     /// Operations that wait in a queue, each with its queue.
     queued: FxHashSet<(SmolStr, u64)>,
+    /// Operations without an effect since they were queued, each with the time at which it was taken.
+    awaited: FxHashMap<u64, Option<u64>>,
+    /// Whether a queued operation has taken effect later, so that others are expected to.
+    has_consumer: bool,
     /// Number of effects recorded so far.
     effects: u64,
     /// The pending work at the last change.
@@ -40,17 +46,29 @@ struct Progress {
 impl UnderWay {
     /// Updates the state from a new fact.
     #[inline]
-    pub fn see(&mut self, fact: &Fact) {
+    pub fn see(&mut self, fact: &Fact, now: u64) {
         match fact {
-            Fact::Effect { .. } => self.effects += 1,
+            Fact::Effect { operation, .. } => {
+                self.effects += 1;
+                self.has_consumer |= self.awaited.remove(operation).is_some();
+            }
             Fact::Queued { queue, operation } => {
                 self.queued.insert((queue.clone(), *operation));
+                self.awaited.insert(*operation, None);
             }
             Fact::Taken { queue, operation } => {
                 self.queued.remove(&(queue.clone(), *operation));
+                self.awaited.entry(*operation).and_modify(|taken_ns| *taken_ns = Some(now));
             }
             _ => {}
         }
+    }
+
+    /// The number of operations between a queue and its consumer. Their messages do not show them if a timer has caused
+    /// those, as that of a relay which polls.
+    fn on_the_way(&self, now: u64) -> usize {
+        let taken = self.awaited.values().flatten().filter(|_| self.has_consumer);
+        taken.filter(|taken_ns| now - **taken_ns < ARRIVES_WITHIN_NS).count()
     }
 
     /// Returns `what`, or nothing if it has not changed for [`STUCK_AFTER_NS`].
@@ -73,6 +91,9 @@ impl AnyDriver<'_> {
         let State { under_way, now, members, servers, .. } = &mut self.state;
         if !under_way.queued.is_empty() {
             what.push(format!("{} operations in a queue", under_way.queued.len()));
+        }
+        if let count @ 1.. = under_way.on_the_way(*now) {
+            what.push(format!("{count} operations between a queue and its consumer"));
         }
         let mut clients = members[*servers..].iter();
         let waits = clients.any(|client| client.timers.under_way(u64::MAX).next().is_some());
@@ -123,5 +144,32 @@ impl AnyDriver<'_> {
             what.extend(syncs.map(|_| format!("sync of {name}")));
         }
         what
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Operation 2 is taken at the time 0. `effects` are those that follow the queueing of both.
+    fn on_the_way(effects: &[u64], now: u64) -> usize {
+        let (mut under_way, queue) = (UnderWay::default(), SmolStr::new_static("outbox"));
+        for operation in [1, 2] {
+            under_way.see(&Fact::Queued { queue: queue.clone(), operation }, 0);
+        }
+        for &operation in effects {
+            let effect = Fact::Effect { operation, key: "k".into(), value: 1.into(), position: 1 };
+            under_way.see(&effect, 0);
+        }
+        under_way.see(&Fact::Taken { queue, operation: 2 }, 0);
+        under_way.on_the_way(now)
+    }
+
+    #[test]
+    fn a_taken_operation_is_awaited_for_a_while_if_the_queue_has_a_consumer() {
+        assert_eq!(on_the_way(&[1], ARRIVES_WITHIN_NS - 1), 1);
+        assert_eq!(on_the_way(&[1], ARRIVES_WITHIN_NS), 0, "it is lost");
+        assert_eq!(on_the_way(&[1, 2], 0), 0, "it has arrived");
+        assert_eq!(on_the_way(&[], 0), 0, "nothing consumes the queue");
     }
 }
