@@ -116,7 +116,7 @@ impl Watch {
         let unseen = self.unlisted.front().and_then(|first| first.strip_prefix(&self.here).ok());
         let unseen = unseen.map(|first| {
             let depth = first.components().count();
-            format!("{here} has too many files: changes {depth} or more folders below it may not be named")
+            format!("the description's folder has too many files: changes {depth} or more folders below it may not be named")
         });
         let uncontained = (!self.is_contained).then(|| UNCONTAINED.to_owned());
         [changed, unseen, uncontained].into_iter().flatten().map(|note| Observed::Note(note.into()))
