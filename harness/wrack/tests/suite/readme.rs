@@ -15,7 +15,7 @@ const ELSEWHERE: [(&str, &str); 4] = [
     (REAL_FAILURE, "it is among the tests of virtual time"),
 ];
 
-/// The README's command whose output is its block `text`.
+/// The README's command that shows a failure of a real program.
 pub const REAL_FAILURE: &str = "wrack run systems/failover --system redis --time virtual";
 
 /// Later commands read what earlier ones have written.
