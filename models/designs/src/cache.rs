@@ -60,11 +60,12 @@ design! {
               does. Keys have classes: announced keys may be cached for long. Changes of quiet keys \
               are not announced, so they are never cached for longer than `fresh`.\n\n\
               The promise: no read is older than the bound, which a scenario may lower to `fresh` \
-              (STALE), and every value read was written. This holds through crashes and restarts of \
+              (bounded-staleness), and every value read was written. This holds through crashes \
+              and restarts of \
               any node, evictions, changed times to live, and any network faults. It needs monotonic \
               clocks that do not stop, and a disk that keeps synced data. A session that stays at one \
               app reads its own writes and never goes back to an older version. So a scenario whose \
-              clients have no reason to move may promise RYW and MR.",
+              clients have no reason to move may promise read-your-writes and monotonic-reads.",
         failpoints: &NamedDoc::all([
             ("database.received", "a write has arrived; nothing is written yet"),
             ("database.committed", "the write is durable; no invalidation is sent yet"),

@@ -51,9 +51,10 @@ design! {
               void the payment. Only when this is confirmed do the pieces return to the stock. If \
               the payment was faster, the order stands. Each region also has a copy of the \
               other's stock, which lags and serves the product pages.\n\n\
-              The guarantees: no item is sold more often than it is in stock (OVER). The stock \
-              and the payments agree on every order (CONS). No order is paid twice (DUP), and \
-              each confirmed one is paid (MISS). They hold through crashes and restarts of any \
+              The guarantees: no item is sold more often than it is in stock (no-oversell). The stock \
+              and the payments agree on every order (conservation). No order is paid twice \
+              (no-duplicate-effects), and \
+              each confirmed one is paid (no-missing-effects). They hold through crashes and restarts of any \
               node, pauses, any clock and any network fault. Disks must keep what they synced. \
               What a product page shows may be outdated.",
         failpoints: &NamedDoc::all([

@@ -44,7 +44,7 @@ const INFO: DesignInfo = DesignInfo {
           The promise: replicas converge, and those that have received the same writes return the \
           same values. Every value read was written, and no node loses a write that it \
           acknowledged. A write is never dropped in favour of one that its replica had applied \
-          before it accepted it. This is the causal form of LOST, which a scenario requests with \
+          before it accepted it. This is the causal form of no-lost-writes, which a scenario requests with \
           `code = \"LOST\"` and `order = \"causal\"`. Of concurrent writes only one is kept, which \
           need not be the latest. That is no anomaly here, and the metric `silent-drops` counts \
           it.",

@@ -49,9 +49,11 @@ design! {
               access, and the store refuses a token if it has seen a higher one for the account. The \
               worker then begins again with new locks.\n\n\
               The guarantees: no worker changes an account after its lock has gone to another one \
-              (SPLIT), clients see a single state machine (LIN with the whole bank as one object), no \
-              money is created or destroyed (CONS), no transfer takes effect twice (DUP), and nobody \
-              waits for ever (LIVE). They hold through crashes and restarts of any node, pauses of any \
+              (fencing), clients see a single state machine (linearizable with the whole bank as \
+              one object), no \
+              money is created or destroyed (conservation), no transfer takes effect twice \
+              (no-duplicate-effects), and nobody \
+              waits for ever (liveness). They hold through crashes and restarts of any node, pauses of any \
               length, any clock and any network fault. Disks must keep what they synced.",
         failpoints: &NamedDoc::all([
             (

@@ -61,7 +61,7 @@ design! {
               node, pauses of any length, clocks that step or drift, and any network faults. It needs \
               disks that keep synced data. The order of effects is not guaranteed, unless `order = \
               \"rows\"` makes the consumer wait for the next row. Then a scenario may also require \
-              ORD.",
+              order-per-key.",
         roles: &["relay", "standby"],
         failpoints: &NamedDoc::all([
             ("outbox.received", "an order has arrived; nothing is written yet"),

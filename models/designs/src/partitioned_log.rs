@@ -56,7 +56,7 @@ design! {
               partition in the same record as the effects, and ignores events that it has already \
               applied.\n\n\
               The promise: every acknowledged event takes effect exactly once, soon, and in the order \
-              of its key (ORD), however often partitions move between consumers. This holds through \
+              of its key (order-per-key), however often partitions move between consumers. This holds through \
               crashes and restarts of any node, pauses of any length, clocks that step or drift, and \
               any network faults. It needs disks that keep synced data. Reads come from the database, \
               which lacks the events that are still in flight, so clients may read values from before \

@@ -51,7 +51,7 @@ design! {
               and starts again with a higher ballot. Promises and accepted states are on disk \
               before any node receives them.\n\n\
               The promise: operations are linearizable, no command takes effect twice, and for \
-              each key one change is chosen at each position of its history (AGREE). This holds \
+              each key one change is chosen at each position of its history (agreement). This holds \
               through crashes and restarts of any node, pauses, clocks that step or drift, and \
               any network faults. It needs disks that keep synced data. A minority serves no \
               requests.",

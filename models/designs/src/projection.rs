@@ -57,8 +57,10 @@ design! {
               agree. Each acknowledged command takes effect exactly once. This holds for any loss, \
               duplication and reordering of events, and through crashes and restarts of any node. The \
               staleness depends on the delays of the network and the reconciler, so each scenario sets \
-              its bound. There are no session guarantees. LOST is not promised, because it checks the \
-              final reads, which come from copies here. MISS and MONO check the owner instead.",
+              its bound. There are no session guarantees. no-lost-writes is not promised, because \
+              it checks the \
+              final reads, which come from copies here. no-missing-effects and monotonic-versions \
+              check the owner instead.",
         failpoints: &NamedDoc::all([
             ("owner.appended", "a command is on the log, not yet synced"),
             ("owner.committed", "the command is durable; no node has a response yet"),

@@ -50,7 +50,7 @@ design! {
               durable before any other node or client can read it, and the coordinator stores it \
               first.\n\n\
               The promise: each key is a linearizable register, so no read misses an acknowledged \
-              version (KST). This holds through crashes and restarts of any node, pauses, \
+              version (bounded-version-lag). This holds through crashes and restarts of any node, pauses, \
               arbitrarily wrong clocks, and a network that loses, delays and reorders messages. \
               Clients must try each operation once, because a retried write is a second write.",
         failpoints: &[NamedDoc::new(

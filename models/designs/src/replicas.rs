@@ -49,9 +49,12 @@ design! {
               write, or that of the state from which it last read. A read goes to any replica, which \
               serves it if it has reached this position; otherwise it goes to the primary. Replicas \
               apply writes only in the primary's order, and request those that they have missed.\n\n\
-              The guarantees are given to each session: it reads its own writes (RYW), and never an \
-              older state than before (MR). All clients see its writes in their order (MW), and after \
-              the writes that it had read (WFR). Writes of other sessions may be seen late. The \
+              The guarantees are given to each session: it reads its own writes \
+              (read-your-writes), and never an \
+              older state than before (monotonic-reads). All clients see its writes in their order \
+              (monotonic-writes), and after \
+              the writes that it had read (writes-follow-reads). Writes of other sessions may be \
+              seen late. The \
               guarantees hold through crashes and restarts of any node, pauses, any clock and any \
               network fault. A gateway that has lost its sessions in a restart sends their next \
               requests to the primary, and ignores answers to requests from before.",

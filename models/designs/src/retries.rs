@@ -49,7 +49,7 @@ design! {
               The guarantees: clients see a single state machine (linearizability), no \
               acknowledged command is lost, and no command takes effect twice. Soon after an \
               outage the service performs as well as before, which a scenario with enough load \
-              can check with RETRY. They hold through crashes and restarts of any node, pauses, \
+              can check with goodput. They hold through crashes and restarts of any node, pauses, \
               clocks that step or drift, and any network fault. The backend needs spare capacity, \
               and disks must keep what they synced.",
         failpoints: &NamedDoc::all([

@@ -48,7 +48,8 @@ design! {
               log, and repeats steps. The services recognise a step by its order, and remember \
               cancelled ones, so that a late request cannot book them.\n\n\
               The guarantees: each trip ends with all steps booked or all cancelled, as its client was \
-              told (SAGA, CONS), and none is booked twice (DUP) or forgotten (MISS). They hold through \
+              told (all-or-nothing, conservation), and none is booked twice (no-duplicate-effects) \
+              or forgotten (no-missing-effects). They hold through \
               crashes and restarts of any node, pauses, any clock and any network fault. Disks must \
               keep what they synced. While a trip is being booked, others see a part of it.",
         failpoints: &NamedDoc::all([

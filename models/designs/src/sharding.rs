@@ -52,7 +52,7 @@ design! {
               shards that missed the notification.\n\n\
               The guarantees: clients see a single state machine (linearizability) during any \
               number of moves, no acknowledged command is lost in a move, no command takes effect \
-              twice, and no shard accepts a write to a slot that it has given away (SPLIT, slot \
+              twice, and no shard accepts a write to a slot that it has given away (fencing, slot \
               by slot). They hold through crashes and restarts of any node, pauses of any length, \
               clocks that step or drift, and any network fault. Disks must keep what they synced. \
               While a shard is down, its slots are not served.",

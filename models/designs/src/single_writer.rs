@@ -54,8 +54,10 @@ design! {
               overwrites another, no acknowledged command is lost, no command takes effect twice, and \
               the store accepts no write of a former owner. They hold through crashes and restarts of \
               any node, pauses of any length, clocks that step or drift, and any network fault. Disks \
-              must keep what they synced. MISS is not among the guarantees, because here it would \
-              repeat LOST for sets and registers, and LUPD for counters: a command that was \
+              must keep what they synced. no-missing-effects is not among the guarantees, because \
+              here it would \
+              repeat no-lost-writes for sets and registers, and no-lost-updates for counters: a \
+              command that was \
               acknowledged and has no effect.",
         roles: &["owner", "standby"],
         failpoints: &NamedDoc::all([

@@ -53,8 +53,10 @@ design! {
               changed what this one writes (first committer wins) or has read (validation). The \
               gateway then starts again. Transactions that only read are never rejected. Retried \
               transactions are recognised by their key, which is in the record of their commit.\n\n\
-              The guarantees: transactions are strictly serializable (SSER), and so serializable \
-              (SER) and snapshot isolated (SI). Each broken variant violates another one of these \
+              The guarantees: transactions are strictly serializable (strict-serializable), and so \
+              serializable \
+              (serializable) and snapshot isolated (snapshot-isolation). Each broken variant \
+              violates another one of these \
               levels. They hold through crashes and restarts of any node, pauses, clocks that \
               step or drift, and any network fault. The disk must keep what it synced.",
         failpoints: &NamedDoc::all([

@@ -50,10 +50,10 @@ design! {
               have acknowledged it. If it has no record of a transaction, the transaction was \
               aborted. A read of several accounts is a transaction, too, and holds its locks \
               until all balances are there.\n\n\
-              The guarantees: a transfer happens on both shards or on none (ATOM). Clients see a \
-              single state machine (strict serializability, which is LIN with the whole bank as \
+              The guarantees: a transfer happens on both shards or on none (atomic-commit). Clients see a \
+              single state machine (strict serializability, which is linearizable with the whole bank as \
               one object). The total amount of money never changes, no transfer takes effect \
-              twice, and no shard stays in doubt once the coordinator is back (BLOCK). They hold \
+              twice, and no shard stays in doubt once the coordinator is back (non-blocking). They hold \
               through crashes and restarts of any node, pauses, disks that fail or fill up, and \
               any network fault. Disks must keep what they synced. While the coordinator is down, \
               no request is served and no transaction is decided, which is the cost of the \

@@ -48,7 +48,8 @@ design! {
               The cache periodically requests all rows that have changed (reconciliation). If it gets no \
               response for the time `fresh`, it serves no hits until it does.\n\n\
               The promise: no read is older than the bound, which a scenario may lower to `fresh` \
-              (STALE), every value read was written and not refused (PHANTOM), no acknowledged change is \
+              (bounded-staleness), every value read was written and not refused \
+              (no-unwritten-reads), no acknowledged change is \
               lost, and none takes effect twice. This holds through crashes and restarts of any node, \
               evictions, and any network fault. It needs monotonic clocks that do not stop, and a disk \
               that keeps synced data.",
