@@ -12,6 +12,7 @@ use crate::{Call, Message, Node};
 /// The answers to [`Node::call_each`], in the order of their arrival. Each counts once.
 ///
 /// An answer that arrives while the task waits for something else is lost. There is no timeout but that of `within`.
+#[non_exhaustive]
 pub struct Answers<'a, C> {
     node: &'a Node,
     missing: Vec<Purpose>,

@@ -121,6 +121,7 @@ impl<S: State> Turn<'_, S> {
 /// A writer does not know which records come before its own. So checks that depend on the state, such as that for a
 /// retry, belong in [`State::apply`].
 /// Source: DeWitt et al. 1984.
+#[non_exhaustive]
 pub struct GroupCommit<'a, S: State> {
     durable: Durable<'a, S>,
     waiting: RefCell<Vec<Waiting<S>>>,
