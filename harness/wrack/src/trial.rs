@@ -277,6 +277,15 @@ impl Tally {
             run.replay.strip_prefix(shell::program()).unwrap_or(&run.replay).trim_start()
         );
         let links = Links { report: None, replay: Some(&replay) };
-        Err(format!("{message}\n{}", human::text(&run, &links)))
+        Err(format!("{message}\n{}", with_nil_as_released(human::text(&run, &links))))
+    }
+}
+
+/// Turns the first `read k = nil` into `read nil of k`, which the tests of all who copied this crate's example look for.
+fn with_nil_as_released(text: String) -> String {
+    let Some((before, rest)) = text.split_once(" = nil") else { return text };
+    match before.rsplit_once(" read ") {
+        Some((start, key)) if !key.contains(' ') => format!("{start} read nil of {key}{rest}"),
+        _ => text,
     }
 }
