@@ -23,7 +23,7 @@
 use std::collections::BTreeSet;
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, ParameterKind};
-use wrack_history::{Judgement, Settings};
+use wrack_history::{Judgement, Settings, Value};
 
 use crate::anomaly::anomaly_of;
 use crate::profile::{End, Profile};
@@ -87,13 +87,15 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         books::judge(evidence, &mut judgement);
         return judgement;
     }
-    if matches!(evidence.model, "counter" | "stock") {
+    let by_key = evidence.by_key();
+    let has_lists = by_key.values().flatten().any(|one| matches!(one.result, Value::List(_)));
+    if evidence.model != "bank" && !has_lists {
         judgement.doubt("no book has an entry, and reads return no balances");
         return judgement;
     }
     let mut tally = Tally::default();
     let (mut wrong, mut totals) = (0, BTreeSet::new());
-    for operations in evidence.by_key().values() {
+    for operations in by_key.values() {
         let mut expected = Expected::new(evidence.initial, settings, operations);
         for read in expected.reads.clone() {
             let why = expected.contradiction(read);
@@ -248,8 +250,8 @@ mod tests {
     }
 
     #[test]
-    fn reads_of_a_counter_or_a_stock_are_no_balances_before_the_first_entry_of_a_book() {
-        for model in ["counter", "stock"] {
+    fn single_numbers_are_no_balances_outside_of_a_bank() {
+        for model in ["counter", "stock", "register"] {
             GUARANTEE
                 .on(model, "p1 read k - 1..2 5")
                 .doubts("no book has an entry, and reads return no balances");
