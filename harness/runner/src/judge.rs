@@ -353,11 +353,11 @@ pub(crate) fn replay_command(Order { scenario, design, variant, seed, .. }: &Ord
 }
 
 fn compare(run: &mut Run, Order { variant, design, .. }: &Order<'_>) {
-    let follows = |code: &SmolStr| variant.follows.iter().any(|follow| follow.code == *code);
+    let consequences = variant.consequences();
     let mut foreign: Vec<SmolStr> = run
         .anomalies()
         .map(|anomaly| anomaly.code.clone())
-        .filter(|code| *code != run.expected && !follows(code))
+        .filter(|code| *code != run.expected && !consequences.contains(code))
         .collect();
     foreign.sort();
     foreign.dedup();

@@ -1,6 +1,7 @@
 //! A scenario, validated and with every default filled in.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -238,6 +239,19 @@ impl Expectation {
     /// `valid`, or the code of the expected anomaly.
     pub fn expected(&self) -> &str {
         self.anomaly.as_deref().unwrap_or("valid")
+    }
+
+    /// The codes that a run may show beside the expected one: those in `follows`, and those that follow in any design.
+    pub fn consequences(&self) -> BTreeSet<SmolStr> {
+        // A wrong merge can lack a write, and a lost write is missing for longer than any bound.
+        const ALWAYS: [(&str, &str); 2] = [("CRDT", "LOST"), ("LOST", "STALE")];
+        let mut codes = BTreeSet::from_iter(self.follows.iter().map(|follow| follow.code.clone()));
+        for (cause, consequence) in ALWAYS {
+            if self.expected() == cause || codes.contains(cause) {
+                codes.insert(consequence.into());
+            }
+        }
+        codes
     }
 }
 

@@ -193,6 +193,9 @@ fn reject_follows(fields: &mut Fields, expect: &Span) {
 
 #[cfg(test)]
 mod tests {
+    use wrack_history::SmolStr;
+
+    use super::Follow;
     use crate::testing::{check, read_good};
 
     fn variant(name: &str, lines: &str, expected: &str) {
@@ -233,6 +236,21 @@ mod tests {
         );
         read_good("[variants.reference]\nexpect = \"LIN\"\n[phases]\nbeyond_model = true");
         read_good("[variants.stale_local_read]\nexpect = \"valid\"");
+    }
+
+    #[test]
+    fn a_wrong_merge_may_lose_a_write_and_a_lost_write_is_stale() {
+        let consequences = |anomaly: Option<&str>, follows: Option<&str>| {
+            let follow = |code: &str| Follow { code: code.into(), because: String::new() };
+            let mut expectation = read_good("").variants.remove(0);
+            expectation.anomaly = anomaly.map(SmolStr::new);
+            expectation.follows.extend(follows.map(follow));
+            Vec::from_iter(expectation.consequences())
+        };
+        assert!(consequences(None, None).is_empty());
+        assert!(consequences(Some("LIN"), None).is_empty());
+        assert_eq!(consequences(Some("LOST"), None), ["STALE"]);
+        assert_eq!(consequences(Some("SEC"), Some("CRDT")), ["CRDT", "LOST", "STALE"]);
     }
 
     #[test]

@@ -86,7 +86,7 @@ impl Plan {
             seed: scenario.seed,
             expected: variant.expected().into(),
             share_per_million: variant.share_per_million,
-            follows: variant.follows.iter().map(|follow| follow.code.clone()).collect(),
+            follows: variant.consequences(),
         };
         // With a time limit and without a range of seeds, the number of runs is unlimited.
         let endless = time_limit.is_some().then_some(0..SEED_END);
