@@ -1,7 +1,7 @@
 //! Runs programs that speak Maelstrom's protocol as nodes of the simulator.
 //!
 //! Each program is a process that reads messages from its standard input and writes messages to its standard output,
-//! one JSON object a line. It is a [`Member`] of a simulated cluster, beside the clients and the services `lin-kv`,
+//! one JSON object a line. It is a member of a simulated cluster, beside the clients and the services `lin-kv`,
 //! `seq-kv`, `lww-kv` and `lin-tso`. So the simulator decides when a message arrives, and all of its faults apply.
 //!
 //! With virtual time, a program gets one message, and the clock stands still until the program waits for the next one.

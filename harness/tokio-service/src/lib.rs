@@ -4,8 +4,8 @@
 //! hosts run in a turmoil simulation, with turmoil's sockets and files. The clients are those of
 //! the simulator, with their retry policy, and produce the same kind of history. The nemesis acts
 //! through the same [`World`](wrack_sim::World), but turmoil supports only some faults: links that
-//! are cut or held, hosts that crash and lose unsynced data, and wrong wall clocks. A run with any
-//! other fault is unknown, never valid.
+//! are cut or held, hosts that crash and lose unsynced data, and wrong wall clocks. Other faults are
+//! refused before the run.
 //!
 //! ```text
 //!   wrack_sim::Client ── Request ─▶ Service::call ── TCP of turmoil ─▶ host: Service::start

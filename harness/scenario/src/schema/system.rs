@@ -38,8 +38,8 @@ pub(super) struct System {
     /// The longest time that the start may take; 60s if absent, and 3m with `compose`.
     starts_within: Option<Duration>,
     /// The longest time for which final reads wait for acknowledged changes. If absent, 5m in virtual time and 30s in real
-    /// time, or 10s if the system is judged by LIN. If it is given, reads before the final ones may lack changes, unless
-    /// `promises` has LIN.
+    /// time, or 10s if the system must be `linearizable`. If it is given, reads before the final ones may lack changes,
+    /// unless `promises` has that guarantee.
     settles_within: Option<Duration>,
     /// Texts that are an anomaly in a log or in an answer with a status from 500 to 599; `*` stands for every error.
     forbidden: Option<Vec<PlainWords>>,
@@ -315,7 +315,8 @@ struct Invariant {
     condition: Condition,
     /// A second query, which must have the same result after the clients have stopped.
     equals: Option<Query>,
-    /// The time after the clients have stopped by which it must hold. If absent, it must hold in each sample.
+    /// The time after the clients have stopped by which it must hold. If absent, 30s with `equals`; otherwise it must
+    /// hold in each sample.
     within: Option<Duration>,
     /// The time between two samples; 500ms if absent.
     every: Option<Duration>,

@@ -13,7 +13,7 @@ pub struct Provider {
     pub host: String,
     /// Its port.
     pub port: u16,
-    /// The bodies of its answers, by [patterns](matches) of requests.
+    /// The bodies of its answers, by [patterns](matches()) of requests.
     pub answers: BTreeMap<String, String>,
 }
 

@@ -47,7 +47,7 @@ pub struct MaelstromTest {
     /// Number of operations per second, over all clients; with 0, the nodes run without clients
     #[arg(long, value_name = "RATE", default_value_t = 5.0, value_parser = rate)]
     pub rate: f64,
-    /// For how many seconds faults are injected; clients send operations for 5 seconds longer, in real time for 10
+    /// For how many seconds faults are injected; clients send operations for 5 seconds longer, with timers or in real time for 10
     #[arg(long, value_name = "SECONDS", default_value_t = 60, value_parser = clap::value_parser!(u32).range(1..=86_400))]
     pub time_limit: u32,
     /// Mean latency between nodes, and to services, in milliseconds; by default 1 to 5

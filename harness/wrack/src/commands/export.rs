@@ -6,7 +6,7 @@ use std::path::Path;
 use wrack_history::Run;
 
 use super::replay::in_full;
-use super::rerun::{self, Rerun};
+use super::rerun::Rerun;
 use crate::Catalogue;
 use crate::cli::{self, ExportKind, OnAgain};
 use crate::exit::{Exit, Failure};
@@ -47,7 +47,7 @@ fn openslo(run: &Run, designs: &Catalogue) -> Result<String, Failure> {
         let message = "the result contains no scenario, and therefore no objectives";
         return Err(Failure::input(message));
     }
-    let scenario = rerun::scenario_of(run, &run.scenario_source, designs)?;
+    let scenario = super::rerun::scenario_of(run, &run.scenario_source, designs)?;
     if scenario.slos.is_empty() {
         let message = format!("{} declares no objective: add an [[slo]]", scenario.path);
         return Err(Failure::input(message));
