@@ -101,7 +101,8 @@ fn too_weak(
         return None;
     }
     let Some(injected) = fault.injected_ns else {
-        return Some(format!("fault {name} was never injected: {}", fault.detail));
+        let (kind, number) = (&fault.kind, fault.occurrence + 1);
+        return Some(format!("fault {kind} {number} was never injected: {}", fault.detail));
     };
     if fault.effect < entry.min_effect {
         let (effect, unit, least) = (fault.effect, &fault.unit, entry.min_effect);
