@@ -60,7 +60,8 @@ fn joined(transfers: &[Transfer]) -> Vec<Transfer> {
 }
 
 fn read(Transfer { ns, from, to, bytes, .. }: &Transfer) -> Message {
-    let text = String::from_utf8_lossy(bytes);
+    let unframed = without_frames(bytes);
+    let text = String::from_utf8_lossy(unframed.as_deref().unwrap_or(bytes));
     // The kernel gives the end that connects a higher port than servers usually have.
     let blank = Message {
         ns: *ns,
@@ -86,6 +87,17 @@ fn read(Transfer { ns, from, to, bytes, .. }: &Transfer) -> Message {
     let body = chunks.as_deref().unwrap_or(body);
     let fields = fields.lines().filter(is_kept).map(readable).collect();
     Message { start: readable(&start), fields, body: readable(body), is_request, ..blank }
+}
+
+/// In the protocol of PostgreSQL, each message begins with a letter and four bytes of length. `None` for other bytes.
+fn without_frames(mut bytes: &[u8]) -> Option<Vec<u8>> {
+    let mut text = Vec::new();
+    while let Some((letter, rest)) = bytes.split_first() {
+        let length = u32::from_be_bytes(*rest.first_chunk()?) as usize;
+        text.extend([&[0, *letter, 0], rest.get(4..length)?].concat());
+        bytes = &rest[length..];
+    }
+    Some(text)
 }
 
 /// In the protocol of Redis, each list and each text follows a line with its length.
@@ -122,7 +134,7 @@ mod tests {
                 0,
                 "HTTP/1.1 201 Created\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n",
             ),
-            (client, server, head.len() + 1, "Q\0\0\0\x09select\0"),
+            (client, server, head.len() + 1, "Q\0\0\0\x22select 7 from a_table_of_shop\0"),
             (server, asker, 0, "*2\r\n$1\r\n*\r\n$2\r\n68\r\n"),
         ];
         let transfers = transfers.map(|(from, to, number, text)| Transfer {
@@ -140,7 +152,7 @@ mod tests {
                 "POST /a|Key: k|7",
                 "GET /twice||",
                 "status 201 Created|Transfer-Encoding: chunked|ok",
-                "||Q select",
+                "||Q select 7 from a_table_of_shop",
                 "||* 68"
             ]
         );
