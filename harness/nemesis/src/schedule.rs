@@ -223,6 +223,19 @@ impl Controller for Nemesis {
             }
         }
     }
+
+    fn reschedule(&mut self, schedule: &[ScheduledFault]) {
+        let Terms { seed, heal_ns, stays_down } = &self.terms;
+        let mut new = Self::new(schedule, *seed, *heal_ns, stays_down);
+        let shared = self.occurrences.keys().copied().filter(|name| {
+            new.occurrences.contains_key(name) && new.entry(*name) == self.entry(*name)
+        });
+        let shared = BTreeSet::from_iter(shared);
+        self.occurrences.retain(|name, _| shared.contains(name));
+        self.occurrences.extend(new.occurrences.extract_if(.., |name, _| !shared.contains(name)));
+        self.agenda.replace(new.agenda, |name| !shared.contains(name));
+        self.entries = new.entries;
+    }
 }
 
 fn occurrences(entry: &ScheduledFault) -> impl Iterator<Item = (Name, Occurrence)> + use<'_> {

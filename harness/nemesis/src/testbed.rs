@@ -15,7 +15,8 @@ use wrack_history::{
 };
 use wrack_sim::clock::WALL_EPOCH_NS;
 use wrack_sim::{
-    Control, Cx, DiskError, Engine, EngineConfig, MessageClass, Node, NodeId, Recording, TraceLevel,
+    Control, Controller, Cx, DiskError, Engine, EngineConfig, MessageClass, Node, NodeId,
+    Recording, TraceLevel,
 };
 
 use crate::Nemesis;
@@ -231,10 +232,18 @@ impl Testbed {
     }
 
     pub fn run(&self, faults: &[Scheduled]) -> Outcome {
-        let schedule = faults.iter().map(|fault| fault.0.clone()).collect::<Vec<_>>();
-        let mut nemesis = Nemesis::new(&schedule, self.seed, HEAL_MS * MS, &self.stays_down);
+        self.run_after((faults, 0), faults)
+    }
+
+    /// Follows one schedule for some milliseconds, and then another one.
+    pub fn run_after(&self, (first, ms): (&[Scheduled], u64), then: &[Scheduled]) -> Outcome {
+        let [first, then] =
+            [first, then].map(|all| Vec::from_iter(all.iter().map(|it| it.0.clone())));
+        let mut nemesis = Nemesis::new(&first, self.seed, HEAL_MS * MS, &self.stays_down);
         let log = Rc::new(RefCell::new(Log::default()));
         let mut engine = Engine::new(self.config(), self.boot(&log), &mut ());
+        engine.run(ms * MS, &mut nemesis, &mut ()).unwrap();
+        nemesis.reschedule(&then);
         engine.run(END_MS * MS, &mut nemesis, &mut ()).unwrap();
         let durable = (0..SERVERS).map(|node| engine.disk(NodeId(node)).durable_len());
         let durable = durable.collect();

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 use wrack_history::history::NemesisEvent;
 use wrack_history::setting::Delay;
-use wrack_history::{Fact, FactRecord, SmolStr};
+use wrack_history::{Fact, FactRecord, ScheduledFault, SmolStr};
 
 use crate::chance::Stream;
 use crate::disk::{CrashTail, Damage};
@@ -301,6 +301,9 @@ pub trait Controller {
     fn on_fact(&mut self, record: &FactRecord, world: &mut dyn World) {
         let _ = (record, world);
     }
+    /// Continues with another schedule, which differs only in faults with a time that has not come.
+    #[doc(hidden)]
+    fn reschedule(&mut self, _: &[ScheduledFault]) {}
 }
 
 impl Controller for () {
@@ -326,6 +329,10 @@ impl<C: Controller + ?Sized> Controller for Rc<RefCell<C>> {
 
     fn on_fact(&mut self, record: &FactRecord, world: &mut dyn World) {
         self.borrow_mut().on_fact(record, world);
+    }
+
+    fn reschedule(&mut self, schedule: &[ScheduledFault]) {
+        self.borrow_mut().reschedule(schedule);
     }
 }
 

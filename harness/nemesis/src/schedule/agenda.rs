@@ -38,6 +38,13 @@ impl Agenda {
         Some((step, name))
     }
 
+    /// Takes the actions on some occurrences from another agenda, in place of its own.
+    pub fn replace(&mut self, other: Self, is_replaced: impl Fn(&Name) -> bool) {
+        self.items.retain(|(.., name)| !is_replaced(name));
+        self.items.extend(other.items.into_iter().filter(|(.., name)| is_replaced(name)));
+        self.next_ns = self.items.first().map(|(ns, ..)| *ns);
+    }
+
     pub fn next_ns(&self) -> Option<u64> {
         self.next_ns
     }

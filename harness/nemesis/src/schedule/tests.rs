@@ -28,6 +28,17 @@ fn a_fault_recurs_and_lasts_as_scheduled() {
 }
 
 #[test]
+fn a_new_schedule_gives_the_run_that_it_would_have_given_from_the_beginning() {
+    let active = || pause("n1").id(0).lasts(300).every(350, 2);
+    let later = |id, ms| pause("n2").id(id).at(ms).jitter(30);
+    let (first, then) =
+        ([active(), later(1, 300), later(2, 500)], [active(), later(2, 600), later(3, 250)]);
+    let (changed, whole) = (Testbed::default().run_after((&first, 200), &then), run(&then));
+    assert_eq!(changed.faults, whole.faults);
+    assert_eq!(changed.recording.trace_hash, whole.recording.trace_hash);
+}
+
+#[test]
 fn each_start_has_its_own_jitter() {
     let result = run(&[pause("n1").at(200).every(100, 6).jitter(30)]);
     let moved = starts(&result.faults).into_iter().enumerate();
