@@ -124,8 +124,12 @@ impl Guide {
             false => None,
         };
         let branches: Vec<Option<Seed>> = (0..runs).map(draw).collect();
+        // Those with the same beginning follow each other, so that a system needs one snapshot for them.
+        let mut sorted = Vec::from_iter(branches.iter().flatten().cloned());
+        sorted.sort_by(|one, other| other.cmp(one));
         for branch in branches {
-            let seed = branch.or_else(|| self.fresh.next().map(Seed::from));
+            let seed =
+                branch.and_then(|_| sorted.pop()).or_else(|| self.fresh.next().map(Seed::from));
             self.planned.extend(seed);
         }
     }

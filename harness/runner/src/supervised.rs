@@ -10,6 +10,7 @@ mod functions;
 mod labels;
 mod layout;
 pub(crate) mod power_failures;
+mod script;
 mod search_path;
 mod stacks;
 mod supervisors;
@@ -39,13 +40,14 @@ use wrack_virtual_time::{FOLDER, Loop, Report, Sequel, Setup, Stall, UNAVAILABLE
 pub use director::begin;
 use director::{Input, Job, Ran, Task};
 use layout::Layout;
+use script::Script;
 pub use supervisors::snapshots;
 pub use witness::changed_programs;
 
 use crate::order::Order;
 use crate::record::Record;
 use crate::states::Moment;
-use crate::system::{members_folder, startup, subject};
+use crate::system::{members_folder, setup_of, startup, subject};
 use crate::{Case, strace, swarm};
 
 /// The number of seeds in a row that share the start of a system.
@@ -147,8 +149,8 @@ fn perform<T: DeserializeOwned>(order: &Order<'_>, task: &Task) -> Result<Perfor
     let (scenario, system) = (order.scenario, &subject(order).system);
     let (mut wanted, mut loops) = (commands::programs(system), Vec::new());
     let (mut report, layout) = loop {
-        let (mut input, sequel) = input(order, task, Layout::of(system, &wanted), &loops)?;
-        let report = supervisors::supervise(&mut input, sequel, supervisors::budget()?);
+        let (mut input, sequel, script) = input(order, task, Layout::of(system, &wanted), &loops)?;
+        let report = supervisors::supervise(&mut input, sequel, script, supervisors::budget()?);
         let report = report.map_err(|why| Refusal::NoVirtualTime(why.to_string()))?;
         CPU_NS.fetch_add(report.cpu_ns, Ordering::Relaxed);
         if let Some(found) = report.found_loop {
@@ -195,17 +197,20 @@ fn input(
     task: &Task,
     layout: Layout,
     loops: &[Loop],
-) -> Result<(Input, Sequel), String> {
+) -> Result<(Input, Sequel, Option<Script>), String> {
     let Order { scenario, seed, .. } = *order;
     let is_traced = order.trace == TraceLevel::Texts;
     let job = Job { scenario: for_director(order, &layout), seed, is_traced, task: task.clone() };
     let inside = &Order { scenario: &job.scenario, ..*order };
-    let mut startup = startup(inside);
+    let prepared = setup_of(inside);
+    let script = prepared.as_ref().filter(|_| order.is_one_of_many);
+    let script = script.map(|prepared| Script::of(&job, prepared, &scenario.branches));
+    let mut startup = prepared.map(startup);
     startup.iter_mut().for_each(|startup| startup.folder = Path::new(FOLDER).join("members"));
     let logs = startup.as_ref().map(|startup| startup.folder.clone());
     let setup = Setup {
         seed: if startup.is_some() { finish(!(seed / GROUP)) } else { seed },
-        takes_snapshot: startup.is_some() && order.is_one_of_many,
+        takes_snapshot: false,
         straced: strace::members(scenario, &subject(order).system)?,
         members: scenario.nodes.clone(),
         logs: logs.or_else(|| members_folder(inside)).unwrap_or_default(),
@@ -220,9 +225,10 @@ fn input(
         disk_model: power_failures::model(scenario),
         is_traced,
         job: serde_json::to_string(&job).map_err(|error| error.to_string())?,
+        saves_before_ns: None,
         core: None,
     };
-    Ok((Input { setup, layout, startup }, sequel))
+    Ok((Input { setup, layout, startup }, sequel, script))
 }
 
 /// Programs see the paths of their folders. These are the same for every name of the scenario and

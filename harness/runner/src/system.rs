@@ -145,14 +145,17 @@ pub(crate) fn rehearse_here(order: &Order<'_>, earlier: Earlier) -> Result<Strin
     setup(order, &prepare(order, cast(order)).start).rehearse(earlier?)
 }
 
-/// What the start of an order's system depends on. Programs for Maelstrom have none.
-pub(crate) fn startup(order: &Order<'_>) -> Option<Startup> {
-    subject(order).system.programs.is_none().then(|| {
-        let mut setup = setup(order, &prepare(order, cast(order)).start);
-        // Seeds draw this, and it concerns only the keys of the workload.
-        setup.workload.settings.0.remove(WRITES_PER_KEY.name);
-        Startup::of(&setup)
-    })
+/// What an order's system is started from. Programs for Maelstrom have no such thing.
+pub(crate) fn setup_of(order: &Order<'_>) -> Option<Setup> {
+    let is_system = subject(order).system.programs.is_none();
+    is_system.then(|| setup(order, &prepare(order, cast(order)).start))
+}
+
+/// The part of a setup that seeds share.
+pub(crate) fn startup(mut setup: Setup) -> Startup {
+    // Seeds draw this, and it concerns only the keys of the workload.
+    setup.workload.settings.0.remove(WRITES_PER_KEY.name);
+    Startup::of(&setup)
 }
 
 /// Runs the system up to a time, and then a command for a shell on the host of a client.

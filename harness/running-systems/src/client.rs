@@ -26,6 +26,9 @@ const LOOK_EVERY: Duration = Duration::from_millis(200);
 /// Executes the operations of a plan in sequence.
 pub(crate) struct Running<'a> {
     driver: Driver,
+    /// Its position among the clients, and the number of operations that it has invoked.
+    client: usize,
+    invoked: usize,
     /// The operation that was invoked last.
     open: Option<Operation>,
     route: Route<'a>,
@@ -61,6 +64,8 @@ impl<'a> Running<'a> {
         let second = has_duplicates.then(|| Line::new(line.places.clone()));
         let running = Self {
             route: Route::new(line, (plan.client, plan.policy.clone()), shared),
+            client: plan.client as usize,
+            invoked: 0,
             clients: plan.clients.into(),
             completed: BTreeMap::new(),
             thought_ns: (plan.pace == Pace::Closed).then_some(0),
@@ -168,6 +173,10 @@ impl<'a> Running<'a> {
                     sent = Some((to, request));
                 }
                 Action::Invoke(mut operation) => {
+                    self.invoked += 1;
+                    if let Some(own) = self.shared.replanned().get(self.client) {
+                        *self.driver.upcoming() = own.get(self.invoked).cloned();
+                    }
                     let number = operation.id / self.clients;
                     if let Some(argument) = self.route.complete(&operation, number) {
                         operation.argument = argument.clone();

@@ -26,7 +26,7 @@ use crate::settling::Wait;
 use crate::setup::Setup;
 use crate::shared::Shared;
 use crate::testbed::Testbed;
-use crate::{Started, epochs, log, protocol, ready};
+use crate::{NewPlan, Plan, Started, epochs, log, protocol, ready};
 
 /// The longest time for the command that looks into a run.
 const COMMAND_WITHIN: Duration = Duration::from_secs(30);
@@ -35,6 +35,7 @@ const COMMAND_WITHIN: Duration = Duration::from_secs(30);
 pub struct RunningSystem {
     testbed: Testbed,
     start: Start,
+    new_plan: NewPlan,
     rehearsed: Vec<Rehearsed>,
     /// The functions and results of the rehearsal.
     results: Vec<(SmolStr, Value)>,
@@ -69,6 +70,7 @@ impl RunningSystem {
         mut start: Start,
         started: Option<Started>,
     ) -> Result<Self, Refusal> {
+        let new_plan = started.as_ref().map_or((|| None) as NewPlan, |started| started.new_plan);
         let (members, Progress { recorded: rehearsed, results, .. }) = setup.start(started)?;
         let (net, places) = (members.net.clone(), members.places.clone());
         let (plans, seed) = (std::mem::take(&mut start.clients), start.config.seed);
@@ -120,6 +122,7 @@ impl RunningSystem {
         Ok(Self {
             testbed,
             start,
+            new_plan,
             rehearsed,
             results,
             observer,
@@ -168,6 +171,10 @@ impl Driver for RunningSystem {
                 Ok((member, claim)) => testbed.claim(member, claim),
                 Err(RecvTimeoutError::Disconnected) => thread::sleep(wait),
                 Err(RecvTimeoutError::Timeout) => {}
+            }
+            if let Some(Plan { faults, operations }) = (self.new_plan)() {
+                nemesis.reschedule(&faults);
+                testbed.shared.replan(&operations);
             }
             testbed.look_after();
             testbed.count();

@@ -73,7 +73,7 @@ pub use driver::{RunningSystem, Visited};
 pub use log::with_lines;
 pub use restarts::Patience;
 pub use setup::{Setup, Workload};
-pub use startup::{Started, Startup};
+pub use startup::{NewPlan, Plan, Started, Startup};
 
 /// The beginnings of the notes that matter even in a valid run.
 pub const WARNINGS: [&str; 2] = [epochs::WENT_BACK, tally::UNEXPLAINED];

@@ -84,7 +84,7 @@ impl Setup {
 
     /// Makes the system ready for clients.
     pub(crate) fn start(&self, started: Option<Started>) -> Result<(Members, Progress), Refusal> {
-        let Started { mut members, until, progress } =
+        let Started { mut members, until, progress, .. } =
             started.map_or_else(|| Startup::of(self).run(|| net::create(self)), Ok)?;
         let places = &members.places.with_workload(&self.workload);
         let finish = || {

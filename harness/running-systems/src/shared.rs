@@ -6,6 +6,7 @@ use std::time::Instant;
 
 use wrack_history::{Fact, FactRecord, Moment};
 use wrack_sim::Recorder;
+use wrack_sim::client::{Operations, PlannedOperation};
 
 use crate::recovery::Recovery;
 use crate::server_errors::ServerErrors;
@@ -17,6 +18,8 @@ pub(crate) struct Shared {
     tally: Mutex<Tally>,
     errors: Mutex<ServerErrors>,
     recovery: Mutex<Recovery>,
+    /// The operations of each client, if others have replaced those with which it began.
+    replanned: Mutex<Vec<Vec<PlannedOperation>>>,
     quiet: OnceLock<Quiet>,
     is_read: AtomicBool,
     is_over: AtomicBool,
@@ -34,9 +37,9 @@ pub(crate) struct Quiet {
 impl Shared {
     /// Starts the clock of the run.
     pub fn new(recorder: Recorder) -> Self {
-        let (tally, errors, recovery, quiet, is_read, is_over) = Default::default();
+        let (tally, errors, recovery, replanned, quiet, is_read, is_over) = Default::default();
         let (began, recorder) = (Instant::now(), Mutex::new(recorder));
-        Self { began, recorder, tally, errors, recovery, quiet, is_read, is_over }
+        Self { began, recorder, tally, errors, recovery, replanned, quiet, is_read, is_over }
     }
 
     /// Nanoseconds since the run began.
@@ -71,6 +74,15 @@ impl Shared {
 
     pub fn recovery(&self) -> MutexGuard<'_, Recovery> {
         self.recovery.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn replanned(&self) -> MutexGuard<'_, Vec<Vec<PlannedOperation>>> {
+        self.replanned.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Gives the clients other operations. Each finds its own when it invokes the next one.
+    pub fn replan(&self, operations: &[Operations]) {
+        *self.replanned() = operations.iter().map(|own| own.iter().collect()).collect();
     }
 
     /// Signals that all faults are healed and all clients have stopped. Returns when that was first signalled.

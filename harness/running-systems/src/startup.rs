@@ -5,7 +5,9 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 use wrack_driver::Refusal;
+use wrack_history::ScheduledFault;
 use wrack_scenario::Subject;
+use wrack_sim::client::Operations;
 
 use crate::members::Members;
 use crate::net::{self, Net};
@@ -31,7 +33,19 @@ pub struct Started {
     /// The end of `starts_within`.
     pub(crate) until: Instant,
     pub(crate) progress: Progress,
+    pub(crate) new_plan: NewPlan,
 }
+
+/// What runs with the same beginning can differ in.
+pub struct Plan {
+    /// The schedule of the nemesis.
+    pub faults: Vec<ScheduledFault>,
+    /// The operations of each client; empty unless they are explicit.
+    pub operations: Vec<Operations>,
+}
+
+/// Returns a plan if another run continues from this moment. The nemesis calls it whenever it wakes.
+pub type NewPlan = fn() -> Option<Plan>;
 
 impl Startup {
     /// The part of a setup that the start needs.
@@ -49,8 +63,8 @@ impl Startup {
     /// Starts the system in virtual time.
     ///
     /// Errors: why a run would not begin.
-    pub fn run_supervised(&self) -> Result<Started, Refusal> {
-        self.run(|| net::supervised(&self.subject.system))
+    pub fn run_supervised(&self, new_plan: NewPlan) -> Result<Started, Refusal> {
+        Ok(Started { new_plan, ..self.run(|| net::supervised(&self.subject.system))? })
     }
 
     pub(crate) fn run(
@@ -70,7 +84,12 @@ impl Startup {
             members.start(until)?;
             let rehearsal = Rehearsal::new(places, &mut members, until, Progress::default());
             let progress = self.workload.as_ref().map(|_| rehearsal.begin()).transpose()?;
-            Ok(Started { members, until, progress: progress.unwrap_or_default() })
+            Ok(Started {
+                members,
+                until,
+                progress: progress.unwrap_or_default(),
+                new_plan: || None,
+            })
         };
         start().map_err(|refusal: Refusal| refusal.map(|why| places.mask(why)))
     }

@@ -41,7 +41,8 @@ fn standard_files() -> [String; 3] {
 }
 
 /// Runs the director with this standard input, and delivers a report for the first sequel. With a snapshot, it does so for
-/// each. This process must have its own namespaces for processes, mounts and the network, and only one thread, and must have
+/// each. A run that takes a further snapshot serves the next sequels from that, until they pause with a `None`, which an empty
+/// report confirms. This process must have its own namespaces for processes, mounts and the network, and only one thread, and must have
 /// called [`prepare`](crate::prepare).
 ///
 /// Errors: this machine does not let a program trace its children.
@@ -59,19 +60,25 @@ pub fn supervise(
     director.stdin(File::open(from)?).stdout(File::create(to)?).stderr(File::create(errors)?);
     let mut machine = Machine::start(setup, director)?;
     match machine.run() {
-        Ok(Halt::Started) if setup.takes_snapshot => {
-            repeat(machine, std::iter::once(first).chain(sequels), deliver)
+        Ok(Halt::Waiting) if setup.takes_snapshot => {
+            repeat(machine, first, &mut sequels, &deliver, 0)
         }
-        Ok(Halt::Started) => deliver(finish(machine, first)?),
+        Ok(Halt::Waiting) => {
+            let halt = machine.go_on(first);
+            deliver(report(machine, halt)?)
+        }
         halt => deliver(report(machine, halt)?),
     }
 }
 
-/// Runs each sequel from a snapshot, in a copy of this process.
+/// Saves the machine, and runs each sequel from there in a copy of this process. Those of which this is a copy have spent
+/// `earlier_ns` of processor time for the first one.
 fn repeat(
     mut machine: Machine,
-    sequels: impl Iterator<Item = Sequel>,
-    deliver: impl Fn(Report) -> io::Result<()>,
+    first: Sequel,
+    sequels: &mut dyn Iterator<Item = Sequel>,
+    deliver: &dyn Fn(Report) -> io::Result<()>,
+    mut earlier_ns: u64,
 ) -> io::Result<()> {
     let own_ns = || Tid(0).processor_time().total_ns;
     let refusal = |why: io::Error, cpu_ns| Report {
@@ -79,48 +86,44 @@ fn repeat(
         snapshot: Some(Err(why.to_string())),
         ..Report::default()
     };
-    let (mut start_ns, before_ns) = (machine.cost.total_ns(), own_ns());
+    earlier_ns += machine.cost.total_ns();
+    let before_ns = own_ns();
     let snapshot = match Snapshot::take(&machine) {
         Ok(snapshot) => snapshot,
-        Err(why) => return deliver(refusal(why, start_ns)),
+        Err(why) => return deliver(refusal(why, earlier_ns)),
     };
     let save_ns = own_ns() - before_ns;
-    start_ns += save_ns;
-    for sequel in sequels {
-        place::stay_on(sequel.core);
-        let earlier_ns = std::mem::take(&mut start_ns);
-        if let Some(copy) = snapshot.fork()? {
-            match copy.wait()? {
-                Status::Ended(0) => continue,
-                end => return Err(io::Error::other(format!("a supervisor has ended: {end:?}"))),
-            }
-        }
-        let report = match snapshot.restore(&mut machine) {
-            Ok(()) => {
-                let restored = Restored {
-                    bytes: snapshot.bytes(),
-                    save_ns,
-                    restore_ns: machine.cost.total_ns(),
-                };
-                let report = finish(machine, sequel)?;
-                Report {
-                    snapshot: Some(Ok(restored)),
-                    cpu_ns: earlier_ns + report.cpu_ns,
-                    ..report
-                }
-            }
-            Err(why) => refusal(why, earlier_ns + own_ns()),
-        };
-        // To free the snapshot would copy its pages.
-        std::mem::forget(snapshot);
-        return deliver(report);
-    }
-    Ok(())
-}
+    earlier_ns += save_ns;
 
-fn finish(mut machine: Machine, sequel: Sequel) -> io::Result<Report> {
-    let halt = machine.go_on(sequel).and_then(|()| machine.run());
-    report(machine, halt)
+    let mut sequel = first;
+    place::stay_on(sequel.core);
+    while let Some(copy) = snapshot.fork()? {
+        match copy.wait()? {
+            Status::Ended(0) => {}
+            end => return Err(io::Error::other(format!("a supervisor has ended: {end:?}"))),
+        }
+        let Some(next) = sequels.next() else { return deliver(Report::default()) };
+        (sequel, earlier_ns) = (next, 0);
+        place::stay_on(sequel.core);
+    }
+
+    if let Err(why) = snapshot.restore(&mut machine) {
+        return deliver(refusal(why, earlier_ns + own_ns()));
+    }
+    let (at_ns, restore_ns) = (machine.run_ns(), machine.cost.total_ns());
+    let restored = Restored { at_ns, bytes: snapshot.bytes(), save_ns, restore_ns };
+    machine.pays_from_ns = restore_ns + (save_ns + restore_ns);
+    let halt = machine.go_on(sequel);
+    if let Ok(Halt::Waiting) = halt {
+        // Its descriptors would become part of the next one.
+        drop(snapshot);
+        let sequel = Sequel { saves_before_ns: None, ..machine.sequel.clone() };
+        return repeat(machine, sequel, sequels, deliver, earlier_ns);
+    }
+    // To free it would copy its pages.
+    std::mem::forget(snapshot);
+    let report = report(machine, halt)?;
+    deliver(Report { snapshot: Some(Ok(restored)), cpu_ns: earlier_ns + report.cpu_ns, ..report })
 }
 
 fn report(mut machine: Machine, halt: io::Result<Halt>) -> io::Result<Report> {
@@ -131,7 +134,7 @@ fn report(mut machine: Machine, halt: io::Result<Halt>) -> io::Result<Report> {
             let errors = fs::read_to_string(errors).unwrap_or_default();
             Some(format!("Wrack ended with code {code} in virtual time: {}", errors.trim()))
         }
-        Ok(Halt::Started) => unreachable!("a system starts once"),
+        Ok(Halt::Waiting) => unreachable!("only a run from a snapshot waits again"),
         Err(error) => {
             let _ = machine.complete_logs();
             Some(error.to_string())

@@ -49,6 +49,8 @@ pub struct Sequel {
     pub is_traced: bool,
     /// The text of the file [`JOB`](crate::JOB).
     pub job: String,
+    /// A time of the run shortly before which a further snapshot is wanted, if that pays.
+    pub saves_before_ns: Option<u64>,
     /// The core of this machine on which it runs.
     pub core: Option<usize>,
 }
@@ -59,14 +61,25 @@ impl Sequel {
         let usual = Delay::Uniform { min_ns: MILLISECOND, max_ns: 4 * MILLISECOND };
         let [peer_latency, client_latency, sync_latency] = [(); 3].map(|()| usual.clone());
         let environment = Environment { peer_latency, client_latency, sync_latency };
-        let (branches, disk_model, is_traced, job, core) = Default::default();
-        Self { seed, branches, environment, disk_model, is_traced, job, core }
+        let (branches, disk_model, is_traced, job) = Default::default();
+        Self {
+            seed,
+            branches,
+            environment,
+            disk_model,
+            is_traced,
+            job,
+            saves_before_ns: None,
+            core: None,
+        }
     }
 }
 
 /// A snapshot from which a run has continued.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Restored {
+    /// Its time in the run; 0 for that of the start.
+    pub at_ns: u64,
     /// The memory that it takes.
     pub bytes: u64,
     /// The processor time in which it was taken, in nanoseconds.
@@ -140,6 +153,8 @@ pub enum Request {
     Started,
     /// The clients are ready, and the time of the run begins.
     Begin,
+    /// The nemesis has woken, and done nothing yet. The answer is whether another [`Sequel`] goes on from here, a `bool`.
+    Awake,
     /// Adds a rule to links. The answer is its number, a `u32`.
     AddRule(FaultHandle, LinkRule),
     /// Makes a rule that cuts links reset connections.
@@ -195,7 +210,7 @@ pub struct Trapped {
 pub struct Report {
     /// The real processor time of the supervisor and all programs, in nanoseconds.
     pub cpu_ns: u64,
-    /// If a snapshot was tried: what it took, or else why the run has not taken place.
+    /// If snapshots were tried: the last one from which the run has continued, or else why the run has not taken place.
     pub snapshot: Option<Result<Restored, String>>,
     /// What the director wrote to its standard output, or why it did not finish.
     pub output: Option<Vec<u8>>,

@@ -8,7 +8,7 @@ use std::{env, fs, process};
 use serde::{Deserialize, Serialize};
 use wrack_driver::Refusal;
 use wrack_isolated_hosts::Surroundings;
-use wrack_running_systems::Startup;
+use wrack_running_systems::{Plan, Startup};
 use wrack_scenario::Scenario;
 use wrack_sim::TraceLevel;
 use wrack_virtual_time::{JOB, Report, Request, Setup, ask};
@@ -23,7 +23,8 @@ use crate::{Case, Catalogue, system};
 pub(super) const SUPERVISOR: &str = "wrack-supervisor";
 const DIRECTOR: &str = "wrack-director";
 
-/// The first line that the supervisor gets. Each further one is a [`Sequel`](wrack_virtual_time::Sequel).
+/// The first line that the supervisor gets. Each further one is a [`Sequel`](wrack_virtual_time::Sequel), or `null` to end the
+/// latest snapshot.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Input {
     pub setup: Setup,
@@ -109,7 +110,7 @@ fn direct(catalogue: &Catalogue) -> Result<i32, Box<dyn Error>> {
     let (surroundings, startup): (_, Option<Startup>) =
         serde_json::from_str(&io::read_to_string(io::stdin())?)?;
     Surroundings::adopt(surroundings);
-    let earlier = startup.as_ref().map(Startup::run_supervised).transpose();
+    let earlier = startup.as_ref().map(|it| it.run_supervised(new_plan)).transpose();
     // With a snapshot, each run continues from here.
     ask::<()>(&Request::Started);
     let Job { scenario, seed, is_traced, task } = serde_json::from_slice(&fs::read(JOB)?)?;
@@ -129,6 +130,15 @@ fn direct(catalogue: &Catalogue) -> Result<i32, Box<dyn Error>> {
         }
     })?;
     Ok(0)
+}
+
+/// The faults and operations of another job, if that continues from a snapshot of this moment.
+fn new_plan() -> Option<Plan> {
+    let text = ask::<bool>(&Request::Awake).then(|| fs::read(JOB).expect("it has been written"))?;
+    let Job { scenario, .. } = serde_json::from_slice(&text).expect("it is a job");
+    let Scenario { faults, operations, workload, nodes, .. } = scenario;
+    let explicit = |all: Vec<_>| wrack_workloads::explicit(&all, workload.clients, &nodes);
+    Some(Plan { faults, operations: operations.map(explicit).unwrap_or_default() })
 }
 
 fn run(order: &Order<'_>, earlier: Earlier, logs: &Path) -> Ran {

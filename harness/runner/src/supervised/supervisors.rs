@@ -1,37 +1,49 @@
-//! The supervisors of this process. One that has a snapshot stays, and serves the later runs with the same start.
+//! The supervisors of this process. One that has snapshots stays, and serves the later runs with the same start.
 
+mod supervisor;
 mod totals;
 
-use std::collections::BTreeMap;
-use std::fs::{self, Metadata};
-use std::io::{self, Read, Write};
-use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::collections::{BTreeMap, VecDeque};
+use std::io;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::SystemTime;
 
-use serde::Serialize;
 use wrack_driver::Refusal;
 use wrack_virtual_time::{Report, SNAPSHOT_MB, Sequel};
 
-use super::director::{Input, SUPERVISOR};
+use super::director::Input;
+use super::script::Script;
 use crate::parallel;
+use supervisor::Supervisor;
 use totals::Totals;
 
 const USUAL_MB: u64 = 2_048;
-/// For each job, this many snapshots wait for further runs. The seeds of a group need few different starts.
+/// For each job, this many supervisors wait for further runs. The seeds of a group need few different starts.
 const KEPT_BY_JOB: usize = 4;
+/// The number of runs whose scripts are remembered.
+const SCRIPTS_MAX: usize = 1_024;
+
+/// The hash of an input.
+type Start = [u8; 32];
 
 struct Pool {
     /// The one that has waited longest comes first.
-    idle: Vec<Supervisor>,
+    idle: Vec<(Start, Supervisor)>,
     /// The starts for which a snapshot has failed, and why.
     unfit: BTreeMap<Start, String>,
+    /// Those of the latest runs.
+    scripts: VecDeque<(Start, Script)>,
+    /// Whether a run had branches. These return to the starts of any earlier seeds.
+    has_branches: bool,
     totals: Totals,
 }
 
-static POOL: Mutex<Pool> =
-    Mutex::new(Pool { idle: Vec::new(), unfit: BTreeMap::new(), totals: Totals::NONE });
+static POOL: Mutex<Pool> = Mutex::new(Pool {
+    idle: Vec::new(),
+    unfit: BTreeMap::new(),
+    scripts: VecDeque::new(),
+    has_branches: false,
+    totals: Totals::NONE,
+});
 
 fn pool() -> MutexGuard<'static, Pool> {
     POOL.lock().unwrap_or_else(PoisonError::into_inner)
@@ -57,21 +69,23 @@ pub(super) fn budget() -> Result<u64, Refusal> {
     Ok(megabytes.saturating_mul(1 << 20))
 }
 
-/// Executes a run. If the input wants a snapshot, it starts from nothing only where there can be none.
-pub(super) fn supervise(input: &mut Input, sequel: Sequel, budget: u64) -> io::Result<Report> {
+/// Executes a run. One with a script starts from nothing only where there can be no snapshot.
+pub(super) fn supervise(
+    input: &mut Input,
+    sequel: Sequel,
+    script: Option<Script>,
+    budget: u64,
+) -> io::Result<Report> {
     let (core, _claim) = wrack_virtual_time::claim_core();
-    let (sequel, mut wasted_ns) = (&Sequel { core, ..sequel }, 0);
-    if input.setup.takes_snapshot && budget > 0 {
+    let (sequel, mut wasted_ns) = (Sequel { core, ..sequel }, 0);
+    if let Some(script) = script.filter(|_| budget > 0) {
+        input.setup.takes_snapshot = true;
         let start = *blake3::hash(&serde_json::to_vec(input)?).as_bytes();
         let known = pool().unfit.get(&start).cloned();
         let why = match known {
             Some(why) => why,
-            None => match from_snapshot(start, input, sequel) {
-                Ok((report, supervisor)) => {
-                    let dismissed = pool().put(supervisor, budget);
-                    drop(dismissed);
-                    return Ok(report);
-                }
+            None => match from_snapshot(start, input, &sequel, &script, budget) {
+                Ok(report) => return Ok(report),
                 Err(Obstacle { why, cpu_ns }) => {
                     wasted_ns = cpu_ns;
                     input.layout.recognisable(&why)
@@ -81,14 +95,11 @@ pub(super) fn supervise(input: &mut Input, sequel: Sequel, budget: u64) -> io::R
         let mut pool = pool();
         pool.totals.note_obstacle(&why);
         pool.unfit.insert(start, why);
+        input.setup.takes_snapshot = false;
     }
-    input.setup.takes_snapshot = false;
-    let report = Supervisor::start(Start::default(), input)?.run(sequel)?;
+    let report = Supervisor::start(input)?.run(&sequel)?;
     Ok(Report { cpu_ns: report.cpu_ns + wasted_ns, ..report })
 }
-
-/// The hash of an input.
-type Start = [u8; 32];
 
 /// Why a run has not continued from a snapshot.
 struct Obstacle {
@@ -97,107 +108,77 @@ struct Obstacle {
     cpu_ns: u64,
 }
 
-/// Also returns the supervisor, if it can serve further runs.
+impl From<io::Error> for Obstacle {
+    fn from(error: io::Error) -> Self {
+        Self { why: error.to_string(), cpu_ns: 0 }
+    }
+}
+
 fn from_snapshot(
     start: Start,
     input: &Input,
     sequel: &Sequel,
-) -> Result<(Report, Option<Supervisor>), Obstacle> {
-    let failed = |error: io::Error| Obstacle { why: error.to_string(), cpu_ns: 0 };
-    let waiting = pool().take(start).filter(Supervisor::is_current);
-    let is_new = waiting.is_none();
-    let mut supervisor =
-        waiting.map_or_else(|| Supervisor::start(start, input), Ok).map_err(failed)?;
-    let report = supervisor.run(sequel).map_err(failed)?;
-    // Without one, the run was given up during its start.
-    let Some(snapshot) = report.snapshot.clone() else { return Ok((report, None)) };
-    let restored = snapshot.map_err(|why| Obstacle { why, cpu_ns: report.cpu_ns })?;
-    pool().totals.note(restored, is_new);
-    if is_new {
-        let path = |file: &wrack_virtual_time::Input| {
-            input.layout.recognisable(&file.path.to_string_lossy())
-        };
-        supervisor.files = report.inputs.iter().map(|file| version(path(file).into())).collect();
-        supervisor.bytes = restored.bytes;
+    script: &Script,
+    budget: u64,
+) -> Result<Report, Obstacle> {
+    let repeated_ns = pool().remember(start, script);
+    let waiting = pool().take(start, script).filter(Supervisor::is_current);
+    let mut supervisor = waiting.map_or_else(|| Supervisor::start(input), Ok)?;
+    supervisor.go_back_for(script)?;
+    let has_room = supervisor.has_room(budget / parallel::threads() as u64);
+    let saves_before_ns = repeated_ns.filter(|_| has_room);
+    let mut report = supervisor.run(&Sequel { saves_before_ns, ..sequel.clone() })?;
+    if let Some(Err(why)) = &report.snapshot
+        && (saves_before_ns.is_some() || supervisor.shared_ns(script) > 0)
+    {
+        pool().totals.note_later_obstacle(&input.layout.recognisable(why));
+        supervisor.keep_only_start()?;
+        let again = supervisor.run(sequel)?;
+        report = Report { cpu_ns: report.cpu_ns + again.cpu_ns, ..again };
     }
-    Ok((report, Some(supervisor)))
+    // Without one, the run was given up during its start.
+    let Some(snapshot) = report.snapshot.clone() else { return Ok(report) };
+    let restored = snapshot.map_err(|why| Obstacle { why, cpu_ns: report.cpu_ns })?;
+    let files =
+        report.inputs.iter().map(|it| input.layout.recognisable(&it.path.to_string_lossy()));
+    let is_new = supervisor.note(restored, script, files);
+
+    let mut pool = pool();
+    pool.totals.note(restored, is_new);
+    pool.has_branches |= !sequel.branches.is_empty();
+    let dismissed = pool.put(start, supervisor, budget);
+    // To end them takes time.
+    drop((pool, dismissed));
+    Ok(report)
 }
 
 impl Pool {
-    fn take(&mut self, start: Start) -> Option<Supervisor> {
-        let place = self.idle.iter().position(|one| one.start == start)?;
-        Some(self.idle.remove(place))
+    /// Returns the time up to which two earlier runs were the same. What is run a third time will probably be run again.
+    fn remember(&mut self, start: Start, script: &Script) -> Option<u64> {
+        let earlier = self.scripts.iter().filter(|(other, _)| *other == start);
+        let mut shared = Vec::from_iter(earlier.map(|(_, other)| script.shared_ns(other)));
+        shared.sort_unstable();
+        self.scripts.truncate(SCRIPTS_MAX);
+        self.scripts.push_front((start, script.clone()));
+        shared.into_iter().nth_back(1).filter(|ns| *ns > 0)
+    }
+
+    /// The one with the latest snapshot for this run.
+    fn take(&mut self, start: Start, script: &Script) -> Option<Supervisor> {
+        let fitting = self.idle.iter().enumerate().filter(|(_, (other, _))| *other == start);
+        let (place, _) = fitting.max_by_key(|(_, (_, one))| one.shared_ns(script))?;
+        Some(self.idle.remove(place).1)
     }
 
     /// Returns those for which there is no room any more.
-    fn put(&mut self, supervisor: Option<Supervisor>, budget: u64) -> Vec<Supervisor> {
-        self.idle.extend(supervisor);
+    fn put(&mut self, start: Start, new: Supervisor, budget: u64) -> Vec<(Start, Supervisor)> {
+        self.idle.push((start, new));
+        let most = if self.has_branches { usize::MAX } else { KEPT_BY_JOB * parallel::threads() };
         let mut left = budget;
-        let fits =
-            |one: &&Supervisor| left.checked_sub(one.bytes).map(|rest| left = rest).is_some();
-        let kept =
-            self.idle.iter().rev().take(KEPT_BY_JOB * parallel::threads()).take_while(fits).count();
+        let fits = |(_, one): &&(Start, Supervisor)| {
+            left.checked_sub(one.bytes()).map(|rest| left = rest).is_some()
+        };
+        let kept = self.idle.iter().rev().take(most).take_while(fits).count();
         self.idle.drain(..self.idle.len() - kept).collect()
-    }
-}
-
-/// A file, and the time of its last change. That of a folder changes with each result in it.
-type Version = (PathBuf, Option<SystemTime>);
-
-fn version(path: PathBuf) -> Version {
-    let modified =
-        fs::metadata(&path).ok().filter(Metadata::is_file).and_then(|it| it.modified().ok());
-    (path, modified)
-}
-
-struct Supervisor {
-    process: Child,
-    start: Start,
-    /// The memory of its snapshot, once that has served a run.
-    bytes: u64,
-    /// The files of this machine on which that run depended.
-    files: Vec<Version>,
-}
-
-impl Supervisor {
-    fn start(start: Start, input: &Input) -> io::Result<Self> {
-        let mut command = Command::new("/proc/self/exe");
-        #[cfg(unix)]
-        std::os::unix::process::CommandExt::arg0(&mut command, SUPERVISOR);
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        let mut supervisor = Self { process: command.spawn()?, start, bytes: 0, files: Vec::new() };
-        supervisor.send(input).and(Ok(supervisor))
-    }
-
-    fn is_current(&self) -> bool {
-        self.files.iter().all(|file| version(file.0.clone()) == *file)
-    }
-
-    /// Writes a line of JSON.
-    fn send(&mut self, message: &impl Serialize) -> io::Result<()> {
-        let line = serde_json::to_string(message)? + "\n";
-        // A supervisor that does not read its input says why.
-        let _ = self.process.stdin.as_mut().expect("it is piped").write_all(line.as_bytes());
-        Ok(())
-    }
-
-    fn run(&mut self, sequel: &Sequel) -> io::Result<Report> {
-        self.send(sequel)?;
-        let (output, mut length, mut bytes) =
-            (self.process.stdout.as_mut().expect("it is piped"), [0; 8], Vec::new());
-        if output.read_exact(&mut length).is_ok() {
-            output.take(u64::from_le_bytes(length)).read_to_end(&mut bytes)?;
-        }
-        postcard::from_bytes(&bytes).or_else(|_| {
-            let complaint = io::read_to_string(self.process.stderr.take().expect("it is piped"))?;
-            Err(io::Error::other(complaint.trim()))
-        })
-    }
-}
-
-impl Drop for Supervisor {
-    /// It ends with its input.
-    fn drop(&mut self) {
-        let _ = self.process.wait();
     }
 }

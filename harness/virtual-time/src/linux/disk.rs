@@ -44,6 +44,13 @@ const WRITES_BACK_EVERY_NS: u64 = 5 * SECOND;
 
 type Inode = u64;
 
+fn renumber_keys<M, T>(map: &mut M, new: impl Fn(Inode) -> Inode)
+where
+    M: Default + IntoIterator<Item = (Inode, T)> + FromIterator<(Inode, T)>,
+{
+    *map = std::mem::take(map).into_iter().map(|(inode, value)| (new(inode), value)).collect();
+}
+
 /// When something happened on a disk.
 #[derive(Clone, Copy, Default)]
 struct Moment {
@@ -147,13 +154,22 @@ impl Disk {
         self.mount.iter_mut().for_each(|mount| mount.model = model);
     }
 
-    /// Only mappings matter: the run has not begun, and all else will be durable then.
+    /// Files are treated in the order of their inodes, and a restore keeps that only among those with a name.
+    pub fn can_be_renumbered(&self) -> bool {
+        self.state.journal.removed.is_empty()
+    }
+
     pub fn renumber(&mut self, renumbered: &Renumbered) {
         let Some(Mount { device, .. }) = self.mount else { return };
         let new = |inode| renumbered.of((device, inode)).1;
-        let Volatile { mapped, ever_mapped, .. } = &mut self.state;
-        *mapped = std::mem::take(mapped).into_iter().map(|(inode, it)| (new(inode), it)).collect();
+        let Volatile { files, journal, mapped, ever_mapped, evictions, commits } = &mut self.state;
+        renumber_keys(files, new);
+        renumber_keys(mapped, new);
+        renumber_keys(evictions, new);
+        renumber_keys(commits, new);
         *ever_mapped = ever_mapped.iter().copied().map(new).collect();
+        journal.renumber(new);
+        self.syncs.renumber(new);
     }
 
     pub fn begin(&mut self, now: u64) {

@@ -23,7 +23,7 @@ use super::net::{Net, SOCKETS};
 use super::processor::Processor;
 use super::record::Record;
 use super::scheduler::{self, Next, Scheduler};
-use super::snapshot::Renumbered;
+use super::snapshot::{self, Renumbered};
 use super::spin::Known;
 use super::stacks::Whereabouts;
 use super::strace::Strace;
@@ -37,11 +37,13 @@ const CALL_NS: u64 = MICROSECOND;
 const LAST_TURNS: usize = 100;
 /// The longest wait for a moment at which all threads wait.
 const RESTS_WITHIN_NS: u64 = 100 * MILLISECOND;
+/// The time before a wanted moment in which a snapshot is tried. The nemesis wakes at least three times.
+const SAVES_WITHIN_NS: u64 = 300 * MILLISECOND;
 
 /// Why the loop has returned.
 pub enum Halt {
-    /// The director waits for its sequel.
-    Started,
+    /// The director waits for a sequel.
+    Waiting,
     /// It has ended with this code.
     Ended(i32),
 }
@@ -52,6 +54,8 @@ pub enum Stage {
     /// At this true time, the director has asked for its sequel.
     Started(u64),
     Continued,
+    /// The director waits in the middle of a run, which a snapshot interrupts.
+    Saving,
 }
 
 /// All that programs run on. Each part has its own state, and this type connects them.
@@ -67,6 +71,8 @@ pub struct Machine {
     began_ns: Option<u64>,
     scheduler: Scheduler,
     pub cost: Cost,
+    /// The cost from which a further snapshot saves more than it takes.
+    pub pays_from_ns: u64,
     pub threads: Threads,
     pub hosts: Hosts,
     pub clock: SharedClock,
@@ -95,6 +101,7 @@ impl Machine {
             began_ns: None,
             scheduler: Scheduler::new(setup.seed, &[]),
             cost: Cost::default(),
+            pays_from_ns: NEVER,
             hosts: Hosts::new(setup.seed),
             clock: SharedClock::create(&File::create_new(CLOCK_FILE)?)?,
             processor: Processor::default(),
@@ -128,16 +135,39 @@ impl Machine {
         self.threads.renew_handles().and_then(|()| wrack_tracee::start_ticks())
     }
 
-    /// Lets the director go on after [`Halt::Started`].
-    pub fn go_on(&mut self, sequel: Sequel) -> io::Result<()> {
+    /// Lets the director go on after [`Halt::Waiting`], up to the next halt.
+    pub fn go_on(&mut self, sequel: Sequel) -> io::Result<Halt> {
         fs::write(JOB, &sequel.job)?;
-        self.scheduler = Scheduler::new(sequel.seed, &sequel.branches);
-        self.hosts.reseed(sequel.seed);
-        self.hosts.disks().for_each(|disk| disk.set_model(sequel.disk_model));
-        self.net.follow(&sequel);
-        (self.sequel, self.stage) = (sequel, Stage::Continued);
-        self.threads.wake(self.threads.director);
-        Ok(())
+        if self.stage == Stage::Saving {
+            self.scheduler.replace_branches(&sequel.branches, self.run_ns());
+            self.sequel = sequel;
+            // Without a snapshot, nothing would have come between the calls of its turn.
+            self.turn(self.threads.director)?;
+        } else {
+            self.scheduler = Scheduler::new(sequel.seed, &sequel.branches);
+            self.hosts.reseed(sequel.seed);
+            self.hosts.disks().for_each(|disk| disk.set_model(sequel.disk_model));
+            self.net.follow(&sequel);
+            (self.sequel, self.stage) = (sequel, Stage::Continued);
+            self.threads.wake(self.threads.director);
+        }
+        self.run()
+    }
+
+    /// The time since the run began; 0 before that.
+    pub fn run_ns(&self) -> u64 {
+        self.now - self.began_ns.unwrap_or(self.now)
+    }
+
+    /// Whether the run is to be saved now, in the director's turn.
+    pub fn wants_snapshot(&mut self) -> bool {
+        let is_due = |ns: u64| (ns.saturating_sub(SAVES_WITHIN_NS)..ns).contains(&self.run_ns());
+        self.stage == Stage::Continued
+            && self.sequel.saves_before_ns.is_some_and(is_due)
+            && self.cost.total_ns() >= self.pays_from_ns
+            && self.hosts.disks().all(|disk| disk.can_be_renumbered())
+            && self.threads.alive().all(|thread| thread.wait.sync.is_none())
+            && snapshot::verify_rest(self).is_ok()
     }
 
     /// The time of the run begins: what the setup has written is durable, and threads can stall.
@@ -187,13 +217,16 @@ impl Machine {
             if let Stage::Started(since_ns) = self.stage
                 && (events.is_empty() && self.is_at_rest() || self.now > since_ns + RESTS_WITHIN_NS)
             {
-                return Ok(Halt::Started);
+                return Ok(Halt::Waiting);
             }
             match self.scheduler.next(&self.threads, &self.hosts, self.now) {
                 Next::Turn(tid) => {
                     let pid = self.threads[tid].pid;
                     self.turn(tid)?;
                     self.cost.after_turn(pid);
+                    if self.stage == Stage::Saving {
+                        return Ok(Halt::Waiting);
+                    }
                 }
                 // What the network did about these events can have caused further ones.
                 Next::Idle { .. } if !events.is_empty() => {}

@@ -44,7 +44,15 @@ pub fn answer(caller: &mut Caller<'_>, [question, length, answer, room]: [u64; 4
         }
         return Ok(Step::Wait);
     }
+    if matches!(request, Request::Awake) && machine.wants_snapshot() {
+        machine.stage = Stage::Saving;
+        return Ok(Step::Wait);
+    }
     let bytes = match request {
+        Request::Awake => {
+            let stage = std::mem::replace(&mut machine.stage, Stage::Continued);
+            postcard::to_stdvec(&(stage == Stage::Saving))
+        }
         Request::AddRule(fault, rule) => postcard::to_stdvec(&machine.net.add_rule(fault, rule)),
         Request::Touched(fault) => {
             postcard::to_stdvec(machine.net.touched.get(&fault).unwrap_or(&0))
@@ -100,7 +108,8 @@ impl Machine {
                 self.traps.set(fault, (trap, impact), self.sequel.seed)
             }
             Request::RemoveTraps(fault) => self.traps.remove(fault),
-            Request::AddRule(..)
+            Request::Awake
+            | Request::AddRule(..)
             | Request::Touched(_)
             | Request::Trapped
             | Request::KnownPlace(_) => {

@@ -45,6 +45,11 @@ impl Scheduler {
         self.has_stalls = self.chance.chance(500_000);
     }
 
+    /// Those up to this time of the run have been taken.
+    pub fn replace_branches(&mut self, branches: &[(u64, u64)], run_ns: u64) {
+        self.branches = branches.iter().copied().filter(|(at_ns, _)| *at_ns > run_ns).collect();
+    }
+
     /// Continues with the seed of a branch that is due at this time of the run, and returns it.
     pub fn take_branch(&mut self, run_ns: u64) -> Option<u64> {
         let (at_ns, seed) = self.branches.pop_front_if(|(at_ns, _)| *at_ns <= run_ns)?;

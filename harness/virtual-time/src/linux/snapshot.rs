@@ -35,6 +35,7 @@ use descriptions::{Descriptions, Id, Survey};
 use mounts::Mounts;
 use process::{Builder, Process};
 use puppet::Puppet;
+use text::Text;
 
 /// The last id that was given to a thread, in the namespace of the process that reads or writes it.
 const LAST_ID: &str = "/proc/sys/kernel/ns_last_pid";
@@ -78,10 +79,14 @@ fn numbers_in(folder: &str) -> io::Result<BTreeSet<i32>> {
     Ok(names.filter_map(|name| name.to_str()?.parse().ok()).collect())
 }
 
-/// The processes of this namespace, apart from its first one and the supervisor.
-fn other_processes() -> io::Result<impl Iterator<Item = Tid>> {
-    let own = getpid().as_raw_pid();
-    Ok(numbers_in("/proc")?.into_iter().filter(move |id| ![1, own].contains(id)).map(Tid))
+/// The processes of this namespace, apart from its first one and the supervisor with those of which it is a copy.
+fn other_processes() -> io::Result<BTreeSet<i32>> {
+    let (mut all, mut own) = (numbers_in("/proc")?, getpid().as_raw_pid());
+    while all.remove(&own) {
+        own = Text::read(format!("/proc/{own}/status"))?.number("PPid:", 10)? as i32;
+    }
+    all.remove(&1);
+    Ok(all)
 }
 
 fn set_last_id(id: i32) -> io::Result<()> {
@@ -135,7 +140,7 @@ impl Snapshot {
     /// id that no thread will need.
     pub fn fork(&self) -> io::Result<Option<Tid>> {
         let is_empty = |_: &u32| {
-            other_processes().is_ok_and(|mut all| all.next().is_none()) || {
+            other_processes().is_ok_and(|all| all.is_empty()) || {
                 std::thread::sleep(Duration::from_millis(1));
                 false
             }
@@ -144,7 +149,9 @@ impl Snapshot {
             return refuse("the processes of the last run do not end");
         }
         let first = self.ids.first().map_or(0, |director| director.0);
-        match (first..self.last_id.1).find(|id| !self.ids.contains(&Tid(*id))) {
+        let used = numbers_in("/proc")?;
+        let is_free = |id: &i32| !self.ids.contains(&Tid(*id)) && !used.contains(id);
+        match (first..self.last_id.1).find(is_free) {
             Some(free) => set_last_id(free - 1).and_then(|()| wrack_tracee::fork()),
             None => refuse("no id is free for the supervisor"),
         }
@@ -176,15 +183,16 @@ impl Snapshot {
 }
 
 /// Errors: a thread is in a state that no snapshot has.
-fn verify_rest(machine: &Machine) -> io::Result<()> {
+pub fn verify_rest(machine: &Machine) -> io::Result<()> {
     if !machine.loops.is_empty() {
         return refuse("a program has a loop that only a breakpoint can preempt");
     }
-    if let Some(busy) = machine.threads.alive().find(|it| !matches!(it.state, State::Waiting(_))) {
+    let mut others = machine.threads.alive().filter(|it| it.tid != machine.threads.director);
+    if let Some(busy) = others.find(|it| !matches!(it.state, State::Waiting(_))) {
         return refuse(format!("{} does not come to rest", machine.record.program_of(busy)));
     }
-    match other_processes()?.find(|pid| !machine.threads.processes.contains_key(pid)) {
-        Some(Tid(ended)) => {
+    match other_processes()?.iter().find(|id| !machine.threads.processes.contains_key(&Tid(**id))) {
+        Some(ended) => {
             let name = fs::read_to_string(format!("/proc/{ended}/comm"))?;
             refuse(format!("{} has ended, and its parent has not waited for it", name.trim()))
         }

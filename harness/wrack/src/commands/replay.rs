@@ -12,7 +12,7 @@ use wrack_runner::{Case, TraceLevel, engines, swarm};
 use wrack_scenario::{Abilities, Expectation, Scenario};
 
 use super::rerun::{self, Rerun};
-use super::system::{again, started, stored, visit};
+use super::system::{again, snapshots, started, stored, visit};
 use super::{files, with_engine};
 use crate::Catalogue;
 use crate::cli;
@@ -181,7 +181,9 @@ fn find_causes(case: Case<'_>, run: &Run) -> Result<Causes, Failure> {
     let anomaly = summary::pursued(run).ok_or_else(|| {
         Failure::usage("the run shows no anomaly, so there is no cause to look for")
     })?;
-    Ok(causes(case, run, anomaly))
+    let found = causes(case, run, anomaly);
+    anstream::eprint!("{}", snapshots());
+    Ok(found)
 }
 
 fn show_causes(causes: &Causes) -> Result<(), Failure> {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use wrack_history::duration::MILLISECOND;
-use wrack_plain_text::text::counted;
+use wrack_plain_text::text::{counted, short_duration};
 use wrack_virtual_time::Restored;
 
 /// The most reasons that are told.
@@ -17,6 +17,11 @@ pub(super) struct Totals {
     bytes_max: u64,
     save_ns: u64,
     restore_ns: u64,
+    /// The runs that have continued from a later moment than the start, and the sum of those times.
+    later: u64,
+    skipped_ns: u64,
+    /// The first reason why such a moment had no snapshot.
+    later_obstacle: Option<String>,
     /// The reasons why runs have started from nothing, each with their number.
     obstacles: BTreeMap<String, u64>,
 }
@@ -28,10 +33,13 @@ impl Totals {
         bytes_max: 0,
         save_ns: 0,
         restore_ns: 0,
+        later: 0,
+        skipped_ns: 0,
+        later_obstacle: None,
         obstacles: BTreeMap::new(),
     };
 
-    pub fn note(&mut self, Restored { bytes, save_ns, restore_ns }: Restored, is_new: bool) {
+    pub fn note(&mut self, Restored { at_ns, bytes, save_ns, restore_ns }: Restored, is_new: bool) {
         if is_new {
             self.taken += 1;
             self.save_ns += save_ns;
@@ -39,6 +47,14 @@ impl Totals {
         }
         self.runs += 1;
         self.restore_ns += restore_ns;
+        if at_ns > 0 && !is_new {
+            self.later += 1;
+            self.skipped_ns += at_ns;
+        }
+    }
+
+    pub fn note_later_obstacle(&mut self, why: &str) {
+        self.later_obstacle.get_or_insert_with(|| why.replace(char::is_control, " "));
     }
 
     pub fn note_obstacle(&mut self, why: &str) {
@@ -57,6 +73,13 @@ impl fmt::Display for Totals {
                 f,
                 "{runs} continued from {taken} of up to {megabytes} MiB ({save_ms} ms to save, {restore_ms} ms to restore)"
             )?;
+        }
+        if let Some(mean_ns) = self.skipped_ns.checked_div(self.later) {
+            let (runs, mean) = (counted(self.later, "runs"), short_duration(mean_ns));
+            writeln!(f, "{runs} skipped a shared beginning, of {mean} on average")?;
+        }
+        if let Some(why) = &self.later_obstacle {
+            writeln!(f, "a shared beginning had no snapshot: {why}")?;
         }
         for (why, runs) in self.obstacles.iter().take(TOLD_MAX) {
             writeln!(f, "{} had no snapshot: {why}", counted(*runs, "runs"))?;

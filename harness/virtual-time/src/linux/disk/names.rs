@@ -83,6 +83,13 @@ impl Journal {
         gone.map(|(inode, _)| inode).collect()
     }
 
+    pub(super) fn renumber(&mut self, new: impl Fn(Inode) -> Inode) {
+        let entries = self.changes.iter_mut().flat_map(|(_, change)| &mut change.entries);
+        for Entry { folder, before, after, .. } in entries {
+            (*folder, *before, *after) = (new(*folder), before.map(&new), after.map(&new));
+        }
+    }
+
     fn entries(&self) -> impl DoubleEndedIterator<Item = &Entry> {
         self.changes.iter().flat_map(|(_, change)| &change.entries)
     }

@@ -10,7 +10,7 @@ use wrack_sim::network::FaultHandle;
 use wrack_sim::world::{DiskFault, DiskTrouble};
 
 use super::pages::whole_pages;
-use super::{Disk, Inode, Moment};
+use super::{Disk, Inode, Moment, renumber_keys};
 use crate::DiskModel;
 use crate::linux::net::Touched;
 
@@ -61,6 +61,15 @@ pub(super) struct Syncs {
     pub(super) failures: BTreeMap<Inode, Moment>,
     /// The descriptors whose next sync reports such a failure.
     unreported: BTreeSet<Descriptor>,
+}
+
+impl Syncs {
+    pub fn renumber(&mut self, new: impl Fn(Inode) -> Inode) {
+        renumber_keys(&mut self.attempts, &new);
+        renumber_keys(&mut self.failures, &new);
+        let renumbered = |old: &Descriptor| Descriptor { inode: new(old.inode), ..*old };
+        self.unreported = self.unreported.iter().map(renumbered).collect();
+    }
 }
 
 impl Sync {

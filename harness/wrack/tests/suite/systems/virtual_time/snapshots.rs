@@ -1,6 +1,7 @@
 //! Snapshots change only the speed: `docs/snapshots.md`.
 
 use std::fs;
+use std::ops::Range;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
@@ -71,6 +72,74 @@ fn the_order_of_seeds_and_the_number_of_jobs_change_nothing() {
     // No snapshot fits, so none waits for a second run.
     let (alone, told) = of("1", "17..18", "1");
     assert!(alone == across_groups[3..] && told.contains("2 runs continued from 2 snap"), "{told}");
+}
+
+/// Sweeps scenarios that consist of `faults.toml` and one of these texts each, both ways. Returns what the first way told.
+fn compare_endings(folder: &TempDir, endings: &[String]) -> String {
+    let path = folder.path().join("faults.toml");
+    let beginning = fs::read_to_string(&path).unwrap();
+    fs::remove_file(&path).and_then(|()| fs::create_dir(&path)).unwrap();
+    for (number, ending) in endings.iter().enumerate() {
+        fs::write(path.join(format!("{number}.toml")), format!("{beginning}{ending}")).unwrap();
+    }
+    let words = ["--seeds", "0..1", "--jobs", "1"];
+    let [with, without] = ["2000", "0"].map(|mb| sweep(folder.path(), "system.toml", mb, &words));
+    assert!(with.0.len() == endings.len() && with.0.iter().all(|it| it.contains("trace_hash")));
+    assert_eq!(with.0, without.0);
+    with.1
+}
+
+/// A store with a file for each key, which it never syncs. It works so hard that a further snapshot pays.
+fn careless_store(faults: &str) -> TempDir {
+    let write = "sum(range(500_000)); open(key, 'a').write(f' {value}')";
+    let read = "(os.path.exists(key) and open(key).read().split() or ['null'])[-1]";
+    let python = store_in_python()
+        .replace("os.write(log, f\"\\n{key} {value} ;\".encode())", write)
+        .replace("                os.fsync(log)\n", "")
+        .replace("values.get(key, \"null\")", read);
+    let system = store("python3 {here}/store.py");
+    project(&system.replace("nodes", "promises = [\"liveness\"]\nnodes"), &python, faults)
+}
+
+fn fault_at(kind: &str, ms: u64) -> String {
+    format!("[[fault]]\nkind = \"{kind}\"\ntarget = \"n1\"\nat = \"{ms}ms\"\nfor = \"100ms\"\n")
+}
+
+#[test]
+fn runs_with_other_faults_continue_from_their_shared_beginning() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let folder = careless_store(&fault_at("power-failure", 200));
+    let late = |ms| fault_at("power-failure", ms);
+    let twice = |ms| late(1_500) + &fault_at("crash", ms);
+    // The third one takes a snapshot before 1.5 s, the sixth one a further one, and the last one fits neither.
+    let endings = [late(1_600), late(1_550), twice(2_800), late(1_700), twice(2_850), twice(2_900)];
+    let told = compare_endings(&folder, &[&endings[..], &[twice(2_950), late(600)]].concat());
+    assert!(told.contains("runs skipped a shared beginning"), "{told}");
+}
+
+#[test]
+fn runs_with_other_operations_continue_from_their_shared_beginning() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let folder = careless_store("");
+    let path = folder.path().join("faults.toml");
+    let text = fs::read_to_string(&path).unwrap().replace("keys = 8\nrate = \"40/s\"\n", "");
+    fs::write(path, text).unwrap();
+    let operation = |number: u64| {
+        let (ms, client) = (40 * number, 1 + number % 3);
+        let function = format!("\"write\"\nvalue = {number}");
+        let function = if number % 4 == 3 { "\"read\"" } else { &function };
+        format!(
+            "[[operation]]\nat = \"{ms}ms\"\nclient = \"client-{client}\"\nkey = \"k0\"\nfunction = {function}\n"
+        )
+    };
+    let without = |gap: Range<u64>| (0..70).filter(|it| !gap.contains(it)).map(operation).collect();
+    let told =
+        compare_endings(&folder, &[50..53, 60..70, 52..60, 50..70, 0..0, 51..52].map(without));
+    assert!(told.contains("runs skipped a shared beginning"), "{told}");
 }
 
 #[test]
