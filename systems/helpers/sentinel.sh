@@ -4,8 +4,12 @@
 # usage: sentinel.sh start ADDRESS PRIMARY [LINE OF REDIS.CONF]...
 #        sentinel.sh await ADDRESS...
 set -eu
+# With another locale, each grep and sleep below opens thirty files.
+export LC_ALL=C
 if [ "$1" = await ]; then
     shift
+    # They greet each other every two seconds.
+    sleep 2
     for member; do
         until redis-cli -h "$member" -p 26379 sentinel ckquorum main | grep -q "OK $#"; do sleep 0.1; done
     done
