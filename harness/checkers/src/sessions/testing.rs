@@ -3,7 +3,7 @@
 //! requested, with all acknowledgements.
 
 use proptest::prelude::*;
-use proptest::test_runner::{Config, TestRunner};
+use proptest::test_runner::TestRunner;
 use rayon::prelude::*;
 use wrack_history::{History, Operation, Setting, Settings, Value, Verdict};
 
@@ -162,10 +162,9 @@ fn the_sweep_agrees_with_a_check_of_all_pairs() {
 fn agrees_with_all_pairs(guarantee: &Guarantee) {
     let raw = (0..3u32, prop::bool::weighted(0.7), any::<bool>(), 0..90u64, 0..3u64, any::<u8>());
     let raws = prop::collection::vec(raw, 6..24);
-    let config = Config { failure_persistence: None, ..Config::with_cases(2_500) };
     let orders = orders();
     let invalid = std::cell::Cell::new([0; 2]);
-    let mut runner = TestRunner::new(config);
+    let mut runner = TestRunner::new(crate::cases(25_000));
     let same = runner.run(&(raws, 0..24usize), |(raws, order)| {
         let text = mostly_possible(&raws);
         let history = history(&text);
