@@ -34,6 +34,7 @@ fn compare(folder: &TempDir, system: &str, told: &str) {
     let seeds = ["--seeds", "0..2", "--jobs", "1"];
     let [with, without] = ["2000", "0"].map(|memory| sweep(folder.path(), system, memory, &seeds));
     assert!(with.1.contains(told) && !without.1.contains("had no snapshot"), "{}", with.1);
+    assert!(!told.contains("continued") || !with.1.contains("had no snapshot"), "{}", with.1);
     assert!(!without.1.contains("continued from"), "{}", without.1);
     assert!(with.0.len() == 2 && with.0.iter().all(|line| line.contains("trace_hash")));
     assert_eq!(with.0, without.0, "{system}");
@@ -200,8 +201,10 @@ fn other_runtimes_come_back() {
     let java = project(&store("java -cp {here} Store"), "", SWARM);
     build(&java, &format!("javac -d . {}", source("Store.java").display()));
     compare(&java, "system.toml", SHARED);
+    // An anomaly adds the runs for its cause.
+    let shared = "runs continued from";
     for system in ["redis", "etcd", "postgresql"] {
-        compare(&project("", "", SWARM), system, SHARED);
+        compare(&project("", "", SWARM), system, shared);
     }
     let mariadb = project("", "", SWARM);
     let scenario = mariadb.path().join("faults.toml");
@@ -211,7 +214,7 @@ fn other_runtimes_come_back() {
         text.replace("\"register\"", "\"transactions-lists\"").replace("keys = 8\n", ""),
     )
     .unwrap();
-    compare(&mariadb, "mariadb-serializable", SHARED);
+    compare(&mariadb, "mariadb-serializable", shared);
 }
 
 #[test]
