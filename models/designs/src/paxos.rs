@@ -8,7 +8,8 @@
 //! ```
 //! Each key is an independent register. There is no leader election and no log of commands, so a
 //! crash of one node does not interrupt the others. The price is two round trips for every
-//! operation, reads included, and repeated attempts on a contended key.
+//! operation, reads included, and repeated attempts on a contended key. Requests that wait at one
+//! node for the same key share a proposal; otherwise retries would keep the key overloaded.
 //!
 //! Every majority includes a node with the last state that a majority accepted, so the next
 //! proposer continues from it. A state that fewer nodes accepted may be found or not. No client has
@@ -26,8 +27,10 @@
 //! Every message contains the whole state of a key. Competing proposers wait for random times,
 //! which usually resolves the conflict soon but guarantees nothing. The membership never changes.
 
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wrack_design_kit::{
@@ -193,18 +196,28 @@ struct Known {
     noted: u64,
 }
 
+/// A request that has no reply yet. Its task goes on when this is dropped.
+struct Open {
+    request: Arc<Request>,
+    reply: Rc<OnceCell<Option<Reply>>>,
+}
+
 struct Member<'a> {
     node: &'a Node,
     rules: Rules,
     acceptor: GroupCommit<'a, Acceptor>,
     known: RefCell<BTreeMap<SmolStr, Known>>,
+    /// The keys for which this node is making a proposal.
+    busy: RefCell<BTreeSet<SmolStr>>,
+    /// By client: its next request replaces one that waits.
+    waiting: RefCell<BTreeMap<NodeId, Open>>,
 }
 
 async fn member(node: &Node, rules: Rules) {
     let acceptor =
         GroupCommit::recover(node, Acceptor::default()).with_failpoint("acceptor.appended");
-    let this = Member { node, rules, acceptor, known: RefCell::default() };
-    let (busy_keys, last_requests) = (RefCell::new(BTreeSet::new()), RefCell::new(BTreeMap::new()));
+    let (known, busy, waiting) = Default::default();
+    let this = Member { node, rules, acceptor, known, busy, waiting };
     join!(
         node.on(async |Prepare { key, ballot }, from| {
             this.vote(from, Vote { key, ballot, state: None }).await
@@ -218,17 +231,7 @@ async fn member(node: &Node, rules: Rules) {
             known.rival = known.rival.max(promised);
             None
         }),
-        // A node proposes one request at a time for each key. The next request of a client replaces one that waits.
-        node.serve(async |request| {
-            let ticket = node.random(|stream| stream.word());
-            last_requests.borrow_mut().insert(request.client, ticket);
-            let is_last = || last_requests.borrow()[&request.client] == ticket;
-            node.until(|| !is_last() || !busy_keys.borrow().contains(&request.key)).await;
-            is_last().then(|| busy_keys.borrow_mut().insert(request.key.clone()))?;
-            let reply = this.propose(&request).await;
-            busy_keys.borrow_mut().remove(&request.key);
-            reply
-        }),
+        node.serve(async |request| this.serve(request).await),
     );
 }
 
@@ -249,21 +252,42 @@ impl Member<'_> {
         outcome.ok()
     }
 
-    /// The proposer. A state that was not accepted in time may still be chosen, and then has the session of the request.
-    async fn propose(&self, request: &Request) -> Option<Reply> {
+    /// Waits until the key is free, and proposes all requests for it, unless the task of another request has done so.
+    async fn serve(&self, request: Arc<Request>) -> Option<Reply> {
+        let (key, reply) = (request.key.clone(), Rc::new(OnceCell::new()));
+        let open = Open { request, reply: Rc::clone(&reply) };
+        self.waiting.borrow_mut().insert(open.request.client, open);
+        let is_open = || Rc::strong_count(&reply) > 1;
+        self.node.until(|| !is_open() || !self.busy.borrow().contains(&key)).await;
+        if is_open() {
+            self.busy.borrow_mut().insert(key.clone());
+            let batch: Vec<_> = (self.waiting.borrow_mut())
+                .extract_if(.., |_, open| open.request.key == key)
+                .map(|(_, open)| open)
+                .collect();
+            for (open, reply) in batch.iter().zip(self.propose(&key, &batch).await) {
+                open.reply.get_or_init(|| reply);
+            }
+            self.busy.borrow_mut().remove(&key);
+        }
+        reply.get()?.clone()
+    }
+
+    /// The proposer. A state that was not accepted in time may still be chosen, and then has the sessions of the requests.
+    async fn propose(&self, key: &SmolStr, batch: &[Open]) -> Vec<Option<Reply>> {
         for attempt in 1..=ATTEMPTS_MAX {
-            if let Some(reply) = self.attempt(request).await {
-                return reply;
+            if let Some(replies) = self.attempt(key, batch).await {
+                return replies;
             }
             let longest_ns = BACKOFF_NS << attempt.min(5);
             self.node.sleep(self.node.random(|stream| stream.between(0, longest_ns))).await;
         }
-        Some(Reply::Unknown("no majority answers".into()))
+        vec![Some(Reply::Unknown("no majority answers".into())); batch.len()]
     }
 
     /// Both phases with a new ballot. `None` if the state may not be chosen.
-    async fn attempt(&self, request: &Request) -> Option<Option<Reply>> {
-        let (node, key) = (self.node, &request.key);
+    async fn attempt(&self, key: &SmolStr, batch: &[Open]) -> Option<Vec<Option<Reply>>> {
+        let node = self.node;
         let promised = self.acceptor.get().promised.get(key).copied().unwrap_or_default();
         let round = promised.max(self.known(key).rival).round + 1;
         let ballot = Ballot { round, proposer: node.id() };
@@ -276,13 +300,13 @@ impl Member<'_> {
             _ => found.max_by_key(|proposal| proposal.ballot),
         };
         let mut state = base.map(|proposal| proposal.state).unwrap_or_default();
-        let reply = state.execute(request);
+        let replies = batch.iter().map(|open| state.execute(&open.request)).collect();
         node.failpoint("proposer.prepared");
 
         self.choose(key, Proposal { ballot, state: state.clone() }).await?;
         self.note_chosen(key, &state);
         node.failpoint("proposer.chosen");
-        Some(reply)
+        Some(replies)
     }
 
     /// Has a majority accept a proposal. The own acceptor syncs while the others do.
