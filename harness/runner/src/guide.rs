@@ -126,10 +126,11 @@ impl Guide {
         let branches: Vec<Option<Seed>> = (0..runs).map(draw).collect();
         // Those with the same beginning follow each other, so that a system needs one snapshot for them.
         let mut sorted = Vec::from_iter(branches.iter().flatten().cloned());
-        sorted.sort_by(|one, other| other.cmp(one));
+        sorted.sort();
+        let mut sorted = sorted.into_iter();
         for branch in branches {
             let seed =
-                branch.and_then(|_| sorted.pop()).or_else(|| self.fresh.next().map(Seed::from));
+                branch.and_then(|_| sorted.next()).or_else(|| self.fresh.next().map(Seed::from));
             self.planned.extend(seed);
         }
     }

@@ -148,9 +148,11 @@ fn perform<T: DeserializeOwned>(order: &Order<'_>, task: &Task) -> Result<Perfor
     }
     let (scenario, system) = (order.scenario, &subject(order).system);
     let (mut wanted, mut loops) = (commands::programs(system), Vec::new());
+    let budget = supervisors::budget()?;
     let (mut report, layout) = loop {
-        let (mut input, sequel, script) = input(order, task, Layout::of(system, &wanted), &loops)?;
-        let report = supervisors::supervise(&mut input, sequel, script, supervisors::budget()?);
+        let layout = Layout::of(system, &wanted);
+        let (mut input, sequel, script) = input(order, task, layout, &loops, budget > 0)?;
+        let report = supervisors::supervise(&mut input, sequel, script, budget);
         let report = report.map_err(|why| Refusal::NoVirtualTime(why.to_string()))?;
         CPU_NS.fetch_add(report.cpu_ns, Ordering::Relaxed);
         if let Some(found) = report.found_loop {
@@ -197,20 +199,21 @@ fn input(
     task: &Task,
     layout: Layout,
     loops: &[Loop],
+    has_budget: bool,
 ) -> Result<(Input, Sequel, Option<Script>), String> {
     let Order { scenario, seed, .. } = *order;
     let is_traced = order.trace == TraceLevel::Texts;
     let job = Job { scenario: for_director(order, &layout), seed, is_traced, task: task.clone() };
     let inside = &Order { scenario: &job.scenario, ..*order };
     let prepared = setup_of(inside);
-    let script = prepared.as_ref().filter(|_| order.is_one_of_many);
+    let script = prepared.as_ref().filter(|_| has_budget && order.is_one_of_many);
     let script = script.map(|prepared| Script::of(&job, prepared, &scenario.branches));
     let mut startup = prepared.map(startup);
     startup.iter_mut().for_each(|startup| startup.folder = Path::new(FOLDER).join("members"));
     let logs = startup.as_ref().map(|startup| startup.folder.clone());
     let setup = Setup {
         seed: if startup.is_some() { finish(!(seed / GROUP)) } else { seed },
-        takes_snapshot: false,
+        takes_snapshot: script.is_some(),
         straced: strace::members(scenario, &subject(order).system)?,
         members: scenario.nodes.clone(),
         logs: logs.or_else(|| members_folder(inside)).unwrap_or_default(),

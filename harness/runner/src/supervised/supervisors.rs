@@ -78,8 +78,7 @@ pub(super) fn supervise(
 ) -> io::Result<Report> {
     let (core, _claim) = wrack_virtual_time::claim_core();
     let (sequel, mut wasted_ns) = (Sequel { core, ..sequel }, 0);
-    if let Some(script) = script.filter(|_| budget > 0) {
-        input.setup.takes_snapshot = true;
+    if let Some(script) = script {
         let start = *blake3::hash(&serde_json::to_vec(input)?).as_bytes();
         let known = pool().unfit.get(&start).cloned();
         let why = match known {
