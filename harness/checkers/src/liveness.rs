@@ -230,9 +230,9 @@ fn judge_period(
             contradict(judgement, check, &asked, &of(asked[0]));
         }
     }
-    for (client, operations) in clients {
+    for (session, operations) in clients {
         if let Some(asked) = check.unanswered(&operations, is_definite) {
-            contradict(judgement, check, &asked, &format!(" of client {client}"));
+            contradict(judgement, check, &asked, &format!(" of session {session}"));
         }
     }
 }
@@ -377,7 +377,7 @@ mod tests {
                       p2@2 write k 1 1180..?";
         case(served).accepts();
         case(&served.replace("1170 fail", "1170 info")).rejects(
-            "of 2 operations of client 2 invoked from 1.120 s on, after the heal at 1.000 s, none was \
+            "of 2 operations of session 2 invoked from 1.120 s on, after the heal at 1.000 s, none was \
              answered within 200ms",
         );
     }

@@ -101,6 +101,9 @@ fn converted(mut text: &str, mut from: &str, to: &str) -> Option<String> {
 
 /// A swarm draws values such as 19.103% and 987.297068ms. Shares near 0 or 100% need all their digits.
 fn rounded(word: &str) -> String {
+    if let Some((least, most)) = word.split_once("..") {
+        return format!("{}..{}", rounded(least), rounded(most));
+    }
     let number = word.trim_end_matches(|c: char| !c.is_ascii_digit());
     let decimals = number.split_once('.').map_or(0, |(_, decimals)| decimals.len());
     let unit = &word[number.len()..];
@@ -164,6 +167,7 @@ mod tests {
             "pause for 1s at sent on n1, starting at hit 12, along with n2",
         );
         check("partition", "on and off every 987.297068ms", "on and off every 987.3ms");
+        check("slow-disk", "syncs 115.985415ms..1.50916845s slower", "syncs 116.0ms..1.5s slower");
         check("relay-scale", "4 at work with 50% of jitter on a and b", "4 relays, 50% jitter");
         check("relay-scale", "it was due after the heal", "it was due after the heal");
     }

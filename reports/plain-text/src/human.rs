@@ -214,17 +214,19 @@ fn faults(run: &Run) -> Vec<String> {
 fn fault(fault: &ResolvedFault) -> String {
     let open = fault.operations_open;
     let touched = match (fault.effect, open) {
-        (0, 1..) => format!("had no effect on {}", text::counted(open, "open operations")),
+        _ if fault.injected_ns.is_none() => String::new(),
+        (0, 0) => ": had no effect, and no operation was open".into(),
+        (0, _) => format!(": had no effect on {}", text::counted(open, "open operations")),
         (effect, _) => {
             let open = text::counted(open, "operations");
-            format!("{}, {open} open", text::effect(effect, &fault.unit))
+            format!(": {}, {open} open", text::effect(effect, &fault.unit))
         }
     };
     let detail = match crate::fault::detail(fault).as_str() {
         "" => String::new(),
         detail => format!(": {detail}"),
     };
-    format!("{}{detail}, {}: {touched}", fault.kind, crate::fault::span(fault))
+    format!("{}{detail}, {}{touched}", fault.kind, crate::fault::span(fault))
 }
 
 /// `valid    bounded-staleness: bound 5s; observed 0.112 s at most; examined 1,480 reads`.

@@ -10,10 +10,13 @@ pub fn text(gate: &Gate) -> String {
     let findings = gate.all().into_iter().flat_map(|(case, finding)| {
         let at = case.map(|case| format!("  at {}:{}", case.path, case.line));
         let (words, rows) = lines(finding);
-        let line = format!("{}: {}: {}: {words}", word(finding), place(case), heading(finding));
+        let mut parts = vec![word(finding), place(case), heading(finding), words];
+        if parts[0].eq_ignore_ascii_case(&parts[2]) {
+            parts.remove(2);
+        }
         let rows = rows.into_iter().map(|row| format!("    {row}"));
         let replay = finding.replay.as_ref().map(|command| format!("  replay: {command}"));
-        [line].into_iter().chain(rows).chain(at).chain(replay)
+        [parts.join(": ")].into_iter().chain(rows).chain(at).chain(replay)
     });
     document(findings.chain([total(gate)]).collect())
 }

@@ -91,7 +91,7 @@ fn human(shrunk: &Shrunk, goal: &Goal, path: &Path) -> String {
         false => "the search reached its limit",
     };
     let mut text = format!(
-        "{} in {}: {}, {end}\n",
+        "{} violated in {}: {}, {end}\n",
         wrack_plain_text::text::code_and_name(&goal.code),
         wrack_plain_text::summary::subject(&goal.variant),
         counted(shrunk.runs, "runs")
