@@ -410,7 +410,7 @@ pub struct Check {
     pub layout: Layout,
     /// Guarantee to check, such as linearizable or bounded-staleness:bound=1s; by default depends on the model
     ///
-    /// Several guarantees are checked against one common order of versions.
+    /// Several session guarantees are checked against one common order of versions.
     #[arg(long = "guarantee", value_name = "NAME[:SETTING=VALUE]")]
     pub guarantees: Vec<String>,
     /// What proves the order of versions, for the session guarantees, such as read-your-writes

@@ -95,12 +95,16 @@ fn page_of(catalogue: &Names, is: &dyn Fn(&str) -> bool) -> Option<String> {
         let title = format!("{}: {}", text::code_and_name(info.code), info.name);
         return Some(with_parameters(&title, info.doc, info.parameters));
     }
-    if let Some(info) = catalogue.workloads.iter().find(|workload| is(workload.name)) {
+    let workload = catalogue.workloads.iter().find(|workload| is(workload.name)).map(|info| {
         let title = format!("{} (workload; judged by the model {})", info.name, info.model);
-        return Some(with_parameters(&title, info.doc, info.parameters));
-    }
-    if let Some(info) = catalogue.models.iter().find(|model| is(model.name)) {
-        return Some(format!("{} (sequential model)\n\n{}\n", info.name, wrap(info.doc)));
+        with_parameters(&title, info.doc, info.parameters)
+    });
+    let model = catalogue.models.iter().find(|model| is(model.name));
+    let model =
+        model.map(|info| format!("{} (sequential model)\n\n{}\n", info.name, wrap(info.doc)));
+    // Some workloads have the name of their model.
+    if let Some(page) = workload.into_iter().chain(model).reduce(|one, other| one + "\n" + &other) {
+        return Some(page);
     }
     if let Some(info) = catalogue
         .metrics
