@@ -177,7 +177,9 @@ impl Tree {
                     && match kind(status) {
                         FileType::Directory => true,
                         FileType::RegularFile => saved.stx_nlink == 1 && status.stx_nlink == 1,
-                        _ => saved.stx_ino == status.stx_ino,
+                        // An overlay marks removed files with names of one device.
+                        FileType::CharacterDevice => saved.stx_ino == status.stx_ino,
+                        _ => saved.stx_nlink == 1 && saved.stx_ino == status.stx_ino,
                     }
             });
             stale.extend((!fits).then_some((path, status)));
@@ -188,7 +190,8 @@ impl Tree {
                 let kept = present.get_key_value(path).filter(|_| !stale.contains_key(path));
                 let inode = kept.map_or(u64::MAX, |(_, status)| status.stx_ino);
                 stale.extend(kept.filter(|_| inode < last));
-                last = last.max(inode);
+                // A file that is created again gets the highest inode, so all later ones must follow it.
+                last = if inode < last { u64::MAX } else { inode };
             }
         }
         let stale =

@@ -2,6 +2,7 @@
 
 use std::fs::{self, File, Permissions};
 use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt, symlink};
+use std::os::unix::net::UnixListener;
 use std::path::{Path, PathBuf};
 
 use proptest::collection::vec;
@@ -59,16 +60,48 @@ fn describe(root: &Path) -> (Vec<String>, Vec<PathBuf>) {
     (lines, files.into_iter().map(|(_, path)| path).collect())
 }
 
+fn check(folder: &Path, runs: &[Vec<Change>]) {
+    let tree = Tree::save(handle(folder).unwrap(), <_>::default(), true).unwrap();
+    let wanted = describe(folder);
+    for run in runs {
+        apply(folder, run);
+        tree.roll_back().unwrap();
+        assert_eq!(describe(folder), wanted);
+    }
+}
+
+#[test]
+fn two_names_of_a_file_of_any_kind_are_one_file_again() {
+    let kinds: [fn(&Path); 3] = [
+        |path| fs::write(path, "text").unwrap(),
+        |path| symlink("/nowhere", path).unwrap(),
+        |path| drop(UnixListener::bind(path).unwrap()),
+    ];
+    let (remove_first, remove_second, rename_first) = ((6, 0, 0, 0), (6, 1, 0, 0), (5, 0, 2, 0));
+    for create in kinds {
+        for change in [remove_first, remove_second, rename_first] {
+            let folder = tempfile::tempdir_in("/dev/shm").unwrap();
+            let [first, second] = [0, 1].map(|name| folder.path().join(NAMES[name]));
+            create(&first);
+            fs::hard_link(first, second).unwrap();
+            check(folder.path(), &[vec![change], vec![change]]);
+        }
+    }
+}
+
+#[test]
+fn files_keep_their_order_after_a_late_one_has_replaced_an_early_one() {
+    let folder = tempfile::tempdir_in("/dev/shm").unwrap();
+    let (write, rename) = (|name| (0, name, 0, 0), (5, 2, 0, 0));
+    apply(folder.path(), &[0, 1, 2].map(write));
+    check(folder.path(), &[vec![rename, write(2)]]);
+}
+
 proptest! {
     #[test]
     fn each_rollback_brings_back_the_same_folder(before in changes(), runs in vec(changes(), 2)) {
         let folder = tempfile::tempdir_in("/dev/shm").unwrap();
         apply(folder.path(), &before);
-        let (tree, wanted) = (Tree::save(handle(folder.path()).unwrap(), <_>::default(), true).unwrap(), describe(folder.path()));
-        for run in runs {
-            apply(folder.path(), &run);
-            tree.roll_back().unwrap();
-            prop_assert_eq!(&describe(folder.path()), &wanted);
-        }
+        check(folder.path(), &runs);
     }
 }
