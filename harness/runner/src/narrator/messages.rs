@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 
 use wrack_history::picture::{Mark, Message, SpaceTime};
-use wrack_history::{Anomaly, FactRecord, Run, Trace, TraceEvent, TraceKind};
+use wrack_history::{Anomaly, FactRecord, Operation, Run, TraceEvent, TraceKind};
 use wrack_plain_text::fact::predicate;
-use wrack_plain_text::{text, trail};
+use wrack_plain_text::{operation, text, trail};
 
 use super::step::is_of_node;
 use super::{SHOWN_MAX, Timeline, named};
@@ -36,7 +36,7 @@ pub(crate) fn around(timeline: &Timeline<'_>, anomaly: &Anomaly) -> Option<Space
     for (event, words) in trace.events.iter().zip(&trace.texts) {
         match event.kind {
             TraceKind::Send if within(event.ns) => {
-                sent.insert(event.detail, message(event, words, trace));
+                sent.insert(event.detail, message(event, words, timeline));
             }
             TraceKind::Deliver | TraceKind::Drop => {
                 if let Some(message) = sent.get_mut(&event.detail) {
@@ -63,17 +63,24 @@ fn is_mark(record: &FactRecord) -> bool {
         && is_of_node(&record.fact)
 }
 
-fn message(event: &TraceEvent, words: &str, trace: &Trace) -> Message {
+fn message(event: &TraceEvent, words: &str, timeline: &Timeline<'_>) -> Message {
     // The text of a sent message has the form `a ⇒ b: content`.
     let content = words.split_once(": ").map_or(words, |(_, content)| content);
+    // An operation can take several requests, with functions of their own.
+    let is_whole = |one: &&Operation| {
+        content.starts_with("Request(") && content.contains(&format!("{:?}", one.function))
+    };
+    let asked = timeline.carried(event).find(is_whole);
+    let asked = asked.map(|one| format!("Request {}", operation::request(one)));
+    let traced = timeline.trace.message(event);
     Message {
         from: event.node,
         to: event.peer,
         sent_ns: event.ns,
         ended_ns: None,
         lost: false,
-        text: text::clip(content, TEXT_CHARS_MAX).into(),
-        kind: trace.message(event).map(|message| message.kind.clone()).unwrap_or_default(),
+        text: text::clip(asked.as_deref().unwrap_or(content), TEXT_CHARS_MAX).into(),
+        kind: traced.map(|message| message.kind.clone()).unwrap_or_default(),
     }
 }
 

@@ -77,7 +77,10 @@ impl<'a> Timeline<'a> {
     }
 
     /// The operations that the message of an event carries.
-    fn carried(&self, event: &TraceEvent) -> impl Iterator<Item = &'a Operation> + use<'a> {
+    pub(super) fn carried(
+        &self,
+        event: &TraceEvent,
+    ) -> impl Iterator<Item = &'a Operation> + use<'a> {
         let (history, message) = (&self.run.history, self.trace.message(event));
         message.into_iter().flat_map(|one| &one.operations).filter_map(|id| history.operation(*id))
     }

@@ -13,7 +13,7 @@ use wrack_runner::{Case, parallel, resolve, swarm};
 use wrack_scenario::{Expectation, Scenario};
 
 use crate::manual::{cell, is_current, scenarios};
-use crate::program::run;
+use crate::program::{read_json, run};
 
 const HEAD: &str = "# Causes
 
@@ -266,4 +266,17 @@ fn without_a_reference_that_holds_the_cause_is_the_step_that_a_checker_saw_or_is
         unseen.starts_with("Cause not found. ") && unseen.contains("only with the replay fault"),
         "{unseen}"
     );
+}
+
+#[test]
+fn the_request_of_a_client_is_shown_as_its_operation() {
+    let folder = tempfile::tempdir().unwrap();
+    let out = folder.path().to_str().unwrap();
+    run(&["run", "raft/leader-isolated", "--variant", "stale_local_read", "--out", out]).exits(0);
+    let picture = read_json(format!("{out}/raft/leader-isolated/stale_local_read/0/picture.json"));
+    let messages = picture["space_time"]["messages"].as_array().unwrap();
+    let requests = messages.iter().filter(|one| one["kind"] == "Request");
+    let functions = requests.map(|one| one["text"].as_str().unwrap().split('(').next().unwrap());
+    let expected = ["Request cas", "Request read", "Request write"];
+    assert_eq!(BTreeSet::from_iter(functions), expected.into());
 }
