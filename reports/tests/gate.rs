@@ -248,3 +248,15 @@ fn terminal_text_begins_with_the_most_severe_finding_and_ends_with_a_summary() {
     assert!(text.ends_with("failure: 1 of 3 groups passed; 60 runs\n"), "{text}");
     assert!(!text.contains('\u{1b}'));
 }
+
+#[test]
+fn a_line_for_the_terminal_says_unknown_once() {
+    for (level, start) in [
+        (Level::Unknown, "UNKNOWN: raft/a: Too"),
+        (Level::Warning, "warning: raft/a: unknown: Too"),
+    ] {
+        let case = case("reference", vec![finding(level, Class::Unknown, "too few reads")]);
+        let text = wrack_reports::gate_human(&gate(Vec::new(), vec![case]));
+        assert!(text.starts_with(start), "{text}");
+    }
+}

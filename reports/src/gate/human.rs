@@ -1,6 +1,6 @@
 //! A gate's decision as text for a terminal.
 
-use wrack_history::gate::{Finding, Gate, Level};
+use wrack_history::gate::{Class, Finding, Gate, Level};
 use wrack_plain_text::human::document;
 
 use super::{heading, lines, place, total};
@@ -10,13 +10,14 @@ pub fn text(gate: &Gate) -> String {
     let findings = gate.all().into_iter().flat_map(|(case, finding)| {
         let at = case.map(|case| format!("  at {}:{}", case.path, case.line));
         let (words, rows) = lines(finding);
-        let mut parts = vec![word(finding), place(case), heading(finding), words];
-        if parts[0].eq_ignore_ascii_case(&parts[2]) {
-            parts.remove(2);
-        }
+        let start = format!("{}: {}", word(finding), place(case));
+        let line = match (finding.level, finding.class) {
+            (Level::Unknown, Class::Unknown) => format!("{start}: {words}"),
+            _ => format!("{start}: {}: {words}", heading(finding)),
+        };
         let rows = rows.into_iter().map(|row| format!("    {row}"));
         let replay = finding.replay.as_ref().map(|command| format!("  replay: {command}"));
-        [parts.join(": ")].into_iter().chain(rows).chain(at).chain(replay)
+        [line].into_iter().chain(rows).chain(at).chain(replay)
     });
     document(findings.chain([total(gate)]).collect())
 }
