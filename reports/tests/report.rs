@@ -706,6 +706,25 @@ fn the_first_line_is_the_verdict() {
 }
 
 #[test]
+fn a_fault_without_an_effect_says_why() {
+    let mut run = sample::valid(500);
+    for fault in &mut run.faults {
+        fault.effect = 0;
+    }
+    run.faults[0].injected_ns = None;
+    run.faults[1].operations_open = 0;
+    run.faults[2].operations_open = 3;
+    let text = human(&run, &Links::default());
+    for end in [
+        ", never injected\n",
+        ": had no effect, and no operation was open\n",
+        ": had no effect on 3 open operations\n",
+    ] {
+        assert_eq!(text.matches(end).count(), 1, "{end}in {text}");
+    }
+}
+
+#[test]
 fn a_valid_run_without_the_expected_anomaly_is_explained() {
     let run =
         Run { variant: "stale_local_read".into(), expected: "LIN".into(), ..sample::valid(500) };

@@ -60,6 +60,14 @@ fn one_inconclusive_seed_does_not_fail_a_reference() {
         .prints("1 of 2 seeds\n  seed 1: ");
 }
 
+/// With a proposal for each request, retries would overload the one key of this seed beyond the deadline of liveness.
+#[test]
+fn paxos_recovers_when_all_clients_use_one_key() {
+    let folder = tempfile::tempdir().unwrap();
+    let out = folder.path().to_str().unwrap();
+    run(&["references", "paxos", "--seeds", "784783348..784783349", "--out", out]).exits(0);
+}
+
 #[test]
 fn references_hold_with_other_clients_and_networks() {
     let folder = tempfile::tempdir().unwrap();

@@ -121,6 +121,23 @@ fn runs_with_other_faults_continue_from_their_shared_beginning() {
 }
 
 #[test]
+fn runs_continue_from_the_start_if_their_shared_beginning_cannot_be_saved() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let folder = careless_store(&fault_at("pause", 200));
+    let path = folder.path().join("store.py");
+    let python = fs::read_to_string(&path).unwrap();
+    let with_several_keys = "len(os.listdir()) > 4 and os.openpty(); sum(range(";
+    fs::write(path, python.replace("sum(range(", with_several_keys)).unwrap();
+    let endings = [1_600, 1_550, 1_700, 1_650].map(|ms| fault_at("power-failure", ms));
+    let told = compare_endings(&folder, &endings);
+    let why = "a shared beginning had no snapshot: python3 has /dev/pts/ptmx open";
+    assert!(told.contains(why) && told.contains("runs continued from"), "{told}");
+    assert!(!told.contains("skipped") && !told.contains("runs had no snapshot"), "{told}");
+}
+
+#[test]
 fn runs_with_other_operations_continue_from_their_shared_beginning() {
     if lacks(&[Need::Namespaces]) {
         return;
