@@ -22,6 +22,8 @@ use crate::{Container, Program, Surroundings};
 
 /// How often the clocks of new processes are replaced before a step.
 const TRIES: u32 = 100;
+/// How long a pause waits for threads to stop. One that is blocked in the kernel can hold up the others.
+const STOPPING_MS_MAX: u32 = 250;
 
 /// A program that was started on a host. It is killed when this is dropped.
 pub struct Process {
@@ -134,10 +136,18 @@ impl Process {
         Ok(())
     }
 
-    /// Suspends all processes of the program.
+    /// Suspends all processes of the program, and waits until their threads have stopped.
     pub fn pause(&mut self) -> io::Result<()> {
         self.is_paused = true;
-        self.tell(guest::PAUSE, guest::PAUSED)
+        self.tell(guest::PAUSE, guest::PAUSED)?;
+        // One thread of each process gets the signal, and stops the others only when it has a processor.
+        for _ in 0..STOPPING_MS_MAX {
+            if self.processes().unwrap_or_default().iter().all(|process| has_stopped(process)) {
+                break;
+            }
+            thread::sleep(Duration::from_millis(1));
+        }
+        Ok(())
     }
 
     /// Resumes all processes of the program.
@@ -151,7 +161,7 @@ impl Process {
     /// Errors: those of [`check_clocks`](crate::check_clocks), or a process is a 32-bit program.
     pub fn shift_clock(&mut self, offset_ns: i64) -> io::Result<()> {
         let clock = ClockFunctions::of_this_machine()?;
-        for tries in 0..TRIES {
+        for _ in 0..TRIES {
             let processes = self.processes()?;
             // A process that has ended in the meantime has no clock.
             if processes.iter().all(|process| clock.shift(process, offset_ns).unwrap_or(true)) {
@@ -160,8 +170,6 @@ impl Process {
             // The memory of a new process still has the original functions.
             let was_paused = self.is_paused;
             self.pause()?;
-            // A thread stops only when it gets a processor.
-            thread::sleep(tries * Duration::from_micros(100));
             let replaced = self.processes()?.iter().try_for_each(|process| clock.replace(process));
             if !was_paused {
                 self.resume()?;
@@ -219,6 +227,15 @@ impl Process {
         let status = self.first.wait()?;
         Ok(*self.ended.insert(status))
     }
+}
+
+/// Whether no thread of a process runs, or sleeps so that it can be woken.
+fn has_stopped(process: &str) -> bool {
+    let mut threads = fs::read_dir(format!("/proc/{process}/task")).into_iter().flatten().flatten();
+    threads.all(|thread| {
+        let status = fs::read_to_string(thread.path().join("status")).unwrap_or_default();
+        !status.contains("\nState:\tR") && !status.contains("\nState:\tS")
+    })
 }
 
 impl Drop for Process {

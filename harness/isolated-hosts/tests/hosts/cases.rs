@@ -18,7 +18,7 @@ use crate::roles::{PORT, wall_ms};
 /// All cases by name.
 pub const CASES: [(&str, fn()); 15] = [
     ("hosts_reach_each_other", hosts_reach_each_other),
-    ("two_sets_of_trace_do_not_meet", two_sets_of_trace_do_not_meet),
+    ("two_sets_of_hosts_do_not_meet", two_sets_of_hosts_do_not_meet),
     ("nothing_outside_can_be_reached", nothing_outside_can_be_reached),
     ("a_one_way_cut_lets_the_other_way_pass", a_one_way_cut_lets_the_other_way_pass),
     ("a_refusing_cut_resets_connections", a_refusing_cut_resets_connections),
@@ -155,7 +155,7 @@ fn hosts_reach_each_other() {
     assert_eq!(hosts.health().lost, 0);
 }
 
-fn two_sets_of_trace_do_not_meet() {
+fn two_sets_of_hosts_do_not_meet() {
     let (one, other) = (hosts(), hosts());
     let _process = start(&one, MEMBERS[0], "echo");
     ask(&connect(&one, CLIENT, MEMBERS[0]), PATIENCE).unwrap();
