@@ -18,6 +18,13 @@ pub struct Cluster {
 }
 
 impl Cluster {
+    /// The setting with the usual time of a call between the two most distant servers.
+    #[doc(hidden)]
+    pub const ROUND_TRIP: &str = "wrack.round_trip";
+    /// The setting with the time for which clients wait for an attempt.
+    #[doc(hidden)]
+    pub const CLIENT_TIMEOUT: &str = "wrack.client_timeout";
+
     /// The ids of all servers.
     pub fn servers(&self) -> impl Iterator<Item = NodeId> + use<> {
         (0..self.names.len() as u16).map(NodeId)

@@ -18,6 +18,7 @@
 //! ```
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::future::{Future, poll_fn};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::pin::{Pin, pin};
@@ -44,6 +45,8 @@ struct Shared<M> {
     inbox: ShortQueue<(NodeId, M)>,
     next_timer: u64,
     fired: SmallVec<[u64; 2]>,
+    /// The wakers of timers, in a flow that polls only those of its parts that are woken.
+    sleepers: BTreeMap<u64, Waker>,
     next_sync: u64,
     /// Number of writes, and how many of them the last successful sync covered.
     written: u64,
@@ -63,6 +66,7 @@ impl<M> Default for Shared<M> {
             inbox: ShortQueue::default(),
             next_timer: 0,
             fired: SmallVec::new(),
+            sleepers: BTreeMap::new(),
             next_sync: 0,
             written: 0,
             durable: 0,
@@ -128,7 +132,12 @@ impl<M: Payload> Node for Flow<M> {
     }
 
     fn on_timer(&mut self, timer: u64, cx: &mut Cx<'_, Self>) {
-        self.poll(cx, |shared| shared.fired.push(timer));
+        self.poll(cx, |shared| {
+            shared.fired.push(timer);
+            if let Some(waker) = shared.sleepers.remove(&timer) {
+                waker.wake();
+            }
+        });
     }
 
     fn on_synced(&mut self, tag: u64, result: Result<(), DiskError>, cx: &mut Cx<'_, Self>) {
@@ -288,15 +297,20 @@ impl<M> FlowContext<M> {
         };
         self.with(|cx| cx.arm(timer, ns));
         let mut armed = Armed { cx: self, timer, fired: false };
-        poll_fn(|_| {
-            let fired = &mut self.shared.borrow_mut().fired;
+        poll_fn(|task| {
+            let Shared { fired, sleepers, .. } = &mut *self.shared.borrow_mut();
             match fired.iter().position(|other| *other == timer) {
                 Some(place) => {
                     fired.swap_remove(place);
                     armed.fired = true;
                     Poll::Ready(())
                 }
-                None => Poll::Pending,
+                None => {
+                    if needs_waking(task.waker()) {
+                        sleepers.insert(timer, task.waker().clone());
+                    }
+                    Poll::Pending
+                }
             }
         })
         .await;
@@ -316,10 +330,13 @@ impl<M> FlowContext<M> {
             (shared.next_sync - 1, shared.written)
         };
         self.with(|cx| cx.sync(tag));
-        poll_fn(|_| {
+        poll_fn(|task| {
             let shared = &mut *self.shared.borrow_mut();
             let place = shared.synced.iter().position(|(other, _)| *other == tag);
-            let Some(place) = place else { return Poll::Pending };
+            let Some(place) = place else {
+                task.waker().wake_by_ref();
+                return Poll::Pending;
+            };
             let (_, result) = shared.synced.swap_remove(place);
             if result.is_ok() {
                 shared.durable = shared.durable.max(written);
@@ -343,6 +360,13 @@ impl<M> FlowContext<M> {
     }
 }
 
+/// Whether this is another waker than that of a [`Flow`], which is polled after each event anyway.
+#[doc(hidden)]
+#[inline]
+pub fn needs_waking(waker: &Waker) -> bool {
+    waker.data() != Waker::noop().data()
+}
+
 /// Disarms the timer if the wait for it is cancelled.
 struct Armed<'a, M> {
     cx: &'a FlowContext<M>,
@@ -356,6 +380,7 @@ impl<M> Drop for Armed<'_, M> {
         // already removed its timers.
         if !self.fired && self.cx.shared.try_borrow_mut().is_ok() {
             self.cx.with(|cx| cx.disarm(self.timer));
+            self.cx.shared.borrow_mut().sleepers.remove(&self.timer);
         }
     }
 }

@@ -7,6 +7,7 @@ use std::task::Poll;
 use wrack_sim::{NodeId, Wire};
 
 use crate::message::Purpose;
+use crate::node::poll_again;
 use crate::{Call, Message, Node};
 
 /// The answers to [`Node::call_each`], in the order of their arrival. Each counts once.
@@ -39,8 +40,10 @@ impl<C: Call> Answers<'_, C> {
     pub async fn next(&mut self) -> Option<C::Answer> {
         self.missing.first()?;
         let is_missing = |message: &Message| self.missing.contains(&message.purpose);
-        let arrival =
-            poll_fn(|_| self.node.take_latest(is_missing).map_or(Poll::Pending, Poll::Ready));
+        let arrival = poll_fn(|task| {
+            poll_again(task.waker());
+            self.node.take_latest(is_missing).map_or(Poll::Pending, Poll::Ready)
+        });
         let (_, answer) = arrival.await;
         self.missing.retain(|purpose| *purpose != answer.purpose);
         Some(answer.content())

@@ -195,7 +195,8 @@ impl<'a> Database<'a> {
         Batch { changes, version, is_last: version == *last, has_gap: from > after }
     }
 
-    /// Executes a client's command. `None` if the disk fails, or if the client has sent a later one since.
+    /// Executes a client's command. `None` if the disk fails, if the client has sent a later one since, or if the command
+    /// has waited in a long backlog for half of the client's timeout.
     pub async fn execute(&self, request: Arc<Request>) -> Option<Reply> {
         self.commit(Transaction::of(request)).await?
     }
@@ -208,7 +209,10 @@ impl<'a> Database<'a> {
         {
             return Some(self.holds(&transaction).then(|| Reply::Ok(self.row(&read.key).value)));
         }
-        let turn = self.content.turn().await;
+        let turn = match request {
+            Some(_) => self.content.turn_or_shed().await?,
+            None => self.content.turn().await,
+        };
         match self.content.get().sessions.recall(request.as_ref().and_then(|one| one.idempotency)) {
             Recall::New => {}
             Recall::Answered(reply) => return Some(Some(reply.clone())),

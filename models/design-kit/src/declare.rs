@@ -11,6 +11,7 @@ use wrack_history::{Setting, SmolStr};
 pub use wrack_history::{Settings, TracedMessage};
 pub use wrack_sim::{Cluster, Design, Flow, NodeId, Wire};
 
+use crate::node::Surroundings;
 pub use crate::node::Task;
 use crate::{Message, Node};
 
@@ -73,7 +74,7 @@ macro_rules! design {
                     let mains: &[for<'a> fn(&'a $crate::Node, Rules) -> Task<'a>] =
                         &[$(|node, rules| Box::pin($run(node, rules))),+];
                     let rules = <Rules as Declared>::of(cluster);
-                    Declared::layout(&rules).boot(id, mains, rules)
+                    Declared::layout(&rules).boot((cluster, id), mains, rules)
                 }
 
                 fn kind(message: &$crate::Message) -> &'static str {
@@ -259,14 +260,14 @@ impl Layout {
 
     pub fn boot<R: 'static>(
         &self,
-        id: NodeId,
+        (cluster, id): (&Cluster, NodeId),
         mains: &[for<'a> fn(&'a Node, R) -> Task<'a>],
         rules: R,
     ) -> Flow<Wire<Message>> {
-        let groups = self.ids();
+        let (groups, surroundings) = (self.ids(), Surroundings::of(cluster));
         let main = mains[groups.partition_point(|group| group.end <= id.0)];
         Flow::new(async move |cx| {
-            let node = Node::new(cx, &groups);
+            let node = Node::new(cx, &groups, surroundings);
             node.drive(main(&node, rules)).await;
         })
     }

@@ -13,6 +13,8 @@ use crate::{Lock, Locked, MILLISECOND, Node};
 
 /// The wait before another attempt to write to a disk that has failed.
 const RETRY_NS: u64 = 20 * MILLISECOND;
+/// The number of writers that may wait without any being shed.
+const BACKLOG_MAX: usize = 32;
 
 /// State that consists of the records in a node's log.
 pub trait State {
@@ -66,6 +68,12 @@ impl<'a, S: State> Durable<'a, S> {
     /// Waits for other writers, so that a change can depend on the state.
     pub async fn turn(&self) -> Turn<'_, S> {
         Turn { _locked: self.lock.take(self.node).await, durable: self }
+    }
+
+    /// The same for a request. `None` if it is [shed](Lock::take_or_shed) from a long backlog.
+    #[doc(hidden)]
+    pub async fn turn_or_shed(&self) -> Option<Turn<'_, S>> {
+        Some(Turn { _locked: self.lock.take_or_shed(self.node, BACKLOG_MAX).await?, durable: self })
     }
 
     /// Waits for its turn, and [writes](Turn::write) a record.
@@ -150,7 +158,7 @@ impl<'a, S: State> GroupCommit<'a, S> {
         let outcome = Rc::new(Cell::new(None));
         self.waiting.borrow_mut().push(Waiting { record, outcome: Rc::clone(&outcome) });
         let is_done = || Rc::strong_count(&outcome) == 1;
-        self.node.until(|| is_done() || self.lock.is_free()).await;
+        self.lock.released.until(self.node, || is_done() || self.lock.is_free()).await;
         if !is_done() {
             self.write_waiting().await?;
         }

@@ -56,25 +56,32 @@
 mod answers;
 pub mod broker;
 pub mod cache;
+mod calling;
 pub mod database;
 #[doc(hidden)]
 pub mod declare;
 mod durable;
 pub mod external;
 pub mod lease;
+mod lock;
 mod machine;
 mod message;
 mod mirror;
 mod node;
 mod sessions;
+mod signal;
 mod table;
+mod tasks;
 
 pub use answers::Answers;
 pub use durable::{Durable, GroupCommit, State, Turn, recover};
+pub use lock::{Lock, Locked};
 pub use machine::{DONE, Machine};
 pub use message::{Call, Message};
 pub use mirror::Mirror;
-pub use node::{Address, Group, Lock, Locked, Node};
+pub use node::{Address, Group, Node};
 pub use sessions::{Recall, Sessions, keyed, own_key};
+#[doc(hidden)]
+pub use signal::Signal;
 pub use table::{Applied, Cell, FUNCTIONS, Table, is_read};
 pub use wrack_history::duration::{MILLISECOND, SECOND};

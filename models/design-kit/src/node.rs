@@ -9,21 +9,19 @@ use std::future::poll_fn;
 use std::ops::{Deref, Range};
 use std::pin::{Pin, pin};
 use std::sync::Arc;
-use std::task::Poll;
+use std::task::{Poll, Waker};
 
-use serde::de::DeserializeOwned;
 use smallvec::SmallVec;
-use wrack_history::duration::MILLISECOND;
 use wrack_history::fact::{Incident, Reported};
 use wrack_history::{Fact, Settings, SmolStr};
-use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
+use wrack_sim::flow::needs_waking;
+use wrack_sim::{Cluster, FlowContext, NodeId, Reply, Request, Wire};
 
+use crate::calling::OpenCalls;
 use crate::declare::join_all;
 use crate::message::{Call, Message, Purpose};
+use crate::tasks::Tasks;
 use crate::{keyed, own_key};
-
-/// How long a call waits for its answer, before it gives up or asks again.
-const ANSWER_NS: u64 = 300 * MILLISECOND;
 
 /// One of the things that a node does.
 pub type Task<'a> = Pin<Box<dyn Future<Output = ()> + 'a>>;
@@ -50,6 +48,22 @@ impl Address for Group {
     }
 }
 
+/// What the operators of a node know of its network and its clients.
+#[derive(Clone, Copy)]
+pub(crate) struct Surroundings {
+    pub round_trip_ns: u64,
+    client_timeout_ns: u64,
+}
+
+impl Surroundings {
+    pub fn of(Cluster { settings, .. }: &Cluster) -> Self {
+        Self {
+            round_trip_ns: settings.duration(Cluster::ROUND_TRIP).unwrap_or(0),
+            client_timeout_ns: settings.duration(Cluster::CLIENT_TIMEOUT).unwrap_or(u64::MAX),
+        }
+    }
+}
+
 /// A node's interface to the world. It also has the methods of [`FlowContext`], but must not use them to receive.
 pub struct Node {
     cx: FlowContext<Wire<Message>>,
@@ -63,6 +77,8 @@ pub struct Node {
     /// Whether a task waits for a condition, and whether such a wait has ended, in this pass over the tasks.
     has_waiters: Cell<bool>,
     has_woken: Cell<bool>,
+    pub(crate) open: OpenCalls,
+    pub(crate) surroundings: Surroundings,
 }
 
 impl Deref for Node {
@@ -74,9 +90,23 @@ impl Deref for Node {
 }
 
 impl Node {
-    pub(crate) fn new(cx: FlowContext<Wire<Message>>, groups: &[Range<u16>]) -> Self {
-        let (requests, latest, calls, has_waiters, has_woken) = Default::default();
-        Self { cx, groups: groups.into(), requests, latest, calls, has_waiters, has_woken }
+    pub(crate) fn new(
+        cx: FlowContext<Wire<Message>>,
+        groups: &[Range<u16>],
+        surroundings: Surroundings,
+    ) -> Self {
+        let (requests, latest, calls, has_waiters, has_woken, open) = Default::default();
+        Self {
+            cx,
+            groups: groups.into(),
+            requests,
+            latest,
+            calls,
+            has_waiters,
+            has_woken,
+            open,
+            surroundings,
+        }
     }
 
     /// Runs the function of the node. After each event, it goes on until no task can.
@@ -104,7 +134,10 @@ impl Node {
         }
         match self.try_recv() {
             Some((_, Wire::Request(request))) => self.requests.borrow_mut().push_back(request),
-            Some((from, Wire::Peer(message))) => *self.latest.borrow_mut() = Some((from, message)),
+            Some((from, Wire::Peer(message))) => {
+                self.open.wake(&message);
+                *self.latest.borrow_mut() = Some((from, message));
+            }
             Some((_, Wire::Response(_))) | None => {}
         }
     }
@@ -114,6 +147,12 @@ impl Node {
         is_wanted: impl Fn(&Message) -> bool,
     ) -> Option<(NodeId, Message)> {
         self.latest.borrow_mut().take_if(|(_, message)| is_wanted(message))
+    }
+
+    /// How long clients wait for an attempt, as the deadline of a request would tell.
+    #[doc(hidden)]
+    pub fn client_timeout_ns(&self) -> u64 {
+        self.surroundings.client_timeout_ns
     }
 
     /// The nodes of a group.
@@ -131,7 +170,7 @@ impl Node {
     /// A request without an idempotency key gets one, so that the design can recognise its own duplicates of it.
     pub async fn serve(&self, handle: impl AsyncFn(Arc<Request>) -> Option<Reply>) {
         let handle = &handle;
-        spawning(&mut || {
+        self.spawning(&mut || {
             let request = self.requests.borrow_mut().pop_front()?;
             let request = keyed(request, || own_key(self.random(|stream| stream.word()), 0));
             Some(Box::pin(async move {
@@ -147,7 +186,7 @@ impl Node {
     /// the caller gets no answer. The network may deliver a call twice. This also takes what another node [tells](Self::tell).
     pub async fn on<C: Call>(&self, handle: impl AsyncFn(C, NodeId) -> Option<C::Answer>) {
         let handle = &handle;
-        spawning(&mut || {
+        self.spawning(&mut || {
             let earlier = self.calls.borrow_mut().get_mut(C::KIND).and_then(VecDeque::pop_front);
             let is_call = |message: &Message| !message.is_answer() && message.kind == C::KIND;
             let (from, call) = earlier.or_else(|| self.take_latest(is_call))?;
@@ -168,7 +207,7 @@ impl Node {
     /// Does something whenever the control of this name begins, for ever.
     pub async fn on_control(&self, name: &'static str, handle: impl AsyncFn(Settings)) {
         let mut was_active = false;
-        spawning(&mut || {
+        self.spawning(&mut || {
             let settings = self.control(name);
             let is_new = !std::mem::replace(&mut was_active, settings.is_some());
             Some(Box::pin(handle(settings.filter(|_| is_new)?)))
@@ -210,75 +249,24 @@ impl Node {
             .await;
     }
 
-    /// Calls a node once. `None` after 300 ms without an answer: the call may have been executed, or may still be.
-    pub async fn call<C: Call>(&self, to: impl Address, call: C) -> Option<C::Answer> {
-        self.call_within(ANSWER_NS, to, call).await
-    }
-
-    /// As [`call`](Self::call), with another timeout.
-    pub async fn call_within<C: Call>(
-        &self,
-        timeout_ns: u64,
-        to: impl Address,
-        call: C,
-    ) -> Option<C::Answer> {
-        let (number, message) = self.numbered(&call);
-        self.within(timeout_ns, self.exchange(to.id(self), number, message)).await
-    }
-
-    /// Calls a node every 300 ms until it answers. It may execute the call several times.
-    pub async fn insist<C: Call>(&self, to: impl Address, call: C) -> C::Answer {
-        self.insist_every(ANSWER_NS, to, call).await
-    }
-
-    /// As [`insist`](Self::insist), at another interval. A late answer to an earlier attempt counts.
-    pub async fn insist_every<C: Call>(
-        &self,
-        interval_ns: u64,
-        to: impl Address,
-        call: C,
-    ) -> C::Answer {
-        let (number, message) = self.numbered(&call);
-        loop {
-            let exchange = self.exchange(to.id(self), number, message.clone());
-            if let Some(answer) = self.within(interval_ns, exchange).await {
-                return answer;
-            }
-        }
-    }
-
-    /// Sends a call, and wants no answer.
-    pub fn tell<C: Call>(&self, to: impl Address, call: &C) {
-        self.send(to.id(self), Wire::Peer(Message::new(C::KIND, Purpose::Notice, call)));
-    }
-
-    pub(crate) fn numbered<C: Call>(&self, call: &C) -> (u64, Message) {
-        let number = self.random(|stream| stream.word());
-        (number, Message::new(C::KIND, Purpose::Call(number), call))
-    }
-
-    async fn exchange<A: DeserializeOwned>(&self, to: NodeId, number: u64, message: Message) -> A {
-        self.send(to, Wire::Peer(message));
-        poll_fn(|_| {
-            let answer = self.take_latest(|message| message.purpose == Purpose::Answer(number));
-            answer.map_or(Poll::Pending, |(_, answer)| Poll::Ready(answer.content()))
-        })
-        .await
-    }
-
     /// Waits until a condition holds that another part of this node, or a control, makes true.
     pub async fn until(&self, condition: impl Fn() -> bool) {
         let mut has_waited = false;
-        poll_fn(|_| {
-            if condition() {
-                self.has_woken.set(self.has_woken.get() || has_waited);
-                return Poll::Ready(());
-            }
-            has_waited = true;
-            self.has_waiters.set(true);
-            Poll::Pending
+        poll_fn(|task| {
+            poll_again(task.waker());
+            self.poll_condition(condition(), std::mem::replace(&mut has_waited, true))
         })
         .await;
+    }
+
+    #[inline]
+    pub(crate) fn poll_condition(&self, holds: bool, has_waited: bool) -> Poll<()> {
+        if holds {
+            self.has_woken.set(self.has_woken.get() || has_waited);
+            return Poll::Ready(());
+        }
+        self.has_waiters.set(true);
+        Poll::Pending
     }
 
     /// Runs a future as long as a condition holds, which it checks before each step. `None` if that ends first.
@@ -287,12 +275,7 @@ impl Node {
         condition: impl Fn() -> bool,
         future: impl Future<Output = T>,
     ) -> Option<T> {
-        let (mut end, mut future) = (pin!(self.until(|| !condition())), pin!(future));
-        poll_fn(|waker| match end.as_mut().poll(waker) {
-            Poll::Ready(()) => Poll::Ready(None),
-            Poll::Pending => future.as_mut().poll(waker).map(Some),
-        })
-        .await
+        unless(pin!(self.until(|| !condition())), pin!(future)).await
     }
 
     /// The settings of the control of this name, if it is active. The call then counts as an effect of its fault.
@@ -318,41 +301,38 @@ impl Node {
     pub fn count(&self, incident: Incident) {
         self.note(Reported::Counted(incident).into());
     }
+
+    /// Runs the tasks that `next` returns, side by side and for ever.
+    async fn spawning<'a>(&self, next: &mut dyn FnMut() -> Option<Task<'a>>) {
+        let mut tasks = Tasks::default();
+        poll_fn(|context| {
+            poll_again(context.waker());
+            std::iter::from_fn(&mut *next).for_each(|task| tasks.push(task));
+            tasks.poll(context);
+            if tasks.has_backlog() {
+                self.has_waiters.set(true);
+            }
+            Poll::Pending
+        })
+        .await
+    }
 }
 
-/// Runs the tasks that `next` returns, side by side and for ever.
-async fn spawning<'a>(next: &mut dyn FnMut() -> Option<Task<'a>>) {
-    let mut tasks = SmallVec::<[Task<'a>; 2]>::new();
-    poll_fn(|waker| {
-        tasks.extend(std::iter::from_fn(&mut *next));
-        tasks.retain_mut(|task| task.as_mut().poll(waker).is_pending());
-        Poll::Pending
+/// Has a task polled in the next pass, because nothing announces what it waits for.
+#[inline]
+pub(crate) fn poll_again(waker: &Waker) {
+    if needs_waking(waker) {
+        waker.wake_by_ref();
+    }
+}
+
+/// The output of a future, unless `end` is ready first.
+pub(crate) fn unless<T>(
+    mut end: Pin<&mut impl Future<Output = ()>>,
+    mut future: Pin<&mut impl Future<Output = T>>,
+) -> impl Future<Output = Option<T>> {
+    poll_fn(move |task| match end.as_mut().poll(task) {
+        Poll::Ready(()) => Poll::Ready(None),
+        Poll::Pending => future.as_mut().poll(task).map(Some),
     })
-    .await
-}
-
-/// Lets one task of a node at a time do something that spans an `await`.
-#[derive(Debug, Default)]
-pub struct Lock(Cell<bool>);
-
-/// Holds a [`Lock`] until it is dropped.
-pub struct Locked<'a>(&'a Lock);
-
-impl Lock {
-    /// Waits for the lock.
-    pub async fn take(&self, node: &Node) -> Locked<'_> {
-        node.until(|| self.is_free()).await;
-        self.0.set(true);
-        Locked(self)
-    }
-
-    pub(crate) fn is_free(&self) -> bool {
-        !self.0.get()
-    }
-}
-
-impl Drop for Locked<'_> {
-    fn drop(&mut self) {
-        self.0.0.set(false);
-    }
 }

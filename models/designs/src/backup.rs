@@ -22,7 +22,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wrack_design_kit::{
-    Durable, Machine, Node, Recall, State, Table, calls, crash_recovery, design, is_read, join,
+    Durable, Lock, Machine, Node, Recall, State, Table, calls, crash_recovery, design, is_read,
+    join,
 };
 use wrack_history::catalogue::NamedDoc;
 use wrack_sim::{Reply, Request};
@@ -141,11 +142,12 @@ async fn pod(node: &Node, rules: Rules) {
     let primary = node.all(PODS)[0];
     node.role(if node.id() == primary { "primary" } else { "standby" }, 0);
     let volume = boot(node, rules.variant).await;
+    let busy = Lock::default();
     let execute = async |request: Arc<Request>| {
         if node.id() != primary && node.call(primary, Ping {}).await.is_some() {
             return Some(Reply::Redirect(Some(primary)));
         }
-        let turn = volume.turn().await;
+        let _busy = busy.take_or_shed(node, 0).await?;
         loop {
             match volume.get().machine.sessions.recall(request.idempotency) {
                 Recall::New => {}
@@ -156,7 +158,7 @@ async fn pod(node: &Node, rules: Rules) {
             let length = volume.get().length;
             let missing = node.call(ARCHIVE, Archive { length, command }).await?;
             if !missing.is_empty() {
-                turn.write((missing, true)).await?;
+                volume.write((missing, true)).await?;
                 node.failpoint("pod.applied");
             }
             if is_read(&request.function) {

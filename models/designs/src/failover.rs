@@ -161,7 +161,7 @@ async fn fence(node: &Node, epoch: u64, rules: Rules) -> Option<NodeId> {
     let ends = RefCell::new(BTreeMap::new());
     let is_minority = || ends.borrow().len() <= rules.databases / 2;
     let fencing = node.share(node.all(DATABASES), rules.databases, async |database| {
-        let end = node.call_within(FENCE_NS, database, Fence { epoch }).await?;
+        let end = node.call_within(node.timeout_ns(FENCE_NS), database, Fence { epoch }).await?;
         ends.borrow_mut().insert(database, end)
     });
     node.during(is_minority, fencing).await;
@@ -182,13 +182,13 @@ async fn watch(node: &Node, rules: Rules, Term { primary, epoch }: Term, report_
     };
     let mut answered_ns = node.now();
     while node.now() < answered_ns + rules.patience {
-        if node.call_within(ANSWER_NS, primary, Lead { epoch }).await.is_some() {
+        if node.call_within(node.timeout_ns(ANSWER_NS), primary, Lead { epoch }).await.is_some() {
             answered_ns = node.now();
         }
         let report = Report { epoch, due_ns: *report_due_ns };
         if rules.report > 0
             && node.now() >= report.due_ns
-            && node.call_within(ANSWER_NS, reader, report).await.is_some()
+            && node.call_within(node.timeout_ns(ANSWER_NS), reader, report).await.is_some()
         {
             *report_due_ns = node.now() + REPORTS_NS;
         }

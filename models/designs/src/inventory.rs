@@ -296,11 +296,12 @@ impl Region<'_> {
         let node = self.node;
         let stage = || Some(self.orders.get().last_steps.get(&order.idempotency)?.stage);
         let step = |stage| Step { order: Arc::clone(&order), stage };
-        let turn = self.orders.turn().await;
+        let turn = self.orders.turn_or_shed().await?;
         if stage().is_some() {
             drop(turn);
             node.sometimes("a retried order is recognised");
-            node.until(|| stage() != Some(Stage::Reserved)).await;
+            // The task of the first attempt answers the client, unless the region has restarted since.
+            node.within(self.rules.hold, node.until(|| stage() != Some(Stage::Reserved))).await?;
         } else if is_checked || pieces(&order) <= self.left(&order.key) {
             turn.write(step(Stage::Reserved)).await?;
             drop(turn);

@@ -154,9 +154,17 @@ design! {
         /// whether the consumer processes rows as they arrive, or in the order in which they were
         /// committed
         order: ByRows = choice(&["none", "rows"], "none"),
-        /// how long the broker waits for an acknowledgement before it delivers an event again
+        /// how long the broker waits for an acknowledgement before it delivers an event again; the default grows
+        /// with slow links
         redelivery: u64 = duration(500 * MILLISECOND)
             .drawn_from(200 * MILLISECOND as i64, 500 * MILLISECOND as i64),
+        /// how long a relay waits for the order service or the broker; the default grows with slow links
+        timeout: u64 = duration(200 * MILLISECOND),
+        /// maximum number of rows in one claim; the default grows with slow links
+        batch: usize = integer((1, 1_000_000), 50),
+        /// maximum number of events that the broker has delivered without an acknowledgement; the default grows with
+        /// slow links
+        window: usize = integer((1, 1_000_000), 500),
     }
     nodes {
         ORDERS = "orders" => orders,
@@ -203,9 +211,6 @@ calls! {
 
 /// The queue in the facts `queued` and `taken`.
 const QUEUE: SmolStr = SmolStr::new_static("outbox");
-const CLAIM_ROWS_MAX: usize = 50;
-/// How long a relay waits for an answer.
-const ANSWER_NS: u64 = 200 * MILLISECOND;
 const SCALE: &str = "relay-scale";
 
 #[derive(Serialize, Deserialize)]
@@ -295,7 +300,7 @@ async fn orders(node: &Node, rules: Rules) {
     let claim = async |Claim {}, _| {
         let outbox = &store.get().outbox;
         let free = outbox.values().filter_map(|row| row.take(node, lease_ns));
-        Some(free.take(CLAIM_ROWS_MAX).collect())
+        Some(free.take(rules.batch).collect())
     };
     let serve = async |request: Arc<Request>| {
         if is_read(&request.function) {
@@ -337,23 +342,23 @@ async fn relay(node: &Node, rules: Rules) {
             node.random(|stream| stream.between(rules.poll - spread_ns, rules.poll + spread_ns));
         node.sleep(wait_ns).await;
         if is_active
-            && let Some(events) = node.call_within(ANSWER_NS, ORDERS, Claim {}).await
+            && let Some(events) = node.call_within(rules.timeout, ORDERS, Claim {}).await
             && !events.is_empty()
         {
             if scale.is_some() {
                 node.touched(SCALE, events.len() as u64);
             }
             node.failpoint("outbox.claimed");
-            publish(node, events, rules.variant).await;
+            publish(node, events, rules).await;
         }
     }
 }
 
 /// Publishes first, and marks afterwards. If the relay stops in between, the next one publishes the rows again.
-async fn publish(node: &Node, events: Vec<Event>, variant: Variant) {
+async fn publish(node: &Node, events: Vec<Event>, rules: Rules) {
     let mark = Mark { rows: events.iter().map(|event| event.row).collect() };
-    let publishing = node.call_within(ANSWER_NS, BROKER, Publish { events });
-    if variant == Variant::MarkBeforePublish {
+    let publishing = node.call_within(rules.timeout, BROKER, Publish { events });
+    if rules.variant == Variant::MarkBeforePublish {
         node.tell(ORDERS, &mark);
         node.failpoint("outbox.marked_before_publish");
         publishing.await;

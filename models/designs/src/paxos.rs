@@ -34,8 +34,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wrack_design_kit::{
-    Call, Cell, GroupCommit, MILLISECOND, Node, Recall, Sessions, State, calls, crash_recovery,
-    design, is_read, join,
+    Call, Cell, GroupCommit, MILLISECOND, Node, Recall, Sessions, Signal, State, calls,
+    crash_recovery, design, is_read, join,
 };
 use wrack_history::catalogue::NamedDoc;
 use wrack_history::{SmolStr, Value};
@@ -102,8 +102,8 @@ design! {
 
 /// How long a proposer waits for a majority.
 const PHASE_NS: u64 = 150 * MILLISECOND;
-/// The base of the random wait after a failed attempt, which doubles from 2 to 32 times this value.
-const BACKOFF_NS: u64 = 10 * MILLISECOND;
+/// The random wait after a failed attempt doubles from 2 to 32 of this many parts of that time.
+const BACKOFFS_PER_PHASE: u64 = 15;
 /// After this many attempts the client gets an unknown outcome.
 const ATTEMPTS_MAX: u32 = 10;
 
@@ -133,8 +133,12 @@ struct Register {
     version: u64,
     cell: Cell,
     sessions: Sessions,
-    /// The last change of each client: version, tag and resulting value.
-    changes: BTreeMap<NodeId, (u64, Tag, Value)>,
+    /// The last change of each session: version, tag and resulting value.
+    changes: BTreeMap<u64, (u64, Tag, Value)>,
+}
+
+fn session(request: &Request) -> u64 {
+    request.idempotency.expect("`serve` gives each request a key").session
 }
 
 impl Register {
@@ -149,7 +153,7 @@ impl Register {
         self.sessions.remember(request.idempotency, &applied.reply);
         if let Some(change) = applied.change {
             self.version += 1;
-            self.changes.insert(request.client, (self.version, request.tag, change));
+            self.changes.insert(session(request), (self.version, request.tag, change));
         }
         Some(applied.reply)
     }
@@ -209,15 +213,17 @@ struct Member<'a> {
     known: RefCell<BTreeMap<SmolStr, Known>>,
     /// The keys for which this node is making a proposal.
     busy: RefCell<BTreeSet<SmolStr>>,
-    /// By client: its next request replaces one that waits.
-    waiting: RefCell<BTreeMap<NodeId, Open>>,
+    /// By session: its next request replaces one that waits.
+    waiting: RefCell<BTreeMap<u64, Open>>,
+    /// Announces the end of a proposal.
+    changed: Signal,
 }
 
 async fn member(node: &Node, rules: Rules) {
     let acceptor =
         GroupCommit::recover(node, Acceptor::default()).with_failpoint("acceptor.appended");
-    let (known, busy, waiting) = Default::default();
-    let this = Member { node, rules, acceptor, known, busy, waiting };
+    let (known, busy, waiting, changed) = Default::default();
+    let this = Member { node, rules, acceptor, known, busy, waiting, changed };
     join!(
         node.on(async |Prepare { key, ballot }, from| {
             this.vote(from, Vote { key, ballot, state: None }).await
@@ -256,9 +262,9 @@ impl Member<'_> {
     async fn serve(&self, request: Arc<Request>) -> Option<Reply> {
         let (key, reply) = (request.key.clone(), Rc::new(OnceCell::new()));
         let open = Open { request, reply: Rc::clone(&reply) };
-        self.waiting.borrow_mut().insert(open.request.client, open);
+        self.waiting.borrow_mut().insert(session(&open.request), open);
         let is_open = || Rc::strong_count(&reply) > 1;
-        self.node.until(|| !is_open() || !self.busy.borrow().contains(&key)).await;
+        self.changed.until(self.node, || !is_open() || !self.busy.borrow().contains(&key)).await;
         if is_open() {
             self.busy.borrow_mut().insert(key.clone());
             let batch: Vec<_> = (self.waiting.borrow_mut())
@@ -269,6 +275,7 @@ impl Member<'_> {
                 open.reply.get_or_init(|| reply);
             }
             self.busy.borrow_mut().remove(&key);
+            self.changed.notify_all();
         }
         reply.get()?.clone()
     }
@@ -279,7 +286,8 @@ impl Member<'_> {
             if let Some(replies) = self.attempt(key, batch).await {
                 return replies;
             }
-            let longest_ns = BACKOFF_NS << attempt.min(5);
+            let longest_ns =
+                (self.node.timeout_ns(PHASE_NS) / BACKOFFS_PER_PHASE) << attempt.min(5);
             self.node.sleep(self.node.random(|stream| stream.between(0, longest_ns))).await;
         }
         vec![Some(Reply::Unknown("no majority answers".into())); batch.len()]
@@ -331,14 +339,14 @@ impl Member<'_> {
         let mut answers = node.call_each(node.others(MEMBERS).map(|other| (other, call.clone())));
         let is_highest = || self.known(key).rival <= ballot;
         let answers = node.during(is_highest, answers.take(self.rules.nodes / 2));
-        let answers = node.within(PHASE_NS, answers).await?;
+        let answers = node.within(node.timeout_ns(PHASE_NS), answers).await?;
         if answers.is_none() {
             node.sometimes("a proposer is overtaken");
         }
         answers
     }
 
-    /// Notes the new effects in a state. A client has one operation open at a time, so its last change is enough.
+    /// Notes the new effects in a state. A session has one operation open at a time, so its last change is enough.
     fn note_chosen(&self, key: &SmolStr, state: &Register) {
         let known = self.known(key);
         for (version, tag, value) in state.changes.values().filter(|change| change.0 > known.noted)

@@ -149,6 +149,8 @@ calls! {
 
 /// The queue in the facts `queued` and `taken`: the charges that the ledger has not confirmed.
 const QUEUE: SmolStr = SmolStr::new_static("ledger");
+/// The number of charges for which one run of the reconciler repeats a step.
+const RECONCILED_MAX: usize = 200;
 const FAILURE: &str = "downstream-failure";
 
 fn amount(charge: &Request) -> i64 {
@@ -305,8 +307,8 @@ async fn service(node: &Node, rules: Rules) {
         let Charges { uncaptured, unposted, .. } = &*log.get();
         if rules.variant != Variant::NoReconcile && uncaptured.len() + unposted.len() > 0 {
             node.sometimes("a charge is found unfinished by the reconciler");
-            uncaptured.iter().copied().for_each(capture);
-            unposted.iter().copied().for_each(post);
+            uncaptured.iter().take(RECONCILED_MAX).copied().for_each(capture);
+            unposted.iter().take(RECONCILED_MAX).copied().for_each(post);
         }
     };
     join!(

@@ -164,7 +164,11 @@ async fn proxy(node: &Node, rules: Rules) {
                 .find(|reply| replies.clone().filter(|other| other == reply).count() > rules.f())
                 .cloned()
         };
-        node.within(SECOND, node.until(|| agreed().is_some())).await;
+        node.within(
+            SECOND.max(2 * node.timeout_ns(PATIENCE_NS)),
+            node.until(|| agreed().is_some()),
+        )
+        .await;
         let reply = agreed();
         answers.borrow_mut().remove(&command);
         reply
@@ -425,7 +429,8 @@ impl Replica<'_> {
         if self.pending.borrow().is_empty() && promises.said.is_empty() {
             self.since_ns.set(self.node.now());
         }
-        self.is_impatient.set(self.node.now() > self.since_ns.get() + PATIENCE_NS);
+        self.is_impatient
+            .set(self.node.now() > self.since_ns.get() + self.node.timeout_ns(PATIENCE_NS));
     }
 }
 

@@ -30,8 +30,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wrack_design_kit::{
-    Durable, MILLISECOND, Node, Recall, Sessions, State, calls, crash_recovery, design, is_read,
-    join, recover,
+    Durable, MILLISECOND, Node, Recall, Sessions, Signal, State, calls, crash_recovery, design,
+    is_read, join, recover,
 };
 use wrack_history::catalogue::NamedDoc;
 use wrack_history::{Fact, SmolStr};
@@ -271,6 +271,8 @@ struct Shard<'a> {
     node: &'a Node,
     rules: Rules,
     slots: Durable<'a, Slots>,
+    /// Announces that a slot has a new owner.
+    moved: Signal,
 }
 
 async fn shard(node: &Node, rules: Rules) {
@@ -284,6 +286,7 @@ async fn shard(node: &Node, rules: Rules) {
         node.on(async |hand, _| this.take(hand).await),
         node.on(async |Moved { slot, owner }, _| {
             this.slots.get().learn(slot, owner);
+            this.moved.notify_all();
             None
         }),
         node.on(async |Forward { request }, _| {
@@ -321,20 +324,28 @@ impl<'a> Shard<'a> {
             owners: first_owners.map(|&node| Cell::new(Owner { node, epoch: 1 })).collect(),
             last_handover: None,
         };
-        Self { node, rules, slots: Durable::of(node, new, log).with_failpoint("shard.appended") }
+        Self {
+            node,
+            rules,
+            moved: Signal::default(),
+            slots: Durable::of(node, new, log).with_failpoint("shard.appended"),
+        }
     }
 
     /// Answers a request, or forwards it to the owner of its slot.
     async fn serve(&self, request: &Arc<Request>, is_forwarded: bool) -> Option<Reply> {
         let (node, variant) = (self.node, self.rules.variant);
         let slot = (Digest::of(&request.key) % self.rules.slots as u64) as usize;
-        let turn = self.slots.turn().await;
+        let turn = self.slots.turn_or_shed().await?;
         let is_leaving = || self.slots.get().handover().is_some_and(|hand| hand.slot == slot);
         let owner = self.owner(slot);
         if is_leaving() && variant != Variant::OldOwnerAccepts {
             drop(turn);
             node.sometimes("a request waits for a slot that is on its way");
-            node.until(|| !is_leaving()).await;
+            let asked_ns = node.now();
+            self.moved.until(node, || !is_leaving()).await;
+            // A request whose client has given up would only delay new ones.
+            (node.now() - asked_ns <= node.client_timeout_ns()).then_some(())?;
             node.tell(self.slots.get().next, &Forward { request: Arc::clone(request) });
             return None;
         }
@@ -373,6 +384,7 @@ impl<'a> Shard<'a> {
         let (hand, next) = (self.slots.get().handover()?.clone(), self.slots.get().next);
         self.node.insist_every(REPEAT_NS, next, hand).await;
         self.slots.get().confirm_handover();
+        self.moved.notify_all();
         Some(())
     }
 
@@ -383,6 +395,7 @@ impl<'a> Shard<'a> {
         let turn = self.slots.turn().await;
         if owner.epoch > self.owner(slot).epoch {
             turn.write(Record::Taken(hand)).await?;
+            self.moved.notify_all();
             self.note_accepted(slot, owner.epoch);
             node.failpoint("shard.taken");
             node.sometimes("a slot changes hands");

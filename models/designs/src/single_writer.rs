@@ -137,6 +137,10 @@ design! {
         lease: u64 = duration(10 * SECOND).drawn_from(500 * MILLISECOND as i64, 2 * SECOND as i64),
         /// time before the end of its lease at which an owner stops, at most half of the lease
         guard: u64 = duration(SECOND).drawn_from(50 * MILLISECOND as i64, 200 * MILLISECOND as i64),
+        /// how long an owner waits for the store before it repeats a call; the default grows with slow links
+        timeout: u64 = duration(300 * MILLISECOND),
+        /// maximum number of commands in one write to the store
+        batch: usize = integer((1, 1_000_000), 1_000),
     }
     nodes {
         OWNERS = "owner" * owners => owner::run,

@@ -27,7 +27,7 @@ pub(super) async fn run(node: &Node, Rules { variant, ttl, .. }: Rules) {
     join!(
         node.every(ttl / 10, async || current.get().map(|job| node.tell(SERVICE, &Renew { job }))),
         node.serve(async |request| {
-            let _busy = busy.take(node).await;
+            let _busy = busy.take_or_shed(node, 0).await?;
             let reply = match (request.argument.as_list(), is_read(&request.function)) {
                 (Some(accounts), true) => read(node, &request, accounts).await?,
                 (Some([from, to, Value::Integer(amount @ 1..)]), false) if from != to => {

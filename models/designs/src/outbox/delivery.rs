@@ -54,6 +54,7 @@ pub(super) async fn broker(node: &Node, rules: Rules) {
         let waiting = &topic.get().waiting;
         let due = waiting
             .iter()
+            .take(rules.window)
             .filter_map(|(offset, one)| Some((*offset, one.take(node, rules.redelivery)?)));
         let events = BTreeMap::from_iter(due);
         if !events.is_empty() {
@@ -82,7 +83,11 @@ pub(super) async fn broker(node: &Node, rules: Rules) {
     let forget = async |Acknowledge { offsets }, _| {
         in_service()?;
         node.failpoint("outbox.acknowledged_before_forget");
+        let has_backlog = topic.get().waiting.len() > rules.window;
         topic.write_unsynced(Entry::Acknowledged(offsets));
+        if has_backlog {
+            deliver_due();
+        }
         None
     };
     // An outage may drop all but the newest events.

@@ -127,8 +127,11 @@ impl Raft {
     /// §5.2, §8: starts to lead, with an entry of its own term. That commits all earlier ones.
     fn become_leader(&mut self, cx: &mut Cx<'_, Self>) {
         let next = self.log.last_index() + 1;
-        let progress =
-            self.peers.iter().map(|peer| Progress::new(*peer, next, self.rules.batch)).collect();
+        let progress = self
+            .peers
+            .iter()
+            .map(|peer| Progress::new(*peer, next, self.rules.in_flight_max()))
+            .collect();
         self.role = Role::Leader { progress };
         self.count_members(cx);
         cx.note(Fact::Role { role: SmolStr::new_static("leader"), epoch: self.hard.term });

@@ -153,10 +153,12 @@ declare_rules! {
         /// interval between the heartbeats of a leader
         heartbeat: u64 = duration(50 * MILLISECOND)
             .drawn_from(20 * MILLISECOND as i64, 100 * MILLISECOND as i64),
-        /// how long a follower waits for a leader, drawn again for each wait
+        /// how long a follower waits for a leader, drawn again for each wait; the default grows with slow links
         election_timeout = delay((150 * MILLISECOND, 300 * MILLISECOND)),
         /// maximum number of entries in one message
         batch: usize = integer((1, 10_000), 64).drawn_from(1, 64),
+        /// maximum number of full batches on their way to a follower
+        window: usize = integer((1, 10_000), 32),
         /// a node asks for pre-votes first, and no node votes while its leader is active
         pre_vote: bool = flag(true),
         /// a leader steps down if no majority answers it for an election timeout

@@ -5,13 +5,17 @@ use std::sync::Arc;
 use wrack_history::Fact;
 use wrack_sim::{Cx, NodeId, Request};
 
-use super::info::Variant;
+use super::info::{Rules, Variant};
 use super::log::{Log, Record};
 use super::message::{Append, Command, Content, Entry, Rpc};
 use super::{Raft, Role, Timer};
 
-/// The maximum number of full batches in flight to a follower.
-const IN_FLIGHT_MAX: u64 = 32;
+impl Rules {
+    /// The maximum number of entries in flight to a follower.
+    pub(super) fn in_flight_max(&self) -> u64 {
+        (self.window * self.batch) as u64
+    }
+}
 
 /// How a leader brings a follower up to date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,9 +53,9 @@ pub struct Progress {
 
 impl Progress {
     /// A follower that is assumed to have all entries before `next`, until it refuses a message.
-    pub fn new(peer: NodeId, next: u64, batch: usize) -> Self {
+    pub fn new(peer: NodeId, next: u64, in_flight_max: u64) -> Self {
         let (feed, matched, round) = (Feed::Replicates, 0, 0);
-        let limit = next + IN_FLIGHT_MAX * batch as u64;
+        let limit = next + in_flight_max;
         Self {
             peer,
             feed,
@@ -66,14 +70,14 @@ impl Progress {
     }
 
     /// The follower has the leader's log up to `index`.
-    fn has(&mut self, index: u64, batch: usize) {
+    fn has(&mut self, index: u64, in_flight_max: u64) {
         self.matched = self.matched.max(index);
         // An answer about earlier entries does not show that the follower has the probed one.
         if index + 1 >= self.next {
             self.feed = Feed::Replicates;
         }
         self.next = self.next.max(self.matched + 1);
-        self.limit = self.limit.max(self.matched + IN_FLIGHT_MAX * batch as u64);
+        self.limit = self.limit.max(self.matched + in_flight_max);
     }
 
     /// The follower lacks the entry at `previous_index`, and proposes another one. Returns whether the leader should
@@ -290,12 +294,12 @@ impl Raft {
         (index, round): (u64, u64),
         cx: &mut Cx<'_, Self>,
     ) {
-        let (last_index, batch) = (self.log.last_index(), self.rules.batch);
+        let (last_index, in_flight_max) = (self.log.last_index(), self.rules.in_flight_max());
         let Some((place, follower)) = self.answering(from, round) else {
             return;
         };
         let advanced = index > follower.matched;
-        follower.has(index, batch);
+        follower.has(index, in_flight_max);
         if follower.feed == Feed::Replicates && follower.next <= last_index.min(follower.limit) {
             self.send_append(place, &mut None, cx);
         }

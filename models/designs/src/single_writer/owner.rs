@@ -5,13 +5,14 @@
 //! ```
 //! The owner executes a command at once on its copy of the state, and answers when the store has accepted it and all
 //! before it. A read also waits until the store confirms the epoch: an owner that was paused cannot know by itself that it
-//! still is one (ReadIndex: Ongaro, thesis 2014, §6.4).
+//! still is one (ReadIndex: Ongaro, thesis 2014, §6.4). A confirmation also covers all earlier reads, so one answer ends their backlog.
 
 use std::cell::{Cell, RefCell};
+use std::pin::pin;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use wrack_design_kit::{Call, Machine, Node, Recall, is_read, join, recover};
+use wrack_design_kit::{Call, MILLISECOND, Machine, Node, Recall, Signal, is_read, join, recover};
 use wrack_history::Fact;
 use wrack_sim::{NodeId, Reply, Request};
 
@@ -44,6 +45,9 @@ struct Ownership {
     /// How many commands it has executed, and how many of them the store has accepted.
     executed: usize,
     accepted: usize,
+    /// How many reads it has begun, and the last one for which the store has confirmed the epoch.
+    reads: usize,
+    confirmed: usize,
 }
 
 struct Owner<'a> {
@@ -57,6 +61,15 @@ struct Owner<'a> {
     unfinished: RefCell<Vec<Arc<Request>>>,
     is_owner: Cell<bool>,
     ownership: RefCell<Ownership>,
+    changes: Changes,
+}
+
+/// What open requests wait for.
+#[derive(Default)]
+struct Changes {
+    deposed: Signal,
+    accepted: Signal,
+    confirmed: Signal,
 }
 
 pub(super) async fn run(node: &Node, rules: Rules) {
@@ -66,9 +79,10 @@ pub(super) async fn run(node: &Node, rules: Rules) {
     let journal: Vec<_> = recover(node).into_iter().map(|record: Record| record.command).collect();
     let operations = journal.iter().map(|request| request.tag.operation()).collect();
     node.note(Fact::Recovered { operations });
-    let (bid, holder, unsynced, is_owner, ownership) = Default::default();
+    let (bid, holder, unsynced, is_owner, ownership, changes) = Default::default();
     let unfinished = RefCell::new(journal);
-    let owner = Owner { node, rules, bid, holder, unsynced, unfinished, is_owner, ownership };
+    let owner =
+        Owner { node, rules, bid, holder, unsynced, unfinished, is_owner, ownership, changes };
     join!(
         // This comes first: after a pause, the lease may have expired long ago.
         owner.own_whenever_granted(),
@@ -131,6 +145,7 @@ impl Owner<'_> {
                 node.sometimes("a lease runs out");
             }
             self.is_owner.set(false);
+            self.changes.deposed.notify_all();
             node.role("standby", epoch);
         }
     }
@@ -148,7 +163,8 @@ impl Owner<'_> {
         self.begin(Ownership { epoch, state, ..Ownership::default() });
         loop {
             node.until(|| !self.unfinished.borrow().is_empty()).await;
-            let commands = self.unfinished.borrow().clone();
+            let commands: Vec<_> =
+                self.unfinished.borrow().iter().take(self.rules.batch).cloned().collect();
             let count = commands.len();
             // The lease can expire between its check and this write. Only the fence closes that gap.
             node.failpoint("owner.before_store");
@@ -156,11 +172,12 @@ impl Owner<'_> {
             node.failpoint("owner.accepted");
             self.unfinished.borrow_mut().drain(..count);
             self.ownership.borrow_mut().accepted += count;
+            self.changes.accepted.notify_all();
         }
     }
 
     async fn ask_store<T>(&self, call: impl Call<Answer = Result<T, Fenced>>) -> Option<T> {
-        let answer = self.node.insist(STORE, call).await;
+        let answer = self.node.insist_every(self.rules.timeout.max(MILLISECOND), STORE, call).await;
         if answer.is_err() {
             self.node.sometimes("an owner is fenced inside its lease");
             self.step_down();
@@ -202,15 +219,16 @@ impl Owner<'_> {
     /// A command never fails for good: the network may deliver a duplicate of it when this node is the owner.
     async fn answer(&self, request: Arc<Request>) -> Option<Reply> {
         let is_owner = || self.is_owner.get();
+        let (node, deposed) = (self.node, &self.changes.deposed);
         match (is_owner(), is_read(&request.function), self.holder.get()) {
             (false, false, None) => Some(Reply::Unknown("no owner is known".into())),
             (false, _, holder) => Some(Reply::Redirect(holder)),
             (true, true, _) => {
-                let reply = self.node.during(is_owner, self.read(&request)).await;
+                let reply = deposed.during(node, is_owner, pin!(self.read(&request))).await;
                 Some(reply.flatten().unwrap_or(Reply::Redirect(None)))
             }
             (true, false, _) => {
-                let reply = self.node.during(is_owner, self.change(request)).await;
+                let reply = deposed.during(node, is_owner, pin!(self.change(request))).await;
                 reply.unwrap_or(Some(Reply::Unknown("the owner lost its ownership".into())))
             }
         }
@@ -218,8 +236,17 @@ impl Owner<'_> {
 
     async fn read(&self, request: &Request) -> Option<Reply> {
         let value = self.ownership.borrow().state.table.read(&request.key);
-        let Ownership { epoch, executed, .. } = *self.ownership.borrow();
-        self.ask_store(Confirm { epoch }).await?;
+        self.ownership.borrow_mut().reads += 1;
+        let Ownership { epoch, executed, reads, .. } = *self.ownership.borrow();
+        let is_open = || self.ownership.borrow().confirmed < reads;
+        let confirmed = &self.changes.confirmed;
+        if let Some(answer) =
+            confirmed.during(self.node, is_open, pin!(self.ask_store(Confirm { epoch }))).await
+        {
+            answer?;
+            self.ownership.borrow_mut().confirmed = reads;
+            confirmed.notify_all();
+        }
         self.accepted(executed).await;
         Some(Reply::Ok(value))
     }
@@ -251,7 +278,10 @@ impl Owner<'_> {
     }
 
     async fn accepted(&self, commands: usize) {
-        self.node.until(|| self.ownership.borrow().accepted >= commands).await;
+        self.changes
+            .accepted
+            .until(self.node, || self.ownership.borrow().accepted >= commands)
+            .await;
     }
 }
 

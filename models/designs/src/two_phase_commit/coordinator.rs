@@ -99,7 +99,10 @@ impl Coordinator<'_> {
                 "a transfer takes [from, to, amount], a read its accounts".into(),
             ));
         };
+        let asked_ns = node.now();
         for retries in 0..=RETRIES_MAX {
+            // A client that still waits sends the request again. The others must not compete for locks.
+            (node.now() - asked_ns <= node.client_timeout_ns().saturating_mul(2)).then_some(())?;
             self.last.update(|last| last + 1);
             let transaction = self.last.get();
             match self.decide(transaction, &parts).await {
@@ -127,7 +130,10 @@ impl Coordinator<'_> {
     /// The first phase. The transaction is committed if the result is yes, and aborted otherwise.
     async fn decide(&self, transaction: u64, parts: &Parts) -> Vote {
         self.undecided.borrow_mut().insert(transaction);
-        let vote = self.node.within(PREPARE_NS, self.collect_votes(transaction, parts)).await;
+        let vote = self
+            .node
+            .within(self.node.timeout_ns(PREPARE_NS), self.collect_votes(transaction, parts))
+            .await;
         let mut vote = vote.flatten().unwrap_or(Vote::Busy);
         if matches!(vote, Vote::Yes(_)) && self.commit(transaction, parts).await.is_none() {
             vote = Vote::Busy;

@@ -116,10 +116,10 @@ pub async fn run(node: &Node, rules: Rules) {
 }
 
 impl Shard<'_> {
-    /// There is no vote if the transaction is over, or if the disk fails.
+    /// There is no vote if the transaction is over, if the shard is overloaded, or if the disk fails.
     async fn vote(&self, prepare: Prepare) -> Option<Vote> {
         let (Prepare { transaction, part }, node) = (prepare.clone(), self.node);
-        let turn = self.accounts.turn().await;
+        let turn = self.accounts.turn_or_shed().await?;
         (!self.accounts.get().settled.contains(&transaction)).then_some(())?;
         let yes =
             Vote::Yes(part.reads.iter().map(|one| (one.clone(), self.balance(one))).collect());

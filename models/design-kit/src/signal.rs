@@ -1,0 +1,87 @@
+//! Waiting for a condition whose changes are announced, so that thousands of tasks can wait at no cost.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::future::poll_fn;
+use std::pin::{Pin, pin};
+use std::task::Waker;
+
+use wrack_sim::flow::needs_waking;
+
+use crate::Node;
+use crate::node::unless;
+
+/// The tasks that wait for changes of some state.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+pub struct Signal {
+    /// By their tickets, those that are polled only when they are woken.
+    sleepers: RefCell<BTreeMap<u64, Waker>>,
+    last_ticket: Cell<u64>,
+    waiting: Cell<usize>,
+}
+
+/// The place of a task among those that wait.
+struct Place<'a> {
+    signal: &'a Signal,
+    ticket: u64,
+}
+
+impl Signal {
+    /// As [`Node::until`]. The task that makes the condition true must [notify](Self::notify_all).
+    pub async fn until(&self, node: &Node, condition: impl Fn() -> bool) {
+        let mut place = None;
+        poll_fn(|task| {
+            let polled = node.poll_condition(condition(), place.is_some());
+            if polled.is_pending() {
+                let ticket = place.get_or_insert_with(|| self.enter()).ticket;
+                if needs_waking(task.waker()) {
+                    self.sleepers.borrow_mut().insert(ticket, task.waker().clone());
+                }
+            }
+            polled
+        })
+        .await;
+    }
+
+    /// As [`Node::during`]. The task that makes the condition false must notify.
+    pub async fn during<T>(
+        &self,
+        node: &Node,
+        condition: impl Fn() -> bool,
+        future: Pin<&mut impl Future<Output = T>>,
+    ) -> Option<T> {
+        unless(pin!(self.until(node, || !condition())), future).await
+    }
+
+    /// Makes all tasks check their conditions.
+    pub fn notify_all(&self) {
+        self.sleepers.borrow().values().for_each(Waker::wake_by_ref);
+    }
+
+    /// Makes tasks check their conditions in order, until one goes on waiting.
+    pub(crate) fn notify_first(&self) {
+        if let Some((_, waker)) = self.sleepers.borrow().first_key_value() {
+            waker.wake_by_ref();
+        }
+    }
+
+    pub(crate) fn waiting(&self) -> usize {
+        self.waiting.get()
+    }
+
+    fn enter(&self) -> Place<'_> {
+        self.waiting.update(|count| count + 1);
+        self.last_ticket.update(|ticket| ticket + 1);
+        Place { signal: self, ticket: self.last_ticket.get() }
+    }
+}
+
+impl Drop for Place<'_> {
+    fn drop(&mut self) {
+        self.signal.waiting.update(|count| count - 1);
+        if self.signal.sleepers.borrow_mut().remove(&self.ticket).is_some() {
+            self.signal.notify_first();
+        }
+    }
+}
