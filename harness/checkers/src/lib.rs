@@ -93,6 +93,8 @@ pub use isolation::anomalies::ANOMALIES;
 pub use isolation::names::level_named;
 pub use isolation::{Levels, is_transactional, level_names, levels, levels_beside};
 pub use linearizability::{KeyVerdict, Witness, is_linearizable, verdicts, witnesses};
+#[doc(hidden)]
+pub use liveness::judge_late_progress;
 pub use lost::LOST_WRITES;
 pub use monitored::{Assertion, ErrorClass, Errors, Mention, Monitored, Row, Sampled, Settling};
 pub use orphans::{ORPHANS, orphans};

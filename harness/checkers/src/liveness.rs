@@ -23,6 +23,9 @@
 //! quarter of the quiet phase, some complete with ok. This is judged only if the quiet phase is at
 //! least four bounds long, because a shorter quarter proves nothing.
 //!
+//! Among many clients of a run, some ask only twice and are unlucky both times. So a client counts as
+//! stuck only if chance cannot explain its failures ([`is_stuck`]).
+//!
 //! A history recorded elsewhere has no phases: its nemesis events contain the heals, and the quiet
 //! phase is the last period without faults, if that lasts until the end. Without a known heal the
 //! result is unknown. In such a history, a failed operation that takes an element or a lock counts
@@ -37,7 +40,7 @@ use std::ops::Range;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::gate::Unit;
 use wrack_history::served::{Recovery, longest_recovery};
-use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, duration};
+use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, Verdict, duration};
 
 use crate::profile::Profile;
 use crate::tally::KeepFirst;
@@ -61,7 +64,8 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[ParameterInfo::duration(
             "within",
             5 * duration::SECOND,
-            "Time from the first invocation to the first response.",
+            "Time from the first invocation to the first response. The default grows with the timers of the design, the \
+             latencies and the timeout of the clients.",
         )],
     },
     judge: Judge::Evidence(judge),
@@ -75,9 +79,33 @@ pub const PROFILE: Profile = Profile {
     ..Profile::USUAL
 };
 
+/// The least number of unanswered operations in a row that show a stuck client.
+const STREAK_MIN: usize = 4;
+/// The probability below which such a streak is not taken for chance.
+const CHANCE_MAX: f64 = 1e-6;
+
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
+    judge_within(evidence, settings.duration("within").expect("it has a default"), true)
+}
+
+/// Judges a run that has missed the default bound by the one that its settings explain.
+pub fn judge_late_progress(evidence: &Evidence<'_>, within_ns: u64) -> Judgement {
+    let mut judgement = judge_within(evidence, within_ns, false);
+    let operations: Vec<&Operation> = evidence.history.operations.iter().collect();
+    let after = invoked_from(&operations, evidence.phases.heal_ns);
+    let is_waiting = |of_key: &Vec<&Operation>| {
+        let asked = invoked_from(of_key, evidence.phases.heal_ns);
+        !asked.iter().any(|one| is_definite(one)) && is_stuck(asked, after)
+    };
+    if judgement.verdict == Verdict::Valid && evidence.by_key().values().any(is_waiting) {
+        judgement
+            .doubt("a key was not served when the run ended: lengthen `quiet`, or set `within`");
+    }
+    judgement
+}
+
+fn judge_within(evidence: &Evidence<'_>, within_ns: u64, is_strict: bool) -> Judgement {
     let mut judgement = Judgement::new(GUARANTEE.info.code);
-    let within_ns = settings.duration("within").expect("it has a default");
     judgement.bound = Some(duration::format(within_ns));
     let Some(fault_free) = FaultFree::of(evidence) else {
         return doubted(judgement, "the history contains no heal of a fault");
@@ -94,7 +122,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     periods.retain(|period| period.end - period.start >= within_ns);
     let too_short = periods.is_empty() && !fault_free.has_phases;
     for period in periods {
-        let check = ResponseCheck { period, within_ns, has_phases: fault_free.has_phases };
+        let check =
+            ResponseCheck { period, within_ns, has_phases: fault_free.has_phases, is_strict };
         judge_period(&mut judgement, evidence, &operations, &check);
     }
     if judgement.anomalies.is_empty() && (!is_served || too_short) {
@@ -167,6 +196,8 @@ struct ResponseCheck {
     period: Range<u64>,
     within_ns: u64,
     has_phases: bool,
+    /// Whether a single operation of a key can miss the bound.
+    is_strict: bool,
 }
 
 /// Whether an object refused the operation, as an empty queue does. That is a response.
@@ -177,7 +208,32 @@ fn is_turned_away(operation: &Operation) -> bool {
     operation.outcome == Outcome::Fail && takes
 }
 
+fn is_definite(operation: &Operation) -> bool {
+    matches!(operation.outcome, Outcome::Ok | Outcome::Fail)
+}
+
+/// Whether a key or client begins a period with more unanswered operations than those of the others at that time explain.
+fn is_stuck(own: &[&Operation], all: &[&Operation]) -> bool {
+    let streak = &own[..own.iter().take_while(|one| !is_definite(one)).count()];
+    let Some(served) = all.iter().find(|one| is_definite(one)) else { return false };
+    let streak = invoked_from(streak, served.invoke.ns);
+    if streak.len() < STREAK_MIN {
+        return false;
+    }
+    let all = invoked_from(all, served.invoke.ns);
+    let all =
+        &all[..all.partition_point(|one| one.invoke.ns <= streak[streak.len() - 1].invoke.ns)];
+    let answered = all.iter().filter(|one| is_definite(one)).count();
+    let failing = 1.0 - answered as f64 / (all.len() - streak.len()) as f64;
+    streak.iter().map(|_| failing).product::<f64>() < CHANCE_MAX
+}
+
 impl ResponseCheck {
+    fn in_period<'a, 'b>(&self, operations: &'b [&'a Operation]) -> &'b [&'a Operation] {
+        let asked = invoked_from(operations, self.period.start);
+        &asked[..asked.partition_point(|one| one.invoke.ns <= self.period.end)]
+    }
+
     /// Takes operations sorted by invocation and returns those that got no response in time.
     /// Returns `None` if one got a response in time, or if the operations do not span enough time.
     fn unanswered<'a>(
@@ -193,7 +249,7 @@ impl ResponseCheck {
         }
         // Clients of a history recorded elsewhere may invoke operations rarely, so operations that
         // never get a response count, too.
-        let all = &asked[..asked.partition_point(|one| one.invoke.ns <= self.period.end)];
+        let all = self.in_period(asked);
         let ends_ns = |one: &&Operation| Some(one.complete.ns).filter(|ns| *ns != u64::MAX);
         let last_ns = all.iter().copied().filter_map(|one| ends_ns(&one)).max();
         let is_late = last_ns.is_some_and(|ns| ns >= deadline_ns);
@@ -220,18 +276,22 @@ fn judge_period(
         contradict(judgement, check, &asked, "");
         return;
     }
-    let is_definite = |one: &Operation| matches!(one.outcome, Outcome::Ok | Outcome::Fail);
+    let all = check.in_period(operations);
     let mut clients = BTreeMap::<u32, Vec<&Operation>>::new();
     for operation in operations {
         clients.entry(operation.session).or_default().push(operation);
     }
     for operations in evidence.by_key().values() {
-        if let Some(asked) = check.unanswered(operations, is_definite) {
+        if let Some(asked) = check.unanswered(operations, is_definite)
+            && (check.is_strict || is_stuck(check.in_period(operations), all))
+        {
             contradict(judgement, check, &asked, &of(asked[0]));
         }
     }
     for (session, operations) in clients {
-        if let Some(asked) = check.unanswered(&operations, is_definite) {
+        if let Some(asked) = check.unanswered(&operations, is_definite)
+            && (!check.has_phases || is_stuck(check.in_period(&operations), all))
+        {
             contradict(judgement, check, &asked, &format!(" of session {session}"));
         }
     }
@@ -305,160 +365,4 @@ fn judge_last(
 }
 
 #[cfg(test)]
-mod tests {
-    use wrack_history::{Judgement, Moment, NemesisEvent, Setting, Settings, Verdict};
-
-    use super::{GUARANTEE, reasons};
-    use crate::Evidence;
-    use crate::story::{Case, history};
-
-    fn case(history: &str) -> Case<'_> {
-        GUARANTEE
-            .on("register", history)
-            .phases(1_000, 2_000, 2_100)
-            .settings(Settings::default().with("within", Setting::Duration(200_000_000)))
-    }
-
-    #[test]
-    fn operations_that_complete_soon_and_to_the_end_are_progress() {
-        let history = "p1 write k 1 500..?
-                       p2 write k 1 1100..1199
-                       p2 write k 1 1900..1910
-                       p3 write k 1 1910..?";
-        case(history).accepts();
-    }
-
-    #[test]
-    fn a_first_completion_after_the_bound_is_an_anomaly() {
-        let history = "p1 write k 1 500..1001
-                       p2 write k 1 1100..1301
-                       p2 write k 1 1900..1910";
-        case(history).rejects(
-            "of 1 operation invoked from 1.100 s on, after the heal at 1.000 s, none was answered \
-             within 200ms",
-        );
-    }
-
-    #[test]
-    fn refusals_alone_are_no_progress() {
-        let history = "p1 write k 1 1100..1101 fail
-                       p2 write k 1 1200..1201 fail
-                       p2 write k 1 1320..1330";
-        case(history).rejects(
-            "of 2 operations invoked from 1.100 s on, after the heal at 1.000 s, none succeeded \
-             within 200ms",
-        );
-    }
-
-    #[test]
-    fn the_bound_starts_at_the_first_invocation() {
-        let history = "p1 write k 1 1500..1699
-                       p1 write k 1 1900..1910";
-        case(history).accepts();
-    }
-
-    #[test]
-    fn each_key_needs_a_response() {
-        let history = "p1 write k 1 1100..1110
-                       p2 write j 1 1120..1170 info
-                       p2 write j 1 1180..1230 info
-                       p1 write k 2 1900..1910";
-        case(history).rejects(
-            "of 2 operations of j invoked from 1.120 s on, after the heal at 1.000 s, none was \
-             answered within 200ms",
-        );
-    }
-
-    #[test]
-    fn a_failure_is_a_response_to_a_client() {
-        let served = "p1@1 write k 1 1100..1110
-                      p1@1 write k 2 1900..1910
-                      p2@2 cas k [7,8] 1120..1170 fail
-                      p2@2 write k 1 1180..?";
-        case(served).accepts();
-        case(&served.replace("1170 fail", "1170 info")).rejects(
-            "of 2 operations of session 2 invoked from 1.120 s on, after the heal at 1.000 s, none was \
-             answered within 200ms",
-        );
-    }
-
-    #[test]
-    fn the_most_frequent_reasons_of_clients_are_named() {
-        let mut operations = history(&"p1 write k 1 1..2 info\n".repeat(5)).operations;
-        assert_eq!(reasons(&operations.iter().collect::<Vec<_>>()), "");
-        for (operation, error) in operations.iter_mut().zip(["a", "timeout", "b", "timeout", "c"]) {
-            operation.details_mut().error = Some(error.into());
-        }
-        let named = reasons(&operations.iter().collect::<Vec<_>>());
-        assert_eq!(named, ": timeout (2), a (1), b (1)");
-    }
-
-    #[test]
-    fn a_client_that_stops_early_is_not_judged() {
-        let history = "p1@1 write k 1 1100..1110
-                       p2@2 write k 1 1120..1130 info
-                       p1@1 write k 2 1900..1910";
-        case(history).accepts();
-    }
-
-    #[test]
-    fn a_design_that_stalls_again_is_an_anomaly() {
-        let history = "p2 write k 1 1100..1101
-                       p2 write k 1 1800..?
-                       p3 write k 1 1900..1910 fail";
-        case(history).rejects(
-            "of 2 operations invoked in the last quarter of the quiet phase, from 1.750 s on, none \
-             completed ok",
-        );
-    }
-
-    /// A history recorded elsewhere, with a fault from 500 to 1,000 ms.
-    fn recorded(text: &str, healed: bool) -> Judgement {
-        let mut history = history(text);
-        let event = |ms: u64, injected| NemesisEvent {
-            at: Moment { index: ms, ns: ms * 1_000_000 },
-            fault: 0,
-            occurrence: 0,
-            name: "partition".into(),
-            injected,
-            detail: "".into(),
-        };
-        history.nemesis = vec![event(500, true)];
-        history.nemesis.extend(healed.then(|| event(1_000, false)));
-        let evidence = Evidence::of_history(&history, "queue");
-        GUARANTEE.judge(&evidence, &case("").settings)
-    }
-
-    #[test]
-    fn a_recorded_history_contains_its_heals() {
-        let served = "p1 enqueue k 1 100..110
-                      p1 enqueue k 2 1100..1110
-                      p2 dequeue k - 1900..1910 fail
-                      p2 dequeue k - 2000..2010 fail";
-        assert_eq!(recorded(served, true).verdict, Verdict::Valid);
-        let unknown = recorded(served, false);
-        assert_eq!(unknown.verdict, Verdict::Unknown);
-        assert_eq!(unknown.reason.as_deref(), Some("the history contains no heal of a fault"));
-        let stuck = "p1 enqueue k 1 100..110
-                     p1 enqueue k 2 1100..1300 info
-                     p2 enqueue k 3 1900..2000 info";
-        let stuck = recorded(stuck, true);
-        assert_eq!(stuck.verdict, Verdict::Invalid);
-        let why = "of 2 operations invoked from 1.100 s on, after the heal at 1.000 s, none was answered \
-                   within 200ms";
-        assert_eq!(stuck.anomalies[0].explanation, why);
-        assert_eq!(recorded("p1 enqueue k 1 1050..1060", true).verdict, Verdict::Unknown);
-        let seldom = "p1 enqueue k 1 100..110
-                      p1 enqueue k 2 1050..1060 fail
-                      p1 enqueue k 3 1900..1910 fail";
-        assert_eq!(recorded(seldom, true).verdict, Verdict::Invalid);
-    }
-
-    #[test]
-    fn runs_without_operations_or_with_too_little_time_are_unknown() {
-        case("p1 write k 1 500..?").doubts("no operation was invoked after the heal");
-        case("p1 write k 1 1050..?")
-            .phases(1_000, 1_100, 1_150)
-            .doubts("the run ended before the bound had passed");
-    }
-}
+mod tests;

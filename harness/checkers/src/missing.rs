@@ -72,6 +72,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     judgement.examine("operations", expected);
     if effects.is_empty() {
         judgement.doubt("the design recorded no effects");
+        return judgement;
     }
     judgement.observed = Some(format!("{missing} missing of {expected}"));
     judgement

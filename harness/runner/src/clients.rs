@@ -35,7 +35,7 @@ impl Cast {
         let clients = client_plans(order, entries, &readers);
         let names = names_of(&order.scenario.nodes, clients.len() - readers.len(), readers.len());
         let readers = (names.len() - readers.len()) as u16..names.len() as u16;
-        let settles_within_ns = timing::settles_within_ns(&order.scenario.environment);
+        let settles_within_ns = timing::settles_within_ns(order.scenario);
         Self { names, clients, readers, settles_within_ns }
     }
 }

@@ -20,6 +20,7 @@ use crate::clients::Cast;
 use crate::early::{self, Early};
 use crate::order::{Order, phases};
 use crate::record::Record;
+use crate::timing::overtime::Overtime;
 use crate::watch::{Samples, Watch};
 use crate::{routes, timing};
 
@@ -197,8 +198,12 @@ impl Course<'_> {
     fn end(&mut self, readers: Range<u16>, settles_within_ns: u64) -> Result<(), Cut> {
         let mut deadline_ns = self.driver.now_ns() + settles_within_ns;
         let mut pause = None;
+        let overtime = self.order.has_overtime.then(|| Overtime::of(self.order));
         let pending = loop {
-            let pending = self.driver.pending();
+            let pending = overtime
+                .as_ref()
+                .and_then(|one| self.awaited(one))
+                .unwrap_or_else(|| self.driver.pending());
             let now_ns = self.driver.now_ns();
             match pending {
                 Pending::Nothing => break None,
@@ -228,6 +233,17 @@ impl Course<'_> {
             self.advance(self.driver.now_ns() + FINISHED_EVERY_NS)?;
         }
         Ok(())
+    }
+
+    /// What keeps the overtime going, if anything does.
+    fn awaited(&self, overtime: &Overtime) -> Option<Pending> {
+        let (now_ns, progress_ns) = (self.driver.now_ns(), self.watch.borrow().progress_ns?);
+        (now_ns < overtime.earliest_ns.max(progress_ns + overtime.idle_ns)).then(|| {
+            match now_ns < overtime.latest_ns {
+                true => Pending::Bounded,
+                false => Pending::Open(Doubt::Pending(vec!["a backlog".into()])),
+            }
+        })
     }
 
     /// Advances the driver. A simulator is held to its budget, and can stop at an anomaly.

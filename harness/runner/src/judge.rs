@@ -21,6 +21,7 @@ use crate::catalogue::DesignEntry;
 use crate::clients::final_sessions;
 use crate::order::Order;
 use crate::record::Record;
+use crate::timing::{bounds, overtime};
 use crate::{demand, determinism, early, metrics, swarm, timing, vacuity};
 
 /// The default limit of checkers, in configurations per key.
@@ -68,14 +69,7 @@ pub(crate) fn run_case(
         early: purpose == Purpose::Finding && looked_for && is_promised,
         ..Order::of(Case { scenario, ..case }, seed)
     };
-    let mut record = order.execute();
-    if !case.design.abilities.is_black_box {
-        record.doubts.extend(undeclared(case.design.info, &record.recording.sometimes));
-    }
-    if !scenario.branches.is_empty() && !case.design.abilities.can_branch {
-        let message = "only the simulator can branch: the first seed determined the whole run";
-        record.doubts.push(Doubt::Unsupported(message.into()));
-    }
+    let mut record = execute(&order);
     if record.is_void() {
         return (describe(&order, record, Vec::new()), Reached::default());
     }
@@ -84,8 +78,10 @@ pub(crate) fn run_case(
     }
     let states = std::mem::take(&mut record.samples.states);
     let functions = std::mem::take(&mut record.samples.functions);
-    #[cfg_attr(not(feature = "systems"), expect(unused_mut, reason = "only systems are excused"))]
     let mut judgements = judge(&order, &promises, &record);
+    if let Some(longer) = overtime::retry(&order, &promises, &record, &judgements) {
+        (record, judgements) = longer;
+    }
     #[cfg(feature = "systems")]
     if let Some(system) = scenario.system() {
         crate::system::judge_assertions(system, &record, &mut judgements);
@@ -109,6 +105,19 @@ pub(crate) fn run_case(
         crate::system::add_trails(system, &judgements, &mut record);
     }
     (describe(&order, record, judgements), Reached { states, functions })
+}
+
+/// Executes an order, and adds the doubts about what it has asked for.
+pub(crate) fn execute(order: &Order<'_>) -> Record {
+    let mut record = order.execute();
+    if !order.design.abilities.is_black_box {
+        record.doubts.extend(undeclared(order.design.info, &record.recording.sometimes));
+    }
+    if !order.scenario.branches.is_empty() && !order.design.abilities.can_branch {
+        let message = "only the simulator can branch: the first seed determined the whole run";
+        record.doubts.push(Doubt::Unsupported(message.into()));
+    }
+    record
 }
 
 /// Why the run did not begin, if it did not.
@@ -160,6 +169,9 @@ pub fn promises(scenario: &Scenario, design: &DesignEntry) -> Vec<(SmolStr, Sett
             promises.push((code.into(), defaults(guarantee.info.parameters)));
         }
     }
+    for (code, settings) in promises.iter_mut().filter(|_| !design.abilities.is_black_box) {
+        bounds::adapt_age(scenario, design.info, code, settings);
+    }
     promises
 }
 
@@ -209,7 +221,8 @@ pub(crate) fn judge(
         if let Some(reason) = obstacle {
             return Some(undecided(code, reason));
         }
-        let judgement = judge(if code == "LIVE" { &of_all } else { &of_model }, settings);
+        let evidence = if code == "LIVE" { &of_all } else { &of_model };
+        let judgement = bounds::judge(order, judge, evidence, settings);
         let excuse =
             (judgement.verdict == Verdict::Invalid).then(|| timing::excuse(order, code, settings));
         Some(excuse.flatten().map_or(judgement, |reason| undecided(code, &reason)))
@@ -379,6 +392,7 @@ fn is_for_the_report(record: &FactRecord) -> bool {
             | Fact::Role { .. }
             | Fact::AssertionFailed { .. }
     ) || Observed::of(&record.fact).is_some()
+        || overtime::is_mark(&record.fact)
         || Fate::of(&record.fact).is_some()
         || Monitored::of(&record.fact).is_some()
         || Demand::is_in(&record.fact)

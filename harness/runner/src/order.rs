@@ -1,12 +1,13 @@
 //! The order for a run: what to run, and what to keep of it.
 
-use wrack_history::run::Phases;
+use wrack_history::run::{Phases, Run};
 use wrack_scenario::{Expectation, Scenario};
 use wrack_sim::{Cluster, TraceLevel};
 
 use crate::Case;
 use crate::catalogue::DesignEntry;
 use crate::record::Record;
+use crate::timing::overtime;
 
 /// A run to execute.
 #[derive(Clone, Copy)]
@@ -33,6 +34,8 @@ pub struct Order<'a> {
     pub is_one_of_many: bool,
     /// Whether the run can stop as soon as it is not linearizable.
     pub early: bool,
+    /// Whether the final reads wait for all timers of the design.
+    pub has_overtime: bool,
 }
 
 /// Measurements for the charts of a report.
@@ -59,7 +62,13 @@ impl<'a> Order<'a> {
             functions: false,
             is_one_of_many: false,
             early: false,
+            has_overtime: false,
         }
+    }
+
+    /// The order that repeats a run.
+    pub(crate) fn repeating(case: Case<'a>, run: &Run) -> Self {
+        Self { has_overtime: overtime::was_given(run), ..Self::of(case, run.seed) }
     }
 
     pub(crate) fn execute(&self) -> Record {

@@ -66,7 +66,7 @@ fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
     let frame = Frame { windows: messages::joined(windows.collect()), step_ns };
     let trace = if frame.windows.is_empty() { TraceLevel::Hash } else { TraceLevel::Texts };
     let frame = Some(&frame);
-    let order = Order { trace, frame, ..Order::of(Case { scenario, ..case }, run.seed) };
+    let order = Order { trace, frame, ..Order::repeating(Case { scenario, ..case }, run) };
     let record = order.execute();
     if format!("{:016x}", record.recording.trace_hash) != run.trace_hash {
         return None;

@@ -3,10 +3,14 @@
 //! No design makes progress if messages and syncs take longer than everyone waits for them. A run
 //! with such settings says nothing about the guarantees that have a deadline.
 
+pub(crate) mod bounds;
+pub(crate) mod overtime;
+mod timers;
+
 use wrack_history::Settings;
 use wrack_history::duration::{MILLISECOND, SECOND, format};
 use wrack_history::setting::Delay;
-use wrack_scenario::{Environment, Scenario, typical_ns};
+use wrack_scenario::{Scenario, typical_ns};
 
 use crate::clients::keys;
 use crate::order::{Order, phases};
@@ -38,40 +42,59 @@ const FINAL_READS_WITHIN_NS: u64 = 30 * SECOND;
 pub(crate) fn final_reads_ns(scenario: &Scenario) -> u64 {
     let rest_ns = match scenario.system() {
         Some(system) => system.abilities().rests_ns,
-        None => repair_ns(&scenario.environment),
+        None => repair_ns(scenario),
     };
     phases(scenario).quiet_end_ns + rest_ns.max(FINAL_READS_AFTER_NS)
 }
 
 /// The longest time for which final reads wait for work on simulated links and disks.
-pub(crate) fn settles_within_ns(environment: &Environment) -> u64 {
-    if is_slow(environment) { SLOW_SETTLES_WITHIN_NS } else { SETTLES_WITHIN_NS }
+pub(crate) fn settles_within_ns(scenario: &Scenario) -> u64 {
+    if is_slow(scenario) { SLOW_SETTLES_WITHIN_NS } else { SETTLES_WITHIN_NS }
 }
 
 /// The time limit of the final reads. A reader reads one key after the other.
 pub(crate) fn final_reads_within_ns(scenario: &Scenario) -> u64 {
     let keys = u64::from(scenario.workload.keys) * u64::from(keys::generations(scenario).count());
-    FINAL_READS_WITHIN_NS.max(keys.saturating_mul(operation_ns(&scenario.environment)))
+    let reads_ns = FINAL_READS_WITHIN_NS.max(keys.saturating_mul(operation_ns(scenario)));
+    reads_ns.saturating_add(detours_ns(scenario))
+}
+
+/// The longest time for which a client waits for an attempt.
+pub(crate) fn client_timeout_ns(Scenario { client, patience, .. }: &Scenario) -> u64 {
+    client.timeout_ns.max(if patience.clients > 0 { patience.timeout_ns } else { 0 })
+}
+
+/// The time that a client can lose at nodes that stay down.
+fn detours_ns(scenario: &Scenario) -> u64 {
+    client_timeout_ns(scenario).saturating_mul(scenario.stays_down.len() as u64)
+}
+
+/// The longest pause of a client between two attempts.
+fn backoff_ns(Scenario { client, .. }: &Scenario) -> u64 {
+    let doublings = client.attempts_max.checked_sub(2).map(|doublings| doublings.min(32));
+    let backoff_ns =
+        doublings.map_or(0, |doublings| client.backoff_ns.saturating_mul(1 << doublings));
+    backoff_ns.min(client.backoff_max_ns)
 }
 
 /// The time of a slow operation, from its request to its response.
-fn operation_ns(environment: &Environment) -> u64 {
-    2 * slow_ns(&environment.client_latency) + OPERATION_HOPS * hop_ns(environment)
+fn operation_ns(scenario: &Scenario) -> u64 {
+    2 * scenario.client_ns(slow_ns) + OPERATION_HOPS * hop_ns(scenario)
 }
 
 /// The time of slow work in the background.
-fn repair_ns(environment: &Environment) -> u64 {
-    REPAIR_HOPS * hop_ns(environment)
+fn repair_ns(scenario: &Scenario) -> u64 {
+    REPAIR_HOPS * hop_ns(scenario)
 }
 
 /// Whether links and disks are usually slower than designs expect.
-fn is_slow(Environment { peer_latency, sync_latency, .. }: &Environment) -> bool {
-    typical_ns(peer_latency).saturating_mul(2).saturating_add(typical_ns(sync_latency))
-        >= SLOW_CALL_NS
+fn is_slow(scenario: &Scenario) -> bool {
+    let sync_ns = typical_ns(&scenario.environment.sync_latency);
+    scenario.peer_ns(typical_ns).saturating_mul(2).saturating_add(sync_ns) >= SLOW_CALL_NS
 }
 
-fn hop_ns(environment: &Environment) -> u64 {
-    slow_ns(&environment.peer_latency) + slow_ns(&environment.sync_latency)
+fn hop_ns(scenario: &Scenario) -> u64 {
+    scenario.peer_ns(slow_ns) + slow_ns(&scenario.environment.sync_latency)
 }
 
 /// A duration that at most about one draw in a thousand exceeds.
@@ -92,15 +115,18 @@ fn slow_ns(delay: &Delay) -> u64 {
 /// running system are not known.
 pub(crate) fn excuse(order: &Order<'_>, code: &str, settings: &Settings) -> Option<String> {
     let Order { scenario, design, .. } = order;
-    let within_ns = settings.duration("within").filter(|_| !design.abilities.is_black_box)?;
-    let (environment, client) = (&scenario.environment, &scenario.client);
     let time = |ns: u64| format(ns.next_multiple_of(MILLISECOND));
-    let (operation_ns, repair_ns) = (operation_ns(environment), repair_ns(environment));
-    let doublings = client.attempts_max.checked_sub(2).map(|doublings| doublings.min(32));
-    let backoff_ns =
-        doublings.map_or(0, |doublings| client.backoff_ns.saturating_mul(1 << doublings));
-    let backoff_ns = backoff_ns.min(client.backoff_max_ns);
-    let is_required = scenario.guarantees.iter().any(|promise| promise.code == code);
+    let short_timeout = scenario.short_timeout().map(|name| {
+        format!(
+            "a call between nodes can take {}: raise `{name}` in [design]",
+            time(scenario.round_trip_ns())
+        )
+    });
+    if code == "MISS" && scenario.short_timeout() == Some("timeout") {
+        return short_timeout.map(|why| format!("effects are missing, but {why}"));
+    }
+    let within_ns = settings.duration("within").filter(|_| !design.abilities.is_black_box)?;
+    let (client, operation_ns) = (&scenario.client, operation_ns(scenario));
     let why = if code == "LIVE" && client.timeout_ns < operation_ns {
         let (timeout, operation) = (format(client.timeout_ns), time(operation_ns));
         format!(
@@ -108,14 +134,11 @@ pub(crate) fn excuse(order: &Order<'_>, code: &str, settings: &Settings) -> Opti
         )
     } else if scenario.vary_per_million > 0 {
         "the settings that this seed has drawn may overload a correct design".to_owned()
-    } else if is_required {
+    } else if bounds::is_stated(scenario, code, "within") {
         return None;
-    } else if code == "LIVE" && backoff_ns >= within_ns / 2 {
-        format!(
-            "clients pause for {} between attempts: lower `backoff_max`, or set `within`",
-            time(backoff_ns)
-        )
-    } else if is_slow(environment) || 2 * repair_ns > within_ns {
+    } else if let Some(why) = short_timeout {
+        why
+    } else if is_slow(scenario) || 2 * repair_ns(scenario) > within_ns {
         format!(
             "links and disks may be too slow for {}: set `within` in a [[guarantee]]",
             format(within_ns)

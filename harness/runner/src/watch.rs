@@ -33,6 +33,8 @@ pub(crate) struct Watch {
     step_ns: Option<u64>,
     pub samples: Samples,
     states: Option<States>,
+    /// When an operation last came nearer to its effect. Only runs with overtime have it.
+    pub progress_ns: Option<u64>,
 }
 
 impl Watch {
@@ -49,6 +51,7 @@ impl Watch {
             step_ns: order.frame.map(|frame| frame.step_ns.max(1)),
             samples: Samples { clocks: none.clone(), commits: none, ..Samples::default() },
             states: order.states.then(|| States::new(servers)),
+            progress_ns: order.has_overtime.then_some(0),
         }
     }
 
@@ -69,11 +72,24 @@ impl Observer for Watch {
         if let Some(states) = &mut self.states {
             records.iter().for_each(|record| states.observe(record));
         }
+        if let Some(progress_ns) = &mut self.progress_ns {
+            *progress_ns = records
+                .iter()
+                .rfind(|one| is_progress(&one.fact))
+                .map_or(*progress_ns, |one| one.ns);
+        }
         if let Some(step_ns) = self.step_ns {
             let commits = &mut self.samples.commits;
             records.iter().for_each(|record| sample_commit(record, step_ns, commits));
         }
     }
+}
+
+fn is_progress(fact: &Fact) -> bool {
+    matches!(
+        fact,
+        Fact::Effect { .. } | Fact::Taken { .. } | Fact::Delivered { .. } | Fact::Derived { .. }
+    )
 }
 
 /// Records the latest commit index of each interval.

@@ -20,6 +20,7 @@ mod compose;
 mod decimal;
 mod delay;
 mod diagnostic;
+mod distance;
 mod dotenv;
 mod fields;
 mod findings;

@@ -65,8 +65,10 @@ fn read_with(
     if let Some(subject) = scenario.subject.as_mut().and_then(Arc::get_mut) {
         subject.system.secrets = secrets.with_names_of(&subject.system.secrets);
     }
+    scenario.defaults = defaults;
+    scenario.stretch_defaults();
     let hash = blake3::hash(source.as_bytes()).to_hex()[..16].into();
-    Ok(Scenario { name: name_of(path), path: path.into(), hash, source, defaults, ..scenario })
+    Ok(Scenario { name: name_of(path), path: path.into(), hash, source, ..scenario })
 }
 
 /// A file without mistakes.

@@ -280,6 +280,8 @@ pub struct Promise {
     pub code: SmolStr,
     /// Its bounds.
     pub settings: Settings,
+    /// Those of its durations that the file does not state. They are no requirements.
+    pub defaults: Settings,
 }
 
 /// The metric that counts what is completed before a deadline.

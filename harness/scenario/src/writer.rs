@@ -74,7 +74,7 @@ impl Writer<'_> {
         sections.push(self.phases());
         sections.extend(scenario.guarantees.iter().map(|promise| {
             let head = Lines::of("[[guarantee]]").key("code", quoted(&promise.code));
-            head.settings(&promise.settings, &Settings::default()).0
+            head.settings(&promise.settings, &promise.defaults).0
         }));
         sections.extend(scenario.slos.iter().map(objective));
         sections.extend(scenario.alert.as_ref().map(alert));
@@ -139,7 +139,7 @@ impl Writer<'_> {
         }
         let name = &self.scenario.design;
         let info = self.catalogue.design(name);
-        let usual = defaults(info.map_or(&[], |info| info.parameters));
+        let usual = self.scenario.stretched(defaults(info.map_or(&[], |info| info.parameters)));
         let lines = Lines::of("[design]").key("name", quoted(name));
         lines.settings(&self.scenario.parameters, &usual).0
     }

@@ -1,5 +1,7 @@
 //! `[[guarantee]]`: guarantees, with their bounds, in addition to those of the design.
 
+use wrack_history::Setting;
+
 use crate::diagnostic::Span;
 use crate::fields::Fields;
 use crate::mistake::Mistake;
@@ -30,7 +32,11 @@ fn promise(mut fields: Fields, seen: &mut Vec<(String, Span)>, scope: &Scope) ->
     seen.push((code.to_string(), item.span()));
     let given = parameters::read(&mut fields, info.parameters, scope);
     fields.finish();
-    Some(Promise { code, settings: given.settings })
+    let mut defaults = given.settings.clone();
+    defaults.0.retain(|name, setting| {
+        matches!(setting, Setting::Duration(_)) && !given.spans.contains_key(name.as_str())
+    });
+    Some(Promise { code, settings: given.settings, defaults })
 }
 
 #[cfg(test)]

@@ -229,7 +229,11 @@ impl Programs {
         let mut promise = |code: &str, name, setting| {
             if !promises.iter().any(|promise| promise.code == code) {
                 let settings = Settings::default().with(name, setting);
-                promises.push(Promise { code: code.into(), settings });
+                promises.push(Promise {
+                    code: code.into(),
+                    settings,
+                    defaults: Default::default(),
+                });
             }
         };
         if matches!(requests, Requests::GCounter | Requests::PnCounter) {

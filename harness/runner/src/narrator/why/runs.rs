@@ -21,7 +21,7 @@ const REFERENCES_MAX: usize = 3;
 /// The run with all its events, and with their texts if they fit into memory. `None` if it is not the same again.
 pub(super) fn again(case: Case<'_>, run: &Run) -> Option<Recording> {
     let execute =
-        |trace, frame| Order { trace, frame, ..Order::of(case, run.seed) }.execute().recording;
+        |trace, frame| Order { trace, frame, ..Order::repeating(case, run) }.execute().recording;
     let (end_ns, every_ns) = (run.phases.end_ns, run.phases.end_ns / WINDOWS);
     let ends = (1..=WINDOWS).map(|number| number * every_ns);
     let windows = ends.map(|ns| (ns - every_ns / SAMPLED_ONE_IN, ns)).collect();

@@ -128,7 +128,11 @@ impl Fitting<'_> {
             let is_unbounded = !self.is_named(code) && promises.iter().any(|one| one == code);
             if let Some(guarantee) = self.own.guarantee(code).filter(|_| is_unbounded) {
                 let settings = defaults(guarantee.info.parameters).with(name, setting);
-                self.scenario.guarantees.push(Promise { code: code.into(), settings });
+                self.scenario.guarantees.push(Promise {
+                    code: code.into(),
+                    settings,
+                    defaults: Default::default(),
+                });
             }
         }
     }

@@ -1,0 +1,96 @@
+//! The bounds of guarantees that a scenario does not state. They follow from its settings, and are at least their defaults.
+
+use wrack_checkers::Evidence;
+use wrack_history::catalogue::DesignInfo;
+use wrack_history::duration::SECOND;
+use wrack_history::{Judgement, Setting, Settings, Verdict, When};
+use wrack_scenario::Scenario;
+
+use super::{backoff_ns, client_timeout_ns, detours_ns, operation_ns, repair_ns, timers};
+use crate::order::{Order, phases};
+
+/// The bounds on the age of what clients read, by guarantee and name.
+const AGES: &[(&str, &str)] =
+    &[("AUTHZ", "bound"), ("DELTA", "bound"), ("STALE", "bound"), ("TIER", "cached")];
+/// Reference designs that promise such a bound, and whose copies still answer while they are cut off.
+const ANSWER_WHEN_CUT_OFF: &[&str] = &["projection"];
+/// Guarantees with a deadline for work that a fault has left behind.
+pub(super) const CLEAN_UPS: &[&str] = &["BLOCK", "ORPH", "SAGA"];
+
+/// Whether the scenario states this bound, which makes it a requirement.
+pub(super) fn is_stated(scenario: &Scenario, code: &str, name: &str) -> bool {
+    scenario.guarantees.iter().any(|one| one.code == code && !one.defaults.0.contains_key(name))
+}
+
+/// Adapts the age that a guarantee allows. The design makes its promise for its default timers, so only longer ones count.
+pub(crate) fn adapt_age(
+    scenario: &Scenario,
+    design: &DesignInfo,
+    code: &str,
+    settings: &mut Settings,
+) {
+    let name = AGES.iter().find(|(one, name)| *one == code && !is_stated(scenario, code, name));
+    let Some(Setting::Duration(bound_ns)) = name.and_then(|(_, name)| settings.0.get_mut(*name))
+    else {
+        return;
+    };
+    let raised = timers::of(design, &scenario.parameters).filter(|timer| timer.is_raised);
+    let mut age_ns = timers::chance_ns(raised) + repair_ns(scenario);
+    if ANSWER_WHEN_CUT_OFF.contains(&design.name) {
+        age_ns += outage_ns(scenario) + SECOND;
+    }
+    *bound_ns = age_ns.next_multiple_of(SECOND).max(*bound_ns);
+}
+
+/// The time from the first fault until all are healed.
+fn outage_ns(scenario: &Scenario) -> u64 {
+    let starts = scenario.faults.iter().map(|fault| match fault.when {
+        When::At(ns) => ns.saturating_sub(fault.jitter_ns),
+        When::OnFact { .. } => 0,
+    });
+    starts.min().map_or(0, |ns| scenario.phases.faults_ns.saturating_sub(ns))
+}
+
+/// Judges a guarantee. If the run misses a deadline that is only a default, the one that follows from the settings decides.
+pub(crate) fn judge(
+    order: &Order<'_>,
+    checker: fn(&Evidence<'_>, &Settings) -> Judgement,
+    evidence: &Evidence<'_>,
+    settings: &Settings,
+) -> Judgement {
+    let judgement = checker(evidence, settings);
+    let code = judgement.code.as_str();
+    let Some(&Setting::Duration(default_ns)) = settings.0.get("within") else { return judgement };
+    let is_required =
+        order.design.abilities.is_black_box || is_stated(order.scenario, code, "within");
+    if judgement.verdict != Verdict::Invalid || is_required {
+        return judgement;
+    }
+    let within = |ns| checker(evidence, &settings.clone().with("within", Setting::Duration(ns)));
+    match code {
+        "LIVE" => wrack_checkers::judge_late_progress(evidence, service_ns(order).max(default_ns)),
+        "RETRY" => within(service_ns(order).max(default_ns)),
+        _ if order.has_overtime && CLEAN_UPS.contains(&code) => {
+            within(clean_up_ns(order).max(default_ns))
+        }
+        _ => judgement,
+    }
+}
+
+/// The time in which the design has repaired what a fault did to it.
+pub(super) fn recovery_ns(order: &Order<'_>) -> u64 {
+    timers::chance_ns(timers::of(order.design.info, &order.cluster().settings))
+        + repair_ns(order.scenario)
+}
+
+/// The time in which clients notice that. An attempt that began just before may have to time out.
+fn service_ns(order: &Order<'_>) -> u64 {
+    let of_clients =
+        [client_timeout_ns, detours_ns, backoff_ns, operation_ns].map(|ns| ns(order.scenario));
+    of_clients.into_iter().fold(recovery_ns(order), u64::saturating_add).next_multiple_of(SECOND)
+}
+
+/// The time in which it has also worked off its backlog, which can take as long as the load that has built it up.
+pub(super) fn clean_up_ns(order: &Order<'_>) -> u64 {
+    (recovery_ns(order) + phases(order.scenario).quiet_end_ns).next_multiple_of(SECOND)
+}

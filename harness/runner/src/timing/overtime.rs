@@ -1,0 +1,103 @@
+//! Late is not lost: a run whose end may have come too early is repeated, and waits for the design's timers.
+//!
+//! Most runs need no such wait, and it would do harm: it takes time, and lets data with a time to live expire.
+
+use wrack_checkers::profile::End;
+use wrack_driver::Doubt;
+use wrack_history::duration::SECOND;
+use wrack_history::{Fact, FactRecord, Judgement, Run, Settings, SmolStr, Value, Verdict};
+
+use super::bounds::{CLEAN_UPS, clean_up_ns, is_stated, recovery_ns};
+use super::{backoff_ns, client_timeout_ns, final_reads_ns, repair_ns, timers};
+use crate::judge::{execute, judge};
+use crate::order::{Order, phases};
+use crate::record::Record;
+
+/// The custom fact of a run that has had overtime.
+const OVERTIME: &str = "wrack.overtime";
+/// The least time without progress that ends the overtime. It covers timers that are no parameters.
+const IDLE_NS_MIN: u64 = 5 * SECOND;
+/// Work that goes on for this many times the length of the load and the idle time may never end.
+const LENGTHS_MAX: u64 = 20;
+
+/// How long the final reads wait.
+pub(crate) struct Overtime {
+    /// They begin no earlier than this.
+    pub earliest_ns: u64,
+    /// They begin when nothing has made progress for this long.
+    pub idle_ns: u64,
+    /// From then on, the run is unknown.
+    pub latest_ns: u64,
+}
+
+impl Overtime {
+    pub fn of(order: &Order<'_>) -> Self {
+        let scenario = order.scenario;
+        let (reads_ns, idle_ns) = (final_reads_ns(scenario), recovery_ns(order).max(IDLE_NS_MIN));
+        let attempt_ns = client_timeout_ns(scenario).saturating_add(backoff_ns(scenario));
+        let clients_ns = attempt_ns.saturating_mul(scenario.client.attempts_max.into());
+        let latest_ns = (reads_ns + idle_ns).saturating_mul(LENGTHS_MAX);
+        let wait_ns = clean_up_ns(order).max(clients_ns).saturating_add(IDLE_NS_MIN);
+        Self { earliest_ns: reads_ns.saturating_add(wait_ns).min(latest_ns), idle_ns, latest_ns }
+    }
+}
+
+/// The record and the judgements of the same run with overtime, if that changes a verdict.
+pub(crate) fn retry(
+    order: &Order<'_>,
+    promises: &[(SmolStr, Settings)],
+    record: &Record,
+    judgements: &[Judgement],
+) -> Option<(Record, Vec<Judgement>)> {
+    may_help(order, record, judgements).then_some(())?;
+    let order = &Order { has_overtime: true, ..*order };
+    let mut longer = execute(order);
+    let again = judge(order, promises, &longer);
+    let is_same = again.iter().zip(judgements).all(|(one, other)| one.verdict == other.verdict);
+    if is_same && longer.is_settled == record.is_settled {
+        return None;
+    }
+    let fact = Fact::Custom { name: OVERTIME.into(), value: Value::Nil };
+    longer.recording.facts.push(FactRecord { ns: longer.phases.end_ns, node: 0, fact });
+    Some((longer, again))
+}
+
+/// Whether the fact says that its run has had overtime.
+pub(crate) fn is_mark(fact: &Fact) -> bool {
+    matches!(fact, Fact::Custom { name, .. } if name == OVERTIME)
+}
+
+/// Whether an order needs overtime to repeat this run.
+pub(crate) fn was_given(run: &Run) -> bool {
+    run.facts.iter().rev().any(|record| is_mark(&record.fact))
+}
+
+fn may_help(order: &Order<'_>, record: &Record, judgements: &[Judgement]) -> bool {
+    let is_pending = record.doubts.iter().any(|doubt| matches!(doubt, Doubt::Pending(_)));
+    let can_repeat = order.design.engine.deterministic && !order.design.abilities.is_black_box;
+    let is_about_the_end = |code: &str| !matches!(wrack_checkers::profile(code).end, End::Any);
+    let is_open =
+        |code: &str| CLEAN_UPS.contains(&code) && !is_stated(order.scenario, code, "within");
+    let mut failed = judgements.iter().filter(|one| one.verdict != Verdict::Valid);
+    // A missed deadline says nothing about losses, but no wait repairs any other anomaly.
+    let is_broken = failed.clone().any(|one| {
+        one.verdict == Verdict::Invalid && one.bound.is_none() && !is_about_the_end(&one.code)
+    });
+    if !can_repeat || is_broken || !record.is_settled {
+        return can_repeat && !is_broken && is_pending;
+    }
+    failed.any(|Judgement { code, verdict, .. }| {
+        is_open(code)
+            || code == "LIVE" && *verdict == Verdict::Unknown
+            || is_about_the_end(code) && !had_their_chance(order)
+    })
+}
+
+/// Whether all timers of the design could fire before the final reads were due.
+fn had_their_chance(order: &Order<'_>) -> bool {
+    let (phases, reads_ns) = (phases(order.scenario), final_reads_ns(order.scenario));
+    timers::of(order.design.info, &order.cluster().settings).all(|timer| {
+        let from_ns = if timer.is_routine { phases.quiet_end_ns } else { phases.heal_ns };
+        !timer.is_raised && from_ns + timer.chance_ns + repair_ns(order.scenario) <= reads_ns
+    })
+}

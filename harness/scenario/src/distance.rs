@@ -1,0 +1,122 @@
+//! How far apart the nodes of a scenario are, and the defaults of reference designs that follow from that.
+
+use wrack_history::duration::MILLISECOND;
+use wrack_history::setting::Delay;
+use wrack_history::{Setting, Settings, Target};
+
+use crate::{Route, Scenario, typical_ns};
+
+/// Timeouts, by design and name, with the number of round trips that their defaults cover.
+const TIMEOUTS: &[(&str, &str, u64)] = &[
+    ("failover", "patience", 4),
+    ("inventory", "hold", 2),
+    ("outbox", "lease", 4),
+    ("outbox", "redelivery", 2),
+    ("outbox", "timeout", 2),
+    ("raft", "election_timeout", 2),
+    ("raft-tikv", "election_timeout", 2),
+    ("retries", "timeout", 2),
+    ("saga", "patience", 5),
+    ("single-writer", "lease", 6),
+    ("single-writer", "timeout", 2),
+];
+/// Sizes of batches whose sender waits for an answer. Their defaults are for round trips of up to [`NEAR_NS`].
+const BATCHES: &[(&str, &str)] = &[("outbox", "batch"), ("outbox", "window")];
+const NEAR_NS: u64 = 50 * MILLISECOND;
+/// A default grows by at most this factor, which keeps it within the bounds of its parameter.
+const FACTOR_MAX: u64 = 1_000;
+
+impl Scenario {
+    /// The usual time of a call between the two most distant nodes, with one sync and without faults.
+    pub fn round_trip_ns(&self) -> u64 {
+        let usual_ns = |delay: &Delay| match *delay {
+            Delay::Uniform { max_ns, .. } => max_ns,
+            _ => typical_ns(delay).saturating_mul(2),
+        };
+        self.peer_ns(usual_ns)
+            .saturating_mul(2)
+            .saturating_add(usual_ns(&self.environment.sync_latency))
+    }
+
+    /// The latency of the slowest link between nodes, by this measure of a delay.
+    pub fn peer_ns(&self, measure: fn(&Delay) -> u64) -> u64 {
+        let routes = self.routes.iter().filter(|route| !route.has_clients());
+        slowest_ns(&self.environment.peer_latency, routes, measure)
+    }
+
+    /// The same between a client and a node.
+    pub fn client_ns(&self, measure: fn(&Delay) -> u64) -> u64 {
+        let routes = self.routes.iter().filter(|route| route.has_clients());
+        slowest_ns(&self.environment.client_latency, routes, measure)
+    }
+
+    /// The name of a timeout of the design that is too short for the links: less than half of what a default would cover.
+    pub fn short_timeout(&self) -> Option<&'static str> {
+        let mut own = TIMEOUTS.iter().filter(|(design, ..)| *design == self.design);
+        let is_short =
+            |name: &str| self.parameters.0.get(name).is_some_and(|one| self.factor(name, one) > 2);
+        own.find(|(_, name, _)| is_short(name)).map(|(_, name, _)| *name)
+    }
+
+    /// The defaults of the design on these links.
+    pub(crate) fn stretched(&self, mut defaults: Settings) -> Settings {
+        for (name, setting) in &mut defaults.0 {
+            let factor = self.factor(name, setting);
+            match setting {
+                Setting::Duration(ns) => *ns = ns.saturating_mul(factor),
+                Setting::Delay(Delay::Uniform { min_ns, max_ns }) => {
+                    (*min_ns, *max_ns) =
+                        (min_ns.saturating_mul(factor), max_ns.saturating_mul(factor))
+                }
+                Setting::Integer(count) => *count *= factor.cast_signed(),
+                _ => {}
+            }
+        }
+        defaults
+    }
+
+    /// Adapts the parameters that the file does not set to its links.
+    pub(crate) fn stretch_defaults(&mut self) {
+        for (name, setting) in self.stretched(self.parameters.clone()).0 {
+            let is_it = |path: &str| path.strip_prefix("design.") == Some(&name);
+            let default = self.defaults.iter_mut().find(|(path, _)| is_it(path));
+            if let Some((_, text)) = default.filter(|_| self.parameters.0[&name] != setting) {
+                *text = setting.to_string();
+                self.parameters.0.insert(name, setting);
+            }
+        }
+    }
+
+    /// The multiple of a setting that suits the links.
+    fn factor(&self, name: &str, setting: &Setting) -> u64 {
+        let key = (self.design.as_str(), name);
+        let timeout = TIMEOUTS.iter().find(|(design, name, _)| (*design, *name) == key);
+        let covered_ns = match (timeout, setting) {
+            (
+                Some((.., round_trips)),
+                Setting::Duration(ns) | Setting::Delay(Delay::Uniform { min_ns: ns, .. }),
+            ) => ns / round_trips,
+            _ if BATCHES.contains(&key) => NEAR_NS,
+            _ => return 1,
+        };
+        self.round_trip_ns().div_ceil(covered_ns.max(1)).clamp(1, FACTOR_MAX)
+    }
+}
+
+impl Route {
+    fn has_clients(&self) -> bool {
+        self.ends.iter().any(|end| match end {
+            Target::Node(name) => name.starts_with("client-"),
+            Target::Nodes(names) => names.iter().all(|name| name.starts_with("client-")),
+            other => *other == Target::Clients,
+        })
+    }
+}
+
+fn slowest_ns<'a>(
+    link: &Delay,
+    routes: impl Iterator<Item = &'a Route>,
+    measure: fn(&Delay) -> u64,
+) -> u64 {
+    measure(link).saturating_add(routes.map(|route| measure(&route.latency)).max().unwrap_or(0))
+}
