@@ -14,13 +14,11 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::fact::UpdateName;
-use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, Settings, SmolStr, duration};
+use wrack_history::{Anomaly, Fact, FactRecord, Judgement, Settings, SmolStr, duration};
 
 use crate::anomaly::named_key;
 use crate::deliveries::{Deliveries, Updates};
 use crate::profile::{Needs, Profile};
-use crate::tally::Sizes;
 use crate::words::{count, node};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
 
@@ -77,25 +75,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         judgement.doubt("no set of updates was delivered twice");
     }
     judgement.observed = Some(format!("{} with different values", count(broken.len(), "key")));
-    spread(evidence).tell(&mut judgement);
     judgement
-}
-
-/// The time that each update took from the accepting replica to the last one that it reached.
-fn spread(evidence: &Evidence<'_>) -> Sizes<'static> {
-    let mut reached = FxHashMap::<UpdateName, FxHashMap<NodeIndex, u64>>::default();
-    for record in evidence.facts {
-        let Fact::Delivered { updates, .. } = &record.fact else { continue };
-        for update in updates {
-            reached.entry(*update).or_default().entry(record.node).or_insert(record.ns);
-        }
-    }
-    let mut sizes = Sizes::new("time to spread", "ns");
-    for at in reached.values() {
-        let (first, last) = (at.values().min(), at.values().max());
-        sizes.record_alone(last.zip(first).map_or(0, |(last, first)| last - first));
-    }
-    sizes
 }
 
 fn digest(record: &FactRecord) -> Option<u64> {
@@ -168,13 +148,6 @@ mod tests {
         case(delivered(&[(0, 1, &[(0, 0)], 1), (0, 2, &[(0, 0)], 2)])).rejects(
             "after the same 1 update of k, n1 at 0.001 s and n1 at 0.002 s had different values",
         );
-    }
-
-    #[test]
-    fn the_time_that_an_update_takes_to_the_last_replica_is_measured() {
-        let told = [(0, 1, &[(0, 0)][..], 1), (1, 3, &[(0, 0)], 1), (2, 9, &[(0, 0)], 1)];
-        let judgement = case(delivered(&told)).judge();
-        assert_eq!(judgement.distribution("time to spread").unwrap().max, 8_000_000);
     }
 
     #[test]

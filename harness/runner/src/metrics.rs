@@ -14,6 +14,7 @@ use wrack_sequential::only_observes;
 
 pub use self::catalogue::ALL;
 pub(crate) use self::clients::doubt;
+pub(crate) use self::delays::Delay;
 pub use self::recovery::recovery_ns;
 
 use self::caches::Caches;
@@ -27,11 +28,12 @@ mod caches;
 mod catalogue;
 mod clients;
 mod conflicts;
+mod convergence;
 mod copies;
 mod counts;
+pub(crate) mod delays;
 mod leaders;
 mod observed;
-mod propagation;
 mod queue;
 mod recovery;
 mod settling;
@@ -79,30 +81,58 @@ pub fn others(run: &Run, facts: &[FactRecord]) -> Vec<Metric> {
 }
 
 /// Values that are derived from facts, computed when the first objective needs them.
-struct Counted<'a> {
+pub(crate) struct Counted<'a> {
     run: &'a Run,
     facts: &'a [FactRecord],
     /// The facts that the design says it reports.
     declared: &'a [NamedDoc],
     caches: OnceCell<Caches>,
     copies: OnceCell<Copies>,
+    /// Copies and read replicas.
+    followers: OnceCell<Copies>,
     leaders: OnceCell<Leaders>,
     queues: OnceCell<Queues>,
 }
 
 impl<'a> Counted<'a> {
-    fn new(run: &'a Run, facts: &'a [FactRecord]) -> Self {
-        let (caches, copies, leaders, queues) = Default::default();
-        Self { run, facts, declared: &[], caches, copies, leaders, queues }
+    pub fn new(run: &'a Run, facts: &'a [FactRecord]) -> Self {
+        let (caches, copies, followers, leaders, queues) = Default::default();
+        Self { run, facts, declared: &[], caches, copies, followers, leaders, queues }
+    }
+
+    /// The samples of a metric of lag or backlog; none for other metrics.
+    pub fn delays(&self, metric: &str) -> Vec<Delay> {
+        let has_copies = || !self.copies().is_empty();
+        match metric {
+            "event-lag" | "reconciliation" | "reconciler-backlog" if has_copies() => {
+                self.copies().to_each()
+            }
+            "event-lag" => self.queues().arrived.clone(),
+            "event-lag-as-seen" if !self.queues().as_seen.is_empty() => {
+                let unseen = self.delays("event-lag").into_iter().filter(|one| one.to_ns.is_none());
+                unseen.chain(self.queues().as_seen.iter().copied()).collect()
+            }
+            "backlog" | "backlog-age" | "peak-backlog" | "reconciliation" => {
+                self.queues().consumed.clone()
+            }
+            "replica-lag" if has_copies() => self.copies().ages(),
+            "replica-lag" | "replica-lag-positions" => self.followers().to_each(),
+            "propagation" => self.followers().to_all(),
+            "convergence" => convergence::delays(self.run, self.facts),
+            _ => Vec::new(),
+        }
     }
 
     fn caches(&self) -> &Caches {
-        self.caches
-            .get_or_init(|| Caches::measure(&self.run.history, self.facts, self.run.phases.end_ns))
+        self.caches.get_or_init(|| Caches::measure(&self.run.history, self.facts))
     }
 
     fn copies(&self) -> &Copies {
-        self.copies.get_or_init(|| Copies::of(self.facts, self.run.phases))
+        self.copies.get_or_init(|| Copies::of(self.run, self.facts, copies::derived))
+    }
+
+    fn followers(&self) -> &Copies {
+        self.followers.get_or_init(|| Copies::of(self.run, self.facts, copies::followed))
     }
 
     fn leaders(&self) -> &Leaders {
@@ -110,7 +140,7 @@ impl<'a> Counted<'a> {
     }
 
     fn queues(&self) -> &Queues {
-        self.queues.get_or_init(|| Queues::of(self.facts, self.run.phases.end_ns))
+        self.queues.get_or_init(|| Queues::of(self.run, self.facts))
     }
 }
 
@@ -119,28 +149,20 @@ fn observe(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Observed 
     match objective.metric.as_str() {
         "write-success" => clients::write_success(run),
         "staleness" => staleness(objective, run),
-        "reconciliation" => completion(objective, counted),
-        "event-lag" if counted.copies().is_empty() => counted.queues().lag(quantile),
-        "event-lag" => counted.copies().lag(quantile),
-        "event-lag-as-seen" => counted.queues().lag_as_seen(quantile),
+        "backlog" | "backlog-age" | "convergence" | "event-lag" | "event-lag-as-seen"
+        | "peak-backlog" | "propagation" | "reconciliation" | "replica-lag" => {
+            of_delays(objective, counted, quantile)
+        }
         "duplicate-effects" => counted.queues().duplicates(),
         "cache-hits" => hit_ratio(counted.caches()),
-        "replica-lag" if counted.copies().is_empty() => replica_lag(counted.caches(), quantile),
-        "replica-lag" => counted.copies().age(quantile),
-        "replica-lag-positions" if counted.copies().is_empty() => {
-            positions(&counted.caches().missing, objective.quantile_per_million)
-        }
-        "replica-lag-positions" => counted.copies().behind(objective.quantile_per_million),
-        "reconciler-backlog" => counted.copies().backlog(),
+        "replica-lag-positions" => counted.followers().behind(objective.quantile_per_million),
+        "reconciler-backlog" => counted.copies().backlog(run.phases.quiet_end_ns),
         "audit-completeness" => counts::audited(run),
         "availability" => match objective.slices {
             None => clients::availability(run),
             Some(slices) => clients::good_time(run, slices),
         },
-        "backlog" => counted.queues().backlog(),
-        "backlog-age" => counted.queues().age(quantile),
         "conflicts" => conflicts::rejected(counted.facts),
-        "convergence" => convergence(objective, run),
         "db-reads" => database_reads(counted.caches()),
         "dual-belief" => counted.leaders().dual_belief(),
         "failover-time" => recovery::failover(run, objective.quantile_per_million),
@@ -149,7 +171,6 @@ fn observe(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Observed 
         "leaderless" => counted.leaders().leaderless(),
         "lost-writes" => counts::examined(run, "LOST", LOST_WRITES),
         "orphans" => counts::examined(run, "ORPH", wrack_checkers::ORPHANS),
-        "propagation" => propagation::to_all(counted.facts, run.phases.end_ns, quantile),
         "recovery" => recovery::recovery(run, objective.quantile_per_million),
         "retry-amplification" => attempts(run),
         "service-time" => clients::service_time(run, objective.function.as_deref(), quantile),
@@ -248,11 +269,29 @@ fn staleness(objective: &Objective, run: &Run) -> Observed {
     }
 }
 
-fn completion(objective: &Objective, counted: &Counted<'_>) -> Observed {
-    match objective.deadline_ns {
-        None => Observed::Nothing("it needs a `deadline`"),
-        Some(ns) if counted.copies().is_empty() => counted.queues().within(ns),
-        Some(ns) => counted.copies().within(ns),
+fn of_delays(objective: &Objective, counted: &Counted<'_>, quantile: f64) -> Observed {
+    let (metric, phases) = (objective.metric.as_str(), counted.run.phases);
+    let all = counted.delays(metric);
+    if all.is_empty() {
+        return match metric {
+            "convergence" => Observed::Nothing("no replica reported its updates"),
+            "event-lag-as-seen" => Observed::Nothing("no node reported the lag of its events"),
+            "propagation" | "replica-lag" => copies::NO_COPY,
+            _ => Observed::Nothing("nothing was queued"),
+        };
+    }
+    match (metric, objective.deadline_ns) {
+        ("backlog", _) => delays::left_over(&all, phases.quiet_end_ns),
+        ("peak-backlog", _) => delays::peak(&all),
+        ("reconciliation", None) => Observed::Nothing("it needs a `deadline`"),
+        ("reconciliation", Some(ns)) => delays::in_time(&all, phases.end_ns, ns),
+        _ => match delays::at_quantile(&all, phases.end_ns, quantile) {
+            // Flags and configurations change too rarely for a minimum of events.
+            Observed::Time { ns, events } if metric == "propagation" => {
+                Observed::Span { ns, beside: format!("{events} changes") }
+            }
+            observed => observed,
+        },
     }
 }
 
@@ -277,37 +316,10 @@ fn database_reads(caches: &Caches) -> Observed {
     }
 }
 
-fn replica_lag(caches: &Caches, quantile: f64) -> Observed {
-    match caches.lags.is_empty() {
-        true => Observed::Nothing("no replica reported its position"),
-        false => Observed::of_waits(caches.lags.iter().copied(), quantile),
-    }
-}
-
-/// The number of missing log positions; `missing` contains all samples in ascending order.
-fn positions(missing: &[u64], quantile_per_million: u32) -> Observed {
-    let events = missing.len() as u64;
-    match at_quantile(missing, quantile_per_million) {
-        Some(count) => Observed::Count { count, beside: format!("{events} positions"), events },
-        None => Observed::Nothing("no copy or replica reported its position"),
-    }
-}
-
 /// The value at a quantile by nearest rank, of ascending values; `None` without values.
 fn at_quantile<T: Copy>(rising: &[T], quantile_per_million: u32) -> Option<T> {
     let rank = (rising.len() as u64 * u64::from(quantile_per_million)).div_ceil(1_000_000);
     rising.get(rank.max(1) as usize - 1).copied()
-}
-
-fn convergence(objective: &Objective, run: &Run) -> Observed {
-    let judgement = run.judgements.iter().find(|judgement| judgement.code == "SEC");
-    match judgement.and_then(|judgement| judgement.distribution("time to spread")) {
-        Some(spread) => Observed::Time {
-            ns: spread.quantile(objective.quantile_per_million),
-            events: spread.count(),
-        },
-        None => Observed::Nothing("no replica reported its updates"),
-    }
 }
 
 fn siblings(run: &Run) -> Observed {

@@ -34,7 +34,7 @@ pub const ALL: &[&MetricInfo] = &[
     &MetricInfo {
         name: "event-lag",
         doc: "Event lag, at a quantile. With queues: the time from queuing an event (the commit that it reports) until \
-              it takes effect at its consumer, or, if no other node reports effects, until it leaves the queue. With \
+              it takes effect at its consumer, or, in a design without one, until it leaves the queue. With \
               copies of a base: the time from a change of the base until a copy has applied it.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
@@ -43,7 +43,8 @@ pub const ALL: &[&MetricInfo] = &[
         name: "event-lag-as-seen",
         doc: "Event lag as the nodes measure it, at a quantile: the consumer's wall clock at the end of \
               processing, minus the time stamp from the producer's wall clock. Negative values count as 0. Where \
-              clocks disagree, this differs from `event-lag`, which uses true time.",
+              clocks disagree, this differs from `event-lag`, which uses true time. Events that never arrive count as they \
+              do there.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },
@@ -102,8 +103,8 @@ pub const ALL: &[&MetricInfo] = &[
     },
     &MetricInfo {
         name: "backlog",
-        doc: "Events that are not consumed at the end of the run. The largest number during the run is shown beside \
-              it.",
+        doc: "Events that are left over when the load ends, with the quiet phase: whether the consumers have caught up. \
+              Events that were consumed within a second are not counted. `peak-backlog` limits the whole run.",
         higher_is_better: false,
         kind: COUNT,
     },
@@ -130,7 +131,7 @@ pub const ALL: &[&MetricInfo] = &[
     &MetricInfo {
         name: "convergence",
         doc: "The time from the acceptance of an update by one replica until the last replica has it, at a \
-              quantile over all updates. The design must promise `strong-eventual-consistency`.",
+              quantile over all updates. The design must report the updates that its replicas have.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },
@@ -197,6 +198,12 @@ pub const ALL: &[&MetricInfo] = &[
         name: "orphans",
         doc: "The number of external resources that had no owner for longer than `no-orphans` allows. The design must \
               promise that guarantee.",
+        higher_is_better: false,
+        kind: COUNT,
+    },
+    &MetricInfo {
+        name: "peak-backlog",
+        doc: "The largest number of events that were queued and not yet consumed, at any time of the run.",
         higher_is_better: false,
         kind: COUNT,
     },

@@ -1,12 +1,11 @@
 //! Copies of a base: the delay until changes reach them, and the number of missing changes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::duration::MILLISECOND;
-use wrack_history::run::Phases;
-use wrack_history::{Fact, FactRecord, NodeIndex};
+use wrack_history::{Fact, FactRecord, NodeIndex, Run};
 
-use super::{Observed, Wait, positions};
+use super::{Delay, Observed, at_quantile};
 
 /// The time between two samples of the backlog, unless a run would have more than [`SAMPLES_MAX`].
 const SAMPLE_NS: u64 = 100 * MILLISECOND;
@@ -14,28 +13,50 @@ const SAMPLE_NS: u64 = 100 * MILLISECOND;
 const SAMPLES_MAX: u64 = 6_000;
 
 /// The changes of a base and the progress of its copies, from the facts of a run.
-#[derive(Default)]
 pub(super) struct Copies {
     /// The position and time of each change, in order of positions.
     changes: Vec<(u64, u64)>,
     /// For each copy, times and the number of changes that it had applied since.
     copies: BTreeMap<NodeIndex, Vec<(u64, usize)>>,
-    phases: Phases,
+}
+
+/// The position that a copy with derived state has reached, if the fact reports one.
+pub(super) fn derived(fact: &Fact) -> Option<u64> {
+    if let Fact::Derived { offset, .. } = fact { Some(*offset) } else { None }
+}
+
+/// The same for a read replica, too.
+pub(super) fn followed(fact: &Fact) -> Option<u64> {
+    if let Fact::Replicated { position } = fact { Some(*position) } else { derived(fact) }
+}
+
+/// These nodes, and those whose names differ only in their number. A replica that gets nothing reports nothing.
+pub(super) fn with_their_like(mut nodes: BTreeSet<NodeIndex>, run: &Run) -> BTreeSet<NodeIndex> {
+    let stems =
+        run.nodes.iter().map(|name| name.trim_end_matches(|one: char| one.is_ascii_digit()));
+    let all = (0..=NodeIndex::MAX).zip(stems);
+    let wanted = BTreeSet::from_iter(
+        all.clone().filter(|(node, _)| nodes.contains(node)).map(|(_, stem)| stem),
+    );
+    nodes.extend(all.filter(|(_, stem)| wanted.contains(stem)).map(|(node, _)| node));
+    nodes
 }
 
 impl Copies {
-    /// Empty if no node is a copy.
-    pub fn of(facts: &[FactRecord], phases: Phases) -> Self {
-        let mut first = BTreeMap::new();
+    /// Empty if no node reports a position that `reached` accepts.
+    pub fn of(run: &Run, facts: &[FactRecord], reached: fn(&Fact) -> Option<u64>) -> Self {
+        let (mut first, mut bases) = (BTreeMap::new(), BTreeSet::new());
         let mut offsets = BTreeMap::<NodeIndex, Vec<(u64, u64)>>::new();
-        for record in facts {
-            match &record.fact {
-                Fact::Effect { position, .. } => drop(first.entry(*position).or_insert(record.ns)),
-                Fact::Derived { offset, .. } => {
-                    offsets.entry(record.node).or_default().push((record.ns, *offset));
-                }
-                _ => {}
+        for FactRecord { ns, node, fact } in facts {
+            if let Fact::Effect { position, .. } = fact {
+                first.entry(*position).or_insert(*ns);
+                bases.insert(*node);
+            } else if let Some(offset) = reached(fact) {
+                offsets.entry(*node).or_default().push((*ns, offset));
             }
+        }
+        for node in with_their_like(offsets.keys().copied().collect(), run).difference(&bases) {
+            offsets.entry(*node).or_default();
         }
         let changes: Vec<(u64, u64)> = first.into_iter().collect();
         let up_to = |offset| changes.partition_point(|(position, _)| *position <= offset);
@@ -49,7 +70,7 @@ impl Copies {
             }
             (node, steps)
         });
-        Self { copies: copies.collect(), changes, phases }
+        Self { copies: copies.collect(), changes }
     }
 
     /// Whether no node is a copy.
@@ -57,46 +78,36 @@ impl Copies {
         self.copies.is_empty()
     }
 
-    /// The share of changes that copies applied in time; deadlines after the end do not count.
-    pub fn within(&self, deadline_ns: u64) -> Observed {
-        if self.is_empty() {
-            return NO_COPY;
-        }
-        let arrivals = self.arrivals();
-        let due = arrivals.iter().filter(|(ns, _)| ns + deadline_ns <= self.phases.end_ns);
-        let in_time = due.clone().filter(|(ns, at)| at.is_some_and(|at| at <= ns + deadline_ns));
-        Observed::Share { part: in_time.count() as u64, whole: due.count() as u64 }
-    }
-
     /// The time until each change reached each copy.
-    pub fn lag(&self, quantile: f64) -> Observed {
-        let lag = |(ns, at)| Wait::between(ns, at, self.phases.end_ns);
-        self.observed(self.arrivals().into_iter().map(lag).collect(), quantile)
+    pub fn to_each(&self) -> Vec<Delay> {
+        self.sampled(|steps, place, ns| Delay::new(ns, arrived_ns(steps, place)))
     }
 
-    /// For each change and copy, the times of the change and of its application, if it was applied.
-    fn arrivals(&self) -> Vec<(u64, Option<u64>)> {
-        let mut arrivals = Vec::new();
-        for steps in self.copies.values() {
-            let mut steps = steps.iter().peekable();
+    /// The time until each change reached the last copy.
+    pub fn to_all(&self) -> Vec<Delay> {
+        let delay = |(place, (_, ns)): (usize, &(u64, u64))| {
+            Delay::until_all(*ns, self.copies.values().map(|steps| arrived_ns(steps, place)))
+        };
+        self.changes.iter().enumerate().filter(|_| !self.is_empty()).map(delay).collect()
+    }
+
+    /// At every change, the age of the oldest change that a copy has not applied. One that never arrives goes on ageing.
+    pub fn ages(&self) -> Vec<Delay> {
+        self.sampled(|steps, place, ns| match arrived_ns(steps, place) {
+            Some(_) => Delay::new(self.changes[applied(steps, ns).min(place)].1, Some(ns)),
+            None => Delay::new(ns, None),
+        })
+    }
+
+    /// A sample for each copy and change, from the steps of the copy, and the place and time of the change.
+    fn sampled(&self, sample: impl Fn(&[(u64, usize)], usize, u64) -> Delay) -> Vec<Delay> {
+        let mut all = Vec::with_capacity(self.copies.len() * self.changes.len());
+        for (node, steps) in &self.copies {
             for (place, (_, ns)) in self.changes.iter().enumerate() {
-                while steps.next_if(|(_, applied)| *applied <= place).is_some() {}
-                arrivals.push((*ns, steps.peek().map(|(at, _)| *at)));
+                all.push(Delay { node: Some(*node), ..sample(steps, place, *ns) });
             }
         }
-        arrivals
-    }
-
-    /// At every change, the age of the oldest change that a copy has not applied.
-    pub fn age(&self, quantile: f64) -> Observed {
-        let mut ages = Vec::new();
-        for steps in self.copies.values() {
-            for (_, ns) in &self.changes {
-                let (_, oldest) = self.changes[applied(steps, *ns).min(self.changes.len() - 1)];
-                ages.push(Wait::over(ns.saturating_sub(oldest)));
-            }
-        }
-        self.observed(ages, quantile)
+        all
     }
 
     /// At every change, the number of earlier changes that a copy has not applied.
@@ -110,15 +121,19 @@ impl Copies {
             }));
         }
         missing.sort_unstable();
-        positions(&missing, quantile_per_million)
+        let events = missing.len() as u64;
+        at_quantile(&missing, quantile_per_million).map_or(NO_COPY, |count| Observed::Count {
+            count,
+            beside: format!("{events} positions"),
+            events,
+        })
     }
 
-    /// The pending changes at the end of the quiet phase, and their increase in the last quarter.
-    pub fn backlog(&self) -> Observed {
-        if self.copies.is_empty() {
+    /// The pending changes when the load ends, and their increase in the last quarter.
+    pub fn backlog(&self, end_ns: u64) -> Observed {
+        if self.is_empty() || self.changes.is_empty() {
             return NO_COPY;
         }
-        let end_ns = self.phases.quiet_end_ns;
         let step_ns = SAMPLE_NS.max(end_ns / SAMPLES_MAX);
         let samples: Vec<i64> = (0..end_ns / step_ns)
             .rev()
@@ -138,13 +153,14 @@ impl Copies {
         let missing = |steps: &Vec<(u64, usize)>| there.saturating_sub(applied(steps, ns));
         self.copies.values().map(missing).sum()
     }
-
-    fn observed(&self, all: Vec<Wait>, quantile: f64) -> Observed {
-        if all.is_empty() { NO_COPY } else { Observed::of_waits(all.into_iter(), quantile) }
-    }
 }
 
-const NO_COPY: Observed = Observed::Nothing("no node keeps a copy");
+pub(super) const NO_COPY: Observed = Observed::Nothing("no copy or replica reported a change");
+
+/// When a copy applied the change at this place.
+fn arrived_ns(steps: &[(u64, usize)], place: usize) -> Option<u64> {
+    steps.get(steps.partition_point(|(_, applied)| *applied <= place)).map(|(ns, _)| *ns)
+}
 
 /// The number of changes that a copy had applied at a time.
 fn applied(steps: &[(u64, usize)], ns: u64) -> usize {
@@ -170,14 +186,17 @@ fn rise(samples: &[i64]) -> i64 {
 #[cfg(test)]
 mod tests {
     use wrack_history::duration::SECOND;
-    use wrack_history::run::Phases;
-    use wrack_history::{Fact, FactRecord, Value};
+    use wrack_history::{Fact, FactRecord, Run, Value};
 
-    use super::{Copies, rise};
+    use super::{Copies, Delay, rise};
     use crate::metrics::Observed;
 
     /// Four changes, one a second. The copy applies two half a second later, and two at 7 s.
     fn copies() -> Copies {
+        among(&["db-1", "db-2", "monitor"])
+    }
+
+    fn among(nodes: &[&str]) -> Copies {
         let at = |ns, node, fact| FactRecord { ns, node, fact };
         let change = |position| Fact::Effect {
             operation: position,
@@ -195,36 +214,33 @@ mod tests {
             at(4 * SECOND, 0, change(4)),
             at(7 * SECOND, 1, derived(4)),
         ];
-        let phases = Phases { heal_ns: 5 * SECOND, quiet_end_ns: 6 * SECOND, end_ns: 8 * SECOND };
-        Copies::of(&facts, phases)
+        let run =
+            Run { nodes: nodes.iter().map(|name| (*name).into()).collect(), ..Run::default() };
+        Copies::of(&run, &facts, super::derived)
     }
 
-    fn seconds(observed: &Observed) -> f64 {
-        let Observed::Time { ns, events: 4 } = observed else {
-            panic!("{observed}");
-        };
-        (*ns as f64 / 1e8).round() / 10.0
+    fn ms(delays: &[Delay]) -> Vec<Option<u64>> {
+        delays.iter().map(|delay| Some((delay.to_ns? - delay.from_ns) / 1_000_000)).collect()
     }
 
     #[test]
     fn a_change_is_late_until_the_copy_has_applied_it() {
-        assert_eq!(seconds(&copies().lag(0.5)), 0.5);
-        assert_eq!(seconds(&copies().lag(1.0)), 4.0);
+        assert_eq!(ms(&copies().to_each()), [500, 500, 4_000, 3_000].map(Some));
+        assert_eq!(ms(&copies().to_all()), ms(&copies().to_each()));
     }
 
     #[test]
-    fn a_change_counts_if_its_deadline_is_before_the_end() {
-        let share = |deadline_ns| copies().within(deadline_ns).to_string();
-        assert_eq!(share(SECOND / 2), "50% (2 of 4)");
-        assert_eq!(share(3 * SECOND), "75% (3 of 4)");
-        // The last two are not due before the run ends.
-        assert_eq!(share(6 * SECOND), "100% (2 of 2)");
+    fn a_copy_that_never_reports_lacks_every_change() {
+        let copies = among(&["db-1", "db-2", "db-3"]);
+        assert_eq!(ms(&copies.to_each()[4..]), [None; 4]);
+        assert_eq!(ms(&copies.ages()[4..]), [None; 4]);
+        assert_eq!(ms(&copies.to_all()), [None; 4]);
+        assert!(matches!(copies.backlog(6 * SECOND), Observed::Backlog { pending: 6, .. }));
     }
 
     #[test]
     fn a_copy_is_as_old_as_the_first_change_that_it_lacks() {
-        assert_eq!(seconds(&copies().age(1.0)), 1.0);
-        assert_eq!(seconds(&copies().age(0.5)), 0.0);
+        assert_eq!(ms(&copies().ages()), [0, 0, 0, 1_000].map(Some));
     }
 
     #[test]
@@ -236,7 +252,7 @@ mod tests {
 
     #[test]
     fn pending_changes_are_counted_at_the_end_of_the_quiet_phase() {
-        let backlog = copies().backlog();
+        let backlog = copies().backlog(6 * SECOND);
         assert!(matches!(backlog, Observed::Backlog { pending: 2, rise: 0, samples: 60 }));
     }
 

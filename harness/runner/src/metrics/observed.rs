@@ -130,19 +130,23 @@ impl Observed {
             Self::Backlog { pending, samples, .. } => (*pending, Unit::Count, *samples),
             Self::Share { .. } | Self::GoodTime { .. } | Self::Nothing(_) => return None,
         };
-        Some(Measured { number, unit, higher_is_better, events })
+        (events > 0).then_some(Measured { number, unit, higher_is_better, events })
     }
 }
 
 impl std::fmt::Display for Observed {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
+            Self::Share { whole: 0, .. }
+            | Self::GoodTime { whole_ms: 0, .. }
+            | Self::Time { events: 0, .. }
+            | Self::Count { events: 0, .. } => f.write_str("no events"),
             Self::Share { part, whole } => {
-                let share = part * 1_000_000 / (*whole).max(1);
+                let share = part * 1_000_000 / whole;
                 write!(f, "{} ({part} of {whole})", percent(share as u32))
             }
             Self::GoodTime { good_ms, whole_ms } => {
-                let share = percent((good_ms * 1_000_000 / (*whole_ms).max(1)) as u32);
+                let share = percent((good_ms * 1_000_000 / whole_ms) as u32);
                 let [good, whole] = [good_ms, whole_ms].map(|ms| duration(ms * MILLISECOND));
                 write!(f, "{share} ({good} of {whole})")
             }

@@ -73,6 +73,7 @@ impl Twin<'_> {
         match metric {
             "availability" => self.served(|_, _| true, 0),
             "backlog" => self.backlog(),
+            "peak-backlog" => self.peak_backlog(),
             "backlog-age" => self.waited(self.queued().into_iter().map(|(_, ns, done)| (ns, done))),
             "cache-hits" => share(hits, reads.len()),
             "conflicts" => self.conflicts(),
@@ -80,9 +81,8 @@ impl Twin<'_> {
             "db-reads" => per_hundred((reads.len() - hits) as u64, reads.len()),
             "dual-belief" => self.time_with_leaders(|count| count > 1),
             "duplicate-effects" => self.duplicates(),
-            "event-lag" => self.event_lag(),
-            "event-lag-as-seen" => self
-                .at(facts!(self, _one @ Fact::Processed { lag_ns, .. } => (*lag_ns).max(0) as u64)),
+            "event-lag" => self.waited(self.events()),
+            "event-lag-as-seen" => self.event_lag_as_seen(),
             "failover-time" => self.failover(),
             "latency" => self.latency(),
             "service-time" => self.at(ok().map(|one| one.complete.ns - one.invoke.ns)),
@@ -272,9 +272,10 @@ impl Twin<'_> {
             let times = Vec::from_iter(
                 (0..self.run.nodes.len() as NodeIndex).filter_map(first).map(|one| one.1),
             );
-            times.iter().max().unwrap() - times.iter().min().unwrap()
+            let is_everywhere = times.len() == self.run.nodes.len() - self.run.clients as usize;
+            (*times.iter().min().unwrap(), times.iter().max().copied().filter(|_| is_everywhere))
         });
-        self.at(spread).filter(|_| self.promises("SEC"))
+        self.waited(spread)
     }
 
     fn staleness(&self) -> Option<u64> {

@@ -74,8 +74,18 @@ impl Twin<'_> {
 
     pub(super) fn backlog(&self) -> Option<u64> {
         let events = self.queued();
-        (!events.is_empty())
-            .then(|| events.iter().filter(|(.., taken)| taken.is_none()).count() as u64)
+        let left = events.iter().filter(|(_, ns, done)| {
+            done.is_none_or(|at| at > self.run.phases.quiet_end_ns.max(ns + 1_000_000_000))
+        });
+        (!events.is_empty()).then(|| left.count() as u64)
+    }
+
+    pub(super) fn peak_backlog(&self) -> Option<u64> {
+        let events = self.queued();
+        let waiting = |now| {
+            events.iter().filter(move |(_, ns, done)| *ns <= now && done.is_none_or(|at| at > now))
+        };
+        events.iter().map(|(_, ns, _)| waiting(*ns).count() as u64).max()
     }
 
     /// When each position of the base first took effect.
@@ -111,14 +121,22 @@ impl Twin<'_> {
         nodes.into_iter().map(of_node).collect()
     }
 
-    pub(super) fn event_lag(&self) -> Option<u64> {
+    pub(super) fn event_lag_as_seen(&self) -> Option<u64> {
+        let mut all = facts!(self, _one @ Fact::Processed { lag_ns, .. } => (0, Some((*lag_ns).max(0) as u64)));
+        all.first()?;
+        all.extend(self.events().into_iter().filter(|(_, at)| at.is_none()));
+        self.waited(all)
+    }
+
+    /// When each event began, and when it arrived.
+    pub(super) fn events(&self) -> Vec<(u64, Option<u64>)> {
         let copies = self.copies().concat();
         if !copies.is_empty() {
-            return self.waited(copies);
+            return copies;
         }
         let events = self.queued();
         let has_consumers = events.iter().any(|(id, ..)| self.applied(*id).is_some());
-        self.waited(
+        Vec::from_iter(
             events.iter().map(|(id, ns, taken)| {
                 (*ns, if has_consumers { self.applied(*id) } else { *taken })
             }),
@@ -161,10 +179,13 @@ impl Twin<'_> {
     }
 
     pub(super) fn replica_lag(&self) -> Option<u64> {
-        let ages = Self::lacking(&self.copies())
-            .into_iter()
-            .map(|(ns, lacking)| lacking.first().map_or(0, |oldest| ns - oldest));
-        self.at(ages).or(self.waited(self.replicas().concat()))
+        let copies = self.copies();
+        let samples = Self::lacking(&copies).into_iter().zip(copies.concat());
+        let ages = samples.map(|((ns, lacking), (_, arrived))| match arrived {
+            Some(_) => (lacking.first().copied().unwrap_or(ns), Some(ns)),
+            None => (ns, None),
+        });
+        self.waited(ages).or(self.waited(self.replicas().concat()))
     }
 
     pub(super) fn replica_lag_positions(&self) -> Option<u64> {

@@ -139,10 +139,6 @@ fn every_metric_agrees_with_its_twin() {
         // A recovery is tested with histories that are written by hand, and only running systems settle.
         let all = ALL.iter().filter(|info| !["recovery", "settling-time"].contains(&info.name));
         for (info, quantile) in all.flat_map(|info| [(info, 500_000), (info, 950_000)]) {
-            // The log of an operator also has its own changes, which are no effects, so the twin cannot count them.
-            if run.design == "operator" && info.name == "replica-lag-positions" {
-                continue;
-            }
             let objective = Objective {
                 metric: info.name.into(),
                 function: None,
