@@ -15,6 +15,7 @@
 //! Source: Burckhardt, Gotsman, Yang and Zawirski, "Replicated data types: specification,
 //! verification, optimality", POPL 2014.
 
+mod applied;
 mod elements;
 mod objects;
 mod siblings;
@@ -30,6 +31,7 @@ use wrack_history::{Operation, Value};
 use crate::Evidence;
 use crate::register::{is_ok_read, left};
 use crate::words::noun;
+pub(crate) use applied::Applied;
 pub(crate) use objects::Objects;
 pub(crate) use sight::{Seen, Sight};
 

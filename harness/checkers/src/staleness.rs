@@ -29,6 +29,7 @@ use crate::versions::{Versioned, versions};
 use crate::{Evidence, Guarantee, Judge, doubted};
 pub use course::Course;
 use measure::Measure;
+pub use measure::UNCERTAIN_SUMS;
 pub(crate) use measure::told;
 use unordered::Age;
 
@@ -64,6 +65,9 @@ pub const GUARANTEE: Guarantee = Guarantee {
               `bound` before it began, and any of the later or indeterminate ones. The consumer \
               of an outbox must have processed each change within the bound. Partitions count \
               towards the bound. If a change never arrives, the report says \"at least\".\n\n\
+              A sum can hide missing increments. In a run, a read of a counter is therefore as old \
+              as the state that its replica had applied. From a history alone the report says \
+              \"at least\", and a bound that the sums neither break nor prove is unknown.\n\n\
               Typical causes of a violation: an invalidation is lost; a projection misses an event \
               and never resynchronises; a cache fill arrives after the invalidation; a time to \
               live is longer than the bound.",

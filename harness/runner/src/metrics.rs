@@ -2,13 +2,13 @@
 
 use std::cell::OnceCell;
 
-use wrack_checkers::LOST_WRITES;
+use wrack_checkers::{LOST_WRITES, UNCERTAIN_SUMS};
 use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_history::duration::format as duration;
 use wrack_history::picture::Metric;
 use wrack_history::run::{Pooled, Slo};
 use wrack_history::setting::percent;
-use wrack_history::{FactRecord, Operation, Run, Value};
+use wrack_history::{FactRecord, Operation, Run, Value, Verdict};
 use wrack_scenario::{Bound, Objective, Scenario, Slices};
 use wrack_sequential::only_observes;
 
@@ -255,18 +255,23 @@ fn is_write(operation: &Operation) -> bool {
 
 fn staleness(objective: &Objective, run: &Run) -> Observed {
     let of = |code| run.judgements.iter().find(|judgement| judgement.code == code);
-    let distribution = match (objective.function.as_deref(), of("STALE"), of("TIER")) {
-        (None | Some("read"), Some(judgement), _) => judgement.distribution("time to visibility"),
-        (Some(tier), _, Some(judgement)) => judgement.distribution(&format!("staleness of {tier}")),
+    let (judgement, name) = match (objective.function.as_deref(), of("STALE"), of("TIER")) {
+        (None | Some("read"), Some(judgement), _) => (judgement, "time to visibility".into()),
+        (Some(tier), _, Some(judgement)) => (judgement, format!("staleness of {tier}")),
         _ => return Observed::Nothing("the scenario does not promise bounded-staleness"),
     };
-    match distribution {
-        Some(visibility) => Observed::Time {
-            ns: visibility.quantile(objective.quantile_per_million),
-            events: visibility.count(),
-        },
-        None => Observed::Nothing("no write that was read could be placed in a version order"),
-    }
+    let Some(visibility) = judgement.distribution(&name) else {
+        return Observed::Nothing("no write that was read could be placed in a version order");
+    };
+    let (ns, events) = (visibility.quantile(objective.quantile_per_million), visibility.count());
+    let beside = match judgement.verdict {
+        _ if judgement.examined.contains_key(UNCERTAIN_SUMS) => {
+            "sums can hide missing increments: test with a set or a register"
+        }
+        Verdict::Unknown => "its guarantee is unknown",
+        _ => return Observed::Time { ns, events },
+    };
+    Observed::Unfinished { ns, beside: beside.into(), events }
 }
 
 fn of_delays(objective: &Objective, counted: &Counted<'_>, quantile: f64) -> Observed {

@@ -156,7 +156,7 @@ pub(crate) const SITUATIONS: &[NamedDoc] =
     &[NamedDoc::new("a shipment leaves a gap", "An earlier update has not arrived.")];
 
 pub(crate) const FACTS: &[NamedDoc] = &NamedDoc::all([
-    ("acknowledged", "a replica acknowledged an update to its client"),
+    ("acknowledged", "a replica acknowledged an update to its client, or answered a read of a sum"),
     ("delivered", "a replica applied updates, its own or another's"),
     ("recovered", "a restarted replica found these updates on its log"),
 ]);

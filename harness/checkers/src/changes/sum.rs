@@ -72,7 +72,7 @@ struct Split {
     free: Amounts,
 }
 
-fn sum(found: Found<'_>) -> i128 {
+pub(super) fn sum(found: Found<'_>) -> i128 {
     match found {
         Found::Sum(sum) => sum.into(),
         _ => unreachable!("a counter has sums"),

@@ -46,6 +46,8 @@ pub(super) struct Measure<'e, 'h: 'a, 'a> {
     pub course: Course,
     has_no_bound: bool,
     is_undecided: bool,
+    /// For each counter, how far its reads can be behind at most.
+    possible_ns: Vec<u64>,
 }
 
 impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
@@ -62,6 +64,7 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
             course: Course::default(),
             has_no_bound: false,
             is_undecided: false,
+            possible_ns: Vec::new(),
         }
     }
 
@@ -107,6 +110,26 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
         }
     }
 
+    /// Notes how far the reads of a counter can be behind, although their sums may show less.
+    pub fn may_be_behind(&mut self, ns: u64) {
+        self.possible_ns.push(ns);
+    }
+
+    /// A bound between what sums show and what they can hide is neither kept nor broken.
+    fn doubt_sums(&mut self) {
+        let hidden = self.possible_ns.iter().copied().filter(|ns| *ns > self.sizes.max());
+        let Some(most_ns) = hidden.clone().max() else { return };
+        self.is_undecided = true;
+        self.judgement.examine(UNCERTAIN_SUMS, hidden.count() as u64);
+        if most_ns > self.bound && self.judgement.anomalies.is_empty() {
+            self.judgement.doubt(format!(
+                "a sum does not show which increments it lacks, so reads may be up to {} behind: \
+                 test with a set or a register",
+                duration::seconds(most_ns)
+            ));
+        }
+    }
+
     fn anomaly(&self, lag: &Lag<'_>, why: impl Fn() -> String) -> Anomaly {
         let explanation = match &lag.unplaced {
             Some(Unplaced::Impossible(why)) => told(lag.read, why),
@@ -121,6 +144,7 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
     pub fn conclude(mut self, course: &mut Course) -> Judgement {
         let evidence = self.evidence;
         let consumer_ns = consumer::judge(&mut self, evidence);
+        self.doubt_sums();
         let observed = self.observed(consumer_ns);
         *course = self.course;
         let Self { mut judgement, bound, tally, sizes, visibility, has_no_bound, .. } = self;
@@ -166,6 +190,9 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
 pub(crate) fn told(read: &Operation, words: &str) -> String {
     format!("{} at {}, {words}", sentence(read), done_at(read))
 }
+
+/// What a judgement counts if its staleness is only a lower limit.
+pub const UNCERTAIN_SUMS: &str = "counters that may be older";
 
 /// The name of the distribution that the metric `staleness` reads.
 pub(super) const VISIBILITY: &str = "time to visibility";

@@ -4,12 +4,14 @@
 //! than the bound before it began, and any of the others. For STALE a change is owed from its
 //! acknowledgement; for DELTA also from the end of a read that no changes explain without it.
 
+use std::cell::LazyCell;
+
 use wrack_history::Operation;
 
 use super::measure::{Lag, Measure, see_in_time};
 use super::unordered::{Age, exact};
 use crate::Evidence;
-use crate::changes::{Behind, Change, Kind, Object, Rules, Seen, Unplaced};
+use crate::changes::{Applied, Behind, Change, Kind, Object, Rules, Seen, Unplaced};
 
 pub(super) fn judge<'a>(
     measure: &mut Measure<'_, '_, 'a>,
@@ -17,8 +19,18 @@ pub(super) fn judge<'a>(
     keys: &[Vec<Object<'a>>],
     age: Age,
 ) {
+    let applied = LazyCell::new(|| Applied::of(evidence));
     for parts in keys {
-        let of_parts: Vec<Vec<Behind>> = parts.iter().map(|part| behind(part, age)).collect();
+        let behind = |part: &Object<'_>| {
+            let rules = part.rules();
+            let known_ns = owed_from(part, &*rules, age);
+            let mut behind = rules.behind(&known_ns);
+            if part.kind == Kind::Counter {
+                measure.may_be_behind(applied.raise(part, &known_ns, &mut behind));
+            }
+            behind
+        };
+        let of_parts: Vec<Vec<Behind>> = parts.iter().map(behind).collect();
         let worst = |position: usize| {
             let all = parts.iter().zip(of_parts.iter().map(|behind| &behind[position]));
             all.max_by_key(|(_, behind)| severity(behind)).expect("a key has a part")
@@ -49,13 +61,12 @@ fn severity(behind: &Behind) -> (bool, u64) {
     (is_impossible, behind.missed.map_or(0, |missed| missed.ns))
 }
 
-fn behind(object: &Object<'_>, age: Age) -> Vec<Behind> {
-    let rules = object.rules();
+fn owed_from(object: &Object<'_>, rules: &dyn Rules, age: Age) -> Vec<Option<u64>> {
     let mut known_ns: Vec<_> = object.changes.iter().map(Change::acknowledged_ns).collect();
     if age == Age::SinceReplaced {
-        owe_what_was_read(object, &*rules, &mut known_ns);
+        owe_what_was_read(object, rules, &mut known_ns);
     }
-    rules.behind(&known_ns)
+    known_ns
 }
 
 fn owe_what_was_read(object: &Object<'_>, rules: &dyn Rules, known_ns: &mut [Option<u64>]) {

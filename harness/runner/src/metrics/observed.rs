@@ -29,7 +29,7 @@ pub(super) enum Observed {
         ns: u64,
         beside: String,
     },
-    /// A duration that was still growing when the run ended.
+    /// A lower limit of a duration, such as one that was still growing when the run ended.
     Unfinished {
         ns: u64,
         beside: String,

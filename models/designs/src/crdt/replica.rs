@@ -22,6 +22,7 @@ use wrack_history::{Fact, Value};
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
 use super::message::{Peer, Shipment};
+use super::object::Kind;
 use super::store::{Behaviour, Store};
 use super::types::VersionVector;
 
@@ -182,8 +183,10 @@ impl Replica {
             self.cx.note(fact);
         }
         self.cx.failpoint("replica.durable");
+        // A sum does not show which replica it came from, so its staleness needs this fact for reads, too.
+        let has_sums = matches!(self.behaviour.kind, Kind::Cart | Kind::CratesCart | Kind::Counter);
         for (request, reply) in outcome.answers {
-            if let Reply::Ok(Value::Nil) = reply {
+            if matches!(&reply, Reply::Ok(value) if has_sums || value.is_nil()) {
                 self.cx.note(Fact::Acknowledged { operation: request.tag.operation() });
             }
             self.cx.respond(&request, reply);

@@ -240,10 +240,9 @@ fn the_smallest_bound_is_that_of_trying_every_subset() {
                     lines(evidence.history)
                 );
                 let holds = smallest.is_some_and(|ns| ns <= 2 * MILLISECOND);
-                prop_assert_eq!(
-                    judgement.verdict,
-                    if holds { Verdict::Valid } else { Verdict::Invalid }
-                );
+                prop_assert_eq!(judgement.verdict != Verdict::Invalid, holds);
+                let is_uncertain = judgement.examined.contains_key(crate::UNCERTAIN_SUMS);
+                prop_assert!(judgement.verdict != Verdict::Unknown || is_uncertain);
             }
             Ok(twin.smallest_bound("STALE").is_some_and(|ns| ns > 0))
         });

@@ -63,9 +63,8 @@ fn each_replicated_type_shows_the_partition() {
     let types = [
         ("register", "write = 1", 9_000..=11_000),
         ("text", "add = 2, remove = 1", 9_000..=11_000),
-        ("cart", "increment = 1, add = 1, remove = 1", 5_000..=11_000),
-        // The own third of the increments stands for those of the first third of the partition.
-        ("counter", "increment = 1", 5_500..=8_500),
+        ("cart", "increment = 1, add = 1, remove = 1", 9_000..=11_000),
+        ("counter", "increment = 1", 9_000..=11_000),
     ];
     for (name, mix, ms) in types {
         let text =
