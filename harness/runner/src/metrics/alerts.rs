@@ -3,9 +3,11 @@
 //! The burn rate is the share of errors divided by the share that the objective allows. A pair of
 //! windows fires when both exceed its threshold. Runs are short, so the calculation assumes traffic
 //! at the same rate, with a declared share of errors, before and after the run. Every window is
-//! therefore full.
+//! therefore full. An operation counts from the time at which its outcome was known.
 //!
 //! Source: Beyer and others, "The Site Reliability Workbook", 2018, chapter 5.
+
+use std::ops::Range;
 
 use wrack_history::Run;
 use wrack_history::alert::Alert;
@@ -26,6 +28,8 @@ const STEPS_MAX: u64 = 1_000_000;
 const MINUTE: u64 = 60 * SECOND;
 const HOUR: u64 = 60 * MINUTE;
 const DAY: u64 = 24 * HOUR;
+/// The period of the budget that the alerts protect.
+const PERIOD_DAYS: u64 = 30;
 
 /// Two windows whose burn rates must both exceed the threshold.
 struct Pair {
@@ -36,7 +40,7 @@ struct Pair {
     severity: &'static str,
 }
 
-/// For a budget period of 30 days. Each threshold is the share of the budget that may be spent in
+/// Each threshold is the share of the budget that may be spent in
 /// the long window, times the period divided by the long window.
 const PAIRS: [Pair; 4] = [
     Pair {
@@ -113,10 +117,12 @@ pub fn budget(alerting: &Alerting, declared: bool, run: &Run, step_ns: u64) -> O
     })
 }
 
-/// The operations of a run, by the time at which they were due.
+/// The operations of a run, by the time at which monitoring learns their outcomes.
 struct Traffic<'a> {
     alerting: &'a Alerting,
     /// The time in which the operations that count were due.
+    load_ns: Range<u64>,
+    /// The time until the last outcome.
     length_ns: u64,
     step_ns: u64,
     /// The number of operations before each step, and before the end.
@@ -130,13 +136,16 @@ impl<'a> Traffic<'a> {
     fn of(run: &Run, alerting: &'a Alerting) -> Self {
         let end_ns = run.phases.quiet_end_ns;
         let counted = || due(run).filter(|one| one.is_counted && one.at_ns < end_ns);
-        let step_ns = STEP_NS.max(end_ns / STEPS_MAX);
-        let steps = (counted().map(|one| one.at_ns).max().unwrap_or(0) / step_ns) as usize + 1;
+        let last_ns = counted().map(|one| one.until_ns).max().unwrap_or(0);
+        let step_ns = STEP_NS.max(last_ns / STEPS_MAX);
+        let due_ns = || counted().map(|one| one.at_ns - one.at_ns % step_ns);
+        let load_ns = due_ns().min().unwrap_or(0)..due_ns().max().unwrap_or(0) + step_ns;
+        let steps = (last_ns / step_ns) as usize + 1;
         let length_ns = steps as u64 * step_ns;
         let (mut events, mut errors) = (vec![0; steps + 1], vec![0; steps + 1]);
         let first_error_ns = counted().filter(|one| !one.is_served).map(|one| one.at_ns).min();
         for one in counted() {
-            let step = (one.at_ns / step_ns) as usize + 1;
+            let step = (one.until_ns / step_ns) as usize + 1;
             events[step] += one.count;
             errors[step] += if one.is_served { 0 } else { one.count };
         }
@@ -144,7 +153,11 @@ impl<'a> Traffic<'a> {
             events[step] += events[step - 1];
             errors[step] += errors[step - 1];
         }
-        Self { alerting, length_ns, step_ns, events, errors, first_error_ns }
+        Self { alerting, load_ns, length_ns, step_ns, events, errors, first_error_ns }
+    }
+
+    fn load_length_ns(&self) -> u128 {
+        (self.load_ns.end - self.load_ns.start).into()
     }
 
     fn total(&self) -> u64 {
@@ -165,17 +178,20 @@ impl<'a> Traffic<'a> {
         let (total, failed, allowed) = (self.total(), self.failed(), self.allowed_per_million());
         let spent = (u128::from(failed) * 1_000_000_000_000)
             .div_ceil(u128::from(total.max(1)) * u128::from(allowed.max(1)));
+        let of_period = (spent * self.load_length_ns()).div_ceil((PERIOD_DAYS * DAY).into());
+        let [of_run, of_period] = [spent, of_period].map(share);
         let spent = u64::try_from(spent).unwrap_or(u64::MAX);
-        let spent_text = percent(u32::try_from(spent / 10_000 * 10_000).unwrap_or(u32::MAX));
         let enough = total >= self.alerting.events_min;
         let objective = percent(self.alerting.objective_per_million);
         Slo {
             name: NAME.into(),
             objective: format!("at most 100% spent (objective {objective})"),
-            observed: format!("{spent_text} ({failed} of {total} failed)"),
+            observed: format!(
+                "{of_run} ({failed} of {total} failed; {of_period} of the budget of {PERIOD_DAYS} days)"
+            ),
             met: enough.then_some(spent <= 1_000_000),
             limit: Some(1_000_000),
-            measured: Some(Measured {
+            measured: (total > 0).then_some(Measured {
                 number: spent,
                 unit: Unit::PerMillion,
                 higher_is_better: false,
@@ -236,18 +252,27 @@ impl<'a> Traffic<'a> {
 
     /// The errors and events of the window that ends at `end_ns`.
     ///
-    /// Both are whole numbers: events times the length of the run, and errors also times a million.
+    /// Both are whole numbers: events times the length of the load, and errors also times a million.
     fn inside(&self, end_ns: u64, window_ns: u64) -> (u128, u128) {
-        let length = u128::from(self.length_ns);
+        let length = self.load_length_ns();
         let step = |ns: u64| (ns.min(self.length_ns) / self.step_ns) as usize;
         let (first, last) = (step(end_ns.saturating_sub(window_ns)), step(end_ns));
-        let inside_ns = (last - first) as u64 * self.step_ns;
+        let loaded = |ns: u64| (ns - ns % self.step_ns).clamp(self.load_ns.start, self.load_ns.end);
+        let inside_ns = loaded(end_ns) - loaded(end_ns.saturating_sub(window_ns));
         let outside = u128::from(window_ns.saturating_sub(inside_ns)) * u128::from(self.total());
         let baseline = u128::from(self.alerting.baseline_errors_per_million);
         let events = u128::from(self.events[last] - self.events[first]) * length + outside;
         let errors = u128::from(self.errors[last] - self.errors[first]) * length * 1_000_000
             + outside * baseline;
         (errors, events)
+    }
+}
+
+/// A share of any size, rounded up: to whole percents from 10% on.
+fn share(per_million: u128) -> String {
+    match u32::try_from(per_million) {
+        Ok(small @ ..100_000) => percent(small.next_multiple_of(100)),
+        _ => format!("{}%", per_million.div_ceil(10_000)),
     }
 }
 
@@ -355,6 +380,22 @@ mod tests {
     fn a_budget_that_is_spent_exactly_is_met() {
         let slo = Traffic::of(&run(10, |ns| ns == 0), &ALERTING).budget();
         assert_eq!(slo.met, Some(true));
-        assert_eq!(slo.observed, "100% (1 of 1000 failed)");
+        assert_eq!(slo.observed, "100% (1 of 1000 failed; 0.01% of the budget of 30 days)");
+    }
+
+    /// Five nines allow 25.92 s in 30 days.
+    #[test]
+    fn a_large_share_is_also_given_of_the_period() {
+        let strict = Alerting { objective_per_million: 999_990, ..ALERTING };
+        let slo = Traffic::of(&run(26, |ns| ns < 13 * SECOND), &strict).budget();
+        assert_eq!(slo.observed, "5000000% (1300 of 2600 failed; 51% of the budget of 30 days)");
+    }
+
+    #[test]
+    fn a_timeout_delays_the_page_even_past_the_end_of_the_load() {
+        let mut run = run(55, |_| true);
+        run.history.operations.iter_mut().for_each(|one| one.complete.ns += 10 * SECOND);
+        let fired_ns = alerts(&run, &ALERTING)[0].fired_ns.unwrap();
+        assert!((61_700_000_000..61_900_000_000).contains(&fired_ns), "{fired_ns}");
     }
 }
