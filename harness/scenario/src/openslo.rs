@@ -4,11 +4,19 @@
 //! appends the objectives as `[[slo]]` sections before it processes the text any further. The text
 //! that is hashed, stored in a result and run again is therefore complete without the OpenSLO file.
 //!
-//! Source: OpenSLO v1. Settings that OpenSLO has no field for are in the annotations
+//! Source: OpenSLO v1 and v1alpha. Settings that OpenSLO has no field for are in the annotations
 //! `wrack-metric`, `wrack-function`, `wrack-deadline`, `wrack-target` and `wrack-unit`.
 
 #[cfg(feature = "openslo")]
 mod documents;
+#[cfg(feature = "openslo")]
+mod indicator;
+#[cfg(feature = "openslo")]
+mod query;
+#[cfg(feature = "openslo")]
+mod reading;
+#[cfg(all(test, feature = "openslo"))]
+mod tests;
 #[cfg(feature = "openslo")]
 mod unused;
 

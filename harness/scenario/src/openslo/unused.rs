@@ -14,11 +14,19 @@ pub fn unused(text: &str, objectives: &[Objective]) -> Vec<String> {
         let (kind, name) = (word("/kind"), word("/metadata/name"));
         let targets = document["spec"]["objectives"].as_array().filter(|_| kind == "SLO");
         let Some(targets) = targets.filter(|targets| !targets.is_empty()) else {
-            return Some(format!("the {kind} `{name}`, which has no objectives"));
+            let is_used = kind == "SLI" && documents.iter().any(|slo| refers_to(slo, name));
+            return (!is_used).then(|| format!("the {kind} `{name}`, which has no objectives"));
         };
-        let mut used = ["apiVersion", "kind", "metadata.name", "spec.budgetingMethod"]
-            .map(String::from)
-            .to_vec();
+        let mut used = [
+            "apiVersion",
+            "kind",
+            "metadata.name",
+            "spec.budgetingMethod",
+            "spec.indicator",
+            "spec.indicatorRef",
+        ]
+        .map(String::from)
+        .to_vec();
         for (position, (target, objective)) in targets.iter().zip(&mut objectives).enumerate() {
             used.extend(
                 annotations(document, objective).map(|name| format!("metadata.annotations.{name}")),
@@ -32,6 +40,11 @@ pub fn unused(text: &str, objectives: &[Objective]) -> Vec<String> {
         (!paths.is_empty()).then(|| format!("of the SLO `{name}`: {}", paths.join(", ")))
     };
     documents.iter().filter_map(line).collect()
+}
+
+fn refers_to(slo: &Value, sli: &str) -> bool {
+    let targets = slo["spec"]["objectives"].as_array().into_iter().flatten();
+    targets.chain([&slo["spec"]]).any(|one| one["indicatorRef"] == sli)
 }
 
 fn annotations(document: &Value, objective: &Objective) -> impl Iterator<Item = &'static str> {
@@ -48,12 +61,24 @@ fn annotations(document: &Value, objective: &Objective) -> impl Iterator<Item = 
 }
 
 fn keys(target: &Value, objective: &Objective) -> impl Iterator<Item = &'static str> {
-    let has_share = matches!(objective.bound, Bound::AtMost(_)) || target.get("value").is_none();
+    // A query can have its own quantile, and a ratio needs no `value`.
+    let share = match objective.bound {
+        Bound::AtLeast(share) => Some(share),
+        Bound::AtMost(_) => Some(objective.quantile_per_million),
+        _ => None,
+    };
+    let is_share = |key: &str, scale: f64| {
+        target[key].as_f64().is_some_and(|given| Some((given * scale).round() as u32) == share)
+    };
+    let is_least = matches!(objective.bound, Bound::AtLeast(_));
     let all = [
-        ("op", !matches!(objective.bound, Bound::AtLeast(_))),
-        ("value", true),
-        ("target", has_share),
-        ("targetPercent", has_share && target.get("target").is_none()),
+        ("indicator", true),
+        ("indicatorRef", true),
+        ("ratioMetrics", true),
+        ("op", !is_least),
+        ("value", !is_least || is_share("value", 1e6)),
+        ("target", is_share("target", 1e6)),
+        ("targetPercent", is_share("targetPercent", 1e4)),
         ("timeSliceWindow", objective.slices.is_some()),
         ("timeSliceTarget", objective.slices.is_some_and(|one| one.good_per_million.is_some())),
     ];

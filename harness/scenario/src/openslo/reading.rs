@@ -1,0 +1,315 @@
+//! Turns one objective of an SLO into one of a scenario.
+
+use serde_json::Value;
+use serde_saphyr::Spanned;
+use wrack_history::catalogue::{MetricInfo, ParameterKind};
+use wrack_history::{Catalogue, duration};
+
+use super::documents::{Document, Spec, Target, V1ALPHA, Window, span};
+use super::indicator::{Indicator, Unclear};
+use crate::diagnostic::Span;
+use crate::mistake::Mistake;
+use crate::scenario::{BY_DEADLINE, Bound, Objective, Slices};
+use crate::sections::slo::{P99, metric};
+use crate::suggestion::unknown;
+
+/// The indicator of an objective, its name, and its place in the file.
+struct Found {
+    indicator: Indicator,
+    name: String,
+    place: Span,
+}
+
+pub(super) struct Reading<'a> {
+    pub document: &'a Document,
+    /// All documents of the file.
+    pub documents: &'a [Document],
+    pub text: &'a str,
+    pub catalogue: &'a Catalogue,
+}
+
+impl Reading<'_> {
+    pub fn objective(&self, target: &Spanned<Target>) -> Result<Objective, Mistake> {
+        let found = self.indicator(&target.value)?;
+        let found = found.as_ref();
+        let info = self.metric(&target.value, found)?;
+        let function = self.annotation("wrack-function").map(|one| one.value.as_str().into());
+        let share = self.share(&target.value)?;
+        let (bound, quantile) = match (info.kind, info.higher_is_better) {
+            (ParameterKind::PerMillion, true) => {
+                let has_share = share.is_some() && found.is_some_and(|one| one.indicator.is_ratio);
+                let least = target
+                    .value
+                    .value
+                    .as_ref()
+                    .filter(|_| !has_share)
+                    .map(|given| self.per_million(given, 1.0));
+                let share = least.transpose()?.or(share);
+                let share = share.ok_or_else(|| self.lacks(target, "target"))?;
+                (Bound::AtLeast(share), None)
+            }
+            (ParameterKind::PerMillion, false) => {
+                (Bound::AtMostShare(self.at_most(target, 1e6)? as u32), None)
+            }
+            (ParameterKind::Integer { .. }, _) => {
+                (Bound::AtMostCount(self.at_most(target, 1.0)?), None)
+            }
+            _ => {
+                let quantile = found.and_then(|one| one.indicator.query.quantile());
+                let quantile = quantile.map(|quantile| (quantile * 1e6).round() as u32).or(share);
+                if quantile.is_none() && self.annotation("wrack-metric").is_none() {
+                    return Err(self.lacks(target, "target"));
+                }
+                (Bound::AtMost(self.limit_ns(target, found)?), quantile)
+            }
+        };
+        Ok(Objective {
+            metric: info.name.into(),
+            function,
+            deadline_ns: self.deadline(info, target)?,
+            quantile_per_million: quantile.unwrap_or(P99),
+            bound,
+            slices: self.slices(info, target)?,
+        })
+    }
+
+    /// The slices of time, if the document budgets by them.
+    fn slices(
+        &self,
+        info: &MetricInfo,
+        target: &Spanned<Target>,
+    ) -> Result<Option<Slices>, Mistake> {
+        let Some(method) = &self.document.spec.budgeting_method else { return Ok(None) };
+        let place = span(self.text, &method.referenced);
+        let has_target = match method.value.as_str() {
+            "Occurrences" => return Ok(None),
+            "Timeslices" => true,
+            "RatioTimeslices" => false,
+            other => {
+                let known = ["Occurrences", "Timeslices", "RatioTimeslices"];
+                return Err(unknown("budgeting method", other, place, &known));
+            }
+        };
+        if info.name != "availability" {
+            let title = format!("`{}` cannot be judged by slices of time", info.name);
+            return Err(Mistake::new(place, title, "use `Occurrences`"));
+        }
+        let length_ns = self.slice_ns(target)?;
+        let good_per_million = match &target.value.time_slice_target {
+            _ if !has_target => None,
+            Some(given) => Some(self.per_million(given, 1.0)?),
+            None => return Err(self.lacks(target, "timeSliceTarget")),
+        };
+        Ok(Some(Slices { length_ns, good_per_million }))
+    }
+
+    fn slice_ns(&self, target: &Spanned<Target>) -> Result<u64, Mistake> {
+        let window = target.value.time_slice_window.as_ref();
+        // That version has no key for it.
+        if window.is_none() && self.is_alpha() {
+            return Ok(duration::MINUTE);
+        }
+        let window = window.ok_or_else(|| self.lacks(target, "timeSliceWindow"))?;
+        let length = match &window.value {
+            Window::Minutes(minutes) => Ok(u64::from(*minutes) * duration::MINUTE),
+            Window::Text(text) => duration::parse(text),
+        };
+        let length = length
+            .and_then(|ns| if ns > 0 { Ok(ns) } else { Err("a slice needs a length".into()) });
+        length.map_err(|reason| self.wrong(window, reason, "such as `1m`"))
+    }
+
+    fn is_alpha(&self) -> bool {
+        self.document.api_version.value == V1ALPHA
+    }
+
+    /// The deadline, which only the reconciliation metric has.
+    fn deadline(
+        &self,
+        info: &MetricInfo,
+        target: &Spanned<Target>,
+    ) -> Result<Option<u64>, Mistake> {
+        if info.name != BY_DEADLINE {
+            return Ok(None);
+        }
+        let deadline = self.annotation("wrack-deadline");
+        let deadline = deadline.ok_or_else(|| self.lacks(target, "wrack-deadline"))?;
+        let deadline_ns = duration::parse(&deadline.value);
+        deadline_ns.map(Some).map_err(|reason| self.wrong(deadline, reason, "such as `5s`"))
+    }
+
+    fn annotation(&self, name: &str) -> Option<&Spanned<String>> {
+        self.document.metadata.annotations.get(name)
+    }
+
+    /// The indicator of the objective, or else that of its SLO.
+    fn indicator(&self, target: &Target) -> Result<Option<Found>, Mistake> {
+        let spec = &self.document.spec;
+        let (inline, reference) = match (&target.indicator, &target.indicator_ref) {
+            (None, None) => (spec.indicator.as_deref(), &spec.indicator_ref),
+            (inline, reference) => (inline.as_ref(), reference),
+        };
+        let found = |source: &Option<Spanned<Value>>, read: fn(&Value) -> Indicator, name: &str| {
+            let source = source.as_ref()?;
+            let place = span(self.text, &source.referenced);
+            Some(Found { indicator: read(&source.value), name: name.into(), place })
+        };
+        let of_sli = |spec: &Spec, name: &str| {
+            found(&spec.ratio_metric, Indicator::ratio, name)
+                .or_else(|| found(&spec.threshold_metric, Indicator::threshold, name))
+        };
+        Ok(match (inline, reference) {
+            _ if target.ratio_metrics.is_some() => {
+                found(&target.ratio_metrics, Indicator::ratio, "")
+            }
+            (Some(inline), _) => {
+                of_sli(&inline.spec, inline.metadata["name"].as_str().unwrap_or(""))
+                    .or_else(|| found(&inline.threshold_metric, Indicator::threshold, ""))
+            }
+            (None, Some(name)) => self.sli(name)?.and_then(|spec| of_sli(spec, &name.value)),
+            (None, None) => None,
+        })
+    }
+
+    /// The SLI with this name. It may be in another file if an annotation names the metric.
+    fn sli(&self, name: &Spanned<String>) -> Result<Option<&Spec>, Mistake> {
+        let all = self.documents.iter().filter(|one| one.kind.value == "SLI");
+        let found = all.clone().find(|one| one.metadata.name.value == name.value);
+        if found.is_some() || self.annotation("wrack-metric").is_some() {
+            return Ok(found.map(|sli| &sli.spec));
+        }
+        let known = Vec::from_iter(all.map(|one| one.metadata.name.value.as_str()));
+        Err(unknown("SLI", &name.value, span(self.text, &name.referenced), &known).help(
+            "add the SLI to this file, or name the metric with the annotation `wrack-metric`",
+        ))
+    }
+
+    fn metric(
+        &self,
+        target: &Target,
+        found: Option<&Found>,
+    ) -> Result<&'static MetricInfo, Mistake> {
+        if let Some(said) = self.annotation("wrack-metric") {
+            return metric(&said.value, span(self.text, &said.referenced), self.catalogue);
+        }
+        let (name, title) = (&self.document.metadata.name, &self.document.metadata.display_name);
+        let place =
+            found.map_or_else(|| span(self.text, &name.referenced), |one| one.place.clone());
+        let measured =
+            found.map(|one| one.indicator.metric(&format!("{} {title} {}", name.value, one.name)));
+        let Unclear { why, metric: likely } = match measured {
+            Some(Ok("availability")) if is_upper_limit(target) && !self.is_alpha() => {
+                Unclear { why: "a ratio with an upper limit", metric: "availability" }
+            }
+            Some(Ok(measured)) => return metric(measured, place, self.catalogue),
+            Some(Err(unclear)) => unclear,
+            None => Unclear { why: "this SLO has no indicator", metric: "latency" },
+        };
+        let help = format!(
+            "add `annotations: {{ wrack-metric: {likely} }}`, or another metric, to the `metadata` of the SLO; \
+             without a bucket, a duration also needs the annotation `wrack-unit`, and a `value` in its objective"
+        );
+        Err(Mistake::new(place, format!("`{}` does not name its metric", name.value), why)
+            .help(help))
+    }
+
+    /// The limit of a duration: that of the bucket, or the `value` of the objective.
+    fn limit_ns(&self, target: &Spanned<Target>, found: Option<&Found>) -> Result<u64, Mistake> {
+        let is_named = self.annotation("wrack-metric").is_some();
+        // In v1alpha every objective has a `value`, also where it means nothing.
+        let is_stated = is_named && target.value.value.is_some() && !self.is_alpha();
+        let bucket = found.and_then(|one| one.indicator.bucket()).filter(|_| !is_stated);
+        let unit_ns = match (self.unit_ns()?, found) {
+            (Some(ns), _) => ns,
+            (None, None) => duration::SECOND,
+            (None, Some(Found { indicator, place, .. })) => {
+                let default_ns = (is_named && bucket.is_none()).then_some(duration::SECOND);
+                let is_kept = indicator.is_ratio || !indicator.query.is_scaled();
+                indicator.query.unit_ns().or(default_ns).filter(|_| is_kept).ok_or_else(|| {
+                    Mistake::new(
+                        place.clone(),
+                        "the unit of this indicator is not clear",
+                        "its query",
+                    )
+                    .help("add an annotation such as `wrack-unit: ms` to the `metadata` of the SLO")
+                })?
+            }
+        };
+        match bucket {
+            Some(limit) => Ok((limit * unit_ns as f64).round() as u64),
+            None => self.at_most(target, unit_ns as f64),
+        }
+    }
+
+    /// The target in millionths, if there is one.
+    fn share(&self, target: &Target) -> Result<Option<u32>, Mistake> {
+        // OpenSLO allows only targets below 100 %.
+        match self.annotation("wrack-target") {
+            Some(all) if all.value == "100%" => return Ok(Some(1_000_000)),
+            Some(other) => {
+                let title = "`wrack-target` can only be `100%`";
+                return Err(self.wrong(other, title, "write other shares as `target`"));
+            }
+            None => (),
+        }
+        let (given, whole) = match (&target.target, &target.target_percent) {
+            (Some(given), _) => (given, 1.0),
+            (None, Some(given)) => (given, 100.0),
+            (None, None) => return Ok(None),
+        };
+        self.per_million(given, whole).map(Some)
+    }
+
+    /// A share of `whole`, in millionths.
+    fn per_million(&self, given: &Spanned<f64>, whole: f64) -> Result<u32, Mistake> {
+        let share = given.value / whole;
+        let per_million = (share * 1e6).round();
+        if !(0.0..=1.0).contains(&share) || (share * 1e6 - per_million).abs() > 1e-3 {
+            let title = format!("{} is not a valid target", given.value);
+            let label = format!("from 0 to {whole}, in steps of a millionth");
+            return Err(self.wrong(given, title, label));
+        }
+        Ok(per_million as u32)
+    }
+
+    /// The upper limit, multiplied by `scale`.
+    fn at_most(&self, target: &Spanned<Target>, scale: f64) -> Result<u64, Mistake> {
+        let op = target.value.op.as_ref();
+        if let Some(op) = op.filter(|op| !matches!(op.value.as_str(), "lte" | "lt")) {
+            let title = format!("`op: {}` does not fit this metric: lower is better", op.value);
+            return Err(self.wrong(op, title, "use `lte`"));
+        }
+        let value = target.value.value.as_ref().ok_or_else(|| self.lacks(target, "value"))?;
+        let scaled = (value.value * scale).round();
+        if !(0.0..9e18).contains(&scaled) {
+            let title = format!("{} is out of bounds", value.value);
+            return Err(self.wrong(value, title, "must be at least 0"));
+        }
+        Ok(scaled as u64)
+    }
+
+    /// The unit that an annotation gives the values.
+    fn unit_ns(&self) -> Result<Option<u64>, Mistake> {
+        let Some(unit) = self.annotation("wrack-unit") else { return Ok(None) };
+        let ns = duration::parse(&format!("1{}", unit.value));
+        ns.map(Some).map_err(|reason| self.wrong(unit, reason, "such as `ms`"))
+    }
+
+    fn lacks(&self, target: &Spanned<Target>, key: &str) -> Mistake {
+        let title = format!("missing key `{key}` in an objective");
+        self.wrong(target, title, format!("`{key}` is required"))
+    }
+
+    fn wrong<T>(
+        &self,
+        value: &Spanned<T>,
+        title: impl Into<String>,
+        label: impl Into<String>,
+    ) -> Mistake {
+        Mistake::new(span(self.text, &value.referenced), title, label)
+    }
+}
+
+fn is_upper_limit(target: &Target) -> bool {
+    target.op.as_ref().is_some_and(|op| matches!(op.value.as_str(), "lt" | "lte"))
+}
