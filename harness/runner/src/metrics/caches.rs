@@ -1,13 +1,13 @@
 //! Measures caches: hits, stale hits and misses.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::{Fact, FactRecord, History, Operation, SmolStr, Value};
 
 /// The measurements of the caches of a run.
 #[derive(Default)]
 pub(super) struct Caches {
-    /// Read attempts that reached a cache.
+    /// Read attempts that reached a cache, and reads that were answered without reaching one.
     pub cache_reads: u64,
     /// Read attempts that the cache answered itself.
     pub hits: u64,
@@ -22,13 +22,15 @@ impl Caches {
         for record in facts {
             sweep.evaluate(record);
         }
-        sweep.caches
+        Self { cache_reads: sweep.caches.cache_reads + sweep.bypassed(), ..sweep.caches }
     }
 }
 
 struct Sweep<'a> {
     operations: BTreeMap<u64, &'a Operation>,
     newest: BTreeMap<&'a SmolStr, (u64, &'a Value)>,
+    /// The operations that reached a cache.
+    asked: BTreeSet<u64>,
     caches: Caches,
 }
 
@@ -38,6 +40,7 @@ impl<'a> Sweep<'a> {
         Self {
             operations: operations.collect(),
             newest: BTreeMap::new(),
+            asked: BTreeSet::new(),
             caches: Caches::default(),
         }
     }
@@ -55,7 +58,17 @@ impl<'a> Sweep<'a> {
         }
     }
 
+    /// The number of reads that the database answered while the cache was down: it cannot report these misses.
+    fn bypassed(&self) -> u64 {
+        let asked = self.asked.iter().filter_map(|id| self.operations.get(id));
+        let functions = BTreeSet::from_iter(asked.map(|read| &read.function));
+        let reads =
+            self.operations.values().filter(|one| one.is_ok() && functions.contains(&one.function));
+        reads.filter(|read| !self.asked.contains(&read.id)).count() as u64
+    }
+
     fn cache_read(&mut self, operation: u64, hit: bool) {
+        self.asked.insert(operation);
         self.caches.cache_reads += 1;
         if !hit {
             return;
@@ -95,6 +108,12 @@ mod tests {
             fact: fact.clone(),
         };
         Caches::measure(&history, &facts.iter().map(record).collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn a_read_that_never_reached_the_cache_is_a_miss() {
+        let caches = measure(&[(1, 0, Fact::CacheRead { operation: 1, hit: true })]);
+        assert_eq!((caches.cache_reads, caches.hits), (2, 1));
     }
 
     #[test]

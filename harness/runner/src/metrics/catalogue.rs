@@ -58,7 +58,7 @@ pub const ALL: &[&MetricInfo] = &[
     &MetricInfo {
         name: "cache-hits",
         doc: "The cache hit ratio: the share of read attempts that a cache answered without a read from the database. \
-              The design must report what its caches do.",
+              A read that was answered without reaching the cache is a miss. The design must report what its caches do.",
         higher_is_better: true,
         kind: ParameterKind::PerMillion,
     },

@@ -181,6 +181,25 @@ fn a_consumer_that_stops_shows_in_every_lag_of_its_design() {
     }));
 }
 
+#[test]
+fn a_consumer_that_never_starts_shows_in_every_lag_of_its_design() {
+    let designs = designs();
+    let wanted = ["cdc", "crdt", "flags", "fleet", "outbox", "projection", "replicas"];
+    let absent = |(name, node, _): &(&str, &str, f64)| {
+        let crash = format!(
+            "stays_down = [{node}]\n[[fault]]\nkind = 'crash'\ntarget = {node}\nat = '0s'\n"
+        );
+        (name.to_string(), format!("{}{PHASES}{crash}", designs[*name]))
+    };
+    let all = measure(CONSUMERS.iter().filter(|(name, ..)| wanted.contains(name)).map(absent));
+    assert_none(all.iter().flat_map(|(name, figures)| {
+        let lags = LAGS.into_iter().filter(|lag| figures.contains_key(*lag));
+        let truths = Vec::from_iter(lags.map(|lag| (lag, 13.0..=f64::MAX)));
+        assert!(!truths.is_empty(), "{name} has no lag");
+        errors(name, figures, &truths)
+    }));
+}
+
 /// Operations of client-1, each as its second, function, key, value, and further keys.
 fn operations(all: &[(f64, &str, &str, &str)]) -> String {
     let one = |(at, function, key, rest): &(f64, &str, &str, &str)| {
@@ -276,7 +295,7 @@ fn other_cases() -> Vec<(String, Vec<Truth>)> {
         // Twelve seconds of 50 changes never arrive. A hundredth of the samples of three copies lie above the p99.
         (
             case("'outbox'", "reference", "'append-set'\nmix = { add = 1 }", &crash("consumer")),
-            vec![("backlog", 595.0..=605.0)],
+            vec![("backlog", 595.0..=605.0), ("peak-backlog", 595.0..=605.0)],
         ),
         (
             case("'projection'", "reference", writes, &crash("projection-3")),
