@@ -191,6 +191,8 @@ mod commands;
 #[cfg(feature = "cli")]
 mod exit;
 #[cfg(feature = "cli")]
+mod memory;
+#[cfg(feature = "cli")]
 mod output;
 #[cfg(feature = "cli")]
 mod results;

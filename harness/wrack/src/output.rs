@@ -6,6 +6,7 @@ use std::path::Path;
 use tempfile::NamedTempFile;
 
 use crate::exit::Failure;
+use crate::memory;
 use crate::source;
 
 /// Writes to standard output.
@@ -86,6 +87,7 @@ pub fn read_text(path: &Path) -> Result<String, Failure> {
 pub fn unreadable(path: &Path, error: &std::io::Error) -> Failure {
     match error.kind() {
         ErrorKind::InvalidData => Failure::input(format!("{}:{error}", path.display())),
+        ErrorKind::OutOfMemory if let Some(failure) = memory::too_large(path) => failure,
         _ => Failure::file(path.display(), error),
     }
 }

@@ -1,7 +1,6 @@
 //! `wrack check`: checks a history that was recorded elsewhere.
 
 pub mod document;
-mod memory;
 mod outcome;
 mod watch;
 
@@ -9,7 +8,7 @@ use std::path::Path;
 
 use clap::ValueEnum;
 use wrack_history::check::Check;
-use wrack_history::{Setting, Value, duration, shell};
+use wrack_history::{Run, Setting, Value, Verdict, duration, shell};
 use wrack_importers::{Reading, Recorded};
 use wrack_runner::{ANOMALIES, Asked, CheckOptions, Question, parallel};
 
@@ -18,13 +17,14 @@ use crate::cli::{self, VersionOrder};
 use crate::commands::follow::follow;
 use crate::commands::parts::{self, Source};
 use crate::exit::{Exit, Failure};
+use crate::memory;
 use outcome::Outcome;
 use watch::Watch;
 
 /// Reads and checks each history, and prints the outcomes in the order of the histories.
 pub fn check(designs: &Catalogue, options: &cli::Check) -> Result<Exit, Failure> {
-    if let Some(exit) = memory::supervise(options) {
-        return exit;
+    if let Some(why) = memory::supervise("check") {
+        return tell_unknown(options, format!("{why}, or check a shorter history"));
     }
     if options.follow {
         return follow(designs, options);
@@ -39,6 +39,15 @@ pub fn check(designs: &Catalogue, options: &cli::Check) -> Result<Exit, Failure>
         }
     })?;
     watch.outcome(|outcome: &mut Outcome| outcome.tell(options, sources.len()))
+}
+
+fn tell_unknown(options: &cli::Check, doubt: String) -> Result<Exit, Failure> {
+    let paths: Vec<_> = options.histories.iter().map(|path| path.display().to_string()).collect();
+    let run = Run { verdict: Verdict::Unknown, doubts: vec![doubt], ..Run::default() };
+    let check = Check { path: paths.join(", "), run, ..Check::default() };
+    let (options, mut outcome) =
+        (cli::Check { certificate: None, ..options.clone() }, Outcome::default());
+    outcome.add(&check, &options).and_then(|()| outcome.tell(&options, 1))
 }
 
 /// Reads and checks one history, and prints nothing.

@@ -10,6 +10,7 @@ use super::rerun::Rerun;
 use crate::Catalogue;
 use crate::cli::{self, ExportKind, OnAgain};
 use crate::exit::{Exit, Failure};
+use crate::memory;
 use crate::output::{print_with, write_file};
 use crate::results;
 
@@ -18,6 +19,7 @@ pub fn export(designs: &Catalogue, options: &cli::Export) -> Result<Exit, Failur
     if options.kind == ExportKind::Perfetto && options.out.is_none() && stdout().is_terminal() {
         return Err(Failure::usage("a trace for Perfetto is binary: add --out run.pftrace"));
     }
+    memory::guard("export")?;
     let run = results::read(&options.result)?;
     let traced = |run| with_trace(run, &options.result, designs);
     let bytes = match options.kind {
@@ -62,15 +64,17 @@ fn with_trace(run: Run, folder: &Path, designs: &Catalogue) -> Run {
             Rerun::of(run.clone(), folder, designs, false, OnAgain { engine: None }).ok()?;
         Some(in_full(&rerun.designs, &rerun.scenario, rerun.variant().ok()?, run.seed))
     };
-    let (repeated, why) = match run.not_deterministic {
-        true => (None, "the run does not repeat"),
-        false => (repeat(), "this version of Wrack cannot repeat the run"),
-    };
-    match repeated.filter(|repeated| repeated.trace_hash == run.trace_hash) {
-        Some(repeated) => Run { trace: repeated.trace, ..run },
-        None => {
-            anstream::eprintln!("the output lacks messages: {why}");
-            run
+    let why = match (!run.not_deterministic).then(repeat) {
+        None => "the run does not repeat".into(),
+        Some(Some(again)) if again.trace_hash == run.trace_hash => {
+            return Run { trace: again.trace, ..run };
         }
-    }
+        // A run that was stopped, as at the limit of its memory, is not judged.
+        Some(Some(again)) if again.judgements.is_empty() && !again.doubts.is_empty() => {
+            again.doubts.join("; ")
+        }
+        Some(_) => "this version of Wrack cannot repeat the run".into(),
+    };
+    anstream::eprintln!("the output lacks messages: {why}");
+    run
 }

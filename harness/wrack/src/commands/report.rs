@@ -3,12 +3,14 @@
 use std::path::Path;
 
 use crate::exit::{Exit, Failure};
+use crate::memory;
 use crate::output::{print, write_file};
 use crate::results;
 use crate::sweeps::{self, Stored};
 
 /// Reads a result or a sweep, and writes its report. With `baseline`, the report compares both.
 pub fn report(folder: &Path, baseline: Option<&Path>, out: Option<&Path>) -> Result<Exit, Failure> {
+    memory::guard("report")?;
     let path = out.map_or_else(|| results::folder_at(folder).join("report.html"), Path::to_owned);
     if let Some(other) = baseline.filter(|other| other.exists() && folder.exists())
         && is_sweep(other) != is_sweep(folder)

@@ -100,3 +100,22 @@ fn a_failed_export_explains_why() {
     export("csv", Path::new("nowhere")).exits(74);
     export("cvs", &result).exits(64);
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_report_or_an_export_that_runs_out_of_memory_names_the_limit() {
+    let folder = tempfile::tempdir().unwrap();
+    let result = result(folder.path(), "short", &[]);
+    let limited = |command: &str| {
+        let script = format!("ulimit -c 0; ulimit -d 60000; exec \"$0\" {command} \"$1\"");
+        let mut shell = std::process::Command::new("sh");
+        Ran::of(shell.args(["-c", &script]).arg(crate::program::wrack().get_program()).arg(&result))
+    };
+    limited("export csv").exits(0);
+    // Each empty text takes three bytes in the file, and 24 in memory.
+    let large = format!("{{\"doubts\":[{}", "\"\",".repeat(3_000_000));
+    std::fs::write(result.join("result.json"), large).unwrap();
+    for command in ["report", "export otlp"] {
+        limited(command).exits(2).eprints("memory limited to 61 MB");
+    }
+}
