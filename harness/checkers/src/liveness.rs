@@ -215,9 +215,11 @@ fn is_definite(operation: &Operation) -> bool {
 /// Whether a key or client begins a period with more unanswered operations than those of the others at that time explain.
 fn is_stuck(own: &[&Operation], all: &[&Operation]) -> bool {
     let streak = &own[..own.iter().take_while(|one| !is_definite(one)).count()];
+    // Clients with long timeouts ask seldom. Without any later answer, a second operation must do.
+    let streak_min = if streak.len() == own.len() { 2 } else { STREAK_MIN };
     let Some(served) = all.iter().find(|one| is_definite(one)) else { return false };
     let streak = invoked_from(streak, served.invoke.ns);
-    if streak.len() < STREAK_MIN {
+    if streak.len() < streak_min {
         return false;
     }
     let all = invoked_from(all, served.invoke.ns);

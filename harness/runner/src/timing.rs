@@ -5,6 +5,8 @@
 
 pub(crate) mod bounds;
 pub(crate) mod overtime;
+#[cfg(all(test, feature = "designs"))]
+mod tests;
 mod timers;
 
 use wrack_history::Settings;

@@ -161,6 +161,10 @@ impl<T: Clone + PartialEq> Timers<T> {
             return index;
         }
         let free = |slot: &Slot<T>| !slot.armed && slot.queued_for.is_none();
+        // After a burst of timers, searches become short again.
+        while self.slots.last().is_some_and(free) {
+            self.slots.pop();
+        }
         let wanted = Wanted::default();
         let slot = Slot { timer, armed: false, wanted, queued_for: None, ticket: 0 };
         if let Some(index) = self.slots.iter().position(free) {

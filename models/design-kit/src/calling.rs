@@ -92,10 +92,20 @@ impl Node {
     ) -> C::Answer {
         let (number, message) = self.numbered(&call);
         let to = to.id(self);
-        let attempt = || self.within(interval_ns, self.exchange(to, number, message.clone()));
-        if let Some(answer) = attempt().await {
-            return answer;
+        match self.within(interval_ns, self.exchange(to, number, message)).await {
+            Some(answer) => answer,
+            // Few calls get here, so the state for it stays out of every task.
+            None => Box::pin(self.repeat(interval_ns, (to, number), call)).await,
         }
+    }
+
+    async fn repeat<C: Call>(
+        &self,
+        interval_ns: u64,
+        (to, number): (NodeId, u64),
+        call: C,
+    ) -> C::Answer {
+        let message = Message::new(C::KIND, Purpose::Call(number), &call);
         let repeating =
             Rc::clone(self.open.repeating.borrow_mut().entry((to, C::KIND)).or_default());
         let mut late = None;
@@ -105,7 +115,7 @@ impl Node {
             if let Some(answer) = late {
                 return answer;
             }
-            late = attempt().await;
+            late = self.within(interval_ns, self.exchange(to, number, message.clone())).await;
         }
     }
 

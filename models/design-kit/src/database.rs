@@ -11,7 +11,8 @@ use wrack_history::{Fact, SmolStr, Value};
 use wrack_sim::{Reply, Request, Tag};
 
 use crate::{
-    Applied, Cell, DONE, Durable, MILLISECOND, Node, Recall, Sessions, State, calls, is_read, join,
+    Applied, Cell, DONE, Durable, MILLISECOND, Node, Recall, Sessions, Signal, State, calls,
+    is_read, join,
 };
 
 /// The failpoint of the database.
@@ -150,6 +151,7 @@ pub struct Database<'a> {
     content: Durable<'a, Content>,
     /// The feed lacks the changes up to this version.
     compacted: std::cell::Cell<u64>,
+    committed: Signal,
 }
 
 struct Content {
@@ -165,7 +167,7 @@ impl<'a> Database<'a> {
     pub fn recover(node: &'a Node, commits: Commits) -> Self {
         let (rows, changes, version, sessions) = Default::default();
         let content = Durable::recover(node, Content { commits, rows, changes, version, sessions });
-        Self { node, content, compacted: 0.into() }
+        Self { node, content, compacted: 0.into(), committed: Signal::default() }
     }
 
     /// The version of the last change.
@@ -185,7 +187,7 @@ impl<'a> Database<'a> {
 
     /// The changes after a version. If there are none, it waits a moment for some.
     pub async fn feed(&self, after: u64) -> Batch {
-        self.node.within(POLL_NS, self.node.until(|| self.version() > after)).await;
+        self.node.within(POLL_NS, self.committed.until(self.node, || self.version() > after)).await;
         let Content { changes, version: last, .. } = &*self.content.get();
         let from = after.max(self.compacted.get());
         let version = (from + BATCH).min(*last);
@@ -223,6 +225,7 @@ impl<'a> Database<'a> {
         }
         let before = self.version();
         let reply = turn.write((transaction, self.node.wall())).await?;
+        self.committed.notify_all();
         let is_queued =
             self.version() > before && self.content.get().commits != Commits::AreEffects;
         if let Some(request) = request.filter(|_| is_queued) {

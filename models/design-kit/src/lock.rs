@@ -26,7 +26,7 @@ impl Lock {
     pub async fn take_or_shed(&self, node: &Node, backlog_max: usize) -> Option<Locked<'_>> {
         let asked_ns = node.now();
         let locked = self.take(node).await;
-        let is_late = node.now() - asked_ns > node.client_timeout_ns() / 2;
+        let is_late = node.now() - asked_ns > node.surroundings.client_timeout_ns / 2;
         (!is_late || self.released.waiting() <= backlog_max).then_some(locked)
     }
 

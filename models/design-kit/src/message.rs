@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 use wrack_history::{SmolStr, TracedMessage};
 use wrack_sim::describe::operations_in;
 
+/// The size that most messages do not exceed.
+const USUAL_BYTES: usize = 64;
+
 /// A request to another node, and the type of its answer. [`calls!`](crate::calls) declares some.
 pub trait Call: Serialize + DeserializeOwned + Debug + 'static {
     /// Its name in traces. A fault selects calls and answers by it, if the design lists it among its `messages`.
@@ -68,7 +71,8 @@ impl Message {
         purpose: Purpose,
         content: &T,
     ) -> Self {
-        let bytes = postcard::to_stdvec(content).expect("a message can be serialised");
+        let bytes = postcard::to_extend(content, Vec::with_capacity(USUAL_BYTES))
+            .expect("a message can be serialised");
         let inspect: Inspect = |bytes, look| {
             let content: T = decode(bytes);
             look(&content, operations_in(&content));

@@ -52,7 +52,7 @@ impl Address for Group {
 #[derive(Clone, Copy)]
 pub(crate) struct Surroundings {
     pub round_trip_ns: u64,
-    client_timeout_ns: u64,
+    pub client_timeout_ns: u64,
 }
 
 impl Surroundings {
@@ -149,10 +149,11 @@ impl Node {
         self.latest.borrow_mut().take_if(|(_, message)| is_wanted(message))
     }
 
-    /// How long clients wait for an attempt, as the deadline of a request would tell.
+    /// Whether a request that arrived then is long past its deadline. Its client has sent it again or has given up, so
+    /// more work on it would only delay others.
     #[doc(hidden)]
-    pub fn client_timeout_ns(&self) -> u64 {
-        self.surroundings.client_timeout_ns
+    pub fn is_abandoned(&self, arrived_ns: u64) -> bool {
+        (self.now() - arrived_ns) / 2 > self.surroundings.client_timeout_ns
     }
 
     /// The nodes of a group.

@@ -2,8 +2,9 @@
 //!
 //! The oldest tasks are polled after each event, which is fastest while there are few. The others have a waker each.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Wake, Waker};
 
 use smallvec::SmallVec;
@@ -22,17 +23,25 @@ pub(crate) struct Tasks<'a> {
 
 #[derive(Default)]
 struct Backlog<'a> {
-    tasks: BTreeMap<u64, (Task<'a>, Arc<Alarm>)>,
+    awake: Vec<Entry<'a>>,
+    asleep: BTreeMap<u64, Entry<'a>>,
     woken: Woken,
     last_number: u64,
 }
 
-/// The numbers of the tasks to poll. A waker must be `Sync`, although a node has one thread.
-#[derive(Clone, Default)]
-struct Woken(Arc<Mutex<BTreeSet<u64>>>);
+struct Entry<'a> {
+    task: Task<'a>,
+    alarm: Arc<Alarm>,
+    waker: Waker,
+}
+
+/// The numbers of sleeping tasks that were woken. A waker must be `Sync`, although a node has one thread.
+type Woken = Arc<Mutex<Vec<u64>>>;
 
 struct Alarm {
     number: u64,
+    has_rung: AtomicBool,
+    is_asleep: AtomicBool,
     woken: Woken,
 }
 
@@ -57,7 +66,7 @@ impl<'a> Tasks<'a> {
         }
         self.backlog.take_if(|backlog| {
             backlog.poll();
-            backlog.tasks.is_empty()
+            backlog.awake.is_empty() && backlog.asleep.is_empty()
         });
     }
 }
@@ -65,35 +74,43 @@ impl<'a> Tasks<'a> {
 impl<'a> Backlog<'a> {
     fn push(&mut self, task: Task<'a>) {
         self.last_number += 1;
-        let alarm = Arc::new(Alarm { number: self.last_number, woken: self.woken.clone() });
-        alarm.wake_by_ref();
-        self.tasks.insert(self.last_number, (task, alarm));
+        let (has_rung, is_asleep) = Default::default();
+        let alarm = Arc::new(Alarm {
+            number: self.last_number,
+            has_rung,
+            is_asleep,
+            woken: Arc::clone(&self.woken),
+        });
+        self.awake.push(Entry { task, waker: Arc::clone(&alarm).into(), alarm });
     }
 
+    /// Polls the tasks that are awake, and then those that they wake.
     fn poll(&mut self) {
-        let mut from = 0;
-        while let Some(number) = self.woken.take_next(from) {
-            from = number + 1;
-            let Some((task, alarm)) = self.tasks.get_mut(&number) else { continue };
-            let polled =
-                task.as_mut().poll(&mut Context::from_waker(&Waker::from(Arc::clone(alarm))));
-            if polled.is_ready() {
-                self.tasks.remove(&number);
-            } else if Arc::strong_count(alarm) == 1 {
-                // Nothing has kept the waker: a future of the design relies on being polled.
-                alarm.wake_by_ref();
+        let mut due = std::mem::take(&mut self.awake);
+        loop {
+            let woken =
+                std::mem::take(&mut *self.woken.lock().expect("no task runs under this lock"));
+            due.extend(woken.iter().filter_map(|number| self.asleep.remove(number)));
+            if due.is_empty() {
+                return;
             }
+            due.sort_by_key(|entry| entry.alarm.number);
+            due.drain(..).for_each(|entry| self.poll_one(entry));
         }
     }
-}
 
-impl Woken {
-    fn numbers(&self) -> MutexGuard<'_, BTreeSet<u64>> {
-        self.0.lock().expect("no task runs under this lock")
-    }
-
-    fn take_next(&self, from: u64) -> Option<u64> {
-        self.numbers().extract_if(from.., |_| true).next()
+    fn poll_one(&mut self, mut entry: Entry<'a>) {
+        entry.alarm.has_rung.store(false, Relaxed);
+        if entry.task.as_mut().poll(&mut Context::from_waker(&entry.waker)).is_ready() {
+            return;
+        }
+        // If only the entry has the waker, a future of the design relies on being polled.
+        if entry.alarm.has_rung.load(Relaxed) || Arc::strong_count(&entry.alarm) == 2 {
+            self.awake.push(entry);
+        } else {
+            entry.alarm.is_asleep.store(true, Relaxed);
+            self.asleep.insert(entry.alarm.number, entry);
+        }
     }
 }
 
@@ -103,7 +120,10 @@ impl Wake for Alarm {
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
-        self.woken.numbers().insert(self.number);
+        self.has_rung.store(true, Relaxed);
+        if self.is_asleep.swap(false, Relaxed) {
+            self.woken.lock().expect("no task runs under this lock").push(self.number);
+        }
     }
 }
 

@@ -139,6 +139,7 @@ struct Versioned {
 async fn service(node: &Node, rules: Rules) {
     node.serve(async |request| {
         node.failpoint("service.received");
+        let asked_ns = node.now();
         let get = Get { request: Arc::clone(&request) };
         let mut answer = node.call_within(STORE_NS, STORE, get).await?;
         let mut attempts = 0..=rules.conflicts;
@@ -151,6 +152,7 @@ async fn service(node: &Node, rules: Rules) {
                 // The outcome is unknown, because the network may deliver the request once more.
                 return Some(Reply::Unknown("too many write conflicts".into()));
             }
+            (!node.is_abandoned(asked_ns)).then_some(())?;
             answer = modify(node, rules.variant, Arc::clone(&request), found).await?;
         }
         if let Answer::Stored(reply) = answer { Some(reply) } else { None }

@@ -30,7 +30,7 @@
 //! send. The reconciler finds unfinished charges in the service's own log, and does not read the
 //! gateway's statement.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -149,8 +149,8 @@ calls! {
 
 /// The queue in the facts `queued` and `taken`: the charges that the ledger has not confirmed.
 const QUEUE: SmolStr = SmolStr::new_static("ledger");
-/// The number of charges for which one run of the reconciler repeats a step.
-const RECONCILED_MAX: usize = 200;
+/// The number of charges for which one run of the reconciler repeats a step, if the last run had no success.
+const PROBES_MAX: usize = 32;
 const FAILURE: &str = "downstream-failure";
 
 fn amount(charge: &Request) -> i64 {
@@ -303,12 +303,18 @@ async fn service(node: &Node, rules: Rules) {
         log.get().unposted.get(&number)?;
         log.write(Step::Posted(number)).await.map(drop)
     };
+    let oldest = Cell::new([None; 2]);
     let reconcile = async || {
         let Charges { uncaptured, unposted, .. } = &*log.get();
         if rules.variant != Variant::NoReconcile && uncaptured.len() + unposted.len() > 0 {
             node.sometimes("a charge is found unfinished by the reconciler");
-            uncaptured.iter().take(RECONCILED_MAX).copied().for_each(capture);
-            unposted.iter().take(RECONCILED_MAX).copied().for_each(post);
+            // While the oldest charge is stuck, so are the others. Repeating them all would be a storm of retries.
+            let before = oldest.replace([uncaptured, unposted].map(|all| all.first().copied()));
+            let count = |all: &BTreeSet<usize>, before| {
+                if all.first().copied() == before { PROBES_MAX } else { all.len() }
+            };
+            uncaptured.iter().take(count(uncaptured, before[0])).copied().for_each(capture);
+            unposted.iter().take(count(unposted, before[1])).copied().for_each(post);
         }
     };
     join!(

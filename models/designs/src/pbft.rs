@@ -18,11 +18,13 @@ mod lies;
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wrack_design_kit::{
-    Durable, MILLISECOND, Machine, Node, Recall, SECOND, State, calls, crash_recovery, design, join,
+    Durable, MILLISECOND, Machine, Node, Recall, SECOND, Signal, State, calls, crash_recovery,
+    design, join,
 };
 use wrack_history::catalogue::NamedDoc;
 use wrack_sim::{Idempotency, NodeId, Reply, Request};
@@ -148,17 +150,24 @@ impl Word {
     }
 }
 
+/// What the replicas have answered to one command.
+#[derive(Default)]
+struct Replies {
+    by_replica: BTreeMap<NodeId, Reply>,
+    changed: Rc<Signal>,
+}
+
 async fn proxy(node: &Node, rules: Rules) {
-    let answers = RefCell::new(BTreeMap::<_, BTreeMap<NodeId, Reply>>::new());
+    let answers = RefCell::new(BTreeMap::<_, Replies>::new());
     let ask = async |request: Arc<Request>| {
         let command = request.idempotency;
-        answers.borrow_mut().entry(command).or_default();
+        let changed = Rc::clone(&answers.borrow_mut().entry(command).or_default().changed);
         node.all(REPLICAS)
             .into_iter()
             .for_each(|replica| node.tell(replica, &Submit { request: Arc::clone(&request) }));
         let agreed = || {
             let answers = answers.borrow();
-            let replies = answers.get(&command)?.values();
+            let replies = answers.get(&command)?.by_replica.values();
             replies
                 .clone()
                 .find(|reply| replies.clone().filter(|other| other == reply).count() > rules.f())
@@ -166,7 +175,7 @@ async fn proxy(node: &Node, rules: Rules) {
         };
         node.within(
             SECOND.max(2 * node.timeout_ns(PATIENCE_NS)),
-            node.until(|| agreed().is_some()),
+            changed.until(node, || agreed().is_some()),
         )
         .await;
         let reply = agreed();
@@ -174,7 +183,10 @@ async fn proxy(node: &Node, rules: Rules) {
         reply
     };
     let collect = async |Executed { command, reply }, from| {
-        answers.borrow_mut().get_mut(&command)?.insert(from, reply).map(drop)
+        let mut answers = answers.borrow_mut();
+        let replies = answers.get_mut(&command)?;
+        replies.changed.notify_all();
+        replies.by_replica.insert(from, reply).map(drop)
     };
     join!(node.serve(ask), node.on(collect));
 }

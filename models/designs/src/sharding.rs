@@ -298,10 +298,15 @@ async fn shard(node: &Node, rules: Rules) {
             this.hand_over().await;
             node.sleep(node.random(|stream| stream.between(0, rules.pass))).await;
             loop {
+                let due_ns = node.now() + rules.pass;
                 join!(
                     async { _ = this.move_slot().await },
                     node.sleep(rules.pass.max(MILLISECOND))
                 );
+                // Moves without any pause between them would look like an operation that never ends.
+                if node.now() > due_ns {
+                    node.sleep(MILLISECOND).await;
+                }
             }
         },
     );
@@ -344,8 +349,7 @@ impl<'a> Shard<'a> {
             node.sometimes("a request waits for a slot that is on its way");
             let asked_ns = node.now();
             self.moved.until(node, || !is_leaving()).await;
-            // A request whose client has given up would only delay new ones.
-            (node.now() - asked_ns <= node.client_timeout_ns()).then_some(())?;
+            (!node.is_abandoned(asked_ns)).then_some(())?;
             node.tell(self.slots.get().next, &Forward { request: Arc::clone(request) });
             return None;
         }

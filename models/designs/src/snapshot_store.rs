@@ -189,7 +189,9 @@ async fn gateway(node: &Node, rules: Rules) {
     let cached = Cell::new(None);
     node.serve(async |request| {
         node.failpoint("gateway.received");
+        let asked_ns = node.now();
         for conflicts in 0..=rules.conflicts {
+            (!node.is_abandoned(asked_ns)).then_some(())?;
             let attempt = Attempt { node, rules, request: &request, conflicts };
             if let Answer::Done(reply) = attempt.run(&cached).await? {
                 return Some(reply);

@@ -82,6 +82,7 @@ fn a_session_with_few_operations_may_be_unlucky() {
                    p2@2 write k 1 1120..?
                    p3@3 write k 1 1120..1130 info
                    p4@3 write k 1 1290..1300 info
+                   p5@3 write k 1 1500..1510
                    p1@1 write k 2 1900..1910";
     case(history).accepts();
 }

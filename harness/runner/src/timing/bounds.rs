@@ -12,8 +12,19 @@ use crate::order::{Order, phases};
 /// The bounds on the age of what clients read, by guarantee and name.
 const AGES: &[(&str, &str)] =
     &[("AUTHZ", "bound"), ("DELTA", "bound"), ("STALE", "bound"), ("TIER", "cached")];
-/// Reference designs that promise such a bound, and whose copies still answer while they are cut off.
-const ANSWER_WHEN_CUT_OFF: &[&str] = &["projection"];
+/// Reference designs whose copies stay in use while they are cut off, and so become as old as the outage is long.
+const FALL_BEHIND: &[&str] = &[
+    "cdc",
+    "crdt",
+    "crdts",
+    "last-writer-wins",
+    "outbox",
+    "partitioned-log",
+    "projection",
+    "reconciler",
+    "replicas",
+    "yrs",
+];
 /// Guarantees with a deadline for work that a fault has left behind.
 pub(super) const CLEAN_UPS: &[&str] = &["BLOCK", "ORPH", "SAGA"];
 
@@ -22,7 +33,14 @@ pub(super) fn is_stated(scenario: &Scenario, code: &str, name: &str) -> bool {
     scenario.guarantees.iter().any(|one| one.code == code && !one.defaults.0.contains_key(name))
 }
 
-/// Adapts the age that a guarantee allows. The design makes its promise for its default timers, so only longer ones count.
+/// Whether a run that violates this guarantee may only have been slow.
+pub(super) fn is_about_time(code: &str) -> bool {
+    wrack_checkers::profile(code).is_liveness
+        || CLEAN_UPS.contains(&code)
+        || AGES.iter().any(|(one, _)| *one == code)
+}
+
+/// Adapts the age that a guarantee allows. A design makes its promise for its default timers, so only longer ones count.
 pub(crate) fn adapt_age(
     scenario: &Scenario,
     design: &DesignInfo,
@@ -34,11 +52,12 @@ pub(crate) fn adapt_age(
     else {
         return;
     };
-    let raised = timers::of(design, &scenario.parameters).filter(|timer| timer.is_raised);
-    let mut age_ns = timers::chance_ns(raised) + repair_ns(scenario);
-    if ANSWER_WHEN_CUT_OFF.contains(&design.name) {
-        age_ns += outage_ns(scenario) + SECOND;
-    }
+    let timers = timers::of(design, &scenario.parameters);
+    let age_ns = repair_ns(scenario)
+        + match FALL_BEHIND.contains(&design.name) {
+            true => outage_ns(scenario) + timers::chance_ns(timers).max(SECOND),
+            false => timers::chance_ns(timers.filter(|timer| timer.is_raised)),
+        };
     *bound_ns = age_ns.next_multiple_of(SECOND).max(*bound_ns);
 }
 

@@ -7,9 +7,9 @@ use wrack_driver::Doubt;
 use wrack_history::duration::SECOND;
 use wrack_history::{Fact, FactRecord, Judgement, Run, Settings, SmolStr, Value, Verdict};
 
-use super::bounds::{CLEAN_UPS, clean_up_ns, is_stated, recovery_ns};
+use super::bounds::{CLEAN_UPS, clean_up_ns, is_about_time, is_stated, recovery_ns};
 use super::{backoff_ns, client_timeout_ns, final_reads_ns, repair_ns, timers};
-use crate::judge::{execute, judge};
+use crate::judge::{execute, judge, promises};
 use crate::order::{Order, phases};
 use crate::record::Record;
 
@@ -37,7 +37,11 @@ impl Overtime {
         let attempt_ns = client_timeout_ns(scenario).saturating_add(backoff_ns(scenario));
         let clients_ns = attempt_ns.saturating_mul(scenario.client.attempts_max.into());
         let latest_ns = (reads_ns + idle_ns).saturating_mul(LENGTHS_MAX);
-        let wait_ns = clean_up_ns(order).max(clients_ns).saturating_add(IDLE_NS_MIN);
+        let cleans_up = promises(scenario, order.design)
+            .iter()
+            .any(|(code, _)| CLEAN_UPS.contains(&code.as_str()));
+        let wait_ns =
+            clients_ns.saturating_add(idle_ns + if cleans_up { clean_up_ns(order) } else { 0 });
         Self { earliest_ns: reads_ns.saturating_add(wait_ns).min(latest_ns), idle_ns, latest_ns }
     }
 }
@@ -81,15 +85,17 @@ fn may_help(order: &Order<'_>, record: &Record, judgements: &[Judgement]) -> boo
     let mut failed = judgements.iter().filter(|one| one.verdict != Verdict::Valid);
     // A missed deadline says nothing about losses, but no wait repairs any other anomaly.
     let is_broken = failed.clone().any(|one| {
-        one.verdict == Verdict::Invalid && one.bound.is_none() && !is_about_the_end(&one.code)
+        one.verdict == Verdict::Invalid && !is_about_time(&one.code) && !is_about_the_end(&one.code)
     });
     if !can_repeat || is_broken || !record.is_settled {
         return can_repeat && !is_broken && is_pending;
     }
     failed.any(|Judgement { code, verdict, .. }| {
-        is_open(code)
-            || code == "LIVE" && *verdict == Verdict::Unknown
-            || is_about_the_end(code) && !had_their_chance(order)
+        let depends_on_the_end = match verdict {
+            Verdict::Invalid => is_about_the_end(code),
+            _ => order.scenario.final_reads && (is_about_the_end(code) || code == "LIVE"),
+        };
+        is_open(code) || depends_on_the_end && !had_their_chance(order)
     })
 }
 
@@ -97,7 +103,8 @@ fn may_help(order: &Order<'_>, record: &Record, judgements: &[Judgement]) -> boo
 fn had_their_chance(order: &Order<'_>) -> bool {
     let (phases, reads_ns) = (phases(order.scenario), final_reads_ns(order.scenario));
     timers::of(order.design.info, &order.cluster().settings).all(|timer| {
-        let from_ns = if timer.is_routine { phases.quiet_end_ns } else { phases.heal_ns };
-        !timer.is_raised && from_ns + timer.chance_ns + repair_ns(order.scenario) <= reads_ns
+        let from_ns =
+            if timer.is_routine || timer.is_raised { phases.quiet_end_ns } else { phases.heal_ns };
+        from_ns + timer.chance_ns + repair_ns(order.scenario) <= reads_ns
     })
 }

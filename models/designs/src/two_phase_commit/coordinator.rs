@@ -101,8 +101,7 @@ impl Coordinator<'_> {
         };
         let asked_ns = node.now();
         for retries in 0..=RETRIES_MAX {
-            // A client that still waits sends the request again. The others must not compete for locks.
-            (node.now() - asked_ns <= node.client_timeout_ns().saturating_mul(2)).then_some(())?;
+            (!node.is_abandoned(asked_ns)).then_some(())?;
             self.last.update(|last| last + 1);
             let transaction = self.last.get();
             match self.decide(transaction, &parts).await {
