@@ -59,7 +59,9 @@ pub use sides::Side;
 pub use sides::human as sides_human;
 pub use sides::markdown as sides_markdown;
 pub use sweep::human::findings as sweep_findings;
-pub use sweep::{Sweep, SweepChange, SweepExample, SweepFinding, SweepGroup, SweepStatus};
+pub use sweep::{
+    Sweep, SweepChange, SweepExample, SweepFinding, SweepGroup, SweepObjective, SweepStatus,
+};
 pub use unaided::Unaided;
 pub use unaided::human as unaided_human;
 pub use unaided::markdown as unaided_markdown;

@@ -5,6 +5,7 @@ pub(crate) mod human;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use wrack_history::gameday::Standing;
 use wrack_history::{Seed, SmolStr};
 
 use crate::text;
@@ -44,7 +45,7 @@ pub struct SweepGroup {
     pub found: u64,
     /// Seeds with an unexpected result, ascending.
     pub failures: Vec<Seed>,
-    /// Seeds with an unknown verdict, ascending.
+    /// Seeds with an unknown verdict or objective, ascending.
     pub unknown: Vec<Seed>,
     /// The upper bound of the failure rate in millionths at 95 % confidence, if no seed failed.
     pub at_most_per_million: Option<u64>,
@@ -58,6 +59,8 @@ pub struct SweepGroup {
     pub unreached_cells: Vec<String>,
     /// What falls short of the expected result, apart from anomalies.
     pub reasons: Vec<String>,
+    /// Its objectives.
+    pub objectives: Vec<SweepObjective>,
     /// A line for each group of errors of a running system.
     pub errors: Vec<String>,
     /// A line with the numbers of its places, and one for each.
@@ -68,6 +71,23 @@ impl SweepGroup {
     pub(crate) fn name(&self) -> String {
         text::case(&self.scenario, &self.variant)
     }
+}
+
+/// An objective over all seeds of a group.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct SweepObjective {
+    /// Its name.
+    pub name: String,
+    /// Its limit: `at least 99%`.
+    pub limit: String,
+    /// Whether the scenario expects it to be missed.
+    pub is_miss_expected: bool,
+    /// Its result.
+    pub standing: Standing,
+    /// How many seeds met it, missed it or cannot judge it, in words.
+    pub seeds: String,
+    /// Its worst figure, in words.
+    pub figure: String,
 }
 
 /// What is probably one bug.

@@ -106,11 +106,12 @@ fn case(known: &Known<'_>, group: &Observed) -> Case {
         )),
         None => (),
     }
-    if group.excuses_times {
-        let is_objective = |name: &str| matches!(Problem::named(name), Problem::Objective(_));
-        let of_times =
-            findings.iter_mut().filter(|one| one.class == Class::Metric || is_objective(&one.name));
-        of_times.for_each(|finding| finding.level = finding.level.min(Level::Warning));
+    let is_excused = |one: &Finding| match Problem::named(&one.name) {
+        Problem::Objective(_) => group.excuses_objectives,
+        _ => group.excuses_times && one.class == Class::Metric,
+    };
+    for finding in findings.iter_mut().filter(|one| is_excused(one)) {
+        finding.level = finding.level.min(Level::Warning);
     }
     findings.sort_by_key(|finding| Reverse(finding.level));
     Case {
@@ -158,16 +159,17 @@ fn doubts(policy: &Policy, group: &Observed) -> Vec<Finding> {
     texts.into_iter().map(unknown).chain(runs).chain(stalled).collect()
 }
 
-/// Objectives without enough data.
+/// Objectives that cannot be judged.
 fn undecided(known: &Known<'_>, group: &Observed) -> Vec<Finding> {
     let one = |(name, why): (&String, &String)| {
-        let text = format!("no seed has enough data for slo {name}: {why}");
-        match is_corrected(known, group, &Problem::Objective(name).name()) {
-            true => plain(Level::Warning, Class::Unknown, "unknown", &(text + CORRECTED)),
-            false => plain(Level::Unknown, Class::Unknown, "unknown", &text),
-        }
+        let (level, more) = match is_corrected(known, group, &Problem::Objective(name).name()) {
+            _ if group.excuses_objectives => (Level::Warning, ""),
+            true => (Level::Warning, CORRECTED),
+            false => (Level::Unknown, ""),
+        };
+        plain(level, Class::Unknown, "unknown", &format!("{why}{more}"))
     };
-    group.undecided.iter().filter(|_| !group.excuses_times).map(one).collect()
+    group.undecided.iter().map(one).collect()
 }
 
 /// Whether the baseline judged this objective of the group by a definition that was corrected since.

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use hdrhistogram::Histogram;
 use wrack_history::alert::Alert;
 use wrack_history::catalogue::{MetricInfo, ParameterKind};
+use wrack_history::gameday::Standing;
 use wrack_history::gate::{Level, Measured, Unit};
-use wrack_history::run::Pooled;
 use wrack_history::served::{Demand, Pacing, availability, due};
 use wrack_history::{Anomaly, Catalogue, Judgement, Outcome, Run, Verdict};
-use wrack_scenario::{Expectation, Scenario};
+use wrack_scenario::{Expectation, Objective, Scenario};
 
 use crate::meaning::Meaning;
 use crate::problem::Problem;
@@ -118,11 +118,15 @@ pub struct Observed {
     pub seen: BTreeMap<String, Seen>,
     /// Runs with an unknown verdict, with the reason of the first one.
     pub unknown: Option<Seen>,
-    /// Objectives for which no seed had enough data, with the observed values.
+    /// Objectives that cannot be judged, each with the reason.
     pub undecided: BTreeMap<String, String>,
+    /// The names of objectives that need more than their short name to differ, each with that short name.
+    pub short_names: BTreeMap<String, String>,
     /// Whether two runs of one seed may differ, so that none runs twice.
     pub may_differ: bool,
-    /// Whether missed objectives, worse metrics and stalls of the machine are only warnings.
+    /// Whether missed and unknown objectives are only warnings.
+    pub excuses_objectives: bool,
+    /// Whether worse metrics and stalls of the machine are only warnings.
     pub excuses_times: bool,
     /// Runs in which only LIVE is unknown, because the machine stalled, with the reason of the first one.
     pub stalled: Option<Seen>,
@@ -148,16 +152,22 @@ pub struct Tally {
     served: (u64, u64),
     /// Runs of scenarios with alerts, and those in which an alert would have paged.
     alerted: (u64, u64),
-    decided: BTreeSet<String>,
-    /// Seeds with duplicate effects, which are judged over all seeds together.
-    duplicating: Seen,
+    /// The names of the objectives that must be missed.
+    misses: BTreeSet<String>,
+    /// By objective, the seeds that show it if it is not as expected.
+    against: BTreeMap<String, Seen>,
 }
 
 impl Tally {
     /// Starts without runs.
     pub fn new(scenario: &Scenario, variant: &Expectation, catalogue: &Catalogue) -> Self {
         let may_differ = scenario.system().is_some_and(|system| !system.abilities().must_repeat);
-        Self::of(Observed {
+        let names = scenario
+            .objective_names()
+            .into_iter()
+            .zip(scenario.slos.iter().map(Objective::short_name));
+        let observed = Observed {
+            short_names: names.filter(|(name, short)| name != short).collect(),
             scenario: scenario.name.clone(),
             names_operations: scenario.operations.is_some(),
             pins_seed: scenario.seed.is_some(),
@@ -170,13 +180,18 @@ impl Tally {
             expected: variant.expected().into(),
             may_differ,
             excuses_times: may_differ,
+            excuses_objectives: scenario
+                .system()
+                .is_some_and(|system| !system.abilities().objectives_decide),
             ..Observed::default()
-        })
+        };
+        Self { misses: variant.misses.clone(), ..Self::of(observed) }
     }
 
     /// Makes missed objectives, worse metrics and stalls of the machine as severe as for simulated runs.
     pub fn judge_times(&mut self) {
         self.observed.excuses_times = false;
+        self.observed.excuses_objectives = false;
     }
 
     fn of(observed: Observed) -> Self {
@@ -189,8 +204,8 @@ impl Tally {
             service_ns: Histogram::new(3).expect("three digits are allowed"),
             served: (0, 0),
             alerted: (0, 0),
-            decided: BTreeSet::new(),
-            duplicating: Seen::default(),
+            misses: BTreeSet::new(),
+            against: BTreeMap::new(),
         }
     }
 
@@ -219,6 +234,7 @@ impl Tally {
         if must_be_valid {
             self.measure_operations(run);
             self.measure_objectives(run);
+            first |= self.note_objectives(run);
         }
         first
     }
@@ -233,16 +249,26 @@ impl Tally {
         self.observed.twice = seeds;
     }
 
+    /// Records the result of an objective over all seeds.
+    pub fn judge_objective(&mut self, name: String, standing: Standing, reason: String) {
+        match standing {
+            Standing::AsExpected | Standing::Open => {}
+            Standing::Unknown => drop(self.observed.undecided.insert(name, reason)),
+            Standing::NotAsExpected => {
+                let mut seen = self.against.remove(&name).unwrap_or_default();
+                if seen.text.is_empty() {
+                    seen.text = reason;
+                }
+                self.observed.seen.insert(Problem::Objective(&name).name(), seen);
+            }
+        }
+    }
+
     /// The results of all runs. The caller provides what it judges over all seeds: the number of seeds with
-    /// the expected result, whether that is enough, and pooled objectives.
-    pub fn finish(mut self, found: u64, share: Level, pooled: Option<Pooled>) -> Observed {
+    /// the expected result, and whether that is enough.
+    pub fn finish(mut self, found: u64, share: Level) -> Observed {
         self.observed.found = found;
         self.observed.share = share;
-        if let Some(pooled) = pooled {
-            self.decide(pooled);
-        }
-        let decided = &self.decided;
-        self.observed.undecided.retain(|name, _| !decided.contains(name));
         let is_too_fast = self.observed.is_too_fast;
         let mut metric = |name: &str, number: u64, unit: Unit, events: u64| {
             let higher_is_better = unit == Unit::PerMillion;
@@ -271,19 +297,23 @@ impl Tally {
         self.observed
     }
 
-    /// Judges an objective over all seeds, because single runs have too few events.
-    fn decide(&mut self, pooled: Pooled) {
-        let name = Pooled::METRIC.to_owned();
-        let Some(met) = pooled.met() else {
-            self.observed.undecided.insert(name, pooled.to_string());
-            return;
-        };
-        if !met {
-            let seeds = std::mem::take(&mut self.duplicating);
-            let seen = Seen { text: pooled.to_string(), ..seeds };
-            self.observed.seen.insert(Problem::Objective(&name).name(), seen);
+    /// Returns whether the run is the first that speaks against an objective.
+    fn note_objectives(&mut self, run: &Run) -> bool {
+        let mut first = false;
+        for slo in &run.slos {
+            let text = match (slo.met, slo.pooled, self.misses.contains(&slo.name)) {
+                (Some(false), None, false) => {
+                    format!("objective {}, observed {}", slo.objective, slo.observed)
+                }
+                // Only all seeds together give the reason for these.
+                (Some(true), None, true) | (_, Some(_), true) => String::new(),
+                (_, Some(pooled), false) if pooled.duplicates > 0 => String::new(),
+                _ => continue,
+            };
+            first |=
+                self.against.entry(slo.name.clone()).or_default().note(run.seed, text, &run.replay);
         }
-        self.decided.insert(name);
+        first
     }
 
     fn measure_operations(&mut self, run: &Run) {
@@ -310,15 +340,6 @@ impl Tally {
         self.alerted.0 += u64::from(!run.alerts.is_empty());
         self.alerted.1 += u64::from(run.alerts.iter().any(pages));
         for slo in &run.slos {
-            match slo.met {
-                Some(_) => drop(self.decided.insert(slo.name.clone())),
-                None => drop(
-                    self.observed.undecided.entry(slo.name.clone()).or_insert(slo.observed.clone()),
-                ),
-            }
-            if slo.pooled.is_some_and(|pooled| pooled.duplicates > 0) {
-                self.duplicating.note(run.seed, String::new(), &run.replay);
-            }
             if let Some(measured) = slo.measured {
                 let worst = self.observed.metrics.entry(slo.name.clone()).or_insert(measured);
                 let is_worse = match measured.higher_is_better {
@@ -339,19 +360,12 @@ fn only_liveness_is_unknown(run: &Run) -> bool {
     run.doubts.len() == 1 && run.judgements.iter().any(is_it)
 }
 
-/// The unexpected findings of a run, each with its explanation.
+/// The unexpected anomalies of a run, each with its explanation.
 fn problems(run: &Run) -> Vec<(String, String)> {
     let explain =
         |code: &str| first_of(run, code).map(|one| one.explanation.clone()).unwrap_or_default();
     let mut problems: Vec<_> =
         run.foreign.iter().map(|code| (Problem::Anomaly(code).name(), explain(code))).collect();
-    let missed = run.slos.iter().filter(|slo| slo.met == Some(false));
-    problems.extend(missed.map(|slo| {
-        (
-            Problem::Objective(&slo.name).name(),
-            format!("objective {}, observed {}", slo.objective, slo.observed),
-        )
-    }));
     // Any other unexpected result has no name of its own, but must not pass.
     if problems.is_empty() && !run.as_expected && run.verdict == Verdict::Invalid {
         problems.push((
@@ -365,48 +379,4 @@ fn problems(run: &Run) -> Vec<(String, String)> {
 /// The first anomaly of a guarantee.
 fn first_of<'a>(run: &'a Run, code: &str) -> Option<&'a Anomaly> {
     run.anomalies().find(|anomaly| anomaly.code == code)
-}
-
-#[cfg(test)]
-mod tests {
-    use wrack_history::Run;
-    use wrack_history::gate::Level;
-    use wrack_history::run::{Pooled, Slo};
-
-    use super::{Observed, Tally};
-
-    /// The results of seeds with these numbers of duplicates, each in 20,000 effects.
-    fn observed(duplicates: &[u64]) -> Observed {
-        let mut tally = Tally::of(Observed { expected: "valid".into(), ..Observed::default() });
-        let mut all: Option<Pooled> = None;
-        for (seed, duplicates) in (0..).zip(duplicates) {
-            let pooled =
-                Pooled { duplicates: *duplicates, effects: 20_000, at_most_per_million: 100 };
-            all = Some(all.map_or(pooled, |all| all.and(pooled)));
-            let slo = Slo { name: Pooled::METRIC.into(), pooled: Some(pooled), ..Slo::default() };
-            tally.add(&Run {
-                seed,
-                expected: "valid".into(),
-                as_expected: true,
-                slos: vec![slo],
-                ..Run::default()
-            });
-        }
-        tally.finish(duplicates.len() as u64, Level::Note, all)
-    }
-
-    #[test]
-    fn rare_events_are_judged_over_all_seeds_together() {
-        let one = observed(&[0]);
-        assert!(one.undecided["duplicate-effects"].contains("0 duplicates in 20000"), "{one:?}");
-        let good = observed(&[4, 0]);
-        assert!(good.undecided.is_empty() && good.seen.is_empty(), "{good:?}");
-        let bad = observed(&[0, 5]);
-        assert!(bad.undecided.is_empty());
-        assert_eq!(bad.seen["slo duplicate-effects"].seeds, [1]);
-        assert!(
-            bad.seen["slo duplicate-effects"].text.contains("5 duplicates in 40000"),
-            "{bad:?}"
-        );
-    }
 }

@@ -92,6 +92,8 @@ impl Case<'_> {
 
     /// An empty group for the runs of many seeds.
     pub fn group(self) -> Group {
-        Group::new(&self.scenario.name, self.variant)
+        let mut group = Group::new(&self.scenario.name, self.variant);
+        group.objectives_decide = self.design.abilities.objectives_decide;
+        group
     }
 }

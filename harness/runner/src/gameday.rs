@@ -3,7 +3,7 @@
 use wrack_history::Run;
 use wrack_history::gameday::{Sign, SignalSeen, Standing};
 use wrack_plain_text::text;
-use wrack_scenario::{Signal, Step, Stop};
+use wrack_scenario::{Signal, Step, Stop, metric_of};
 
 /// Whether a run shows a signal, and when, if the time is known.
 ///
@@ -15,8 +15,9 @@ pub fn shown(sign: &Sign, within_ns: Option<u64>, run: &Run) -> Option<Option<u6
             let of = run.anomalies().filter(|anomaly| anomaly.code == *code);
             of.map(|anomaly| anomaly.at_ns).min_by_key(|at| at.unwrap_or(u64::MAX))
         }
-        Sign::Slo(metric) => {
-            let of = run.slos.iter().filter(|slo| is_of(&slo.name, metric));
+        Sign::Slo(name) => {
+            let of =
+                run.slos.iter().filter(|slo| slo.name == *name || metric_of(&slo.name) == name);
             of.filter(|slo| slo.met == Some(false)).map(|_| None).next()
         }
         Sign::Alert(severity) => {
@@ -29,14 +30,6 @@ pub fn shown(sign: &Sign, within_ns: Option<u64>, run: &Run) -> Option<Option<u6
         }
         Sign::Standing(_) | Sign::People(_) => None,
     }
-}
-
-/// Whether an objective's name, such as `latency of read, p50`, belongs to this metric.
-fn is_of(name: &str, metric: &str) -> bool {
-    let rest = name.strip_prefix(metric);
-    rest.is_some_and(|rest| {
-        !rest.starts_with(|letter: char| letter.is_alphanumeric() || letter == '-')
-    })
 }
 
 /// The result of each signal; `example` is the index of the run from which the times are taken.

@@ -1,14 +1,20 @@
-//! The runs of one scenario and variant with many seeds, and the expected result.
+//! The runs of one scenario and variant with many seeds, and the expected result. All commands take their answer from here.
 
-use std::collections::BTreeMap;
+pub(crate) mod objective;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use wrack_history::gameday::Standing;
-use wrack_history::run::Pooled;
+use wrack_history::run::{Pooled, Slo};
 use wrack_history::setting::percent;
 use wrack_history::{Run, Seed, SmolStr, Verdict};
 use wrack_plain_text::text;
 use wrack_scenario::Expectation;
+
+use self::objective::ObjectiveSummary;
 
 /// The part of a run that a group needs.
 #[derive(Clone, Debug, Default)]
@@ -19,36 +25,26 @@ pub struct Outcome {
     pub verdict: Verdict,
     /// Whether the expected anomaly was found.
     pub found: bool,
-    /// Whether nothing contradicts what the scenario expects.
-    pub as_expected: bool,
     /// Codes of unexpected anomalies, each once.
     pub foreign: Vec<SmolStr>,
-    /// Measurements that are judged over all seeds together.
-    pub pooled: Option<Pooled>,
     /// The first reason for an unknown verdict.
     pub doubt: Option<String>,
-    /// The first objective that it missed, with its value.
+    /// Its objectives.
+    pub slos: Vec<Slo>,
+    /// The first objective that it missed, in words. Sweeps of earlier releases have this in place of `slos`.
     pub missed: Option<String>,
-    /// The objectives that it cannot judge, each with the reason.
-    pub undecided: BTreeMap<String, String>,
 }
 
 impl From<&Run> for Outcome {
     fn from(run: &Run) -> Self {
-        let missed = run.slos.iter().find(|slo| slo.met == Some(false));
-        let undecided = run.slos.iter().filter(|slo| slo.met.is_none() && slo.pooled.is_none());
         Self {
             seed: run.whole_seed(),
-            undecided: undecided.map(|slo| (slo.name.clone(), slo.observed.clone())).collect(),
-            doubt: run.doubts.first().cloned(),
-            missed: missed.map(|slo| {
-                format!("{} is {}, and must be {}", slo.name, slo.observed, slo.objective)
-            }),
             verdict: run.verdict,
             found: run.found(),
-            as_expected: run.as_expected,
             foreign: run.foreign.clone(),
-            pooled: run.pooled(),
+            doubt: run.doubts.first().cloned(),
+            slos: run.slos.clone(),
+            missed: None,
         }
     }
 }
@@ -64,13 +60,19 @@ pub struct Group {
     pub expected: String,
     /// The number of seeds with the expected result.
     pub found: u64,
+    /// The number of seeds with the expected verdict, whatever became of their objectives.
+    pub verdicts: u64,
     /// The total number of seeds.
     pub seeds: u64,
     /// The result of the group.
     pub standing: Standing,
     /// Unexpected anomalies, and the number of seeds that show them.
     pub foreign: BTreeMap<SmolStr, u64>,
-    /// Measurements that are judged over all seeds together.
+    /// The names of the objectives that must be missed.
+    pub misses: BTreeSet<String>,
+    /// Whether objectives count for the result. Otherwise they are warnings.
+    pub objectives_decide: bool,
+    /// The measurements of the first objective that is judged over all seeds together.
     pub pooled: Option<Pooled>,
     required_per_million: u64,
     worst: Standing,
@@ -78,8 +80,36 @@ pub struct Group {
     missed: Seeds,
     /// The number of seeds that did not run, because the command was interrupted.
     absent: u64,
-    /// The objectives that no seed could judge, each with the reason of the first.
-    undecided: BTreeMap<String, String>,
+    objectives: Vec<objective::Tally>,
+}
+
+/// The seeds of a group, and the share of them that must show an expected result.
+#[derive(Clone, Copy)]
+struct Quota {
+    seeds: u64,
+    per_million: u64,
+}
+
+impl Quota {
+    fn is_reached_by(self, count: u64) -> bool {
+        count * 1_000_000 >= self.seeds * self.per_million
+    }
+
+    /// With fewer seeds, none needs to show the result.
+    fn seeds_min(self) -> u64 {
+        1_000_000u64.div_ceil(self.per_million)
+    }
+
+    /// The result if this number of seeds shows an expected anomaly or miss.
+    fn standing(self, count: u64) -> Standing {
+        if self.is_reached_by(count) {
+            Standing::AsExpected
+        } else if self.seeds < self.seeds_min() {
+            Standing::Unknown
+        } else {
+            Standing::NotAsExpected
+        }
+    }
 }
 
 /// Seeds that fall short in the same way.
@@ -91,10 +121,10 @@ struct Seeds {
 }
 
 impl Seeds {
-    fn add(&mut self, seed: Seed, why: String) {
+    fn add(&mut self, seed: &Seed, why: &str) {
         self.count += 1;
-        if self.first.as_ref().is_none_or(|(first, _)| seed < *first) {
-            self.first = Some((seed, why));
+        if self.first.as_ref().is_none_or(|(first, _)| seed < first) {
+            self.first = Some((seed.clone(), why.into()));
         }
     }
 
@@ -108,7 +138,10 @@ impl Group {
     /// An empty group.
     pub fn new(scenario: &str, variant: &Expectation) -> Self {
         let required = u64::from(variant.share_per_million);
-        Self::of(scenario, &variant.variant, variant.expected(), required)
+        Self {
+            misses: variant.misses.clone(),
+            ..Self::of(scenario, &variant.variant, variant.expected(), required)
+        }
     }
 
     /// An empty group, and the share of seeds in millionths that must show its expected result.
@@ -118,68 +151,103 @@ impl Group {
             variant: variant.into(),
             expected: expected.into(),
             found: 0,
+            verdicts: 0,
             seeds: 0,
             standing: Standing::Unknown,
             foreign: BTreeMap::new(),
+            misses: BTreeSet::new(),
+            objectives_decide: true,
             pooled: None,
             required_per_million,
             worst: Standing::AsExpected,
             unknown: Seeds::default(),
             missed: Seeds::default(),
             absent: 0,
-            undecided: BTreeMap::new(),
+            objectives: Vec::new(),
         }
     }
 
     /// Adds a run, and returns the result of that run alone.
     pub fn add(&mut self, run: impl Into<Outcome>) -> Standing {
         let run = run.into();
-        let must_be_valid = self.expected == "valid";
-        let found = match must_be_valid {
-            true => run.verdict == Verdict::Valid && run.as_expected,
-            false => run.found,
-        };
-        match self.seeds {
-            0 => self.undecided = run.undecided,
-            _ => self.undecided.retain(|name, _| run.undecided.contains_key(name)),
-        }
         self.seeds += 1;
-        self.found += u64::from(found);
-        let standing = match run.verdict {
-            Verdict::Unknown if must_be_valid && run.foreign.is_empty() => Standing::Unknown,
-            _ if run.as_expected => Standing::AsExpected,
-            _ => Standing::NotAsExpected,
-        };
-        match (standing, run.missed) {
-            (Standing::Unknown, _) => {
-                self.unknown
-                    .add(run.seed, run.doubt.unwrap_or_else(|| "a limit was reached".into()));
-            }
-            (Standing::NotAsExpected, Some(missed)) if must_be_valid => {
-                self.missed.add(run.seed, missed)
-            }
-            _ => {}
+        let mut standing =
+            if run.foreign.is_empty() { Standing::AsExpected } else { Standing::NotAsExpected };
+        if self.expected == "valid" {
+            standing = standing.max(self.add_verdict(&run)).max(self.add_objectives(&run));
+            self.found += u64::from(standing == Standing::AsExpected && !self.lacks_a_miss(&run));
+        } else {
+            self.found += u64::from(run.found);
+            self.verdicts = self.found;
         }
         for code in run.foreign {
             *self.foreign.entry(code).or_default() += 1;
         }
-        self.pooled = match (self.pooled, run.pooled) {
-            (Some(pooled), Some(one)) => Some(pooled.and(one)),
-            (pooled, one) => pooled.or(one),
-        };
         if standing != Standing::Unknown {
             self.worst = self.worst.max(standing);
         }
-        let pooled = match self.pooled.and_then(|pooled| pooled.met()) {
-            Some(false) => Standing::NotAsExpected,
-            _ => Standing::AsExpected,
-        };
-        let inconclusive = match must_be_valid && !self.has_required_share() {
-            true => Standing::Unknown,
-            false => Standing::AsExpected,
-        };
-        self.standing = self.worst.max(self.share_standing()).max(inconclusive).max(pooled);
+        self.standing = self.worst.max(self.standing_of_all_seeds());
         standing
+    }
+
+    /// Adds the verdict of a run that must be valid.
+    fn add_verdict(&mut self, run: &Outcome) -> Standing {
+        match run.verdict {
+            Verdict::Valid => {
+                self.verdicts += 1;
+                Standing::AsExpected
+            }
+            Verdict::Unknown => {
+                self.unknown.add(&run.seed, run.doubt.as_deref().unwrap_or("a limit was reached"));
+                Standing::Unknown
+            }
+            Verdict::Invalid => Standing::NotAsExpected,
+        }
+    }
+
+    fn add_objectives(&mut self, run: &Outcome) -> Standing {
+        let mut worst = Standing::AsExpected;
+        for slo in &run.slos {
+            let is_miss_expected = self.misses.contains(&slo.name);
+            let index = self
+                .objectives
+                .iter()
+                .position(|one| one.name() == slo.name)
+                .unwrap_or_else(|| {
+                    self.objectives.push(objective::Tally::new(&run.seed, slo, is_miss_expected));
+                    self.objectives.len() - 1
+                });
+            self.objectives[index].add(&run.seed, slo);
+            worst = worst.max(objective::standing(slo, is_miss_expected));
+        }
+        self.pooled = self.objectives.iter().find_map(|one| one.pooled);
+        if let Some(missed) = &run.missed {
+            self.missed.add(&run.seed, missed);
+            worst = Standing::NotAsExpected;
+        }
+        if self.objectives_decide { worst } else { Standing::AsExpected }
+    }
+
+    fn lacks_a_miss(&self, run: &Outcome) -> bool {
+        let is_met = |slo: &Slo| slo.met == Some(true) && self.misses.contains(&slo.name);
+        self.objectives_decide && run.slos.iter().any(is_met)
+    }
+
+    /// The result of what no single run decides: shares of seeds, and pooled objectives.
+    fn standing_of_all_seeds(&self) -> Standing {
+        let objectives = self.objectives.iter().filter(|_| self.objectives_decide);
+        let objectives = objectives.filter_map(|one| Some(one.shortfall(self.quota())?.0));
+        let verdicts = (!self.has_enough_verdicts()).then_some(Standing::Unknown);
+        objectives.chain(verdicts).fold(self.share_standing(), Standing::max)
+    }
+
+    fn quota(&self) -> Quota {
+        Quota { seeds: self.seeds, per_million: self.required_per_million }
+    }
+
+    /// Each objective over all seeds, in the order of the scenario. A variant with an expected anomaly has none.
+    pub fn objectives(&self) -> Vec<ObjectiveSummary> {
+        self.objectives.iter().map(|one| one.summary(self.quota())).collect()
     }
 
     /// Ends the group, which should have this number of seeds. If some did not run, only a run
@@ -194,19 +262,16 @@ impl Group {
     /// Whether the anomaly was found in enough seeds. The result is unknown if it was not found and
     /// there are too few seeds to expect it.
     pub fn share_standing(&self) -> Standing {
-        if self.expected == "valid" || self.has_required_share() {
+        if self.expected == "valid" {
             Standing::AsExpected
-        } else if self.found == 0 && self.seeds * self.required_per_million < 1_000_000 {
-            Standing::Unknown
         } else {
-            Standing::NotAsExpected
+            self.quota().standing(self.found)
         }
     }
 
-    /// Whether enough seeds have the expected result. If they must be valid, the others may be
-    /// inconclusive.
-    pub fn has_required_share(&self) -> bool {
-        self.found * 1_000_000 >= self.seeds * self.required_per_million
+    /// Whether the required share of the seeds that must be valid has a verdict.
+    pub fn has_enough_verdicts(&self) -> bool {
+        self.quota().is_reached_by(self.seeds - self.unknown.count)
     }
 
     /// What falls short of the expected result, besides unexpected anomalies, one line each.
@@ -224,19 +289,19 @@ impl Group {
             )),
             Standing::Unknown => Some(format!(
                 "{expected} was not found, but the scenario expects it in only {required} of the seeds: run at least {}",
-                1_000_000u64.div_ceil(self.required_per_million)
+                self.quota().seeds_min()
             )),
             Standing::AsExpected | Standing::Open => None,
         };
-        let pooled = self.pooled.filter(|pooled| self.absent == 0 && pooled.met() == Some(false));
-        let pooled =
-            pooled.map(|pooled| format!("all seeds together missed an objective: {pooled}"));
-        let lines =
-            [self.unknown.line("unknown"), self.missed.line("missed an objective"), share, pooled];
-        let undecided = self.undecided.iter();
-        let undecided =
-            undecided.map(|(name, why)| format!("no seed could judge the objective {name}: {why}"));
-        lines.into_iter().flatten().chain(undecided).collect()
+        let lines = [self.unknown.line("unknown"), self.missed.line("missed an objective"), share];
+        let objectives =
+            self.objectives.iter().filter_map(|one| Some(one.shortfall(self.quota())?.1));
+        let warning = if self.objectives_decide { "" } else { "warning: " };
+        lines
+            .into_iter()
+            .flatten()
+            .chain(objectives.map(|line| format!("{warning}{line}")))
+            .collect()
     }
 
     /// The number of seeds that had to be valid, and whose verdict is unknown.
@@ -261,6 +326,9 @@ pub struct GroupSummary {
     pub expected: String,
     /// The number of seeds with the expected result.
     pub found: u64,
+    /// The number of seeds with the expected verdict, whatever became of their objectives.
+    #[serde(skip)]
+    pub verdicts: u64,
     /// The total number of seeds.
     pub seeds: u64,
     /// The share of seeds with the expected result.
@@ -273,6 +341,9 @@ pub struct GroupSummary {
     /// Measurements that are judged over all seeds together.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pooled: Option<Pooled>,
+    /// Each objective over all seeds.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub objectives: Vec<ObjectiveSummary>,
     /// What else falls short of the expected result, one line each.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reasons: Vec<String>,
@@ -285,112 +356,14 @@ impl From<&Group> for GroupSummary {
             variant: group.variant.clone(),
             expected: group.expected.clone(),
             found: group.found,
+            verdicts: group.verdicts,
             seeds: group.seeds,
             share: group.share(),
             as_expected: group.standing == Standing::AsExpected,
             foreign: group.foreign.clone(),
             pooled: group.pooled,
+            objectives: group.objectives(),
             reasons: group.reasons(),
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use wrack_history::Verdict;
-    use wrack_history::run::Pooled;
-
-    use super::{Group, Outcome, Standing};
-
-    #[test]
-    fn a_group_names_the_objectives_that_no_seed_could_judge() {
-        let mut group = Group::of("s", "reference", "valid", 1_000_000);
-        for names in [&["latency", "recovery"][..], &["recovery"]] {
-            let undecided = names.iter().map(|name| ((*name).into(), "no fault".into())).collect();
-            group.add(Outcome { as_expected: true, undecided, ..Outcome::default() });
-        }
-        assert_eq!(group.reasons(), ["no seed could judge the objective recovery: no fault"]);
-    }
-
-    #[test]
-    fn an_expected_anomaly_counts_as_found_beside_an_unexpected_one() {
-        let mut group = Group::of("s", "broken", "DUP", 1_000_000);
-        let (verdict, found) = (Verdict::Invalid, true);
-        let foreign = vec!["LIN".into()];
-        group.add(Outcome { verdict, found, foreign, ..Outcome::default() });
-        assert_eq!((group.found, group.share_standing()), (1, Standing::AsExpected));
-        assert_eq!(group.standing, Standing::NotAsExpected);
-    }
-
-    #[test]
-    fn the_share_of_valid_seeds_limits_the_inconclusive_ones() {
-        let mut group = Group::of("s", "reference", "valid", 900_000);
-        let outcome = |verdict| Outcome { verdict, as_expected: true, ..Outcome::default() };
-        assert_eq!(group.add(outcome(Verdict::Unknown)), Standing::Unknown);
-        assert_eq!(group.standing, Standing::Unknown);
-        for _ in 0..9 {
-            group.add(outcome(Verdict::Valid));
-        }
-        assert_eq!(group.standing, Standing::AsExpected);
-        group.add(outcome(Verdict::Unknown));
-        assert_eq!(group.standing, Standing::Unknown);
-    }
-
-    #[test]
-    fn a_group_that_is_not_as_expected_says_why() {
-        let run = |verdict, found, as_expected| Outcome {
-            verdict,
-            found,
-            as_expected,
-            ..Outcome::default()
-        };
-        let missed =
-            Outcome { missed: Some("latency".into()), ..run(Verdict::Valid, false, false) };
-        let foreign =
-            Outcome { foreign: vec!["DUP".into()], ..run(Verdict::Invalid, false, false) };
-        let pooled = Some(Pooled { duplicates: 9, effects: 30_000, at_most_per_million: 1 });
-        let pooled = Outcome { pooled, ..run(Verdict::Valid, false, true) };
-        let valid = [
-            run(Verdict::Valid, false, true),
-            run(Verdict::Unknown, false, false),
-            missed,
-            pooled,
-            foreign.clone(),
-        ];
-        let broken = [
-            run(Verdict::Invalid, true, true),
-            run(Verdict::Valid, false, true),
-            run(Verdict::Unknown, false, true),
-            foreign,
-        ];
-        for (expected, runs) in [("valid", &valid[..]), ("LIN", &broken[..])] {
-            let pairs = runs.iter().flat_map(|one| runs.iter().map(move |other| [one, other]));
-            for (pair, required) in
-                pairs.flat_map(|pair| [0, 100_000, 500_000, 1_000_000].map(|share| (pair, share)))
-            {
-                let mut group = Group::of("s", "v", expected, required);
-                pair.into_iter().for_each(|one| _ = group.add(one.clone()));
-                let says_why = !group.reasons().is_empty() || !group.foreign.is_empty();
-                assert!(says_why || group.standing == Standing::AsExpected, "{group:?}");
-            }
-        }
-    }
-
-    #[test]
-    fn duplicates_of_all_seeds_are_judged_together() {
-        let mut group = Group::of("s", "reference", "valid", 0);
-        let mut add = |duplicates| {
-            let pooled = Pooled { duplicates, effects: 15_000, at_most_per_million: 100 };
-            group.add(Outcome { as_expected: true, pooled: Some(pooled), ..Outcome::default() });
-            (group.standing, group.pooled.and_then(|pooled| pooled.met()))
-        };
-        assert_eq!(add(3), (Standing::AsExpected, None), "15,000 effects are too few");
-        assert_eq!(
-            add(0),
-            (Standing::AsExpected, Some(true)),
-            "3 duplicates in 30,000 are allowed"
-        );
-        assert_eq!(add(2), (Standing::NotAsExpected, Some(false)), "4 in 45,000 are allowed");
-        assert_eq!(add(0), (Standing::AsExpected, Some(true)), "6 in 60,000 are allowed");
     }
 }

@@ -8,9 +8,11 @@ use wrack_driver::{Doubt, Refusal};
 use wrack_engines::engines;
 use wrack_history::catalogue::{DesignInfo, defaults};
 use wrack_history::fact::Observed;
-use wrack_history::run::{RESULT_FORMAT, Run};
+use wrack_history::gameday::Standing;
+use wrack_history::run::{RESULT_FORMAT, Run, Slo};
 use wrack_history::served::Demand;
 use wrack_history::{Fact, FactRecord, Judgement, Settings, SmolStr, Value, Verdict, shell};
+use wrack_plain_text::expected_miss;
 use wrack_plain_text::fact::is_remark;
 use wrack_scenario::{Scenario, nearest};
 use wrack_sim::TraceLevel;
@@ -19,6 +21,7 @@ use crate::case::Case;
 use crate::case::Reached;
 use crate::catalogue::DesignEntry;
 use crate::clients::final_sessions;
+use crate::group::objective;
 use crate::order::Order;
 use crate::record::Record;
 use crate::timing::{bounds, overtime};
@@ -376,9 +379,13 @@ fn compare(run: &mut Run, Order { variant, design, .. }: &Order<'_>) {
     foreign.dedup();
     let good = variant.anomaly.is_some() || run.verdict == Verdict::Valid;
     let judged = variant.anomaly.is_none() && design.abilities.objectives_decide;
-    let slos = !judged || run.slos.iter().all(|slo| slo.met != Some(false));
+    let standing = |slo: &Slo| objective::standing(slo, variant.misses.contains(&slo.name));
+    let slos = !judged || run.slos.iter().all(|slo| standing(slo) == Standing::AsExpected);
     run.as_expected = foreign.is_empty() && good && slos;
     run.foreign = foreign;
+    let expected = run.slos.iter().filter(|slo| variant.misses.contains(&slo.name));
+    let facts = expected.map(|slo| expected_miss::fact(&slo.name));
+    run.facts.extend(facts.map(|fact| FactRecord { ns: run.phases.end_ns, node: 0, fact }));
 }
 
 /// Whether reports need this fact: it describes what happened to a node.

@@ -62,6 +62,7 @@ pub use catalogue::{Catalogue, Own};
 pub use check::{
     Asked, CheckOptions, Progress, Question, asked, check, check_beside, verify_model,
 };
+pub use group::objective::ObjectiveSummary;
 pub use group::{Group, GroupSummary, Outcome};
 pub use judge::{STATES_MAX, refusal};
 pub use narrator::replay;

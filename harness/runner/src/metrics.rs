@@ -4,12 +4,10 @@ use std::cell::OnceCell;
 
 use wrack_checkers::{LOST_WRITES, UNCERTAIN_SUMS};
 use wrack_history::catalogue::{DesignInfo, NamedDoc};
-use wrack_history::duration::format as duration;
 use wrack_history::picture::Metric;
 use wrack_history::run::{Pooled, Slo};
-use wrack_history::setting::percent;
 use wrack_history::{FactRecord, Operation, Run, Value, Verdict};
-use wrack_scenario::{Bound, Objective, Scenario, Slices};
+use wrack_scenario::{Bound, Objective, Scenario};
 use wrack_sequential::only_observes;
 
 pub use self::catalogue::ALL;
@@ -23,6 +21,7 @@ use self::leaders::Leaders;
 use self::observed::{Observed, Wait};
 use self::queue::Queues;
 
+mod advice;
 pub mod alerts;
 mod caches;
 mod catalogue;
@@ -51,7 +50,8 @@ pub fn judge(
 ) -> Vec<Slo> {
     let counted = Counted { declared: design.facts, ..Counted::new(run, facts) };
     let judged = |one: &Objective| clients::qualified(slo(one, run, &counted), &one.metric, run);
-    scenario.slos.iter().map(judged).collect()
+    let named = scenario.slos.iter().map(judged).zip(scenario.objective_names());
+    named.map(|(slo, name)| Slo { name, ..slo }).collect()
 }
 
 /// The metrics without an objective, if they have data; quantiles are p99.
@@ -75,7 +75,7 @@ pub fn others(run: &Run, facts: &[FactRecord]) -> Vec<Metric> {
         .filter_map(|objective| {
             let observed = observe(&objective, run, &counted);
             observed.measured(false).filter(|one| one.events > 0)?;
-            Some(Metric { name: name(&objective).into(), observed: observed.to_string() })
+            Some(Metric { name: objective.short_name().into(), observed: observed.to_string() })
         })
         .collect()
 }
@@ -187,16 +187,15 @@ fn observe(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Observed 
 fn slo(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Slo {
     let observed = observe(objective, run, counted);
     let pooled = pooled(objective, &observed);
+    let met = pooled.map_or_else(|| observed.meets(objective.bound), |pooled| pooled.met());
     Slo {
-        name: name(objective),
-        objective: match objective.bound {
-            Bound::AtLeast(share) => format!("at least {}", percent(share)),
-            Bound::AtMost(ns) => format!("at most {}", duration(ns)),
-            Bound::AtMostShare(share) => format!("at most {}", percent(share)),
-            Bound::AtMostCount(count) => format!("at most {count}"),
+        name: objective.short_name(),
+        objective: objective.bound.to_string(),
+        met,
+        observed: match (met, pooled) {
+            (None, None) => format!("{observed}; {}", advice::of(&objective.metric, &observed)),
+            _ => observed.to_string(),
         },
-        met: pooled.map_or_else(|| observed.meets(objective.bound), |pooled| pooled.met()),
-        observed: observed.to_string(),
         measured: observed.measured(matches!(objective.bound, Bound::AtLeast(_))),
         limit: Some(match objective.bound {
             Bound::AtLeast(share) | Bound::AtMostShare(share) => share.into(),
@@ -214,33 +213,6 @@ fn pooled(objective: &Objective, observed: &Observed) -> Option<Pooled> {
         }
         _ => None,
     }
-}
-
-fn name(objective: &Objective) -> String {
-    let quantile = f64::from(objective.quantile_per_million) / 10_000.0;
-    if matches!(
-        objective.metric.as_str(),
-        "convergence"
-            | "propagation"
-            | "staleness"
-            | "replica-lag"
-            | "replica-lag-positions"
-            | "recovery"
-            | "failover-time"
-    ) {
-        let of = objective.function.as_ref().map(|function| format!(" of {function}"));
-        return format!("{} p{quantile}{}", objective.metric, of.unwrap_or_default());
-    }
-    if let Some(Slices { length_ns, good_per_million }) = objective.slices {
-        let good = good_per_million.map(|share| format!(" with {}", percent(share)));
-        let (metric, length) = (&objective.metric, duration(length_ns));
-        return format!("{metric} in slices of {length}{}", good.unwrap_or_default());
-    }
-    if !matches!(objective.metric.as_str(), "latency" | "service-time") {
-        return objective.metric.to_string();
-    }
-    let function = objective.function.as_deref().unwrap_or("all");
-    format!("{} p{quantile} of {function}", objective.metric)
 }
 
 /// Whether the operation asks for a change. A transaction that only reads does not.

@@ -126,7 +126,13 @@ fn expectation(story: &Story<'_>, design: &DesignEntry, goal: &Goal) -> Expectat
     }
     // The file pins a seed that shows the anomaly, so every run must find it.
     let share_per_million = 1_000_000;
-    Expectation { anomaly: Some(goal.code.clone()), share_per_million, follows, ..given.clone() }
+    Expectation {
+        anomaly: Some(goal.code.clone()),
+        misses: Default::default(),
+        share_per_million,
+        follows,
+        ..given.clone()
+    }
 }
 
 /// The reference design for comparison with a broken variant; `None` if the variant is not broken.
@@ -136,6 +142,7 @@ pub(crate) fn reference_of(design: &DesignEntry, variant: &Expectation) -> Optio
     Some(Expectation {
         variant: good.name.into(),
         anomaly: None,
+        misses: Default::default(),
         share_per_million: 1_000_000,
         follows: Vec::new(),
         parameters: variant.parameters.clone(),

@@ -145,7 +145,7 @@ fn complete(scenario: &Scenario, variant: &Expectation, run: &Run) -> Scenario {
     let explicit = explicit(scenario, variant, run);
     let faults = resolve::faults(&explicit, run);
     let (minimum, slos) = (scenario.minimum, scenario.slos.clone());
-    Scenario { faults, minimum, slos, ..explicit }
+    Scenario { faults, minimum, slos, variants: vec![variant.clone()], ..explicit }
 }
 
 /// The scenario with explicit instead of generated operations, a separate fault for each
@@ -158,7 +158,7 @@ fn explicit(scenario: &Scenario, variant: &Expectation, run: &Run) -> Scenario {
         workload: Workload { pace: Pace::Open, ..scenario.workload.clone() },
         operations: Some(resolve::operations(scenario, run)),
         faults: faults.map(|entry| resolve::at_place(entry, run)).collect(),
-        variants: vec![variant.clone()],
+        variants: vec![Expectation { misses: Default::default(), ..variant.clone() }],
         slos: Vec::new(),
         minimum: Minimum { ok_operations: 0, reads: 0, overlapping_pairs: 0, open_in_fault: 0 },
         ..scenario.clone()

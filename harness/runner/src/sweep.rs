@@ -6,143 +6,25 @@
 
 mod findings;
 mod kinds;
+mod record;
 mod sighting;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use wrack_history::gameday::Standing;
-use wrack_history::run::Pooled;
-use wrack_history::{Run, Seed, SmolStr, Verdict};
-use wrack_plain_text::asserted;
+use wrack_history::{Seed, SmolStr};
 
-use crate::functions::{FunctionTally, Functions, Summary};
-use crate::group::{Group, GroupSummary, Outcome};
-use crate::states::Moment;
+use crate::functions::{FunctionTally, Summary};
+use crate::group::{Group, GroupSummary};
 use crate::swarm::{self, Coverage};
 use crate::sweep_errors::SweepErrors;
 use crate::sweep_places::SweepPlaces;
 pub use findings::{Finding, Sightings};
 use kinds::Kinds;
 pub use kinds::Signature;
+pub use record::Record;
 pub use sighting::{Breach, Family, Sighting, Size};
-
-/// The result of one run in a sweep.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Record {
-    /// The index of its group in the sweep.
-    pub group: u32,
-    /// The seed.
-    pub seed: Seed,
-    /// The verdict.
-    pub verdict: Verdict,
-    /// Whether nothing contradicts what the scenario expects.
-    pub as_expected: bool,
-    /// Whether the expected anomaly was found.
-    #[serde(default, skip_serializing_if = "is_false")]
-    pub found: bool,
-    /// The signatures of its anomalies, each once.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub signatures: BTreeSet<Signature>,
-    /// What tells its anomalies from those of other runs. Records of earlier versions have none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub sightings: Vec<Sighting>,
-    /// Codes of unexpected anomalies.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub foreign: Vec<SmolStr>,
-    /// Why the verdict is unknown.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub doubts: Vec<String>,
-    /// The first objective that it missed, with its value.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub missed: Option<String>,
-    /// Measurements that are judged over all seeds together.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub pooled: Option<Pooled>,
-    /// Situations of the design that were reached.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub sometimes: BTreeSet<SmolStr>,
-    /// Assertions of programs that some run should reach, and that this one did not.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub unreached: BTreeSet<SmolStr>,
-    /// The errors of a running system.
-    #[serde(default, skip_serializing_if = "SweepErrors::is_empty")]
-    pub errors: SweepErrors,
-    /// The places that its members passed.
-    #[serde(default, skip_serializing_if = "SweepPlaces::is_empty")]
-    pub places: SweepPlaces,
-    /// Cells of a swarm that were reached.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub cells: BTreeSet<SmolStr>,
-    /// The kinds of its faults, and whether any of each kind had an effect.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub faults: BTreeMap<SmolStr, bool>,
-    /// For a guided search, the states of the cluster that the run reached.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub states: Vec<Moment>,
-    /// The functions that the members of a system entered.
-    #[serde(default, skip_serializing_if = "Functions::is_empty")]
-    pub functions: Functions,
-    /// The simulated time, in virtual nanoseconds.
-    pub simulated_ns: u64,
-    /// A digest of all events of the engine.
-    pub trace_hash: String,
-}
-
-fn is_false(flag: &bool) -> bool {
-    !flag
-}
-
-fn effects(run: &Run) -> BTreeMap<SmolStr, bool> {
-    let mut effects = BTreeMap::new();
-    for fault in &run.faults {
-        *effects.entry(fault.kind.clone()).or_default() |= fault.effect > 0;
-    }
-    effects
-}
-
-impl Record {
-    /// The record of a run in the group of this index; `swarm`: whether the scenario has one.
-    pub fn new(group: u32, run: &Run, swarm: bool) -> Self {
-        Self {
-            group,
-            seed: run.whole_seed(),
-            verdict: run.verdict,
-            as_expected: run.as_expected,
-            found: run.found(),
-            signatures: run.anomalies().map(|anomaly| Signature::of(anomaly, run)).collect(),
-            sightings: Sighting::distinct(run),
-            foreign: run.foreign.clone(),
-            doubts: run.doubts.clone(),
-            missed: Outcome::from(run).missed,
-            pooled: run.pooled(),
-            sometimes: run.sometimes.keys().cloned().collect(),
-            unreached: asserted::unreached(run).collect(),
-            errors: SweepErrors::of(run),
-            places: SweepPlaces::of(&run.facts),
-            cells: if swarm { swarm::cells(run) } else { BTreeSet::new() },
-            faults: effects(run),
-            states: Vec::new(),
-            functions: Functions::default(),
-            simulated_ns: run.phases.end_ns,
-            trace_hash: run.trace_hash.clone(),
-        }
-    }
-
-    fn outcome(&self) -> Outcome {
-        Outcome {
-            seed: self.seed.clone(),
-            doubt: self.doubts.first().cloned(),
-            missed: self.missed.clone(),
-            verdict: self.verdict,
-            found: self.found,
-            as_expected: self.as_expected,
-            foreign: self.foreign.clone(),
-            pooled: self.pooled,
-            ..Outcome::default()
-        }
-    }
-}
 
 /// The result of many runs of one scenario and variant.
 #[derive(Clone, Debug, Serialize)]
@@ -353,9 +235,9 @@ impl Tally {
         self.group.seeds
     }
 
-    /// Runs so far whose result is not unknown.
+    /// Runs so far whose verdict is not unknown.
     pub fn judged(&self) -> u64 {
-        self.group.seeds - self.unknown.len() as u64
+        self.group.seeds - self.group.unknown()
     }
 
     /// Runs so far that were not as expected.
@@ -394,7 +276,7 @@ pub fn report(tallies: &[Tally]) -> Report {
             standing,
             failures: sorted(&tally.failures),
             unknown: sorted(&tally.unknown),
-            at_most: (is_valid && !tally.guided).then(|| at_most(group.found)),
+            at_most: (is_valid && !tally.guided).then(|| at_most(group.verdicts)),
             simulated_ns: tally.simulated_ns,
             sometimes: tally.sometimes.clone(),
             cells: tally.cells.clone(),
@@ -433,7 +315,10 @@ pub fn at_most(seeds: u64) -> f64 {
 
 #[cfg(test)]
 mod tests {
+    use wrack_history::Verdict;
+
     use super::*;
+    use crate::functions::Functions;
 
     fn record(seed: u64, verdict: Verdict) -> Record {
         let invalid = verdict == Verdict::Invalid;
@@ -449,6 +334,7 @@ mod tests {
             faults: BTreeMap::new(),
             foreign: if invalid { vec!["LIN".into()] } else { Vec::new() },
             doubts: Vec::new(),
+            slos: Vec::new(),
             missed: None,
             pooled: None,
             sometimes: seed.is_multiple_of(2).then_some("even".into()).into_iter().collect(),

@@ -26,6 +26,7 @@ mod fields;
 mod findings;
 mod interpolation;
 mod mistake;
+mod objective;
 mod openslo;
 mod parameters;
 pub mod placeholder;
@@ -55,6 +56,7 @@ pub use abilities::{Abilities, Isolation};
 pub use compose::{Outline, outline};
 pub use delay::typical_ns;
 pub use diagnostic::{Diagnostic, Diagnostics, Related, Span};
+pub use objective::metric_of;
 pub use openslo::{import as bring_in_openslo, read as read_openslo, unused as unused_in_openslo};
 pub use playlist::{
     Check, PLAYLIST_SCHEMA, Plan, Playlist, Role, Signal, Step, Stop, is_playlist, read_playlist,

@@ -13,6 +13,7 @@ use wrack_history::{SmolStr, gameday::Sign, metric, shell};
 use crate::diagnostic::Diagnostics;
 use crate::fields::{Fields, Item};
 use crate::mistake::Mistake;
+use crate::objective::{ERROR_BUDGET, metric_of};
 use crate::policy;
 use crate::reader::{File, read_file};
 use crate::scenario::{Expectation, Scenario};
@@ -302,6 +303,7 @@ impl Reading<'_> {
             "slo" => {
                 let name: SmolStr = metric::by_name(&fields.keep(kind, value::name(item))?).into();
                 let (what, known) = self.objectives(scenario);
+                let known = Vec::from_iter(known.iter().map(String::as_str));
                 fields.accept(position(&what, &name, item.span(), &known)).map(|_| Sign::Slo(name))
             }
             _ => unreachable!("a sign has one of these keys"),
@@ -309,19 +311,22 @@ impl Reading<'_> {
     }
 
     /// The objectives that a sign can name, and what a message calls them.
-    fn objectives<'a>(&self, scenario: Option<&'a Scenario>) -> (String, Vec<&'a str>) {
-        let all = self.catalogue.metrics.iter().map(|info| info.name).chain(["error-budget"]);
+    fn objectives(&self, scenario: Option<&Scenario>) -> (String, Vec<String>) {
+        let all = self.catalogue.metrics.iter().map(|info| info.name).chain([ERROR_BUDGET]);
         match scenario {
             Some(scenario) => (format!("objective of `{}`", scenario.name), declared(scenario)),
-            None => ("objective".into(), all.collect()),
+            None => ("objective".into(), all.map(String::from).collect()),
         }
     }
 }
 
-/// The names of the objectives of a scenario.
-fn declared(scenario: &Scenario) -> Vec<&str> {
-    let metrics = scenario.slos.iter().map(|objective| objective.metric.as_str());
-    metrics.chain(scenario.alert.map(|_| "error-budget")).collect()
+/// The names and the metrics of the objectives of a scenario.
+fn declared(scenario: &Scenario) -> Vec<String> {
+    let mut names = scenario.objective_names();
+    names.extend(Vec::from_iter(names.iter().map(|name| metric_of(name).to_owned())));
+    names.sort();
+    names.dedup();
+    names
 }
 
 fn alerting(item: &Item, scenario: Option<&Scenario>) -> Result<(), Mistake> {

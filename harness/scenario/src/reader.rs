@@ -15,8 +15,8 @@ use crate::scope::Scope;
 use crate::secret::{Redacted, Secrets, redact};
 use crate::sections::fault::Draft;
 use crate::sections::{
-    alert, client, design, environment, fault, guarantee, heading, phases, route, slo, swarm,
-    system, variants, workload,
+    alert, client, design, environment, fault, guarantee, heading, misses, phases, route, slo,
+    swarm, system, variants, workload,
 };
 use crate::system::{System, Time};
 use crate::{openslo, syntax};
@@ -112,7 +112,11 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
     let heading = heading::read(&mut root);
     let (design, system) = match (root.get("system"), given.system) {
         (_, Some(given)) => {
-            root.forget(&["design", "variants"]);
+            let is_for_systems =
+                root.get("design").is_none() && misses::item(&mut root, "reference").is_some();
+            if !is_for_systems {
+                root.forget(&["design", "variants"]);
+            }
             system::enter(given.clone(), &mut root, &mut scope)
         }
         (Some(_), None) => system::in_place(&mut root, &mut scope, path, given.time),
@@ -120,7 +124,7 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
     };
     let phases = phases::read(&mut root, &mut scope);
     let (mut guarantees, codes) = guarantee::read(&mut root, &mut scope);
-    let variants = variants::read(&mut root, &design.parameters, &mut scope);
+    let mut variants = variants::read(&mut root, &design.parameters, &mut scope);
     let (environment, disk_model) = environment::read(&mut root, &scope);
     let load = workload::read(&mut root, &mut scope);
     let routes = route::read(&mut root, &scope);
@@ -143,6 +147,7 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
     checks::limit::judge(&declared, &scope, root.findings);
     let slos = slo::read(&mut root, &scope);
     let alert = alert::read(&mut root, &scope);
+    misses::read(&mut root, &mut variants, &slos);
     openslo::report_not_imported(&mut root);
     let minimum = environment::read_minimum(&mut root, &scope);
     let budget = environment::read_budget(&mut root, &scope);

@@ -226,6 +226,8 @@ pub struct Expectation {
     pub variant: SmolStr,
     /// The anomaly that must be found; `None` if the variant must be valid.
     pub anomaly: Option<SmolStr>,
+    /// The names of the objectives that must be missed.
+    pub misses: BTreeSet<String>,
     /// The minimum share of seeds that must show the expected result, in millionths.
     pub share_per_million: u32,
     /// Anomalies that follow from the expected one.

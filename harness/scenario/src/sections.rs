@@ -7,6 +7,7 @@ pub(crate) mod environment;
 pub(crate) mod fault;
 pub(crate) mod guarantee;
 pub(crate) mod heading;
+pub(crate) mod misses;
 pub(crate) mod mix;
 pub(crate) mod operation;
 pub(crate) mod phases;
@@ -105,6 +106,7 @@ const SPECIAL: &[(&str, &str)] = &[
     ("stays_down", "phases"),
     ("parameters", "swarm"),
     ("reach", "swarm"),
+    ("misses", "variants"),
     ("metric", "slo"),
     ("at_least", "slo"),
     ("at_most", "slo"),

@@ -59,7 +59,9 @@ impl Writer<'_> {
         let mut sections = vec![self.heading(), self.operations(), self.design()];
         // The description of a running system says what is expected of it.
         let has_variants = scenario.system().is_none_or(System::is_written_whole);
-        sections.extend(scenario.variants.iter().filter(|_| has_variants).map(variant));
+        let variants =
+            scenario.variants.iter().filter(|one| has_variants || !one.misses.is_empty());
+        sections.extend(variants.map(variant));
         sections.extend(environment(scenario));
         sections.extend(scenario.routes.iter().map(|route| {
             let [between, and] = route.ends.each_ref().map(target);
@@ -356,6 +358,10 @@ fn alert(alert: &Alerting) -> String {
 fn variant(expectation: &Expectation) -> String {
     let lines = Lines::of(&format!("[variants.{}]", expectation.variant));
     let mut lines = lines.key("expect", quoted(expectation.expected()));
+    if !expectation.misses.is_empty() {
+        let names = Vec::from_iter(expectation.misses.iter().map(|name| quoted(name)));
+        lines = lines.key("misses", format!("[{}]", names.join(", ")));
+    }
     if expectation.share_per_million != 1_000_000 {
         lines = lines.key("share", quoted(&percent(expectation.share_per_million)));
     }

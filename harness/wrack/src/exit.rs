@@ -50,11 +50,19 @@ pub fn shortfalls(group: &GroupSummary) -> String {
     not_listed(group) + &reasons.collect::<String>()
 }
 
+/// An indented line for each objective of a group.
+pub fn objectives(group: &GroupSummary) -> String {
+    group.objectives.iter().map(|objective| format!("  {objective}\n")).collect()
+}
+
 /// The table that `wrack explain exit-codes` prints.
 pub const TABLE: &[(u8, &str)] = &[
     (0, "as expected"),
     (1, "not as expected: an anomaly, a missed objective, or a broken variant without its anomaly"),
-    (2, "inconclusive: too little data, or a fault without effect"),
+    (
+        2,
+        "inconclusive: too little data, an objective that cannot be judged, or a fault without effect",
+    ),
     (3, "regression: a metric is worse than in the baseline"),
     (64, "invalid command line"),
     (65, "invalid input file: a scenario, a history, a result or a policy"),

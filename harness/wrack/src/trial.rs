@@ -120,7 +120,7 @@ impl Trial {
     ///
     /// # Panics
     /// If a result is not as expected. The message explains the first such run, and contains the command that replays
-    /// it. An unknown verdict and a scenario that cannot be read fail, too.
+    /// it. An unknown verdict, an objective that cannot be judged and a scenario that cannot be read fail, too.
     #[track_caller]
     pub fn assert_ok(self) {
         if let Err(message) = self.outcome() {
@@ -253,6 +253,7 @@ impl Tally {
             variant => format!("{path}: {variant}"),
         };
         let mut message = match self.seeds.len() {
+            0 if case.variant.anomaly.is_none() => format!("{subject}: {standing}\n"),
             0 => format!("{subject} violated {expected} in only {found} of {seeds} seeds\n"),
             count => {
                 let few = self.seeds.iter().take(SEEDS_NAMED_MAX).map(u64::to_string);
@@ -264,6 +265,8 @@ impl Tally {
                 )
             }
         };
+        let reasons = self.group.objectives().into_iter().filter_map(|objective| objective.reason);
+        message.extend(reasons.map(|reason| reason + "\n"));
         let mut run = self.first.or(self.example).expect("at least one seed ran");
         run.picture = case.picture(&run);
         message.extend(run.judgements.iter().filter_map(not_valid));

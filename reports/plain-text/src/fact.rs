@@ -5,7 +5,7 @@ use wrack_history::fact::{Reported, place};
 use wrack_history::served::Demand;
 use wrack_history::{Fact, FactRecord, Run, Value};
 
-use crate::{members, operation, text};
+use crate::{expected_miss, members, operation, text};
 
 /// A fact with its node.
 pub fn clause(record: &FactRecord, run: &Run) -> String {
@@ -29,6 +29,7 @@ pub fn is_remark(record: &FactRecord, run: &Run) -> bool {
         && matches!(record.fact, Fact::Custom { .. })
         && !Demand::is_in(&record.fact)
         && Monitored::of(&record.fact).is_none()
+        && expected_miss::of(&record.fact).is_none()
 }
 
 /// A fact without its node: `restarts`.

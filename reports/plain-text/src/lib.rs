@@ -5,6 +5,7 @@
 pub mod asserted;
 pub mod cause;
 pub mod errors;
+pub mod expected_miss;
 pub mod fact;
 pub mod fault;
 pub mod human;

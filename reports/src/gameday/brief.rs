@@ -152,7 +152,8 @@ fn signal(Signal { sign, within_ns }: &Signal) -> String {
 fn answer(step: &Step, signals: Vec<&Signal>) -> Answer {
     let Plan { scenario, variant, seeds } = &step.plan;
     let runs = text::counted(seeds.end - seeds.start, "seeds");
-    let expected = expected_text(variant.expected());
+    let mut expected = expected_text(variant.expected());
+    expected.extend(variant.misses.iter().map(|name| format!(", {name} is missed")));
     let mut faults: Vec<&str> = scenario.faults.iter().map(|one| &*one.fault.kind).collect();
     faults.dedup();
     let about = [

@@ -1,6 +1,7 @@
 //! The page of a sweep: its findings, what has changed, and what it never reached. The rest is folded.
 
 mod findings;
+mod objectives;
 mod unreached;
 
 use askama::Template;
@@ -102,6 +103,7 @@ pub fn page(sweep: &Sweep) -> String {
     let open = [
         Some(Panel::new("verdict", "", Audience::Executive, head)),
         findings::panel(sweep),
+        objectives::panel(sweep),
         findings::changes(sweep),
         Some(unreached::panel(sweep)),
     ];
@@ -156,7 +158,8 @@ fn statement(sweep: &Sweep) -> String {
         0 => "No anomaly".into(),
         count => text::counted(count, "distinct findings"),
     };
-    format!("{found} in {runs}.{}", sweep.changes.as_deref().map(tally).unwrap_or_default())
+    let changes = sweep.changes.as_deref().map(tally).unwrap_or_default();
+    format!("{found} in {runs}.{changes}{}", objectives::statement(sweep))
 }
 
 /// ` Since the baseline: 1 new and 2 gone.`

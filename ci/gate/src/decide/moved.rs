@@ -1,13 +1,15 @@
-//! A scenario whose file was moved or renamed keeps its place in baseline and policy.
+//! A scenario whose file was moved or renamed keeps its place in baseline and policy, and so does an objective whose
+//! name has become longer.
 
 use wrack_history::gate::{Class, Finding, Level};
-use wrack_scenario::Policy;
+use wrack_scenario::{Allowance, Policy};
 
 use super::{Known, plain};
 use crate::baseline::{Baseline, BaselineGroup};
 use crate::observed::Observed;
+use crate::problem::Problem;
 
-/// Policy and baseline with today's names of scenarios, and a note for each new name.
+/// Policy and baseline with today's names, and a note for each new name of a scenario.
 ///
 /// A group has moved if its name did not run, and a group with a new name has the same variant and the same runs.
 pub(super) fn follow(
@@ -38,5 +40,35 @@ pub(super) fn follow(
         notes.push(plain(Level::Note, Class::Ongoing, "baseline", &text));
     }
     notes.dedup();
+    for group in observed {
+        follow_objectives(group, &mut policy, &mut baseline);
+    }
     (policy, Some(baseline), notes)
+}
+
+/// A short name that several objectives share stands for each of them that is a finding now.
+fn follow_objectives(group: &Observed, policy: &mut Policy, baseline: &mut Baseline) {
+    let today = |finding: &str| {
+        let longer = group
+            .short_names
+            .iter()
+            .filter(|(_, short)| Problem::named(finding) == Problem::Objective(short));
+        let longer = longer.map(|(name, _)| Problem::Objective(name).name());
+        let seen = Vec::from_iter(longer.filter(|name| group.seen.contains_key(name)));
+        if seen.is_empty() { vec![finding.to_owned()] } else { seen }
+    };
+    let is_its =
+        |scenario: &str, variant: &str| scenario == group.scenario && variant == group.variant;
+    for one in
+        Vec::from_iter(policy.allowed.extract_if(.., |one| is_its(&one.scenario, &one.variant)))
+    {
+        policy.allowed.extend(
+            today(&one.finding).into_iter().map(|finding| Allowance { finding, ..one.clone() }),
+        );
+    }
+    for old in baseline.groups.iter_mut().filter(|old| is_its(&old.scenario, &old.variant)) {
+        for (name, count) in std::mem::take(&mut old.findings) {
+            old.findings.extend(today(&name).into_iter().map(|name| (name, count)));
+        }
+    }
 }

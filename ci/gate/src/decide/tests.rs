@@ -329,6 +329,20 @@ fn a_moved_scenario_keeps_its_findings_and_allowances() {
 }
 
 #[test]
+fn an_allowed_objective_stays_allowed_when_its_name_becomes_longer() {
+    let missing = |name: &str| Observed { seen: [(name.into(), seen(&[3]))].into(), ..good() };
+    let short_names = [("event-lag p50".into(), "event-lag".into())].into();
+    let now = [Observed { short_names, ..missing("slo event-lag p50") }];
+    let mut policy = allowing();
+    policy.allowed[0].finding = "slo event-lag".into();
+    for before in [baseline(&[missing("slo event-lag")]), baseline(&now)] {
+        let gate = gate(&policy, Some(&before), &now);
+        check(&gate, Level::Warning, Class::Ongoing, "allowed until");
+        assert_eq!(gate.all().len(), 1);
+    }
+}
+
+#[test]
 fn insufficient_data_never_passes() {
     let unknown = |observed: Observed, contains: &str| {
         check(&gate(&default(), None, &[observed]), Level::Unknown, Class::Unknown, contains);
@@ -337,10 +351,7 @@ fn insufficient_data_never_passes() {
     unknown(Observed { seeds: 0, found: 0, twice: 0, ..good() }, "0 seeds ran");
     unknown(Observed { twice: 0, ..good() }, "too few to check determinism");
     let undecided = BTreeMap::from([("duplicate-effects".into(), "0 of 12".into())]);
-    unknown(
-        Observed { undecided, ..good() },
-        "no seed has enough data for slo duplicate-effects: 0 of 12",
-    );
+    unknown(Observed { undecided, ..good() }, "0 of 12");
     let strict = Policy { seeds_min: 21, ok_operations_min: 1_001, ..Policy::default() };
     let gate = gate(&strict, None, &[good()]);
     check(&gate, Level::Unknown, Class::Unknown, "20 seeds ran: at least 21");
@@ -400,11 +411,12 @@ fn a_running_system_fails_the_gate_for_broken_promises_and_not_for_a_slow_machin
         twice: 0,
         may_differ: true,
         excuses_times,
+        excuses_objectives: excuses_times,
         ..good()
     };
     let before = baseline(&[good()]);
     let excused = gate(&default(), Some(&before), &[late(true)]);
-    assert_eq!((excused.level, excused.all().len()), (Level::Warning, 2));
+    assert_eq!((excused.level, excused.all().len()), (Level::Warning, 3));
     let judged = gate(&default(), Some(&before), &[late(false)]);
     assert_eq!((judged.level, judged.all().len()), (Level::Failure, 3));
     let broken = Observed { may_differ: true, excuses_times: true, twice: 0, ..bad(&[3]) };

@@ -7,7 +7,7 @@ use wrack_history::setting::percent;
 use wrack_scenario::Bound;
 
 /// The minimum number of events for judging a share or a quantile.
-const EVENTS_MIN: u64 = 100;
+pub(super) const EVENTS_MIN: u64 = 100;
 
 /// The value of a metric, and the number of events that it is based on.
 pub(super) enum Observed {

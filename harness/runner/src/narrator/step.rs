@@ -8,6 +8,7 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::picture::{self, Mark, Meaning, StepKind};
 use wrack_history::served::Demand;
 use wrack_history::{Fact, FactRecord, Moment, NodeIndex, Operation, TraceEvent, TraceKind};
+use wrack_plain_text::expected_miss;
 use wrack_plain_text::fact::{clause, is_change};
 use wrack_plain_text::fault::detail;
 use wrack_plain_text::operation::{invocation, process_invocation, result};
@@ -224,5 +225,8 @@ pub(super) fn is_active(fault: &ResolvedFault, ns: u64) -> bool {
 
 /// Whether a fact tells of its node. Wrack also stores its findings about the whole run as facts.
 pub(super) fn is_of_node(fact: &Fact) -> bool {
-    !Demand::is_in(fact) && Observed::of(fact).is_none() && Monitored::of(fact).is_none()
+    !Demand::is_in(fact)
+        && Observed::of(fact).is_none()
+        && Monitored::of(fact).is_none()
+        && expected_miss::of(fact).is_none()
 }

@@ -85,6 +85,7 @@ fn of_itself(scenario: &Scenario, subject: Subject) -> Scenario {
     let mut fitted = scenario.clone();
     if let (Some(code), [variant]) = (&subject.system.expect, &mut fitted.variants[..]) {
         variant.anomaly = Some(code.clone());
+        variant.misses.clear();
     }
     Scenario { subject: Some(Arc::new(subject)), ..fitted }
 }
@@ -127,8 +128,11 @@ impl<'a> Fitting<'a> {
         };
         let named = self.scenario.guarantees.iter().map(|promise| &promise.code);
         let judged = promises.iter().chain(named);
+        // What a scenario expects of a design does not hold for the system in its place.
+        let is_own = self.scenario.subject.is_some() && self.system.expect.is_none();
+        let own = self.scenario.variants.first().filter(|one| is_own && one.anomaly.is_none());
         let share_per_million = match (is_general(&self.scenario), &self.system.expect) {
-            (false, _) => 1_000_000,
+            (false, _) => own.map_or(1_000_000, |own| own.share_per_million),
             // With what a seed draws, a guarantee may have nothing to judge.
             (true, None) => 900_000,
             // Most seeds draw other faults than the known bug needs.
@@ -137,6 +141,7 @@ impl<'a> Fitting<'a> {
         self.scenario.variants = vec![Expectation {
             variant: SmolStr::new_static("reference"),
             anomaly: self.system.expect.clone(),
+            misses: own.map(|own| own.misses.clone()).unwrap_or_default(),
             share_per_million,
             follows: judged.filter(|_| self.system.expect.is_some()).map(follow).collect(),
             parameters: Default::default(),

@@ -56,6 +56,8 @@ pub(super) struct PlainWords(String);
 pub(super) struct Variant {
     /// `valid`, or the code of the anomaly that must be found.
     expect: Expected,
+    /// With `valid`: the objectives that must be missed, by name or by metric.
+    misses: Option<Vec<Words>>,
     /// The minimum share of seeds that must show the expected result. Default: 100%.
     share: Option<Share>,
     /// Anomalies that follow from the expected one.

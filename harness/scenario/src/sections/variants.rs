@@ -1,5 +1,7 @@
 //! `[variants.…]`: the expected result of each variant of the design.
 
+use std::collections::BTreeSet;
+
 use wrack_checkers::EXIT;
 use wrack_history::catalogue::{DesignInfo, VariantInfo};
 use wrack_history::{Settings, SmolStr};
@@ -7,6 +9,7 @@ use wrack_history::{Settings, SmolStr};
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
 use crate::mistake::Mistake;
+use crate::objective::ERROR_BUDGET;
 use crate::parameters;
 use crate::scenario::{Expectation, Follow};
 use crate::scope::{Resized, Scope};
@@ -36,6 +39,7 @@ fn valid(variant: SmolStr) -> Expectation {
     Expectation {
         variant,
         anomaly: None,
+        misses: BTreeSet::new(),
         share_per_million: EVERY_SEED,
         follows: Vec::new(),
         parameters: Settings::default(),
@@ -58,6 +62,11 @@ fn variant<'a>(
     let expected = fields.need("expect").and_then(|item| {
         let name = fields.keep("expect", value::name(item))?;
         let code = value::guarantee(item, scope.catalogue, ("anomaly", &["valid"]));
+        let is_metric = scope.catalogue.metric(&name).is_some() || name == ERROR_BUDGET;
+        let code =
+            code.map_err(
+                |mistake| if is_metric { not_a_guarantee(&name, item.span()) } else { mistake },
+            );
         Some((fields.accept(code).unwrap_or(name), item.span()))
     });
     match expected {
@@ -69,8 +78,15 @@ fn variant<'a>(
         None => drop(fields.get("follows")),
     }
     expectation.share_per_million = read_share(&mut fields, expectation.anomaly.is_some());
+    fields.get("misses");
     fields.finish();
     Some(expectation)
+}
+
+fn not_a_guarantee(metric: &str, span: Span) -> Mistake {
+    let help = format!("to expect a missed objective, add `misses = [\"{metric}\"]`");
+    Mistake::new(span, format!("`{metric}` is a metric, not a guarantee"), "should be \"valid\"")
+        .help(help)
 }
 
 fn known(name: &str, span: Span, design: &DesignInfo) -> Result<&'static VariantInfo, Mistake> {

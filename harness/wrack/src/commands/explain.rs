@@ -58,7 +58,8 @@ fn scenario(scenario: &Scenario) -> String {
     let (story, hypothesis) = (wrap(story), wrap(hypothesis));
     let mut page = format!("{path}: {title}\n\n{story}\n\n{hypothesis}\n\nVariants of {design}\n");
     for variant in &scenario.variants {
-        writeln!(page, "  {}: {}", variant.variant, text::expectation(variant.expected()))
+        let misses: String = variant.misses.iter().map(|name| format!(", misses {name}")).collect();
+        writeln!(page, "  {}: {}{misses}", variant.variant, text::expectation(variant.expected()))
             .expect("writing to a string");
     }
     let (program, word) = (shell::program(), shell::word(path));

@@ -9,7 +9,7 @@ use wrack_gate::{Baseline, Known, METRICS, Observed, Tally, decide};
 use wrack_history::gameday::Standing;
 use wrack_history::gate::{Class, Gate, Level};
 use wrack_history::{Run, shell};
-use wrack_runner::{Case, Group, engines, metrics};
+use wrack_runner::{Case, Group, ObjectiveSummary, engines, metrics};
 use wrack_scenario::{Date, Policy, read_policy};
 
 use super::system::Placement;
@@ -51,6 +51,7 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
         let tally = Tally::new(case.scenario, case.variant, &names);
         let mut group = GroupRun { case, group: case.group(), tally, digests: Vec::new() };
         if options.judge_times {
+            group.group.objectives_decide = true;
             group.tally.judge_times();
         }
         let twice = if case.design.abilities.must_repeat { policy.twice as usize } else { 0 };
@@ -145,8 +146,11 @@ impl GroupRun<'_> {
             Standing::Unknown => Level::Unknown,
             Standing::NotAsExpected => Level::Failure,
         };
-        let mut observed = tally.finish(group.found, share, group.pooled);
-        if group.has_required_share() {
+        for ObjectiveSummary { name, standing, reason, .. } in group.objectives() {
+            tally.judge_objective(name, standing, reason.unwrap_or_default());
+        }
+        let mut observed = tally.finish(group.found, share);
+        if group.has_enough_verdicts() {
             observed.unknown = None;
         }
         observed
@@ -235,7 +239,8 @@ fn json(gate: &Gate) -> String {
 fn write_baseline(path: &Path, gate: &Gate, baseline: &Baseline) -> Result<(), Failure> {
     let is_inconclusive = |class| matches!(class, Class::Unknown | Class::Nondeterminism);
     // A group that only the old baseline contains does not count: the new baseline removes it.
-    let mut findings = gate.cases.iter().flat_map(|case| &case.findings);
+    let findings = gate.cases.iter().flat_map(|case| &case.findings);
+    let mut findings = findings.filter(|finding| !finding.level.passes());
     if gate.cases.is_empty() || findings.any(|finding| is_inconclusive(finding.class)) {
         let shown = path.display();
         anstream::eprintln!("{shown} was not written: a baseline needs conclusive results");

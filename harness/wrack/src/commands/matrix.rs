@@ -117,8 +117,13 @@ fn judged(case: Case<'_>, seed: u64) -> Judged {
     let good = if is_broken { run.found() } else { run.verdict == Verdict::Valid };
     let foreign = run.foreign.iter().map(ToString::to_string);
     let doubts = run.doubts.iter().filter(|_| !is_broken).cloned();
-    let slos = run.slos.iter().filter(|slo| slo.met == Some(false));
-    let slos = slos.map(|slo| format!("{} not met", slo.name));
+    let slos = run.slos.iter().filter_map(|slo| match slo.met {
+        Some(false) if !case.variant.misses.contains(&slo.name) => {
+            Some(format!("{} not met", slo.name))
+        }
+        None if slo.pooled.is_none() => Some(format!("{} unknown", slo.name)),
+        _ => None,
+    });
     Judged {
         is_expected: good && run.as_expected,
         against: foreign.chain(doubts).chain(slos).collect(),

@@ -18,7 +18,7 @@ use super::work::{self, SharedCase, Terms, Work, unless_interrupted};
 use super::{files, with_engine};
 use crate::Catalogue;
 use crate::cli::{self, Format, Keep};
-use crate::exit::{Exit, Failure, shortfalls};
+use crate::exit::{Exit, Failure, objectives, shortfalls};
 use crate::output::{print, verify_writable};
 use crate::results::{self, RunSummary, Summary};
 
@@ -250,8 +250,8 @@ impl<'a> ResultStore<'a> {
         let (line, text) = (group_line(group, self.case), self.text.unwrap_or_default());
         let notes = self.too_fast.unwrap_or_default() + &self.errors.text();
         match (self.is_single, group.standing, group.share_standing()) {
-            (true, _, Standing::AsExpected) => text,
-            // The text of a run does not know in which share of the seeds its anomaly is required.
+            (true, standing, Standing::AsExpected) if standing == self.worst.0 => text,
+            // The text of a run does not know what only all seeds together can show.
             (true, ..) => format!("{text}\n{line}"),
             (false, Standing::AsExpected, _) => line + &notes,
             (false, ..) => line + &notes + &text,
@@ -276,13 +276,15 @@ pub(super) fn explain(group: &Group) {
 }
 
 fn group_line(group: &Group, case: Case<'_>) -> String {
-    let Group { standing, scenario, variant, expected, found, seeds, pooled, .. } = group;
+    let Group { standing, scenario, variant, expected, verdicts: found, seeds, .. } = group;
+    let summary = GroupSummary::from(group);
     if case.design.abilities.is_black_box {
         let (system, found) = (case.design.info.name, found_in_runs(group));
-        return format!("{standing}: {scenario} on {system}: {found}\n") + &reasons(group);
+        return format!("{standing}: {scenario} on {system}: {found}\n")
+            + &reasons(group)
+            + &objectives(&summary);
     }
     let expected = shown(expected);
-    let pooled = pooled.map_or_else(String::new, |pooled| format!("; {pooled}"));
     let result = match group.unknown() {
         0 => format!("{expected} in {found} of {seeds} seeds"),
         unknown if unknown == *seeds => format!("no verdict in {unknown} of {seeds} seeds"),
@@ -292,8 +294,8 @@ fn group_line(group: &Group, case: Case<'_>) -> String {
         [_] => scenario.clone(),
         _ => format!("{scenario} {variant}"),
     };
-    let line = format!("{standing}: {subject} → {result}{pooled}\n");
-    line + &shortfalls(&GroupSummary::from(group))
+    let line = format!("{standing}: {subject} → {result}\n");
+    line + &shortfalls(&summary) + &objectives(&summary)
 }
 
 fn reasons(group: &Group) -> String {
@@ -301,7 +303,7 @@ fn reasons(group: &Group) -> String {
 }
 
 /// How often a running system showed each anomaly: `linearizable violated in 3 of 20 runs`.
-fn found_in_runs(Group { expected, found, seeds, foreign, .. }: &Group) -> String {
+fn found_in_runs(Group { expected, verdicts: found, seeds, foreign, .. }: &Group) -> String {
     let is_valid = expected == "valid";
     let expected = (!is_valid).then_some((expected.as_str(), found)).into_iter();
     let codes = expected.chain(foreign.iter().map(|(code, runs)| (code.as_str(), runs)));
@@ -338,13 +340,7 @@ mod tests {
                 let verdict = if is_broken { Verdict::Invalid } else { Verdict::Valid };
                 let found = is_broken && expected == "LIN";
                 let foreign = if is_broken && !found { vec!["LIN".into()] } else { Vec::new() };
-                group.add(Outcome {
-                    verdict,
-                    found,
-                    as_expected: !is_broken,
-                    foreign,
-                    ..Outcome::default()
-                });
+                group.add(Outcome { verdict, found, foreign, ..Outcome::default() });
             }
             found_in_runs(&group)
         };

@@ -71,6 +71,8 @@ pub struct PlannedGroup {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seed: Option<u64>,
     pub expected: String,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub misses: BTreeSet<String>,
     pub share_per_million: u32,
     pub follows: BTreeSet<SmolStr>,
     pub coverage: Coverage,
@@ -85,6 +87,7 @@ impl Plan {
             variant: variant.variant.to_string(),
             seed: scenario.seed,
             expected: variant.expected().into(),
+            misses: variant.misses.clone(),
             share_per_million: variant.share_per_million,
             follows: variant.consequences(),
         };
@@ -167,13 +170,11 @@ impl Plan {
             let mut codes = group.follows.clone();
             codes.insert(expected.as_str().into());
             let required = u64::from(*share_per_million);
-            Tally::new(
-                Group::of(scenario, variant, expected, required),
-                codes,
-                group.coverage.clone(),
-            )
-            // Chosen seeds, like the single seed of a scenario file, do not represent the share of all seeds.
-            .guided(self.guided || group.seed.is_some())
+            let mut runs = Group::of(scenario, variant, expected, required);
+            runs.misses.clone_from(&group.misses);
+            Tally::new(runs, codes, group.coverage.clone())
+                // Chosen seeds, like the single seed of a scenario file, do not represent the share of all seeds.
+                .guided(self.guided || group.seed.is_some())
         };
         self.groups.iter().map(tally).collect()
     }

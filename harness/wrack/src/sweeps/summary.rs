@@ -5,14 +5,14 @@ use std::path::Path;
 
 use wrack_history::SmolStr;
 use wrack_history::gameday::Standing;
-use wrack_reports::{Sweep, SweepGroup};
-use wrack_runner::GroupSummary;
+use wrack_reports::{Sweep, SweepGroup, SweepObjective};
 use wrack_runner::functions::Summary;
 use wrack_runner::swarm::kind_of;
 use wrack_runner::sweep::{self, GroupReport, Report, Tally};
+use wrack_runner::{GroupSummary, ObjectiveSummary};
 
 use super::{Plan, Stored, comparison, findings, keep_listings};
-use crate::exit::{Exit, Failure, shortfalls};
+use crate::exit::{Exit, Failure, objectives, shortfalls};
 use crate::output::{print, write_file};
 use crate::results::write_json;
 
@@ -90,8 +90,20 @@ fn group_data(group: &GroupReport) -> SweepGroup {
         ineffective: ineffective.iter().map(SmolStr::to_string).collect(),
         unreached_cells: never(cells).filter(had_effect).collect(),
         reasons: [&summary.reasons[..], &group.missing].concat(),
+        objectives: summary.objectives.iter().map(objective_data).collect(),
         errors: group.errors.lines(),
         places: group.places.lines(),
+    }
+}
+
+fn objective_data(objective: &ObjectiveSummary) -> SweepObjective {
+    SweepObjective {
+        name: objective.name.clone(),
+        limit: objective.objective.clone(),
+        is_miss_expected: objective.miss_expected,
+        standing: objective.standing,
+        seeds: objective.seeds(),
+        figure: objective.figure(),
     }
 }
 
@@ -103,7 +115,8 @@ fn human(report: &Report, advice: &dyn Fn(&GroupReport) -> Option<String>) -> St
     let mut text = String::new();
     let mut last_advice = None;
     for group in &report.groups {
-        let GroupSummary { scenario, variant, expected, found, seeds, .. } = &group.summary;
+        let GroupSummary { scenario, variant, expected, verdicts: found, seeds, .. } =
+            &group.summary;
         let standing = group.standing;
         let found = match group.at_most {
             Some(at_most) => format!(
@@ -123,9 +136,7 @@ fn human(report: &Report, advice: &dyn Fn(&GroupReport) -> Option<String>) -> St
             );
         }
         text += &shortfalls(&group.summary);
-        if let Some(pooled) = &group.summary.pooled {
-            text += &format!("  {pooled}\n");
-        }
+        text += &objectives(&group.summary);
         for missing in &group.missing {
             text += &format!("  {missing}\n");
         }

@@ -292,7 +292,7 @@ fn an_exhausted_error_budget_fails_and_shows_which_alerts_fire() {
     let alerts = value["runs"][0]["alerts"].as_array().unwrap();
     assert_eq!((alerts.len(), &alerts[0]["windows"]), (4, &"1h/5m".into()));
     with("[alert]\nobjective = \"50%\"\nevents = 100000\n");
-    gated.gate(&[]).exits(2).says("No seed has enough data for slo error-budget");
+    gated.gate(&[]).exits(2).says("No seed could judge the objective error-budget");
 }
 
 #[test]

@@ -19,6 +19,7 @@ mod maelstrom;
 mod maelstrom_alike;
 mod manual;
 mod numbers;
+mod one_answer;
 mod outdated;
 mod outside;
 mod program;

@@ -5,6 +5,7 @@ use std::path::Path;
 use wrack_history::gameday::{
     CheckDone, GAMEDAY_FORMAT, GameDay, Part, Sign, Standing, StepDone, StopWatched, Stopped,
 };
+use wrack_history::run::Slo;
 use wrack_history::{Run, shell};
 use wrack_runner::gameday::{signals, stopped};
 use wrack_runner::{Case, Group, GroupSummary, engines};
@@ -286,7 +287,7 @@ struct PlanRuns {
 }
 
 /// Runs all seeds of a check or step. The example is the first run with the expected anomaly, otherwise the first that
-/// is not as expected, otherwise the first.
+/// is not as expected, otherwise the first with an expected miss, otherwise the first.
 ///
 /// Errors: a running system did not start.
 fn run_plan(work: &mut Work, designs: &Catalogue, plan: &Plan) -> Result<PlanRuns, Failure> {
@@ -298,10 +299,11 @@ fn run_plan(work: &mut Work, designs: &Catalogue, plan: &Plan) -> Result<PlanRun
     for run in work.runs(case, seeds.clone(), |case, seed| case.observed(seed)) {
         let run = run?;
         let standing = group.add(&run);
+        let is_missed = |slo: &Slo| slo.met == Some(false) && variant.misses.contains(&slo.name);
         let rank = match (run.found(), standing) {
-            (true, _) => 2,
-            (false, Standing::AsExpected) => 0,
-            (false, _) => 1,
+            (true, _) => 3,
+            (false, Standing::AsExpected) => u8::from(run.slos.iter().any(is_missed)),
+            (false, _) => 2,
         };
         let reduced = reduced(&run);
         if best.as_ref().is_none_or(|(before, ..)| rank > *before) {
@@ -346,7 +348,7 @@ fn not_run(step: &Step) -> StepDone {
 
 /// The result of a group, and the first reason if it is not as expected.
 fn group_line(group: &Group) -> String {
-    let Group { scenario, variant, expected, found, seeds, .. } = group;
+    let Group { scenario, variant, expected, verdicts: found, seeds, .. } = group;
     let expected = wrack_plain_text::text::shown(expected);
     let line = format!(
         "{} → {expected} in {found} of {seeds} seeds",

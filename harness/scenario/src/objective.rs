@@ -1,0 +1,135 @@
+//! The names of objectives. Results, baselines, policies and playlists tell objectives apart by them.
+
+use wrack_history::duration::format as duration;
+use wrack_history::setting::percent;
+
+use crate::scenario::{Bound, Objective, Scenario, Slices};
+use crate::sections::slo::has_quantile;
+
+/// The name of the objective that `[alert]` sets.
+pub(crate) const ERROR_BUDGET: &str = "error-budget";
+
+/// Metrics that always have their quantile in the name.
+const WITH_QUANTILE: [&str; 9] = [
+    "convergence",
+    "failover-time",
+    "latency",
+    "propagation",
+    "recovery",
+    "replica-lag",
+    "replica-lag-positions",
+    "service-time",
+    "staleness",
+];
+
+impl Objective {
+    /// Its name, unless another objective of the scenario has the same: `latency p99 of read`.
+    pub fn short_name(&self) -> String {
+        let mut name = self.metric.to_string();
+        if WITH_QUANTILE.contains(&self.metric.as_str()) {
+            name += &format!(" {}", self.quantile());
+        }
+        let all = matches!(self.metric.as_str(), "latency" | "service-time").then_some("all");
+        name.extend(self.function.as_deref().or(all).map(|function| format!(" of {function}")));
+        if let Some(Slices { length_ns, good_per_million }) = self.slices {
+            name += &format!(" in slices of {}", duration(length_ns));
+            name.extend(good_per_million.map(|share| format!(" with {}", percent(share))));
+        }
+        name
+    }
+
+    /// What determines its figure and is not in the short name: `within 1s`, or `p50`.
+    pub fn terms(&self) -> Option<String> {
+        let is_quantile = matches!(self.bound, Bound::AtMost(_)) && has_quantile(&self.metric);
+        let is_unnamed = is_quantile && !WITH_QUANTILE.contains(&self.metric.as_str());
+        let deadline = self.deadline_ns.map(|ns| format!("within {}", duration(ns)));
+        deadline.or_else(|| is_unnamed.then(|| self.quantile()))
+    }
+
+    fn quantile(&self) -> String {
+        format!("p{}", f64::from(self.quantile_per_million) / 10_000.0)
+    }
+}
+
+impl std::fmt::Display for Bound {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match *self {
+            Self::AtLeast(share) => write!(f, "at least {}", percent(share)),
+            Self::AtMost(ns) => write!(f, "at most {}", duration(ns)),
+            Self::AtMostShare(share) => write!(f, "at most {}", percent(share)),
+            Self::AtMostCount(count) => write!(f, "at most {count}"),
+        }
+    }
+}
+
+impl Scenario {
+    /// A different name for each of `slos`, in their order, and then that of the error budget.
+    pub fn objective_names(&self) -> Vec<String> {
+        names(&self.slos, self.alert.is_some())
+    }
+}
+
+pub(crate) fn names(slos: &[Objective], has_budget: bool) -> Vec<String> {
+    let names = Vec::from_iter(slos.iter().map(Objective::short_name));
+    let names = tell_apart(&names, |index| slos[index].terms());
+    let names = tell_apart(&names, |index| Some(format!("({})", slos[index].bound)));
+    let mut names = tell_apart(&names, |index| Some(format!("#{}", index + 1)));
+    names.extend(has_budget.then(|| ERROR_BUDGET.into()));
+    names
+}
+
+/// Appends a detail to each name that occurs more than once.
+fn tell_apart(names: &[String], detail: impl Fn(usize) -> Option<String>) -> Vec<String> {
+    let is_shared = |name: &String| names.iter().filter(|other| *other == name).count() > 1;
+    let longer = |(index, name)| match detail(index).filter(|_| is_shared(name)) {
+        Some(detail) => format!("{name} {detail}"),
+        None => name.clone(),
+    };
+    names.iter().enumerate().map(longer).collect()
+}
+
+/// The metric of an objective with this name: `staleness` for `staleness p99`.
+pub fn metric_of(name: &str) -> &str {
+    name.split(' ').next().unwrap_or(name)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::scenario::{Bound, Objective};
+
+    fn objective(metric: &str, quantile_per_million: u32, bound: Bound) -> Objective {
+        let (function, deadline_ns, slices) = Default::default();
+        Objective {
+            metric: metric.into(),
+            function,
+            deadline_ns,
+            quantile_per_million,
+            bound,
+            slices,
+        }
+    }
+
+    fn check(slos: &[Objective], expected: &[&str]) {
+        assert_eq!(super::names(slos, false), expected);
+    }
+
+    #[test]
+    fn a_name_is_as_long_as_it_must_be_to_differ_from_the_others() {
+        let lag = |quantile, ns| objective("event-lag", quantile, Bound::AtMost(ns));
+        let within = |ns| Objective {
+            deadline_ns: Some(ns),
+            ..objective("reconciliation", 990_000, Bound::AtLeast(500_000))
+        };
+        check(&[lag(500_000, 1), within(1)], &["event-lag", "reconciliation"]);
+        check(&[within(1), within(2)], &["reconciliation within 1ns", "reconciliation within 2ns"]);
+        check(
+            &[lag(500_000, 1), lag(999_000, 1), lag(999_000, 2)],
+            &["event-lag p50", "event-lag p99.9 (at most 1ns)", "event-lag p99.9 (at most 2ns)"],
+        );
+        let latency = || objective("latency", 990_000, Bound::AtMost(1));
+        check(
+            &[latency(), latency()],
+            &["latency p99 of all (at most 1ns) #1", "latency p99 of all (at most 1ns) #2"],
+        );
+    }
+}
