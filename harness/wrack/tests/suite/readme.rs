@@ -9,7 +9,7 @@ const ELSEWHERE: [(&str, &str); 4] = [
     ("bash ci/test.sh", "it runs this test"),
     ("sudo apt install redis-server redis-sentinel", "`ci/install.sh` installs them"),
     (
-        "cargo install --path harness/wrack --features clients",
+        "cargo install --locked --path harness/wrack --features clients",
         "`ci/test.sh --all` installs from the repository",
     ),
     (REAL_FAILURE, "it is among the tests of virtual time"),
