@@ -6,12 +6,14 @@ use serde::{Deserialize, Serialize};
 use wrack_history::gate::Measured;
 use wrack_history::metric;
 
-use crate::corrected::{self, Correction};
+use crate::decide::Known;
 use crate::meaning::Meaning;
 use crate::observed::Observed;
 use crate::problem::Problem;
 
 const FORMAT: u32 = 1;
+/// The revision of the engine with which the definition of a metric last changed.
+const DEFINITIONS: u32 = 17;
 
 /// Findings and metrics of all groups at the time of writing. A group is a scenario with one variant.
 ///
@@ -24,6 +26,12 @@ pub struct Baseline {
     /// The revision of the definitions of its metrics; 0 in files of releases that did not write it.
     #[serde(default)]
     pub(crate) definitions: u32,
+    /// The version of Wrack that wrote it; empty in files of releases that did not write it.
+    #[serde(default)]
+    pub(crate) wrack_version: String,
+    /// The revision of its engine; 0 in those files.
+    #[serde(default)]
+    pub(crate) revision: u32,
     /// The first seed, and the end of the range, which is excluded.
     pub seeds: (u64, u64),
     /// All groups, sorted by scenario and variant.
@@ -49,6 +57,12 @@ pub struct BaselineGroup {
     pub findings: BTreeMap<String, u64>,
     /// Metrics over all seeds.
     pub metrics: BTreeMap<String, Measured>,
+    /// Each metric in each seed, in the order of the seeds.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub by_seed: BTreeMap<String, Vec<Option<u64>>>,
+    /// A digest of the runs from which they are measured.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub traces: String,
 }
 
 /// Why a text is not a valid baseline.
@@ -85,22 +99,21 @@ impl From<serde_json::Error> for BaselineError {
 }
 
 impl Baseline {
-    /// Creates a baseline from results. Findings of `before` that were not seen now are kept if they are
+    /// Creates a baseline from results. Findings of the known baseline that were not seen now are kept if they are
     /// `rare`, because they may be absent by chance.
-    pub fn new(
-        seeds: (u64, u64),
+    pub(crate) fn new(
+        known: &Known<'_>,
         observed: &[Observed],
         rare: impl Fn(&Observed, &str) -> bool,
-        before: Option<&Self>,
     ) -> Self {
         let mut groups: Vec<_> = observed
             .iter()
             .map(|group| {
                 let mut findings = group.findings();
-                let known = before.and_then(|before| before.group(&group.scenario, &group.variant));
-                for (name, count) in known.iter().flat_map(|known| &known.findings) {
+                for (name, count) in known.before(group).iter().flat_map(|before| &before.findings)
+                {
                     if rare(group, name) {
-                        findings.entry(name.clone()).or_insert(*count);
+                        findings.entry(name.clone()).or_insert(group.seeds.min(*count));
                     }
                 }
                 BaselineGroup {
@@ -111,11 +124,24 @@ impl Baseline {
                     seeds: group.seeds,
                     findings,
                     metrics: group.metrics.clone(),
+                    by_seed: group
+                        .metrics
+                        .keys()
+                        .map(|name| (name.clone(), group.samples(name)))
+                        .collect(),
+                    traces: group.traces.clone(),
                 }
             })
             .collect();
         groups.sort_by(|a, b| (&a.scenario, &a.variant).cmp(&(&b.scenario, &b.variant)));
-        Self { format: FORMAT, definitions: corrected::revision(), seeds, groups }
+        Self {
+            format: FORMAT,
+            definitions: DEFINITIONS,
+            wrack_version: env!("CARGO_PKG_VERSION").into(),
+            revision: known.revision,
+            seeds: known.seeds,
+            groups,
+        }
     }
 
     /// Reads a baseline.
@@ -128,7 +154,7 @@ impl Baseline {
             return Err(BaselineError::Format(format));
         }
         let mut baseline: Self = serde_json::from_str(text)?;
-        if baseline.definitions > corrected::revision() {
+        if baseline.definitions > DEFINITIONS {
             return Err(BaselineError::Newer);
         }
         baseline.groups.iter_mut().for_each(BaselineGroup::name_metrics);
@@ -160,14 +186,16 @@ impl Baseline {
         self.groups.iter().find(|group| group.scenario == scenario && group.variant == variant)
     }
 
-    /// How the definition of a metric has changed since the baseline was written, if it has.
-    pub(crate) fn correction(&self, name: &str) -> Option<&'static Correction> {
-        corrected::since(self.definitions, name)
+    /// Whether this version of Wrack wrote it, with this revision of the engine.
+    pub(crate) fn is_current(&self, revision: u32) -> bool {
+        self.wrack_version == env!("CARGO_PKG_VERSION")
+            && self.revision == revision
+            && !self.has_earlier_definitions()
     }
 
-    /// Whether a finding is a missed objective whose metric had another definition in this baseline.
-    pub(crate) fn is_outdated(&self, finding: &str) -> bool {
-        matches!(Problem::named(finding), Problem::Objective(name) if self.correction(name).is_some())
+    /// Whether metrics were corrected after it was written.
+    pub(crate) fn has_earlier_definitions(&self) -> bool {
+        self.definitions < DEFINITIONS
     }
 }
 
@@ -204,6 +232,7 @@ mod tests {
     use wrack_history::gate::{Measured, Unit};
 
     use super::Baseline;
+    use crate::decide::tests::{baseline, known};
     use crate::observed::{Observed, Seen};
 
     fn observed(variant: &str) -> Observed {
@@ -226,7 +255,7 @@ mod tests {
     #[test]
     fn reading_and_writing_keeps_the_bytes() {
         let groups = [observed("reference"), observed("another")];
-        let text = Baseline::new((0, 20), &groups, |_, _| false, None).write();
+        let text = baseline(&groups).write();
         let read = Baseline::read(&text).unwrap();
         assert_eq!(read.write(), text);
         assert!(text.ends_with("}\n"));
@@ -237,7 +266,7 @@ mod tests {
 
     #[test]
     fn a_baseline_of_an_earlier_release_names_metrics_by_code() {
-        let text = Baseline::new((0, 20), &[observed("reference")], |_, _| false, None).write();
+        let text = baseline(&[observed("reference")]).write();
         let old = text.replace("latency-p99", "M2 p99").replace("\"LIN\"", "\"slo M5\"");
         let group = &Baseline::read(&old).unwrap().groups[0];
         assert!(group.metrics.contains_key("staleness p99"));
@@ -246,11 +275,14 @@ mod tests {
 
     #[test]
     fn rare_findings_stay_in_the_baseline_and_resolved_ones_do_not() {
-        let before = Baseline::new((0, 20), &[observed("reference")], |_, _| false, None);
+        let before = baseline(&[observed("reference")]);
         let now = Observed { seen: BTreeMap::new(), found: 20, ..observed("reference") };
         for rare in [true, false] {
-            let next =
-                Baseline::new((0, 20), std::slice::from_ref(&now), |_, _| rare, Some(&before));
+            let next = Baseline::new(
+                &known(&Default::default(), Some(&before)),
+                std::slice::from_ref(&now),
+                |_, _| rare,
+            );
             assert_eq!(next.groups[0].findings.contains_key("LIN"), rare);
         }
     }
@@ -261,7 +293,7 @@ mod tests {
             let error = Baseline::read(text).unwrap_err().to_string();
             assert!(error.contains(contains), "{error}");
         };
-        let text = Baseline::new((0, 20), &[observed("reference")], |_, _| false, None).write();
+        let text = baseline(&[observed("reference")]).write();
         check(&text.replace("\"format\": 1", "\"format\": 2"), "format 2 is not known");
         check("{\"format\": 2, \"what\": true}", "format 2 is not known");
         check(&text.replace("\"seeds\": 20", "\"seeds\": 1"), "impossible number of seeds");
@@ -269,12 +301,7 @@ mod tests {
         check(&text.replace("\"definitions\": ", "\"definitions\": 9"), "a newer version");
         check("{", "1:1: not a baseline");
         check("[]", "not a baseline");
-        let twice = Baseline::new(
-            (0, 20),
-            &[observed("reference"), observed("reference")],
-            |_, _| false,
-            None,
-        );
+        let twice = baseline(&[observed("reference"), observed("reference")]);
         check(&twice.write(), "is listed twice");
     }
 }

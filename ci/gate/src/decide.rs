@@ -3,13 +3,14 @@
 mod metrics;
 mod moved;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use std::cmp::Reverse;
 
 use wrack_history::gate::{Case, Class, Finding, GATE_FORMAT, Gate, Level};
 use wrack_scenario::{Allowance, Date, Policy};
 
+use self::metrics::Comparison;
 use crate::baseline::{Baseline, BaselineGroup};
 use crate::observed::{Observed, Seen};
 use crate::problem::Problem;
@@ -18,8 +19,11 @@ use crate::problem::Problem;
 const CHANCE: f64 = 0.05;
 
 /// Why an objective does not fail the gate yet.
-const CORRECTED: &str = " (the definition of this metric was corrected after the baseline was written; with a new \
+const CORRECTED: &str = " (Wrack has corrected how it measures since the baseline was written; with a new \
                          baseline, the objective counts again)";
+
+const UPGRADED: &str = "another version of Wrack wrote the baseline, so seeds can give other runs and figures: no figure \
+                        was compared. To renew it, run this command with `--write-baseline FILE`, and commit that file";
 
 /// The inputs of the decision besides the results.
 #[derive(Clone, Copy, Debug)]
@@ -32,12 +36,19 @@ pub struct Known<'a> {
     pub seeds: (u64, u64),
     /// The current date, for the end dates of allowed findings.
     pub today: Date,
+    /// The revision of the engine.
+    pub revision: u32,
 }
 
 impl<'a> Known<'a> {
     /// The same group in the baseline.
-    fn before(&self, group: &Observed) -> Option<&'a BaselineGroup> {
+    pub(crate) fn before(&self, group: &Observed) -> Option<&'a BaselineGroup> {
         self.baseline?.group(&group.scenario, &group.variant)
+    }
+
+    /// Whether another version of Wrack wrote the baseline. A difference from it then proves nothing.
+    fn is_upgraded(&self) -> bool {
+        self.baseline.is_some_and(|baseline| !baseline.is_current(self.revision))
     }
 }
 
@@ -52,10 +63,11 @@ impl<'a> Known<'a> {
 /// | not found, but the seeds are too few to show it | yes | allowed | rare | warning |
 /// | | yes | not allowed | rare | unknown |
 /// | two different runs of one seed | any | any | nondeterminism | failure |
-/// | metric worse than the baseline beyond ratio and floor | yes | any | metric | regression |
-/// | metric missing, measured with other seeds, or different after a change of the runs | yes | any | metric | unknown |
-/// | metric with another definition or other terms, or its objective was removed | yes | any | metric | warning |
-/// | missed objective, or one without enough data, whose metric was corrected since the baseline | no | any | new, unknown | warning |
+/// | metric worse beyond its tolerance, or without one beyond the spread of its seeds | yes | any | metric | regression |
+/// | metric missing, or much worse in the only seed | yes | any | metric | unknown |
+/// | metric with other terms, or its objective was removed | yes | any | metric | warning |
+/// | after an upgrade: a rare finding, a missing group, an allowed finding that is new | | | as without | warning |
+/// | missed or unknown objective of an unchanged scenario, if metrics were corrected since | no | any | new, unknown | warning |
 /// | unknown run, objective without enough data, too few seeds, no seed run twice | any | any | unknown | unknown |
 /// | running system: missed objective, worse metric, or only LIVE is unknown | any | any | as above | warning |
 /// | no group at all, or a group of the baseline is missing | any | any | unknown | unknown |
@@ -83,11 +95,6 @@ fn case(known: &Known<'_>, group: &Observed) -> Case {
     findings.extend(undecided(known, group));
     let outdated = |notice: &str| plain(Level::Warning, Class::Unknown, "revision", notice);
     findings.extend(group.notice.as_deref().map(outdated));
-    if group.is_too_fast {
-        let text = "is not measured, and neither are latency-p50 and latency-p99: the clients cannot keep the rate \
-                    even without faults";
-        findings.push(plain(Level::Note, Class::Metric, "ok-share", text));
-    }
     findings.extend(group.different.as_ref().map(|seen| Finding {
         result: None,
         ..finding(Level::Failure, Class::Nondeterminism, "nondeterminism", seen, group)
@@ -96,7 +103,7 @@ fn case(known: &Known<'_>, group: &Observed) -> Case {
     match baseline {
         Some(baseline) => {
             findings.extend(unseen(known, group, baseline));
-            findings.extend(metrics::compare(known, group, baseline));
+            findings.extend(Comparison { known, group, baseline }.findings());
         }
         None if known.baseline.is_some() => findings.push(plain(
             Level::Warning,
@@ -172,9 +179,11 @@ fn undecided(known: &Known<'_>, group: &Observed) -> Vec<Finding> {
     group.undecided.iter().map(one).collect()
 }
 
-/// Whether the baseline judged this objective of the group by a definition that was corrected since.
+/// Whether the baseline judged this same objective, but before metrics were corrected.
 fn is_corrected(known: &Known<'_>, group: &Observed, finding: &str) -> bool {
-    known.before(group).is_some() && known.baseline.is_some_and(|base| base.is_outdated(finding))
+    matches!(Problem::named(finding), Problem::Objective(_))
+        && known.baseline.is_some_and(Baseline::has_earlier_definitions)
+        && known.before(group).is_some_and(|before| before.scenario_hash == group.scenario_hash)
 }
 
 /// Unexpected findings of a group, in the order of their first seeds, and of time within a seed.
@@ -187,15 +196,15 @@ fn problems(known: &Known<'_>, group: &Observed, baseline: Option<&BaselineGroup
                 (Level::Warning, Class::New, CORRECTED.into())
             }
             (false, None) => (Level::Failure, Class::New, consequence(group, &name)),
-            (false, Some(_)) => {
+            (false, Some(_)) if !known.is_upgraded() => {
                 let more = "the policy allows only findings that are in the baseline";
                 (Level::Failure, Class::New, format!(" ({more})"))
             }
             (true, None) => (Level::Failure, Class::Ongoing, " (not allowed)".into()),
-            (true, Some(one)) if one.until < known.today => {
+            (_, Some(one)) if one.until < known.today => {
                 (Level::Failure, Class::Ongoing, format!(" (was allowed until {})", one.until))
             }
-            (true, Some(one)) => {
+            (_, Some(one)) => {
                 let more = format!(" (allowed until {}: {})", one.until, one.because);
                 (Level::Warning, Class::Ongoing, more)
             }
@@ -252,7 +261,7 @@ fn unseen(known: &Known<'_>, group: &Observed, baseline: &BaselineGroup) -> Vec<
                 return plain(Level::Note, Class::Resolved, name, &was);
             }
             let allowed = allowance(known.policy, group, name);
-            let level = match allowed.is_some_and(|one| one.until >= known.today) {
+            let level = match known.is_upgraded() || allowed.is_some_and(|one| one.until >= known.today) {
                 true => Level::Warning,
                 false => Level::Unknown,
             };
@@ -280,11 +289,16 @@ fn whole(known: &Known<'_>, observed: &[Observed]) -> Vec<Finding> {
         let text = "no scenario ran";
         findings.push(plain(Level::Unknown, Class::Unknown, "unknown", text));
     }
+    if known.is_upgraded() {
+        findings.push(plain(Level::Warning, Class::Metric, "baseline", UPGRADED));
+    }
+    // A release can rename or remove built-in scenarios and variants.
+    let if_missing = if known.is_upgraded() { Level::Warning } else { Level::Unknown };
     for group in known.baseline.iter().flat_map(|baseline| &baseline.groups) {
         if !is_there(&group.scenario, &group.variant) {
             let BaselineGroup { scenario, variant, .. } = group;
             let text = format!("{scenario} {variant} is in the baseline, but did not run");
-            findings.push(plain(Level::Unknown, Class::Unknown, "unknown", &text));
+            findings.push(plain(if_missing, Class::Unknown, "unknown", &text));
         }
     }
     for one in &known.policy.allowed {
@@ -347,6 +361,6 @@ impl Baseline {
                 !is_corrected(known, group, name) && is_rare(count, before.seeds, group.seeds)
             })
         };
-        Self::new(known.seeds, observed, rare, known.baseline)
+        Self::new(known, observed, rare)
     }
 }

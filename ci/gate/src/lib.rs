@@ -5,13 +5,15 @@
 //! passes: too few seeds, a missing group, or no result at all are `unknown`.
 
 mod baseline;
-mod corrected;
 mod decide;
+mod figures;
 mod meaning;
+mod noise;
 mod observed;
 mod problem;
 
 pub use baseline::{Baseline, BaselineError, BaselineGroup};
 pub use decide::{Known, decide};
+pub use figures::METRICS;
 pub use meaning::Meaning;
-pub use observed::{METRICS, Observed, Seen, Tally};
+pub use observed::{Observed, Seen, Tally};

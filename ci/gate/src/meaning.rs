@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use wrack_history::Catalogue;
-use wrack_history::duration;
 use wrack_history::setting::percent;
 use wrack_scenario::scenario::Budget;
 use wrack_scenario::system::Start;
-use wrack_scenario::{Expectation, Minimum, Remarks, Scenario, Secrets, System};
+use wrack_scenario::{Expectation, Minimum, Remarks, Scenario, Secrets, System, metric_of};
 
 /// The parts of a scenario on which the figures of one variant depend.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,7 +15,7 @@ use wrack_scenario::{Expectation, Minimum, Remarks, Scenario, Secrets, System};
 pub struct Meaning {
     /// A digest of what determines the runs, 16 hexadecimal digits.
     pub runs: String,
-    /// By metric, the settings with which it is measured: a deadline, a bound, or the objective of alerts.
+    /// By objective or metric, the settings with which it is measured: a deadline, a quantile, a bound, or the objective of alerts.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub terms: BTreeMap<String, String>,
 }
@@ -30,6 +29,11 @@ impl Meaning {
         text.extend(system.filter(|system| system.source.is_empty()).map(described));
         let runs = blake3::hash(text.as_bytes()).to_hex()[..16].into();
         Self { runs, terms: terms(scenario) }
+    }
+
+    /// The settings of the figure with this name.
+    pub(crate) fn terms_of(&self, name: &str) -> Option<&String> {
+        self.terms.get(name).or_else(|| self.terms.get(metric_of(name)))
     }
 }
 
@@ -99,12 +103,9 @@ fn described(system: &System) -> String {
 }
 
 fn terms(scenario: &Scenario) -> BTreeMap<String, String> {
-    let mut terms = BTreeMap::<String, String>::new();
-    for slo in &scenario.slos {
-        if let Some(ns) = slo.deadline_ns {
-            terms.insert(slo.metric.to_string(), format!("deadline {}", duration::format(ns)));
-        }
-    }
+    let objectives = scenario.objective_names().into_iter().zip(&scenario.slos);
+    let mut terms =
+        BTreeMap::from_iter(objectives.filter_map(|(name, slo)| Some((name, slo.terms()?))));
     for (code, metric) in [("AUTHZ", "unauthorised-access"), ("ORPH", "orphans")] {
         let promises = scenario.guarantees.iter().filter(|promise| promise.code == code);
         let bounds = promises.flat_map(|promise| promise.settings.0.iter());

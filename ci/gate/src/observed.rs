@@ -2,60 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hdrhistogram::Histogram;
-use wrack_history::alert::Alert;
-use wrack_history::catalogue::{MetricInfo, ParameterKind};
 use wrack_history::gameday::Standing;
-use wrack_history::gate::{Level, Measured, Unit};
-use wrack_history::served::{Demand, Pacing, availability, due};
-use wrack_history::{Anomaly, Catalogue, Judgement, Outcome, Run, Verdict};
+use wrack_history::gate::{Level, Measured};
+use wrack_history::{Anomaly, Catalogue, Judgement, Run, Verdict};
 use wrack_scenario::{Expectation, Objective, Scenario};
 
+use crate::figures::Figures;
 use crate::meaning::Meaning;
 use crate::problem::Problem;
-
-/// Metrics of all groups that are expected to be valid beside the declared objectives.
-pub const METRICS: &[&MetricInfo] = &[
-    &count("attempts", "Attempts of clients per 1,000 operations over all seeds, rounded up."),
-    &share(
-        "invoked-ok-share",
-        "Share of the operations that clients invoked that ended ok, however late, over all seeds.",
-    ),
-    &time("latency-p50", "Median latency of operations from when they were due, over all seeds."),
-    &time(
-        "latency-p99",
-        "99th percentile of the latency of operations from when they were due, over all seeds.",
-    ),
-    &count("messages", "Messages per 1,000 operations over all seeds, rounded up."),
-    &share(
-        "ok-share",
-        "Share of the operations that were due that ended ok within their deadline, over all seeds.",
-    ),
-    &count(
-        "pages",
-        "Seeds in which an alert would have paged the on-call engineer, if the scenario has alerts.",
-    ),
-    &time(
-        "service-time-p50",
-        "Median time from invocation to completion of operations that ended ok, over all seeds.",
-    ),
-    &time(
-        "service-time-p99",
-        "99th percentile of the time from invocation to completion of operations that ended ok, over all seeds.",
-    ),
-];
-
-const fn time(name: &'static str, doc: &'static str) -> MetricInfo {
-    MetricInfo { name, doc, higher_is_better: false, kind: ParameterKind::Duration }
-}
-
-const fn count(name: &'static str, doc: &'static str) -> MetricInfo {
-    MetricInfo { kind: ParameterKind::Integer { min: 0, max: i64::MAX }, ..time(name, doc) }
-}
-
-const fn share(name: &'static str, doc: &'static str) -> MetricInfo {
-    MetricInfo { name, doc, higher_is_better: true, kind: ParameterKind::PerMillion }
-}
 
 /// An unexpected finding with its seeds.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -130,28 +84,29 @@ pub struct Observed {
     pub excuses_times: bool,
     /// Runs in which only LIVE is unknown, because the machine stalled, with the reason of the first one.
     pub stalled: Option<Seen>,
-    /// Whether the clients cannot keep the rate even without faults, so that nothing is measured from due times.
-    pub is_too_fast: bool,
     /// How many seeds ran twice.
     pub twice: u64,
     /// Seeds with two different runs, with the first difference.
     pub different: Option<Seen>,
     /// Metrics over all seeds.
     pub metrics: BTreeMap<String, Measured>,
+    /// The metrics of each seed, in their order.
+    pub by_seed: Vec<BTreeMap<String, Measured>>,
+    /// A digest of the runs from which they are measured.
+    pub traces: String,
+}
+
+impl Observed {
+    /// One metric in each seed.
+    pub(crate) fn samples(&self, name: &str) -> Vec<Option<u64>> {
+        self.by_seed.iter().map(|seed| Some(seed.get(name)?.number)).collect()
+    }
 }
 
 /// Collects the runs of one group.
 pub struct Tally {
     observed: Observed,
-    operations: u64,
-    messages: u64,
-    attempts: u64,
-    latency_ns: Histogram<u64>,
-    service_ns: Histogram<u64>,
-    /// Operations that were served in time, and all that were due.
-    served: (u64, u64),
-    /// Runs of scenarios with alerts, and those in which an alert would have paged.
-    alerted: (u64, u64),
+    figures: Figures,
     /// The names of the objectives that must be missed.
     misses: BTreeSet<String>,
     /// By objective, the seeds that show it if it is not as expected.
@@ -185,28 +140,18 @@ impl Tally {
                 .is_some_and(|system| !system.abilities().objectives_decide),
             ..Observed::default()
         };
-        Self { misses: variant.misses.clone(), ..Self::of(observed) }
+        Self {
+            observed,
+            figures: Figures::new(),
+            misses: variant.misses.clone(),
+            against: BTreeMap::new(),
+        }
     }
 
     /// Makes missed objectives, worse metrics and stalls of the machine as severe as for simulated runs.
     pub fn judge_times(&mut self) {
         self.observed.excuses_times = false;
         self.observed.excuses_objectives = false;
-    }
-
-    fn of(observed: Observed) -> Self {
-        Self {
-            observed,
-            operations: 0,
-            messages: 0,
-            attempts: 0,
-            latency_ns: Histogram::new(3).expect("three digits are allowed"),
-            service_ns: Histogram::new(3).expect("three digits are allowed"),
-            served: (0, 0),
-            alerted: (0, 0),
-            misses: BTreeSet::new(),
-            against: BTreeMap::new(),
-        }
     }
 
     /// Adds a run. Returns whether it is the first one to show a finding, so that the caller keeps it.
@@ -232,8 +177,7 @@ impl Tally {
             first |= seen.get_or_insert_default().note(run.seed, doubt.into(), &run.replay);
         }
         if must_be_valid {
-            self.measure_operations(run);
-            self.measure_objectives(run);
+            self.measure(run);
             first |= self.note_objectives(run);
         }
         first
@@ -266,35 +210,8 @@ impl Tally {
 
     /// The results of all runs. The caller provides what it judges over all seeds: the number of seeds with
     /// the expected result, and whether that is enough.
-    pub fn finish(mut self, found: u64, share: Level) -> Observed {
-        self.observed.found = found;
-        self.observed.share = share;
-        let is_too_fast = self.observed.is_too_fast;
-        let mut metric = |name: &str, number: u64, unit: Unit, events: u64| {
-            let higher_is_better = unit == Unit::PerMillion;
-            let measured = Measured { number, unit, higher_is_better, events };
-            if events > 0 {
-                self.observed.metrics.insert(name.into(), measured);
-            }
-        };
-        let operations = self.operations;
-        let for_every_thousand = |count: u64| (count * 1_000).div_ceil(operations.max(1));
-        let share = |part: u64, whole: u64| part * 1_000_000 / whole.max(1);
-        let (ok, (served, due)) = (self.service_ns.len(), self.served);
-        metric("attempts", for_every_thousand(self.attempts), Unit::Count, operations);
-        metric("invoked-ok-share", share(ok, operations), Unit::PerMillion, operations);
-        metric("messages", for_every_thousand(self.messages), Unit::Count, operations);
-        let (judged, paged) = self.alerted;
-        metric("pages", paged, Unit::Count, judged);
-        metric("service-time-p50", self.service_ns.value_at_quantile(0.5), Unit::Ns, ok);
-        metric("service-time-p99", self.service_ns.value_at_quantile(0.99), Unit::Ns, ok);
-        if !is_too_fast {
-            let latency = &self.latency_ns;
-            metric("latency-p50", latency.value_at_quantile(0.5), Unit::Ns, latency.len());
-            metric("latency-p99", latency.value_at_quantile(0.99), Unit::Ns, latency.len());
-            metric("ok-share", share(served, due), Unit::PerMillion, due);
-        }
-        self.observed
+    pub fn finish(self, found: u64, share: Level) -> Observed {
+        Observed { found, share, metrics: self.figures.by_name(), ..self.observed }
     }
 
     /// Returns whether the run is the first that speaks against an objective.
@@ -316,41 +233,13 @@ impl Tally {
         first
     }
 
-    fn measure_operations(&mut self, run: &Run) {
-        self.operations += run.counts.total();
-        self.messages += run.messages;
-        for operation in &run.history.operations {
-            let tried = operation.details.as_ref().and_then(|details| details.attempts);
-            self.attempts += u64::from(tried.unwrap_or(1));
-            if operation.outcome == Outcome::Ok {
-                let ns = operation.complete.ns - operation.invoke.ns;
-                self.service_ns.record(ns.max(1)).expect("the histogram grows");
-            }
-        }
-        for (ns, count) in due(run).filter_map(|one| Some((one.latency_ns?, one.count))) {
-            self.latency_ns.record_n(ns.max(1), count).expect("the histogram grows");
-        }
-        let (served, all) = availability(due(run));
-        self.served = (self.served.0 + served, self.served.1 + all);
-        self.observed.is_too_fast |= Demand::pacing_of(run) == Some(Pacing::TooFast);
-    }
-
-    fn measure_objectives(&mut self, run: &Run) {
-        let pages = |alert: &Alert| alert.severity == "page" && alert.fired_ns.is_some();
-        self.alerted.0 += u64::from(!run.alerts.is_empty());
-        self.alerted.1 += u64::from(run.alerts.iter().any(pages));
-        for slo in &run.slos {
-            if let Some(measured) = slo.measured {
-                let worst = self.observed.metrics.entry(slo.name.clone()).or_insert(measured);
-                let is_worse = match measured.higher_is_better {
-                    true => measured.number < worst.number,
-                    false => measured.number > worst.number,
-                };
-                if is_worse {
-                    *worst = measured;
-                }
-            }
-        }
+    fn measure(&mut self, run: &Run) {
+        self.figures.add(run);
+        let mut alone = Figures::new();
+        alone.add(run);
+        self.observed.by_seed.push(alone.by_name());
+        let traces = format!("{} {} {}", self.observed.traces, run.seed, run.trace_hash);
+        self.observed.traces = blake3::hash(traces.as_bytes()).to_hex()[..16].into();
     }
 }
 

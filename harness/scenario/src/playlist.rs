@@ -269,7 +269,9 @@ impl Reading<'_> {
         let because = fields.read("because", value::words).unwrap_or_default();
         let scenarios = || steps.iter().map(|step| &step.plan.scenario);
         let possible = match &sign {
-            Some(Sign::Slo(name)) => scenarios().any(|one| declared(one).contains(&name.as_str())),
+            Some(Sign::Slo(name)) => {
+                scenarios().any(|one| declared(one).contains(&name.to_string()))
+            }
             Some(Sign::Alert(_)) => scenarios().any(|scenario| scenario.alert.is_some()),
             _ => true,
         };

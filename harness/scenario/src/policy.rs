@@ -37,7 +37,7 @@ pub struct Policy {
     pub ok_operations_min: u64,
     /// Known anomalies that are accepted until a certain day.
     pub allowed: Vec<Allowance>,
-    /// By how much metrics may be worse than the baseline; 0 for those not listed.
+    /// By how much metrics may be worse than the baseline. For the others, the spread of the seeds decides.
     pub tolerances: Vec<Tolerance>,
 }
 

@@ -1,140 +1,204 @@
-//! Metrics must not be worse than the baseline by more than a ratio and a floor.
+//! A figure must not be worse than in the baseline: beyond the policy's tolerance, or else beyond the spread of its seeds.
 
 use std::collections::BTreeMap;
 
 use wrack_history::duration;
 use wrack_history::gate::{Class, Finding, Level, Measured, Unit};
 use wrack_history::setting::percent;
-use wrack_scenario::{Policy, Tolerance};
+use wrack_scenario::{Policy, Tolerance, metric_of};
 
 use super::{Known, plain};
-use crate::baseline::{Baseline, BaselineGroup};
-use crate::corrected::{formerly, metric_of};
-use crate::meaning::Meaning;
-use crate::observed::{METRICS, Observed};
+use crate::baseline::BaselineGroup;
+use crate::figures::METRICS;
+use crate::noise::{Change, Samples};
+use crate::observed::Observed;
 
-/// A figure of the baseline, and the one with the same definition now.
+/// A metric that has the earlier definition of another one, and that one.
+const FORMERLY: [(&str, &str); 5] = [
+    ("failover-time", "recovery"),
+    ("invoked-ok-share", "ok-share"),
+    ("service-time", "latency"),
+    ("service-time-p50", "latency-p50"),
+    ("service-time-p99", "latency-p99"),
+];
+
+const BETTER: &str = "better, write the baseline again to keep this level";
+
+/// A group, and the same group of the baseline.
+pub(super) struct Comparison<'a> {
+    pub known: &'a Known<'a>,
+    pub group: &'a Observed,
+    pub baseline: &'a BaselineGroup,
+}
+
+/// A figure of the baseline, and the same figure now.
 struct Pair<'a> {
-    /// Today's name.
-    name: String,
+    name: &'a str,
     before: &'a Measured,
     now: Option<&'a Measured>,
 }
 
-pub(super) fn compare(
-    known: &Known<'_>,
-    group: &Observed,
-    baseline: &BaselineGroup,
-) -> Vec<Finding> {
-    let base = known.baseline.expect("the group is of the baseline");
-    let (mut pairs, mut left_out) = (Vec::new(), BTreeMap::<&str, Vec<&str>>::new());
-    for (old, before) in &baseline.metrics {
-        match counterpart(base, baseline, group, old) {
-            Ok(name) => pairs.push(Pair { now: group.metrics.get(&name), name, before }),
-            Err(why) => left_out.entry(why).or_default().push(old),
+impl Comparison<'_> {
+    pub fn findings(&self) -> Vec<Finding> {
+        let all = self.baseline.metrics.iter();
+        let all =
+            all.map(|(name, before)| Pair { name, before, now: self.group.metrics.get(name) });
+        if self.known.is_upgraded() {
+            let head =
+                "these figures differ by a tenth or more, which the upgrade of Wrack may explain";
+            return Vec::from_iter(side_by_side(
+                Level::Note,
+                head,
+                &Vec::from_iter(all.filter(Pair::differs_much)),
+            ));
         }
+        let (mut pairs, mut left_out) = (Vec::new(), BTreeMap::<&str, Vec<&str>>::new());
+        for pair in all {
+            match self.obstacle(pair.name) {
+                None => pairs.push(pair),
+                Some(why) => left_out.entry(why).or_default().push(pair.name),
+            }
+        }
+        let mut findings = Vec::from_iter(pairs.iter().filter_map(|pair| self.judge(pair)));
+        if !self.baseline.has_runs_of(self.group) {
+            let head = "the scenario has changed since the baseline, and so have its figures; if they are acceptable, \
+                        write the baseline again";
+            findings.extend(side_by_side(Level::Warning, head, &pairs));
+        }
+        findings.extend(left_out.into_iter().map(|(why, names)| {
+            let text = format!(
+                "not compared, because {why}: {}; write the baseline again",
+                names.join(", ")
+            );
+            plain(Level::Warning, Class::Metric, "baseline", &text)
+        }));
+        findings
     }
-    let left_out = left_out.into_iter().map(|(why, names)| {
-        let text =
-            format!("not compared, because {why}: {}; write the baseline again", names.join(", "));
-        plain(Level::Warning, Class::Metric, "baseline", &text)
-    });
-    let compared = match baseline.has_runs_of(group) {
-        true => pairs.iter().filter_map(|pair| judge(known, base, pair)).collect(),
-        false => Vec::from_iter(side_by_side(&pairs)),
-    };
-    compared.into_iter().chain(left_out).collect()
+
+    /// Why nothing that is measured now is like this figure of the baseline.
+    fn obstacle(&self, name: &str) -> Option<&'static str> {
+        let Self { group, baseline, .. } = self;
+        let is_declared = group.metrics.contains_key(name) || group.undecided.contains_key(name);
+        let is_own = name != "pages" && METRICS.iter().any(|metric| metric.name == name);
+        if !is_declared && !is_own && baseline.scenario_hash != group.scenario_hash {
+            return Some("the scenario no longer has their objective");
+        }
+        let are_alike = baseline.meaning.as_ref()?.terms_of(name) == group.meaning.terms_of(name);
+        (!are_alike).then_some("the scenario now measures them with other settings")
+    }
+
+    fn judge(&self, pair: &Pair<'_>) -> Option<Finding> {
+        let Pair { name, before, now } = *pair;
+        let unknown = |text: &str| Some(plain(Level::Unknown, Class::Metric, name, text));
+        let Some(now) = now else {
+            return unknown(&format!("was {} and is no longer measured", formatted(before)));
+        };
+        if now.unit != before.unit || now.higher_is_better != before.higher_is_better {
+            return unknown("the baseline has another unit for this metric: write it again");
+        }
+        let has_same_runs = !self.group.may_differ && self.baseline.traces == self.group.traces;
+        let (level, why) = match (tolerance(self.known.policy, name), pair.loss()?) {
+            (Some(tolerance), loss) if loss <= slack(tolerance, before) => return None,
+            (Some(_), _) => (Level::Regression, "worse than the policy tolerates".into()),
+            (None, _) if !has_same_runs => self.against_noise(name)?,
+            (None, 0) => return None,
+            (None, ..0) => (Level::Note, BETTER.into()),
+            (None, _) => {
+                (Level::Regression, "worse, and the policy has no tolerance for it".into())
+            }
+        };
+        let text = format!("was {}, is {}: {why}", formatted(before), formatted(now));
+        Some(plain(level, Class::Metric, name, &text))
+    }
+
+    fn against_noise(&self, name: &str) -> Option<(Level, String)> {
+        let (Self { known, group, baseline }, whole) = (self, self.known.baseline?);
+        let Some(before) = baseline.by_seed.get(name) else {
+            return Some((
+                Level::Unknown,
+                "the baseline lacks the figures of its seeds: write it again".into(),
+            ));
+        };
+        let example = *group.by_seed.iter().find_map(|seed| seed.get(name))?;
+        let (now, are_paired) = (&group.samples(name), whole.seeds.0 == known.seeds.0);
+        let figures = whole.groups.iter().map(|group| group.metrics.len()).sum();
+        let (level, why) = match (Samples { before, now, are_paired, example }).change(figures) {
+            Change::Noise => return None,
+            Change::Better => return Some((Level::Note, BETTER.into())),
+            Change::PerhapsWorse if before.len() + now.len() == 2 => {
+                let level = if group.pins_seed { Level::Warning } else { Level::Unknown };
+                let why = "one seed cannot tell a regression from chance; run more seeds, or set a tolerance in the policy";
+                return Some((level, why.into()));
+            }
+            Change::PerhapsWorse => (Level::Note, "this can be chance, and more seeds would tell"),
+            Change::Worse => (Level::Regression, "worse beyond the spread of its seeds"),
+        };
+        Some((
+            level,
+            format!(
+                "{why} (seeds had {}, and have {})",
+                range(before, example),
+                range(now, example)
+            ),
+        ))
+    }
 }
 
-/// Today's name of a figure of the baseline.
-///
-/// Errors: why nothing that is measured now is like it.
-fn counterpart(
-    base: &Baseline,
-    baseline: &BaselineGroup,
-    group: &Observed,
-    name: &str,
-) -> Result<String, &'static str> {
-    if let Some(correction) = base.correction(name) {
-        let kept = correction.kept(name).filter(|kept| group.metrics.contains_key(kept));
-        return kept.ok_or("their definition was corrected after the baseline was written");
+impl Pair<'_> {
+    /// By how much it is worse; negative if it is better.
+    fn loss(&self) -> Option<i128> {
+        let rise = i128::from(self.now?.number) - i128::from(self.before.number);
+        Some(if self.before.higher_is_better { -rise } else { rise })
     }
-    let is_declared = group.metrics.contains_key(name) || group.undecided.contains_key(name);
-    let is_own = name != "pages" && METRICS.iter().any(|metric| metric.name == name);
-    if !is_declared && !is_own && baseline.scenario_hash != group.scenario_hash {
-        return Err("the scenario no longer has their objective");
-    }
-    let terms = |meaning: &Meaning| meaning.terms.get(metric_of(name)).cloned();
-    match baseline.meaning.as_ref().is_none_or(|before| terms(before) == terms(&group.meaning)) {
-        true => Ok(name.into()),
-        false => Err("the scenario now measures them with other settings"),
+
+    fn differs_much(&self) -> bool {
+        self.loss()
+            .is_some_and(|loss| loss != 0 && loss.abs() * 10 >= i128::from(self.before.number))
     }
 }
 
-/// Old and new figures after a change of the scenario, one line each; `None` if all are the same.
-fn side_by_side(pairs: &[Pair<'_>]) -> Option<Finding> {
-    let change = |Pair { before, now, .. }: &Pair<'_>| match now {
-        None => "no longer measured",
-        Some(now) if now.number == before.number => "",
-        Some(now) if (now.number > before.number) == before.higher_is_better => "better",
-        Some(_) => "worse",
-    };
-    pairs.iter().find(|pair| !change(pair).is_empty())?;
+/// Old and new figures, one line each; `None` if all are the same.
+fn side_by_side(level: Level, head: &str, pairs: &[Pair<'_>]) -> Option<Finding> {
+    pairs.iter().find(|pair| pair.loss() != Some(0))?;
     let cells = |pair: &Pair<'_>| {
-        [pair.name.clone(), formatted(pair.before), pair.now.map_or("-".into(), formatted)]
+        [pair.name.to_owned(), formatted(pair.before), pair.now.map_or("-".into(), formatted)]
     };
     let [a, b, c] =
         [0, 1, 2].map(|at| pairs.iter().map(|pair| cells(pair)[at].len()).max().unwrap_or(0));
-    let mut text = "the scenario has changed since the baseline, and so have its figures; if they \
-                    are acceptable, write the baseline again:"
-        .to_owned();
+    let mut text = format!("{head}:");
     for pair in pairs {
         let [name, before, now] = cells(pair);
-        text += format!("\n{name:a$}  was {before:b$}  is {now:c$}  {}", change(pair)).trim_end();
+        let change = match pair.loss() {
+            None => "no longer measured",
+            Some(0) => "",
+            Some(..0) => "better",
+            Some(_) => "worse",
+        };
+        text += format!("\n{name:a$}  was {before:b$}  is {now:c$}  {change}").trim_end();
     }
-    Some(plain(Level::Unknown, Class::Metric, "baseline", &text))
+    Some(plain(level, Class::Metric, "baseline", &text))
 }
 
 /// The tolerance of a figure. A metric that took over a definition has the tolerance of its old name, unless it has its own.
 fn tolerance<'a>(policy: &'a Policy, name: &str) -> Option<&'a Tolerance> {
     let of = |metric: &str| policy.tolerances.iter().find(|one| one.metric == metric);
-    of(metric_of(name)).or_else(|| of(formerly(name)?))
+    let metric = metric_of(name);
+    of(metric).or_else(|| of(FORMERLY.iter().find(|(now, _)| *now == metric)?.1))
 }
 
-fn judge(known: &Known<'_>, base: &Baseline, pair: &Pair<'_>) -> Option<Finding> {
-    let Pair { name, before, now } = pair;
-    let tolerance = tolerance(known.policy, name);
-    let unknown = |text: &str| Some(plain(Level::Unknown, Class::Metric, name, text));
-    let Some(now) = now else {
-        return unknown(&format!("was {} and is no longer measured", formatted(before)));
-    };
-    if now.unit != before.unit || now.higher_is_better != before.higher_is_better {
-        return unknown("the baseline has another unit for this metric: write it again");
-    }
-    if base.seeds != known.seeds && tolerance.is_none() {
-        return unknown(
-            "the baseline has other seeds, so a comparison needs a tolerance in the policy",
-        );
-    }
-    let (ratio, floor) = tolerance.map_or((0, 0), |one| (one.ratio_per_million, one.floor));
-    let slack = u128::from(before.number) * u128::from(ratio) / 1_000_000 + u128::from(floor);
-    let (old, new) = (u128::from(before.number), u128::from(now.number));
-    let is_worse = match before.higher_is_better {
-        true => new + slack < old,
-        false => new > old + slack,
-    };
-    let is_better = if before.higher_is_better { new > old } else { new < old };
-    let text = format!("was {}, is {}", formatted(before), formatted(now));
-    if is_worse {
-        let allowed = match tolerance {
-            Some(_) => "worse than the policy tolerates",
-            None => "worse, and the policy has no tolerance for it",
-        };
-        let text = format!("{text}: {allowed}");
-        return Some(plain(Level::Regression, Class::Metric, name, &text));
-    }
-    let text = format!("{text}: better, write the baseline again to keep this level");
-    (is_better && tolerance.is_none()).then(|| plain(Level::Note, Class::Metric, name, &text))
+fn slack(tolerance: &Tolerance, before: &Measured) -> i128 {
+    i128::from(before.number) * i128::from(tolerance.ratio_per_million) / 1_000_000
+        + i128::from(tolerance.floor)
+}
+
+/// `12ms to 14ms`.
+fn range(samples: &[Option<u64>], like: Measured) -> String {
+    let ends = [samples.iter().flatten().min(), samples.iter().flatten().max()];
+    let mut ends = Vec::from_iter(
+        ends.into_iter().flatten().map(|&number| formatted(&Measured { number, ..like })),
+    );
+    ends.dedup();
+    ends.join(" to ")
 }
 
 fn formatted(measured: &Measured) -> String {

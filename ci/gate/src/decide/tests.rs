@@ -1,13 +1,14 @@
 //! One test for each row of the table in [`decide`], and tests of common properties.
 
+mod figures;
+
 use std::collections::BTreeMap;
 
 use wrack_history::gate::{Class, Gate, Level, Measured, Unit};
-use wrack_scenario::{Allowance, Date, Policy, Tolerance};
+use wrack_scenario::{Allowance, Date, Policy};
 
 use super::{Known, decide};
 use crate::baseline::Baseline;
-use crate::meaning::Meaning;
 use crate::observed::{Observed, Seen};
 
 const TODAY: Date = Date { year: 2026, month: 11, day: 20 };
@@ -55,12 +56,16 @@ fn allowing() -> Policy {
     Policy { allowed: vec![allowance], ..Policy::default() }
 }
 
-fn baseline(groups: &[Observed]) -> Baseline {
-    Baseline::new((0, 20), groups, |_, _| false, None)
+pub(crate) fn known<'a>(policy: &'a Policy, baseline: Option<&'a Baseline>) -> Known<'a> {
+    Known { policy, baseline, seeds: (0, 20), today: TODAY, revision: 20 }
+}
+
+pub(crate) fn baseline(groups: &[Observed]) -> Baseline {
+    Baseline::after(&known(&default(), None), groups)
 }
 
 fn gate(policy: &Policy, baseline: Option<&Baseline>, observed: &[Observed]) -> Gate {
-    decide(&Known { policy, baseline, seeds: (0, 20), today: TODAY }, observed)
+    decide(&known(policy, baseline), observed)
 }
 
 /// Checks level and class of the worst finding, and a part of its text.
@@ -175,8 +180,7 @@ fn a_finding_that_may_be_absent_by_chance_is_rare_and_unknown_unless_allowed() {
     let unlisted = gate(&default(), Some(&before), &[good()]);
     check(&unlisted, Level::Unknown, Class::Rare, "may be chance");
     check(&gate(&allowing(), Some(&before), &[good()]), Level::Warning, Class::Rare, "chance");
-    let known = Known { policy: &default(), baseline: Some(&before), seeds: (0, 20), today: TODAY };
-    let after = Baseline::after(&known, &[good()]);
+    let after = Baseline::after(&known(&default(), Some(&before)), &[good()]);
     assert_eq!(after.groups[0].findings["LIN"], 1, "it stays in the baseline");
 }
 
@@ -206,115 +210,6 @@ fn a_broken_variant_that_is_not_found_fails() {
     assert_eq!(now.cases[0].findings[0].name, "missed LIN");
     let too_few = Observed { share: Level::Unknown, ..missed };
     check(&gate(&default(), None, &[too_few]), Level::Unknown, Class::Unknown, "too few to expect");
-}
-
-#[test]
-fn a_metric_that_is_worse_is_a_regression() {
-    let before = baseline(&[good()]);
-    let with = |name: &str, number| {
-        let mut now = good();
-        now.metrics.get_mut(name).unwrap().number = number;
-        gate(&default(), Some(&before), &[now])
-    };
-    check(&with("latency-p99", 1_001), Level::Regression, Class::Metric, "was 1us, is 1.001us");
-    check(&with("ok-share", 989_999), Level::Regression, Class::Metric, "was 99%, is 98.9999%");
-    check(
-        &with("latency-p99", 999),
-        Level::Note,
-        Class::Metric,
-        "better, write the baseline again",
-    );
-}
-
-#[test]
-fn a_metric_may_be_worse_by_ratio_and_floor_together() {
-    let tolerance =
-        |metric: &str| Tolerance { metric: metric.into(), ratio_per_million: 100_000, floor: 50 };
-    let tolerances = vec![tolerance("latency-p99"), tolerance("ok-share")];
-    let policy = Policy { tolerances, ..Policy::default() };
-    let before = baseline(&[good()]);
-    let level = |name: &str, number| {
-        let mut now = good();
-        now.metrics.get_mut(name).unwrap().number = number;
-        gate(&policy, Some(&before), &[now]).level
-    };
-    assert_eq!(level("latency-p99", 1_150), Level::Note);
-    assert_eq!(level("latency-p99", 1_151), Level::Regression);
-    assert_eq!(level("ok-share", 990_000 - 99_050), Level::Note);
-    assert_eq!(level("ok-share", 990_000 - 99_051), Level::Regression);
-}
-
-#[test]
-fn a_metric_that_cannot_be_compared_is_unknown() {
-    let before = baseline(&[good()]);
-    let mut gone = good();
-    gone.metrics.remove("ok-share");
-    let now = gate(&default(), Some(&before), &[gone]);
-    check(&now, Level::Unknown, Class::Metric, "is no longer measured");
-    let known =
-        Known { policy: &default(), baseline: Some(&before), seeds: (20, 40), today: TODAY };
-    check(&decide(&known, &[good()]), Level::Unknown, Class::Metric, "has other seeds");
-}
-
-/// The group with another text of its scenario, and with these figures in nanoseconds.
-fn edited(figures: &[(&str, u64)]) -> Observed {
-    let mut group = Observed { scenario_hash: "4567".into(), ..good() };
-    let time = |number| Measured { number, unit: Unit::Ns, higher_is_better: false, events: 100 };
-    group.metrics.extend(figures.iter().map(|(name, ns)| ((*name).into(), time(*ns))));
-    group
-}
-
-#[test]
-fn after_an_edit_figures_are_judged_if_the_runs_are_the_same_and_else_shown_side_by_side() {
-    let before = baseline(&[good()]);
-    let slower = edited(&[("latency-p99", 2_000)]);
-    check(&against(&before, slower.clone()), Level::Regression, Class::Metric, "was 1us, is 2us");
-    let meaning = Meaning { runs: "89ab".into(), ..Meaning::default() };
-    let table = "\nlatency-p99  was 1us  is 2us  worse\nok-share     was 99%  is 99%";
-    let other_runs = Observed { meaning: meaning.clone(), ..slower };
-    check(&against(&before, other_runs), Level::Unknown, Class::Metric, table);
-    assert_eq!(against(&before, Observed { meaning, ..edited(&[]) }).all().len(), 0);
-}
-
-#[test]
-fn a_figure_without_its_objective_or_with_other_terms_is_left_out() {
-    let before = Observed { scenario_hash: "0123".into(), ..edited(&[("reconciliation", 5)]) };
-    let gate = |now| gate(&default(), Some(&baseline(std::slice::from_ref(&before))), &[now]);
-    check(
-        &gate(edited(&[])),
-        Level::Warning,
-        Class::Metric,
-        "no longer has their objective: reconciliation;",
-    );
-    let mut stricter = edited(&[("reconciliation", 9)]);
-    stricter.meaning.terms.insert("reconciliation".into(), "deadline 1s".into());
-    check(&gate(stricter), Level::Warning, Class::Metric, "with other settings: reconciliation;");
-}
-
-#[test]
-fn an_earlier_baseline_is_compared_only_with_figures_of_the_same_definition() {
-    let old = edited(&[("latency p99 of read", 10), ("recovery p99", 10)]);
-    let mut before = baseline(&[old]);
-    before.definitions = 0;
-    before.groups[0].metrics.retain(|name, _| name.contains(' '));
-    let now = |service_ns| {
-        let corrected = [("latency p99 of read", 900), ("recovery p99", 900)];
-        let mut group =
-            edited(&[&corrected[..], &[("service-time p99 of read", service_ns)]].concat());
-        group.seen.insert("slo recovery p99".into(), seen(&[3]));
-        group.undecided.insert("event-lag p99".into(), "no events".into());
-        group
-    };
-    let passed = against(&before, now(10));
-    assert_eq!((passed.level, passed.all().len()), (Level::Warning, 3), "{passed:?}");
-    assert!(passed.all()[2].1.text.contains("written: recovery p99; write"), "{passed:?}");
-    check(&against(&before, now(11)), Level::Regression, Class::Metric, "was 10ns, is 11ns");
-    let tolerances = vec![Tolerance { metric: "latency".into(), ratio_per_million: 0, floor: 1 }];
-    assert_eq!(
-        gate(&Policy { tolerances, ..default() }, Some(&before), &[now(11)]).level,
-        Level::Warning
-    );
-    check(&against(&baseline(&[good()]), now(10)), Level::Failure, Class::New, "n1 read 4");
 }
 
 #[test]
@@ -408,13 +303,14 @@ fn a_running_system_fails_the_gate_for_broken_promises_and_not_for_a_slow_machin
             good().metrics.remove_entry("ok-share").unwrap(),
         ]),
         undecided: BTreeMap::from([("recovery".into(), "too few faults".into())]),
+        by_seed: vec![BTreeMap::from([("latency-p99".into(), slow)]); 20],
         twice: 0,
         may_differ: true,
         excuses_times,
         excuses_objectives: excuses_times,
         ..good()
     };
-    let before = baseline(&[good()]);
+    let before = baseline(&[Observed { by_seed: vec![good().metrics; 20], ..good() }]);
     let excused = gate(&default(), Some(&before), &[late(true)]);
     assert_eq!((excused.level, excused.all().len()), (Level::Warning, 3));
     let judged = gate(&default(), Some(&before), &[late(false)]);

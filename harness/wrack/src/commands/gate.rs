@@ -66,7 +66,8 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     let observed: Vec<_> = groups.into_iter().map(GroupRun::finish).collect();
     let today = options.today.unwrap_or_else(today);
     let seeds = (seeds.start, seeds.end);
-    let known = Known { policy: &policy, baseline: baseline.as_ref(), seeds, today };
+    let revision = wrack_runner::determinism::revision();
+    let known = Known { policy: &policy, baseline: baseline.as_ref(), seeds, today, revision };
     let gate = decide(&known, &observed);
     write(&gate, &options.out)?;
     match options.format {

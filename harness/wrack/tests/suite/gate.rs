@@ -163,7 +163,7 @@ fn a_baseline_survives_what_does_not_change_the_runs() {
     short_scenario(gated.folder.path(), "short", &[("100/s", "120/s")]);
     let gated = Gated { scenario: gated.path("short.toml"), ..gated };
     let changed = gated.gate(&BASELINE);
-    changed.exits(2).says("The scenario has changed since the baseline");
+    changed.exits(0).says("The scenario has changed since the baseline");
     let row = changed.out.lines().find(|line| line.starts_with("    attempts ")).unwrap();
     assert!(row.contains("was 5000 ") && row.ends_with("better"), "{row}");
 }
@@ -171,26 +171,27 @@ fn a_baseline_survives_what_does_not_change_the_runs() {
 #[test]
 fn a_baseline_of_an_earlier_release_passes_and_the_gate_says_what_it_left_out() {
     let gated = Gated::good();
-    let with_objective = |share: &str| {
-        let slo = format!("[[slo]]\nmetric = \"availability\"\nat_least = \"{share}\"\n[minimum]");
-        short_scenario(gated.folder.path(), "short", &[("[minimum]", &slo)]);
-    };
-    with_objective("5%");
     gated.gate(&WRITE);
     let mut old = read_json(gated.path("baseline.json"));
-    old.as_object_mut().unwrap().remove("definitions").unwrap();
-    old["groups"][0].as_object_mut().unwrap().remove("meaning").unwrap();
-    let metrics = old["groups"][0]["metrics"].as_object_mut().unwrap();
-    metrics["availability"]["number"] = 1_000_001.into();
-    let kept = ["service-time-p50", "service-time-p99", "invoked-ok-share"];
-    for (name, kept) in ["latency-p50", "latency-p99", "ok-share"].into_iter().zip(kept) {
-        metrics[name] = metrics.remove(kept).unwrap();
-    }
+    old.as_object_mut()
+        .unwrap()
+        .retain(|key, _| ["format", "seeds", "groups"].contains(&key.as_str()));
+    let mut group = old["groups"][0].take();
+    group
+        .as_object_mut()
+        .unwrap()
+        .retain(|key, _| !["meaning", "by_seed", "traces"].contains(&key.as_str()));
+    group["metrics"]["service-time-p50"]["number"] = 1.into();
+    old["groups"] = vec![group; 2].into();
+    old["groups"][1]["scenario"] = "raft/removed".into();
     gated.write("baseline.json", &old.to_string());
-    let left_out = "corrected after the baseline was written: availability;";
-    gated.gate(&BASELINE).exits(0).says(left_out);
-    with_objective("6%");
-    gated.gate(&BASELINE).exits(0).says(left_out);
+    let upgraded = gated.gate(&[BASELINE, WRITE].concat());
+    upgraded
+        .exits(0)
+        .says("no figure was compared")
+        .says("service-time-p50  was 1ns")
+        .says("raft/removed");
+    gated.gate(&BASELINE).exits(0).says("pass: ");
 }
 
 #[test]

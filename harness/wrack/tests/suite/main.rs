@@ -10,6 +10,7 @@ mod export;
 mod following;
 mod gameday;
 mod gate;
+mod gate_noise;
 mod init;
 mod isolation;
 mod judged;

@@ -1,0 +1,150 @@
+//! Figures against a baseline, and baselines of other versions.
+
+use std::collections::BTreeMap;
+
+use wrack_history::gate::{Class, Level, Measured, Unit};
+use wrack_scenario::{Policy, Tolerance};
+
+use super::{against, allowing, bad, baseline, check, default, gate, good, seen};
+use crate::{Baseline, Meaning, Observed};
+
+#[test]
+fn a_metric_that_is_worse_is_a_regression() {
+    let before = baseline(&[good()]);
+    let with = |name: &str, number| {
+        let mut now = good();
+        now.metrics.get_mut(name).unwrap().number = number;
+        gate(&default(), Some(&before), &[now])
+    };
+    check(&with("latency-p99", 1_001), Level::Regression, Class::Metric, "was 1us, is 1.001us");
+    check(&with("ok-share", 989_999), Level::Regression, Class::Metric, "was 99%, is 98.9999%");
+    check(
+        &with("latency-p99", 999),
+        Level::Note,
+        Class::Metric,
+        "better, write the baseline again",
+    );
+}
+
+#[test]
+fn a_metric_may_be_worse_by_ratio_and_floor_together() {
+    let tolerance =
+        |metric: &str| Tolerance { metric: metric.into(), ratio_per_million: 100_000, floor: 50 };
+    let tolerances = vec![tolerance("latency-p99"), tolerance("ok-share")];
+    let policy = Policy { tolerances, ..Policy::default() };
+    let before = baseline(&[good()]);
+    let level = |name: &str, number| {
+        let mut now = good();
+        now.metrics.get_mut(name).unwrap().number = number;
+        gate(&policy, Some(&before), &[now]).level
+    };
+    assert_eq!(level("latency-p99", 1_150), Level::Note);
+    assert_eq!(level("latency-p99", 1_151), Level::Regression);
+    assert_eq!(level("ok-share", 990_000 - 99_050), Level::Note);
+    assert_eq!(level("ok-share", 990_000 - 99_051), Level::Regression);
+}
+
+#[test]
+fn a_metric_that_cannot_be_compared_is_unknown() {
+    let before = baseline(&[good()]);
+    let mut gone = good();
+    gone.metrics.remove("ok-share");
+    let now = gate(&default(), Some(&before), &[gone]);
+    check(&now, Level::Unknown, Class::Metric, "is no longer measured");
+}
+
+/// A group of other runs, whose seeds have these latencies in milliseconds.
+fn with_seeds(latencies: &[u64]) -> Observed {
+    let figure = |ms: &u64| Measured { number: ms * 1_000_000, ..good().metrics["latency-p99"] };
+    let by_seed = Vec::from_iter(
+        latencies.iter().map(|ms| BTreeMap::from([("latency-p99".into(), figure(ms))])),
+    );
+    Observed { metrics: by_seed[0].clone(), by_seed, traces: format!("{latencies:?}"), ..good() }
+}
+
+#[test]
+fn other_runs_fail_beyond_their_spread_or_beyond_the_tolerance_if_there_is_one() {
+    let before = baseline(&[with_seeds(&[100, 98, 103])]);
+    let [alike, slower] = [[102, 104, 99], [120, 123, 118]].map(|all| with_seeds(&all));
+    assert_eq!(against(&before, alike.clone()).all().len(), 0);
+    let spread = "seeds had 98ms to 103ms, and have 118ms to 123ms";
+    check(&against(&before, slower.clone()), Level::Regression, Class::Metric, spread);
+    for (now, ratio_per_million, level) in
+        [(alike, 10_000, Level::Regression), (slower, 300_000, Level::Note)]
+    {
+        let tolerances =
+            vec![Tolerance { metric: "latency-p99".into(), ratio_per_million, floor: 0 }];
+        assert_eq!(gate(&Policy { tolerances, ..default() }, Some(&before), &[now]).level, level);
+    }
+    let single = against(&baseline(&[with_seeds(&[100])]), with_seeds(&[120]));
+    check(&single, Level::Unknown, Class::Metric, "run more seeds");
+}
+
+/// The group with another text of its scenario, and with these figures in nanoseconds.
+fn edited(figures: &[(&str, u64)]) -> Observed {
+    let mut group = Observed { scenario_hash: "4567".into(), ..good() };
+    let time = |number| Measured { number, unit: Unit::Ns, higher_is_better: false, events: 100 };
+    group.metrics.extend(figures.iter().map(|(name, ns)| ((*name).into(), time(*ns))));
+    group
+}
+
+#[test]
+fn after_an_edit_figures_are_judged_and_those_of_other_runs_also_shown_side_by_side() {
+    let before = baseline(&[good()]);
+    let slower = edited(&[("latency-p99", 2_000)]);
+    check(&against(&before, slower.clone()), Level::Regression, Class::Metric, "was 1us, is 2us");
+    let meaning = Meaning { runs: "89ab".into(), ..Meaning::default() };
+    let table = "\nlatency-p99  was 1us  is 2us  worse\nok-share     was 99%  is 99%";
+    let other_runs = Observed { meaning: meaning.clone(), ..slower };
+    assert!(against(&before, other_runs).all()[1].1.text.ends_with(table));
+    assert_eq!(against(&before, Observed { meaning, ..edited(&[]) }).all().len(), 0);
+}
+
+#[test]
+fn a_figure_without_its_objective_or_with_other_terms_is_left_out() {
+    let before = Observed { scenario_hash: "0123".into(), ..edited(&[("reconciliation", 5)]) };
+    let gate = |now| gate(&default(), Some(&baseline(std::slice::from_ref(&before))), &[now]);
+    check(
+        &gate(edited(&[])),
+        Level::Warning,
+        Class::Metric,
+        "no longer has their objective: reconciliation;",
+    );
+    let mut stricter = edited(&[("reconciliation", 9)]);
+    stricter.meaning.terms.insert("reconciliation".into(), "deadline 1s".into());
+    check(&gate(stricter), Level::Warning, Class::Metric, "with other settings: reconciliation;");
+}
+
+#[test]
+fn no_difference_from_the_baseline_of_another_version_fails_but_a_new_anomaly_does() {
+    let upgrades: [fn(&mut Baseline); 3] = [
+        |old| old.revision -= 1,
+        |old| old.wrack_version = "0.1.0".into(),
+        |old| old.definitions = 12,
+    ];
+    for upgrade in upgrades {
+        let rare = Observed { seen: [("DUP".into(), seen(&[1]))].into(), ..good() };
+        let mut before = baseline(&[rare, Observed { scenario: "raft/gone".into(), ..good() }]);
+        upgrade(&mut before);
+        let passed = against(&before, with_seeds(&[900; 20]));
+        check(&passed, Level::Warning, Class::Metric, "--write-baseline");
+        assert_eq!(gate(&allowing(), Some(&before), &[bad(&[3])]).level, Level::Warning);
+        check(&against(&before, bad(&[3])), Level::Failure, Class::New, "n1 read 4");
+    }
+}
+
+#[test]
+fn objectives_of_an_unchanged_scenario_are_warnings_until_a_baseline_has_the_corrected_metrics() {
+    let mut now = good();
+    now.seen.insert("slo recovery p99".into(), seen(&[3]));
+    now.undecided.insert("event-lag".into(), "no events".into());
+    let mut before = baseline(&[good()]);
+    before.revision -= 1;
+    assert_eq!(against(&before, now.clone()).level, Level::Failure);
+    before.definitions = 12;
+    assert_eq!(against(&before, now.clone()).level, Level::Warning);
+    assert_eq!(
+        against(&before, Observed { scenario_hash: "4567".into(), ..now }).level,
+        Level::Failure
+    );
+}

@@ -1,0 +1,204 @@
+//! Whether a figure has changed by more than its seeds differ among themselves.
+//!
+//! The test is Student's t-test, one-sided, on the logarithms of the figures of single seeds: latencies and failures vary
+//! by factors. If both sides have the same seeds, the paired test counts, too, because a seed can determine faults and
+//! settings that hide a change in the spread.
+
+use std::f64::consts::FRAC_2_PI;
+
+use wrack_history::gate::{Measured, Unit};
+
+/// The probability with which a whole gate fails by chance, if the logarithms are normally distributed. They seldom
+/// are, so this is well below the 5 % that the manual promises.
+const FALSE_ALARMS: f64 = 0.02;
+/// A few seeds can agree by chance, so their spread is at least 1 %.
+const SPREAD_MIN: f64 = 0.01;
+/// The logarithm of 1.1. A change by a tenth matters even if the seeds differ by more.
+const LARGE: f64 = 0.095;
+
+/// A figure in each seed, in the order of the seeds. A seed may lack it.
+pub(crate) struct Samples<'a> {
+    pub before: &'a [Option<u64>],
+    pub now: &'a [Option<u64>],
+    /// Whether both have the same seeds.
+    pub are_paired: bool,
+    /// The figure of any one seed, for its unit, its direction and its events.
+    pub example: Measured,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Change {
+    Worse,
+    Better,
+    /// Worse by a tenth or more, but the seeds are too few or too different to rule out chance.
+    PerhapsWorse,
+    Noise,
+}
+
+/// The difference of two means, with its standard error.
+struct Difference {
+    mean: f64,
+    error: f64,
+    degrees_of_freedom: usize,
+}
+
+impl Samples<'_> {
+    /// The change, if the gate tests this number of figures. They share its false alarms equally (Bonferroni).
+    pub fn change(&self, figures: usize) -> Change {
+        let [before, now] = [self.before, self.now]
+            .map(|all| Vec::from_iter(all.iter().flatten().map(|one| self.cost(*one))));
+        if before.is_empty() || now.is_empty() {
+            return Change::Noise;
+        }
+        let (shift, degrees_of_freedom) =
+            (mean(&now) - mean(&before), before.len() + now.len() - 2);
+        let spread_min = SPREAD_MIN.max(self.step() / 2.0 / libm::exp(mean(&before) + shift / 2.0));
+        let spread =
+            deviation(squares(&before) + squares(&now), degrees_of_freedom).max(spread_min);
+        let error = spread * (1.0 / before.len() as f64 + 1.0 / now.len() as f64).sqrt();
+        let mut tests = vec![Difference { mean: shift, error, degrees_of_freedom }];
+        tests.extend(self.paired(spread_min).filter(|paired| paired.mean * shift > 0.0));
+        let chance_max = FALSE_ALARMS / (figures * tests.len()) as f64;
+        let is_real =
+            shift.abs() > spread.min(LARGE) && tests.iter().any(|test| test.chance() < chance_max);
+        match is_real {
+            true if shift > 0.0 => Change::Worse,
+            true => Change::Better,
+            false if shift > LARGE.max(spread_min) => Change::PerhapsWorse,
+            false => Change::Noise,
+        }
+    }
+
+    fn paired(&self, spread_min: f64) -> Option<Difference> {
+        let pairs = self.before.iter().zip(self.now).filter(|_| self.are_paired);
+        let shifts = Vec::from_iter(
+            pairs.filter_map(|(before, now)| Some(self.cost((*now)?) - self.cost((*before)?))),
+        );
+        let degrees_of_freedom = shifts.len().checked_sub(1)?;
+        let spread = deviation(squares(&shifts), degrees_of_freedom).max(spread_min);
+        Some(Difference {
+            mean: mean(&shifts),
+            error: spread / (shifts.len() as f64).sqrt(),
+            degrees_of_freedom,
+        })
+    }
+
+    /// The logarithm of what should be small: of an availability, the share that failed.
+    fn cost(&self, number: u64) -> f64 {
+        let bad = if self.example.higher_is_better {
+            1_000_000u64.saturating_sub(number)
+        } else {
+            number
+        };
+        libm::log(bad as f64 + self.step())
+    }
+
+    /// The smallest change that a seed can show: one event, or a microsecond.
+    fn step(&self) -> f64 {
+        match self.example.unit {
+            Unit::Count => 1.0,
+            Unit::Ns => 1_000.0,
+            Unit::PerMillion => 1_000_000.0 / self.example.events.max(1) as f64,
+        }
+    }
+}
+
+impl Difference {
+    /// The probability of a difference that goes at least this far in its direction, if nothing has changed.
+    fn chance(&self) -> f64 {
+        match self.degrees_of_freedom {
+            0 => 1.0,
+            degrees => student_tail(self.mean.abs() / self.error, degrees),
+        }
+    }
+}
+
+fn mean(values: &[f64]) -> f64 {
+    values.iter().sum::<f64>() / values.len() as f64
+}
+
+/// The sum of the squared distances from the mean.
+fn squares(values: &[f64]) -> f64 {
+    let mean = mean(values);
+    values.iter().map(|value| (value - mean) * (value - mean)).sum()
+}
+
+fn deviation(squares: f64, degrees_of_freedom: usize) -> f64 {
+    (squares / degrees_of_freedom.max(1) as f64).sqrt()
+}
+
+/// The probability that Student's t exceeds this value. For whole degrees of freedom, it is a finite series.
+fn student_tail(t: f64, degrees: usize) -> f64 {
+    let angle = libm::atan(t / (degrees as f64).sqrt());
+    let ((sine, cosine), is_odd) = (libm::sincos(angle), degrees % 2 == 1);
+    let (mut term, mut sum) = (if is_odd { cosine } else { 1.0 }, 0.0);
+    for power in (degrees % 2..degrees - 1).step_by(2) {
+        sum += term;
+        term *= cosine * cosine * (power + 1) as f64 / (power + 2) as f64;
+    }
+    let within = if is_odd { (angle + sine * sum) * FRAC_2_PI } else { sine * sum };
+    (1.0 - within) / 2.0
+}
+
+#[cfg(test)]
+mod tests {
+    use wrack_history::gate::{Measured, Unit};
+
+    use super::{Change, Samples, student_tail};
+
+    fn change(unit: Unit, both: [&[u64]; 2], are_paired: bool) -> Change {
+        let scale = if unit == Unit::Count { 1 } else { 1_000 };
+        let [before, now] = both.map(|all| Vec::from_iter(all.iter().map(|one| Some(one * scale))));
+        let example =
+            Measured { number: 0, unit, higher_is_better: unit == Unit::PerMillion, events: 1_000 };
+        Samples { before: &before, now: &now, are_paired, example }.change(10)
+    }
+
+    #[test]
+    fn the_series_agrees_with_a_sum_over_the_density() {
+        for degrees in [1, 2, 3, 4, 7, 38] {
+            let n = degrees as f64;
+            let scale = libm::tgamma((n + 1.0) / 2.0)
+                / libm::tgamma(n / 2.0)
+                / (n * std::f64::consts::PI).sqrt();
+            let density = |t: f64| scale * libm::pow(1.0 + t * t / n, -(n + 1.0) / 2.0);
+            for steps in [0, 500, 2_000, 9_000] {
+                let below: f64 =
+                    (0..steps).map(|step| density((f64::from(step) + 0.5) / 1e3) / 1e3).sum();
+                assert!(
+                    (student_tail(f64::from(steps) / 1e3, degrees) - (0.5 - below)).abs() < 1e-7
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn a_change_counts_if_it_is_beyond_the_spread() {
+        let check =
+            |before, now, expected| assert_eq!(change(Unit::Ns, [before, now], false), expected);
+        check(&[990, 1_000, 1_020], &[1_190, 1_200, 1_220], Change::Worse);
+        check(&[1_190, 1_200, 1_220], &[990, 1_000, 1_020], Change::Better);
+        check(&[800, 1_000, 1_200], &[1_000, 1_200, 1_400], Change::PerhapsWorse);
+        check(&[1_000], &[2_000], Change::PerhapsWorse);
+        check(&[1_000; 500], &[1_005; 500], Change::Noise);
+    }
+
+    #[test]
+    fn a_single_event_is_no_regression_but_ten_times_the_failures_are() {
+        assert_ne!(change(Unit::Count, [&[0; 3], &[1; 3]], true), Change::Worse);
+        assert_ne!(change(Unit::PerMillion, [&[1_000; 3], &[999; 3]], true), Change::Worse);
+        assert_eq!(
+            change(Unit::PerMillion, [&[998, 997, 998], &[980, 975, 979]], false),
+            Change::Worse
+        );
+    }
+
+    #[test]
+    fn the_same_seeds_show_a_large_change_within_a_larger_spread() {
+        let before = &[1_000, 5_000, 20_000, 300, 9_000];
+        let [slower, alike] = [120, 103].map(|percent| before.map(|one| one * percent / 100));
+        assert_eq!(change(Unit::Ns, [before, &slower], true), Change::Worse);
+        assert_eq!(change(Unit::Ns, [before, &slower], false), Change::PerhapsWorse);
+        assert_eq!(change(Unit::Ns, [before, &alike], true), Change::Noise);
+    }
+}

@@ -1,0 +1,102 @@
+//! How often the gate fails by chance, and how often it finds a latency that is a fifth worse.
+//!
+//! Each seed runs once, and comparisons draw their seeds from these runs. `WRACK_NOISE` names built-in scenarios to measure.
+
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
+use wrack_gate::{Baseline, Known, Observed, decide};
+use wrack_history::gate::Measured;
+use wrack_scenario::{Date, Policy};
+
+use crate::program::{run_in, short_scenario};
+
+const SEEDS: usize = 60;
+
+type Figures = BTreeMap<String, Measured>;
+
+/// The figures of each seed, from the baseline that the gate writes.
+fn measure(scenario: &str) -> Vec<Figures> {
+    let (folder, seeds) = (tempfile::tempdir().unwrap(), format!("0..{SEEDS}"));
+    run_in(
+        &folder,
+        &["gate", scenario, "--seeds", &seeds, "--jobs", "1", "--write-baseline", "b.json"],
+    )
+    .exits(0);
+    let baseline =
+        Baseline::read(&std::fs::read_to_string(folder.path().join("b.json")).unwrap()).unwrap();
+    let group = baseline.groups.iter().find(|group| group.variant == "reference").unwrap();
+    let of_seed = |seed: usize| {
+        let figure = |(name, all): (&String, &Measured)| {
+            let is_of_all_seeds = wrack_gate::METRICS.iter().any(|metric| metric.name == name);
+            let events = if is_of_all_seeds { all.events / SEEDS as u64 } else { all.events };
+            Some((name.clone(), Measured { number: group.by_seed[name][seed]?, events, ..*all }))
+        };
+        group.metrics.iter().filter_map(figure).collect()
+    };
+    (0..SEEDS).map(of_seed).collect()
+}
+
+/// The groups with these seeds, and with their latencies at this percentage.
+fn groups(all: &[Vec<Figures>], seeds: &[usize], percent: u64) -> Vec<Observed> {
+    let group = |(index, runs): (usize, &Vec<Figures>)| {
+        let mut by_seed = Vec::from_iter(seeds.iter().map(|seed| runs[*seed].clone()));
+        // Only one of several groups becomes slower.
+        for (name, figure) in by_seed.iter_mut().flatten().filter(|_| index == seeds[0] % all.len())
+        {
+            if name.starts_with("latency") || name.starts_with("service-time") {
+                figure.number = figure.number * percent / 100;
+            }
+        }
+        let (scenario, traces, metrics) =
+            (index.to_string(), format!("{seeds:?}"), by_seed[0].clone());
+        Observed {
+            scenario,
+            seeds: seeds.len() as u64,
+            twice: 1,
+            metrics,
+            by_seed,
+            traces,
+            ..Observed::default()
+        }
+    };
+    all.iter().enumerate().map(group).collect()
+}
+
+/// How many of 100 gates fail, each with `count` seeds against a baseline of as many others.
+fn failures(all: &[Vec<Figures>], count: usize, percent: u64) -> usize {
+    let (policy, today) = (&Policy::default(), Date { year: 2027, month: 1, day: 1 });
+    let known = Known { policy, baseline: None, seeds: (0, count as u64), today, revision: 1 };
+    let fails = |comparison: &u32| {
+        let mut seeds = Vec::from_iter(0..SEEDS);
+        seeds.sort_by_cached_key(|seed| {
+            BuildHasherDefault::<DefaultHasher>::new().hash_one((comparison, seed))
+        });
+        let baseline = Baseline::after(&known, &groups(all, &seeds[..count], 100));
+        let known =
+            Known { baseline: Some(&baseline), seeds: (count as u64, 2 * count as u64), ..known };
+        !decide(&known, &groups(all, &seeds[count..2 * count], percent)).level.passes()
+    };
+    (0..100).filter(fails).count()
+}
+
+/// Prints both rates for 3, 5 and 20 seeds, and returns whether they are as promised.
+fn rates(name: &str, all: &[Vec<Figures>]) -> bool {
+    let [by_chance, slower] =
+        [100, 120].map(|percent| [3, 5, 20].map(|count| failures(all, count, percent)));
+    println!("{name}: by chance {by_chance:?}, a fifth slower {slower:?}");
+    by_chance.iter().all(|count| *count <= 5) && slower.iter().all(|count| *count >= 95)
+}
+
+#[test]
+#[expect(clippy::disallowed_methods, reason = "the variable selects scenarios; no run reads it")]
+fn other_seeds_seldom_fail_and_a_latency_that_is_a_fifth_worse_does() {
+    let folder = tempfile::tempdir().unwrap();
+    let edits = [("\"3s\"", "\"5s\""), ("for = \"1s\"", "for = \"500ms\"")];
+    let short = short_scenario(folder.path(), "short", &edits).display().to_string();
+    let names = std::env::var("WRACK_NOISE").unwrap_or(short);
+    let all = Vec::from_iter(names.split(',').map(measure));
+    let kept =
+        Vec::from_iter(names.split(',').zip(all.chunks(1)).map(|(name, one)| rates(name, one)));
+    assert!((all.len() == 1 || rates("in one gate", &all)) && !kept.contains(&false));
+}
