@@ -98,8 +98,7 @@ pub fn judge_late_progress(evidence: &Evidence<'_>, within_ns: u64) -> Judgement
         !asked.iter().any(|one| is_definite(one)) && is_stuck(asked, after)
     };
     if judgement.verdict == Verdict::Valid && evidence.by_key().values().any(is_waiting) {
-        judgement
-            .doubt("a key was not served when the run ended: lengthen `quiet`, or set `within`");
+        judgement.doubt("a key was not served when the run ended");
     }
     judgement
 }
@@ -291,8 +290,11 @@ fn judge_period(
         }
     }
     for (session, operations) in clients {
+        // A final reader tries for long, and no load competes with it.
+        let is_final =
+            evidence.derived.final_sessions.as_ref().is_some_and(|all| all.contains(&session));
         if let Some(asked) = check.unanswered(&operations, is_definite)
-            && (!check.has_phases || is_stuck(check.in_period(&operations), all))
+            && (!check.has_phases || is_final || is_stuck(check.in_period(&operations), all))
         {
             contradict(judgement, check, &asked, &format!(" of session {session}"));
         }

@@ -2,7 +2,7 @@
 
 use wrack_checkers::Evidence;
 use wrack_history::catalogue::DesignInfo;
-use wrack_history::duration::SECOND;
+use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::{Judgement, Setting, Settings, Verdict, When};
 use wrack_scenario::Scenario;
 
@@ -27,6 +27,9 @@ const FALL_BEHIND: &[&str] = &[
 ];
 /// Guarantees with a deadline for work that a fault has left behind.
 pub(super) const CLEAN_UPS: &[&str] = &["BLOCK", "ORPH", "SAGA"];
+/// With this round trip, a backlog may take as long as the load that has built it up.
+const EVEN_ROUND_TRIP_NS: u64 = 50 * MILLISECOND;
+const BACKLOG_LOADS_MAX: u64 = 10;
 
 /// Whether the scenario states this bound, which makes it a requirement.
 pub(super) fn is_stated(scenario: &Scenario, code: &str, name: &str) -> bool {
@@ -87,7 +90,18 @@ pub(crate) fn judge(
     }
     let within = |ns| checker(evidence, &settings.clone().with("within", Setting::Duration(ns)));
     match code {
-        "LIVE" => wrack_checkers::judge_late_progress(evidence, service_ns(order).max(default_ns)),
+        "LIVE" => {
+            let mut late =
+                wrack_checkers::judge_late_progress(evidence, service_ns(order).max(default_ns));
+            if late.verdict == Verdict::Unknown {
+                let short = || {
+                    "the run ended before the bound had passed: lengthen `quiet`, or set `within`"
+                        .into()
+                };
+                late.reason = Some(super::excuse(order, code, settings).unwrap_or_else(short));
+            }
+            late
+        }
         "RETRY" => within(service_ns(order).max(default_ns)),
         _ if order.has_overtime && CLEAN_UPS.contains(&code) => {
             within(clean_up_ns(order).max(default_ns))
@@ -109,7 +123,9 @@ fn service_ns(order: &Order<'_>) -> u64 {
     of_clients.into_iter().fold(recovery_ns(order), u64::saturating_add).next_multiple_of(SECOND)
 }
 
-/// The time in which it has also worked off its backlog, which can take as long as the load that has built it up.
+/// The time in which it has also worked off its backlog. That grows with the length of the load, and with the time of a call.
 pub(super) fn clean_up_ns(order: &Order<'_>) -> u64 {
-    (recovery_ns(order) + phases(order.scenario).quiet_end_ns).next_multiple_of(SECOND)
+    let load_ns = phases(order.scenario).quiet_end_ns;
+    let backlog_ns = (load_ns / EVEN_ROUND_TRIP_NS).saturating_mul(order.scenario.round_trip_ns());
+    (recovery_ns(order) + backlog_ns.min(BACKLOG_LOADS_MAX * load_ns)).next_multiple_of(SECOND)
 }

@@ -42,7 +42,7 @@ fn work_that_slow_links_keep_pending_is_not_lost() {
     let scenario = format!(
         "[design]\nname = 'outbox'\n[workload]\nname = 'append-set'\n[network]\npeer_latency = '120ms'\n{SHORT}{LITTLE}"
     );
-    on("run", &scenario, &[]).exits(2).says("work was still pending");
+    on("run", &scenario, &[]).exits(0);
 }
 
 #[test]

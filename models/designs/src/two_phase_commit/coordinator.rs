@@ -76,15 +76,16 @@ pub async fn run(node: &Node, rules: Rules) {
     let last = Cell::new(log.get().boots << 32);
     let is_volatile = rules.variant == Variant::VolatileCoordinator;
     let this = Coordinator { node, is_volatile, log, last, undecided: RefCell::default() };
-    let pending = RefCell::new(BTreeSet::new());
+    let pending = RefCell::new(BTreeMap::new());
     join!(
         node.share(&untold, untold.len(), async |commit| this.announce(*commit, true).await),
         node.on(async |Inquiry { transaction }, shard| this.answer(shard, transaction)),
         node.serve(async |request| {
             // A duplicate of a pending request would only compete with it for the locks.
-            pending.borrow_mut().insert((request.client, request.number)).then_some(())?;
-            let reply = this.execute(&request).await;
-            pending.borrow_mut().remove(&(request.client, request.number));
+            let id = (request.client, request.number);
+            pending.borrow_mut().insert(id, node.now()).is_none().then_some(())?;
+            let reply = this.execute(&request, || node.is_abandoned(pending.borrow()[&id])).await;
+            pending.borrow_mut().remove(&id);
             reply
         }),
     );
@@ -92,16 +93,15 @@ pub async fn run(node: &Node, rules: Rules) {
 
 impl Coordinator<'_> {
     /// Starts transactions for a request until one ends it. Returns the answer, unless the client has it.
-    async fn execute(&self, request: &Request) -> Option<Reply> {
+    async fn execute(&self, request: &Request, is_abandoned: impl Fn() -> bool) -> Option<Reply> {
         let node = self.node;
         let Some(parts) = parts(request, &node.all(SHARDS)) else {
             return Some(Reply::Fail(
                 "a transfer takes [from, to, amount], a read its accounts".into(),
             ));
         };
-        let asked_ns = node.now();
         for retries in 0..=RETRIES_MAX {
-            (!node.is_abandoned(asked_ns)).then_some(())?;
+            (!is_abandoned()).then_some(())?;
             self.last.update(|last| last + 1);
             let transaction = self.last.get();
             match self.decide(transaction, &parts).await {
