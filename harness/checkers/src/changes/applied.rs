@@ -6,6 +6,7 @@
 //! | facts | a read returns |
 //! |---|---|
 //! | `delivered` | a state that a replica had during the read; that of the replica that `acknowledged` it, if one did |
+//! | `derived`, `replicated` | the newest state with its sum that the authority or a copy had during the read |
 //! | `effect` | the newest state with its sum that the authority had reached |
 //! | none, or they do not explain every read | any changes with its sum: the smallest bound is only a lower limit |
 
@@ -30,6 +31,8 @@ pub(crate) struct Applied<'a> {
     answers: FxHashMap<u64, Vec<(NodeIndex, u64)>>,
     /// For each key, in order of positions.
     effects: FxHashMap<&'a SmolStr, Vec<&'a Effect>>,
+    /// For each copy of the authority, times and the position that it had since.
+    copies: BTreeMap<NodeIndex, Vec<(u64, u64)>>,
 }
 
 /// The least and the greatest number of first owed changes that a read can have.
@@ -42,6 +45,10 @@ impl<'a> Applied<'a> {
             match &record.fact {
                 Fact::Booted { .. } | Fact::Crashed => {
                     restarts.push(record);
+                    applied
+                        .copies
+                        .entry(record.node)
+                        .and_modify(|steps| steps.push((record.ns, 0)));
                     applied.records.values_mut().for_each(|records| records.push(record));
                 }
                 Fact::Delivered { key, .. } => {
@@ -51,6 +58,13 @@ impl<'a> Applied<'a> {
                 Fact::Acknowledged { operation } => {
                     applied.replicas.insert(record.node);
                     applied.answers.entry(*operation).or_default().push((record.node, record.ns));
+                }
+                Fact::Derived { offset: position, .. } | Fact::Replicated { position } => {
+                    applied
+                        .copies
+                        .entry(record.node)
+                        .or_insert_with(|| vec![(0, 0)])
+                        .push((record.ns, *position));
                 }
                 _ => {}
             }
@@ -106,15 +120,36 @@ impl<'a> Applied<'a> {
     }
 
     fn at_authority(&self, counter: &Counter<'_, '_>, key: &SmolStr) -> Option<Vec<Has>> {
-        let (mut states, mut state) = (States::default(), counter.initial());
-        states.push(0, Some(&state));
+        let (mut by_time, mut by_position) = (States::default(), States::default());
+        let mut state = counter.initial();
+        by_time.push(0, Some(&state));
+        by_position.push(0, Some(&state));
         for effect in self.effects.get(key)? {
             counter.apply(&mut state, effect.operation);
-            states.push(effect.ns, Some(&state));
+            by_time.push(effect.ns, Some(&state));
+            by_position.push(effect.position, Some(&state));
         }
-        let has = |read: &Read<'_>| states.newest(read, (0, read.operation.complete.ns));
-        counter.object.reads.iter().map(|read| has(read).map(|has| (has, has))).collect()
+        let current = |read: &Read<'_>| {
+            let span = (read.operation.invoke.ns, read.operation.complete.ns);
+            let at_copies =
+                self.copies.values().map(|steps| by_position.newest(read, positions(steps, span)));
+            at_copies.fold(by_time.newest(read, span), Option::max)
+        };
+        let earlier = |read: &Read<'_>| by_time.newest(read, (0, read.operation.complete.ns));
+        let reads = || counter.object.reads.iter();
+        let all: Option<Vec<usize>> = reads().map(current).collect();
+        let all = all.or_else(|| reads().map(earlier).collect())?;
+        Some(all.into_iter().map(|has| (has, has)).collect())
     }
+}
+
+/// The first position that a copy lacked at some moment of this time, and the last one that it had.
+fn positions(steps: &[(u64, u64)], (from_ns, until_ns): (u64, u64)) -> (u64, u64) {
+    let first = steps.partition_point(|(ns, _)| *ns < from_ns).saturating_sub(1);
+    let during = steps[first..].iter().take_while(|(ns, _)| *ns <= until_ns);
+    during.fold((u64::MAX, 0), |(lacked, had), (_, one)| {
+        (lacked.min(one.saturating_add(1)), had.max(*one))
+    })
 }
 
 struct Counter<'o, 'a> {
@@ -189,8 +224,8 @@ impl<'o, 'a> Counter<'o, 'a> {
 /// The states that a node had.
 #[derive(Default)]
 struct States {
-    /// When each one began.
-    since_ns: Vec<u64>,
+    /// The time or the position at which each one began.
+    since: Vec<u64>,
     /// For each sum, the numbers of its states, each with [`State::has`].
     by_sum: FxHashMap<i128, Vec<(usize, usize)>>,
 }
@@ -217,19 +252,19 @@ impl States {
     }
 
     /// Adds the next state; `None` while the node is down.
-    fn push(&mut self, ns: u64, state: Option<&State>) {
+    fn push(&mut self, since: u64, state: Option<&State>) {
         if let Some(State { sum, has, .. }) = state {
-            self.by_sum.entry(*sum).or_default().push((self.since_ns.len(), *has));
+            self.by_sum.entry(*sum).or_default().push((self.since.len(), *has));
         }
-        self.since_ns.push(ns);
+        self.since.push(since);
     }
 
-    /// What the newest state has that lasted into this time and has the sum of the read.
-    fn newest(&self, read: &Read<'_>, (from_ns, until_ns): (u64, u64)) -> Option<usize> {
+    /// What the newest state has that lasted into this span and has the sum of the read.
+    fn newest(&self, read: &Read<'_>, (from, until): (u64, u64)) -> Option<usize> {
         let same = self.by_sum.get(&sum(read.found))?;
-        let begun = same.partition_point(|(state, _)| self.since_ns[*state] <= until_ns);
+        let begun = same.partition_point(|(state, _)| self.since[*state] <= until);
         let (state, has) = same[..begun].last()?;
-        self.since_ns.get(state + 1).is_none_or(|over_ns| *over_ns >= from_ns).then_some(*has)
+        self.since.get(state + 1).is_none_or(|over| *over >= from).then_some(*has)
     }
 }
 
@@ -265,6 +300,20 @@ mod tests {
     fn the_order_of_an_authority_decides() {
         let judgement = judge(HISTORY, effects("k", &[(0, 1, 1), (1, 1, 2)]), 5);
         assert_eq!(judgement.observed.unwrap(), "1.000 s would hold");
+    }
+
+    #[test]
+    fn a_copy_is_as_old_as_its_position_although_the_authority_had_its_sum_again() {
+        let history = "p1 increment k 1 0..1000
+                       p1 increment k -1 1990..2000
+                       p1 increment k 1 8990..9000
+                       p2 read      k - 10000..10010 0";
+        let seconds = |position| {
+            let base = effects("k", &[(0, 1, 1), (1, 0, 2), (2, 1, 3)]);
+            let copy = facts([(1, 3_000, Fact::Replicated { position })]);
+            judge(history, [base, copy].concat(), 5).margin.unwrap().observed / SECOND
+        };
+        assert_eq!([0, 2].map(seconds), [9, 1]);
     }
 
     #[test]
