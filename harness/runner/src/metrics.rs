@@ -6,6 +6,7 @@ use wrack_checkers::{LOST_WRITES, UNCERTAIN_SUMS};
 use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_history::picture::Metric;
 use wrack_history::run::{Pooled, Slo};
+use wrack_history::served::due;
 use wrack_history::{FactRecord, Operation, Run, Value, Verdict};
 use wrack_scenario::{Bound, Objective, Scenario};
 use wrack_sequential::only_observes;
@@ -316,8 +317,8 @@ fn silent_drops(run: &Run) -> Observed {
 }
 
 fn attempts(run: &Run) -> Observed {
-    let operations = &run.history.operations;
-    let attempts = |one: &Operation| {
+    let operations = Vec::from_iter(due(run).filter_map(|one| one.operation));
+    let attempts = |one: &&Operation| {
         let tried = one.details.as_ref().and_then(|details| details.attempts);
         u64::from(tried.unwrap_or(1))
     };

@@ -231,7 +231,7 @@ pub const ALL: &[&MetricInfo] = &[
     },
     &MetricInfo {
         name: "retry-amplification",
-        doc: "Client attempts per hundred operations: 100 means no retries.",
+        doc: "Client attempts per hundred operations, without final reads: 100 means no retries.",
         higher_is_better: false,
         kind: COUNT,
     },

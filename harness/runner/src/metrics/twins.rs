@@ -96,7 +96,9 @@ impl Twin<'_> {
                 let attempts = |one: &Operation| {
                     one.details.as_ref().and_then(|one| one.attempts).unwrap_or(1)
                 };
-                per_hundred(all.iter().map(attempts).sum::<u32>().into(), all.len())
+                let started =
+                    || all.iter().filter(|one| one.invoke.ns <= self.run.phases.quiet_end_ns);
+                per_hundred(started().map(attempts).sum::<u32>().into(), started().count())
             }
             "siblings" => self.siblings(),
             "silent-drops" => {
