@@ -204,7 +204,8 @@ fn range(samples: &[Option<u64>], like: Measured) -> String {
 fn formatted(measured: &Measured) -> String {
     match measured.unit {
         Unit::Ns => duration::format(measured.number),
-        Unit::PerMillion => percent(u32::try_from(measured.number).unwrap_or(u32::MAX)),
+        Unit::PerMillion => u32::try_from(measured.number)
+            .map_or_else(|_| format!("{}%", measured.number / 10_000), percent),
         Unit::Count => measured.number.to_string(),
     }
 }
