@@ -6,7 +6,7 @@ use hdrhistogram::Histogram;
 use wrack_history::alert::Alert;
 use wrack_history::catalogue::{MetricInfo, ParameterKind};
 use wrack_history::gate::{Measured, Unit};
-use wrack_history::served::{availability, due};
+use wrack_history::served::{Demand, Pacing, availability, due};
 use wrack_history::{Outcome, Run};
 
 /// Metrics of all groups that are expected to be valid beside the declared objectives.
@@ -62,6 +62,8 @@ pub(crate) struct Figures {
     served: (u64, u64),
     /// Runs of scenarios with alerts, and those in which an alert would have paged.
     alerted: (u64, u64),
+    /// Whether the clients of a run could not keep the rate. Figures from due times would measure them.
+    pub is_too_fast: bool,
     /// The worst figure of each objective.
     objectives: BTreeMap<String, Measured>,
 }
@@ -71,7 +73,17 @@ impl Figures {
         let (operations, messages, attempts, served, alerted, objectives) = Default::default();
         let [latency_ns, service_ns] =
             [(); 2].map(|()| Histogram::new(3).expect("three digits are allowed"));
-        Self { operations, messages, attempts, latency_ns, service_ns, served, alerted, objectives }
+        Self {
+            operations,
+            messages,
+            attempts,
+            latency_ns,
+            service_ns,
+            served,
+            alerted,
+            is_too_fast: false,
+            objectives,
+        }
     }
 
     pub fn add(&mut self, run: &Run) {
@@ -126,6 +138,12 @@ impl Figures {
     }
 
     fn add_load(&mut self, run: &Run) {
+        self.is_too_fast |= Demand::pacing_of(run) == Some(Pacing::TooFast);
+        if self.is_too_fast {
+            self.latency_ns.reset();
+            self.served = (0, 0);
+            return;
+        }
         for (ns, count) in due(run).filter_map(|one| Some((one.latency_ns?, one.count))) {
             self.latency_ns.record_n(ns.max(1), count).expect("the histogram grows");
         }

@@ -84,6 +84,8 @@ pub struct Observed {
     pub excuses_times: bool,
     /// Runs in which only LIVE is unknown, because the machine stalled, with the reason of the first one.
     pub stalled: Option<Seen>,
+    /// Whether clients could not keep the rate, so that nothing is measured from due times.
+    pub is_too_fast: bool,
     /// How many seeds ran twice.
     pub twice: u64,
     /// Seeds with two different runs, with the first difference.
@@ -211,7 +213,13 @@ impl Tally {
     /// The results of all runs. The caller provides what it judges over all seeds: the number of seeds with
     /// the expected result, and whether that is enough.
     pub fn finish(self, found: u64, share: Level) -> Observed {
-        Observed { found, share, metrics: self.figures.by_name(), ..self.observed }
+        Observed {
+            found,
+            share,
+            is_too_fast: self.figures.is_too_fast,
+            metrics: self.figures.by_name(),
+            ..self.observed
+        }
     }
 
     /// Returns whether the run is the first that speaks against an objective.

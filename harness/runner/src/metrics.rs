@@ -194,7 +194,7 @@ fn slo(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Slo {
         objective: objective.bound.to_string(),
         met,
         observed: match (met, pooled) {
-            (None, None) => format!("{observed}; {}", advice::of(&objective.metric, &observed)),
+            (None, None) => advice::after(&observed, &objective.metric),
             _ => observed.to_string(),
         },
         measured: observed.measured(matches!(objective.bound, Bound::AtLeast(_))),

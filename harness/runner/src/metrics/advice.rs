@@ -2,32 +2,37 @@
 
 use super::observed::{EVENTS_MIN, Observed};
 
-pub(super) fn of(metric: &str, observed: &Observed) -> String {
-    let change = match (observed, metric) {
-        (Observed::Nothing(_), "staleness") => {
-            "it needs the guarantee bounded-staleness, and reads of what was written"
-        }
-        (Observed::Nothing(_), "failover-time" | "recovery") => {
-            "add a fault that begins and heals during the load"
-        }
-        (
-            Observed::Nothing(_),
-            "lost-writes" | "orphans" | "silent-drops" | "unauthorised-access",
-        ) => "add that guarantee with `[[guarantee]]`, or remove the objective",
-        (Observed::Nothing(_), _) => {
-            "choose a design and a workload that have this metric, or remove the objective"
-        }
-        (Observed::Unfinished { .. }, _) => "lengthen `quiet`",
-        (_, "reconciliation") => {
-            return format!(
-                "it needs {EVENTS_MIN} events: raise the `rate`, and make `quiet` longer than the `deadline`"
-            );
-        }
-        _ => {
-            return format!(
-                "it needs {EVENTS_MIN} events: raise the `rate`, or lengthen the phases"
-            );
-        }
+/// The figure of an unknown objective, followed by the advice.
+pub(super) fn after(observed: &Observed, metric: &str) -> String {
+    let more_events = |or: &str| format!("it needs {EVENTS_MIN} events: raise the `rate`, or {or}");
+    let advice = match (observed, metric) {
+        (Observed::Nothing(_), _) => to_measure(metric).into(),
+        // Its figure names what is in the way.
+        (Observed::Unfinished { .. }, "staleness") => return observed.to_string(),
+        (Observed::Unfinished { .. }, "settling-time") => "raise `settles_within`".into(),
+        (Observed::Unfinished { .. }, _) => "lengthen `quiet`".into(),
+        (_, "reconciliation") => more_events("make `quiet` longer than the `deadline`"),
+        _ => more_events("lengthen the phases"),
     };
-    change.into()
+    format!("{observed}; {advice}")
+}
+
+fn to_measure(metric: &str) -> &'static str {
+    match metric {
+        "staleness" => {
+            "it needs bounded-staleness as a `[[guarantee]]`, and a workload that reads and writes"
+        }
+        "failover-time" | "recovery" => "add a fault that begins and heals during the load",
+        "audit-completeness"
+        | "lost-writes"
+        | "orphans"
+        | "silent-drops"
+        | "unauthorised-access" => {
+            "add that guarantee with `[[guarantee]]`, or remove the objective"
+        }
+        "settling-time" => {
+            "it needs a running system with final reads or an invariant, and a limit that is not between two looks"
+        }
+        _ => "choose a design and a workload that have this metric, or remove the objective",
+    }
 }

@@ -183,11 +183,16 @@ impl<'a> Traffic<'a> {
         let spent = u64::try_from(spent).unwrap_or(u64::MAX);
         let enough = total >= self.alerting.events_min;
         let objective = percent(self.alerting.objective_per_million);
+        let advice = if enough {
+            ""
+        } else {
+            "; too few operations: raise the `rate`, or lower `events` of `[alert]`"
+        };
         Slo {
             name: NAME.into(),
             objective: format!("at most 100% spent (objective {objective})"),
             observed: format!(
-                "{of_run} ({failed} of {total} failed; {of_period} of the budget of {PERIOD_DAYS} days)"
+                "{of_run} ({failed} of {total} failed; {of_period} of the budget of {PERIOD_DAYS} days){advice}"
             ),
             met: enough.then_some(spent <= 1_000_000),
             limit: Some(1_000_000),
