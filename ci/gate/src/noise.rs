@@ -22,6 +22,8 @@ pub(crate) struct Samples<'a> {
     pub now: &'a [Option<u64>],
     /// Whether both have the same seeds.
     pub are_paired: bool,
+    /// Whether seeds fall into clusters, as when only some of them draw a harmful fault.
+    pub is_clustered: bool,
     /// The figure of any one seed, for its unit, its direction and its events.
     pub example: Measured,
 }
@@ -56,11 +58,15 @@ impl Samples<'_> {
         let spread =
             deviation(squares(&before) + squares(&now), degrees_of_freedom).max(spread_min);
         let error = spread * (1.0 / before.len() as f64 + 1.0 / now.len() as f64).sqrt();
-        let mut tests = vec![Difference { mean: shift, error, degrees_of_freedom }];
-        tests.extend(self.paired(spread_min).filter(|paired| paired.mean * shift > 0.0));
-        let chance_max = FALSE_ALARMS / (figures * tests.len()) as f64;
+        let chance_min =
+            if self.is_clustered { chance_of_separation(before.len(), now.len()) } else { 0.0 };
+        let mut chances =
+            vec![Difference { mean: shift, error, degrees_of_freedom }.chance().max(chance_min)];
+        let paired = self.paired(spread_min).filter(|paired| paired.mean * shift > 0.0);
+        chances.extend(paired.map(|paired| paired.chance()));
+        let chance_max = FALSE_ALARMS / (figures * chances.len()) as f64;
         let is_real =
-            shift.abs() > spread.min(LARGE) && tests.iter().any(|test| test.chance() < chance_max);
+            shift.abs() > spread.min(LARGE) && chances.iter().any(|chance| *chance < chance_max);
         match is_real {
             true if shift > 0.0 => Change::Worse,
             true => Change::Better,
@@ -113,6 +119,11 @@ impl Difference {
     }
 }
 
+/// The probability that each seed of one side is worse than all of the other, whatever their distribution.
+fn chance_of_separation(one: usize, other: usize) -> f64 {
+    (1..=one).map(|count| count as f64 / (count + other) as f64).product()
+}
+
 fn mean(values: &[f64]) -> f64 {
     values.iter().sum::<f64>() / values.len() as f64
 }
@@ -151,7 +162,7 @@ mod tests {
         let [before, now] = both.map(|all| Vec::from_iter(all.iter().map(|one| Some(one * scale))));
         let example =
             Measured { number: 0, unit, higher_is_better: unit == Unit::PerMillion, events: 1_000 };
-        Samples { before: &before, now: &now, are_paired, example }.change(10)
+        Samples { before: &before, now: &now, are_paired, is_clustered: false, example }.change(10)
     }
 
     #[test]
@@ -181,6 +192,16 @@ mod tests {
         check(&[800, 1_000, 1_200], &[1_000, 1_200, 1_400], Change::PerhapsWorse);
         check(&[1_000], &[2_000], Change::PerhapsWorse);
         check(&[1_000; 500], &[1_005; 500], Change::Noise);
+    }
+
+    #[test]
+    fn a_few_seeds_can_all_fall_into_another_cluster() {
+        let example = Measured { number: 0, unit: Unit::Count, higher_is_better: false, events: 1 };
+        for (seeds, expected) in [(3, Change::PerhapsWorse), (8, Change::Worse)] {
+            let (before, now) = (&vec![Some(10); seeds], &vec![Some(900); seeds]);
+            let samples = Samples { before, now, are_paired: false, is_clustered: true, example };
+            assert_eq!(samples.change(10), expected);
+        }
     }
 
     #[test]

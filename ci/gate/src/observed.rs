@@ -64,6 +64,8 @@ pub struct Observed {
     pub ok_operations: u64,
     /// Whether the scenario lists its operations. It then defines its own minimum of successful ones.
     pub names_operations: bool,
+    /// Whether each seed draws its faults.
+    pub has_swarm: bool,
     /// Whether the scenario has a fixed seed, so that only one seed runs.
     pub pins_seed: bool,
     /// What became of that seed, if another revision of the engine chose it.
@@ -127,6 +129,7 @@ impl Tally {
             short_names: names.filter(|(name, short)| name != short).collect(),
             scenario: scenario.name.clone(),
             names_operations: scenario.operations.is_some(),
+            has_swarm: scenario.swarm.is_some(),
             pins_seed: scenario.seed.is_some(),
             notice: scenario.notice.clone(),
             scenario_hash: scenario.hash.clone(),

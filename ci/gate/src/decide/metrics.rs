@@ -122,7 +122,10 @@ impl Comparison<'_> {
         let example = *group.by_seed.iter().find_map(|seed| seed.get(name))?;
         let (now, are_paired) = (&group.samples(name), whole.seeds.0 == known.seeds.0);
         let figures = whole.groups.iter().map(|group| group.metrics.len()).sum();
-        let (level, why) = match (Samples { before, now, are_paired, example }).change(figures) {
+        // Faults hardly move the median of the operations that succeed.
+        let is_clustered = group.has_swarm && name != "service-time-p50";
+        let samples = Samples { before, now, are_paired, is_clustered, example };
+        let (level, why) = match samples.change(figures) {
             Change::Noise => return None,
             Change::Better => return Some((Level::Note, BETTER.into())),
             Change::PerhapsWorse if before.len() + now.len() == 2 => {
