@@ -31,10 +31,7 @@ PUBLIC = ["wrack", "wrack_clock", "wrack_io"]
 # The version of rustdoc's JSON, which is unstable, that these scripts read.
 FORMAT = 57
 # Released paths that contradict an earlier release. Each is an upgrade step in CHANGELOG.md.
-WITHDRAWN = {
-    # It made the trait `Node` ambiguous after `use wrack::*; use wrack::parts::*;`.
-    "wrack::parts::Node",
-}
+WITHDRAWN: set[str] = set()
 
 
 def document(library: Library) -> Json:
