@@ -45,6 +45,8 @@ pub struct Derived<'a> {
     effects: Arc<OnceLock<Vec<effects::Effect>>>,
     /// The sessions whose reads are final; `None` if the checkers must infer them.
     pub(crate) final_sessions: Option<Range<u32>>,
+    /// The number of clients, for [`Operation::client`].
+    pub(crate) clients: u32,
     /// Whether the nodes are programs that record no effects.
     pub(crate) is_black_box: bool,
     /// The history as it was recorded, if this one has the times of other clocks.
@@ -56,6 +58,12 @@ impl Derived<'_> {
     #[doc(hidden)]
     pub fn with_final_sessions(sessions: Range<u32>) -> Self {
         Self { final_sessions: Some(sessions), ..Self::default() }
+    }
+
+    /// The same, with this number of clients.
+    #[doc(hidden)]
+    pub fn with_clients(self, clients: u32) -> Self {
+        Self { clients, ..self }
     }
 
     /// The same, and says whether the nodes are programs that record no effects.

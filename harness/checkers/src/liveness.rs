@@ -129,7 +129,7 @@ fn judge_within(evidence: &Evidence<'_>, within_ns: u64, is_strict: bool) -> Jud
         judgement.doubt("the run ended before the bound had passed");
     }
     judge_last(&mut judgement, &fault_free, after, within_ns);
-    if let Some(recovery) = longest_recovery(evidence.history) {
+    if let Some(recovery) = longest_recovery(evidence.history, evidence.derived.clients) {
         tell(&mut judgement, recovery, within_ns);
     }
     judgement

@@ -47,7 +47,7 @@ pub struct ExplicitOperation {
     pub client: u32,
     /// Its number among the operations of the client. It seeds all random draws for the operation.
     pub number: u32,
-    /// Scheduled time in virtual nanoseconds. It begins later if the previous one is open.
+    /// Scheduled time in virtual nanoseconds. It begins later if all sessions of its client are busy.
     pub at_ns: u64,
     /// The node that receives the first attempt. Absent: the last one that it used.
     pub to: Option<SmolStr>,
@@ -74,7 +74,7 @@ pub enum KeyDistribution {
 /// How a client schedules its next operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Pace {
-    /// At a scheduled time, but not before the last operation completes.
+    /// At a scheduled time. If the last operation is still open, in another session or, without one, when it completes.
     Open,
     /// A think time after the last operation completes.
     Closed,

@@ -2,12 +2,14 @@
 //!
 //! Objectives, alerts, reports, exports and the gate take their figures from here, so they agree.
 
+mod backlog;
 mod demand;
 mod due;
 mod outage;
 mod recovery;
 
-pub use demand::{Demand, Pacing, Patience, Unstarted};
+pub use backlog::Backlog;
+pub use demand::{Demand, Pacing, Patience};
 pub use due::{Due, Latencies, availability, due};
 pub use outage::{Outage, outages, time_without_service};
 pub use recovery::{Recovery, longest_recovery, recoveries};

@@ -1,6 +1,6 @@
 //! A client as programs see it: the requests of its operations, and their numbers.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
@@ -23,7 +23,52 @@ const EMPTY_POLLS_NS_MAX: u64 = 2 * SECOND;
 
 #[derive(Default)]
 pub(crate) struct Client {
-    pub last_id: u64,
+    sessions: BTreeMap<u64, Session>,
+    /// The session of each message so far. The first one has the number 1.
+    senders: Vec<u64>,
+}
+
+impl Client {
+    /// The number and the kind of the message for a request. `None` for a copy that is not sent again.
+    pub fn ask(&mut self, dialect: Dialect, request: &Arc<Request>) -> Option<(u64, Step)> {
+        let (session, next_id) = self.session_of(request);
+        session.ask(dialect, request, next_id)
+    }
+
+    /// Whether the client has sent a message with this number.
+    pub fn has_sent(&self, id: u64) -> bool {
+        (1..=self.senders.len() as u64).contains(&id)
+    }
+
+    /// The operation whose last message has this number, unless its session has begun another.
+    pub fn open(&self, id: u64) -> Option<&Open> {
+        let sender = self.senders.get(id.checked_sub(1)? as usize)?;
+        self.sessions[sender].open.as_ref().filter(|open| open.id == id)
+    }
+
+    /// The operations that wait for an answer.
+    pub fn unanswered(&self) -> impl Iterator<Item = &Open> {
+        self.sessions.values().flat_map(|session| &session.open).filter(|open| !open.is_answered)
+    }
+
+    /// The session of a request, and what numbers its next message.
+    pub fn session_of(
+        &mut self,
+        request: &Request,
+    ) -> (&mut Session, impl FnOnce() -> u64 + use<'_>) {
+        let (sender, senders) =
+            (request.idempotency.map_or(0, |key| key.session), &mut self.senders);
+        let next_id = move || {
+            senders.push(sender);
+            senders.len() as u64
+        };
+        (self.sessions.entry(sender).or_default(), next_id)
+    }
+}
+
+/// A session of a client. For a log, it is a consumer.
+#[derive(Default)]
+pub(crate) struct Session {
     pub open: Option<Open>,
     /// Numbers of earlier operations, with the numbers of their last messages.
     earlier: VecDeque<(u64, u64)>,
@@ -33,7 +78,7 @@ pub(crate) struct Client {
     recent: Vec<SmolStr>,
 }
 
-/// The latest operation of a client.
+/// The latest operation of a session.
 pub(crate) struct Open {
     pub request: Arc<Request>,
     pub id: u64,
@@ -53,9 +98,13 @@ pub(crate) struct Progress {
     pub acknowledged: Option<i64>,
 }
 
-impl Client {
-    /// The number and the kind of the message for a request. `None` for a copy that is not sent again.
-    pub fn ask(&mut self, dialect: Dialect, request: &Arc<Request>) -> Option<(u64, Step)> {
+impl Session {
+    fn ask(
+        &mut self,
+        dialect: Dialect,
+        request: &Arc<Request>,
+        next_id: impl FnOnce() -> u64,
+    ) -> Option<(u64, Step)> {
         let step = match (dialect.requests, request.function.as_str(), &request.argument) {
             (Requests::Kafka, "poll", Value::Integer(from)) => {
                 Step::Poll(vec![(request.key.clone(), *from)])
@@ -75,7 +124,7 @@ impl Client {
             Some((number, _)) if number > request.number => {
                 self.earlier.iter().find(|(number, _)| *number == request.number)?.1
             }
-            _ => self.begin(request, step.clone()),
+            _ => self.begin(request, step.clone(), next_id()),
         };
         Some((id, step))
     }
@@ -88,21 +137,26 @@ impl Client {
     }
 
     /// Begins an operation, and returns the number of its first message.
-    fn begin(&mut self, request: &Arc<Request>, step: Step) -> u64 {
-        self.last_id += 1;
+    fn begin(&mut self, request: &Arc<Request>, step: Step, id: u64) -> u64 {
         if let Some(Open { request, id, .. }) = self.open.take() {
             self.earlier.push_back((request.number, id));
             if self.earlier.len() > REMEMBERED_MAX {
                 self.earlier.pop_front();
             }
         }
-        let (request, id, entries) = (Arc::clone(request), self.last_id, Vec::new());
+        let (request, entries) = (Arc::clone(request), Vec::new());
         self.open = Some(Open { request, id, step, is_answered: false, entries, empty: None });
         id
     }
 
     /// Takes the answer to the last message. Returns the result of the operation, or `None` if it has a next step.
-    pub fn go_on(&mut self, dialect: Dialect, answer: Answer, progress: Progress) -> Option<Reply> {
+    pub fn go_on(
+        &mut self,
+        dialect: Dialect,
+        answer: Answer,
+        progress: Progress,
+        next_id: impl FnOnce() -> u64,
+    ) -> Option<Reply> {
         let mut open = self.open.take().expect("the answer belongs to it");
         let is_whole = !open.request.argument.is_nil();
         let next = match (answer, &open.step) {
@@ -121,8 +175,7 @@ impl Client {
         };
         let reply = next.is_none().then(|| Reply::Ok(Value::list(open.entries.iter().cloned())));
         if let Some(step) = next {
-            self.last_id += 1;
-            (open.id, open.step) = (self.last_id, step);
+            (open.id, open.step) = (next_id(), step);
         }
         self.open = Some(open);
         reply

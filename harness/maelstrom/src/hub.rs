@@ -265,18 +265,19 @@ impl Hub {
     ) -> Result<Reaction, String> {
         let client = &mut self.clients.borrow_mut()[to.index() - self.servers];
         let Some(id) = body.in_reply_to() else { return self.take_unnumbered(client, body) };
-        if id == 0 || id > client.last_id {
+        if !client.has_sent(id) {
             return Err(format!("the client sent no message with the number {id}"));
         }
-        let Some(open) = client.open.as_ref().filter(|open| open.id == id) else {
+        let Some(open) = client.open(id) else {
             return Ok(Reaction::Late);
         };
         let request = Arc::clone(&open.request);
         let answer = answer(self.dialect, (&request, &open.step), body)?;
         self.note(&request, &open.step, &answer);
         let acknowledged = self.acknowledged.borrow().get(&request.key).copied();
-        let reply = client.go_on(self.dialect, answer, Progress { now_ns, acknowledged });
-        let open = client.open.as_mut().expect("the answer belongs to it");
+        let (session, next_id) = client.session_of(&request);
+        let reply = session.go_on(self.dialect, answer, Progress { now_ns, acknowledged }, next_id);
+        let open = session.open.as_mut().expect("the answer belongs to it");
         let Some(reply) = reply else {
             return Ok(Reaction::Ask(self.request(from, &request, open.id, &open.step)));
         };
@@ -291,10 +292,10 @@ impl Hub {
     ///
     /// Errors: it is meant as the reply that the client waits for.
     fn take_unnumbered(&self, client: &Client, body: &Body<'_>) -> Result<Reaction, String> {
-        let open = client.open.as_ref().filter(|open| !open.is_answered);
-        let asked = open.map(|open| self.dialect.kind(&open.request, &open.step));
-        match asked.is_some()
-            && (body.kind().strip_suffix("_ok") == asked || body.kind() == "error")
+        let mut asked =
+            client.unanswered().map(|open| self.dialect.kind(&open.request, &open.step));
+        match asked
+            .any(|kind| body.kind().strip_suffix("_ok") == Some(kind) || body.kind() == "error")
         {
             true => Err("a reply has the `msg_id` of its request as `in_reply_to`".into()),
             false => Ok(Reaction::Stray),

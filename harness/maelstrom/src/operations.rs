@@ -2,6 +2,7 @@
 
 use rustc_hash::FxHashSet;
 use wrack_history::duration::SECOND;
+use wrack_history::load::RetryKey;
 use wrack_history::{SmolStr, Value};
 use wrack_scenario::Scenario;
 use wrack_scenario::system::Programs;
@@ -13,6 +14,8 @@ const ZERO_EVERY: u32 = 5;
 
 /// The plan of a client as `like_maelstrom` and `keys_at_once` ask for it. Explicit operations stay as they are.
 pub fn adapted(mut plan: ClientPlan, scenario: &Scenario, programs: &Programs) -> ClientPlan {
+    // Programs never see the key. It tells the hub the session of a request.
+    plan.policy.key = RetryKey::Unique;
     let length = scenario.workload.settings.integer("length").map(|length| length as usize);
     if plan.client >= scenario.workload.clients {
         if let Some(length) = length.filter(|_| programs.like_maelstrom) {
@@ -45,7 +48,8 @@ pub fn adapted(mut plan: ClientPlan, scenario: &Scenario, programs: &Programs) -
             }
             operation
         })
-    });
+    })
+    .in_sessions(scenario.sessions_max());
     plan
 }
 

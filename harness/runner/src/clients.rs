@@ -54,7 +54,7 @@ fn final_readers(order: &Order<'_>, entries: &[NodeId]) -> Vec<Vec<NodeId>> {
     vec![entries.to_vec()]
 }
 
-/// The sessions of the final readers. A session is the index of its client, and the names that
+/// The sessions of the final readers. Each has one, whose number is the index of its client, and the names that
 /// [`names_of`] gave the clients are also in a stored result.
 pub(crate) fn final_sessions(record: &Record) -> Range<u32> {
     let clients = &record.names[record.names.len() - record.clients as usize..];
@@ -103,7 +103,7 @@ pub(crate) fn client_plans(
     };
     let pace = scenario.workload.pace;
     let mut all: Vec<_> = (0..)
-        .zip(plans)
+        .zip(plans.into_iter().map(|operations| operations.in_sessions(scenario.sessions_max())))
         .map(|(client, operations)| plan(client, operations, pace, policy_of(client)))
         .collect();
     let reads = keys::final_reads(order, timing::final_reads_ns(scenario));

@@ -109,7 +109,7 @@ fn operations(a: &Run, b: &Run) -> Vec<String> {
         let one = |one: &Operation| {
             let number = one.id / u64::from(run.clients.max(1));
             let (at, words) = (seconds(one.invoke.ns), sentence(one, run));
-            ((number, one.session), format!("{at} {words}"))
+            ((number, one.client(run.clients)), format!("{at} {words}"))
         };
         run.history.operations.iter().map(one).collect()
     };

@@ -207,6 +207,7 @@ pub(crate) fn judge(
         states_max: STATES_MAX,
         real_time: true,
         derived: Derived::with_final_sessions(readers.clone())
+            .with_clients(record.clients)
             .of_black_box(order.design.abilities.is_black_box),
     };
     let (of_model, of_all) = (evidence_of(&modelled), evidence_of(&record.recording.history));
@@ -340,7 +341,7 @@ pub(crate) fn describe(order: &Order<'_>, record: Record, judgements: Vec<Judgem
 fn measure(order: &Order<'_>, run: &mut Run) {
     // A result that is judged again has its demand.
     if Demand::pacing_of(run).is_none() {
-        let fact = demand::of(order, run).into();
+        let fact = demand::of(order.scenario, run).into();
         run.facts.push(FactRecord { ns: run.phases.end_ns, node: 0, fact });
     }
     if order.variant.anomaly.is_some() && !order.observed {
@@ -350,12 +351,6 @@ fn measure(order: &Order<'_>, run: &mut Run) {
     let (budget, alerts) = metrics::alerts::judge(order.scenario, run);
     run.slos.extend(budget);
     run.alerts = alerts;
-    if order.design.abilities.objectives_decide
-        && let Some(doubt) = metrics::doubt(order.scenario, run)
-    {
-        run.doubts.push(doubt);
-        run.verdict = run.verdict.max(Verdict::Unknown);
-    }
 }
 
 pub(crate) fn replay_command(Order { scenario, design, variant, seed, .. }: &Order<'_>) -> String {

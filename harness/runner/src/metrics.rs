@@ -12,7 +12,6 @@ use wrack_scenario::{Bound, Objective, Scenario};
 use wrack_sequential::only_observes;
 
 pub use self::catalogue::ALL;
-pub(crate) use self::clients::doubt;
 pub(crate) use self::delays::Delay;
 pub use self::recovery::recovery_ns;
 

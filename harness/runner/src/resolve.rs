@@ -22,10 +22,11 @@ pub fn operations(scenario: &Scenario, run: &Run) -> Vec<ExplicitOperation> {
     let servers = run.nodes.len() as u32 - run.clients;
     let first_nodes = first_node(run);
     let by_client = run.history.operations.iter();
-    let by_client = by_client.filter(|operation| operation.session < scenario.workload.clients);
+    let by_client =
+        by_client.filter(|operation| operation.client(run.clients) < scenario.workload.clients);
     by_client
         .map(|operation| {
-            let client = operation.session;
+            let client = operation.client(run.clients);
             let to = first_nodes.get(&(operation.invoke.ns, (servers + client) as u16));
             ExplicitOperation {
                 client,
@@ -50,7 +51,7 @@ fn number(operation: &Operation, run: &Run) -> u32 {
 
 /// Whether the operation results from this explicit operation.
 pub fn is_of(operation: &Operation, explicit: &ExplicitOperation, run: &Run) -> bool {
-    (operation.session, number(operation, run)) == (explicit.client, explicit.number)
+    (operation.client(run.clients), number(operation, run)) == (explicit.client, explicit.number)
 }
 
 /// The node that received the first attempt of an operation, by invocation time and client.

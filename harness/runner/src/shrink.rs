@@ -145,7 +145,7 @@ fn complete(scenario: &Scenario, variant: &Expectation, run: &Run) -> Scenario {
     let explicit = explicit(scenario, variant, run);
     let faults = resolve::faults(&explicit, run);
     let (minimum, slos) = (scenario.minimum, scenario.slos.clone());
-    Scenario { faults, minimum, slos, variants: vec![variant.clone()], ..explicit }
+Scenario { faults, minimum, slos, variants: vec![variant.clone()], ..explicit }.with_sessions(scenario.sessions_max())
 }
 
 /// The scenario with explicit instead of generated operations, a separate fault for each
@@ -163,6 +163,7 @@ fn explicit(scenario: &Scenario, variant: &Expectation, run: &Run) -> Scenario {
         minimum: Minimum { ok_operations: 0, reads: 0, overlapping_pairs: 0, open_in_fault: 0 },
         ..scenario.clone()
     }
+    .with_sessions(scenario.sessions_max())
 }
 
 /// The scenario after writing it to a file and reading it again.

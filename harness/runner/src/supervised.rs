@@ -241,6 +241,8 @@ fn for_director(order: &Order<'_>, layout: &Layout) -> Scenario {
     system.path = std::path::absolute(&system.path).unwrap_or(system.path);
     system.here = layout.here.clone().or(system.here);
     Scenario {
+        // The default depends on the objectives, which the director does not get.
+        sessions: Some(order.scenario.sessions_max()),
         name: "run".into(),
         subject: Some(Subject::new(system, Path::new(FOLDER).join("out")).into()),
         variants: vec![order.variant.clone()],

@@ -46,8 +46,13 @@ pub fn draw<'a>(scenario: &'a Scenario, entry: &DesignEntry, seed: u64) -> Cow<'
         drawn.parameters.0.extend(load.parameters.0.clone());
         drawn.workload = load.workload.clone();
         drawn.final_reads = load.final_reads;
+        drawn.sessions = load.sessions;
         drawn.client = load.client.clone();
         drawn.patience = load.patience;
+    }
+    // Without its swarm, the scenario would not look like a search.
+    if !scenario.has_objectives() {
+        drawn.sessions.get_or_insert(1);
     }
     if !scenario.loads.is_empty() {
         // Not every workload concerns all guarantees of the design that have settings here.

@@ -112,6 +112,9 @@ impl Transcript {
 
 /// Sends the operations of one client, from the host of that client.
 pub(crate) trait Ask: Send {
+    /// Begins what would make the first question slow.
+    fn prepare(&mut self) {}
+
     /// Sends an operation to a member once.
     fn ask(&mut self, member: usize, question: Question<'_>, transcript: &mut Transcript)
     -> Answer;
@@ -143,6 +146,11 @@ impl Line {
             Carrier::Messages => unreachable!("programs on a simulated network have clients there"),
         };
         Self { ask, places, transcript: Transcript::default() }
+    }
+
+    /// See [`Ask::prepare`].
+    pub fn prepare(&mut self) {
+        self.ask.prepare();
     }
 
     /// See [`Ask::kept`].

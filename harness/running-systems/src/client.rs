@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 use std::time::Duration;
 
@@ -17,21 +17,46 @@ use wrack_sim::node::Control;
 use wrack_sim::{NodeId, Reply, Request, Response};
 
 use crate::ask::{Line, Question};
+use crate::assertions;
+use crate::net::Net;
 use crate::route::{Carried, Route};
+use crate::sessions::{Attempt, Sessions};
 use crate::shared::Shared;
 
 /// The longest time between two checks whether the run has ended early.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
-/// Executes the operations of a plan in sequence.
-pub(crate) struct Running<'a> {
+/// What other threads tell a client.
+pub(crate) enum Input {
+    Control(FaultHandle, Control),
+    /// What came of an attempt of one of its sessions.
+    Answer(Attempt, Carried),
+}
+
+/// Where the threads of a client run.
+pub(crate) struct Host {
+    pub net: Net,
+    pub id: NodeId,
+    pub inbox: Sender<Input>,
+}
+
+impl Host {
+    /// Moves the calling thread there.
+    pub fn enter(&self) {
+        self.net.enter(self.id).expect("the hosts exist until the run ends");
+        assertions::start_on(self.id);
+    }
+}
+
+/// Executes the operations of a plan.
+pub(crate) struct Running<'scope, 'a> {
     driver: Driver,
     /// Its position among the clients, and the number of operations that it has invoked.
     client: usize,
     invoked: usize,
-    /// The operation that was invoked last.
-    open: Option<Operation>,
-    route: Route<'a>,
+    /// The open operations, by their numbers.
+    open: BTreeMap<u64, Operation>,
+    sessions: Sessions<'scope, 'a>,
     /// For the operations of which a late duplicate is safe, by their numbers: the member and the id.
     repeatable: BTreeMap<u64, (usize, String)>,
     /// The number of all clients, by which the id of an operation exceeds that of the one before.
@@ -50,55 +75,56 @@ pub(crate) struct Running<'a> {
 /// A request with its member and its id.
 type Duplicate = (Arc<Request>, (usize, String));
 
-impl<'a> Running<'a> {
-    /// Runs until the plan is complete or the run ends. The calling thread must have entered the client's host.
+impl Running<'_, '_> {
+    /// Runs until the plan is complete or the run ends.
     pub fn run(
         plan: ClientPlan,
-        (id, seed): (NodeId, u64),
+        (host, seed): (&Host, u64),
         line: Line,
-        shared: &'a Shared,
-        controls: &Receiver<(FaultHandle, Control)>,
+        shared: &Shared,
+        inbox: &Receiver<Input>,
     ) {
+        host.enter();
         let (duplicates, due) = channel();
         let has_duplicates = plan.policy.late_duplicate_per_million > 0;
         let second = has_duplicates.then(|| Line::new(line.places.clone()));
-        let running = Self {
-            route: Route::new(line, (plan.client, plan.policy.clone()), shared),
-            client: plan.client as usize,
-            invoked: 0,
-            clients: plan.clients.into(),
-            completed: BTreeMap::new(),
-            thought_ns: (plan.pace == Pace::Closed).then_some(0),
-            driver: Driver::new(plan, id, seed),
-            open: None,
-            repeatable: BTreeMap::new(),
-            duplicates: has_duplicates.then_some(duplicates),
-            faults: BTreeSet::new(),
-            shared,
-        };
+        let route = Route::new(line, (plan.client, plan.policy.clone()), shared);
         thread::scope(|scope| {
             if let Some(line) = second {
                 scope.spawn(move || repeat(line, &due, shared));
             }
-            running.work(controls);
+            let running = Running {
+                sessions: Sessions::new(scope, host, route, plan.operations.sessions_max()),
+                client: plan.client as usize,
+                invoked: 0,
+                clients: plan.clients.into(),
+                completed: BTreeMap::new(),
+                thought_ns: (plan.pace == Pace::Closed).then_some(0),
+                driver: Driver::new(plan, host.id, seed),
+                open: BTreeMap::new(),
+                repeatable: BTreeMap::new(),
+                duplicates: has_duplicates.then_some(duplicates),
+                faults: BTreeSet::new(),
+                shared,
+            };
+            running.work(inbox);
         });
     }
 
-    fn work(mut self, controls: &Receiver<(FaultHandle, Control)>) {
+    fn work(mut self, inbox: &Receiver<Input>) {
         self.handle(Event::Start);
         while !self.driver.is_done() && !self.shared.is_over() {
             let wait = self.driver.wait_ns(self.shared.now_ns()).map(Duration::from_nanos);
-            let wait = wait.unwrap_or(LOOK_EVERY).min(LOOK_EVERY);
-            match controls.recv_timeout(wait) {
-                Ok((fault, control)) => {
+            match inbox.recv_timeout(wait.unwrap_or(LOOK_EVERY).min(LOOK_EVERY)).ok() {
+                Some(Input::Control(fault, control)) => {
                     match control.is_over {
                         true => self.faults.remove(&fault),
                         false => self.faults.insert(fault),
                     };
                     self.handle(Event::Control(control));
                 }
-                Err(RecvTimeoutError::Disconnected) => thread::sleep(wait),
-                Err(RecvTimeoutError::Timeout) => {}
+                Some(Input::Answer(attempt, carried)) => self.answer(&attempt, carried),
+                None => {}
             }
             if self.shared.recovery().is_complete() {
                 *self.driver.upcoming() = None;
@@ -110,10 +136,14 @@ impl<'a> Running<'a> {
                     if let Some(planned) = self.driver.upcoming() {
                         self.shared.recovery().steer(planned);
                     }
+                    if let Some(own) = self.shared.replanned().get(self.client) {
+                        self.driver.continue_with(own.get(self.invoked + 1).cloned());
+                    }
                     self.handle(Event::Timer(ClientTimer::Next));
                 }
-                Some(timer) => self.handle(Event::Timer(timer)),
-                None => {}
+                Some(ClientTimer::Retry) => self.handle(Event::Timer(ClientTimer::Retry)),
+                // A route has its own timeouts, and knows whether another attempt is safe.
+                Some(ClientTimer::Timeout) | None => {}
             }
         }
     }
@@ -131,22 +161,27 @@ impl<'a> Running<'a> {
     }
 
     fn handle(&mut self, event: Event) {
-        let mut sent = self.react(event);
-        // The client may send its next request as soon as it receives an answer.
-        while let Some((to, request)) = sent.take() {
-            let id = self.open.as_ref().map_or(0, |open| open.id);
-            let Carried { reply, may_repeat, duplicate } = self.route.carry(to, (id, &request));
-            let number = request.number;
-            self.repeatable
-                .extend(duplicate.filter(|_| self.duplicates.is_some()).map(|to| (number, to)));
-            // After an unknown outcome, a failure ends the operation as `info` without another attempt.
-            let gives_up = match &reply {
-                Reply::Unknown(why) if !may_repeat => Some(Reply::Fail(why.clone())),
-                _ => None,
-            };
-            for reply in [reply].into_iter().chain(gives_up) {
-                sent = self.react(Event::Response(to, Response { number, reply }));
-            }
+        let Some((to, request)) = self.react(event) else { return };
+        let Operation { id: operation, session, .. } = self.open[&request.number];
+        let session = (u64::from(session) / self.clients) as usize;
+        if let Some((attempt, carried)) =
+            self.sessions.send(session, Attempt { to, operation, request })
+        {
+            self.answer(&attempt, carried);
+        }
+    }
+
+    fn answer(&mut self, attempt: &Attempt, Carried { reply, may_repeat, duplicate }: Carried) {
+        let number = attempt.request.number;
+        self.repeatable
+            .extend(duplicate.filter(|_| self.duplicates.is_some()).map(|to| (number, to)));
+        // After an unknown outcome, a failure ends the operation as `info` without another attempt.
+        let gives_up = match &reply {
+            Reply::Unknown(why) if !may_repeat => Some(Reply::Fail(why.clone())),
+            _ => None,
+        };
+        for reply in [reply].into_iter().chain(gives_up) {
+            self.handle(Event::Response(attempt.to, Response { number, reply }));
         }
     }
 
@@ -174,16 +209,13 @@ impl<'a> Running<'a> {
                 }
                 Action::Invoke(mut operation) => {
                     self.invoked += 1;
-                    if let Some(own) = self.shared.replanned().get(self.client) {
-                        *self.driver.upcoming() = own.get(self.invoked).cloned();
-                    }
                     let number = operation.id / self.clients;
-                    if let Some(argument) = self.route.complete(&operation, number) {
+                    if let Some(argument) = self.sessions.route.complete(&operation, number) {
                         operation.argument = argument.clone();
                         self.completed.insert(number, argument);
                     }
                     operation.invoke.ns = self.shared.now_ns();
-                    self.open = Some(operation.clone());
+                    self.open.insert(number, operation.clone());
                     self.shared.record(|recorder, now| recorder.invoke(operation, now));
                 }
                 Action::Touch(count) => self.shared.record(|recorder, now| {
@@ -192,10 +224,9 @@ impl<'a> Running<'a> {
                         .for_each(|fault| recorder.touch_span(*fault, count, (now, now)));
                 }),
                 Action::Complete(completed) => {
-                    if let Some(open) =
-                        self.open.as_ref().filter(|_| completed.outcome == Outcome::Ok)
-                    {
-                        self.shared.recovery().serve(open);
+                    let open = self.open.remove(&(completed.operation / self.clients));
+                    if let Some(open) = open.filter(|_| completed.outcome == Outcome::Ok) {
+                        self.shared.recovery().serve(&open);
                     }
                     self.shared.record(|recorder, now| recorder.complete(completed, now));
                 }

@@ -13,7 +13,7 @@ use wrack_sim::{Controller, NodeId, Observer, Recorder, Recording, TraceLevel, W
 use wrack_virtual_time::Request;
 
 use crate::assertions::{self, Assertions};
-use crate::client::Running;
+use crate::client::{Host, Running};
 use crate::damage::Damages;
 use crate::damaged_reads::{self, Circumstances};
 use crate::final_reads::{self, Readers};
@@ -98,11 +98,10 @@ impl RunningSystem {
         let (mut controls, mut clients) = (Vec::new(), Vec::new());
         for ((id, plan), line) in hosts.map(NodeId).zip(plans).zip(lines) {
             let ((control, inbox), (net, _, shared)) = (channel(), parts());
-            controls.push(control);
+            controls.push(control.clone());
+            let host = Host { net, id, inbox: control };
             clients.push(thread::spawn(move || {
-                net.enter(id).expect("the hosts exist until the run ends");
-                assertions::start_on(id);
-                Running::run(plan, (id, seed), line, &shared, &inbox);
+                Running::run(plan, (&host, seed), line, &shared, &inbox)
             }));
         }
         let (changes, claims) = channel();

@@ -56,6 +56,7 @@ mod route;
 mod rows;
 mod server;
 mod server_errors;
+mod sessions;
 mod settling;
 mod setup;
 mod shapes;

@@ -105,6 +105,11 @@ impl Program {
 }
 
 impl Ask for Program {
+    fn prepare(&mut self) {
+        // The first question tries again, and reports the error.
+        self.running = self.start().ok();
+    }
+
     fn ask(
         &mut self,
         member: usize,

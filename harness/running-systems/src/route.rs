@@ -4,16 +4,20 @@
 //! that had failed once would never be tested again.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use wrack_history::load::RetryPolicy;
 use wrack_history::{Operation, SmolStr, Value};
-use wrack_sim::{NodeId, Reply, Request};
+use wrack_scenario::system::Carrier;
+use wrack_sim::{Reply, Request};
 
 use crate::ask::{Line, Question};
 use crate::client::next_offset;
 use crate::kept::{Party, lack};
 use crate::server_errors::Attempted;
+use crate::sessions::Attempt;
 use crate::shared::Shared;
 
 /// How long a client stays away from its member after a failure.
@@ -22,7 +26,7 @@ const AWAY: Duration = Duration::from_millis(500);
 pub(crate) struct Route<'a> {
     line: Line,
     shared: &'a Shared,
-    session: u32,
+    client: u32,
     policy: RetryPolicy,
     /// The client is this many members behind its own, until that time.
     away: Option<(usize, Instant)>,
@@ -30,8 +34,8 @@ pub(crate) struct Route<'a> {
     offsets: BTreeMap<SmolStr, i64>,
     /// The number of the last operation of which an attempt had an unknown outcome.
     doubted: Option<u64>,
-    /// The number of attempts so far.
-    attempts: u64,
+    /// The number of attempts so far, in all sessions of the client.
+    attempts: Arc<AtomicU64>,
 }
 
 /// What came of an attempt.
@@ -44,23 +48,38 @@ pub(crate) struct Carried {
 }
 
 impl<'a> Route<'a> {
-    pub fn new(line: Line, (session, policy): (u32, RetryPolicy), shared: &'a Shared) -> Self {
+    pub fn new(line: Line, (client, policy): (u32, RetryPolicy), shared: &'a Shared) -> Self {
         let (away, offsets, doubted, attempts) = Default::default();
-        Self { line, shared, session, policy, away, offsets, doubted, attempts }
+        Self { line, shared, client, policy, away, offsets, doubted, attempts }
+    }
+
+    /// The route of another session of the client.
+    pub fn beside(&self) -> Self {
+        let mut line = Line::new(self.line.places.clone());
+        line.prepare();
+        let attempts = Arc::clone(&self.attempts);
+        Self { attempts, ..Self::new(line, (self.client, self.policy.clone()), self.shared) }
+    }
+
+    /// Closes its connections until the next attempt. A client program stays: it can have state, and is slow to start.
+    pub fn disconnect(&mut self) {
+        if matches!(self.line.places.system.client.by, Carrier::Requests { .. }) {
+            self.line = Line::new(self.line.places.clone());
+        }
     }
 
     /// The argument of an own operation with the values that it needs; `None` if it needs none.
     pub fn complete(&self, operation: &Operation, number: u64) -> Option<Value> {
         let (Operation { function, key, argument, .. }, places) = (operation, &self.line.places);
         let party =
-            Party { client: &places.system.client, function, key, origin: (self.session, number) };
+            Party { client: &places.system.client, function, key, origin: (self.client, number) };
         (!party.client.needs(function).is_empty()).then(|| places.kept().complete(party, argument))
     }
 
     /// Sends an operation to one member after the other, as long as it certainly has no effect. A read is sent again
     /// after any failure but malformed data.
-    pub fn carry(&mut self, home: NodeId, (operation, request): (u64, &Request)) -> Carried {
-        let Request { function, key, argument, number, idempotency, .. } = request;
+    pub fn carry(&mut self, &Attempt { to: home, operation, ref request }: &Attempt) -> Carried {
+        let Request { function, key, argument, number, idempotency, .. } = &**request;
         let ends = |reply| Carried { reply, may_repeat: false, duplicate: None };
         // Systems differ in how a cas treats a missing key, so a cas that expects one is not sent.
         if function == "cas" && argument.as_pair().is_some_and(|(expected, _)| expected.is_nil()) {
@@ -76,8 +95,8 @@ impl<'a> Route<'a> {
         let is_idempotent =
             !is_read && function != "receive" && places.system.client.idempotent.contains(function);
         self.shared.tally().repeated[0] += u64::from(is_retry);
-        self.attempts += 1;
-        let id = places.id(self.session, idempotency.map_or(self.attempts, |key| key.sequence));
+        let attempt = self.attempts.fetch_add(1, Ordering::Relaxed) + 1;
+        let id = places.id(self.client, idempotency.map_or(attempt, |key| key.sequence));
         let offset = argument.as_integer().or(self.offsets.get(key).copied()).unwrap_or(0);
         let least_ns = self.shared.recovery().patience_ns(self.shared.now_ns());
         let within = Duration::from_nanos(self.policy.timeout_ns.max(least_ns));
@@ -104,7 +123,7 @@ impl<'a> Route<'a> {
                 }
                 Ok(Value::Bool(false)) => return ends(Reply::Ok(false.into())),
                 Ok(result) => {
-                    let (client, origin) = (&places.system.client, (self.session, *number));
+                    let (client, origin) = (&places.system.client, (self.client, *number));
                     places
                         .kept()
                         .add(Party { client, function, key, origin }, self.line.kept(function));

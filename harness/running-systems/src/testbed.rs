@@ -14,6 +14,7 @@ use wrack_sim::world::World;
 use wrack_sim::{Control, NodeId};
 use wrack_virtual_time::Request;
 
+use crate::client::Input;
 use crate::damage::Damages;
 use crate::dns::Outages;
 use crate::leaders::Claim;
@@ -41,7 +42,7 @@ pub(crate) struct Testbed {
     pub names: Vec<SmolStr>,
     pub seed: u64,
     /// A channel to each client.
-    pub controls: Vec<Sender<(FaultHandle, Control)>>,
+    pub controls: Vec<Sender<Input>>,
     pub claims: Vec<Claim>,
     /// For each member, the active faults that keep it crashed (`down`) or paused (`paused`).
     pub down: Vec<BTreeSet<FaultHandle>>,
@@ -77,7 +78,7 @@ impl Testbed {
         Setup { config, patience, .. }: &Setup,
         members: Members,
         shared: Arc<Shared>,
-        controls: Vec<Sender<(FaultHandle, Control)>>,
+        controls: Vec<Sender<Input>>,
     ) -> Self {
         let count = members.count();
         Self {

@@ -14,6 +14,7 @@ use wrack_sim::world::{ClockUse, DiskFault, DiskTrouble, Impact, TailChance, Tra
 use wrack_sim::{Control, NodeId};
 use wrack_virtual_time::Request;
 
+use crate::client::Input;
 use crate::members::command;
 use crate::testbed::{ROLES, Testbed};
 
@@ -27,7 +28,7 @@ impl Testbed {
         let (member, places, is_injected) = (node.index(), &self.places, !control.is_over);
         if !self.is_member(node) {
             // Sending fails if the client has finished. Then the control is not needed.
-            let _ = self.controls[member - self.claims.len()].send((fault, control));
+            let _ = self.controls[member - self.claims.len()].send(Input::Control(fault, control));
             return false;
         }
         match control.name {

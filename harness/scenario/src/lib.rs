@@ -39,6 +39,7 @@ mod scope;
 mod search;
 mod secret;
 mod sections;
+mod sessions;
 mod suggestion;
 mod syntax;
 pub mod system;

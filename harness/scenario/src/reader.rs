@@ -185,6 +185,7 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
         workload: load.workload,
         operations: load.operations,
         final_reads: load.final_reads,
+        sessions: load.sessions,
         client: client.policy,
         patience: client.patience,
         faults,

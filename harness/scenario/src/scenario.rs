@@ -69,6 +69,8 @@ pub struct Scenario {
     pub operations: Option<Vec<ExplicitOperation>>,
     /// Whether every key is read at the end of the run.
     pub final_reads: bool,
+    /// The cap on the sessions of a client, if one is stated; see [`Self::sessions_max`].
+    pub sessions: Option<u32>,
     /// How clients retry.
     pub client: RetryPolicy,
     /// Clients that wait longer than the others.
@@ -160,19 +162,23 @@ impl Scenario {
         all.max().unwrap_or(0)
     }
 
-    /// About how many operations the clients of this workload invoke. A high rate can mean "as fast
-    /// as possible": a client still waits for each response.
+    /// About how many operations the clients of this workload invoke.
     pub(crate) fn operations_of(&self, workload: &Workload) -> u64 {
         if let Some(operations) = &self.operations {
             return operations.len() as u64;
         }
         let length_ns = u128::from(self.phases.faults_ns) + u128::from(self.phases.quiet_ns);
         let planned = length_ns.saturating_mul(workload.rate_per_kilosecond.into());
-        let round_trip_ns = 2 * u128::from(typical_ns(&self.environment.client_latency));
-        let wait_ns = round_trip_ns.min(self.client.timeout_ns.into()).max(1);
-        let possible = u128::from(workload.clients) * length_ns / wait_ns;
+        let sessions = u128::from(workload.clients) * u128::from(self.sessions_max());
+        let possible = sessions * length_ns / u128::from(self.least_wait_ns());
         let most = workload.operations_max.unwrap_or(u64::MAX);
         (planned / u128::from(1_000 * SECOND)).min(possible).min(most.into()) as u64
+    }
+
+    /// About how long a session is busy with an operation that a server answers at once.
+    pub(crate) fn least_wait_ns(&self) -> u64 {
+        let round_trip_ns = typical_ns(&self.environment.client_latency).saturating_mul(2);
+        round_trip_ns.min(self.client.timeout_ns).max(1)
     }
 
     /// The line of the variant's section, counted from 1; 1 if the file has no such section.
@@ -204,6 +210,8 @@ pub struct Load {
     pub workload: Workload,
     /// Whether every key is read at the end of the run.
     pub final_reads: bool,
+    /// The cap on the sessions of a client, if one is stated.
+    pub sessions: Option<u32>,
     /// How clients retry.
     pub client: RetryPolicy,
     /// Clients that wait longer than the others.

@@ -208,6 +208,7 @@ fn load(
     let attempts_max =
         if limits(design).any(|limit| retries(&limit)) { 1 } else { clients.attempts };
     Load {
+        sessions: None,
         parameters: parameters.clone(),
         workload: Workload { clients: clients.number, keys: clients.keys, ..workload },
         final_reads: scenario.final_reads,

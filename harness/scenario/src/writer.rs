@@ -149,14 +149,19 @@ impl Writer<'_> {
     fn workload(&self) -> String {
         let scenario = self.scenario;
         let is_drawn = scenario.operations.is_none();
-        self.workload_of("workload", &scenario.workload, scenario.final_reads, is_drawn)
+        self.workload_of(
+            "workload",
+            &scenario.workload,
+            (scenario.final_reads, scenario.sessions),
+            is_drawn,
+        )
     }
 
     fn workload_of(
         &self,
         name: &str,
         workload: &Workload,
-        final_reads: bool,
+        (final_reads, sessions): (bool, Option<u32>),
         is_drawn: bool,
     ) -> String {
         let info = self.catalogue.workload(&workload.name);
@@ -168,6 +173,7 @@ impl Writer<'_> {
             lines = drawn(workload, lines);
         }
         lines
+            .optional("sessions", sessions.filter(|_| workload.pace == Pace::Open))
             .optional("final_reads", (!final_reads).then_some(false))
             .settings(&workload.settings, &usual)
             .0
@@ -176,8 +182,12 @@ impl Writer<'_> {
     /// A load that the swarm can draw.
     fn load(&self, load: &Load) -> String {
         let design = section_with("swarm.load.design", &load.parameters, &Settings::default());
-        let workload =
-            self.workload_of("swarm.load.workload", &load.workload, load.final_reads, true);
+        let workload = self.workload_of(
+            "swarm.load.workload",
+            &load.workload,
+            (load.final_reads, load.sessions),
+            true,
+        );
         let client = client("swarm.load.client", &load.client, load.patience);
         paragraphs(vec!["[[swarm.load]]\n".into(), design, workload, client])
     }
@@ -520,7 +530,7 @@ mod tests {
              { at = \"2s\", client = \"client-2\", function = \"cas\", key = \"a \\\"b\\\"\", value = -7 },\n\
              { at = \"1s\", client = \"client-2\", function = \"write\", key = \"k\", value = 3, to = \"n2\" },\n\
              { at = \"1.000000001s\", client = \"client-2\", function = \"read\", key = \"k\", number = 9 },\n\
-             ]\n[workload]\nname = \"register\"\nclients = 2\nfinal_reads = false";
+             ]\n[workload]\nname = \"register\"\nclients = 2\nsessions = 4\nfinal_reads = false";
         check(&read_good(operations));
         check(&read_good(
             "operation = [{ at = \"1s\", client = \"client-1\", function = \"txn\", value = [[\"r\", 0], [\"w\", 0, 7]] }]\n\

@@ -1,4 +1,7 @@
-//! A client: it runs the operations of a workload, one at a time, and applies the retry policy.
+//! A client: it runs the operations of a workload, and applies the retry policy.
+//!
+//! Each of its sessions has one operation open at a time. An operation that is due goes to the first idle session, or to a
+//! new one, and waits only if the plan allows no more. The sessions share what they learn about servers and values.
 //!
 //! An operation ends as its answer says, `ok` or `fail`, even after redirects: those servers did nothing. If an earlier
 //! attempt has an unknown outcome, `fail` and a refused cas end `info`, because that attempt may have had an effect. An
@@ -9,149 +12,41 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
-use wrack_history::load::{Pace, RetryKey, RetryPolicy};
+use wrack_history::load::{Pace, RetryKey};
 use wrack_history::{Moment, Operation, Outcome, SmolStr, Value};
 
 use crate::chance::{Purpose, Stream};
 use crate::node::{Completed, Control, Cx, Node, NodeId, Payload, Tag};
 use crate::wire::{Idempotency, Reply, Request, Response, Wire};
 
+mod alarms;
 mod driver;
+mod plan;
+mod sessions;
 mod surge;
 #[cfg(test)]
 mod tests;
 
+use alarms::Alarms;
 pub use driver::{Action, Driver, Event};
+use plan::Coming;
+pub use plan::{Argument, ClientPlan, Operations, PlannedOperation};
+use sessions::{Open, Sessions};
 use surge::Surge;
 pub use surge::{SURGE, SurgePlan};
-
-/// An operation that a client is to run.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PlannedOperation {
-    /// Its number among the client's operations: every draw for it is keyed by this.
-    pub number: u32,
-    /// Open pace: when it is due, since the run began. Closed: the delay after the last completion.
-    pub due_ns: u64,
-    /// The object that the operation addresses.
-    pub key: SmolStr,
-    /// The function to call: `read`, `write`, `cas` …
-    pub function: SmolStr,
-    /// The argument of the function.
-    pub argument: Argument,
-    /// The server that receives the request first. If absent, or if that server takes no client
-    /// requests, the client uses the server that it contacted last.
-    pub to: Option<NodeId>,
-}
-
-/// The argument of a planned operation.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Argument {
-    /// A fixed value.
-    Value(Value),
-    /// For a cas: from the value that the client saw last under the key to this value.
-    FromSeen(Value),
-}
-
-/// The operations of a client, in order. They are generated a few at a time when the client reaches
-/// them, because all operations of a long run would take much memory.
-#[derive(Clone)]
-pub struct Operations(Arc<dyn Fn() -> Coming + Send + Sync>);
-
-/// Number of operations generated at once, which keeps the generating code in the cache.
-const MADE_AT_ONCE: usize = 8;
-
-/// The operations that a client has not started yet.
-struct Coming {
-    made: VecDeque<PlannedOperation>,
-    rest: Box<dyn Iterator<Item = PlannedOperation> + Send>,
-}
-
-impl Iterator for Coming {
-    type Item = PlannedOperation;
-
-    fn next(&mut self) -> Option<PlannedOperation> {
-        if self.made.is_empty() {
-            self.made.extend(self.rest.by_ref().take(MADE_AT_ONCE));
-        }
-        self.made.pop_front()
-    }
-}
-
-impl Operations {
-    /// `begin` must return the same operations at every call.
-    pub fn new<I>(begin: impl Fn() -> I + Send + Sync + 'static) -> Self
-    where
-        I: Iterator<Item = PlannedOperation> + Send + 'static,
-    {
-        Self(Arc::new(move || Coming { made: VecDeque::new(), rest: Box::new(begin()) }))
-    }
-
-    /// All operations, from the first one on.
-    pub fn iter(&self) -> impl Iterator<Item = PlannedOperation> + Send + use<> {
-        (self.0)()
-    }
-}
-
-impl FromIterator<PlannedOperation> for Operations {
-    fn from_iter<I: IntoIterator<Item = PlannedOperation>>(operations: I) -> Self {
-        let operations: Arc<[PlannedOperation]> = operations.into_iter().collect();
-        Self::new(move || {
-            let operations = Arc::clone(&operations);
-            (0..operations.len()).map(move |place| operations[place].clone())
-        })
-    }
-}
-
-impl std::fmt::Debug for Operations {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_list().entries(self.iter()).finish()
-    }
-}
-
-/// Everything that defines a client.
-#[derive(Clone, Debug)]
-pub struct ClientPlan {
-    /// Its index among the clients, from 0. It is also its session and its first process.
-    pub client: u32,
-    /// Total number of clients.
-    pub clients: u32,
-    /// Its operations, in order.
-    pub operations: Operations,
-    /// Whether an operation waits for the previous one to complete.
-    pub pace: Pace,
-    /// Its retry policy.
-    pub policy: RetryPolicy,
-    /// Time on the client's own clock after which it invokes nothing.
-    pub stops_ns: u64,
-    /// Servers that take client requests. The client starts with the one at its own index.
-    pub entries: Vec<NodeId>,
-    /// How it takes part in load surges; absent if it does not.
-    pub surge: Option<SurgePlan>,
-}
 
 crate::timers! {
     /// Timers of a client.
     pub enum ClientTimer {
         /// The next operation is due.
         Next,
-        /// The attempt has timed out.
+        /// An attempt has timed out.
         Timeout,
         /// The back-off before the next attempt is over.
         Retry,
         /// A delayed duplicate is due.
         Late,
     }
-}
-
-#[derive(Clone, Debug)]
-struct Open {
-    id: u64,
-    request: Arc<Request>,
-    attempts: u32,
-    redirects: u32,
-    /// Whether an attempt may have had an effect that the client does not know of.
-    doubt: bool,
-    why: SmolStr,
 }
 
 /// How many redirects of an operation are followed immediately before one counts as an attempt.
@@ -162,15 +57,18 @@ pub struct Client<P> {
     plan: ClientPlan,
     next: Option<PlannedOperation>,
     coming: Coming,
-    process: u32,
-    open: Option<Open>,
-    /// Position in `entries` of the server that receives the next attempt.
+    sessions: Sessions,
+    timeouts: Alarms,
+    backoffs: Alarms,
+    /// Position in `entries` of the server that receives the next operation.
     target: usize,
+    /// The number of the latest attempt that has chosen `target`. Earlier ones know less.
+    target_attempt: u64,
     /// The last value that it saw under each key, for a later cas.
     seen: FxHashMap<SmolStr, Value>,
     attempts: u64,
     retries: u64,
-    late: Vec<(u64, NodeId, Arc<Request>)>,
+    late: VecDeque<(u64, NodeId, Arc<Request>)>,
     surge: Option<Surge>,
     peer: std::marker::PhantomData<fn(P)>,
 }
@@ -178,24 +76,26 @@ pub struct Client<P> {
 impl<P> Client<P> {
     /// Whether it has completed all its operations and sent all delayed duplicates.
     pub fn is_done(&self) -> bool {
-        self.open.is_none() && self.next.is_none() && self.late.is_empty()
+        self.sessions.are_idle() && self.next.is_none() && self.late.is_empty()
     }
 
     /// Creates a client that has not started its plan.
     pub fn new(plan: ClientPlan) -> Self {
         assert!(!plan.entries.is_empty(), "a client needs a server to send requests to");
-        let mut coming = (plan.operations.0)();
+        let mut coming = plan.operations.begin();
         Self {
             target: plan.client as usize % plan.entries.len(),
-            process: plan.client,
+            target_attempt: 0,
+            sessions: Sessions::of(&plan),
+            timeouts: Alarms::new(ClientTimer::Timeout),
+            backoffs: Alarms::new(ClientTimer::Retry),
             plan,
             next: coming.next(),
             coming,
-            open: None,
             seen: FxHashMap::default(),
             attempts: 0,
             retries: 0,
-            late: Vec::new(),
+            late: VecDeque::new(),
             surge: None,
             peer: std::marker::PhantomData,
         }
@@ -214,31 +114,33 @@ impl<P: Payload> Node for Client<P> {
         let Wire::Response(Response { number, reply }) = message else {
             return;
         };
-        let Some(open) = self.open.as_mut().filter(|open| open.request.number == number) else {
-            return;
-        };
+        let Some(session) = self.sessions.find(number) else { return };
+        let open = &mut self.sessions[session];
         match reply {
             Reply::Ok(result) => {
-                if let Some(place) = self.plan.entries.iter().position(|entry| *entry == from) {
-                    self.target = place;
-                }
                 let mut outcome = Outcome::Ok;
                 if open.doubt && refused(&open.request, &result) {
                     open.why = "refused, but an earlier attempt may have had an effect".into();
                     outcome = Outcome::Info;
                 }
-                self.complete(outcome, result, cx);
+                if let Some(place) = self.entry(from) {
+                    self.turn_to(session, place);
+                }
+                self.complete(session, (outcome, result), cx);
             }
             Reply::Fail(why) => {
                 let outcome = if open.doubt { Outcome::Info } else { Outcome::Fail };
                 open.why = why;
-                self.complete(outcome, Value::Nil, cx);
+                self.complete(session, (outcome, Value::Nil), cx);
             }
-            Reply::Redirect(hint) => self.redirect(from, hint, cx),
+            Reply::Redirect(hint) if self.plan.entries[open.target] == from => {
+                self.redirect(session, hint, cx);
+            }
+            Reply::Redirect(_) => {}
             Reply::Unknown(why) => {
                 open.doubt = true;
                 open.why = why;
-                self.retry(cx);
+                self.retry(session, cx);
             }
         }
     }
@@ -247,14 +149,19 @@ impl<P: Payload> Node for Client<P> {
         match timer {
             ClientTimer::Next => self.invoke(cx),
             ClientTimer::Timeout => {
-                if let Some(open) = &mut self.open {
+                if let Some(session) = self.timeouts.take_first(cx) {
+                    let open = &mut self.sessions[session];
                     open.doubt = true;
                     open.why = SmolStr::new_static("timeout");
-                    self.target = (self.target + 1) % self.plan.entries.len();
-                    self.retry(cx);
+                    self.turn_to_next(session);
+                    self.retry(session, cx);
                 }
             }
-            ClientTimer::Retry => self.attempt(cx),
+            ClientTimer::Retry => {
+                if let Some(session) = self.backoffs.take_first(cx) {
+                    self.attempt(session, cx);
+                }
+            }
             ClientTimer::Late => self.send_late(cx),
         }
     }
@@ -264,7 +171,7 @@ impl<P: Payload> Node for Client<P> {
             let now_ns = cx.now();
             let before = self.surge.take().unwrap_or_default();
             self.surge = Some(before.turned(now_ns, control));
-            if self.open.is_none() {
+            if self.sessions.have_room() {
                 self.wait_for_next(cx);
             }
         }
@@ -311,8 +218,7 @@ impl<P: Payload> Client<P> {
         let Some(mut planned) = self.next.take() else { return };
         self.next = self.coming.next();
         self.apply_surge(&mut planned, cx);
-        let entry = planned.to.and_then(|to| self.plan.entries.iter().position(|one| *one == to));
-        self.target = entry.unwrap_or(self.target);
+        self.target = planned.to.and_then(|to| self.entry(to)).unwrap_or(self.target);
         let argument = match planned.argument {
             Argument::Value(value) => value,
             Argument::FromSeen(new) => {
@@ -327,20 +233,22 @@ impl<P: Payload> Client<P> {
             RetryKey::Colliding => Some(number / 2),
             RetryKey::None => None,
         };
-        let session = u64::from(self.plan.client);
+        let session = self.sessions.take_idle();
+        let (session_id, process) = self.sessions.ids(session);
         let request = Request {
             tag: Tag::of(id),
             client: cx.id(),
             number,
-            idempotency: sequence.map(|sequence| Idempotency { session, sequence }),
+            idempotency: sequence
+                .map(|sequence| Idempotency { session: session_id.into(), sequence }),
             key: planned.key,
             function: planned.function,
             argument: argument.clone(),
         };
         cx.invoke(Operation {
             id,
-            process: self.process,
-            session: self.plan.client,
+            process,
+            session: session_id,
             key: request.key.clone(),
             function: request.function.clone(),
             argument,
@@ -350,30 +258,44 @@ impl<P: Payload> Client<P> {
             complete: Moment::NEVER,
             details: None,
         });
-        self.open = Some(Open {
-            id,
-            request: Arc::new(request),
-            attempts: 0,
-            redirects: 0,
-            doubt: false,
-            why: SmolStr::default(),
-        });
-        self.attempt(cx);
+        self.sessions.begin(session, Open::new(id, request, self.target));
+        self.attempt(session, cx);
+        if self.sessions.have_room() {
+            self.wait_for_next(cx);
+        }
     }
 
-    /// Sends the open request to the current target.
-    fn attempt(&mut self, cx: &mut Cx<'_, Self>) {
-        let Some(open) = &mut self.open else { return };
+    /// The position of a server in `entries`.
+    fn entry(&self, server: NodeId) -> Option<usize> {
+        self.plan.entries.iter().position(|entry| *entry == server)
+    }
+
+    /// Chooses the server for the next attempt of a session, and for new operations.
+    fn turn_to(&mut self, session: usize, target: usize) {
+        let open = &mut self.sessions[session];
+        open.target = target;
+        if open.last_attempt >= self.target_attempt {
+            (self.target, self.target_attempt) = (target, open.last_attempt);
+        }
+    }
+
+    fn turn_to_next(&mut self, session: usize) {
+        self.turn_to(session, (self.sessions[session].target + 1) % self.plan.entries.len());
+    }
+
+    /// Sends the open request of a session to its target.
+    fn attempt(&mut self, session: usize, cx: &mut Cx<'_, Self>) {
+        let open = &mut self.sessions[session];
         open.attempts += 1;
         self.attempts += 1;
-        let to = self.plan.entries[self.target];
-        let request = Arc::clone(&open.request);
-        cx.send(to, Wire::Request(Arc::clone(&request)));
-        cx.arm(ClientTimer::Timeout, self.plan.policy.timeout_ns);
+        open.last_attempt = self.attempts;
+        let to = self.plan.entries[open.target];
+        cx.send(to, Wire::Request(Arc::clone(&open.request)));
+        self.timeouts.set(session, self.plan.policy.timeout_ns, cx);
         let share = self.plan.policy.late_duplicate_per_million;
-        if share > 0 && stream(cx, self.plan.client, &request, open.attempts).chance(share) {
+        if share > 0 && stream(cx, self.plan.client, &open.request, open.attempts).chance(share) {
             let after_ns = self.plan.policy.late_duplicate_after_ns;
-            self.late.push((cx.now() + after_ns, to, request));
+            self.late.push_back((cx.now() + after_ns, to, Arc::clone(&open.request)));
             if self.late.len() == 1 {
                 cx.arm(ClientTimer::Late, after_ns);
             }
@@ -381,44 +303,44 @@ impl<P: Payload> Client<P> {
     }
 
     fn send_late(&mut self, cx: &mut Cx<'_, Self>) {
-        let (_, to, request) = self.late.remove(0);
+        let (_, to, request) = self.late.pop_front().expect("its timer was armed");
         cx.send(to, Wire::Request(request));
-        if let Some((due, ..)) = self.late.first() {
+        if let Some((due, ..)) = self.late.front() {
             cx.arm(ClientTimer::Late, due.saturating_sub(cx.now()));
         }
     }
 
     /// Handles a redirect: tries the named server at once, or the next one after a back-off.
-    fn redirect(&mut self, from: NodeId, hint: Option<NodeId>, cx: &mut Cx<'_, Self>) {
-        if self.plan.entries[self.target] != from {
-            return;
-        }
-        let Some(open) = &mut self.open else { return };
+    ///
+    /// Under an open load, the last attempt goes on to the other servers. Otherwise each client would lose an operation
+    /// to finding the right one, and availability would depend on their number.
+    fn redirect(&mut self, session: usize, hint: Option<NodeId>, cx: &mut Cx<'_, Self>) {
+        let named = hint.and_then(|hint| self.entry(hint));
+        let (may_overlap, servers) = (self.sessions.may_overlap(), self.plan.entries.len());
+        let open = &mut self.sessions[session];
         open.why = SmolStr::new_static("no server accepts it");
-        let entries = &self.plan.entries;
-        let named = hint.and_then(|hint| entries.iter().position(|entry| *entry == hint));
-        if let Some(place) = named.filter(|place| *place != self.target)
-            && open.redirects < REDIRECTS_MAX
-        {
+        let is_last = open.attempts >= self.plan.policy.attempts_max;
+        let goes_on = may_overlap && is_last && open.redirects as usize + 1 < servers;
+        let other = named.filter(|place| *place != open.target && open.redirects < REDIRECTS_MAX);
+        if let Some(place) = other.or(goes_on.then(|| (open.target + 1) % servers)) {
             open.redirects += 1;
             open.attempts -= 1;
-            self.target = place;
-            self.attempt(cx);
-            return;
+            self.turn_to(session, place);
+            self.attempt(session, cx);
+        } else {
+            self.turn_to_next(session);
+            self.retry(session, cx);
         }
-        self.target = (self.target + 1) % entries.len();
-        self.retry(cx);
     }
 
     /// Starts the back-off for the next attempt, or gives up.
-    fn retry(&mut self, cx: &mut Cx<'_, Self>) {
-        let policy = &self.plan.policy;
-        let Some(open) = &self.open else { return };
+    fn retry(&mut self, session: usize, cx: &mut Cx<'_, Self>) {
+        let (policy, open) = (&self.plan.policy, &self.sessions[session]);
         let within_budget = policy.budget_per_million.is_none_or(|share| {
             (self.retries + 1) * 1_000_000 <= u64::from(share) * (self.attempts + 1)
         });
         if open.attempts >= policy.attempts_max || !within_budget {
-            self.complete(Outcome::Info, Value::Nil, cx);
+            self.complete(session, (Outcome::Info, Value::Nil), cx);
             return;
         }
         self.retries += 1;
@@ -431,18 +353,21 @@ impl<P: Payload> Client<P> {
             let mut stream = stream(cx, self.plan.client, &open.request, open.attempts);
             wait_ns = wait - spread + stream.between(0, 2 * spread);
         }
-        cx.disarm(ClientTimer::Timeout);
-        cx.arm(ClientTimer::Retry, wait_ns);
+        self.timeouts.clear(session, cx);
+        self.backoffs.set(session, wait_ns, cx);
     }
 
-    fn complete(&mut self, outcome: Outcome, result: Value, cx: &mut Cx<'_, Self>) {
-        let Some(open) = self.open.take() else { return };
+    fn complete(
+        &mut self,
+        session: usize,
+        (outcome, result): (Outcome, Value),
+        cx: &mut Cx<'_, Self>,
+    ) {
+        let is_next_armed = self.sessions.have_room();
+        let open = self.sessions.end(session, outcome);
         let ok = outcome == Outcome::Ok;
         if ok {
             self.remember(&open.request, &result);
-        }
-        if outcome == Outcome::Info {
-            self.process += self.plan.clients;
         }
         cx.complete(Completed {
             operation: open.id,
@@ -451,9 +376,11 @@ impl<P: Payload> Client<P> {
             attempts: open.attempts,
             error: if ok { SmolStr::default() } else { open.why },
         });
-        cx.disarm(ClientTimer::Timeout);
-        cx.disarm(ClientTimer::Retry);
-        self.wait_for_next(cx);
+        self.timeouts.clear(session, cx);
+        self.backoffs.clear(session, cx);
+        if !is_next_armed {
+            self.wait_for_next(cx);
+        }
     }
 
     fn remember(&mut self, request: &Request, result: &Value) {

@@ -28,7 +28,7 @@ pub(crate) fn now_ns() -> u64 {
     elapsed.as_nanos() as u64
 }
 
-/// Runs the operations of a plan, one after the other.
+/// Runs the operations of a plan.
 pub(crate) async fn run<S: Service>(plan: ClientPlan, id: NodeId, seed: u64, state: Shared) {
     let (answers, mut inbox) = unbounded_channel();
     let mut task = ClientTask { id, driver: Driver::new(plan, id, seed), answers, state };

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use wrack_sim::{Idempotency, Reply, Request};
 
-/// The last answer in each session. A client has one operation open at a time, so a command with a
+/// The last answer in each session. A session has one operation open at a time, so a command with a
 /// lower sequence is a delayed duplicate, and no client waits for its answer.
 ///
 /// An answer must be recorded together with the effect of its command, in one step and in one record

@@ -161,7 +161,7 @@ pub fn node(run: &Run, node: NodeIndex) -> String {
 /// The name of the client that invoked an operation, if the run has names.
 pub fn client(run: &Run, operation: &Operation) -> Option<String> {
     let servers = run.nodes.len().checked_sub(run.clients as usize)?;
-    run.nodes.get(servers + operation.session as usize).map(|name| label(name))
+    run.nodes.get(servers + operation.client(run.clients) as usize).map(|name| label(name))
 }
 
 /// Maximum length of a value in the summary of an operation.

@@ -8,11 +8,12 @@ use wrack_history::served::{
 use crate::text;
 
 /// Why the figures of a run with the pace [`Pacing::TooFast`] describe its clients, and not the system.
-pub const TOO_FAST: &str = "the clients cannot keep the rate, even without faults";
+pub const TOO_FAST: &str =
+    "a client had no idle session for an operation that was due: raise `sessions` in [workload]";
 
 /// One line each for what needs attention. With programs as nodes, also messages, availability and latencies.
 pub fn lines(run: &Run) -> Vec<String> {
-    let recovery = longest_recovery(&run.history).filter(|one| one.clients > 0);
+    let recovery = longest_recovery(&run.history, run.clients).filter(|one| one.clients > 0);
     let pace = pace(run).map(|(pace, words)| format!("pace          {pace}: {words}"));
     let recovery = recovery.map(|recovery| format!("recovery      {recovery}"));
     of_programs(run).into_iter().flatten().chain(pace).chain(recovery).collect()
@@ -23,17 +24,7 @@ pub fn pace(run: &Run) -> Option<(&'static str, String)> {
     match Demand::pacing_of(run)? {
         Pacing::Open => None,
         Pacing::TooFast => {
-            let started = due(run).filter(|one| one.operation.is_some()).count() as u64;
-            let all = started + Demand::of(run)?.unstarted.iter().map(|one| one.count).sum::<u64>();
-            Some((
-                "too fast",
-                format!(
-                    "{TOO_FAST}: they started {} of {}, because each waits for its last one; add `clients`, or \
-                     lower the `rate`",
-                    text::count(started),
-                    text::counted(all, "operations"),
-                ),
-            ))
+            Some(("limited", format!("no figures of availability or latency, because {TOO_FAST}")))
         }
         Pacing::Closed => Some((
             "closed",
@@ -67,6 +58,12 @@ fn of_programs(run: &Run) -> [Option<String>; 4] {
         hundredths % 100,
         text::count(peers),
     );
+    if Demand::pacing_of(run) == Some(Pacing::TooFast) {
+        let service = Latencies::of(due(run).filter(|one| one.is_served));
+        let service = service
+            .map(|all| format!("service time  {}", quantiles(|percent| all.at(percent.into()))));
+        return [Some(messages), None, service, stable(run)];
+    }
     let (served, all) = served::availability(due(run));
     let availability = (all > 0)
         .then(|| format!("availability  {} of operations ended ok in time", share(served, all)));

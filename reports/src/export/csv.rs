@@ -1,6 +1,6 @@
 //! The operations of a run as CSV, one a line.
 
-use wrack_history::served::Demand;
+use wrack_history::served::Backlog;
 use wrack_history::{Moment, Operation, Run, Value};
 
 use crate::plain::cell;
@@ -37,7 +37,7 @@ pub fn table(run: &Run) -> Vec<u8> {
         .collect();
     named.sort_unstable();
     named.dedup();
-    let late = Demand::of(run).map(|demand| demand.late).unwrap_or_default();
+    let late = Backlog::of(run).unwrap_or_default().late;
     for operation in &run.history.operations {
         let first = named.partition_point(|(id, _)| *id < operation.id);
         let codes = named[first..].iter().take_while(|(id, _)| *id == operation.id);

@@ -12,7 +12,7 @@ mod traces;
 use std::collections::BTreeMap;
 
 use wrack_history::fault::ResolvedFault;
-use wrack_history::served::Demand;
+use wrack_history::served::Backlog;
 use wrack_history::{Anomaly, Moment, NodeIndex, Operation, Outcome, Run};
 
 use self::traces::{
@@ -74,7 +74,7 @@ impl<'a> Tracing<'a> {
             }
         }
         let prefix = u64::from_str_radix(&run.trace_hash, 16).unwrap_or(0) | 1;
-        let late = Demand::of(run).map(|demand| demand.late).unwrap_or_default();
+        let late = Backlog::of(run).unwrap_or_default().late;
         Self { run, messages, prefix, end_ns: super::ticks::end_of(run), anomalies, late }
     }
 

@@ -74,7 +74,7 @@ fn operation(run: &Run, operation: &Operation) -> Slice {
     let is_open = operation.complete == Moment::NEVER;
     let error = operation.details.as_ref().and_then(|details| details.error.as_deref());
     let slice = Slice {
-        node: NodeIndex::try_from(servers + operation.session as usize).ok(),
+        node: NodeIndex::try_from(servers + operation.client(run.clients) as usize).ok(),
         end_ns: Some(if is_open { run.phases.end_ns } else { operation.complete.ns }),
         ..Slice::new("operation", bars::label(operation, true), operation.invoke.ns)
     };

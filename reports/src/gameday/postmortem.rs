@@ -121,7 +121,7 @@ fn recovered(step: &StepDone, run: &Run) -> String {
         }
         None => Some("an alert is not resolved by the end of its windows".into()),
     };
-    let recovery = longest_recovery(&run.history).map(|recovery| recovery.to_string());
+    let recovery = longest_recovery(&run.history, run.clients).map(|recovery| recovery.to_string());
     let is_stuck = run.anomalies().any(|anomaly| anomaly.code == "LIVE");
     let stuck = is_stuck.then(|| "liveness is violated".to_owned());
     let parts: Vec<String> = recovery.into_iter().chain(stuck).chain(alerts).collect();

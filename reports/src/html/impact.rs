@@ -147,7 +147,7 @@ fn detected(run: &Run) -> Option<Tile> {
 
 /// The longest recovery from a fault.
 fn recovered(run: &Run) -> Option<Tile> {
-    let recovery = longest_recovery(&run.history)?;
+    let recovery = longest_recovery(&run.history, run.clients)?;
     let (value, status) = match recovery {
         Recovery { clients: 0, .. } => ("not needed".into(), "calm"),
         Recovery { is_over: false, .. } => ("none".into(), "bad"),

@@ -1,17 +1,18 @@
-//! The operations of a run, each from the moment at which it was due.
+//! The operations of a run, as its figures count them.
 //!
 //! ```text
-//! due       ×     ×     ×     ×     ×     ×  │ end
-//! client    ×━ok  ×━━━━━━━━━━━━━━━ok━ok━━━━━━━━━━     the last two never start
+//! due         ×     ×     ×     ×     × │ end of the load
+//! session 1   ×━ok  ×━━━━━━━━━timeout ×━━━━━━━ok
+//! session 2               ×━━━━━━━━━timeout
+//! session 3                     ×━━━━━━━━━━━━ok
 //! ```
-//! A client that waits sends nothing. Measured from their invocations, the operations behind it would look quick, and an
-//! outage would cost one operation for each client. Checkers do not use these times.
+//! Under an open load each operation starts when it is due, so the history has all of them.
 //!
-//! Source: Tene, "How NOT to Measure Latency", on coordinated omission; wrk2.
+//! Source: Tene, "How NOT to Measure Latency", on coordinated omission; the arrival rates of k6.
 
 use smol_str::SmolStr;
 
-use super::{Demand, Pacing, Patience};
+use super::{Backlog, Demand, Pacing, Patience};
 use crate::duration::SECOND;
 use crate::{Moment, Operation, Run};
 
@@ -26,15 +27,16 @@ pub struct Due<'a> {
     pub client: u32,
     /// Its function.
     pub function: SmolStr,
-    /// The operation in the history; `None` if it never started.
+    /// The operation in the history; `None` if it never started, which only a [`Backlog`] has.
     pub operation: Option<&'a Operation>,
     /// The number of operations that it stands for.
     pub count: u64,
     /// Whether it ended ok within the deadline of its client.
     pub is_served: bool,
-    /// Whether availability counts it: its deadline lies before the end of the workload.
+    /// Whether availability counts it: it was not due while the system started.
     pub is_counted: bool,
-    /// The time that it waited. `None` if it failed within a timeout and a second: errors must not make a service look quick.
+    /// The time that it waited. `None` during the start, and if it failed within a timeout and a second: errors must not
+    /// make a service look quick.
     pub latency_ns: Option<u64>,
 }
 
@@ -42,18 +44,22 @@ pub struct Due<'a> {
 ///
 /// Without a [`Demand`], each operation of the history was due when it was invoked, and has no deadline.
 pub fn due(run: &Run) -> impl Iterator<Item = Due<'_>> {
-    let terms = Terms { demand: Demand::of(run), end_ns: run.phases.quiet_end_ns };
-    let unstarted = terms.demand.iter().flat_map(|demand| &demand.unstarted).filter_map(|one| {
+    let terms = Terms {
+        demand: Demand::of(run),
+        backlog: Backlog::of(run),
+        end_ns: run.phases.quiet_end_ns,
+    };
+    let unstarted = terms.backlog.iter().flat_map(|backlog| &backlog.unstarted).filter_map(|one| {
         let due = terms.judge(one.client, &one.function, (one.due_ns, terms.end_ns), None)?;
         // One that was due a moment before the end shows nothing.
         due.latency_ns.map(|_| Due { count: one.count, ..due })
     });
     let unstarted: Vec<_> = unstarted.collect();
     let started = run.history.operations.iter().filter_map(move |one| {
-        let late = terms.demand.as_ref().and_then(|demand| demand.late.get(&one.id));
+        let late = terms.backlog.as_ref().and_then(|backlog| backlog.late.get(&one.id));
         let end = if one.complete == Moment::NEVER { one.invoke } else { one.complete };
         let span = (late.copied().unwrap_or(one.invoke.ns), end.ns);
-        terms.judge(one.session, &one.function, span, Some(one))
+        terms.judge(one.client(run.clients), &one.function, span, Some(one))
     });
     started.chain(unstarted)
 }
@@ -99,6 +105,7 @@ impl Latencies {
 
 struct Terms {
     demand: Option<Demand>,
+    backlog: Option<Backlog>,
     end_ns: u64,
 }
 
@@ -114,12 +121,14 @@ impl Terms {
         let waited_ns = until_ns.saturating_sub(at_ns);
         let is_ok = operation.is_some_and(|one| one.is_ok() && one.complete != Moment::NEVER);
         let (mut is_served, mut is_counted, mut has_latency) = (is_ok, true, is_ok);
-        if let Some(Demand { pacing, clients, .. }) = &self.demand {
+        if let Some(Demand { pacing, clients, from_ns }) = &self.demand {
             let Patience { timeout_ns, deadline_ns } = *clients.get(client as usize)?;
-            has_latency |= waited_ns >= timeout_ns.min(SECOND);
+            is_counted = at_ns >= *from_ns;
+            has_latency = is_counted && (is_ok || waited_ns >= timeout_ns.min(SECOND));
             if *pacing != Pacing::Closed {
                 is_served &= waited_ns <= deadline_ns;
-                is_counted = at_ns.saturating_add(deadline_ns) <= self.end_ns;
+                is_counted &=
+                    self.backlog.is_none() || at_ns.saturating_add(deadline_ns) <= self.end_ns;
             }
         }
         let (function, latency_ns) = (function.clone(), has_latency.then_some(waited_ns));
@@ -141,64 +150,66 @@ impl Terms {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::FactRecord;
     use crate::Outcome::{Fail, Info, Ok};
     use crate::duration::MILLISECOND as MS;
-    use crate::served::Unstarted;
     use crate::served::testing::history;
+    use crate::{Fact, FactRecord, Value};
 
-    /// A run of a second. The client waits 50 ms for an attempt, and 100 ms in all.
-    fn run(pacing: Option<Pacing>) -> Run {
-        let mut run = Run::default();
+    /// A run of a second, with one client and a final reader.
+    fn run(demand: Option<Fact>) -> Run {
+        let mut run = Run { clients: 2, ..Run::default() };
         run.phases.quiet_end_ns = 1_000 * MS;
         run.history = history([
             (0, "quick", 0, 5, Ok),
             (0, "refused", 100, 102, Fail),
             (0, "timed out", 200, 300, Info),
-            (0, "behind it", 300, 305, Ok),
-            (0, "too late", 305, 400, Ok),
-            (0, "near the end", 950, 955, Ok),
+            (2, "in another session", 290, 305, Ok),
+            (0, "too late", 305, 410, Ok),
+            (0, "past the end", 950, 1_050, Info),
             (1, "final read", 2_000, 2_500, Ok),
         ]);
-        let is_open = pacing == Some(Pacing::Open);
-        let late = [(3, 250 * MS), (4, 260 * MS)].into_iter().filter(|_| is_open);
-        let never = Unstarted { client: 0, due_ns: 600 * MS, function: "never".into(), count: 3 };
-        let demand = pacing.map(|pacing| Demand {
-            pacing,
-            clients: vec![Patience { timeout_ns: 50 * MS, deadline_ns: 100 * MS }],
-            late: late.collect(),
-            unstarted: is_open.then_some(never).into_iter().collect(),
-        });
-        run.facts.extend(demand.map(|one| FactRecord { ns: 0, node: 0, fact: one.into() }));
+        run.facts.extend(demand.map(|fact| FactRecord { ns: 0, node: 0, fact }));
         run
     }
 
-    fn check(pacing: Option<Pacing>, served: (u64, u64), latencies_ms: &[(u64, u64)]) {
-        let run = run(pacing);
+    /// The client waits 50 ms for an attempt, and 100 ms in all.
+    fn demand(pacing: Pacing, from_ns: u64) -> Option<Fact> {
+        let clients = vec![Patience { timeout_ns: 50 * MS, deadline_ns: 100 * MS }];
+        Some(Demand { pacing, clients, from_ns }.into())
+    }
+
+    #[track_caller]
+    fn check(demand: Option<Fact>, served: (u64, u64), latencies_ms: &[u64]) {
+        let run = run(demand);
         assert_eq!(availability(due(&run)), served);
-        let found = due(&run).filter_map(|one| Some((one.latency_ns? / MS, one.count)));
+        let found = due(&run).filter_map(|one| Some(one.latency_ns? / MS));
         assert_eq!(found.collect::<Vec<_>>(), latencies_ms);
     }
 
     #[test]
-    fn with_an_open_pace_waiting_is_latency_and_not_starting_is_failure() {
-        let latencies = [(5, 1), (100, 1), (55, 1), (140, 1), (5, 1), (400, 3)];
-        check(Some(Pacing::Open), (2, 8), &latencies);
+    fn every_operation_of_an_open_load_counts_once_the_system_has_started() {
+        check(demand(Pacing::Open, 0), (2, 6), &[5, 100, 15, 105, 100]);
+        check(demand(Pacing::Open, 250 * MS), (1, 3), &[15, 105, 100]);
     }
 
     #[test]
-    fn a_sample_weighs_as_much_as_the_operations_that_it_stands_for() {
-        let latencies = Latencies::of(due(&run(Some(Pacing::Open)))).unwrap();
-        assert_eq!([25, 50, 62, 63].map(|percent| latencies.at(percent) / MS), [5, 100, 140, 400]);
-    }
-
-    #[test]
-    fn with_a_closed_pace_an_operation_is_due_when_it_starts() {
-        check(Some(Pacing::Closed), (4, 6), &[(5, 1), (100, 1), (5, 1), (95, 1), (5, 1)]);
+    fn a_closed_pace_has_no_deadline() {
+        check(demand(Pacing::Closed, 0), (3, 6), &[5, 100, 15, 105, 100]);
     }
 
     #[test]
     fn without_a_demand_the_history_is_all_that_is_known() {
-        check(None, (5, 7), &[(5, 1), (5, 1), (95, 1), (5, 1), (500, 1)]);
+        check(None, (4, 7), &[5, 15, 105, 500]);
+    }
+
+    #[test]
+    fn a_result_with_a_backlog_keeps_its_figures() {
+        let stored =
+            r#"["open", [[50000000, 100000000]], [[3, 250000000]], [[0, 600000000, "never", 3]]]"#;
+        let value: Value = serde_json::from_str(stored).unwrap();
+        let demand = Some(Fact::Custom { name: "wrack.demand".into(), value });
+        check(demand.clone(), (2, 8), &[5, 100, 55, 105, 100, 400]);
+        let latencies = Latencies::of(due(&run(demand))).unwrap();
+        assert_eq!([25, 62, 63].map(|percent| latencies.at(percent) / MS), [55, 105, 400]);
     }
 }

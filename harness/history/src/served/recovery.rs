@@ -7,7 +7,8 @@
 //! client 3   ok ok ok ok │ ok ok ok ok   was served throughout, and shows nothing
 //! ```
 //! A client is without service if its first operation after the heal fails or is slow, or as long as one of its functions
-//! goes on failing, as writes do where only reads are back.
+//! goes on failing, as writes do where only reads are back. If nobody was served before the heal, any client can end the
+//! recovery: those that happened to ask during the fault may not ask again for long.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -33,13 +34,13 @@ pub struct Recovery {
     pub all_ns: Option<u64>,
 }
 
-/// The recovery from each fault that was healed, in order of time.
-pub fn recoveries(history: &History) -> Vec<Recovery> {
+/// The recovery from each fault that was healed, in order of time. `clients` is as for [`Operation::client`].
+pub fn recoveries(history: &History, clients: u32) -> Vec<Recovery> {
     let faults = faults(history);
     if faults.iter().all(|fault| fault.healed_ns == u64::MAX) {
         return Vec::new();
     }
-    let service = Service::of(history);
+    let service = Service::of(history, clients);
     let healed = faults.iter().filter(|fault| fault.healed_ns < service.end_ns);
     let mut all: Vec<_> = healed.map(|fault| service.recovery(*fault, &faults)).collect();
     all.sort_by_key(|recovery| recovery.healed_ns);
@@ -47,8 +48,8 @@ pub fn recoveries(history: &History) -> Vec<Recovery> {
 }
 
 /// The figure that stands for a run: a recovery that never ended, or else the longest one.
-pub fn longest_recovery(history: &History) -> Option<Recovery> {
-    recoveries(history).into_iter().rev().max_by_key(|one| (!one.is_over, one.took_ns))
+pub fn longest_recovery(history: &History, clients: u32) -> Option<Recovery> {
+    recoveries(history, clients).into_iter().rev().max_by_key(|one| (!one.is_over, one.took_ns))
 }
 
 /// `3.142 s from the heal at 10.000 s until the first of 5 waiting clients was served, 3.270 s until the last`.
@@ -100,16 +101,25 @@ fn faults(history: &History) -> Vec<Fault> {
 
 /// The completed operations of a history.
 struct Service<'a> {
-    all: Vec<&'a Operation>,
+    /// All clients as one.
+    all: Client<'a>,
     clients: BTreeMap<u32, Client<'a>>,
     slow_ns: BTreeMap<&'a str, u64>,
     end_ns: u64,
 }
 
+/// Operations in order of invocation. Those of different sessions overlap.
 #[derive(Default)]
 struct Client<'a> {
     operations: Vec<&'a Operation>,
     functions: BTreeMap<&'a str, Vec<&'a Operation>>,
+}
+
+impl<'a> Client<'a> {
+    fn add(&mut self, operation: &'a Operation) {
+        self.operations.push(operation);
+        self.functions.entry(&operation.function).or_default().push(operation);
+    }
 }
 
 /// A time in which one client was without service.
@@ -120,14 +130,12 @@ struct Gap {
 }
 
 impl<'a> Service<'a> {
-    fn of(history: &'a History) -> Self {
-        let all = history.operations.iter().filter(|one| one.complete != Moment::NEVER);
-        let all: Vec<_> = all.collect();
+    fn of(history: &'a History, client_count: u32) -> Self {
+        let mut all = Client::default();
         let (mut clients, mut times) = (BTreeMap::<_, Client>::new(), BTreeMap::<_, Vec<_>>::new());
-        for one in &all {
-            let client = clients.entry(one.session).or_default();
-            client.operations.push(one);
-            client.functions.entry(&one.function).or_default().push(one);
+        for one in history.operations.iter().filter(|one| one.complete != Moment::NEVER) {
+            all.add(one);
+            clients.entry(one.client(client_count)).or_default().add(one);
             if one.is_ok() {
                 times.entry(one.function.as_str()).or_default().push(took_ns(one));
             }
@@ -136,7 +144,7 @@ impl<'a> Service<'a> {
             let middle = (times.len() - 1) / 2;
             (function, times.select_nth_unstable(middle).1.saturating_mul(SLOW_FACTOR))
         };
-        let end_ns = all.iter().map(|one| one.complete.ns).max().unwrap_or(0);
+        let end_ns = all.operations.iter().map(|one| one.complete.ns).max().unwrap_or(0);
         Self { all, clients, slow_ns: times.into_iter().map(slow).collect(), end_ns }
     }
 
@@ -149,7 +157,8 @@ impl<'a> Service<'a> {
         let (earlier, later) =
             faults.split_at(faults.partition_point(|one| one.injected_ns < healed_ns));
         let next_ns = later.first().map_or(u64::MAX, |next| next.injected_ns);
-        let good = invoked_from(&self.all, healed_ns).iter().find(|one| self.is_good(one));
+        let good =
+            invoked_from(&self.all.operations, healed_ns).iter().find(|one| self.is_good(one));
         let works_ns = good.map_or(u64::MAX, |one| one.complete.ns);
         // Of faults that overlap, a gap belongs to the one that began nearest to it, if that lasts longer.
         let is_of_another = |gap: &Gap| {
@@ -159,22 +168,30 @@ impl<'a> Service<'a> {
                     && distance(other.injected_ns) <= distance(injected_ns)
             })
         };
-        let gaps = self.clients.values().filter_map(|client| {
+        let gap_of = |client: &Client<'_>| {
             let whole = self.gap(&client.operations, healed_ns, (works_ns, next_ns));
             let served_ns = whole.as_ref().map_or(Some(healed_ns), |gap| gap.to_ns);
             let parts =
                 client.functions.values().filter_map(|all| failing(all, served_ns?, next_ns));
             whole.into_iter().chain(parts).max_by_key(|gap| gap.to_ns.unwrap_or(u64::MAX))
-        });
-        let ends: Vec<_> = gaps.filter(|gap| !is_of_another(gap)).map(|gap| gap.to_ns).collect();
-        let first_ns =
-            if ends.is_empty() { Some(healed_ns) } else { ends.iter().flatten().min().copied() };
-        let last_ns = ends.iter().try_fold(healed_ns, |last_ns, ns| Some(last_ns.max((*ns)?)));
+        };
+        let gaps = self.clients.values().filter_map(gap_of).filter(|gap| !is_of_another(gap));
+        let gaps: Vec<_> = gaps.collect();
+        let first_ns = match gaps.iter().map(|gap| gap.from_ns).min() {
+            None => Some(healed_ns),
+            Some(from_ns) => {
+                let served_ns = first_ok(invoked_from(&self.all.operations, from_ns));
+                let is_total = from_ns < healed_ns && served_ns.is_none_or(|ns| ns >= healed_ns);
+                let of_all = is_total.then(|| gap_of(&self.all)).flatten();
+                gaps.iter().chain(&of_all).filter_map(|gap| gap.to_ns).min()
+            }
+        };
+        let last_ns = gaps.iter().try_fold(healed_ns, |last_ns, gap| Some(last_ns.max(gap.to_ns?)));
         Recovery {
             healed_ns,
             took_ns: first_ns.unwrap_or(self.end_ns) - healed_ns,
             is_over: first_ns.is_some(),
-            clients: ends.len(),
+            clients: gaps.len(),
             all_ns: last_ns.map(|ns| ns - healed_ns),
         }
     }
@@ -186,13 +203,12 @@ impl<'a> Service<'a> {
         healed_ns: u64,
         (works_ns, next_ns): (u64, u64),
     ) -> Option<Gap> {
-        let (before, after) =
-            operations.split_at(operations.partition_point(|one| one.complete.ns < healed_ns));
+        let (before, after) = operations.split_at(first_awaited(operations, healed_ns));
         let first = after.first().filter(|one| !self.is_good(one) && one.invoke.ns < next_ns)?;
         let bad = before.iter().rev().take_while(|one| !self.is_good(one));
         let from_ns = bad.last().unwrap_or(first).invoke.ns;
         // A client that does not ask again could have been served like the others.
-        let others = invoked_from(&self.all, first.complete.ns);
+        let others = invoked_from(&self.all.operations, first.complete.ns);
         let to_ns = first_ok(after).or_else(|| first_ok(others).filter(|_| after.len() == 1));
         (from_ns < works_ns).then_some(Gap { from_ns, to_ns })
     }
@@ -211,8 +227,19 @@ fn invoked_from<'a, 'b>(operations: &'b [&'a Operation], ns: u64) -> &'b [&'a Op
     &operations[operations.partition_point(|one| one.invoke.ns < ns)..]
 }
 
+/// The place of the first operation that had not ended at a time, and that no later one had overtaken with an ok.
+fn first_awaited(operations: &[&Operation], ns: u64) -> usize {
+    let begun = &operations[..operations.partition_point(|one| one.invoke.ns < ns)];
+    let served = begun.iter().rposition(|one| one.is_ok() && one.complete.ns < ns);
+    let mut later = served.map_or(0, |place| place + 1)..begun.len();
+    later.find(|place| begun[*place].complete.ns >= ns).unwrap_or(begun.len())
+}
+
+/// The earliest time at which one of the operations ended ok.
 fn first_ok(operations: &[&Operation]) -> Option<u64> {
-    operations.iter().find(|one| one.is_ok()).map(|one| one.complete.ns)
+    let ok = operations.iter().filter(|one| one.is_ok());
+    let latest_ns = ok.clone().next()?.complete.ns;
+    ok.take_while(|one| one.invoke.ns <= latest_ns).map(|one| one.complete.ns).min()
 }
 
 fn took_ns(operation: &Operation) -> u64 {
@@ -232,7 +259,7 @@ mod tests {
         range.step_by(10).map(|ms| (client, "read", ms, ms + 2, Ok)).collect()
     }
 
-    /// Faults from and to a time; the recovery from each, in milliseconds, or `None` if it never ends.
+    /// The sessions 1, 11 and 21 are of one client. Faults from and to a time; the recovery from each, in milliseconds, or `None` if it never ends.
     #[track_caller]
     fn check(rows: &[&[Row]], faults: &[(u64, u64)], expected: &[Option<u64>]) -> String {
         let mut history = history(rows.concat());
@@ -251,9 +278,9 @@ mod tests {
         }
         history.nemesis.sort_by_key(|event| event.at);
         let found =
-            recoveries(&history).into_iter().map(|one| one.is_over.then_some(one.took_ns / MS));
+            recoveries(&history, 10).into_iter().map(|one| one.is_over.then_some(one.took_ns / MS));
         assert_eq!(found.collect::<Vec<_>>(), expected);
-        longest_recovery(&history).unwrap().to_string()
+        longest_recovery(&history, 10).unwrap().to_string()
     }
 
     #[test]
@@ -301,5 +328,19 @@ mod tests {
         let waiting = [(0, "read", 100, 400, Info), (0, "read", 400, 700, Info)];
         let text = check(&[&served(0, 0..100), &waiting], &[(100, 200)], &[None]);
         assert!(text.starts_with("at least 0.500 s"), "{text}");
+    }
+
+    #[test]
+    fn a_session_that_hangs_is_no_gap_while_its_client_is_served() {
+        check(&[&[(1, "read", 100, 900, Info)], &served(11, 105..900)], &[(100, 200)], &[Some(0)]);
+        let waiting = [(1, "read", 100, 900, Ok), (11, "read", 150, 950, Info)];
+        check(&[&waiting, &served(21, 230..900)], &[(100, 200)], &[Some(32)]);
+    }
+
+    #[test]
+    fn after_a_total_outage_any_client_ends_the_recovery() {
+        let rare = [(1, "read", 150, 250, Info), (1, "read", 800, 802, Ok)];
+        check(&[&rare, &served(2, 220..900)], &[(100, 200)], &[Some(22)]);
+        check(&[&rare, &served(2, 0..900)], &[(100, 200)], &[Some(602)]);
     }
 }

@@ -1,14 +1,14 @@
-//! The metrics of what clients saw. All but `service-time` count an operation from when it was [due].
+//! The metrics of what clients saw.
 
 use std::collections::BTreeMap;
 
 use wrack_checkers::LOST_WRITES;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::run::Slo;
-use wrack_history::served::{self, Demand, Due, Pacing, due, time_without_service};
-use wrack_history::{Run, Value};
+use wrack_history::served::{self, Backlog, Demand, Due, Pacing, due, time_without_service};
+use wrack_history::{Operation, Run, Value};
 use wrack_plain_text::traffic::{TOO_FAST, without_service};
-use wrack_scenario::{Scenario, Slices};
+use wrack_scenario::Slices;
 use wrack_sequential::only_observes;
 
 use super::{Observed, Wait, is_write};
@@ -16,59 +16,39 @@ use super::{Observed, Wait, is_write};
 /// The metrics that depend on when operations were due.
 const FROM_DUE: [&str; 4] = ["availability", "error-budget", "latency", "write-success"];
 
-const LONGER: &str = "lengthen `quiet`, or lower `timeout` or `attempts`";
-
 /// Whether a metric would measure the clients of the run, and not the system.
 pub(super) fn is_unknown(metric: &str, run: &Run) -> bool {
     FROM_DUE.contains(&metric) && Demand::pacing_of(run) == Some(Pacing::TooFast)
 }
 
-/// The doubt about a run that has such an objective.
-pub(crate) fn doubt(scenario: &Scenario, run: &Run) -> Option<String> {
-    let metrics = scenario.slos.iter().map(|slo| slo.metric.as_str());
-    let metric =
-        metrics.chain(scenario.alert.map(|_| "error-budget")).find(|one| is_unknown(one, run))?;
-    Some(format!("the objective {metric} is unknown: {TOO_FAST}"))
-}
-
 /// Says what an objective over this metric cannot show, and withdraws a "met" that would be in vain.
 pub(super) fn qualified(slo: Slo, metric: &str, run: &Run) -> Slo {
-    if !FROM_DUE.contains(&metric) {
-        return slo;
-    }
-    match Demand::pacing_of(run) {
-        Some(Pacing::TooFast) => {
+    match (Demand::pacing_of(run), FROM_DUE.contains(&metric)) {
+        (Some(Pacing::TooFast), true) => {
             Slo { met: None, measured: None, observed: TOO_FAST.into(), ..slo }
         }
-        Some(Pacing::Closed) => remark(slo, &format!("closed pace, {}", without_service(run))),
-        _ if metric == "latency" => slo,
-        _ => with_last_deadline(slo, run),
+        // The system had less load than the scenario asks for.
+        (Some(Pacing::TooFast), false) if slo.met == Some(true) => {
+            remark(Slo { met: None, ..slo }, TOO_FAST)
+        }
+        (Some(Pacing::Closed), true) => {
+            remark(slo, &format!("closed pace, {}", without_service(run)))
+        }
+        (_, true) if slo.met == Some(true) && hides_failures(run) => remark(
+            Slo { met: None, ..slo },
+            "this stored result leaves out failures near its end: run it again",
+        ),
+        _ => slo,
     }
-}
-
-/// Qualifies a share, which leaves out the operations that are due within one deadline of the end.
-fn with_last_deadline(slo: Slo, run: &Run) -> Slo {
-    let what = match slo.met {
-        None if due(run).any(|one| !one.is_counted) => {
-            "operations that are due within one deadline of the end do not count"
-        }
-        Some(true) if hides_a_fault(run) => {
-            "but a harmful fault began within one deadline of the end"
-        }
-        _ => return slo,
-    };
-    remark(Slo { met: None, ..slo }, &format!("{what}: {LONGER}"))
 }
 
 fn remark(slo: Slo, remark: &str) -> Slo {
     Slo { observed: format!("{}; {remark}", slo.observed), ..slo }
 }
 
-/// Whether a fault began after the last operation that counts, and later ones were not served.
-fn hides_a_fault(run: &Run) -> bool {
-    let counted_ns = due(run).filter(|one| one.is_counted).map(|one| one.at_ns).max();
-    let later = run.faults.iter().map(|fault| fault.injected_ns).filter(|ns| *ns > counted_ns);
-    later.flatten().min().is_some_and(|ns| due(run).any(|one| one.at_ns >= ns && !one.is_served))
+/// Whether a stored result that is judged again has failures which its shares do not count.
+fn hides_failures(run: &Run) -> bool {
+    Backlog::of(run).is_some() && due(run).any(|one| !one.is_counted && !one.is_served)
 }
 
 /// The share of operations that were served.
@@ -119,18 +99,26 @@ pub(super) fn good_time(run: &Run, Slices { length_ns, good_per_million }: Slice
     Observed::GoodTime { good_ms, whole_ms }
 }
 
-/// The time from when operations were due until they ended, of one function or of all.
+/// The time from when operations were due until they ended, of one function or of all. Of one that its client gave up,
+/// only a lower bound is known.
 pub(super) fn latency(run: &Run, function: Option<&str>, quantile: f64) -> Observed {
     let wanted = due(run).filter(|one| function.is_none_or(|only| one.function == only));
     let wait = |one: Due<'_>| {
-        Some(Wait { ns: one.latency_ns?, is_over: one.operation.is_some(), count: one.count })
+        Some(Wait {
+            ns: one.latency_ns?,
+            is_over: one.operation.is_some_and(Operation::is_ok),
+            count: one.count,
+        })
     };
     Observed::of_waits(wanted.filter_map(wait), quantile)
 }
 
 /// The time from the invocation until the completion of operations that ended ok.
 pub(super) fn service_time(run: &Run, function: Option<&str>, quantile: f64) -> Observed {
-    let ok = run.history.operations.iter().filter(|one| one.is_ok());
+    let ok = due(run)
+        .filter(|one| one.latency_ns.is_some())
+        .filter_map(|one| one.operation)
+        .filter(|one| one.is_ok());
     let wanted = ok.filter(|one| function.is_none_or(|only| one.function == only));
     Observed::of_times(wanted.map(|one| one.complete.ns - one.invoke.ns), quantile)
 }

@@ -1,4 +1,6 @@
-//! The time until the service works again: from the heal of each fault, and from its start.
+//! The time until the service works again: from the heal of each fault, and from when the fault stopped it.
+
+use std::ops::Range;
 
 use wrack_history::Run;
 use wrack_history::served::{longest_recovery, recoveries};
@@ -8,23 +10,33 @@ use super::{Observed, Wait, at_quantile, is_write};
 
 /// The time from each heal until clients are served, at a quantile.
 pub(super) fn recovery(run: &Run, quantile_per_million: u32) -> Observed {
-    let all = recoveries(&run.history).into_iter();
+    let all = recoveries(&run.history, run.clients).into_iter();
     let waits = all.map(|one| Wait { ns: one.took_ns, is_over: one.is_over, count: 1 }).collect();
     of_faults(waits, quantile_per_million).unwrap_or(Observed::Nothing("no fault was healed"))
 }
 
 /// The longest of these times; `None` if no fault was healed.
 pub fn recovery_ns(run: &Run) -> Option<u64> {
-    longest_recovery(&run.history).map(|recovery| recovery.took_ns)
+    longest_recovery(&run.history, run.clients).map(|recovery| recovery.took_ns)
 }
 
-/// The time from each injection until a later write ends ok, at a quantile.
+/// The longest gap in the service of writes for each fault, at a quantile.
 pub(super) fn failover(run: &Run, quantile_per_million: u32) -> Observed {
-    let changes = run.history.operations.iter().filter(|one| is_write(one) && one.is_ok());
-    let changes = changes.map(|one| (one.invoke.ns, one.complete.ns)).collect();
-    let injected = run.faults.iter().filter_map(|fault| fault.injected_ns);
-    let waits = times(changes, injected, run.phases.end_ns);
-    of_faults(waits, quantile_per_million).unwrap_or(Observed::Nothing("no fault was injected"))
+    let writes = run.history.operations.iter().filter(|one| is_write(one));
+    let writes =
+        Writes::of(writes.map(|one| (one.invoke.ns, one.is_ok().then_some(one.complete.ns))));
+    let starts = || run.faults.iter().filter_map(|fault| fault.injected_ns);
+    let waits = run.faults.iter().filter_map(|fault| {
+        // Harm can come late, as when a lease ends, or a node returns. It is that of the last fault.
+        let injected_ns = fault.injected_ns?;
+        let later = starts().filter(|ns| *ns > injected_ns && Some(*ns) >= fault.healed_ns);
+        Some(
+            writes
+                .longest_gap(injected_ns..later.min().unwrap_or(u64::MAX), run.phases.quiet_end_ns),
+        )
+    });
+    of_faults(waits.collect(), quantile_per_million)
+        .unwrap_or(Observed::Nothing("no fault was injected"))
 }
 
 /// The exact quantile of one wait for each fault; `None` without faults.
@@ -40,39 +52,44 @@ fn of_faults(mut waits: Vec<Wait>, quantile_per_million: u32) -> Option<Observed
     })
 }
 
-/// For each fault, the time until a change that was invoked after it is acknowledged. A fault
-/// without such a change counts until the end of the run.
-///
-/// A change is its invocation and acknowledgement time, in nanoseconds; changes are in any order.
-fn times(
-    mut changes: Vec<(u64, u64)>,
-    injected: impl Iterator<Item = u64>,
-    end_ns: u64,
-) -> Vec<Wait> {
-    changes.sort_unstable();
-    // Replaces each acknowledgement by the earliest one among this change and all later ones.
-    let mut earliest_ns = end_ns;
-    for (_, acknowledged_ns) in changes.iter_mut().rev() {
-        earliest_ns = earliest_ns.min(*acknowledged_ns);
-        *acknowledged_ns = earliest_ns;
+/// When each write was invoked, and the first time at which it or a later one was acknowledged.
+struct Writes(Vec<(u64, Option<u64>)>);
+
+impl Writes {
+    /// From the invocation and the acknowledgement of each write, in order of invocation.
+    fn of(writes: impl Iterator<Item = (u64, Option<u64>)>) -> Self {
+        let (mut writes, mut earliest_ns) = (Vec::from_iter(writes), None);
+        for (_, acknowledged_ns) in writes.iter_mut().rev() {
+            earliest_ns = acknowledged_ns.iter().copied().chain(earliest_ns).min();
+            *acknowledged_ns = earliest_ns;
+        }
+        Self(writes)
     }
-    let recovered = |injected_ns: u64| {
-        let later = changes.partition_point(|(asked_ns, _)| *asked_ns < injected_ns);
-        Wait::between(injected_ns, changes.get(later).map(|(_, earliest_ns)| *earliest_ns), end_ns)
-    };
-    injected.map(recovered).collect()
+
+    /// The longest wait for an acknowledgement: from the start of a period, or from a write in it. One that never ends
+    /// counts until the end of the load.
+    fn longest_gap(&self, period: Range<u64>, end_ns: u64) -> Wait {
+        let later = &self.0[self.0.partition_point(|(ns, _)| *ns < period.start)..];
+        let first = Wait::between(period.start, later.first().and_then(|(_, ns)| *ns), end_ns);
+        let inside = later.iter().take_while(|(ns, _)| period.contains(ns));
+        let waits = inside.map(|(from_ns, to_ns)| Wait::between(*from_ns, *to_ns, end_ns));
+        waits.fold(first, |longest, wait| if wait.ns > longest.ns { wait } else { longest })
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::times;
+    use super::Writes;
 
     #[test]
-    fn a_failover_is_over_when_a_later_operation_is_acknowledged() {
-        // The operation from 9 to 30 does not count for the fault at 10.
-        let changes = vec![(1, 2), (9, 30), (12, 40), (20, 25), (50, 55)];
-        let injected = [0, 10, 21, 60].into_iter();
-        let waits = times(changes, injected, 100).into_iter().map(|wait| (wait.ns, wait.is_over));
-        assert_eq!(Vec::from_iter(waits), [(2, true), (15, true), (34, true), (40, false)]);
+    fn a_failover_is_the_longest_time_in_which_writes_are_not_acknowledged() {
+        let writes =
+            [(9, Some(30)), (12, Some(40)), (20, Some(25)), (30, None), (50, Some(55)), (70, None)];
+        let writes = Writes::of(writes.into_iter());
+        let gaps = [10..29, 10..60, 10..100, 80..100].map(|period| writes.longest_gap(period, 100));
+        assert_eq!(
+            gaps.map(|gap| (gap.ns, gap.is_over)),
+            [(15, true), (25, true), (30, false), (20, false)]
+        );
     }
 }

@@ -71,7 +71,7 @@ impl Twin<'_> {
         let reads = facts!(self, _one @ Fact::CacheRead { hit, .. } => *hit);
         let hits = reads.iter().filter(|hit| **hit).count();
         match metric {
-            "availability" => self.served(|_, _| true, 0),
+            "availability" => self.served(|_| true, 0),
             "backlog" => self.backlog(),
             "peak-backlog" => self.peak_backlog(),
             "backlog-age" => self.waited(self.queued().into_iter().map(|(_, ns, done)| (ns, done))),
@@ -85,7 +85,10 @@ impl Twin<'_> {
             "event-lag-as-seen" => self.event_lag_as_seen(),
             "failover-time" => self.failover(),
             "latency" => self.latency(),
-            "service-time" => self.at(ok().map(|one| one.complete.ns - one.invoke.ns)),
+            "service-time" => {
+                let ok = self.planned().filter(|(.., one)| one.is_ok());
+                self.at(ok.map(|(.., one)| one.complete.ns - one.invoke.ns))
+            }
             "leader-churn" => (self.terms().len() as u64).checked_sub(1),
             "leaderless" => self.time_with_leaders(|count| count == 0),
             "reconciler-backlog" => self.reconciler_backlog(),
@@ -140,23 +143,31 @@ impl Twin<'_> {
         self.at(ended).filter(|ns| *ns < u64::MAX).or(self.at(least))
     }
 
-    /// Each planned operation: its plan, when it was due, its function, and what became of it.
-    fn planned(&self) -> impl Iterator<Item = (&ClientPlan, u64, SmolStr, Option<&Operation>)> {
-        self.plans.iter().flat_map(move |plan| {
-            let mut started =
-                self.run.history.operations.iter().filter(|one| one.session == plan.client);
-            plan.operations.iter().map(move |one| (plan, one.due_ns, one.function, started.next()))
-        })
+    /// Each planned operation after the first ok or the first fault: its plan, when it was due, and what became of it.
+    fn planned(&self) -> impl Iterator<Item = (&ClientPlan, u64, &Operation)> {
+        let ok = self.run.history.operations.iter().filter(|one| one.is_ok());
+        let faults = self.run.faults.iter().filter_map(|fault| fault.injected_ns);
+        let from_ns = ok.map(|one| one.complete.ns).chain(faults).min();
+        self.plans
+            .iter()
+            .flat_map(move |plan| {
+                let mut started = self
+                    .run
+                    .history
+                    .operations
+                    .iter()
+                    .filter(|one| one.client(self.run.clients) == plan.client);
+                plan.operations
+                    .iter()
+                    .map(move |one| (plan, one.due_ns, started.next().expect("it starts")))
+            })
+            .filter(move |(_, due_ns, _)| Some(*due_ns) >= from_ns)
     }
 
     /// The share of the wanted operations that ended ok in time, less some that are lost.
-    fn served(
-        &self,
-        wanted: impl Fn(&str, Option<&Operation>) -> bool,
-        lost: usize,
-    ) -> Option<u64> {
+    fn served(&self, wanted: impl Fn(&Operation) -> bool, lost: usize) -> Option<u64> {
         let (mut part, mut whole) = (0usize, 0);
-        for (plan, due_ns, function, operation) in self.planned() {
+        for (plan, due_ns, operation) in self.planned() {
             // Three attempts have pauses of 50 and 100 ms, each a fifth longer at most.
             let deadline_ns = due_ns
                 + if plan.policy.attempts_max == 1 {
@@ -164,23 +175,17 @@ impl Twin<'_> {
                 } else {
                     3 * TIMEOUT_NS + 180 * MILLISECOND
                 };
-            if deadline_ns <= self.run.phases.quiet_end_ns && wanted(&function, operation) {
+            if wanted(operation) {
                 whole += 1;
-                part += usize::from(
-                    operation.is_some_and(|one| one.is_ok() && one.complete.ns <= deadline_ns),
-                );
+                part += usize::from(operation.is_ok() && operation.complete.ns <= deadline_ns);
             }
         }
         share(part.saturating_sub(lost), whole)
     }
 
     fn latency(&self) -> Option<u64> {
-        let end_ns = self.run.phases.quiet_end_ns;
-        let waits = self.planned().filter_map(|(_, due_ns, _, operation)| {
-            let ns = operation.map_or(end_ns, |one| one.complete.ns) - due_ns;
-            (ns >= TIMEOUT_NS || operation.is_some_and(Operation::is_ok))
-                .then_some((ns, operation.is_some()))
-        });
+        let waits = self.planned().map(|(_, due_ns, one)| (one.complete.ns - due_ns, one.is_ok()));
+        let waits = waits.filter(|(ns, is_ok)| *is_ok || *ns >= TIMEOUT_NS);
         let waits = Vec::from_iter(waits);
         let ended = waits.iter().map(|(ns, has_ended)| if *has_ended { *ns } else { u64::MAX });
         self.at(ended).filter(|ns| *ns < u64::MAX).or(self.at(waits.iter().map(|(ns, _)| *ns)))
@@ -204,7 +209,8 @@ impl Twin<'_> {
 
     fn final_reads(&self) -> impl Iterator<Item = &Operation> {
         let clients = &self.run.nodes[self.run.nodes.len() - self.run.clients as usize..];
-        let is_final = |one: &&Operation| clients[one.session as usize].starts_with("final");
+        let is_final =
+            |one: &&Operation| clients[one.client(self.run.clients) as usize].starts_with("final");
         self.run.history.operations.iter().filter(is_final).filter(|one| one.is_ok())
     }
 
@@ -251,9 +257,7 @@ impl Twin<'_> {
     }
 
     fn write_success(&self) -> Option<u64> {
-        let is_write = |function: &str, operation: Option<&Operation>| {
-            operation.map_or(function != "read", |one| changes(one) && !is_refused(one))
-        };
+        let is_write = |one: &Operation| changes(one) && !is_refused(one);
         self.served(is_write, if self.promises("LOST") { self.lost_writes() } else { 0 })
     }
 
@@ -349,10 +353,23 @@ impl Twin<'_> {
     }
 
     fn failover(&self) -> Option<u64> {
-        self.waited(self.run.faults.iter().filter_map(|fault| fault.injected_ns).map(|from_ns| {
-            let later = self.run.history.operations.iter().filter(|one| one.invoke.ns >= from_ns);
-            let writes = later.filter(|one| one.is_ok() && changes(one));
-            (from_ns, writes.map(|one| one.complete.ns).min())
-        }))
+        let writes = || self.run.history.operations.iter().filter(|one| changes(one));
+        let gap = |from_ns: u64| {
+            let later = writes().filter(|one| one.is_ok() && one.invoke.ns >= from_ns);
+            let to_ns = later.map(|one| one.complete.ns).min();
+            (to_ns.unwrap_or(self.run.phases.quiet_end_ns).saturating_sub(from_ns), to_ns.is_none())
+        };
+        let faults =
+            || self.run.faults.iter().filter_map(|one| Some((one.injected_ns?, one.healed_ns)));
+        let longest = faults().filter_map(|(from_ns, healed_ns)| {
+            let over_ns = healed_ns.unwrap_or(0).max(from_ns + 1);
+            let is_last = |ns: &u64| {
+                *ns >= from_ns && !faults().any(|(next_ns, _)| (over_ns..=*ns).contains(&next_ns))
+            };
+            writes().map(|one| one.invoke.ns).filter(is_last).chain([from_ns]).map(gap).max()
+        });
+        // Gaps without an end rank above the others.
+        const OPEN: u64 = 1 << 63;
+        Some(self.at(longest.map(|(ns, is_open)| ns + OPEN * u64::from(is_open)))? % OPEN)
     }
 }

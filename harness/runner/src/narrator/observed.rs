@@ -20,7 +20,7 @@ impl<'a> Timeline<'a> {
     /// times are those of the client.
     pub(super) fn served(&self, operation: &Operation) -> Option<Answer> {
         let (from_ns, to_ns) = (operation.invoke.ns, operation.complete.ns);
-        let caller = self.servers() + operation.session as NodeIndex;
+        let caller = self.servers() + operation.client(self.run.clients) as NodeIndex;
         let delivered =
             self.events(from_ns..=to_ns).iter().filter(|one| one.kind == TraceKind::Deliver);
         let reached = || Some(delivered.clone().rfind(|one| one.peer == caller)?.node);

@@ -177,7 +177,10 @@ impl<'a> Timeline<'a> {
     }
 
     pub(super) fn responder(&self, operation: &Operation) -> Option<Responder<'a>> {
-        let (ns, client) = (operation.complete.ns, self.servers() + operation.session as NodeIndex);
+        let (ns, client) = (
+            operation.complete.ns,
+            self.servers() + operation.client(self.run.clients) as NodeIndex,
+        );
         let traced = self.traced_responders.get(&(ns, client));
         let node = *traced.or(self.observed_responders.get(&operation.id))?;
         // A node that is only observed is asked for its role now and then, so its last one may be outdated.

@@ -98,7 +98,9 @@ impl Shrinker<'_> {
         let named: Vec<usize> = {
             let is_named = |one: &ExplicitOperation| {
                 let mut named = self.named().into_iter();
-                named.any(|other| (other.session, other.invoke.ns) == (one.client, one.at_ns))
+                named.any(|other| {
+                    (other.client(self.run.clients), other.invoke.ns) == (one.client, one.at_ns)
+                })
             };
             (0..operations.len()).filter(|place| is_named(&operations[*place])).collect()
         };

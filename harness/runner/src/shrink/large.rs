@@ -136,7 +136,9 @@ impl Shrinker<'_> {
             .map(|one| self.with_other_draws(one));
         let mut all = Vec::from_iter(fewest.into_iter().zip(few).flat_map(<[_; 2]>::from));
         all.push(armed(with(&|one| keys.contains(&one.key))));
-        all.push(armed(with(&|one| named.iter().any(|named| named.session == one.client))));
+        all.push(armed(with(&|one| {
+            named.iter().any(|named| named.client(self.run.clients) == one.client)
+        })));
         all.retain(|one| one.operations.as_ref().is_some_and(|all| !all.is_empty()));
         all
     }

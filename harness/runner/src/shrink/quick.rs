@@ -18,13 +18,17 @@ impl Shrinker<'_> {
         self.first(candidates);
         let without = Scenario { final_reads: false, ..self.best.clone() };
         self.first([without]);
+        let in_sequence =
+            self.best.sessions.map(|_| Scenario { sessions: None, ..self.best.clone() });
+        self.first(in_sequence);
     }
 
     fn truncated(&self) -> Vec<Scenario> {
         let named = self.named();
         let keys: BTreeSet<&SmolStr> = named.iter().map(|operation| &operation.key).collect();
         let keys: BTreeSet<&SmolStr> = keys.into_iter().chain(&self.anomaly().key).collect();
-        let clients: BTreeSet<u32> = named.iter().map(|operation| operation.session).collect();
+        let clients: BTreeSet<u32> =
+            named.iter().map(|operation| operation.client(self.run.clients)).collect();
         let is_named = |one: &ExplicitOperation| {
             named.iter().any(|operation| resolve::is_of(operation, one, &self.run))
         };

@@ -129,7 +129,7 @@ fn candidates(system: &System, record: &Record) -> Vec<Message> {
     if record.samples.transfers.is_empty() {
         let sent = |one: &Operation| Message {
             ns: one.invoke.ns,
-            from: first_client + one.session as NodeIndex,
+            from: first_client + one.client(record.clients) as NodeIndex,
             to: Some(entry(system, record, one)),
             body: text::operation(one, true),
             ..Message::default()
@@ -153,7 +153,9 @@ fn entry(system: &System, record: &Record, operation: &Operation) -> NodeIndex {
     let to = &system.client.to;
     let answer = wrack_history::Fact::from(Observed::Answer { operation: operation.id });
     let answered = record.recording.facts.iter().find(|one| to.len() > 1 && one.fact == answer);
-    answered.map_or(to[operation.session as usize % to.len()] as NodeIndex, |one| one.node)
+    answered.map_or(to[operation.client(record.clients) as usize % to.len()] as NodeIndex, |one| {
+        one.node
+    })
 }
 
 /// The words behind which a value of this row is likely to mean the same.

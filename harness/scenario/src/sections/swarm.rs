@@ -46,8 +46,15 @@ pub(crate) struct LoadDraft {
 
 impl From<LoadDraft> for Load {
     fn from(LoadDraft { section, client, parameters }: LoadDraft) -> Self {
-        let WorkloadSection { workload, final_reads, .. } = section;
-        Self { parameters, workload, final_reads, client: client.policy, patience: client.patience }
+        let WorkloadSection { workload, final_reads, sessions, .. } = section;
+        Self {
+            parameters,
+            workload,
+            final_reads,
+            sessions,
+            client: client.policy,
+            patience: client.patience,
+        }
     }
 }
 

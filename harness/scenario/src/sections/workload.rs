@@ -30,7 +30,12 @@ pub(crate) const KEYS: &[ParameterInfo] = &[
         "pace",
         &["open", "closed"],
         "open",
-        "`open`: operations are due at fixed times. `closed`: a client waits for a think time after each operation.",
+        "`open`: operations start at fixed times, whatever became of earlier ones. `closed`: a client waits for a think time after each operation.",
+    ),
+    ParameterInfo::optional(
+        "sessions",
+        ParameterKind::Integer { min: 1, max: 100_000 },
+        "The most operations that a client has open at once. If a client needs more, objectives are unknown.",
     ),
     ParameterInfo::optional(
         "operations",
@@ -48,6 +53,7 @@ pub(crate) struct WorkloadSection {
     /// Explicit operations, in order of time; `None` if the workload generates them.
     pub operations: Option<Vec<ExplicitOperation>>,
     pub final_reads: bool,
+    pub sessions: Option<u32>,
 }
 
 /// The rate if the file does not set one, per 1,000 seconds and as text.
@@ -71,6 +77,13 @@ pub(crate) fn generated(root: &mut Fields, scope: &mut Scope) -> Option<Workload
     scope.clients = common.sound.then_some(clients);
     let rate_per_kilosecond = rate(&mut fields);
     let distribution = distribution(&mut fields);
+    let sessions = common.settings.integer("sessions").map(|count| count as u32);
+    let is_closed = common.settings.choice("pace").as_deref() == Some("closed");
+    if let Some(span) = common.span("sessions").filter(|_| is_closed && sessions > Some(1)) {
+        let help =
+            "at a closed pace a client waits for each operation: remove it, or add `clients`";
+        fields.report(Mistake::new(span, "`sessions` needs an open pace", help));
+    }
     // The remaining keys depend on the workload.
     let info = info?;
     let mix = mix::read(&mut fields, info, scope);
@@ -82,16 +95,13 @@ pub(crate) fn generated(root: &mut Fields, scope: &mut Scope) -> Option<Workload
         keys: common.integer("keys") as u32,
         distribution,
         rate_per_kilosecond,
-        pace: match common.settings.choice("pace").as_deref() {
-            Some("closed") => Pace::Closed,
-            _ => Pace::Open,
-        },
+        pace: if is_closed { Pace::Closed } else { Pace::Open },
         mix,
         operations_max: common.settings.integer("operations").map(|count| count as u64),
         settings: own.settings,
     };
     let final_reads = common.settings.flag("final_reads").unwrap_or(true);
-    Some(WorkloadSection { workload, operations: None, final_reads })
+    Some(WorkloadSection { workload, operations: None, final_reads, sessions })
 }
 
 /// Reads explicit operations, and the keys of the section that remain valid beside them.
@@ -123,7 +133,8 @@ fn explicit(root: &mut Fields, scope: &mut Scope) -> Option<WorkloadSection> {
         operations_max: None,
         settings: own.settings,
     };
-    Some(WorkloadSection { workload, operations: Some(operations), final_reads })
+    let sessions = common.settings.integer("sessions").map(|count| count as u32);
+    Some(WorkloadSection { workload, operations: Some(operations), final_reads, sessions })
 }
 
 fn info(fields: &mut Fields, scope: &Scope) -> Option<&'static WorkloadInfo> {

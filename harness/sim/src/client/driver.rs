@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use wrack_history::Operation;
 
-use super::{Client, ClientPlan, ClientTimer, PlannedOperation};
+use super::{Client, ClientPlan, ClientTimer, Operations, PlannedOperation};
 use crate::chance::Purpose;
 use crate::clock::WALL_EPOCH_NS;
 use crate::node::{Completed, Control, Effect, Effects, LazyStream, TimerCode};
@@ -69,6 +69,12 @@ impl Driver {
     #[doc(hidden)]
     pub fn skip(&mut self) {
         self.client.next = self.client.coming.next();
+    }
+
+    /// Replaces all that follows that operation.
+    #[doc(hidden)]
+    pub fn continue_with(&mut self, operation: Option<PlannedOperation>) {
+        self.client.coming = Operations::from_iter(operation).begin();
     }
 
     /// The time from `now_ns` until the next timer is due.

@@ -47,7 +47,7 @@ pub(super) fn packed(run: &Run) -> String {
             zigzag(operation.id.wrapping_sub(id_before).cast_signed()),
             took(operation),
             u64::from(operation.process),
-            u64::from(operation.session),
+            u64::from(operation.client(run.clients)),
             operation.outcome as u64,
         ];
         (invoke_before, id_before) = (invoke, operation.id);

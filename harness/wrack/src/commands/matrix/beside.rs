@@ -6,6 +6,7 @@ use serde_json::json;
 use wrack_history::gameday::Standing;
 use wrack_history::served::{self, Demand, Latencies, Pacing};
 use wrack_history::{Run, Verdict};
+use wrack_plain_text::traffic::TOO_FAST;
 use wrack_reports::Side;
 use wrack_runner::{Case, metrics};
 
@@ -53,7 +54,9 @@ fn side(
     seeds: Range<u64>,
     worst: &mut Standing,
 ) -> Result<Side, Failure> {
-    let design = case.design;
+    let mut scenario = case.scenario.clone();
+    scenario.sessions.get_or_insert(case.scenario.sessions_for_figures());
+    let (case, design) = (Case { scenario: &scenario, ..case }, case.design);
     let (name, engine) = (design.info.name.into(), design.engine.name.into());
     let mut side = Side { name, engine, ..Side::default() };
     let (mut group, mut latencies, mut too_fast) = (case.group(), Vec::new(), Vec::new());
@@ -72,7 +75,7 @@ fn side(
     }
     for seed in too_fast {
         anstream::eprintln!(
-            "left out: the shares and latencies of {} in seed {seed}, because its clients cannot keep the rate",
+            "left out: the shares and latencies of {} in seed {seed}, because {TOO_FAST}",
             side.name
         );
     }

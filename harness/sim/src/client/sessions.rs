@@ -1,0 +1,137 @@
+//! The sessions of a client, with their open operations.
+//!
+//! Here a session is its index, from 0. In a history, the sessions and the processes of client `c` of `n` are
+//! `c`, `c + n`, `c + 2n` and so on.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+use std::ops::{Index, IndexMut};
+use std::sync::Arc;
+
+use rustc_hash::FxHashMap;
+use wrack_history::{Outcome, SmolStr};
+
+use super::ClientPlan;
+use crate::wire::Request;
+
+/// An open operation.
+pub(super) struct Open {
+    pub id: u64,
+    pub request: Arc<Request>,
+    /// Position in `entries` of the server that receives the next attempt.
+    pub target: usize,
+    pub attempts: u32,
+    /// The number of its last attempt among all attempts of the client.
+    pub last_attempt: u64,
+    pub redirects: u32,
+    /// Whether an attempt may have had an effect that the client does not know of.
+    pub doubt: bool,
+    pub why: SmolStr,
+}
+
+impl Open {
+    pub fn new(id: u64, request: Request, target: usize) -> Self {
+        let (attempts, last_attempt, redirects, doubt, why) = Default::default();
+        Self {
+            id,
+            request: Arc::new(request),
+            target,
+            attempts,
+            last_attempt,
+            redirects,
+            doubt,
+            why,
+        }
+    }
+}
+
+struct Session {
+    process: u32,
+    open: Option<Open>,
+}
+
+pub(super) struct Sessions {
+    all: Vec<Session>,
+    idle: BinaryHeap<Reverse<usize>>,
+    /// The others, by the numbers of their requests.
+    busy: FxHashMap<u64, usize>,
+    count_max: usize,
+    client: u32,
+    clients: u32,
+    /// The number of processes so far.
+    processes: u32,
+}
+
+impl Sessions {
+    pub fn of(&ClientPlan { client, clients, ref operations, .. }: &ClientPlan) -> Self {
+        let (all, idle, busy, processes) = Default::default();
+        let count_max = operations.sessions_max() as usize;
+        Self { all, idle, busy, count_max, client, clients, processes }
+    }
+
+    pub fn may_overlap(&self) -> bool {
+        self.count_max > 1
+    }
+
+    pub fn are_idle(&self) -> bool {
+        self.busy.is_empty()
+    }
+
+    /// Whether another operation can begin.
+    pub fn have_room(&self) -> bool {
+        self.busy.len() < self.count_max
+    }
+
+    /// The session that waits for the answer to this request.
+    pub fn find(&self, number: u64) -> Option<usize> {
+        self.busy.get(&number).copied()
+    }
+
+    /// The numbers of a session and of its process in the history.
+    pub fn ids(&self, session: usize) -> (u32, u32) {
+        (self.client + session as u32 * self.clients, self.all[session].process)
+    }
+
+    /// The first idle session, or a new one. So a client that keeps up has a single, long session.
+    pub fn take_idle(&mut self) -> usize {
+        self.idle.pop().map(|Reverse(session)| session).unwrap_or_else(|| {
+            let process = self.new_process();
+            self.all.push(Session { process, open: None });
+            self.all.len() - 1
+        })
+    }
+
+    pub fn begin(&mut self, session: usize, open: Open) {
+        self.busy.insert(open.request.number, session);
+        self.all[session].open = Some(open);
+    }
+
+    pub fn end(&mut self, session: usize, outcome: Outcome) -> Open {
+        let open = self.all[session].open.take().expect("the session is busy");
+        self.busy.remove(&open.request.number);
+        self.idle.push(Reverse(session));
+        if outcome == Outcome::Info {
+            self.all[session].process = self.new_process();
+        }
+        open
+    }
+
+    fn new_process(&mut self) -> u32 {
+        self.processes += 1;
+        self.client + (self.processes - 1) * self.clients
+    }
+}
+
+impl Index<usize> for Sessions {
+    type Output = Open;
+
+    fn index(&self, session: usize) -> &Open {
+        self.all[session].open.as_ref().expect("the session is busy")
+    }
+}
+
+impl IndexMut<usize> for Sessions {
+    fn index_mut(&mut self, session: usize) -> &mut Open {
+        self.all[session].open.as_mut().expect("the session is busy")
+    }
+}
