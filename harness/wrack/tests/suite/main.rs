@@ -27,6 +27,7 @@ mod program;
 mod reading;
 mod readme;
 mod references;
+mod relations;
 mod results;
 mod scenarios;
 mod secrets;
