@@ -6,7 +6,7 @@ use wrack_history::{Anomaly, Judgement, Verdict};
 use wrack_plain_text::human::{anomalies, document, promise, section};
 use wrack_plain_text::running;
 
-use crate::{summary, text, under};
+use crate::{headline, summary, text, under};
 
 const KEYS_MAX: usize = 20;
 
@@ -16,7 +16,7 @@ const KEYS_MAX: usize = 20;
 /// violations, guarantees and assumptions follow; `explain` adds a minimal counterexample for each anomaly.
 pub fn text(check: &Check, explain: bool) -> String {
     let run = &check.run;
-    let verdict = summary::verdict_line(run, &summary::examined_of(run));
+    let verdict = headline::line(run, &summary::examined_of(run));
     let mut lines = vec![format!("{}: {verdict}", check.path)];
     let (unused, assumed): (Vec<_>, Vec<_>) = check.assumed.iter().partition(|one| is_unused(one));
     lines.extend(unused.iter().map(|one| format!("  {}", one.words)));

@@ -18,13 +18,13 @@ mod impact;
 mod keys;
 pub(crate) mod mark;
 pub(crate) mod notes;
+pub(crate) mod objectives;
 mod origin;
 mod overview;
 pub(crate) mod panel;
 mod promises;
 mod running;
 pub(crate) mod signals;
-mod slos;
 mod source;
 mod stacks;
 mod story;
@@ -34,6 +34,7 @@ pub(crate) mod timeline;
 use wrack_history::Run;
 use wrack_history::check::Check;
 
+use crate::headline::Headline;
 use crate::plot::{blast, latency, throughput};
 use crate::{summary, text};
 use charts::Charts;
@@ -42,16 +43,22 @@ use frame::Group;
 use panel::{Audience, Panel};
 
 pub(crate) fn page(run: &Run, baseline: Option<&Run>) -> String {
-    frame::page(&format!("{}: {}", run.verdict, name(run)), "run", vec![group(run, baseline, "")])
+    let title = format!("{}: {}", Headline::of(run).word(), name(run));
+frame::page(&title, "run", vec![group(run, baseline, "")])
 }
 
 /// The panels of a run, with a comparison if there is a baseline. All ids begin with `prefix`, so several
 /// runs can share a page.
 pub(crate) fn group(run: &Run, baseline: Option<&Run>, prefix: &str) -> Group {
     let context = RunContext::of(run, prefix);
+    // The timeline tells of anomalies. Without one, the objectives say more.
+    let (second, third) = match run.anomalies().next() {
+        Some(_) => (timeline::panel(&context), objectives::panel(&context)),
+        None => (objectives::panel(&context), timeline::panel(&context)),
+    };
     let open = [
         Some(banner::of_run(&context)),
-        timeline::panel(&context),
+        second, third,
         Some(impact::panel(&context)),
         Some(promises::panel(&context)),
     ];
@@ -73,7 +80,7 @@ pub(crate) fn group(run: &Run, baseline: Option<&Run>, prefix: &str) -> Group {
         copies::of_nodes(&context),
         copies::panel(&context),
         budget::panel(&context),
-        Some(slos::panel(&context)),
+        objectives::other_metrics(&context),
         Some(coverage::panel(&context)),
         Some(about::panel(&context)),
         source::panel(&context),

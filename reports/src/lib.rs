@@ -28,7 +28,7 @@ mod under;
 mod varint;
 
 use wrack_history::Run;
-use wrack_plain_text::{cause, fact, summary, text};
+use wrack_plain_text::{cause, fact, headline, summary, text};
 
 pub use check::text as check_human;
 pub use export::csv::table as csv;

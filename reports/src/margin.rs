@@ -22,9 +22,16 @@ pub(crate) fn of_promise(judgement: &Judgement) -> Option<String> {
 
 pub(crate) fn of_slo(slo: &Slo) -> Option<String> {
     let Measured { number, unit, higher_is_better, .. } = *slo.measured.as_ref()?;
+    Some(described(limit_of(slo)?, number, unit, higher_is_better))
+}
+
+/// The limit of an objective, in the unit of its figure.
+pub(crate) fn limit_of(slo: &Slo) -> Option<u64> {
     let words = slo.objective.trim_start_matches("at least ").trim_start_matches("at most ");
-    let (bound, of_bound) = slo.limit.map(|limit| (limit, unit)).or_else(|| quantity(words))?;
-    (unit == of_bound).then(|| described(bound, number, unit, higher_is_better))
+    slo.limit.or_else(|| {
+        let (limit, unit) = quantity(words)?;
+        (unit == slo.measured?.unit).then_some(limit)
+    })
 }
 
 /// The quantity at the beginning of a text, in its smallest unit.
@@ -55,6 +62,7 @@ fn described(bound: u64, observed: u64, unit: Unit, higher_is_better: bool) -> S
     let (better, worse) = if higher_is_better { (observed, bound) } else { (bound, observed) };
     let distance = better.abs_diff(worse);
     let side = match better.cmp(&worse) {
+        std::cmp::Ordering::Less if higher_is_better => "short",
         std::cmp::Ordering::Less => "over",
         std::cmp::Ordering::Equal => return "none left".into(),
         std::cmp::Ordering::Greater => "left",

@@ -9,6 +9,7 @@ pub(crate) mod cumulative;
 pub(crate) mod latency;
 pub(crate) mod lines;
 pub(crate) mod nodes;
+pub(crate) mod objective;
 pub(crate) mod rows;
 pub(crate) mod strip;
 mod svg;

@@ -5,7 +5,7 @@
 use wrack_history::picture::{Cause, Story};
 use wrack_history::{Anomaly, Run};
 
-use crate::{asserted, fault, summary, text, trail};
+use crate::{objective, asserted, fault, summary, text, trail};
 
 /// How a cause begins that tells only what else happened.
 pub const NOT_FOUND: &str = "Cause not found";
@@ -32,6 +32,11 @@ pub fn cause(run: &Run) -> Option<String> {
     }
     let active = active_faults(run, first);
     (!active.is_empty()).then(|| format!("{NOT_FOUND}. {}.", untested(run, &active)))
+}
+
+/// The cause of what the headline tells: the first anomaly, or else a missed objective.
+pub fn leading(run: &Run) -> Option<String> {
+    cause(run).or_else(|| objective::cause(run, objective::leading_miss(run)?))
 }
 
 /// The anomalies with one cause, or of one guarantee where no cause is known; each assertion has its own group.

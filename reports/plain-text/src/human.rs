@@ -4,11 +4,11 @@
 
 use wrack_history::alert::Alert;
 use wrack_history::fault::ResolvedFault;
-use wrack_history::run::Slo;
 use wrack_history::{Anomaly, Judgement, Run, Verdict};
 
+use crate::headline::{self, Headline};
 use crate::members::{self, Event};
-use crate::{asserted, cause, errors, fact, running, story, summary, text, traffic, trail};
+use crate::{asserted, cause, errors, fact, objective, running, story, summary, text, traffic, trail};
 
 const ANOMALIES_MAX: usize = 10;
 const ERRORS_MAX: usize = 5;
@@ -23,23 +23,23 @@ pub struct Links<'a> {
     pub replay: Option<&'a str>,
 }
 
-/// The whole report, ending with a line feed. The first line is the verdict.
+/// The whole report, ending with a line feed. The first line is the worst of its guarantees and objectives.
 ///
 /// Bounds: at most 10 anomalies, 5 groups of errors and 40 faults are listed; the others are counted.
 pub fn text(run: &Run, links: &Links<'_>) -> String {
     report(run, links, true)
 }
 
-/// The same without the story of an anomaly, and of a valid run only what needs attention.
+/// The same without the story of an anomaly, and of a valid run only its objectives and what needs attention.
 pub fn brief(run: &Run, links: &Links<'_>) -> String {
     report(run, links, false)
 }
 
-/// One run of several, below the line of its group: its first anomaly with the cause, and what to do next.
+/// One run of several, below the line of its group: its first anomaly or miss with the cause, and what to do next.
 pub fn of_group(run: &Run, links: &Links<'_>) -> String {
     let is_foreign = |anomaly: &&Anomaly| run.foreign.contains(&anomaly.code);
     let mut lines = vec![format!("seed {}: {}", run.whole_seed(), first_line(run))];
-    lines.extend(cause::cause(run).map(|cause| format!("cause: {cause}")));
+    lines.extend(cause::leading(run).map(|cause| format!("cause: {cause}")));
     if !summary::first_anomaly(run).is_some_and(|first| is_foreign(&first)) {
         let foreign = summary::anomalies(run).into_iter().find(is_foreign);
         lines.extend(foreign.map(|one| format!("first unexpected: {}", summary::finding(one))));
@@ -54,7 +54,8 @@ fn report(run: &Run, links: &Links<'_>, is_verbose: bool) -> String {
     lines.extend(notes(run));
     if !is_whole {
         let names: Vec<_> = run.judgements.iter().map(|one| text::name_of(&one.code)).collect();
-        lines.push(format!("  held: {} (-v has the details)", names.join(", ")));
+        let held = if Headline::of(run) == Headline::Valid { "held" } else { "guarantees that held" };
+ lines.push(format!("  {held}: {} (-v has the details)", names.join(", ")));
         let is_of_staleness =
             |one: &&Judgement| matches!(one.code.as_str(), "STALE" | "DELTA" | "TIER");
         lines.extend(section(
@@ -80,8 +81,7 @@ fn report(run: &Run, links: &Links<'_>, is_verbose: bool) -> String {
     lines.extend(section("levels", running::levels(run)));
     lines.extend(section("answers", running::answers(run)));
     lines.extend(section("left out", run.left_out.iter().cloned()));
-    let slos = run.slos.iter().filter(|slo| is_whole || slo.met != Some(true));
-    lines.extend(section("objectives", slos.map(objective)));
+    lines.extend(section("objectives", objective::lines(run)));
     let alerts = run.alerts.iter().filter(|alert| is_whole || alert.fired_ns.is_some());
     lines.extend(section("alerts", alerts.map(alert)));
     lines.extend(section("next", next(links)));
@@ -115,7 +115,7 @@ pub fn document(lines: Vec<String>) -> String {
 
 /// The verdict with its evidence or reason.
 fn first_line(run: &Run) -> String {
-    summary::verdict_line(run, &format!("1 seed, {}", summary::evidence(run)))
+    headline::line(run, &format!("1 seed, {}", summary::evidence(run)))
 }
 
 /// Below the first line: the cause, evidence, further reasons for doubt, and the expected result.
@@ -124,18 +124,20 @@ fn notes(run: &Run) -> Vec<String> {
     if run.not_deterministic {
         notes.push(format!("  engine {} is not deterministic: another run may differ", run.engine));
     }
-    notes.extend(cause::cause(run).map(|cause| format!("  cause: {cause}")));
-    if run.verdict != Verdict::Valid {
+    notes.extend(cause::leading(run).map(|cause| format!("  cause: {cause}")));
+    if Headline::of(run) != Headline::Valid {
         notes.push(format!("  {}", summary::evidence(run)));
     }
     if run.verdict == Verdict::Unknown {
         let doubts = summary::doubts(run);
-        notes.extend(doubts.iter().skip(1).map(|doubt| format!("  also: {doubt}")));
+        let told = usize::from(Headline::of(run) == Headline::Unknown);
+notes.extend(doubts.iter().skip(told).map(|doubt| format!("  also: {doubt}")));
     }
     let (subject, expected) = (summary::subject(&run.variant), text::name_of(&run.expected));
     if !run.as_expected && !summary::is_plain(run) {
         let wanted = match run.expected.as_str() {
-            "valid" => "to be valid".to_owned(),
+"valid" if run.verdict == Verdict::Valid => "to meet its objectives".to_owned(),
+"valid" => "to be valid".to_owned(),
             _ => format!("to violate {expected}"),
         };
         notes.push(format!("  not as expected: the scenario expects {subject} {wanted}"));
@@ -147,7 +149,7 @@ fn notes(run: &Run) -> Vec<String> {
     } else if run.as_expected && run.verdict == Verdict::Invalid {
         notes.push(format!("  as expected: the scenario says that {subject} violates {expected}"));
     }
-    notes.extend(running::notes(run).iter().map(|note| format!("  {note}")));
+    notes.extend(objective::notes(run).into_iter().chain(running::notes(run)).map(|note| format!("  {note}")));
     notes
 }
 
@@ -242,16 +244,6 @@ pub fn promise(judgement: &Judgement) -> String {
     parts.extend(judgement.reason.clone());
     let details = if parts.is_empty() { String::new() } else { format!(": {}", parts.join("; ")) };
     format!("{:<9}{}{details}", judgement.verdict.to_string(), text::name_of(&judgement.code))
-}
-
-/// `met     availability >= 99.9%: 99.95% (3,012 operations)`.
-fn objective(slo: &Slo) -> String {
-    let met = match slo.met {
-        Some(true) => "met",
-        Some(false) => "MISSED",
-        None => "unknown",
-    };
-    format!("{met:<8}{} {}: {}", slo.name, slo.objective, slo.observed)
 }
 
 /// `page    1h/5m at 14.4: would have fired at 51.850 s, resolved 303 s later`.

@@ -104,10 +104,10 @@ pub fn faults(run: &Run) -> String {
     }
 }
 
-/// `1 of 3 objectives missed`, and how many are unknown. Only several runs together can judge a pooled objective.
+/// `1 of 3 objectives missed`, and how many are unknown.
 fn unmet_slos(run: &Run) -> impl Iterator<Item = String> {
     let missed = run.slos.iter().filter(|slo| slo.met == Some(false)).count();
-    let unknown = run.slos.iter().filter(|slo| slo.met.is_none() && slo.pooled.is_none()).count();
+    let unknown = run.slos.iter().filter(|slo| slo.met.is_none()).count();
     let all = text::counted(run.slos.len() as u64, "objectives");
     let unmet = [(missed, "missed"), (unknown, "unknown")].into_iter();
     unmet
@@ -254,49 +254,6 @@ pub fn expected_not_found(run: &Run) -> bool {
     run.expected != "valid" && !run.expected.is_empty() && !run.found()
 }
 
-/// The verdict with its reason, or with this `evidence` if it is valid.
-pub fn verdict_line(run: &Run, evidence: &str) -> String {
-    match run.verdict {
-        Verdict::Valid => format!("valid: {evidence}"),
-        Verdict::Unknown => {
-            format!("unknown: {}", doubts(run).first().map_or("no reason given", String::as_str))
-        }
-        Verdict::Invalid => {
-            format!("INVALID: {}", first_anomaly(run).map(finding).unwrap_or_default())
-        }
-    }
-}
-
-/// The verdict as a headline: `VALID`.
-pub fn headline(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Valid => "VALID",
-        Verdict::Unknown => "UNKNOWN",
-        Verdict::Invalid => "INVALID",
-    }
-}
-
-/// The result in one sentence, for readers who do not know checkers.
-pub fn statement(run: &Run) -> String {
-    match run.verdict {
-        Verdict::Valid => match run.judgements.len() {
-            0 => "The scenario declares no guarantee, so no checker ran.".into(),
-            1 => format!("The guarantee held: {}.", promised(run)),
-            all => format!("All {all} guarantees held: {}.", promised(run)),
-        },
-        Verdict::Unknown => "It is unknown whether the guarantees held.".into(),
-        Verdict::Invalid => {
-            let broken = run.judgements.iter().filter(|one| one.verdict == Verdict::Invalid);
-            let codes: Vec<String> = broken.map(|one| text::code_and_name(&one.code)).collect();
-            match codes.len() {
-                0 => "A guarantee was violated.".into(),
-                1 => format!("A guarantee was violated: {}.", codes[0]),
-                all => format!("{all} guarantees were violated: {}.", named(codes)),
-            }
-        }
-    }
-}
-
 /// How reliable the verdict is, and why.
 pub fn confidence(run: &Run) -> String {
     let examined = match run.judgements.len() as u64 {
@@ -315,16 +272,6 @@ pub fn confidence(run: &Run) -> String {
             shell::program()
         ),
     }
-}
-
-fn promised(run: &Run) -> String {
-    named(run.judgements.iter().map(|judgement| text::name_of(&judgement.code)).collect())
-}
-
-/// Joins names to a list; of many names, only the first ones.
-fn named(names: Vec<String>) -> String {
-    const NAMES_MAX: usize = 6;
-    text::list(&text::first_few(names, NAMES_MAX))
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use wrack_plain_text::marks;
 use super::messages::{Message, Messages};
 use crate::html::context::RunContext;
 use crate::html::timeline::events::{self, Event, Kind};
-use crate::{bars, summary, text};
+use crate::{headline, bars, summary, text};
 use tracks::{Slice, Tracks};
 
 /// The trace in Perfetto's own format, Protocol Buffers with track events.
@@ -62,7 +62,7 @@ fn about(run: &Run) -> Slice {
         None => "at most those around the first anomaly",
     };
     let omitted = crate::html::timeline::beyond_bounds(run, Vec::new());
-    Slice::new("about", summary::verdict_line(run, &summary::evidence(run)), 0)
+    Slice::new("about", headline::line(run, &summary::evidence(run)), 0)
         .with("command", &run.replay)
         .with("messages and syncs", messages)
         .with("log lines and facts", "at most those around the first anomaly")

@@ -83,8 +83,12 @@ fn statement(day: &GameDay) -> String {
 pub(super) fn found(step: &StepDone) -> String {
     let StepDone { scenario, variant, expected, found, seeds, .. } = step;
     let seeds = text::counted(*seeds, "seeds");
+    let missed = step.slos.iter().filter(|slo| slo.met == Some(false));
+    let missed = text::list(&Vec::from_iter(missed.map(|slo| text::label(&slo.name))));
+    let found = format!("{} in {found} of {seeds}", text::shown(expected));
     match step.example_seed {
-        Some(_) => format!("{} in {found} of {seeds}", text::shown(expected)),
+        Some(_) if missed.is_empty() => found,
+        Some(seed) => format!("{found}; seed {seed} misses {missed}"),
         None => format!("{} did not run", text::case(scenario, variant)),
     }
 }

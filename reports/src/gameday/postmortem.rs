@@ -11,8 +11,9 @@ use crate::html::context::RunContext;
 use crate::html::frame::{self, Group};
 use crate::html::mark::Mark;
 use crate::html::notes;
+use crate::html::objectives::Objectives;
 use crate::html::panel::{Audience, Panel};
-use crate::{cause, html, summary, text};
+use crate::{cause, headline, html, summary, text};
 
 #[derive(Template)]
 #[template(path = "gameday-postmortem.html")]
@@ -23,8 +24,7 @@ struct After<'a> {
     signals: Vec<(Mark, String)>,
     moments: Vec<Event>,
     left_out: usize,
-    breached: Vec<(String, String, String)>,
-    met: usize,
+    objectives: Option<Objectives<'a>>,
     pages: Vec<[String; 4]>,
     replay: &'a str,
 }
@@ -33,7 +33,7 @@ struct After<'a> {
 #[template(path = "gameday-blanks.html")]
 struct Blanks;
 
-/// The post-mortem of a game day: for each step a timeline, missed objectives, alerts and recovery, with
+/// The post-mortem of a game day: for each step a timeline, objectives, alerts and recovery, with
 /// blank fields for what only the participants know.
 ///
 /// Bounds: at most 400 events of a step are listed; the others are counted.
@@ -53,8 +53,8 @@ pub fn page(day: &GameDay, runs: &[(usize, Run)]) -> String {
 }
 
 fn after(step: &StepDone, number: usize, run: &Run) -> Panel {
-    let (moments, left_out) = events::events(&RunContext::of(run, ""));
-    let breached = step.slos.iter().filter(|slo| slo.met == Some(false));
+    let context = RunContext::of(run, "");
+    let (moments, left_out) = events::events(&context);
     let body = After {
         number,
         question: &step.question,
@@ -62,10 +62,7 @@ fn after(step: &StepDone, number: usize, run: &Run) -> Panel {
         signals: step.signals.iter().map(|signal| overview::described(signal, step)).collect(),
         moments,
         left_out,
-        breached: breached
-            .map(|slo| (slo.name.clone(), slo.objective.clone(), slo.observed.clone()))
-            .collect(),
-        met: step.slos.iter().filter(|slo| slo.met == Some(true)).count(),
+        objectives: Objectives::of(&context),
         pages: pages(step),
         replay: &run.replay,
     };
@@ -92,9 +89,9 @@ fn described(step: &StepDone, run: &Run) -> Vec<(&'static str, String)> {
     };
     vec![
         ("Scenario", html::name(run)),
-        ("Result", summary::statement(run)),
+        ("Result", headline::statement(run)),
         ("All seeds", overview::found(step)),
-        ("Cause", cause::cause(run).unwrap_or_else(unknown)),
+        ("Cause", cause::leading(run).unwrap_or_else(unknown)),
         ("First fault", first_fault.map_or("none was injected".into(), text::moment)),
         ("First anomaly", diverged(run, after)),
         ("First page alert", page),

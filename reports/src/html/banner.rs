@@ -1,16 +1,22 @@
-//! The first screen of a report: verdict, cause, counterexample, the whole run, and its command.
+//! The first screen of a report: headline, cause, counterexample or missed objective, the whole run, and its command.
 
 use askama::Template;
 use wrack_history::check::Check;
 use wrack_history::{Run, Verdict};
+use wrack_plain_text::expected_miss::is_expected;
+use wrack_plain_text::objective;
 
 use super::context::RunContext;
 use super::mark::Mark;
+use super::objectives;
 use super::overview::Overview;
 use super::panel::{Audience, Panel};
+use crate::headline::{self, Headline};
 use crate::{bars, cause, summary, text, under};
 
 const DOUBTS_MAX: usize = 20;
+/// The statement names further objectives, and their panel has the figures.
+const OBJECTIVES_MAX: usize = 3;
 
 #[derive(Template)]
 #[template(path = "banner.html")]
@@ -22,12 +28,14 @@ struct Banner<'a> {
     headline: Mark,
     expectation: Option<Mark>,
     statement: String,
-    /// The first anomaly, or the doubts.
+    /// The first anomaly, or the doubts, and the objectives that are not met.
     findings: Vec<String>,
     remarks: Vec<String>,
     /// A heading and its text.
     cause: Option<(&'static str, String)>,
     bars: Option<bars::Figure>,
+    /// The name and the chart of a missed objective.
+    missed: Option<(&'a str, String)>,
     evidence: String,
     overview: Overview,
     command_name: &'static str,
@@ -59,17 +67,19 @@ impl<'a> Banner<'a> {
     fn of(context: &RunContext<'a>) -> Self {
         let run = context.run;
         let title = if run.title.is_empty() { &run.scenario } else { &run.title };
+        let miss = objective::leading_miss(run);
         Self {
             title: text::clip(title, 200),
             subtitle: super::name(run),
             is_alone: context.prefix.is_empty(),
-            headline: Mark { word: summary::headline(run.verdict), ..Mark::verdict(run.verdict) },
+            headline: mark(Headline::of(run)),
             expectation: expectation(run),
-            statement: summary::statement(run),
+            statement: headline::statement(run),
             findings: findings(run),
             remarks: remarks(run),
-            cause: cause::cause(run).map(|cause| ("Cause", cause)),
+            cause: cause::leading(run).map(|cause| ("Cause", cause)),
             bars: summary::first_anomaly(run).and_then(|first| bars::figure(context, first, 1)),
+missed: miss.and_then(|place| Some((&*run.slos[place].name, objectives::chart(context, place)?))),
             evidence: summary::evidence(run),
             overview: Overview::of(context),
             command_name: if run.not_deterministic { "Rerun (may differ)" } else { "Repeat" },
@@ -78,12 +88,22 @@ impl<'a> Banner<'a> {
     }
 }
 
-/// `None` if the verdict says it all.
+fn mark(headline: Headline) -> Mark {
+    match headline {
+        Headline::Valid => Mark::good("VALID"),
+        Headline::Unknown => Mark::doubt("UNKNOWN"),
+        Headline::Missed => Mark::bad("MISSED"),
+        Headline::Invalid => Mark::bad("INVALID"),
+    }
+}
+
+/// `None` if the headline says it all.
 fn expectation(run: &Run) -> Option<Mark> {
+    let is_miss_expected = objective::leading_miss(run).is_some_and(|place| is_expected(run, &run.slos[place]));
     match run.as_expected {
-        true if run.expected == "valid" => None,
+        true if run.expected == "valid" && !is_miss_expected => None,
         true => Some(Mark::good("as expected")),
-        false if summary::is_plain(run) && run.verdict != Verdict::Valid => None,
+        false if summary::is_plain(run) && Headline::of(run) != Headline::Valid => None,
         false => Some(Mark::bad("not as expected")),
     }
 }
@@ -96,13 +116,19 @@ fn findings(run: &Run) -> Vec<String> {
             Vec::from_iter(summary::first_anomaly(run).map(|first| first.explanation.clone()))
         }
     };
-    findings.iter().map(|finding| text::full_sentence(finding)).collect()
+    let findings = findings.iter().map(|finding| text::full_sentence(finding));
+    let unmet = objective::unmet(run).take(OBJECTIVES_MAX).map(|(_, slo)| text::paragraph(&objective::finding(slo)) + ".");
+    match Headline::of(run) {
+        Headline::Missed => unmet.chain(findings).collect(),
+        _ => findings.chain(unmet).collect(),
+    }
 }
 
 /// What limits the verdict, and how it differs from what the scenario expects.
 fn remarks(run: &Run) -> Vec<String> {
     let mut remarks = Vec::from_iter(surprise(run));
-    if run.verdict == Verdict::Valid {
+    remarks.extend(objective::notes(run).iter().map(|note| text::full_sentence(note)));
+    if Headline::of(run) == Headline::Valid {
         remarks.push(format!("Confidence: {}", summary::confidence(run)));
     }
     if !run.left_out.is_empty() {
@@ -124,7 +150,7 @@ fn surprise(run: &Run) -> Option<String> {
              A sweep judges whether enough seeds do."
         ));
     }
-    if run.as_expected || summary::is_plain(run) {
+    if run.as_expected || summary::is_plain(run) || run.verdict == Verdict::Valid {
         return None;
     }
     let expects = format!("Expected of {subject}: {}", text::shown(&run.expected));

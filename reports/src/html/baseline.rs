@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use askama::Template;
 use wrack_history::gate::{Measured, Unit};
-use wrack_history::{Run, Verdict, shell};
+use wrack_history::{Run, shell};
 
 use super::about;
 use super::charts::Charts;
@@ -15,6 +15,7 @@ use super::context::RunContext;
 use super::mark::Mark;
 use super::panel::{Audience, Panel};
 use crate::blast::Blast;
+use crate::headline::Headline;
 use crate::plot::Chart;
 use crate::plot::bins::{Bin, Bins, Quantiles};
 use crate::plot::lines::{Line, Lines};
@@ -105,20 +106,20 @@ fn promises(baseline: &Run, run: &Run) -> Vec<Row> {
     let codes: BTreeSet<&str> = judgements.map(|one| one.code.as_str()).collect();
     let found = |run: &Run, code: &str| {
         let one = run.judgements.iter().find(|one| one.code == code)?;
-        Some((one.verdict, text::label(one.observed.as_deref().unwrap_or_default())))
+        Some((one.verdict.into(), text::label(one.observed.as_deref().unwrap_or_default())))
     };
-    let whole = |run: &Run| Some((run.verdict, String::new()));
+    let whole = |run: &Run| Some((Headline::of(run), String::new()));
     let promise = |code| row(&text::name_of(code), found(baseline, code), found(run, code));
     let verdict = row("Verdict", whole(baseline), whole(run));
     [verdict].into_iter().chain(codes.into_iter().map(promise)).collect()
 }
 
 /// Compares one guarantee: valid is better than unknown, and unknown is better than invalid.
-fn row(what: &str, before: Option<(Verdict, String)>, now: Option<(Verdict, String)>) -> Row {
-    let described = |side: &Option<(Verdict, String)>| match side {
+fn row(what: &str, before: Option<(Headline, String)>, now: Option<(Headline, String)>) -> Row {
+    let described = |side: &Option<(Headline, String)>| match side {
         None => "not judged".into(),
-        Some((verdict, observed)) if observed.is_empty() => verdict.to_string(),
-        Some((verdict, observed)) => format!("{verdict}; {observed}"),
+        Some((verdict, observed)) if observed.is_empty() => verdict.word().into(),
+        Some((verdict, observed)) => format!("{}; {observed}", verdict.word()),
     };
     let mark = match (&before, &now) {
         (Some((before, _)), Some((now, _))) => by_order(now.cmp(before)),

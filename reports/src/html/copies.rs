@@ -4,6 +4,7 @@ use wrack_history::fact::{Incident, is_exclusive};
 use wrack_history::gate::Unit;
 use wrack_history::picture::{Series, series};
 use wrack_history::{Fact, duration};
+use wrack_plain_text::objective::gaps;
 
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
@@ -19,7 +20,7 @@ const COUNTS: [(&str, &str, &str); 7] = [
     (
         series::BACKLOG,
         "Backlog",
-        "Events in queues, or changes that replicas had not applied, in total.",
+        "Events that were not yet consumed, or changes that replicas had not applied: the most in each interval.",
     ),
     (series::ORPHANS, "Orphaned resources", "Resources whose object is gone, or has another one."),
     (
@@ -91,7 +92,7 @@ fn lag(context: &RunContext<'_>) -> Option<Chart> {
     context.lines(Lines {
         id: "replica-lag",
         title: "Replica lag",
-        caption: "The age of the oldest change that a replica had not applied, in true time.",
+        caption: "How far each replica was behind, in true time: the most in each interval. A gap has no change.",
         unit: Unit::Ns,
         limit: None,
         lines: of(context, series::REPLICA_LAG),
@@ -101,7 +102,11 @@ fn lag(context: &RunContext<'_>) -> Option<Chart> {
 /// The series of this name, with words for the legend.
 fn named<'a>(context: &RunContext<'a>, name: &str, words: &str) -> Option<Line<'a>> {
     let found = context.run.picture.series.iter().find(|series| series.name == name)?;
-    Some(Line::new(words, &found.points))
+    Some(line(context, words.into(), found))
+}
+
+fn line<'a>(context: &RunContext<'a>, name: String, series: &'a Series) -> Line<'a> {
+    Line { ends: gaps(&context.run.picture, series).collect(), ..Line::new(name, &series.points) }
 }
 
 fn staleness(context: &RunContext<'_>) -> Option<Chart> {
@@ -136,8 +141,8 @@ fn events(context: &RunContext<'_>) -> Option<Chart> {
     context.lines(Lines {
             id: "event-lag",
             title: "Event lag",
-            caption: "Time from the commit of a change until a consumer had processed its event: the longest in \
-                  each interval. The second line is the difference between the clocks of consumer and producer.",
+            caption: "Time from the commit of a change until a consumer had processed its event: the longest of \
+                  the commits in each interval. The second line is the difference between the clocks of consumer and producer.",
             unit: Unit::Ns,
             limit: None,
             lines: both.into_iter().flatten().collect(),
@@ -151,7 +156,7 @@ fn of<'a>(context: &RunContext<'a>, name: &str) -> Vec<Line<'a>> {
     let found = run.picture.series.iter().filter(|series| series.name == name);
     let line = |series: &'a Series| {
         let node = series.node.and_then(|node| run.nodes.get(usize::from(node)));
-        Line::new(node.map_or("all".into(), |node| text::label(node)), &series.points)
+        line(context, node.map_or("all".into(), |node| text::label(node)), series)
     };
     found.map(line).collect()
 }

@@ -9,6 +9,7 @@ use super::panel::Panel;
 const STYLE: &str = concat!(
     include_str!("../../templates/style.css"),
     include_str!("../../templates/first-screen.css"),
+    include_str!("../../templates/objectives.css"),
     include_str!("../../templates/timeline.css"),
     include_str!("../../templates/sweep.css"),
 );

@@ -3,11 +3,12 @@
 use askama::Template;
 use wrack_history::served::{Recovery, availability, due, longest_recovery};
 use wrack_history::{Run, Verdict};
-use wrack_plain_text::traffic;
+use wrack_plain_text::{objective, traffic};
 
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
 use super::signals;
+use crate::headline::Headline;
 use crate::plot::time::tick_label;
 use crate::{summary, text};
 
@@ -15,6 +16,8 @@ use crate::{summary, text};
 #[template(path = "impact.html")]
 struct Impact {
     tiles: Vec<Tile>,
+    /// Only a run that is valid in every respect has green tiles.
+    is_valid: bool,
     monitoring: &'static str,
 }
 
@@ -23,12 +26,13 @@ struct Tile {
     name: &'static str,
     value: String,
     words: String,
-    /// `bad`, `doubt` or `calm`.
+    /// `bad`, `unknown`, `doubt` or `calm`.
     status: &'static str,
 }
 
 pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
     let tiles = [
+        objectives(context.run),
         Some(wrong(context.run)),
         served(context.run),
         pace(context.run),
@@ -38,7 +42,7 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
         recovered(context.run),
     ];
     let body =
-        Impact { tiles: tiles.into_iter().flatten().collect(), monitoring: monitoring(context) };
+        Impact { tiles: tiles.into_iter().flatten().collect(), is_valid: Headline::of(context.run) == Headline::Valid, monitoring: monitoring(context) };
     context.panel("impact", "Impact", Audience::Executive, body)
 }
 
@@ -50,6 +54,23 @@ fn monitoring(context: &RunContext<'_>) -> &'static str {
             "Monitoring of errors would have shown nothing. Latency has too few samples."
         }
     }
+}
+
+/// The objectives with the worst result.
+fn objectives(run: &Run) -> Option<Tile> {
+    let met = objective::worst_first(run).first()?.1.met;
+    let (word, status) = match met {
+        Some(true) => ("met", "calm"),
+        Some(false) => ("missed", "bad"),
+        None => ("unknown", "unknown"),
+    };
+    let alike = run.slos.iter().filter(|slo| slo.met == met);
+    Some(Tile {
+        name: "Objectives",
+        value: format!("{} of {} {word}", alike.clone().count(), run.slos.len()),
+        words: text::list(&text::first_few(alike.map(|slo| text::label(&slo.name)), 2)),
+        status,
+    })
 }
 
 fn wrong(run: &Run) -> Tile {

@@ -5,6 +5,7 @@ use wrack_history::{Run, Verdict};
 
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
+use crate::headline::Headline;
 use crate::text;
 
 #[derive(Template)]
@@ -32,7 +33,7 @@ fn meaning(run: &Run) -> (&'static str, String) {
     );
     match run.verdict {
         Verdict::Valid => (
-            "Limits of a valid verdict",
+if Headline::of(run) == Headline::Valid { "Limits of a valid verdict" } else { "Limits of this result" },
             format!(
                 "No anomaly was found with {of}, within the bounds and counts listed above. Another seed may \
                  show one."

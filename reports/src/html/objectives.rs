@@ -1,0 +1,86 @@
+//! Objectives with their figures, limits and charts, and the metrics that have none.
+
+use askama::Template;
+use wrack_history::picture::Metric;
+use wrack_history::run::Slo;
+use wrack_plain_text::expected_miss::is_expected;
+use wrack_plain_text::objective::{self, Blame, Course};
+
+use super::context::RunContext;
+use super::mark::Mark;
+use super::panel::{Audience, Panel};
+use crate::margin;
+use crate::plot::objective::{Bar, Plot, table};
+use crate::plot::table::Table;
+
+/// A card for each objective, the worst first.
+#[derive(Template)]
+#[template(path = "objectives.html")]
+pub(crate) struct Objectives<'a> {
+    cards: Vec<Card<'a>>,
+    has_courses: bool,
+}
+
+struct Card<'a> {
+    slo: &'a Slo,
+    mark: Mark,
+    margin: Option<String>,
+    chart: Option<String>,
+    cause: Option<String>,
+    table: Option<Table>,
+}
+
+#[derive(Template)]
+#[template(path = "metrics.html")]
+struct Metrics<'a> {
+    metrics: &'a [Metric],
+}
+
+impl<'a> Objectives<'a> {
+    /// `None` if the run has none.
+    pub(crate) fn of(context: &RunContext<'a>) -> Option<Self> {
+        let run = context.run;
+        let cards = Vec::from_iter(objective::worst_first(run).into_iter().map(|(place, slo)| {
+            let course = Course::of(&run.picture, place);
+            Card {
+                slo,
+                mark: mark(context, slo),
+                margin: slo.met.and(margin::of_slo(slo)),
+                chart: chart(context, place),
+                cause: objective::cause(run, place),
+                table: course.zip(slo.measured).map(|(course, it)| table(&course, it.unit)),
+            }
+        }));
+        let has_courses = cards.iter().any(|card| card.table.is_some());
+        (!cards.is_empty()).then_some(Self { cards, has_courses })
+    }
+}
+
+pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
+    let panel = context.panel("slos", "Objectives", Audience::Executive, Objectives::of(context)?);
+    Some(panel.counted(objective::tally(context.run)))
+}
+
+pub(crate) fn other_metrics(context: &RunContext<'_>) -> Option<Panel> {
+    let (metrics, title) = (&context.run.picture.metrics, "Metrics without an objective");
+    (!metrics.is_empty()).then(|| context.panel("metrics", title, Audience::OnCall, Metrics { metrics }))
+}
+
+/// The chart of the objective at this place, as HTML; `None` if it has no figure.
+pub(super) fn chart(context: &RunContext<'_>, place: usize) -> Option<String> {
+    let (slo, picture) = (&context.run.slos[place], &context.run.picture);
+    let blamed = Blame::of(picture, place).and_then(Blame::fault);
+    Some(match Course::of(picture, place) {
+        Some(course) => Plot::of(&context.canvas(), slo, &course, blamed)?.to_string(),
+        None => Bar::of(slo)?.to_string(),
+    })
+}
+
+fn mark(context: &RunContext<'_>, slo: &Slo) -> Mark {
+    match slo.met {
+        Some(true) => Mark::good("met"),
+        Some(false) if is_expected(context.run, slo) => Mark::bad("missed, as expected"),
+        Some(false) => Mark::bad("missed"),
+        None => Mark::doubt("unknown"),
+    }
+}
