@@ -1,6 +1,8 @@
 // Draws a timeline: the minimap, the ruler, and the lanes.
 
 const LANES_MAX = 48, LANES_HEIGHT = 372, FAULT_ROWS_MAX = 4, BAR = 15, LETTER = 6.5;
+// Rows for the operations that one client has open at once.
+const OPERATION_ROWS_MAX = 4, ROW = BAR + 2;
 // The outline of an event without a length, from its centre.
 const SHAPES = {
   anomaly: 'm-2.5 -6h5l3.5 3.5v5l-3.5 3.5h-5l-3.5 -3.5v-5z',
@@ -21,6 +23,9 @@ class Lanes {
   height = 0;
   omitted = 0;
   labelled = [];
+  rowOfOperation = new Map();
+  // Operations that overlap in their row, where a label would not tell whose it is.
+  covered = new Set();
   texts = svg('g', { class: 'labels' });
 
   constructor(timeline) {
@@ -64,10 +69,34 @@ class Lanes {
     const isLast = node => node >= servers && !wanted.has(node);
     kept.sort((a, b) => isLast(a) - isLast(b) || a - b);
     const heightOf = node => withState.has(node) ? 36 : 21;
-    const spare = LANES_HEIGHT - kept.reduce((sum, node) => sum + heightOf(node), this.height);
+    const rows = this.stackOperations(), below = node => ROW * ((rows.get(node)?.length ?? 1) - 1);
+    const spare = LANES_HEIGHT - kept.reduce((sum, node) => sum + heightOf(node) + below(node), this.height);
     const extra = clamp(Math.floor(spare / kept.filter(node => node < servers).length), 0, 36);
-    for (const node of kept) this.addLane(node, this.timeline.name(node), heightOf(node) + (node < servers ? extra : 0));
+    for (const node of kept) {
+      this.addLane(node, this.timeline.name(node), heightOf(node) + (node < servers ? extra : 0));
+      this.height += below(node);
+    }
     this.omitted = nodes.size - kept.length;
+  }
+
+  // Puts each operation into the first free row of its client, or else into the one that is free soonest.
+  // None joins an operation of the anomaly while another row can take it. Returns the rows of each client.
+  stackOperations() {
+    const { shown, involved } = this.timeline, ofNode = new Map();
+    for (const event of shown.filter(event => event.kind === 'operation')) {
+      if (!ofNode.has(event.node)) ofNode.set(event.node, []);
+      const rows = ofNode.get(event.node);
+      let row = rows.findIndex(last => last.end <= event.ns);
+      if (row < 0 && rows.length < OPERATION_ROWS_MAX) row = rows.length;
+      if (row < 0) {
+        const [soonest] = [...rows].sort((a, b) => involved.has(a) - involved.has(b) || a.end - b.end);
+        row = rows.indexOf(soonest);
+        this.covered.add(soonest).add(event);
+      }
+      if (!rows[row] || rows[row].end <= event.end || involved.has(event)) rows[row] = event;
+      if (row) this.rowOfOperation.set(event, row);
+    }
+    return ofNode;
   }
 
   draw(drawing) {
@@ -99,7 +128,8 @@ class Lanes {
   }
 
   lane(event) {
-    return this.lanes.get(event.node ?? this.rowOfFault.get(event) ?? 'run');
+    const lane = this.lanes.get(event.node ?? this.rowOfFault.get(event) ?? 'run'), row = this.rowOfOperation.get(event);
+    return lane && row ? { ...lane, y: lane.y + row * ROW } : lane;
   }
 
   // One of the events that would cover each other, so that the size of the drawing does not depend on the run.
@@ -140,7 +170,8 @@ class Lanes {
     const lane = this.lane(event), extent = this.scale.extent(event.ns, event.end, 2);
     const y = event.kind === 'state' ? lane.top + 10 : lane.y, height = event.kind === 'stall' ? 6 : BAR;
     const text = event.kind === 'fault' ? `${event.label}: ${event.text}` : event.label;
-    const room = Math.floor((extent.width - 8) / LETTER), isInvolved = this.timeline.involved.has(event);
+    const isInvolved = this.timeline.involved.has(event);
+    const room = this.covered.has(event) && !isInvolved ? 0 : Math.floor((extent.width - 8) / LETTER);
     if (isInvolved && room < text.length) this.labelBeside(clip(text, 44), { ...extent, y }, 'involved');
     else if (room >= Math.min(text.length, 7)) this.label(clip(text, room), { x: extent.x + 4, y }, `on-${isInvolved ? 'involved' : event.style}`);
     else if (event.kind === 'fault') this.labelBeside(event.label, { ...extent, y }, '');
