@@ -7,7 +7,7 @@ unfolded in light and dark mode and on a phone. Screenshots are kept as artifact
 The script controls the browser over its debugging pipe, so it needs only Python's standard library.
 
 usage: browser.py CHROMIUM AXE ARTIFACTS PAGE...
-       browser.py --pictures CHROMIUM PAGE FIRST_SCREEN.png TIMELINE.png
+       browser.py --pictures CHROMIUM PAGE FIRST_SCREEN.png [TIMELINE.png]
 """
 
 import base64
@@ -219,14 +219,14 @@ def works_without_scripts(browser, page):
     check("message" in browser.text(".events td"), "without scripts a click shows no messages")
 
 
-def prints(browser, artifacts):
+def prints(browser, path):
     browser.send("Emulation.setEmulatedMedia", media="print")
     check(browser.count(".lanes rect") and not browser.count(".controls"), "the lanes are not printed alone")
     browser.evaluate("document.getElementById('view-executive').click()")
     pdf = printed(browser)
-    (artifacts / "executive.pdf").write_bytes(pdf)
+    path.write_bytes(pdf)
     sheets = pdf.count(b"/Type /Page\n") or pdf.count(b"/Type /Page ")
-    check(sheets == 1, f"the executive view takes {sheets} sheets")
+    check(sheets == 1, f"{path.name} takes {sheets} sheets")
 
 
 def quick(browser, page, name):
@@ -352,7 +352,30 @@ def explore(browser, page, axe, artifacts):
         test(browser)
     check(not browser.complaints(), f"{page.stem}: {browser.complaints()}")
     browser.open(page)
-    prints(browser, artifacts)
+    prints(browser, artifacts / "executive.pdf")
+
+
+def shows_a_miss(browser, page, axe, artifacts):
+    """The run is valid, and misses its availability because of partitions."""
+    for words, size, dark in [("phone-dark", PHONE, True), ("desk", DESK, False)]:
+        browser.open(page, size=size, dark=dark)
+        browser.picture(artifacts / f"missed-{words}.png", whole=False)
+        for view in ("debug", "on-call", "executive"):
+            browser.evaluate(f"document.getElementById('view-{view}').click()")
+            where, verdict = f"{words}, {view}", browser.text(".verdict")
+            check(verdict.startswith("MISSED") and "availability" in verdict, f"{where}: the headline is {verdict}")
+            check("partition" in browser.text(".cause"), f"{where}: no fault is named")
+            [bottom] = browser.each(".missed .course", "e.getBoundingClientRect().bottom")
+            check(bottom <= size[1], f"{where}: the chart of the miss ends at {bottom}")
+            check(browser.count(".objective line.by-limit") == browser.count(".objective") > 2, f"{where}: a limit is not drawn")
+        labels = browser.each(".course text", "e.getBoundingClientRect().toJSON()")
+        check(all(0 < box["left"] and box["right"] < size[0] and box["height"] >= 10 for box in labels),
+              f"{words}: a label of a chart cannot be read")
+        audit(browser, axe, f"missed, {words}")
+    browser.open(page)
+    rows = set(browser.each(".lanes .operation rect", "e.y.baseVal.value"))
+    check(len(rows) > browser.text(".lanes .lane-name").count("client") + 5, "concurrent operations share a row")
+    prints(browser, artifacts / "missed-executive.pdf")
 
 
 def reveals_steps(browser, report):
@@ -406,12 +429,13 @@ def started(chromium):
             browser.process.wait()
 
 
-def take_pictures(chromium, page, first_screen, timeline):
+def take_pictures(chromium, page, first_screen, timeline=None):
     with started(chromium) as browser:
         browser.open(pathlib.Path(page).resolve())
         browser.picture(pathlib.Path(first_screen), whole=False)
-        browser.each("#timeline", "e.scrollIntoView()")
-        browser.picture(pathlib.Path(timeline), whole=False)
+        if timeline:
+            browser.each("#timeline", "e.scrollIntoView()")
+            browser.picture(pathlib.Path(timeline), whole=False)
 
 
 def main():
@@ -429,6 +453,7 @@ def main():
             if ALL_CASES:
                 in_every_mode(browser, page, axe, artifacts)
         explore(browser, named["stale-local-read"], axe, artifacts)
+        shows_a_miss(browser, named["missed"], axe, artifacts)
         reveals_steps(browser, named["gameday-report"])
         keeps_notes(browser, named["gameday-brief"], named["gameday-postmortem"])
         keeps_answers(browser, named["gameday-brief"])

@@ -23,6 +23,9 @@ day=scenarios/gamedays/leaders-go-away.toml
 "$wrack" run "$raft" --variant stale_local_read --out "$folder/run" >/dev/null
 results=$folder/run/raft/leader-isolated
 "$wrack" report "$results/stale_local_read/0" --compare "$results/reference/0" --out "$folder/stale-local-read.html" >/dev/null
+sed 's/^at_least = .*/at_least = "99.9%"/' "$raft" >"$folder/strict.toml"
+"$wrack" run "$folder/strict.toml" --out "$folder/strict" >/dev/null || [ $? = 1 ]
+find "$folder/strict" -name report.html -exec cp {} "$folder/missed.html" ';'
 "$wrack" sweep "$raft" --variant stale_local_read --seeds 0..4 --out "$folder/sweep" >/dev/null
 cp "$folder/sweep/report.html" "$folder/sweep.html"
 "$wrack" check harness/importers/tests/data/etcd-stale.log --model cas-register --report "$folder/check.html" >/dev/null || [ $? = 1 ]
@@ -33,4 +36,4 @@ cp "$folder/day/brief.html" "$folder/gameday-brief.html"
 cp "$folder/day/report.html" "$folder/gameday-report.html"
 cp "$folder/day/postmortem.html" "$folder/gameday-postmortem.html"
 python3 tools/browser.py "$browser" "$folder/axe/package/axe.min.js" "$artifacts" \
-    "$folder"/{stale-local-read,check,sweep,gameday-brief,gameday-report,gameday-postmortem}.html
+    "$folder"/{stale-local-read,missed,check,sweep,gameday-brief,gameday-report,gameday-postmortem}.html
