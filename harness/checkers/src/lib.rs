@@ -101,6 +101,7 @@ pub use orphans::{ORPHANS, orphans};
 pub use revocation::{UNAUTHORISED, attempts as attempts_after_revocation};
 pub use sessions::is_one as is_of_sessions;
 pub use staleness::{Course, UNCERTAIN_SUMS, over_time as staleness_over_time};
+pub use tiers::over_time as tier_over_time;
 pub use timing::Timing;
 
 /// Tests use the random histories and the reference of `examples/exhaustive`.

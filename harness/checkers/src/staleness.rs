@@ -118,7 +118,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
 
 /// How far reads and a consumer were behind, by STALE or DELTA with all its settings.
 pub fn over_time(code: &str, evidence: &Evidence<'_>, settings: &Settings) -> Course {
-    let mut course = Course::default();
+    let mut course = Course { visibility: Some(Vec::new()), ..Course::default() };
     judge_by(code, evidence, settings, &mut course);
     course
 }
@@ -136,7 +136,7 @@ pub(crate) fn judge_by(
     judgement.bound = Some(duration::format(bound));
     let ordered = (age == Age::SinceAcknowledged).then(|| versions(evidence).ok()).flatten();
     if let Some(keys) = ordered.filter(|keys| keys.iter().all(Versioned::has_all_changes)) {
-        let mut measure = Measure::new(judgement, evidence, bound);
+        let mut measure = Measure::new(judgement, evidence, bound, std::mem::take(course));
         ordered::judge(&mut measure, &keys, evidence.phases.end_ns);
         return measure.conclude(course);
     }
@@ -153,7 +153,7 @@ pub(crate) fn judge_by(
         Ok(keys) => keys,
         Err(reason) => return doubted(judgement, reason),
     };
-    let mut measure = Measure::new(judgement, evidence, bound);
+    let mut measure = Measure::new(judgement, evidence, bound, std::mem::take(course));
     merged::judge(&mut measure, evidence, &keys, age);
     measure.conclude(course)
 }

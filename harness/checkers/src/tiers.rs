@@ -7,13 +7,13 @@
 //! ```
 //! Invalid: the same with `read 1`.
 
-use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
+use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, defaults};
 use wrack_history::duration::{self, SECOND};
 use wrack_history::{Anomaly, History, Judgement, Operation, Setting, Settings};
 use wrack_sequential::only_observes;
 
 use crate::profile::Profile;
-use crate::{Evidence, Guarantee, Judge, linearizability, staleness};
+use crate::{Course, Evidence, Guarantee, Judge, linearizability, staleness};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -86,8 +86,14 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     judgement
 }
 
-/// Judges the reads of one function as plain reads, without those of the others.
-fn judge_tier(evidence: &Evidence<'_>, function: &str, bound_ns: Option<u64>) -> Judgement {
+/// How far the reads of one function were behind.
+pub fn over_time(evidence: &Evidence<'_>, function: &str) -> Course {
+    let (history, info) = (&of_tier(evidence, function), staleness::GUARANTEE.info);
+    staleness::over_time(info.code, &evidence.with_history(history), &defaults(info.parameters))
+}
+
+/// The history with the reads of one function as plain reads, without those of the others.
+fn of_tier(evidence: &Evidence<'_>, function: &str) -> History {
     let plain = |one: &Operation| match only_observes(&one.function) {
         true => {
             (one.function == function).then(|| Operation { function: "read".into(), ..one.clone() })
@@ -95,7 +101,11 @@ fn judge_tier(evidence: &Evidence<'_>, function: &str, bound_ns: Option<u64>) ->
         false => Some(one.clone()),
     };
     let operations = evidence.history.operations.iter().filter_map(plain).collect();
-    let history = &History { operations, nemesis: Vec::new() };
+History { operations, nemesis: Vec::new() }
+}
+
+fn judge_tier(evidence: &Evidence<'_>, function: &str, bound_ns: Option<u64>) -> Judgement {
+    let history = &of_tier(evidence, function);
     let evidence = evidence.with_history(history);
     match bound_ns {
         Some(ns) => staleness::GUARANTEE

@@ -14,6 +14,7 @@ use wrack_sequential::only_observes;
 pub use self::catalogue::ALL;
 pub(crate) use self::delays::Delay;
 pub use self::recovery::recovery_ns;
+pub(crate) use self::samples::{Fold, Samples};
 
 use self::caches::Caches;
 use self::copies::Copies;
@@ -35,7 +36,9 @@ mod leaders;
 mod observed;
 mod queue;
 mod recovery;
+mod samples;
 mod settling;
+mod sources;
 #[cfg(all(test, feature = "designs"))]
 mod twins;
 
@@ -273,23 +276,23 @@ fn of_delays(objective: &Objective, counted: &Counted<'_>, quantile: f64) -> Obs
 }
 
 fn hit_ratio(caches: &Caches) -> Observed {
-    match caches.cache_reads {
+    match caches.cache_reads() {
         0 => Observed::Nothing("no cache reported a read"),
-        whole => Observed::Share { part: caches.hits, whole },
+        whole => Observed::Share { part: caches.hits(), whole },
     }
 }
 
 fn stale_hits(caches: &Caches) -> Observed {
-    match caches.cache_reads {
+    match caches.cache_reads() {
         0 => Observed::Nothing("no cache reported a read"),
-        _ => Observed::Share { part: caches.stale_hits, whole: caches.hits },
+        _ => Observed::Share { part: caches.stale_hits(), whole: caches.hits() },
     }
 }
 
 fn database_reads(caches: &Caches) -> Observed {
-    match caches.cache_reads as usize {
+    match caches.cache_reads() as usize {
         0 => Observed::Nothing("no cache reported a read"),
-        whole => per_hundred((caches.cache_reads - caches.hits, "misses"), (whole, "reads")),
+        whole => per_hundred((caches.cache_reads() - caches.hits(), "misses"), (whole, "reads")),
     }
 }
 
@@ -317,12 +320,12 @@ fn silent_drops(run: &Run) -> Observed {
 
 fn attempts(run: &Run) -> Observed {
     let operations = Vec::from_iter(due(run).filter_map(|one| one.operation));
-    let attempts = |one: &&Operation| {
-        let tried = one.details.as_ref().and_then(|details| details.attempts);
-        u64::from(tried.unwrap_or(1))
-    };
     let of = "operations";
-    per_hundred((operations.iter().map(attempts).sum(), "attempts"), (operations.len(), of))
+    per_hundred((operations.iter().copied().map(attempts_of).sum(), "attempts"), (operations.len(), of))
+}
+
+fn attempts_of(operation: &Operation) -> u64 {
+    operation.details.as_ref().and_then(|details| details.attempts).map_or(1, u64::from)
 }
 
 fn writes(run: &Run) -> Observed {

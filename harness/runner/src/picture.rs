@@ -6,6 +6,7 @@
 
 mod counts;
 pub(crate) mod marks;
+mod objectives;
 mod series;
 mod staleness;
 
@@ -32,11 +33,15 @@ impl Case<'_> {
     }
 }
 
-/// The charts, stories and causes of a run. Only a second run gives charts.
+/// The charts, stories and causes of a run. Without a second run, only objectives have charts, from what the result keeps.
 pub(crate) fn of(run: &Run, case: Case<'_>) -> Picture {
     let has_second_run = case.is_run_again() && !run.judgements.is_empty();
     let picture = has_second_run.then(|| of_second_run(run, case)).flatten();
-    let picture = picture.unwrap_or_else(|| of_own_record(run, case));
+    let picture = picture.unwrap_or_else(|| {
+        let scenario = &swarm::draw(case.scenario, case.design, run.seed);
+        let series = objectives::of(run, Case { scenario, ..case }, &run.facts);
+        Picture { series, ..of_own_record(run, case) }
+    });
     Picture { logs: run.picture.logs.clone(), ..picture }
 }
 
@@ -60,20 +65,22 @@ fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
     let Case { scenario, design: entry, .. } = case;
     let drawn = swarm::draw(scenario, entry, run.seed);
     let scenario = drawn.as_ref();
+    let case = Case { scenario, ..case };
     let explained = explained(run);
     let step_ns = (run.phases.end_ns / SAMPLES).max(1);
     let windows = explained.iter().flat_map(|anomaly| messages::windows(run, anomaly));
     let frame = Frame { windows: messages::joined(windows.collect()), step_ns };
     let trace = if frame.windows.is_empty() { TraceLevel::Hash } else { TraceLevel::Texts };
     let frame = Some(&frame);
-    let order = Order { trace, frame, ..Order::repeating(Case { scenario, ..case }, run) };
+    let order = Order { trace, frame, ..Order::repeating(case, run) };
     let record = order.execute();
     if format!("{:016x}", record.recording.trace_hash) != run.trace_hash {
         return None;
     }
     let facts = &record.recording.facts;
     let mut series = series::of(facts, run, step_ns);
-    series.extend(staleness::of(&order, entry, &record, step_ns));
+    series.extend(staleness::of(run, case, facts, step_ns));
+    series.extend(objectives::of(run, case, facts));
     series.extend(series::of_samples(record.samples));
     Some(Picture {
         series,
@@ -81,7 +88,7 @@ fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
         budget: alerting(scenario).and_then(|(alerting, declared)| {
             metrics::alerts::budget(&alerting, declared, run, step_ns)
         }),
-        why: why::of(run, Case { scenario, ..case }, &|| false),
+        why: why::of(run, case, &|| false),
         ..told(&Timeline::new(run, facts, &record.recording.trace), &explained)
     })
 }

@@ -52,7 +52,7 @@ const COUNTS: [(&str, &str, &str); 7] = [
 
 /// The panel; `None` if the run measured none of these.
 pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
-    let mut charts = vec![staleness(context), lag(context), events(context)];
+    let mut charts = vec![staleness(context), lag(context), convergence(context), events(context)];
     charts.extend(COUNTS.map(|(name, title, caption)| {
         let lines = of(context, name);
         context.lines(Lines { id: name, title, caption, unit: Unit::Count, limit: None, lines })
@@ -96,6 +96,17 @@ fn lag(context: &RunContext<'_>) -> Option<Chart> {
         unit: Unit::Ns,
         limit: None,
         lines: of(context, series::REPLICA_LAG),
+    })
+}
+
+fn convergence(context: &RunContext<'_>) -> Option<Chart> {
+    context.lines(Lines {
+        id: "convergence",
+        title: "Convergence",
+        caption: "Time until an update had reached the last replica: the longest of the updates in each interval.",
+        unit: Unit::Ns,
+        limit: None,
+        lines: of(context, "convergence"),
     })
 }
 

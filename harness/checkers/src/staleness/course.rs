@@ -6,18 +6,15 @@ use std::collections::BTreeMap;
 #[derive(Default)]
 pub struct Course {
     /// The invocation of each read, and its staleness.
-    pub(super) reads: Vec<(u64, u64)>,
+    pub reads: Vec<(u64, u64)>,
     /// For each change, in order: its acknowledgement, and for how long the consumer lacked it.
     pub(super) consumer: Vec<(u64, u64)>,
+    /// The acknowledgement of each change, and its time to visibility. Only kept for plots.
+    pub visibility: Option<Vec<(u64, u64)>>,
 }
 
 impl Course {
-    /// The beginning of each step that has reads, and their largest staleness.
-    pub fn of_reads(&self, step_ns: u64) -> Vec<(u64, u64)> {
-        largest(self.reads.iter().copied(), step_ns)
-    }
-
-    /// The same for the age of the oldest change that the consumer lacked.
+    /// The beginning of each step, and the largest age of the oldest change that the consumer lacked.
     pub fn of_consumer(&self, step_ns: u64) -> Vec<(u64, u64)> {
         let (mut ages, mut arrived_ns) = (Vec::new(), 0);
         for (since_ns, lacked_ns) in self.consumer.iter().copied() {

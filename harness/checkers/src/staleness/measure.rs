@@ -51,7 +51,7 @@ pub(super) struct Measure<'e, 'h: 'a, 'a> {
 }
 
 impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
-    pub fn new(judgement: Judgement, evidence: &'e Evidence<'h>, bound: u64) -> Self {
+    pub fn new(judgement: Judgement, evidence: &'e Evidence<'h>, bound: u64, course: Course) -> Self {
         Self {
             judgement,
             bound,
@@ -61,7 +61,7 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
             visibility: Sizes::new(VISIBILITY, "ns"),
             open: None,
             is_open_for_good: false,
-            course: Course::default(),
+            course,
             has_no_bound: false,
             is_undecided: false,
             possible_ns: Vec::new(),
@@ -201,7 +201,7 @@ pub(super) const VISIBILITY: &str = "time to visibility";
 /// the last read began that had an older version. If the last read of the region is such a read,
 /// the time lasts until the end of the run. Counts the pairs without a later read.
 pub(super) fn see<'a>(
-    (judgement, visibility): (&mut Judgement, &mut Sizes<'a>),
+    (judgement, visibility, course): (&mut Judgement, &mut Sizes<'a>, &mut Course),
     reads: impl Iterator<Item = (&'a Operation, Version)>,
     changes: &[(&Operation, Version)],
     end_ns: u64,
@@ -230,7 +230,9 @@ pub(super) fn see<'a>(
                 Some(older) => older.invoke.ns,
                 None => 0,
             };
-            visibility.record(last, until_ns.saturating_sub(change.complete.ns));
+            let took_ns = until_ns.saturating_sub(change.complete.ns);
+visibility.record(last, took_ns);
+if let Some(all) = &mut course.visibility { all.push((change.complete.ns, took_ns)); }
         }
     }
 }
@@ -238,7 +240,7 @@ pub(super) fn see<'a>(
 /// The same without an order of versions: a change is visible when reads have it and all changes
 /// of its key that were acknowledged before it. Each read comes with its staleness.
 pub(super) fn see_in_time<'a>(
-    into: (&mut Judgement, &mut Sizes<'a>),
+    into: (&mut Judgement, &mut Sizes<'a>, &mut Course),
     reads: impl Iterator<Item = (&'a Operation, u64)>,
     changes: impl Iterator<Item = &'a Operation>,
     end_ns: u64,

@@ -50,7 +50,7 @@ pub(super) fn judge<'a>(
             let changes = parts.iter().flat_map(|part| &part.changes);
             let changes = changes.filter(|one| one.is_acknowledged()).map(|one| one.operation);
             let reads = lags.iter().map(|lag| (lag.read, lag.ns()));
-            let into = (&mut measure.judgement, &mut measure.visibility);
+            let into = (&mut measure.judgement, &mut measure.visibility, &mut measure.course);
             see_in_time(into, reads, changes, evidence.phases.end_ns);
         }
     }

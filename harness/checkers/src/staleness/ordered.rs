@@ -23,7 +23,7 @@ pub(super) fn judge<'a>(measure: &mut Measure<'_, '_, 'a>, keys: &[Versioned<'a>
             let (what, at, before) = (noun(write), done_at(write), duration::seconds(ns));
             format!("but the newer {what} had completed at {at}, {before} before the read began")
         });
-        let into = (&mut measure.judgement, &mut measure.visibility);
+        let into = (&mut measure.judgement, &mut measure.visibility, &mut measure.course);
         see(into, key.reads(), &key.writes().collect::<Vec<_>>(), end_ns);
     }
 }

@@ -76,7 +76,8 @@ pub(crate) fn judge(
             let reads = key.reads.iter().zip(&found.behind);
             let reads = reads.filter_map(|(read, behind)| Some((read.operation, behind.ns()?)));
             let changes = operations.iter().copied().filter(|one| is_acknowledged_change(one));
-            see_in_time((&mut judgement, &mut visibility), reads, changes, evidence.phases.end_ns);
+            let into = (&mut judgement, &mut visibility, &mut *course);
+see_in_time(into, reads, changes, evidence.phases.end_ns);
         }
         if limits.lower > bound {
             let (explanation, shown) = found.explain(&key, bound);

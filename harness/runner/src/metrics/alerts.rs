@@ -19,7 +19,7 @@ use wrack_history::served::due;
 use wrack_history::setting::percent;
 use wrack_scenario::{Alerting, Scenario};
 
-use super::clients;
+use super::{Fold, Samples, clients};
 
 const NAME: &str = "error-budget";
 /// The interval at which the windows are evaluated, unless a run would have more than [`STEPS_MAX`].
@@ -115,6 +115,13 @@ pub fn budget(alerting: &Alerting, declared: bool, run: &Run, step_ns: u64) -> O
         remaining: samples().map(|ns| (ns, traffic.remaining_per_million(ns))).collect(),
         burns: burns.collect(),
     })
+}
+
+/// The share of the budget that was spent so far.
+pub(crate) fn spent(alerting: &Alerting, run: &Run) -> Samples {
+    let traffic = Traffic::of(run, alerting);
+    let times = (0..=traffic.length_ns).step_by(traffic.step_ns as usize);
+    Samples::new(Fold::Total, times.map(|ns| (ns, traffic.remaining_per_million(ns).abs_diff(1_000_000))))
 }
 
 /// The operations of a run, by the time at which monitoring learns their outcomes.

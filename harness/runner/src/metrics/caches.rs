@@ -8,11 +8,15 @@ use wrack_history::{Fact, FactRecord, History, Operation, SmolStr, Value};
 #[derive(Default)]
 pub(super) struct Caches {
     /// Read attempts that reached a cache, and reads that were answered without reaching one.
-    pub cache_reads: u64,
-    /// Read attempts that the cache answered itself.
-    pub hits: u64,
-    /// Hits that returned a value other than the newest one in effect.
-    pub stale_hits: u64,
+    pub reads: Vec<Read>,
+}
+
+pub(super) struct Read {
+    pub ns: u64,
+    /// Whether the cache answered itself.
+    pub is_hit: bool,
+    /// Whether it returned a value other than the newest one in effect.
+    pub is_stale: bool,
 }
 
 impl Caches {
@@ -22,7 +26,21 @@ impl Caches {
         for record in facts {
             sweep.evaluate(record);
         }
-        Self { cache_reads: sweep.caches.cache_reads + sweep.bypassed(), ..sweep.caches }
+        let bypassed = sweep.bypassed();
+        sweep.caches.reads.extend(bypassed);
+        sweep.caches
+    }
+
+    pub fn cache_reads(&self) -> u64 {
+        self.reads.len() as u64
+    }
+
+    pub fn hits(&self) -> u64 {
+        self.reads.iter().filter(|read| read.is_hit).count() as u64
+    }
+
+    pub fn stale_hits(&self) -> u64 {
+        self.reads.iter().filter(|read| read.is_stale).count() as u64
     }
 }
 
@@ -53,27 +71,23 @@ impl<'a> Sweep<'a> {
                     *newest = (*position, value);
                 }
             }
-            Fact::CacheRead { operation, hit } => self.cache_read(*operation, *hit),
+            Fact::CacheRead { operation, hit } => self.cache_read(*operation, *hit, record.ns),
             _ => {}
         }
     }
 
-    /// The number of reads that the database answered while the cache was down: it cannot report these misses.
-    fn bypassed(&self) -> u64 {
+    /// The reads that the database answered while the cache was down: it cannot report these misses.
+    fn bypassed(&self) -> Vec<Read> {
         let asked = self.asked.iter().filter_map(|id| self.operations.get(id));
         let functions = BTreeSet::from_iter(asked.map(|read| &read.function));
         let reads =
             self.operations.values().filter(|one| one.is_ok() && functions.contains(&one.function));
-        reads.filter(|read| !self.asked.contains(&read.id)).count() as u64
+        let bypassed = reads.filter(|read| !self.asked.contains(&read.id));
+bypassed.map(|read| Read { ns: read.invoke.ns, is_hit: false, is_stale: false }).collect()
     }
 
-    fn cache_read(&mut self, operation: u64, hit: bool) {
+    fn cache_read(&mut self, operation: u64, is_hit: bool, ns: u64) {
         self.asked.insert(operation);
-        self.caches.cache_reads += 1;
-        if !hit {
-            return;
-        }
-        self.caches.hits += 1;
         let read = self.operations.get(&operation).filter(|read| read.is_ok());
         let is_stale = |read: &&Operation| {
             // The effect on a set is the element that was added.
@@ -83,7 +97,7 @@ impl<'a> Sweep<'a> {
             };
             self.newest.get(&read.key).is_some_and(|(_, value)| !shows(value))
         };
-        self.caches.stale_hits += u64::from(read.is_some_and(is_stale));
+        self.caches.reads.push(Read { ns, is_hit, is_stale: is_hit && read.is_some_and(is_stale) });
     }
 }
 
@@ -113,7 +127,7 @@ mod tests {
     #[test]
     fn a_read_that_never_reached_the_cache_is_a_miss() {
         let caches = measure(&[(1, 0, Fact::CacheRead { operation: 1, hit: true })]);
-        assert_eq!((caches.cache_reads, caches.hits), (2, 1));
+        assert_eq!((caches.cache_reads(), caches.hits()), (2, 1));
     }
 
     #[test]
@@ -123,6 +137,6 @@ mod tests {
         let facts =
             [(1, 2, effect(1)), (2, 0, hit(1)), (3, 2, effect(2)), (4, 0, hit(2)), (5, 0, miss)];
         let caches = measure(&facts);
-        assert_eq!((caches.cache_reads, caches.hits, caches.stale_hits), (3, 2, 1));
+        assert_eq!((caches.cache_reads(), caches.hits(), caches.stale_hits()), (3, 2, 1));
     }
 }

@@ -6,17 +6,18 @@ use super::Observed;
 
 /// The share of rejected writes among those that found a newer version than their base.
 pub(super) fn rejected(facts: &[FactRecord]) -> Observed {
-    let (mut rejected, mut lost) = (0, 0);
-    for record in facts {
-        if let Fact::Compared { base, found, accepted, .. } = &record.fact {
-            rejected += u64::from(!accepted);
-            lost += u64::from(*accepted && base != found);
-        }
+    match all(facts).next() {
+        None => Observed::Nothing("no write found a newer version"),
+        Some(_) => Observed::of_events(all(facts)),
     }
-    match rejected + lost {
-        0 => Observed::Nothing("no write found a newer version"),
-        whole => Observed::Share { part: rejected, whole },
-    }
+}
+
+/// The time of each such write, and whether it was rejected.
+pub(super) fn all(facts: &[FactRecord]) -> impl Iterator<Item = (u64, bool)> {
+    facts.iter().filter_map(|record| match &record.fact {
+        Fact::Compared { base, found, accepted, .. } if !accepted || base != found => Some((record.ns, !accepted)),
+        _ => None,
+    })
 }
 
 #[cfg(test)]

@@ -111,15 +111,16 @@ impl Copies {
     }
 
     /// At every change, the number of earlier changes that a copy has not applied.
-    pub fn behind(&self, quantile_per_million: u32) -> Observed {
-        let mut missing = Vec::new();
-        for steps in self.copies.values() {
+    pub fn missing(&self) -> impl Iterator<Item = (u64, u64)> {
+        self.copies.values().flat_map(|steps| {
             let changes = self.changes.iter().enumerate();
-            missing.extend(changes.map(|(place, (_, ns))| {
-                let has = applied(steps, *ns);
-                place.saturating_sub(has) as u64
-            }));
-        }
+            changes.map(|(place, (_, ns))| (*ns, place.saturating_sub(applied(steps, *ns)) as u64))
+        })
+    }
+
+    /// A quantile of these numbers.
+    pub fn behind(&self, quantile_per_million: u32) -> Observed {
+        let mut missing = Vec::from_iter(self.missing().map(|(_, count)| count));
         missing.sort_unstable();
         let events = missing.len() as u64;
         at_quantile(&missing, quantile_per_million).map_or(NO_COPY, |count| Observed::Count {

@@ -31,10 +31,17 @@ pub(super) fn audited(run: &Run) -> Observed {
     })
 }
 
-/// The number of the incidents that this metric counts.
+/// The times of the incidents that this metric counts.
+pub(super) fn times(facts: &[FactRecord], metric: &str) -> impl Iterator<Item = u64> {
+    facts.iter().filter_map(move |record| match Reported::of(&record.fact)? {
+        Reported::Counted(one) if one.metric() == metric => Some(record.ns),
+        _ => None,
+    })
+}
+
+/// Their number.
 pub(super) fn incidents(facts: &[FactRecord], declared: &[NamedDoc], metric: &str) -> Observed {
-    let is_one = |record: &&FactRecord| matches!(Reported::of(&record.fact), Some(Reported::Counted(one)) if one.metric() == metric);
-    match facts.iter().filter(is_one).count() as u64 {
+    match times(facts, metric).count() as u64 {
         0 if declared.iter().all(|fact| fact.name != metric) => {
             Observed::Nothing("the design does not report them")
         }

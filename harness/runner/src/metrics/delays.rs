@@ -53,9 +53,13 @@ pub(super) fn at_quantile(delays: &[Delay], end_ns: u64, quantile: f64) -> Obser
 
 /// The share that arrived within the deadline, of those whose deadline was not after the end.
 pub(super) fn in_time(delays: &[Delay], end_ns: u64, deadline_ns: u64) -> Observed {
-    let due = delays.iter().filter(|delay| delay.from_ns.saturating_add(deadline_ns) <= end_ns);
-    let part = due.clone().filter(|delay| delay.is_within(deadline_ns)).count() as u64;
-    Observed::Share { part, whole: due.count() as u64 }
+    Observed::of_events(by_deadline(delays, end_ns, deadline_ns))
+}
+
+/// When each of these began, and whether it arrived in time.
+pub(super) fn by_deadline(delays: &[Delay], end_ns: u64, deadline_ns: u64) -> impl Iterator<Item = (u64, bool)> {
+    let due = delays.iter().filter(move |delay| delay.from_ns.saturating_add(deadline_ns) <= end_ns);
+    due.map(move |delay| (delay.from_ns, delay.is_within(deadline_ns)))
 }
 
 /// The events that were left over when the load ended. The end of the run would show none: it waits for them.

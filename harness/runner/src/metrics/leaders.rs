@@ -21,10 +21,12 @@ use super::Observed;
 /// The changes of leaders, from the first leader to the end of the quiet phase.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Leaders {
-    /// How often a node became leader.
-    elected: u64,
-    leaderless_ns: u64,
-    dual_ns: u64,
+    /// When a node became leader.
+    pub elected_ns: Vec<u64>,
+    /// The spans of time without a leader.
+    pub leaderless: Vec<(u64, u64)>,
+    /// Those with several.
+    pub dual: Vec<(u64, u64)>,
 }
 
 impl Leaders {
@@ -46,7 +48,7 @@ impl Leaders {
                 None => claimants.remove(&record.node),
             };
             if leads.is_some() && leads != before && record.ns <= phases.quiet_end_ns {
-                leaders.elected += 1;
+                leaders.elected_ns.push(record.ns);
                 since_ns.get_or_insert(record.ns);
             }
         }
@@ -57,37 +59,38 @@ impl Leaders {
     /// Adds the time until now, during which `claimants` nodes considered themselves leader.
     fn pass(&mut self, since_ns: &mut Option<u64>, now_ns: u64, claimants: usize) {
         let Some(since) = since_ns else { return };
-        let passed_ns = now_ns.saturating_sub(*since);
+        let passed = (*since, now_ns.max(*since));
         match claimants {
-            0 => self.leaderless_ns += passed_ns,
+            0 => self.leaderless.push(passed),
             1 => {}
-            _ => self.dual_ns += passed_ns,
+            _ => self.dual.push(passed),
         }
         *since = now_ns.max(*since);
     }
 
     /// The number of changes of the leader.
     pub fn churn(&self) -> Observed {
-        self.observed(|leaders| Observed::Number(leaders.elected - 1))
+        self.observed(|leaders| Observed::Number(leaders.elected_ns.len() as u64 - 1))
     }
 
     /// The time during which no node considered itself leader.
     pub fn leaderless(&self) -> Observed {
-        self.observed(|leaders| leaders.span(leaders.leaderless_ns))
+        self.observed(|leaders| leaders.span(&leaders.leaderless))
     }
 
     /// The time during which two or more nodes considered themselves leader.
     pub fn dual_belief(&self) -> Observed {
-        self.observed(|leaders| leaders.span(leaders.dual_ns))
+        self.observed(|leaders| leaders.span(&leaders.dual))
     }
 
-    fn span(&self, ns: u64) -> Observed {
-        let noun = if self.elected == 1 { "leader" } else { "leaders" };
-        Observed::Span { ns, beside: format!("{} {noun}", self.elected) }
+    fn span(&self, spans: &[(u64, u64)]) -> Observed {
+let ns = spans.iter().map(|(from_ns, to_ns)| to_ns - from_ns).sum();
+        let noun = if self.elected_ns.len() == 1 { "leader" } else { "leaders" };
+        Observed::Span { ns, beside: format!("{} {noun}", self.elected_ns.len()) }
     }
 
     fn observed(&self, of: impl Fn(&Self) -> Observed) -> Observed {
-        if self.elected == 0 {
+        if self.elected_ns.is_empty() {
             Observed::Nothing("no node reported a leader role")
         } else {
             of(self)

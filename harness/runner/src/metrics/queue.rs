@@ -15,8 +15,8 @@ pub(super) struct Queues {
     pub arrived: Vec<Delay>,
     /// The lags that consumers measured with their clocks.
     pub as_seen: Vec<Delay>,
-    effects: u64,
-    duplicates: u64,
+    /// The time of each effect, and whether it repeats another one.
+    pub effects: Vec<(u64, bool)>,
 }
 
 /// What nodes reported about one operation. Only the first of repeated facts counts.
@@ -82,9 +82,8 @@ impl Queues {
                 _ => {}
             }
         }
-        let counts = all.values().map(|one| one.effects.len() as u64);
-        queues.effects = counts.clone().sum();
-        queues.duplicates = counts.map(|count| count.saturating_sub(1)).sum();
+        let effects = all.values().flat_map(|one| one.effects.values().enumerate());
+        queues.effects = effects.map(|(earlier, (_, effect))| (effect.ns, earlier > 0)).collect();
         queues.follow(run, &all, &stored);
         queues
     }
@@ -93,7 +92,7 @@ impl Queues {
     fn follow(&mut self, run: &Run, all: &BTreeMap<u64, Reports<'_>>, stored: &Stored<'_>) {
         let events =
             || all.values().flat_map(|one| one.queued.values().map(move |queued| (one, queued)));
-        let has_consumers = match self.effects {
+        let has_consumers = match self.effects.len() {
             0 => promises_effects(run),
             _ => events().any(|(one, queued)| one.applied_ns(queued).is_some()),
         };
@@ -119,7 +118,7 @@ impl Queues {
 
     /// The share of effects that repeat an earlier effect of the same operation.
     pub fn duplicates(&self) -> Observed {
-        Observed::Share { part: self.duplicates, whole: self.effects }
+        Observed::of_events(self.effects.iter().copied())
     }
 }
 

@@ -34,6 +34,7 @@ use wrack_plain_text::{summary, trail};
 use super::{Timeline, time_of};
 use crate::case::Case;
 use departure::Comparison;
+pub(crate) use needed::occurrences;
 use needed::{Blame, Needed};
 use rules::Told;
 use scene::{Scene, Sentence};

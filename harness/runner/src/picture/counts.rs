@@ -54,7 +54,7 @@ fn unaudited(facts: &[FactRecord]) -> Vec<(u64, u64)> {
 }
 
 /// The number of spans that have begun and not ended, at each of the times.
-pub(super) fn open_at(name: &str, spans: Vec<(u64, u64)>, samples: &[u64]) -> Series {
+fn open_at(name: &str, spans: Vec<(u64, u64)>, samples: &[u64]) -> Series {
     let (mut since, mut until): (Vec<u64>, Vec<u64>) = spans.into_iter().unzip();
     since.sort_unstable();
     until.sort_unstable();

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use wrack_history::gameday::Standing;
 use wrack_history::served::{Demand, Pacing};
 use wrack_history::{Run, Verdict};
+use wrack_plain_text::headline::Headline;
 use wrack_plain_text::text::shown;
 use wrack_plain_text::{human, traffic};
 use wrack_reports::Links;
@@ -190,7 +191,7 @@ impl<'a> ResultStore<'a> {
             None => failure || self.is_single,
             Some(Keep::None) => false,
         };
-        if is_stored || (self.is_single || is_worst) && run.verdict == Verdict::Invalid {
+        if is_stored || (self.is_single || is_worst) && Headline::of(&run) >= Headline::Missed {
             work::draw(self.case, &mut run);
         }
         if self.is_single || is_worst {

@@ -61,7 +61,7 @@ impl Blame {
 }
 
 /// Each occurrence of the faults of a case, with its place in the run if it was injected.
-pub(super) fn occurrences(
+pub(crate) fn occurrences(
     case: Case<'_>,
     run: &Run,
 ) -> impl Iterator<Item = (Option<usize>, ScheduledFault)> {

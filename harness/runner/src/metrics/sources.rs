@@ -1,0 +1,80 @@
+//! Where the samples of each metric come from. Only reports ask for them, and a test folds them into the figures.
+
+use wrack_history::served::{Due, due};
+use wrack_scenario::Objective;
+
+use super::{Counted, Delay, Fold, Samples, Wait, attempts_of, clients, conflicts, counts, delays, recovery};
+
+impl Counted<'_> {
+    /// `None` if the metric is only one number, or if a checker has its samples.
+    pub fn samples(&self, objective: &Objective) -> Option<Samples> {
+        let (run, metric, function) = (self.run, &*objective.metric, objective.function.as_deref());
+        let quantile = Fold::Quantile(objective.quantile_per_million);
+        let of_faults = Fold::Faults(objective.quantile_per_million);
+        let reads = || self.caches().reads.iter();
+        let samples = match metric {
+            "availability" => match objective.slices {
+                None => served(due(run)),
+                Some(slices) => clients::in_slices(run, slices),
+            },
+            "write-success" => served(clients::writes(run)),
+            "latency" => waited(quantile, clients::latencies(run, function)),
+            "service-time" => Samples::new(quantile, clients::service_times(run, function)),
+            "retry-amplification" => {
+                let all = due(run).filter_map(|one| one.operation);
+                Samples::new(Fold::Mean, all.map(|one| (one.invoke.ns, attempts_of(one) * 100)))
+            }
+            "recovery" => waited(of_faults, recovery::from_heals(run)),
+            "failover-time" => waited(of_faults, recovery::gaps(run)),
+            "backlog" | "peak-backlog" | "reconciler-backlog" => self.waiting(metric),
+            "backlog-age" | "convergence" | "event-lag" | "event-lag-as-seen" | "propagation" | "replica-lag" => {
+                self.lags(metric, quantile, &self.delays(metric))
+            }
+            "reconciliation" => {
+                Samples::share(delays::by_deadline(&self.delays(metric), run.phases.end_ns, objective.deadline_ns?))
+            }
+            "replica-lag-positions" => Samples::new(quantile, self.followers().missing()),
+            "duplicate-effects" => Samples::share(self.queues().effects.iter().copied()),
+            "cache-hits" => Samples::share(reads().map(|read| (read.ns, read.is_hit))),
+            "stale-hits" => Samples::share(reads().filter(|read| read.is_hit).map(|hit| (hit.ns, hit.is_stale))),
+            "db-reads" => Samples::new(Fold::Mean, reads().map(|read| (read.ns, u64::from(!read.is_hit) * 100))),
+            "conflicts" => Samples::share(conflicts::all(self.facts)),
+            "leader-churn" => Samples::total(self.leaders().elected_ns.iter().skip(1).map(|ns| (*ns, 1))),
+            "leaderless" => self.time_in(&self.leaders().leaderless),
+            "dual-belief" => self.time_in(&self.leaders().dual),
+            other => Samples::total(counts::times(self.facts, other).map(|ns| (ns, 1))),
+        };
+        (!samples.values.is_empty()).then_some(samples)
+    }
+
+    /// The number of events that waited, by the delays of a metric.
+    pub fn waiting(&self, metric: &str) -> Samples {
+        Samples::new(Fold::Level, delays::waiting(&self.delays(metric)))
+    }
+
+    /// Delays of a metric, each at the time of its change. An age is at the time when it was taken.
+    pub fn lags(&self, metric: &str, fold: Fold, delays: &[Delay]) -> Samples {
+        let are_ages = metric == "replica-lag" && !self.copies().is_empty();
+        let timed = |Delay { from_ns, to_ns, .. }: &Delay| {
+            let at_ns = to_ns.filter(|_| are_ages).unwrap_or(*from_ns);
+            (at_ns, Wait::between(*from_ns, *to_ns, self.run.phases.end_ns))
+        };
+        waited(fold, delays.iter().map(timed))
+    }
+
+    /// The time within these spans so far, in steps that are too small to see.
+    fn time_in(&self, spans: &[(u64, u64)]) -> Samples {
+        let step_ns = self.run.phases.end_ns / 1_000 + 1;
+        Samples::total(spans.iter().flat_map(|&(from_ns, to_ns)| {
+            (from_ns..to_ns).step_by(step_ns as usize).map(move |ns| (ns, step_ns.min(to_ns - ns)))
+        }))
+    }
+}
+
+fn served<'a>(due: impl Iterator<Item = Due<'a>>) -> Samples {
+    Samples::share(due.filter(|one| one.is_counted).map(|one| (one.at_ns, one.is_served)))
+}
+
+fn waited(fold: Fold, waits: impl IntoIterator<Item = (u64, Wait)>) -> Samples {
+    Samples::new(fold, waits.into_iter().map(|(ns, wait)| (ns, wait.ns)))
+}
