@@ -44,7 +44,7 @@ use panel::{Audience, Panel};
 
 pub(crate) fn page(run: &Run, baseline: Option<&Run>) -> String {
     let title = format!("{}: {}", Headline::of(run).word(), name(run));
-frame::page(&title, "run", vec![group(run, baseline, "")])
+    frame::page(&title, "run", vec![group(run, baseline, "")])
 }
 
 /// The panels of a run, with a comparison if there is a baseline. All ids begin with `prefix`, so several
@@ -58,7 +58,8 @@ pub(crate) fn group(run: &Run, baseline: Option<&Run>, prefix: &str) -> Group {
     };
     let open = [
         Some(banner::of_run(&context)),
-        second, third,
+        second,
+        third,
         Some(impact::panel(&context)),
         Some(promises::panel(&context)),
     ];

@@ -2,6 +2,7 @@
 
 mod export;
 mod gameday;
+mod objectives;
 mod sample;
 mod timeline;
 
@@ -23,7 +24,7 @@ const HOSTILE: &str = "<script>alert('1')</script>\"'&\u{1b}[31m";
 
 /// A run in which every text contains markup and control characters.
 fn hostile() -> Run {
-    let mut run = sample::invalid(200);
+    let mut run = objectives::with_lag(sample::invalid(200), Some(false));
     run.scenario_path = HOSTILE.into();
     run.scenario_source = HOSTILE.into();
     run.scenario_hash = HOSTILE.into();
@@ -72,6 +73,7 @@ fn hostile() -> Run {
     }
     run.sometimes = [(HOSTILE.into(), 1)].into();
     run.picture = hostile_picture();
+    objectives::draw(&mut run);
     run.left_out = vec![HOSTILE.into()];
     run
 }
@@ -413,6 +415,7 @@ fn panels_are_in_order_and_each_chart_has_a_name_and_values() {
     let ids = [
         "verdict",
         "timeline",
+        "slos",
         "impact",
         "promises",
         "anomalies",
@@ -420,7 +423,6 @@ fn panels_are_in_order_and_each_chart_has_a_name_and_values() {
         "blast-radius",
         "over-time",
         "functions",
-        "slos",
         "coverage",
         "about",
         "source",
@@ -684,7 +686,7 @@ fn the_first_line_is_the_verdict() {
     assert_eq!(
         first(&sample::valid(3_012)),
         "valid: 1 seed, 3,012 operations (2,844 ok, 117 fail, 51 info); linearizable examined 1,506 reads \
-         on 5 keys; 3 of 3 faults had an effect; 1 of 3 objectives unknown"
+         on 5 keys; 3 of 3 faults had an effect"
     );
     let mut idle = sample::valid(3_012);
     idle.faults[0].effect = 0;

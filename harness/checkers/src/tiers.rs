@@ -101,7 +101,7 @@ fn of_tier(evidence: &Evidence<'_>, function: &str) -> History {
         false => Some(one.clone()),
     };
     let operations = evidence.history.operations.iter().filter_map(plain).collect();
-History { operations, nemesis: Vec::new() }
+    History { operations, nemesis: Vec::new() }
 }
 
 fn judge_tier(evidence: &Evidence<'_>, function: &str, bound_ns: Option<u64>) -> Judgement {

@@ -47,7 +47,7 @@ pub struct Record {
 impl Record {
     /// The history that the model of the workload explains: without the own operations of a system.
     pub(crate) fn modelled(&self, scenario: &Scenario) -> Cow<'_, History> {
-modelled(&self.recording.history, scenario)
+        modelled(&self.recording.history, scenario)
     }
 
     /// The empty record of these nodes, if they did not start or cannot go on.
@@ -122,9 +122,9 @@ mod json_lines {
 
 /// A history without the operations of a system's own functions, which no model knows.
 pub(crate) fn modelled<'a>(history: &'a History, scenario: &Scenario) -> Cow<'a, History> {
-        let mut history = Cow::Borrowed(history);
-        if let Some(system) = scenario.system().filter(|system| !system.client.own.is_empty()) {
-            history.to_mut().operations.retain(|one| !system.client.is_own(&one.function));
-        }
-        history
+    let mut history = Cow::Borrowed(history);
+    if let Some(system) = scenario.system().filter(|system| !system.client.own.is_empty()) {
+        history.to_mut().operations.retain(|one| !system.client.is_own(&one.function));
+    }
+    history
 }

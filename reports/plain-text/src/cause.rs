@@ -5,7 +5,7 @@
 use wrack_history::picture::{Cause, Story};
 use wrack_history::{Anomaly, Run};
 
-use crate::{objective, asserted, fault, summary, text, trail};
+use crate::{asserted, fault, objective, summary, text, trail};
 
 /// How a cause begins that tells only what else happened.
 pub const NOT_FOUND: &str = "Cause not found";

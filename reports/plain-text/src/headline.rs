@@ -66,8 +66,12 @@ pub fn line(run: &Run, evidence: &str) -> String {
 pub fn statement(run: &Run) -> String {
     let Some(objectives) = of_objectives(run) else { return of_guarantees(run) };
     match run.verdict {
-        verdict if Headline::of(run) == verdict.into() => format!("{} {objectives}", of_guarantees(run)),
-        Verdict::Valid if !run.judgements.is_empty() => format!("{objectives} The guarantees held."),
+        verdict if Headline::of(run) == verdict.into() => {
+            format!("{} {objectives}", of_guarantees(run))
+        }
+        Verdict::Valid if !run.judgements.is_empty() => {
+            format!("{objectives} The guarantees held.")
+        }
         _ => format!("{objectives} {}", of_guarantees(run)),
     }
 }
@@ -115,4 +119,3 @@ fn named(names: Vec<String>) -> String {
     const NAMES_MAX: usize = 6;
     text::list(&text::first_few(names, NAMES_MAX))
 }
-

@@ -8,7 +8,9 @@ use wrack_history::{Anomaly, Judgement, Run, Verdict};
 
 use crate::headline::{self, Headline};
 use crate::members::{self, Event};
-use crate::{asserted, cause, errors, fact, objective, running, story, summary, text, traffic, trail};
+use crate::{
+    asserted, cause, errors, fact, objective, running, story, summary, text, traffic, trail,
+};
 
 const ANOMALIES_MAX: usize = 10;
 const ERRORS_MAX: usize = 5;
@@ -54,8 +56,9 @@ fn report(run: &Run, links: &Links<'_>, is_verbose: bool) -> String {
     lines.extend(notes(run));
     if !is_whole {
         let names: Vec<_> = run.judgements.iter().map(|one| text::name_of(&one.code)).collect();
-        let held = if Headline::of(run) == Headline::Valid { "held" } else { "guarantees that held" };
- lines.push(format!("  {held}: {} (-v has the details)", names.join(", ")));
+        let held =
+            if Headline::of(run) == Headline::Valid { "held" } else { "guarantees that held" };
+        lines.push(format!("  {held}: {} (-v has the details)", names.join(", ")));
         let is_of_staleness =
             |one: &&Judgement| matches!(one.code.as_str(), "STALE" | "DELTA" | "TIER");
         lines.extend(section(
@@ -131,13 +134,13 @@ fn notes(run: &Run) -> Vec<String> {
     if run.verdict == Verdict::Unknown {
         let doubts = summary::doubts(run);
         let told = usize::from(Headline::of(run) == Headline::Unknown);
-notes.extend(doubts.iter().skip(told).map(|doubt| format!("  also: {doubt}")));
+        notes.extend(doubts.iter().skip(told).map(|doubt| format!("  also: {doubt}")));
     }
     let (subject, expected) = (summary::subject(&run.variant), text::name_of(&run.expected));
     if !run.as_expected && !summary::is_plain(run) {
         let wanted = match run.expected.as_str() {
-"valid" if run.verdict == Verdict::Valid => "to meet its objectives".to_owned(),
-"valid" => "to be valid".to_owned(),
+            "valid" if run.verdict == Verdict::Valid => "to meet its objectives".to_owned(),
+            "valid" => "to be valid".to_owned(),
             _ => format!("to violate {expected}"),
         };
         notes.push(format!("  not as expected: the scenario expects {subject} {wanted}"));
@@ -149,7 +152,12 @@ notes.extend(doubts.iter().skip(told).map(|doubt| format!("  also: {doubt}")));
     } else if run.as_expected && run.verdict == Verdict::Invalid {
         notes.push(format!("  as expected: the scenario says that {subject} violates {expected}"));
     }
-    notes.extend(objective::notes(run).into_iter().chain(running::notes(run)).map(|note| format!("  {note}")));
+    notes.extend(
+        objective::notes(run)
+            .into_iter()
+            .chain(running::notes(run))
+            .map(|note| format!("  {note}")),
+    );
     notes
 }
 

@@ -96,7 +96,10 @@ pub fn notes(run: &Run) -> Vec<String> {
         Some(false) => format!("the scenario says that {subject} misses {name}"),
         _ => format!("{subject} is expected to miss {name}, but this seed did not show it"),
     }));
-    if run.engine == EXTERNAL && run.as_expected && unmet(run).any(|(_, slo)| !is_expected(run, slo)) {
+    if run.engine == EXTERNAL
+        && run.as_expected
+        && unmet(run).any(|(_, slo)| !is_expected(run, slo))
+    {
         notes.push("in real time, objectives also measure this machine, so they only warn".into());
     }
     notes

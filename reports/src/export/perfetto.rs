@@ -12,7 +12,7 @@ use wrack_plain_text::marks;
 use super::messages::{Message, Messages};
 use crate::html::context::RunContext;
 use crate::html::timeline::events::{self, Event, Kind};
-use crate::{headline, bars, summary, text};
+use crate::{bars, headline, summary, text};
 use tracks::{Slice, Tracks};
 
 /// The trace in Perfetto's own format, Protocol Buffers with track events.

@@ -79,7 +79,9 @@ impl<'a> Banner<'a> {
             remarks: remarks(run),
             cause: cause::leading(run).map(|cause| ("Cause", cause)),
             bars: summary::first_anomaly(run).and_then(|first| bars::figure(context, first, 1)),
-missed: miss.and_then(|place| Some((&*run.slos[place].name, objectives::chart(context, place)?))),
+            missed: miss.and_then(|place| {
+                Some((&*run.slos[place].name, objectives::chart(context, place)?))
+            }),
             evidence: summary::evidence(run),
             overview: Overview::of(context),
             command_name: if run.not_deterministic { "Rerun (may differ)" } else { "Repeat" },
@@ -99,7 +101,8 @@ fn mark(headline: Headline) -> Mark {
 
 /// `None` if the headline says it all.
 fn expectation(run: &Run) -> Option<Mark> {
-    let is_miss_expected = objective::leading_miss(run).is_some_and(|place| is_expected(run, &run.slos[place]));
+    let is_miss_expected =
+        objective::leading_miss(run).is_some_and(|place| is_expected(run, &run.slos[place]));
     match run.as_expected {
         true if run.expected == "valid" && !is_miss_expected => None,
         true => Some(Mark::good("as expected")),
@@ -117,7 +120,9 @@ fn findings(run: &Run) -> Vec<String> {
         }
     };
     let findings = findings.iter().map(|finding| text::full_sentence(finding));
-    let unmet = objective::unmet(run).take(OBJECTIVES_MAX).map(|(_, slo)| text::paragraph(&objective::finding(slo)) + ".");
+    let unmet = objective::unmet(run)
+        .take(OBJECTIVES_MAX)
+        .map(|(_, slo)| text::paragraph(&objective::finding(slo)) + ".");
     match Headline::of(run) {
         Headline::Missed => unmet.chain(findings).collect(),
         _ => findings.chain(unmet).collect(),

@@ -41,8 +41,11 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
         detected(context.run),
         recovered(context.run),
     ];
-    let body =
-        Impact { tiles: tiles.into_iter().flatten().collect(), is_valid: Headline::of(context.run) == Headline::Valid, monitoring: monitoring(context) };
+    let body = Impact {
+        tiles: tiles.into_iter().flatten().collect(),
+        is_valid: Headline::of(context.run) == Headline::Valid,
+        monitoring: monitoring(context),
+    };
     context.panel("impact", "Impact", Audience::Executive, body)
 }
 

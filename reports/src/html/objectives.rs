@@ -63,7 +63,8 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
 
 pub(crate) fn other_metrics(context: &RunContext<'_>) -> Option<Panel> {
     let (metrics, title) = (&context.run.picture.metrics, "Metrics without an objective");
-    (!metrics.is_empty()).then(|| context.panel("metrics", title, Audience::OnCall, Metrics { metrics }))
+    (!metrics.is_empty())
+        .then(|| context.panel("metrics", title, Audience::OnCall, Metrics { metrics }))
 }
 
 /// The chart of the objective at this place, as HTML; `None` if it has no figure.

@@ -33,7 +33,11 @@ fn meaning(run: &Run) -> (&'static str, String) {
     );
     match run.verdict {
         Verdict::Valid => (
-if Headline::of(run) == Headline::Valid { "Limits of a valid verdict" } else { "Limits of this result" },
+            if Headline::of(run) == Headline::Valid {
+                "Limits of a valid verdict"
+            } else {
+                "Limits of this result"
+            },
             format!(
                 "No anomaly was found with {of}, within the bounds and counts listed above. Another seed may \
                  show one."

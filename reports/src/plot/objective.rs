@@ -61,8 +61,14 @@ struct Fault {
 
 impl<'a> Plot<'a> {
     /// `blamed` is the place of the fault that cost most. `None` if the objective has no figure.
-    pub(crate) fn of(canvas: &Canvas<'_>, slo: &'a Slo, course: &Course, blamed: Option<usize>) -> Option<Self> {
-        let (Measured { unit, higher_is_better, .. }, limit) = (slo.measured?, margin::limit_of(slo)?);
+    pub(crate) fn of(
+        canvas: &Canvas<'_>,
+        slo: &'a Slo,
+        course: &Course,
+        blamed: Option<usize>,
+    ) -> Option<Self> {
+        let (Measured { unit, higher_is_better, .. }, limit) =
+            (slo.measured?, margin::limit_of(slo)?);
         let end_ns = canvas.axis.end_ns;
         let scale = Scale::over(steps(course, end_ns).map(|(.., value)| value), limit, unit);
         let (x, y) = (|ns| share(ns, end_ns), |value| Percent(scale.depth(value) * 100.0));
@@ -158,7 +164,11 @@ impl<'a> Bar<'a> {
     pub(crate) fn of(slo: &'a Slo) -> Option<Self> {
         let (Measured { number, unit, .. }, limit) = (slo.measured?, margin::limit_of(slo)?);
         let whole = number.max(limit).max(1);
-        Some(Self { slo, length: share(number, whole), limit: (share(limit, whole), figure(limit, unit)) })
+        Some(Self {
+            slo,
+            length: share(number, whole),
+            limit: (share(limit, whole), figure(limit, unit)),
+        })
     }
 }
 

@@ -282,7 +282,7 @@ fn slos() -> Vec<Slo> {
     vec![
         slo("availability", ">= 97%", "98.02% (3,012 operations)", Some(true)),
         slo("latency.read p99", "< 500ms", "412 ms (1,480 reads)", Some(true)),
-        slo("duplicate-effects", "< 0.01%", "0 of 1,204 effects", None),
+        slo("duplicate-effects", "< 0.01%", "0 of 31,204 effects", Some(true)),
     ]
 }
 

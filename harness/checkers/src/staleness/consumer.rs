@@ -52,7 +52,9 @@ pub(super) fn judge<'h>(measure: &mut Measure<'_, 'h, '_>, evidence: &Evidence<'
     // Reads go to the source of the events, so a change is visible last at the consumer.
     if visibility.max() >= measure.visibility.max() {
         measure.visibility = visibility;
-if let Some(all) = &mut measure.course.visibility { all.clone_from(&measure.course.consumer); }
+        if let Some(all) = &mut measure.course.visibility {
+            all.clone_from(&measure.course.consumer);
+        }
     }
     let most = sizes.max();
     sizes.tell(&mut measure.judgement);

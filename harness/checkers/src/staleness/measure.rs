@@ -51,7 +51,12 @@ pub(super) struct Measure<'e, 'h: 'a, 'a> {
 }
 
 impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
-    pub fn new(judgement: Judgement, evidence: &'e Evidence<'h>, bound: u64, course: Course) -> Self {
+    pub fn new(
+        judgement: Judgement,
+        evidence: &'e Evidence<'h>,
+        bound: u64,
+        course: Course,
+    ) -> Self {
         Self {
             judgement,
             bound,
@@ -231,8 +236,10 @@ pub(super) fn see<'a>(
                 None => 0,
             };
             let took_ns = until_ns.saturating_sub(change.complete.ns);
-visibility.record(last, took_ns);
-if let Some(all) = &mut course.visibility { all.push((change.complete.ns, took_ns)); }
+            visibility.record(last, took_ns);
+            if let Some(all) = &mut course.visibility {
+                all.push((change.complete.ns, took_ns));
+            }
         }
     }
 }

@@ -77,7 +77,7 @@ pub(crate) fn judge(
             let reads = reads.filter_map(|(read, behind)| Some((read.operation, behind.ns()?)));
             let changes = operations.iter().copied().filter(|one| is_acknowledged_change(one));
             let into = (&mut judgement, &mut visibility, &mut *course);
-see_in_time(into, reads, changes, evidence.phases.end_ns);
+            see_in_time(into, reads, changes, evidence.phases.end_ns);
         }
         if limits.lower > bound {
             let (explanation, shown) = found.explain(&key, bound);

@@ -121,7 +121,10 @@ pub fn budget(alerting: &Alerting, declared: bool, run: &Run, step_ns: u64) -> O
 pub(crate) fn spent(alerting: &Alerting, run: &Run) -> Samples {
     let traffic = Traffic::of(run, alerting);
     let times = (0..=traffic.length_ns).step_by(traffic.step_ns as usize);
-    Samples::new(Fold::Total, times.map(|ns| (ns, traffic.remaining_per_million(ns).abs_diff(1_000_000))))
+    Samples::new(
+        Fold::Total,
+        times.map(|ns| (ns, traffic.remaining_per_million(ns).abs_diff(1_000_000))),
+    )
 }
 
 /// The operations of a run, by the time at which monitoring learns their outcomes.

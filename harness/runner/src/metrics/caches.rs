@@ -83,7 +83,7 @@ impl<'a> Sweep<'a> {
         let reads =
             self.operations.values().filter(|one| one.is_ok() && functions.contains(&one.function));
         let bypassed = reads.filter(|read| !self.asked.contains(&read.id));
-bypassed.map(|read| Read { ns: read.invoke.ns, is_hit: false, is_stale: false }).collect()
+        bypassed.map(|read| Read { ns: read.invoke.ns, is_hit: false, is_stale: false }).collect()
     }
 
     fn cache_read(&mut self, operation: u64, is_hit: bool, ns: u64) {

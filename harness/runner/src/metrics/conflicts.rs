@@ -15,7 +15,9 @@ pub(super) fn rejected(facts: &[FactRecord]) -> Observed {
 /// The time of each such write, and whether it was rejected.
 pub(super) fn all(facts: &[FactRecord]) -> impl Iterator<Item = (u64, bool)> {
     facts.iter().filter_map(|record| match &record.fact {
-        Fact::Compared { base, found, accepted, .. } if !accepted || base != found => Some((record.ns, !accepted)),
+        Fact::Compared { base, found, accepted, .. } if !accepted || base != found => {
+            Some((record.ns, !accepted))
+        }
         _ => None,
     })
 }

@@ -57,8 +57,13 @@ pub(super) fn in_time(delays: &[Delay], end_ns: u64, deadline_ns: u64) -> Observ
 }
 
 /// When each of these began, and whether it arrived in time.
-pub(super) fn by_deadline(delays: &[Delay], end_ns: u64, deadline_ns: u64) -> impl Iterator<Item = (u64, bool)> {
-    let due = delays.iter().filter(move |delay| delay.from_ns.saturating_add(deadline_ns) <= end_ns);
+pub(super) fn by_deadline(
+    delays: &[Delay],
+    end_ns: u64,
+    deadline_ns: u64,
+) -> impl Iterator<Item = (u64, bool)> {
+    let due =
+        delays.iter().filter(move |delay| delay.from_ns.saturating_add(deadline_ns) <= end_ns);
     due.map(move |delay| (delay.from_ns, delay.is_within(deadline_ns)))
 }
 

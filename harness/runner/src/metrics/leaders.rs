@@ -84,7 +84,7 @@ impl Leaders {
     }
 
     fn span(&self, spans: &[(u64, u64)]) -> Observed {
-let ns = spans.iter().map(|(from_ns, to_ns)| to_ns - from_ns).sum();
+        let ns = spans.iter().map(|(from_ns, to_ns)| to_ns - from_ns).sum();
         let noun = if self.elected_ns.len() == 1 { "leader" } else { "leaders" };
         Observed::Span { ns, beside: format!("{} {noun}", self.elected_ns.len()) }
     }

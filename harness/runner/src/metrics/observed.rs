@@ -52,7 +52,8 @@ pub(super) enum Observed {
 impl Observed {
     /// The share of events for which something holds. Each comes with its time.
     pub fn of_events(events: impl Iterator<Item = (u64, bool)>) -> Self {
-        let (part, whole) = events.fold((0, 0), |(part, whole), (_, holds)| (part + u64::from(holds), whole + 1));
+        let (part, whole) =
+            events.fold((0, 0), |(part, whole), (_, holds)| (part + u64::from(holds), whole + 1));
         Self::Share { part, whole }
     }
 

@@ -88,12 +88,14 @@ impl Samples {
 
     fn in_intervals(&self, end_ns: u64) -> Points {
         let lasts = matches!(self.fold, Fold::Level | Fold::Total);
-        let wanted = if lasts { INTERVALS_MAX } else { self.values.len() as u64 / SAMPLES_PER_INTERVAL };
+        let wanted =
+            if lasts { INTERVALS_MAX } else { self.values.len() as u64 / SAMPLES_PER_INTERVAL };
         let width_ns = round_up(end_ns / wanted.clamp(INTERVALS_MIN, INTERVALS_MAX));
         let before = |ns| self.values.partition_point(|(at_ns, _)| *at_ns < ns);
         let point = |from_ns: u64| {
             let (first, end) = (before(from_ns), before(from_ns + width_ns));
-            let carried = lasts.then(|| self.values[..before(from_ns + 1)].last().map_or(0, |(_, level)| *level));
+            let carried = lasts
+                .then(|| self.values[..before(from_ns + 1)].last().map_or(0, |(_, level)| *level));
             (from_ns, self.fold.of(&self.values[first..end]).max(carried).map(signed))
         };
         let mut points = Vec::from_iter((0..=end_ns).step_by(width_ns as usize).map(point));

@@ -3,7 +3,9 @@
 use wrack_history::served::{Due, due};
 use wrack_scenario::Objective;
 
-use super::{Counted, Delay, Fold, Samples, Wait, attempts_of, clients, conflicts, counts, delays, recovery};
+use super::{
+    Counted, Delay, Fold, Samples, Wait, attempts_of, clients, conflicts, counts, delays, recovery,
+};
 
 impl Counted<'_> {
     /// `None` if the metric is only one number, or if a checker has its samples.
@@ -27,19 +29,27 @@ impl Counted<'_> {
             "recovery" => waited(of_faults, recovery::from_heals(run)),
             "failover-time" => waited(of_faults, recovery::gaps(run)),
             "backlog" | "peak-backlog" | "reconciler-backlog" => self.waiting(metric),
-            "backlog-age" | "convergence" | "event-lag" | "event-lag-as-seen" | "propagation" | "replica-lag" => {
-                self.lags(metric, quantile, &self.delays(metric))
-            }
-            "reconciliation" => {
-                Samples::share(delays::by_deadline(&self.delays(metric), run.phases.end_ns, objective.deadline_ns?))
-            }
+            "backlog-age" | "convergence" | "event-lag" | "event-lag-as-seen" | "propagation"
+            | "replica-lag" => self.lags(metric, quantile, &self.delays(metric)),
+            "reconciliation" => Samples::share(delays::by_deadline(
+                &self.delays(metric),
+                run.phases.end_ns,
+                objective.deadline_ns?,
+            )),
             "replica-lag-positions" => Samples::new(quantile, self.followers().missing()),
             "duplicate-effects" => Samples::share(self.queues().effects.iter().copied()),
             "cache-hits" => Samples::share(reads().map(|read| (read.ns, read.is_hit))),
-            "stale-hits" => Samples::share(reads().filter(|read| read.is_hit).map(|hit| (hit.ns, hit.is_stale))),
-            "db-reads" => Samples::new(Fold::Mean, reads().map(|read| (read.ns, u64::from(!read.is_hit) * 100))),
+            "stale-hits" => {
+                Samples::share(reads().filter(|read| read.is_hit).map(|hit| (hit.ns, hit.is_stale)))
+            }
+            "db-reads" => Samples::new(
+                Fold::Mean,
+                reads().map(|read| (read.ns, u64::from(!read.is_hit) * 100)),
+            ),
             "conflicts" => Samples::share(conflicts::all(self.facts)),
-            "leader-churn" => Samples::total(self.leaders().elected_ns.iter().skip(1).map(|ns| (*ns, 1))),
+            "leader-churn" => {
+                Samples::total(self.leaders().elected_ns.iter().skip(1).map(|ns| (*ns, 1)))
+            }
             "leaderless" => self.time_in(&self.leaders().leaderless),
             "dual-belief" => self.time_in(&self.leaders().dual),
             other => Samples::total(counts::times(self.facts, other).map(|ns| (ns, 1))),

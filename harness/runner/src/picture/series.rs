@@ -10,7 +10,8 @@ use crate::metrics::{Counted, Fold};
 use crate::watch::Samples;
 
 /// The metrics of lag that have a chart even without an objective. Each series has the name of its metric.
-const LAGS: [&str; 4] = [series::REPLICA_LAG, series::EVENT_LAG, series::EVENT_LAG_AS_SEEN, "convergence"];
+const LAGS: [&str; 4] =
+    [series::REPLICA_LAG, series::EVENT_LAG, series::EVENT_LAG_AS_SEEN, "convergence"];
 /// The backlog is that of the first of these metrics with samples: of queues, or else of copies and replicas.
 const BACKLOGS: [&str; 2] = ["backlog", "replica-lag-positions"];
 /// The maximum number of nodes with their own series.

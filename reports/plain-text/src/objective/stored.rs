@@ -83,7 +83,8 @@ impl Blame {
     /// What [`Blame::of`] reads.
     pub fn stored(self, place: usize) -> Series {
         let fault = self.fault().unwrap_or(0);
-        let (_, part) = Self::all(fault).into_iter().find(|(one, _)| *one == self).expect("it has all");
+        let (_, part) =
+            Self::all(fault).into_iter().find(|(one, _)| *one == self).expect("it has all");
         let points = vec![(0, fault as i64)];
         Series { name: name(place, part).into(), unit: Unit::Count, node: None, points }
     }

@@ -16,7 +16,8 @@ pub(super) struct Scale {
 
 impl Scale {
     pub(super) fn over(values: impl Iterator<Item = u64>, limit: u64, unit: Unit) -> Self {
-        let (low, high) = values.fold((limit, limit), |(low, high), it| (low.min(it), high.max(it)));
+        let (low, high) =
+            values.fold((limit, limit), |(low, high), it| (low.min(it), high.max(it)));
         match unit {
             Unit::Ns if limit > 0 && high / LINEAR_FACTOR_MAX > limit => {
                 Self::logarithmic(low.clamp(limit / 100, limit / 2).max(1), high)
@@ -38,7 +39,10 @@ impl Scale {
         let (first, last) = (low.ilog10(), (high - 1).ilog10() + 1);
         let step = (last - first).div_ceil(5);
         let powers = (first..last + step).step_by(step as usize);
-        Self { ticks: powers.map(|power| 10u64.saturating_pow(power)).collect(), is_logarithmic: true }
+        Self {
+            ticks: powers.map(|power| 10u64.saturating_pow(power)).collect(),
+            is_logarithmic: true,
+        }
     }
 
     /// The distance of a value from the top, from 0 to 1.
@@ -55,7 +59,8 @@ mod tests {
 
     #[test]
     fn an_axis_contains_the_limit_and_all_values() {
-        let ticks = |values: &[u64], limit, unit| Scale::over(values.iter().copied(), limit, unit).ticks;
+        let ticks =
+            |values: &[u64], limit, unit| Scale::over(values.iter().copied(), limit, unit).ticks;
         assert_eq!(ticks(&[3, 586], 20, Unit::Count), [0, 200, 400, 600]);
         assert_eq!(ticks(&[0], 0, Unit::Count), [0, 1]);
         assert_eq!(ticks(&[1_000_000], 999_000, Unit::PerMillion), [998_000, 999_000, 1_000_000]);

@@ -165,10 +165,13 @@ fn every_metric_agrees_with_its_twin() {
             }
             // These figures are not those of all samples: one subtracts lost writes, and two are levels at one time.
             let is_fold = !["write-success", "backlog", "reconciler-backlog"].contains(&info.name);
-            if let Some((samples, figure)) = counted.samples(&objective).zip(measured).filter(|_| is_fold) {
+            if let Some((samples, figure)) =
+                counted.samples(&objective).zip(measured).filter(|_| is_fold)
+            {
                 let drawn = samples.fold.of(&samples.values).unwrap();
                 if drawn.abs_diff(figure) > slack.max(1) {
-                    differences.push(format!("{} of {}: {figure}, drawn {drawn}", info.name, run.design));
+                    differences
+                        .push(format!("{} of {}: {figure}, drawn {drawn}", info.name, run.design));
                 }
             }
             numbers.entry(info.name).or_default().extend(twin);

@@ -44,14 +44,17 @@ fn costs(run: &Run, objective: &Sampled) -> Vec<u64> {
     let (mut owner, mut last_ns) = (None, 0);
     for (ns, weight) in objective.losses() {
         let is_healed = |fault: usize| run.faults[fault].healed_ns.is_some_and(|it| it < ns);
-        let begun = run.faults.iter().enumerate().filter_map(|(at, it)| Some((at, it.injected_ns?)));
+        let begun =
+            run.faults.iter().enumerate().filter_map(|(at, it)| Some((at, it.injected_ns?)));
         let begun = begun.filter(|(_, injected_ns)| *injected_ns <= ns + UNDER_WAY_NS);
         let next = match owner.filter(|_| ns - last_ns <= PAUSE_NS_MAX) {
-            None => begun.min_by_key(|(at, injected_ns)| (is_healed(*at), injected_ns.abs_diff(ns))),
-            // Only a later fault takes over what goes on after a heal.
-            Some((at, since_ns)) if is_healed(at) => {
-                begun.filter(|(at, it)| *it >= since_ns && !is_healed(*at)).max_by_key(|(_, it)| *it)
+            None => {
+                begun.min_by_key(|(at, injected_ns)| (is_healed(*at), injected_ns.abs_diff(ns)))
             }
+            // Only a later fault takes over what goes on after a heal.
+            Some((at, since_ns)) if is_healed(at) => begun
+                .filter(|(at, it)| *it >= since_ns && !is_healed(*at))
+                .max_by_key(|(_, it)| *it),
             Some(_) => None,
         };
         (owner, last_ns) = (next.or(owner), ns);
@@ -64,7 +67,9 @@ fn costs(run: &Run, objective: &Sampled) -> Vec<u64> {
 
 /// Whether the samples miss it both before the first fault and in the second half of the quiet phase, where there are enough.
 fn is_missed_outside_faults(run: &Run, objective: &Sampled) -> bool {
-    let Some(Samples { fold: fold @ (Fold::Mean | Fold::Quantile(_)), values }) = &objective.samples else {
+    let Some(Samples { fold: fold @ (Fold::Mean | Fold::Quantile(_)), values }) =
+        &objective.samples
+    else {
         return false;
     };
     let first_ns = run.faults.iter().filter_map(|fault| fault.injected_ns).min().unwrap_or(0);
@@ -72,5 +77,6 @@ fn is_missed_outside_faults(run: &Run, objective: &Sampled) -> bool {
     let early = &values[..before(first_ns.saturating_sub(UNDER_WAY_NS))];
     let late = &values[before(run.phases.heal_ns.midpoint(run.phases.quiet_end_ns))..];
     let calm = [early, late].into_iter().filter(|samples| samples.len() >= CALM_MIN);
-    calm.filter_map(|samples| fold.of(samples)).map(|figure| objective.excess(figure)).min() > Some(0)
+    calm.filter_map(|samples| fold.of(samples)).map(|figure| objective.excess(figure)).min()
+        > Some(0)
 }

@@ -8,13 +8,17 @@ use super::{suspects, trials};
 use crate::{Case, Catalogue};
 
 const OUTBOX: &str = "[design]\nname = 'outbox'\n[workload]\nname = 'append-set'\nrate = '20/s'\nmix = { add = 4, read = 1 }\n";
-const RAFT: &str = "[design]\nname = 'raft'\nnodes = 3\n[workload]\nname = 'register'\nrate = '20/s'\n";
+const RAFT: &str =
+    "[design]\nname = 'raft'\nnodes = 3\n[workload]\nname = 'register'\nrate = '20/s'\n";
 const LAG: &str = "[[slo]]\nmetric = 'event-lag'\nat_most = '1s'\n";
 /// It lasts longest and affects most messages.
 const HARMLESS: &str = "[[fault]]\nkind = 'latency'\ndelay = '1ms'\nat = '1s'\nfor = '14s'\n";
 
 fn fault(kind: &str, target: &str, from: u32, to: u32) -> String {
-    format!("[[fault]]\nkind = '{kind}'\ntarget = '{target}'\nat = '{from}s'\nfor = '{}s'\n", to - from)
+    format!(
+        "[[fault]]\nkind = '{kind}'\ntarget = '{target}'\nat = '{from}s'\nfor = '{}s'\n",
+        to - from
+    )
 }
 
 fn cut(from: u32, to: u32) -> String {
@@ -60,7 +64,10 @@ fn a_fault_that_harms_only_beside_another_one_can_cost_most() {
     let [first, second] = [fault("crash", "n1", 4, 14), fault("crash", "n2", 6, 13)];
     let objective = "[[slo]]\nmetric = 'availability'\nat_least = '90%'\n";
     let found = blames(&[RAFT, objective, HARMLESS, &first, &second]);
-    assert!(matches!(found, [Blame::Tested(1 | 2, Some(true)), Blame::Suspected(1 | 2)]), "{found:?}");
+    assert!(
+        matches!(found, [Blame::Tested(1 | 2, Some(true)), Blame::Suspected(1 | 2)]),
+        "{found:?}"
+    );
 }
 
 #[test]
@@ -74,11 +81,17 @@ fn the_lag_of_an_event_in_an_outage_is_the_rest_of_that_outage() {
     on(&[OUTBOX, LAG, "[[slo]]\nmetric = 'peak-backlog'\nat_most = 9\n", &cut(4, 12)], |_, run| {
         let points = |place| Course::of(&run.picture, place).unwrap().points;
         for (ns, lag) in points(0).into_iter().filter(|(ns, _)| (4..12).contains(&(ns / SECOND))) {
-            assert!((ns + lag.unwrap() as u64).abs_diff(12 * SECOND) < 2 * SECOND, "{lag:?} at {ns}");
+            assert!(
+                (ns + lag.unwrap() as u64).abs_diff(12 * SECOND) < 2 * SECOND,
+                "{lag:?} at {ns}"
+            );
         }
         assert_eq!(points(0).last().unwrap().1, None, "no event is queued after the load");
         let backlog = run.picture.series.iter().find(|series| series.name == "backlog").unwrap();
-        let peaks = [points(1).iter().filter_map(|it| it.1).max(), backlog.points.iter().map(|it| it.1).max()];
+        let peaks = [
+            points(1).iter().filter_map(|it| it.1).max(),
+            backlog.points.iter().map(|it| it.1).max(),
+        ];
         assert_eq!(peaks, [run.slos[1].measured.map(|it| it.number as i64); 2]);
     });
 }
@@ -87,10 +100,15 @@ fn the_lag_of_an_event_in_an_outage_is_the_rest_of_that_outage() {
 #[test]
 fn the_samples_of_staleness_slices_and_the_budget_give_their_figures() {
     let stale = "[[guarantee]]\ncode = 'STALE'\nbound = '20s'\n[[slo]]\nmetric = 'staleness'\nquantile = 'p90'\nat_most = '20s'\n";
-    let crdt = OUTBOX.replace("'outbox'", "'crdt'\nobjects = 'counter'").replace("append-set", "counter");
+    let crdt =
+        OUTBOX.replace("'outbox'", "'crdt'\nobjects = 'counter'").replace("append-set", "counter");
     let shares = "[[slo]]\nmetric = 'availability'\nslice = '2s'\nat_least = '10%'\n[alert]\nobjective = '10%'\n";
     let outage = fault("crash", "n1", 4, 12) + &fault("crash", "n2", 4, 12);
-    for sections in [[OUTBOX, stale, &cut(4, 12)], [&crdt, stale, &fault("partition", "n1", 4, 12)], [RAFT, shares, &outage]] {
+    for sections in [
+        [OUTBOX, stale, &cut(4, 12)],
+        [&crdt, stale, &fault("partition", "n1", 4, 12)],
+        [RAFT, shares, &outage],
+    ] {
         for one in on(&sections, |case, _| trials::repeated(case, 0)) {
             let (samples, figure) = (one.samples.unwrap(), one.slo.measured.unwrap().number);
             let folded = samples.fold.of(&samples.values).unwrap();

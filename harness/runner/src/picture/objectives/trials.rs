@@ -41,7 +41,8 @@ struct Harm {
 
 impl Harm {
     fn of(objective: &Sampled) -> Self {
-        let is_quantile = objective.samples.as_ref().is_some_and(|it| matches!(it.fold, Fold::Quantile(_)));
+        let is_quantile =
+            objective.samples.as_ref().is_some_and(|it| matches!(it.fold, Fold::Quantile(_)));
         Self {
             met: objective.slo.met,
             losses: if is_quantile { objective.losses().len() as i128 } else { 0 },
@@ -73,7 +74,10 @@ impl<'a> Trials<'a> {
             let cost = |of: fn(Harm) -> i128| of(alone) - of(calm) + of(whole) - of(without);
             Some(((cost(|it| it.losses), cost(|it| it.excess)), Blame::Tested(fault, without.met)))
         });
-        costs.filter(|(cost, _)| *cost > (0, 0)).max_by_key(|(cost, _)| *cost).map(|(_, blame)| blame)
+        costs
+            .filter(|(cost, _)| *cost > (0, 0))
+            .max_by_key(|(cost, _)| *cost)
+            .map(|(_, blame)| blame)
     }
 
     /// The harm to an objective with only the faults that stay; `None` if that run was not measured.
@@ -98,7 +102,8 @@ pub(super) fn repeated(case: Case<'_>, seed: u64) -> Vec<Sampled> {
     }
     let promises = judge::promises(case.scenario, case.design);
     let judgements = judge::judge(&order, &promises, &record);
-    let (record, judgements) = overtime::retry(&order, &promises, &record, &judgements).unwrap_or((record, judgements));
+    let (record, judgements) =
+        overtime::retry(&order, &promises, &record, &judgements).unwrap_or((record, judgements));
     let facts = record.recording.facts.clone();
     sampled(&judge::describe(&order, record, judgements), case, &facts)
 }
