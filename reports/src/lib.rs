@@ -77,7 +77,7 @@ pub use wrack_plain_text::human::{brief as human_brief, text as human};
 /// Units: virtual time since the run began.
 /// Bounds: at most 2 MB for 100,000 operations. A plot has at most 120 bins, and a page shows at most 200
 /// faults, 10 anomalies with drawings, 100 more as text, and 1,500 events of each kind on its timeline.
-/// Omitted entries are counted. It opens at most 4,000 pixels long, because most panels are folded.
+/// Omitted entries are counted. Most panels are folded, so with up to nine objectives it opens about 4,000 pixels long.
 pub fn html(run: &Run) -> String {
     html::page(run, None)
 }

@@ -704,7 +704,7 @@ fn the_first_line_is_the_verdict() {
                    [variants.stale_local_read]:\n    follows = [{ code = \"raft-safety\", because = \"…\" }]\n";
     assert!(text.contains(follows), "{text}");
     let start = "unknown: fault F3 (clock_step) touched nothing";
-    assert!(first(&sample::unknown(500)).starts_with(start));
+    assert!(first(&Run { slos: Vec::new(), ..sample::unknown(500) }).starts_with(start));
 }
 
 #[test]

@@ -16,7 +16,7 @@ use crate::{bars, cause, summary, text, under};
 
 const DOUBTS_MAX: usize = 20;
 /// The statement names further objectives, and their panel has the figures.
-const OBJECTIVES_MAX: usize = 3;
+const OBJECTIVES_MAX: usize = 2;
 
 #[derive(Template)]
 #[template(path = "banner.html")]
@@ -120,13 +120,21 @@ fn findings(run: &Run) -> Vec<String> {
         }
     };
     let findings = findings.iter().map(|finding| text::full_sentence(finding));
-    let unmet = objective::unmet(run)
-        .take(OBJECTIVES_MAX)
-        .map(|(_, slo)| text::paragraph(&objective::finding(slo)) + ".");
+    let unmet = worst_objectives(run);
     match Headline::of(run) {
         Headline::Missed => unmet.chain(findings).collect(),
         _ => findings.chain(unmet).collect(),
     }
+}
+
+/// The missed objectives, or else the unknown ones. Beside an anomaly, which takes the place of the cause, they tell theirs.
+fn worst_objectives(run: &Run) -> impl Iterator<Item = String> {
+    let worst = objective::unmet(run).next().map(|(_, slo)| slo.met);
+    let alike = objective::unmet(run).filter(move |(_, slo)| Some(slo.met) == worst);
+    alike.take(OBJECTIVES_MAX).map(|(place, slo)| {
+        let cause = objective::cause(run, place).filter(|_| run.verdict == Verdict::Invalid);
+        text::paragraph(&format!("{}. {}", objective::finding(slo), cause.unwrap_or_default()))
+    })
 }
 
 /// What limits the verdict, and how it differs from what the scenario expects.

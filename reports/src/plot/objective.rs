@@ -85,7 +85,7 @@ impl<'a> Plot<'a> {
             line += &format!("{pen}{left} {level}H{right}");
             excess.extend(is_beyond.then(|| format!("M{left} {}V{level}H{right}V{0}z", y(limit))));
         }
-        let times = (0..=end_ns).step_by(round_step(end_ns, 6) as usize);
+        let times = (0..=end_ns).step_by(round_step(end_ns, 5) as usize);
         Some(Self {
             slo,
             meaning: meaning(course) + if scale.is_logarithmic { ", log scale" } else { "" },

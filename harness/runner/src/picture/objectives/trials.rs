@@ -56,11 +56,13 @@ impl<'a> Trials<'a> {
         Self { case, run, shown: BTreeMap::new() }
     }
 
-    /// The blame for the missed objective at this place; `None` if no tested fault cost anything.
+    /// The blame for the missed objective at this place; `None` if the repetitions do not tell.
     pub fn blame(&mut self, place: usize, objective: &Sampled) -> Option<Blame> {
         let (whole, calm) = (Harm::of(objective), self.with(place, |_| false)?);
-        if calm.met == Some(false) {
-            return Some(Blame::NoFault);
+        match calm.met {
+            Some(false) => return Some(Blame::NoFault),
+            None if calm.excess > 0 => return None,
+            _ => {}
         }
         let mut suspects = suspects::ranked(self.run, objective);
         if let [(only, _)] = suspects[..] {
