@@ -1,13 +1,13 @@
 //! The blast radius: the share of operations, clients and keys that were affected, over time.
 //!
-//! An operation is affected if it was not served in time, or slowly. It counts in each bin of time from when it
-//! was due until it ended, so an operation of ten seconds affects ten seconds.
+//! An operation is affected if it was not served in time, or slowly. Under an open load it counts in the bin of time
+//! in which it was due. Where a client that waits sends nothing, it counts in each bin until it ended.
 //! Source: the fault-isolation boundaries of the AWS Builders' Library; the threshold for slow operations
 //! is ours.
 
 use std::collections::BTreeSet;
 
-use wrack_history::served::{Due, Outage, due, outages};
+use wrack_history::served::{Backlog, Demand, Due, Outage, Pacing, due, outages};
 use wrack_history::{Run, SmolStr};
 
 use crate::plot::bins::Bins;
@@ -68,17 +68,18 @@ impl Blast {
         let last = affected.len();
         let (workload_clients, readers) = summary::clients(run);
         let in_workload = |client: u32| readers == 0 || client < workload_clients;
+        let is_open = Demand::pacing_of(run) == Some(Pacing::Open) && Backlog::of(run).is_none();
         for one in due(run) {
+            let until_ns = if is_open { one.at_ns } else { one.until_ns };
             let kind = Kind::of(&one, slow_ns);
             let place = |ns: u64| (ns / bins.width_ns) as usize;
-            for affected in affected.iter_mut().take(place(one.until_ns) + 1).skip(place(one.at_ns))
-            {
+            for affected in affected.iter_mut().take(place(until_ns) + 1).skip(place(one.at_ns)) {
                 affected.count(kind, one.count);
             }
             whole.count(kind, one.count);
             // While an operation waits to start, the one before it shows that its client is affected.
             let Some(operation) = one.operation else { continue };
-            let open = place(operation.invoke.ns)..last.min(place(one.until_ns) + 1);
+            let open = place(operation.invoke.ns)..last.min(place(until_ns) + 1);
             for place in open.chain([last]) {
                 seen[place].count(
                     in_workload(one.client).then_some(one.client),

@@ -2,12 +2,14 @@
 //!
 //! A node sends messages within callbacks, so the cause of a message is what the callback was for: an
 //! invoked operation or a received message. Timers and syncs have no cause in a trace, so messages that
-//! they send have none either. Clients are an exception: they have at most one open operation, so messages
-//! of their timers belong to it.
+//! they send have none either. Clients are an exception: a message belongs to the open operation
+//! whose tag it carries, or else to the only open one.
 
 use std::collections::BTreeMap;
 
-use wrack_history::{NodeIndex, Run, SmolStr, Trace, TraceEvent, TraceKind, TracedMessage};
+use wrack_history::{
+    NodeIndex, Operation, Run, SmolStr, Trace, TraceEvent, TraceKind, TracedMessage,
+};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Cause {
@@ -53,58 +55,65 @@ impl Messages {
         let Some(trace) = &run.trace else { return Self::default() };
         let invoked = trace.events.iter().filter(|event| event.kind == TraceKind::Invoke).count();
         match invoked == run.history.operations.len() {
-            true => TraceReader::over(trace, run.nodes.len()),
+            true => TraceReader::over(trace, run),
             false => Self::default(),
         }
     }
 
     /// The same for any trace, such as that of a running system. Their causes and operations may then be missing.
     pub fn all(run: &Run) -> Vec<Message> {
-        let read = |trace| TraceReader::over(trace, run.nodes.len()).list;
+        let read = |trace| TraceReader::over(trace, run).list;
         run.trace.as_ref().map(read).unwrap_or_default()
     }
 }
 
-struct TraceReader {
+struct TraceReader<'a> {
+    operations: &'a [Operation],
     messages: Messages,
     /// Indices of messages by their numbers.
     places: BTreeMap<u64, usize>,
     /// The cause of each node's current callback.
     causes: Vec<Cause>,
-    /// The open operation of each node; only clients have one.
-    open: Vec<Option<usize>>,
+    /// The indices of the open operations of each node, by their ids; only clients have some.
+    open: Vec<BTreeMap<u64, usize>>,
     invoked: usize,
+    /// The operations that have yet to complete, the next one last.
+    completing: Vec<&'a Operation>,
 }
 
-impl TraceReader {
-    fn over(trace: &Trace, nodes: usize) -> Messages {
+impl<'a> TraceReader<'a> {
+    fn over(trace: &Trace, run: &'a Run) -> Messages {
         let (messages, places) = Default::default();
-        let (causes, open) = (vec![Cause::Unknown; nodes], vec![None; nodes]);
-        let mut reader = Self { messages, places, causes, open, invoked: 0 };
+        let (operations, nodes) = (&run.history.operations, run.nodes.len());
+        let (causes, open) = (vec![Cause::Unknown; nodes], vec![BTreeMap::new(); nodes]);
+        let mut completing = Vec::from_iter(operations);
+        completing.sort_by_key(|operation| std::cmp::Reverse(operation.complete));
+        let mut reader =
+            Self { operations, messages, places, causes, open, invoked: 0, completing };
         for (place, event) in trace.events.iter().enumerate() {
             let words = trace.texts.get(place).map_or("", |words| words.as_str());
-            let kind = trace.message(event).cloned().or_else(|| TracedMessage::of(words));
-            reader.take(event, words, kind.unwrap_or_default().kind);
+            let about = trace.message(event).cloned().or_else(|| TracedMessage::of(words));
+            reader.take(event, words, about.unwrap_or_default());
         }
         reader.messages
     }
 
-    fn take(&mut self, event: &TraceEvent, words: &str, kind: SmolStr) {
+    fn take(&mut self, event: &TraceEvent, words: &str, about: TracedMessage) {
         let node = event.node as usize;
         match event.kind {
             TraceKind::Invoke => {
-                self.open[node] = Some(self.invoked);
+                let invoked = self.operations.get(self.invoked);
+                self.open[node].extend(invoked.map(|operation| (operation.id, self.invoked)));
                 self.causes[node] = Cause::Operation(self.invoked);
                 self.invoked += 1;
             }
             TraceKind::Complete => {
-                if let (Some(done), Cause::Message(answer)) =
-                    (self.open[node].take(), self.causes[node])
-                {
+                let done = self.completing.pop().and_then(|one| self.open[node].remove(&one.id));
+                if let (Some(done), Cause::Message(answer)) = (done, self.causes[node]) {
                     self.messages.answers.insert(done, answer);
                 }
             }
-            TraceKind::Send => self.send(event, words, kind),
+            TraceKind::Send => self.send(event, words, about),
             TraceKind::Deliver => {
                 self.causes[node] = Cause::Unknown;
                 if let Some(place) = self.places.get(&event.detail) {
@@ -118,7 +127,8 @@ impl TraceReader {
                 }
             }
             TraceKind::Timer => {
-                self.causes[node] = self.open[node].map_or(Cause::Unknown, Cause::Operation);
+                let only = self.open[node].values().next().filter(|_| self.open[node].len() == 1);
+                self.causes[node] = only.copied().map_or(Cause::Unknown, Cause::Operation);
             }
             TraceKind::Synced | TraceKind::Boot | TraceKind::Resume | TraceKind::Control => {
                 self.causes[node] = Cause::Unknown;
@@ -127,8 +137,13 @@ impl TraceReader {
         }
     }
 
-    fn send(&mut self, event: &TraceEvent, words: &str, kind: SmolStr) {
-        let cause = self.causes[event.node as usize];
+    fn send(&mut self, event: &TraceEvent, words: &str, about: TracedMessage) {
+        let node = event.node as usize;
+        let carried = about.operations.iter().find_map(|id| self.open[node].get(id).copied());
+        let cause = match (self.causes[node], carried) {
+            (Cause::Unknown, Some(operation)) => Cause::Operation(operation),
+            (cause, _) => cause,
+        };
         let operation = match cause {
             Cause::Operation(operation) => Some(operation),
             Cause::Message(place) => self.messages.list[place].operation,
@@ -143,9 +158,9 @@ impl TraceReader {
             delivered_ns: Vec::new(),
             lost_ns: None,
             cause,
-            operation,
+            operation: carried.or(operation),
             words: words.split_once(": ").map_or(words, |(_, words)| words).into(),
-            kind,
+            kind: about.kind,
         });
     }
 }
@@ -154,7 +169,10 @@ impl TraceReader {
 mod tests {
     use wrack_history::{Operation, Outcome, Run, Trace, TraceEvent, TraceKind, Value};
 
-    use super::{Cause, Messages};
+    use super::{Cause, Messages, TracedMessage};
+
+    /// The number of a message with the tag of the first operation.
+    const RETRY: u64 = 9;
 
     fn event(kind: TraceKind, node: u16, peer: u16, detail: u64) -> TraceEvent {
         TraceEvent { ns: 0, detail, kind, node, peer }
@@ -180,7 +198,12 @@ mod tests {
     fn read(events: &[TraceEvent], operations: u64) -> Messages {
         let mut run = Run { nodes: vec!["n1".into(), "client-1".into()], ..Run::default() };
         run.history.operations = (0..operations).map(operation).collect();
-        run.trace = Some(Trace { events: events.to_vec(), ..Trace::default() });
+        let retry = TracedMessage { kind: "Request".into(), operations: vec![0] };
+        run.trace = Some(Trace {
+            events: events.to_vec(),
+            messages: [(RETRY, retry)].into(),
+            ..Trace::default()
+        });
         Messages::of(&run)
     }
 
@@ -206,6 +229,16 @@ mod tests {
         let of: Vec<_> = messages.list.iter().map(|one| one.operation).collect();
         assert_eq!(of, [Some(0), Some(0), None]);
         assert_eq!(messages.answers, [(0, 1)].into());
+    }
+
+    #[test]
+    fn a_retry_and_an_answer_belong_to_their_own_operation_of_several_open_ones() {
+        let mut events = request_and_response();
+        let meanwhile = [(TraceKind::Invoke, 8), (TraceKind::Timer, 4), (TraceKind::Send, RETRY)];
+        events.splice(2..2, meanwhile.map(|(kind, detail)| event(kind, 1, 0, detail)));
+        let messages = read(&events, 2);
+        assert_eq!(messages.list[1].cause, Cause::Operation(0));
+        assert_eq!(messages.answers, [(0, 2)].into());
     }
 
     #[test]

@@ -55,7 +55,7 @@ fn caption(bins: &Bins, blast: &Blast) -> String {
         None => "There were too few operations to define a slow one.".into(),
     };
     format!(
-        "Areas show the share of waiting operations in each {} that did not end ok in time, and above it \
+        "Areas show the share of the operations in each {} that did not end ok in time, and above it \
          the share that was slow. Lines show the share of clients and keys with such operations. {slow}",
         tick_label(bins.width_ns)
     )
