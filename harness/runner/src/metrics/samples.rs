@@ -1,8 +1,10 @@
 //! The samples of a metric with their times, and its course: the metric over the samples of each interval.
 
+use std::collections::BTreeSet;
+
 use wrack_plain_text::objective::{Course, Points, Shape};
 
-use super::at_quantile;
+use super::{Wait, at_quantile};
 
 /// Bounds of the number of intervals. Between them, an interval has about [`SAMPLES_PER_INTERVAL`].
 const INTERVALS_MIN: u64 = 30;
@@ -14,6 +16,8 @@ pub(crate) struct Samples {
     pub fold: Fold,
     /// Ascending times, each with a value. A sample of a share is 0 or a million.
     pub values: Vec<(u64, u64)>,
+    /// Those of them that are waits without an end.
+    unfinished: BTreeSet<(u64, u64)>,
 }
 
 /// How samples become a figure.
@@ -32,27 +36,20 @@ pub(crate) enum Fold {
 
 impl Fold {
     pub const LARGEST: Self = Self::Quantile(1_000_000);
-
-    /// The figure of some samples; `None` without any.
-    pub fn of(self, samples: &[(u64, u64)]) -> Option<u64> {
-        let values = samples.iter().map(|(_, value)| *value);
-        match self {
-            Self::Mean => values.sum::<u64>().checked_div(samples.len() as u64),
-            Self::Level | Self::Total => values.max(),
-            Self::Quantile(per_million) | Self::Faults(per_million) => {
-                let mut values = Vec::from_iter(values);
-                values.sort_unstable();
-                at_quantile(&values, per_million)
-            }
-        }
-    }
 }
 
 impl Samples {
     pub fn new(fold: Fold, values: impl IntoIterator<Item = (u64, u64)>) -> Self {
         let mut values = Vec::from_iter(values);
         values.sort_by_key(|(ns, _)| *ns);
-        Self { fold, values }
+        Self { fold, values, unfinished: BTreeSet::new() }
+    }
+
+    pub(super) fn of_waits(fold: Fold, waits: impl IntoIterator<Item = (u64, Wait)>) -> Self {
+        let waits = Vec::from_iter(waits);
+        let sample = |(ns, wait): &(u64, Wait)| (*ns, wait.ns);
+        let unfinished = waits.iter().filter(|(_, wait)| !wait.is_over).map(sample).collect();
+        Self { unfinished, ..Self::new(fold, waits.iter().map(sample)) }
     }
 
     /// The share of events for which something holds.
@@ -68,6 +65,25 @@ impl Samples {
             *value = sum;
         }
         samples
+    }
+
+    /// The figure of some of the samples; `None` without any. As in a metric, unfinished waits rank above all others.
+    pub fn figure_of(&self, some: &[(u64, u64)]) -> Option<u64> {
+        let values = some.iter().map(|(_, value)| *value);
+        match self.fold {
+            Fold::Mean => values.sum::<u64>().checked_div(some.len() as u64),
+            Fold::Level | Fold::Total => values.max(),
+            Fold::Quantile(per_million) | Fold::Faults(per_million) => {
+                let mut ranked =
+                    Vec::from_iter(some.iter().map(|one| (self.unfinished.contains(one), one.1)));
+                ranked.sort_unstable();
+                // A quantile among the unfinished ones is at least that of the times so far.
+                if at_quantile(&ranked, per_million)?.0 {
+                    ranked.sort_unstable_by_key(|(_, value)| *value);
+                }
+                at_quantile(&ranked, per_million).map(|(_, value)| value)
+            }
+        }
     }
 
     /// The course over a run that ends at `end_ns`; it has no points without samples.
@@ -96,7 +112,7 @@ impl Samples {
             let (first, end) = (before(from_ns), before(from_ns + width_ns));
             let carried = lasts
                 .then(|| self.values[..before(from_ns + 1)].last().map_or(0, |(_, level)| *level));
-            (from_ns, self.fold.of(&self.values[first..end]).max(carried).map(signed))
+            (from_ns, self.figure_of(&self.values[first..end]).max(carried).map(signed))
         };
         let mut points = Vec::from_iter((0..=end_ns).step_by(width_ns as usize).map(point));
         points.dedup_by(|next, one| next.1.is_none() && one.1.is_none());

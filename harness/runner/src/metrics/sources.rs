@@ -20,14 +20,14 @@ impl Counted<'_> {
                 Some(slices) => clients::in_slices(run, slices),
             },
             "write-success" => served(clients::writes(run)),
-            "latency" => waited(quantile, clients::latencies(run, function)),
+            "latency" => Samples::of_waits(quantile, clients::latencies(run, function)),
             "service-time" => Samples::new(quantile, clients::service_times(run, function)),
             "retry-amplification" => {
                 let all = due(run).filter_map(|one| one.operation);
                 Samples::new(Fold::Mean, all.map(|one| (one.invoke.ns, attempts_of(one) * 100)))
             }
-            "recovery" => waited(of_faults, recovery::from_heals(run)),
-            "failover-time" => waited(of_faults, recovery::gaps(run)),
+            "recovery" => Samples::of_waits(of_faults, recovery::from_heals(run)),
+            "failover-time" => Samples::of_waits(of_faults, recovery::gaps(run)),
             "backlog" | "peak-backlog" | "reconciler-backlog" => self.waiting(metric),
             "backlog-age" | "convergence" | "event-lag" | "event-lag-as-seen" | "propagation"
             | "replica-lag" => self.lags(metric, quantile, &self.delays(metric)),
@@ -69,7 +69,7 @@ impl Counted<'_> {
             let at_ns = to_ns.filter(|_| are_ages).unwrap_or(*from_ns);
             (at_ns, Wait::between(*from_ns, *to_ns, self.run.phases.end_ns))
         };
-        waited(fold, delays.iter().map(timed))
+        Samples::of_waits(fold, delays.iter().map(timed))
     }
 
     /// The time within these spans so far, in steps that are too small to see.
@@ -83,8 +83,4 @@ impl Counted<'_> {
 
 fn served<'a>(due: impl Iterator<Item = Due<'a>>) -> Samples {
     Samples::share(due.filter(|one| one.is_counted).map(|one| (one.at_ns, one.is_served)))
-}
-
-fn waited(fold: Fold, waits: impl IntoIterator<Item = (u64, Wait)>) -> Samples {
-    Samples::new(fold, waits.into_iter().map(|(ns, wait)| (ns, wait.ns)))
 }

@@ -65,7 +65,7 @@ impl Sampled {
 
     /// The times of the samples that count against the objective, each with its weight.
     fn losses(&self) -> Vec<(u64, u64)> {
-        let Some(Samples { fold, values }) = &self.samples else { return Vec::new() };
+        let Some(Samples { fold, values, .. }) = &self.samples else { return Vec::new() };
         let mut before = 0;
         let weighed = values.iter().map(|&(ns, value)| {
             let excess = self.excess(value).max(0) as u64;

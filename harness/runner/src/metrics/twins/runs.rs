@@ -168,7 +168,7 @@ fn every_metric_agrees_with_its_twin() {
             if let Some((samples, figure)) =
                 counted.samples(&objective).zip(measured).filter(|_| is_fold)
             {
-                let drawn = samples.fold.of(&samples.values).unwrap();
+                let drawn = samples.figure_of(&samples.values).unwrap();
                 if drawn.abs_diff(figure) > slack.max(1) {
                     differences
                         .push(format!("{} of {}: {figure}, drawn {drawn}", info.name, run.design));

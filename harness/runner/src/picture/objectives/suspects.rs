@@ -67,7 +67,7 @@ fn costs(run: &Run, objective: &Sampled) -> Vec<u64> {
 
 /// Whether the samples miss it both before the first fault and in the second half of the quiet phase, where there are enough.
 fn is_missed_outside_faults(run: &Run, objective: &Sampled) -> bool {
-    let Some(Samples { fold: fold @ (Fold::Mean | Fold::Quantile(_)), values }) =
+    let Some(all @ Samples { fold: Fold::Mean | Fold::Quantile(_), values, .. }) =
         &objective.samples
     else {
         return false;
@@ -77,6 +77,6 @@ fn is_missed_outside_faults(run: &Run, objective: &Sampled) -> bool {
     let early = &values[..before(first_ns.saturating_sub(UNDER_WAY_NS))];
     let late = &values[before(run.phases.heal_ns.midpoint(run.phases.quiet_end_ns))..];
     let calm = [early, late].into_iter().filter(|samples| samples.len() >= CALM_MIN);
-    calm.filter_map(|samples| fold.of(samples)).map(|figure| objective.excess(figure)).min()
+    calm.filter_map(|samples| all.figure_of(samples)).map(|figure| objective.excess(figure)).min()
         > Some(0)
 }

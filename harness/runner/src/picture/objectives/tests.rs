@@ -55,7 +55,8 @@ fn the_longest_outage_costs_most_and_not_the_longest_fault() {
 
 #[test]
 fn a_fault_that_another_one_covers_can_cost_most() {
-    let found = blames(&[OUTBOX, LAG, &cut(1, 4), &cut(6, 15), &cut(7, 15)]);
+    let found =
+        blames(&[OUTBOX, LAG, &cut(1, 4), &cut(6, 15), &fault("partition", "relay-1", 7, 15)]);
     assert_eq!(found, [Blame::Tested(1, Some(false)), Blame::Suspected(1)]);
 }
 
@@ -100,18 +101,20 @@ fn the_lag_of_an_event_in_an_outage_is_the_rest_of_that_outage() {
 #[test]
 fn the_samples_of_staleness_slices_and_the_budget_give_their_figures() {
     let stale = "[[guarantee]]\ncode = 'STALE'\nbound = '20s'\n[[slo]]\nmetric = 'staleness'\nquantile = 'p90'\nat_most = '20s'\n";
-    let crdt =
-        OUTBOX.replace("'outbox'", "'crdt'\nobjects = 'counter'").replace("append-set", "counter");
+    let crdt = OUTBOX
+        .replace("'outbox'", "'crdt'\nobjects = 'counter'")
+        .replace("append-set", "counter")
+        .replace("add", "increment");
     let shares = "[[slo]]\nmetric = 'availability'\nslice = '2s'\nat_least = '10%'\n[alert]\nobjective = '10%'\n";
     let outage = fault("crash", "n1", 4, 12) + &fault("crash", "n2", 4, 12);
     for sections in [
         [OUTBOX, stale, &cut(4, 12)],
-        [&crdt, stale, &fault("partition", "n1", 4, 12)],
+        [&crdt, stale, &fault("partition", "region-1", 4, 12)],
         [RAFT, shares, &outage],
     ] {
         for one in on(&sections, |case, _| trials::repeated(case, 0)) {
             let (samples, figure) = (one.samples.unwrap(), one.slo.measured.unwrap().number);
-            let folded = samples.fold.of(&samples.values).unwrap();
+            let folded = samples.figure_of(&samples.values).unwrap();
             assert!(folded.abs_diff(figure) < figure / 50, "{folded} for {:?}", one.slo);
         }
     }
