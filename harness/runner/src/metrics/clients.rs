@@ -11,7 +11,7 @@ use wrack_plain_text::traffic::{TOO_FAST, without_service};
 use wrack_scenario::Slices;
 use wrack_sequential::only_observes;
 
-use super::{Observed, Wait, is_write};
+use super::{Fold, Observed, Samples, Wait, is_write};
 
 /// The metrics that depend on when operations were due.
 const FROM_DUE: [&str; 4] = ["availability", "error-budget", "latency", "write-success"];
@@ -60,23 +60,23 @@ pub(super) fn availability(run: &Run) -> Observed {
 /// The share of writes that were served and not lost.
 pub(super) fn write_success(run: &Run) -> Observed {
     let lost = run.judgements.iter().filter_map(|judgement| judgement.examined.get(LOST_WRITES));
+    let (served, whole) = served::availability(writes(run));
+    Observed::Share { part: served.saturating_sub(lost.sum()), whole }
+}
+
+/// The writes that no rule refused.
+pub(super) fn writes(run: &Run) -> impl Iterator<Item = Due<'_>> {
     let counts = |one: &Due<'_>| match one.operation {
         Some(write) => is_write(write) && !(write.is_ok() && write.result == Value::Bool(false)),
         None => !only_observes(&one.function),
     };
-    let (served, whole) = served::availability(due(run).filter(counts));
-    Observed::Share { part: served.saturating_sub(lost.sum()), whole }
+    due(run).filter(counts)
 }
 
 /// The good share of the time in slices. A slice without operations counts only if clients waited throughout.
 pub(super) fn good_time(run: &Run, Slices { length_ns, good_per_million }: Slices) -> Observed {
     let end_ns = run.phases.quiet_end_ns;
-    let mut slices = BTreeMap::<u64, (u64, u64)>::new();
-    for one in due(run).filter(|one| one.is_counted && one.at_ns < end_ns) {
-        let (served, all) = slices.entry(one.at_ns / length_ns).or_default();
-        *served += u64::from(one.is_served);
-        *all += one.count;
-    }
+    let slices = slices(run, length_ns);
     let (mut good_ms, mut whole_ms) = (0, 0);
     if Demand::pacing_of(run) == Some(Pacing::Closed) {
         for outage in time_without_service(run) {
@@ -90,19 +90,47 @@ pub(super) fn good_time(run: &Run, Slices { length_ns, good_per_million }: Slice
         let from_ns = place * length_ns;
         let slice_ms = (length_ns.min(end_ns - from_ns)).div_ceil(MILLISECOND);
         whole_ms += slice_ms;
-        good_ms += match good_per_million {
-            Some(share) if served * 1_000_000 >= all * u64::from(share) => slice_ms,
-            Some(_) => 0,
-            None => slice_ms * served / all,
-        };
+        good_ms += good_part(slice_ms, (served, all), good_per_million);
     }
     Observed::GoodTime { good_ms, whole_ms }
+}
+
+/// At each operation, the good share of its slice.
+pub(super) fn in_slices(run: &Run, Slices { length_ns, good_per_million }: Slices) -> Samples {
+    let slices = slices(run, length_ns);
+    let good =
+        |ns| Some((ns, good_part(1_000_000, *slices.get(&(ns / length_ns))?, good_per_million)));
+    Samples::new(Fold::Mean, due(run).filter_map(|one| good(one.at_ns)))
+}
+
+/// The number of operations that were served and of all, by the place of their slice.
+fn slices(run: &Run, length_ns: u64) -> BTreeMap<u64, (u64, u64)> {
+    let mut slices = BTreeMap::<u64, (u64, u64)>::new();
+    for one in due(run).filter(|one| one.is_counted && one.at_ns < run.phases.quiet_end_ns) {
+        let (served, all) = slices.entry(one.at_ns / length_ns).or_default();
+        *served += u64::from(one.is_served);
+        *all += one.count;
+    }
+    slices
+}
+
+fn good_part(whole: u64, (served, all): (u64, u64), good_per_million: Option<u32>) -> u64 {
+    match good_per_million {
+        Some(share) if served * 1_000_000 >= all * u64::from(share) => whole,
+        Some(_) => 0,
+        None => whole * served / all,
+    }
 }
 
 /// The time from when operations were due until they ended, of one function or of all. Of one that its client gave up,
 /// only a lower bound is known.
 pub(super) fn latency(run: &Run, function: Option<&str>, quantile: f64) -> Observed {
-    let wanted = due(run).filter(|one| function.is_none_or(|only| one.function == only));
+    Observed::of_waits(latencies(run, function).map(|(_, wait)| wait), quantile)
+}
+
+/// When each of these operations was due, and its latency.
+pub(super) fn latencies(run: &Run, function: Option<&str>) -> impl Iterator<Item = (u64, Wait)> {
+    let wanted = due(run).filter(move |one| function.is_none_or(|only| one.function == only));
     let wait = |one: Due<'_>| {
         Some(Wait {
             ns: one.latency_ns?,
@@ -110,17 +138,22 @@ pub(super) fn latency(run: &Run, function: Option<&str>, quantile: f64) -> Obser
             count: one.count,
         })
     };
-    Observed::of_waits(wanted.filter_map(wait), quantile)
+    wanted.filter_map(move |one| Some((one.at_ns, wait(one)?)))
 }
 
 /// The time from the invocation until the completion of operations that ended ok.
 pub(super) fn service_time(run: &Run, function: Option<&str>, quantile: f64) -> Observed {
+    Observed::of_times(service_times(run, function).map(|(_, ns)| ns), quantile)
+}
+
+/// When each of these operations was invoked, and that time.
+pub(super) fn service_times(run: &Run, function: Option<&str>) -> impl Iterator<Item = (u64, u64)> {
     let ok = due(run)
         .filter(|one| one.latency_ns.is_some())
         .filter_map(|one| one.operation)
         .filter(|one| one.is_ok());
-    let wanted = ok.filter(|one| function.is_none_or(|only| one.function == only));
-    Observed::of_times(wanted.map(|one| one.complete.ns - one.invoke.ns), quantile)
+    let wanted = ok.filter(move |one| function.is_none_or(|only| one.function == only));
+    wanted.map(|one| (one.invoke.ns, one.complete.ns - one.invoke.ns))
 }
 
 #[cfg(test)]

@@ -10,9 +10,15 @@ use super::{Observed, Wait, at_quantile, is_write};
 
 /// The time from each heal until clients are served, at a quantile.
 pub(super) fn recovery(run: &Run, quantile_per_million: u32) -> Observed {
+    of_faults(from_heals(run), quantile_per_million)
+        .unwrap_or(Observed::Nothing("no fault was healed"))
+}
+
+/// Each heal with that time.
+pub(super) fn from_heals(run: &Run) -> Vec<(u64, Wait)> {
     let all = recoveries(&run.history, run.clients).into_iter();
-    let waits = all.map(|one| Wait { ns: one.took_ns, is_over: one.is_over, count: 1 }).collect();
-    of_faults(waits, quantile_per_million).unwrap_or(Observed::Nothing("no fault was healed"))
+    all.map(|one| (one.healed_ns, Wait { ns: one.took_ns, is_over: one.is_over, count: 1 }))
+        .collect()
 }
 
 /// The longest of these times; `None` if no fault was healed.
@@ -22,6 +28,11 @@ pub fn recovery_ns(run: &Run) -> Option<u64> {
 
 /// The longest gap in the service of writes for each fault, at a quantile.
 pub(super) fn failover(run: &Run, quantile_per_million: u32) -> Observed {
+    of_faults(gaps(run), quantile_per_million).unwrap_or(Observed::Nothing("no fault was injected"))
+}
+
+/// The start of each fault with that gap.
+pub(super) fn gaps(run: &Run) -> Vec<(u64, Wait)> {
     let writes = run.history.operations.iter().filter(|one| is_write(one));
     let writes =
         Writes::of(writes.map(|one| (one.invoke.ns, one.is_ok().then_some(one.complete.ns))));
@@ -35,12 +46,12 @@ pub(super) fn failover(run: &Run, quantile_per_million: u32) -> Observed {
                 .longest_gap(injected_ns..later.min().unwrap_or(u64::MAX), run.phases.quiet_end_ns),
         )
     });
-    of_faults(waits.collect(), quantile_per_million)
-        .unwrap_or(Observed::Nothing("no fault was injected"))
+    starts().zip(waits).collect()
 }
 
 /// The exact quantile of one wait for each fault; `None` without faults.
-fn of_faults(mut waits: Vec<Wait>, quantile_per_million: u32) -> Option<Observed> {
+fn of_faults(waits: Vec<(u64, Wait)>, quantile_per_million: u32) -> Option<Observed> {
+    let mut waits = Vec::from_iter(waits.into_iter().map(|(_, wait)| wait));
     waits.sort_by_key(|wait| (!wait.is_over, wait.ns));
     let Wait { ns, is_over, .. } = at_quantile(&waits, quantile_per_million)?;
     let events = waits.len() as u64;
