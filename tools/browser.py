@@ -374,7 +374,7 @@ def shows_a_miss(browser, page, axe, artifacts):
         audit(browser, axe, f"missed, {words}")
     browser.open(page)
     rows = set(browser.each(".lanes .operation rect", "e.y.baseVal.value"))
-    check(len(rows) > browser.text(".lanes .lane-name").count("client") + 5, "concurrent operations share a row")
+    check(len(rows) > browser.text(".lanes .lane-name").count("client") + 1, "concurrent operations share a row")
     prints(browser, artifacts / "missed-executive.pdf")
 
 

@@ -249,7 +249,7 @@ fn charts(context: &RunContext<'_>, baseline: &Run) -> Vec<Chart> {
     let served = context.lines(Lines {
             id: "baseline-served",
             title: &format!("Successful operations in each {}", tick_label(width_ns)),
-            caption: "Operations that ended ok in this run and in the baseline, by time of invocation. Shaded faults are those of this run.",
+            caption: "Operations that ended ok in this run and in the baseline, by time of their answer. Shaded faults are those of this run.",
             unit: Unit::Count,
             limit: None,
             lines: both(|bin| bin.ok),

@@ -8,6 +8,7 @@ use wrack_history::{Operation, Outcome, SmolStr};
 use super::charts::Charts;
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
+use crate::plot::bins::counted_ns;
 use crate::plot::bins::{Quantiles, quantiles};
 use crate::plot::lines::{Line, Lines};
 use crate::plot::time::tick_label;
@@ -81,7 +82,7 @@ impl Function {
 
     fn count(&mut self, operation: &Operation, width_ns: u64) {
         let bins = &mut self.bins[operation.outcome as usize];
-        if let Some(bin) = bins.get_mut((operation.invoke.ns / width_ns) as usize) {
+        if let Some(bin) = bins.get_mut((counted_ns(operation) / width_ns) as usize) {
             *bin += 1;
         }
     }
@@ -134,7 +135,7 @@ fn chart(context: &RunContext<'_>, functions: &[Function]) -> Option<Chart> {
     context.lines(Lines {
         id: "by-function",
         title: &format!("Operations by function and outcome, in each {}", tick_label(width_ns)),
-        caption: "The number of operations by time of invocation, function and outcome.",
+        caption: "The number of operations by function and outcome. Successful ones count at their answer.",
         unit: Unit::Count,
         limit: None,
         lines,

@@ -1,7 +1,7 @@
 //! Operations in bins of time, so that the size of a plot does not depend on the run.
 
 use wrack_history::served::{Latencies, due};
-use wrack_history::{Outcome, Run};
+use wrack_history::{Moment, Operation, Outcome, Run};
 
 use super::round_step;
 use super::time::TimeAxis;
@@ -19,7 +19,7 @@ pub(crate) struct Bins {
     pub(crate) overall: Option<Quantiles>,
 }
 
-/// The operations that were invoked in one bin, by outcome, and those that were due in it.
+/// The operations that count in one bin, by outcome, and those that were due in it.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Bin {
     pub(crate) ok: u64,
@@ -39,6 +39,13 @@ pub(crate) struct Quantiles {
     pub(crate) max: u64,
 }
 
+/// When an operation counts for throughput. A success counts at its answer: by its invocation, an outage that clients wait out
+/// would look like service.
+pub(crate) fn counted_ns(operation: &Operation) -> u64 {
+    let is_answered = operation.is_ok() && operation.complete != Moment::NEVER;
+    if is_answered { operation.complete.ns } else { operation.invoke.ns }
+}
+
 impl Bins {
     /// Groups the operations of a run by time, and chooses the width of bins.
     pub(crate) fn gather(axis: &TimeAxis, run: &Run) -> Self {
@@ -52,7 +59,7 @@ impl Bins {
         let count = axis.end_ns / width_ns + 1;
         let mut bins = vec![Bin::default(); count as usize];
         for operation in &run.history.operations {
-            let Some(bin) = bins.get_mut((operation.invoke.ns / width_ns) as usize) else {
+            let Some(bin) = bins.get_mut((counted_ns(operation) / width_ns) as usize) else {
                 continue;
             };
             match operation.outcome {

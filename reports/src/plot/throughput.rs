@@ -23,8 +23,8 @@ pub(crate) fn chart(canvas: &Canvas<'_>, bins: &Bins) -> Option<Chart> {
         return None;
     }
     let caption = format!(
-        "Operations per second by time of invocation, stacked by outcome, in \
-         bins of {}. Unsuccessful operations are at the bottom. The line shows when operations were due.",
+        "Operations per second, stacked by outcome, in bins of {}. Successful ones count at their answer, and \
+         the others, at the bottom, at their invocation. The line shows when operations were due.",
         tick_label(bins.width_ns),
     );
     let id = canvas.id("throughput");

@@ -69,8 +69,11 @@ class Lanes {
     const isLast = node => node >= servers && !wanted.has(node);
     kept.sort((a, b) => isLast(a) - isLast(b) || a - b);
     const heightOf = node => withState.has(node) ? 36 : 21;
-    const rows = this.stackOperations(), below = node => ROW * ((rows.get(node)?.length ?? 1) - 1);
-    const spare = LANES_HEIGHT - kept.reduce((sum, node) => sum + heightOf(node) + below(node), this.height);
+    const room = LANES_HEIGHT - kept.reduce((sum, node) => sum + heightOf(node), this.height);
+    const fitting = 1 + Math.floor(room / ROW / kept.filter(node => node >= servers).length);
+    const rows = this.stackOperations(clamp(fitting, 2, OPERATION_ROWS_MAX));
+    const below = node => ROW * ((rows.get(node)?.length ?? 1) - 1);
+    const spare = kept.reduce((left, node) => left - below(node), room);
     const extra = clamp(Math.floor(spare / kept.filter(node => node < servers).length), 0, 36);
     for (const node of kept) {
       this.addLane(node, this.timeline.name(node), heightOf(node) + (node < servers ? extra : 0));
@@ -81,13 +84,13 @@ class Lanes {
 
   // Puts each operation into the first free row of its client, or else into the one that is free soonest.
   // None joins an operation of the anomaly while another row can take it. Returns the rows of each client.
-  stackOperations() {
+  stackOperations(rowsMax) {
     const { shown, involved } = this.timeline, ofNode = new Map();
     for (const event of shown.filter(event => event.kind === 'operation')) {
       if (!ofNode.has(event.node)) ofNode.set(event.node, []);
       const rows = ofNode.get(event.node);
       let row = rows.findIndex(last => last.end <= event.ns);
-      if (row < 0 && rows.length < OPERATION_ROWS_MAX) row = rows.length;
+      if (row < 0 && rows.length < rowsMax) row = rows.length;
       if (row < 0) {
         const [soonest] = [...rows].sort((a, b) => involved.has(a) - involved.has(b) || a.end - b.end);
         row = rows.indexOf(soonest);
@@ -147,7 +150,9 @@ class Lanes {
       if (!spots.has(spot) || spots.get(spot).end < event.end) spots.set(spot, event);
     }
     const isLate = event => event.kind === 'message' || event.style === 'ok';
-    const others = [...spots.values()].sort((a, b) => isLate(a) - isLate(b));
+    // Where operations cover each other, the shorter one lies on top.
+    const depth = event => this.covered.has(event) ? event.end - event.ns : 0;
+    const others = [...spots.values()].sort((a, b) => depth(a) - depth(b) || isLate(a) - isLate(b));
     this.hasFewMessages = others.filter(event => event.kind === 'message').length < 30;
     return prominent.sort((a, b) => (a.kind === 'message') - (b.kind === 'message')).concat(others);
   }

@@ -70,10 +70,14 @@ impl<'a> Trials<'a> {
         }
         let affordable = MESSAGES_MAX / (2 * self.run.messages).max(1);
         suspects.truncate(affordable.clamp(TESTED_MIN, TESTED_MAX) as usize);
+        let likeliest = suspects.first().filter(|(_, cost)| *cost > 0).map(|(fault, _)| *fault);
         let costs = suspects.into_iter().rev().filter_map(|(fault, _)| {
             let alone = self.with(place, |other| other == fault)?;
             let without = self.with(place, |other| other != fault)?;
-            let cost = |of: fn(Harm) -> i128| of(alone) - of(calm) + of(whole) - of(without);
+            // Repetitions differ a little by chance. Within a twentieth, the run itself decides.
+            let weight = if Some(fault) == likeliest { 21 } else { 20 };
+            let cost =
+                |of: fn(Harm) -> i128| weight * (of(alone) - of(calm) + of(whole) - of(without));
             Some(((cost(|it| it.losses), cost(|it| it.excess)), Blame::Tested(fault, without.met)))
         });
         costs
