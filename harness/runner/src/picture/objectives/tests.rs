@@ -109,7 +109,7 @@ fn the_samples_of_staleness_slices_and_the_budget_give_their_figures() {
     let outage = fault("crash", "n1", 4, 12) + &fault("crash", "n2", 4, 12);
     for sections in [
         [OUTBOX, stale, &cut(4, 12)],
-        [&crdt, stale, &fault("partition", "region-1", 4, 12)],
+        [&crdt, stale, &(fault("partition", "region-1", 4, 12) + "clients_with_target = 2\n")],
         [RAFT, shares, &outage],
     ] {
         for one in on(&sections, |case, _| trials::repeated(case, 0)) {
