@@ -321,7 +321,10 @@ fn silent_drops(run: &Run) -> Observed {
 fn attempts(run: &Run) -> Observed {
     let operations = Vec::from_iter(due(run).filter_map(|one| one.operation));
     let of = "operations";
-    per_hundred((operations.iter().copied().map(attempts_of).sum(), "attempts"), (operations.len(), of))
+    per_hundred(
+        (operations.iter().copied().map(attempts_of).sum(), "attempts"),
+        (operations.len(), of),
+    )
 }
 
 fn attempts_of(operation: &Operation) -> u64 {
