@@ -7,7 +7,7 @@ permissions:
   contents: read
 env:
   # The wheel to install, with its checksum. Each release lists this line.
-  WRACK_PACKAGE: https://github.com/OWNER/wrack/releases/download/v0.2.0/wrack-0.2.0-py3-none-manylinux_2_28_x86_64.whl#sha256=CHECKSUM
+  WRACK_PACKAGE: https://github.com/OWNER/wrack/releases/download/v0.3.0/wrack-0.3.0-py3-none-manylinux_2_28_x86_64.whl#sha256=CHECKSUM
   SYSTEM: system.toml
   SEEDS: 0..20
 jobs:

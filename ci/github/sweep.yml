@@ -19,7 +19,7 @@ on:
       package:
         description: The wheel to install, with its checksum (each release lists this line)
         type: string
-        default: https://github.com/OWNER/wrack/releases/download/v0.2.0/wrack-0.2.0-py3-none-manylinux_2_28_x86_64.whl#sha256=CHECKSUM
+        default: https://github.com/OWNER/wrack/releases/download/v0.3.0/wrack-0.3.0-py3-none-manylinux_2_28_x86_64.whl#sha256=CHECKSUM
       install:
         description: The command that installs wrack
         type: string
