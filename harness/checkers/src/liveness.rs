@@ -280,7 +280,7 @@ fn judge_period(
     let all = check.in_period(operations);
     let mut clients = BTreeMap::<u32, Vec<&Operation>>::new();
     for operation in operations {
-        clients.entry(operation.session).or_default().push(operation);
+        clients.entry(operation.client(evidence.derived.clients)).or_default().push(operation);
     }
     for operations in evidence.by_key().values() {
         if let Some(asked) = check.unanswered(operations, is_definite)
@@ -290,11 +290,12 @@ fn judge_period(
         }
     }
     for (session, operations) in clients {
-        // A final reader tries for long, and no load competes with it.
-        let is_final =
-            evidence.derived.final_sessions.as_ref().is_some_and(|all| all.contains(&session));
+        // A final reader tries for long, and no load competes with it. But it can be unlucky with one key.
+        let readers = evidence.derived.final_sessions.as_ref();
+        let is_stuck_reader = readers.is_some_and(|all| all.contains(&session))
+            && (check.is_strict || !operations.iter().any(|one| is_definite(one)));
         if let Some(asked) = check.unanswered(&operations, is_definite)
-            && (!check.has_phases || is_final || is_stuck(check.in_period(&operations), all))
+            && (!check.has_phases || is_stuck_reader || is_stuck(check.in_period(&operations), all))
         {
             contradict(judgement, check, &asked, &format!(" of session {session}"));
         }

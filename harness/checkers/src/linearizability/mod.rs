@@ -37,6 +37,7 @@
 //! | model | what decides | file |
 //! |---|---|---|
 //! | any | the search, in depth and in breadth | `search.rs`, `depth.rs`, `walk.rs` |
+//! | several, under an open load | the order in which nodes recorded their effects | `recorded.rs` |
 //! | `register`, `cas-register` | each value written once: order of intervals | `register.rs`, `zones.rs` |
 //! | | the same in one pass, for valid histories without cas | `unique.rs` |
 //! | | refused cas, fitted into a given order | `plan.rs` |
@@ -81,6 +82,7 @@ mod log;
 mod mutex;
 mod open;
 mod plan;
+mod recorded;
 mod register;
 mod search;
 mod set;
@@ -112,6 +114,7 @@ use wrack_sequential::{Model, ModelError, Specification, is_ok_observation};
 use crate::profile::Profile;
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
 use call::{Answer, Decision, Task, calls};
+use recorded::Recorded;
 use search::by_search;
 pub use witness::{Witness, witnesses};
 
@@ -236,8 +239,15 @@ fn decide_all<'a>(evidence: &'a Evidence<'_>) -> (Vec<Key<'a>>, Vec<Decided>) {
     let keys: Vec<Key<'a>> = by_key.map(|(key, operations)| (*key, &operations[..])).collect();
     let initial = evidence.specification().settled(&evidence.history.operations);
     let specification = Specification { initial: &initial, ..evidence.specification() };
+    let is_further = |one: &Operation| one.client(evidence.derived.clients) != one.session;
+    let is_open_load = evidence.history.operations.iter().any(is_further);
+    let recorded = is_open_load.then(|| Recorded::of(evidence.facts));
     let decided = keys::map(&keys, evidence.history.operations.len(), |(_, operations)| {
-        decide(specification, operations, evidence.states_max)
+        let task = Task { specification, operations, states_max: evidence.states_max };
+        match recorded.as_ref().is_some_and(|recorded| recorded.proves(task)) {
+            true => Ok((Answer::Linearizable, "order of effects")),
+            false => decide(specification, operations, evidence.states_max),
+        }
     });
     (keys, decided)
 }
