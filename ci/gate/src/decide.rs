@@ -96,7 +96,7 @@ fn case(known: &Known<'_>, group: &Observed) -> Case {
     let outdated = |notice: &str| plain(Level::Warning, Class::Unknown, "revision", notice);
     findings.extend(group.notice.as_deref().map(outdated));
     if group.is_too_fast {
-        let text = "is not measured, and neither are latency-p50 and latency-p99: the clients could not keep the rate";
+        let text = "is not measured, and neither are latency-p50 and latency-p99: the clients need more `sessions`";
         findings.push(plain(Level::Note, Class::Metric, "ok-share", text));
     }
     findings.extend(group.different.as_ref().map(|seen| Finding {

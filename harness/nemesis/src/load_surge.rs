@@ -23,8 +23,8 @@ age of their entries. Replicas fall behind, and many requests fill the same cach
 Retries after timeouts add to the load. Writers that rarely met now conflict on one key. \
 Guarantees about correctness must still hold; those about time need not.
 
-Each client still has one open operation at a time. If the system responds too slowly, the client \
-sends its next request late, like an exhausted connection pool. A seed produces the same \
+A busy client opens further sessions. At its cap of `sessions`, or at a closed pace, it sends its next \
+request late, like an exhausted connection pool. A seed produces the same \
 operations with and without a surge, only earlier. Healing restores the usual rate. The fault has \
 no effect in a scenario with explicit operations, because there is no load to multiply.",
     parameters: &[

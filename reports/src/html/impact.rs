@@ -1,7 +1,7 @@
 //! The impact on clients in a few numbers.
 
 use askama::Template;
-use wrack_history::served::{Recovery, availability, due, longest_recovery};
+use wrack_history::served::{Demand, Pacing, Recovery, availability, due, longest_recovery};
 use wrack_history::{Run, Verdict};
 use wrack_plain_text::{objective, traffic};
 
@@ -89,8 +89,11 @@ fn wrong(run: &Run) -> Tile {
     }
 }
 
-/// What the objective `availability` lacks; `None` if no operation counts.
+/// What the objective `availability` lacks; `None` if no operation counts, or if it would measure the clients.
 fn served(run: &Run) -> Option<Tile> {
+    if Demand::pacing_of(run) == Some(Pacing::TooFast) {
+        return None;
+    }
     let (served, all) = availability(due(run));
     let (failed, share) = (all - served, ((all - served) * 10_000).checked_div(all)?);
     Some(Tile {

@@ -10,6 +10,9 @@ pub(super) fn after(observed: &Observed, metric: &str) -> String {
         // Its figure names what is in the way.
         (Observed::Unfinished { .. }, "staleness") => return observed.to_string(),
         (Observed::Unfinished { .. }, "settling-time") => "raise `settles_within`".into(),
+        (Observed::Unfinished { .. }, "latency") => {
+            "raise the clients' `timeout` above the limit, or lower the `quantile`".into()
+        }
         (Observed::Unfinished { .. }, _) => "lengthen `quiet`".into(),
         (_, "reconciliation") => more_events("make `quiet` longer than the `deadline`"),
         _ => more_events("lengthen the phases"),

@@ -8,8 +8,7 @@ pub const ALL: &[&MetricInfo] = &[
         name: "write-success",
         doc: "Authoritative write success: the share of writes that were served, as `availability` counts it, and not \
               lost. Writes that a rule refused, such as a failed cas, are not counted. Losses are those that \
-              `no-lost-writes` finds; for a counter, the fewest adds that explain its sum. A loss counts \
-              even if its write was due within one deadline of the end.",
+              `no-lost-writes` finds; for a counter, the fewest adds that explain its sum.",
         higher_is_better: true,
         kind: ParameterKind::PerMillion,
     },
@@ -94,10 +93,8 @@ pub const ALL: &[&MetricInfo] = &[
     },
     &MetricInfo {
         name: "availability",
-        doc: "The share of operations that ended ok within the deadline of their client, counted from when they were \
-              due. One that never started has failed. The deadline is the time of all attempts with the pauses between \
-              them; operations that are due within one deadline of the end do not count. With a closed pace: the share \
-              of operations that ended ok.",
+        doc: "The share of operations that ended ok within the deadline of their client: the time of all attempts with \
+              the pauses between them. With a closed pace: the share of operations that ended ok.",
         higher_is_better: true,
         kind: ParameterKind::PerMillion,
     },
@@ -159,16 +156,16 @@ pub const ALL: &[&MetricInfo] = &[
     },
     &MetricInfo {
         name: "failover-time",
-        doc: "The time from the start of a fault until the first write that was invoked after it ends ok, at a \
+        doc: "The longest time after the start of a fault in which no new write ends ok, whenever that gap begins, at a \
               quantile over all faults. If the fault stops the service, this includes its duration.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },
     &MetricInfo {
         name: "latency",
-        doc: "The time from when an operation was due until it ended, at a quantile, of one function or of all. It \
-              includes the wait for the previous operation of the client. An operation that did not end ok, or never \
-              started, counts if it waited for one timeout or a second.",
+        doc: "The time from when an operation was due until it ended, at a quantile, of one function or of all. An \
+              operation that did not end ok counts if it waited for one timeout or a second; a quantile that falls on \
+              such operations is a lower bound.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },
@@ -238,8 +235,7 @@ pub const ALL: &[&MetricInfo] = &[
     &MetricInfo {
         name: "service-time",
         doc: "The time from invocation to completion of operations that ended ok, at a quantile, of one function or of \
-              all. Unlike `latency`, it does not show how long an operation waited to start, so an outage hardly \
-              changes it.",
+              all. Unlike `latency`, it leaves out those that clients gave up, so an outage may not change it.",
         higher_is_better: false,
         kind: ParameterKind::Duration,
     },

@@ -125,7 +125,18 @@ fn good_part(whole: u64, (served, all): (u64, u64), good_per_million: Option<u32
 /// The time from when operations were due until they ended, of one function or of all. Of one that its client gave up,
 /// only a lower bound is known.
 pub(super) fn latency(run: &Run, function: Option<&str>, quantile: f64) -> Observed {
-    Observed::of_waits(latencies(run, function).map(|(_, wait)| wait), quantile)
+    let waits = || latencies(run, function).map(|(_, wait)| wait);
+    match Observed::of_waits(waits(), quantile) {
+        Observed::Unfinished { ns, events, .. } => {
+            let given_up: u64 = waits().filter(|wait| !wait.is_over).map(|wait| wait.count).sum();
+            Observed::Unfinished {
+                ns,
+                beside: format!("clients gave up on {given_up} of {events}"),
+                events,
+            }
+        }
+        observed => observed,
+    }
 }
 
 /// When each of these operations was due, and its latency.

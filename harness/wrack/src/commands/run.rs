@@ -260,9 +260,9 @@ impl<'a> ResultStore<'a> {
     }
 }
 
-/// The line about clients that could not keep the rate. If an objective depends on them, a doubt says so instead.
+/// The line about clients that could not keep the rate. If there are objectives, they say so instead.
 fn too_fast(run: &Run) -> Option<String> {
-    let is_untold = Demand::pacing_of(run) == Some(Pacing::TooFast) && run.doubts.is_empty();
+    let is_untold = Demand::pacing_of(run) == Some(Pacing::TooFast) && run.slos.is_empty();
     let (_, why) = is_untold.then(|| traffic::pace(run))??;
     Some(format!("  seed {}: {why}\n", run.whole_seed()))
 }

@@ -141,15 +141,14 @@ fn an_outage_of_every_design_shows_in_full() {
             .into_iter()
             .map(|(name, design)| (name, format!("{design}{client}{PHASES}{frozen}"))),
     );
-    // What is due in the first 12 s counts. All that is due from 2 s to 6 s fails, and at most all until one timeout after
-    // the heal. A client gives up one operation in 2 s, so the one that is due at 3 s waits for about five seconds.
+    // Of 14 s, all that is due from 2 s to 6 s fails, and at most all until one timeout after the heal.
     let truths = [
-        ("availability", 33.3..=67.5),
-        ("latency", 4.5..=7.0),
+        ("availability", 42.0..=72.5),
+        ("latency", 2.0..=2.1),
         ("service-time", 0.0..=2.1),
         ("recovery", 0.000_1..=2.1),
         ("failover-time", 6.0..=8.1),
-        ("write-success", 25.0..=72.0),
+        ("write-success", 30.0..=77.0),
     ];
     let with_lag =
         all.iter().filter(|(_, figures)| LAGS.iter().any(|lag| figures.contains_key(*lag)));

@@ -47,46 +47,76 @@ fn outcome(case: &Case, folder: &Path, name: &str) -> Result<Outcome, String> {
     })
 }
 
-/// The first relation that does not hold.
-fn check(case: &Case, folder: &Path) -> Result<(), String> {
-    let of = |case: &Case, name| match outcome(case, folder, name)? {
+/// The outcome of a run that has a figure and does not accuse its design.
+fn sound(case: &Case, folder: &Path, name: &str) -> Result<Outcome, String> {
+    match outcome(case, folder, name)? {
         Outcome { verdict: Verdict::Invalid, reasons, .. } => {
             Err(format!("accused: {name}: {reasons}"))
         }
         Outcome { failed_ns: None, reasons, .. } => Err(format!("no figure: {name}: {reasons}")),
         outcome => Ok(outcome),
-    };
-    let base = of(case, "base")?;
-    let failed_ns = base.failed_ns.unwrap();
+    }
+}
+
+/// The first relation that does not hold.
+fn check(case: &Case, folder: &Path) -> Result<(), String> {
+    let base = sound(case, folder, "base")?;
     if case.harm == Harm::OfTheSearch {
         return Ok(());
     }
-    if case.is_total() && failed_ns + case.deadline_ns() + case.arrival_spread_ns() < case.outage_ns
-    {
-        return Err(format!("too cheap: {} of {} s", failed_ns / SECOND, case.outage_ns / SECOND));
+    let most_ns = base.failed_ns.unwrap() + case.deadline_ns() + case.arrival_spread_ns();
+    if case.is_total() && most_ns < case.outage_ns {
+        return Err(format!("too cheap: {}", base.slos[0].observed));
     }
-    for (other, name) in
-        [(case.with_more_clients(), "clients"), (case.with_longer_quiet(), "quiet")]
-    {
-        let outcome = of(&other, name)?;
-        if outcome.verdict != base.verdict {
-            return Err(format!("other verdict: {name}: {} {}", base.reasons, outcome.reasons));
-        }
-        let other_ns = outcome.failed_ns.unwrap();
-        if failed_ns.abs_diff(other_ns) > other.spread_ns() + failed_ns / 10 {
-            return Err(format!(
-                "other cost: {name}: {} and {} s",
-                failed_ns / SECOND,
-                other_ns / SECOND
-            ));
+    let relations: [(_, _, Relation); 3] = [
+        (
+            "clients",
+            case.with_more_clients(),
+            if case.depends_on_placement() { same_verdict } else { same_cost },
+        ),
+        ("quiet", case.with_longer_quiet(), same_cost),
+        ("longer", case.with_longer_outage(), no_better),
+    ];
+    for (name, other, relation) in relations {
+        if let Err(why) = relation(&base, &sound(&other, folder, name)?, &other) {
+            if is_healthy(case, folder)? && is_healthy(&other, folder)? {
+                return Err(format!("{name}: {why}"));
+            }
+            println!("not compared: {} fails or is unknown without a fault", case.design());
         }
     }
-    let longer = of(&case.with_longer_outage(), "longer")?;
-    match base.slos.iter().zip(&longer.slos).find(|(base, longer)| is_better(longer, base, case)) {
-        Some((base, longer)) => Err(format!(
-            "better figure: {}: {}, then {}",
-            base.name, base.observed, longer.observed
-        )),
+    Ok(())
+}
+
+/// Whether the design carries the load without any fault. Otherwise its failures grow with the length of the run.
+fn is_healthy(case: &Case, folder: &Path) -> Result<bool, String> {
+    let calm = sound(&case.without_outage(), folder, "calm")?;
+    Ok(calm.verdict == Verdict::Valid && calm.slos[0].met == Some(true))
+}
+
+/// Compares the outcome of a case with that of a changed case.
+type Relation = fn(&Outcome, &Outcome, &Case) -> Result<(), String>;
+
+fn same_verdict(base: &Outcome, other: &Outcome, _: &Case) -> Result<(), String> {
+    match base.verdict == other.verdict {
+        true => Ok(()),
+        false => Err(format!("other verdict: {} {}", base.reasons, other.reasons)),
+    }
+}
+
+fn same_cost(base: &Outcome, other: &Outcome, case: &Case) -> Result<(), String> {
+    let [base_ns, other_ns] = [base, other].map(|one| one.failed_ns.unwrap());
+    match base_ns.abs_diff(other_ns) <= case.spread_ns() + base_ns / 10 {
+        true => same_verdict(base, other, case),
+        false => Err(format!("other cost: {} and {} s", base_ns / SECOND, other_ns / SECOND)),
+    }
+}
+
+fn no_better(base: &Outcome, other: &Outcome, case: &Case) -> Result<(), String> {
+    match base.slos.iter().zip(&other.slos).find(|(base, other)| is_better(other, base, case)) {
+        Some((base, other)) => {
+            Err(format!("better {}: {}, then {}", base.name, base.observed, other.observed))
+        }
         None => Ok(()),
     }
 }

@@ -34,12 +34,13 @@ fn terminal_report_and_exports_have_the_same_figures() {
     let (code, out, folder) =
         shown(&raft("", &format!("{lost}{AVAILABLE}[alert]\nobjective = '90%'")));
     let (share, recovery) = (behind(&out, "at least 90%: "), behind(&out, "recovery      "));
-    assert!(code == 1 && (55.0..=65.0).contains(&share) && recovery < 0.7, "{out}");
+    assert!(code == 1 && (62.0..=68.0).contains(&share) && recovery < 0.7, "{out}");
     assert_eq!(behind(&out, "observed recovery "), recovery);
     assert!((behind(&out, "(objective 90%): ") - (100.0 - share) * 10.0).abs() <= 1.0, "{out}");
     let page = std::fs::read_to_string(folder.path().join(RESULT).join("report.html")).unwrap();
     assert!((behind(&page, "Unsuccessful operations</dt><dd><b>") + share - 100.0).abs() < 0.011);
-    assert!(page.contains(&format!("{recovery:.3} s from the heal at 8.000 s")));
+    let told = out.lines().find_map(|line| line.strip_prefix("  recovery      ")).unwrap();
+    assert!(told.contains("from the heal at 8.000 s") && page.contains(told), "{told}");
     let exported = run_in(&folder, &["export", "openmetrics", RESULT]);
     let total = |served: &str| -> f64 {
         let of = exported
@@ -70,7 +71,7 @@ fn surges_and_the_clocks_of_clients_move_the_times_at_which_operations_are_due()
     let frozen =
         fault("load-surge", "multiplier = 3") + &fault("pause", "target = { some = 'all' }");
     let all = measure([("surge".into(), raft("clients = 20\nrate = '20/s'", &frozen))]);
-    assert_none(errors("surge", &all["surge"], &[("availability", 40.0..=47.5)]));
+    assert_none(errors("surge", &all["surge"], &[("availability", 45.0..=52.0)]));
 }
 
 #[test]
@@ -78,9 +79,11 @@ fn an_outage_that_lasts_to_the_end_meets_no_objective() {
     let slos = format!("{AVAILABLE}[[slo]]\nmetric = 'latency'\nat_most = '100ms'\n");
     let frozen = "[[fault]]\nkind = 'pause'\ntarget = { some = 'all' }\nat = '5s'\nfor = '5s'\n";
     let phases =
-        "[client]\ntimeout = '6s'\nattempts = 1\n[phases]\nfaults = '10s'\nquiet = '1ms'\n";
+        "[client]\ntimeout = '3s'\nattempts = 1\n[phases]\nfaults = '10s'\nquiet = '1ms'\n";
     let (_, out, _) = shown(&(of("'raft'", "reference", "'register'", phases) + frozen + &slos));
-    assert!(out.contains("unknown availability") && out.contains("MISSED  latency"), "{out}");
+    // What is due from 5 s to 7 s fails, and the rest is answered after the end of the load.
+    assert!((77.0..=81.0).contains(&behind(&out, "at least 90%: ")), "{out}");
+    assert!(out.contains("MISSED  availability") && out.contains("MISSED  latency"), "{out}");
 }
 
 #[test]
@@ -95,12 +98,58 @@ fn a_closed_pace_tells_the_time_without_service() {
 }
 
 #[test]
-fn clients_that_cannot_keep_the_rate_leave_the_objective_unknown() {
-    let slow = "[network]\nclient_latency = '50ms'\n";
-    let (code, out, _) = shown(&raft("rate = '100000/s'", &format!("{slow}{AVAILABLE}")));
-    assert!(code == 2 && out.contains("unknown availability"), "{out}");
-    assert!(out.contains("of 1,400,000 operations"), "{out}");
-    // An operation takes a little more than 100 ms.
-    let is_kept = |rate| !shown(&raft(&format!("rate = '{rate}/s'"), slow)).1.contains("too fast");
-    assert_eq!([40, 50].map(is_kept), [true, false]);
+fn a_cap_on_sessions_that_is_reached_leaves_the_objective_unknown() {
+    // One client starts an operation every 20 ms, and each takes a little more than 100 ms.
+    let with = |cap: &str| {
+        shown(&raft(
+            &format!("clients = 1\n{cap}"),
+            &format!("[network]\nclient_latency = '50ms'\n{AVAILABLE}"),
+        ))
+    };
+    for cap in ["sessions = 1", "sessions = 4"] {
+        let (code, out, _) = with(cap);
+        assert!(
+            code == 2 && out.contains("unknown availability") && out.contains("raise `sessions`"),
+            "{out}"
+        );
+    }
+    let (code, out, _) = with("");
+    assert!(code == 0 && behind(&out, "at least 90%: ") == 100.0, "{out}");
+}
+
+#[test]
+fn a_slow_start_is_no_outage_but_a_fault_from_the_start_is() {
+    let slow = of("'raft'\nelection_timeout = '2s..3s'", "reference", "'register'", PHASES);
+    let down = |keys: &str| {
+        raft("", &format!("[[fault]]\nkind = 'loss'\nshare = '100%'\nat = '0s'\n{keys}"))
+    };
+    let never = raft("", "[client]\ntimeout = '10us'\nattempts = 1");
+    let cases = [
+        ("slow", slow, 100.0..=100.0),
+        ("down", down("for = '8s'"), 45.0..=55.0),
+        ("never", never, 0.0..=0.0),
+    ];
+    let all = measure(cases.clone().map(|(name, sections, _)| (name.into(), sections)));
+    assert_none(
+        cases
+            .into_iter()
+            .flat_map(|(name, _, share)| errors(name, &all[name], &[("availability", share)])),
+    );
+}
+
+#[test]
+fn a_failover_counts_a_gap_that_begins_long_after_its_fault() {
+    // The owner serves for at most the two seconds of its lease, and then waits for the heal.
+    let sections = of("'single-writer'\nlease = '2s'", "reference", "'register'", PHASES)
+        + &fault("crash", "target = 'lease'");
+    let all = measure([("late".into(), sections)]);
+    assert_none(errors("late", &all["late"], &[("failover-time", 4.0..=8.0)]));
+}
+
+#[test]
+fn operations_that_clients_gave_up_meet_no_limit_on_latency() {
+    let lost = fault("loss", "messages = 'requests'\nshare = '100%'");
+    let (code, out, _) =
+        shown(&raft("", &format!("{lost}[[slo]]\nmetric = 'latency'\nat_most = '3s'")));
+    assert!(code == 2 && out.contains("clients gave up on") && out.contains("`timeout`"), "{out}");
 }

@@ -1,6 +1,7 @@
 //! Draws a design with its parameters, links, clients, an outage and phases, over the ranges that people use.
 
 use wrack::Catalogue;
+use wrack::history::catalogue::defaults;
 use wrack::history::duration::{MILLISECOND, SECOND, format};
 use wrack::history::setting::Delay;
 use wrack::history::{Catalogue as Names, Setting};
@@ -20,6 +21,7 @@ pub enum Harm {
     One(&'static str, usize),
     /// The faults that the general search draws. They also hit clients, so only the verdict is checked.
     OfTheSearch,
+    Nothing,
 }
 
 #[derive(Clone)]
@@ -48,6 +50,9 @@ impl Case {
         let search = wrack_scenario::read("search.toml", &search, &names).unwrap();
         let mut draws = (0..1_000).map(|attempt| {
             let stream = &mut Stream::new(number, Purpose::Swarm, attempt, 0);
+            // The search prefers extremes, and people leave most parameters alone.
+            let mut search = Scenario { vary_per_million: 0, ..search.clone() };
+            search.swarm.as_mut().unwrap().parameters.retain(|_| stream.below(3) == 0);
             let drawn =
                 wrack_runner::swarm::draw(&search, catalogue.of(&search), stream.below(1 << 32));
             Self::around(Scenario { seed: Some(number), ..drawn.into_owned() }, &names, stream)
@@ -63,6 +68,9 @@ impl Case {
     fn around(mut scenario: Scenario, names: &Names, stream: &mut Stream) -> Self {
         draw_timer(&mut scenario, stream);
         draw_links_and_clients(&mut scenario, stream);
+        // Unless the file states them, they follow the links.
+        let usual = defaults(names.design(&scenario.design).unwrap().parameters);
+        scenario.parameters.0.retain(|name, setting| usual.0.get(name) != Some(setting));
         scenario.variants.truncate(1);
         scenario.guarantees.clear();
         scenario.minimum =
@@ -109,7 +117,7 @@ impl Case {
         match self.harm {
             Harm::All(kind) => text += &fault(kind, &scenario.nodes),
             Harm::One(kind, node) => text += &fault(kind, &scenario.nodes[node..=node]),
-            Harm::OfTheSearch => {}
+            Harm::OfTheSearch | Harm::Nothing => {}
         }
         text += "[[slo]]\nmetric = 'availability'\nat_least = '99%'\n";
         let of_design = match self.design() {
@@ -133,6 +141,15 @@ impl Case {
         let mut case = self.clone();
         case.scenario.phases.quiet_ns *= 3;
         case
+    }
+
+    pub fn without_outage(&self) -> Self {
+        Self { harm: Harm::Nothing, ..self.clone() }
+    }
+
+    /// Whether it matters which clients use the node that is down: they have no attempt left for another one.
+    pub fn depends_on_placement(&self) -> bool {
+        !self.is_total() && self.scenario.client.attempts_max == 1
     }
 
     pub fn with_longer_outage(&self) -> Self {
@@ -162,7 +179,8 @@ impl Case {
             Setting::Delay(Delay::Uniform { max_ns, .. }) => *max_ns,
             _ => 0,
         });
-        SECOND + self.arrival_spread_ns() + 2 * random.max().unwrap_or(0)
+        let election_ns = random.max().unwrap_or(4 * self.scenario.round_trip_ns());
+        SECOND + self.arrival_spread_ns() + 2 * election_ns
     }
 }
 
