@@ -24,8 +24,19 @@ impl Lock {
     /// `backlog_max` wait behind it. A backlog would otherwise make every request late.
     #[doc(hidden)]
     pub async fn take_or_shed(&self, node: &Node, backlog_max: usize) -> Option<Locked<'_>> {
+        self.share_or_shed(node, 1, backlog_max).await
+    }
+
+    /// The same with room for several holders.
+    #[doc(hidden)]
+    pub async fn share_or_shed(
+        &self,
+        node: &Node,
+        holders_max: usize,
+        backlog_max: usize,
+    ) -> Option<Locked<'_>> {
         let asked_ns = node.now();
-        let locked = self.take(node).await;
+        let locked = self.share(node, holders_max).await;
         let is_late = node.now() - asked_ns > node.surroundings.client_timeout_ns / 2;
         (!is_late || self.released.waiting() <= backlog_max).then_some(locked)
     }

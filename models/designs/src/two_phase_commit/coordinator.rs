@@ -13,7 +13,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use wrack_design_kit::{DONE, GroupCommit, MILLISECOND, Node, State, is_read, join};
+use wrack_design_kit::{DONE, GroupCommit, Lock, MILLISECOND, Node, State, is_read, join};
 use wrack_history::{SmolStr, Value};
 use wrack_sim::{NodeId, Reply, Request};
 
@@ -25,6 +25,8 @@ const PREPARE_NS: u64 = 300 * MILLISECOND;
 const BACKOFF_NS: u64 = 20 * MILLISECOND;
 /// Number of retries of a transaction before its client is told that the outcome is unknown.
 const RETRIES_MAX: u32 = 12;
+/// The number of requests that compete for locks. More would abort each other until none commits.
+const ADMITTED_MAX: usize = 8;
 
 #[derive(Clone, Serialize, Deserialize)]
 enum Record {
@@ -64,6 +66,7 @@ struct Coordinator<'a> {
     /// The number of the last transaction. Its upper half is that of the boot.
     last: Cell<u64>,
     undecided: RefCell<BTreeSet<u64>>,
+    admission: Lock,
 }
 
 pub async fn run(node: &Node, rules: Rules) {
@@ -75,7 +78,14 @@ pub async fn run(node: &Node, rules: Rules) {
     log.insist(Record::Boot).await;
     let last = Cell::new(log.get().boots << 32);
     let is_volatile = rules.variant == Variant::VolatileCoordinator;
-    let this = Coordinator { node, is_volatile, log, last, undecided: RefCell::default() };
+    let this = Coordinator {
+        node,
+        is_volatile,
+        log,
+        last,
+        undecided: RefCell::default(),
+        admission: Lock::default(),
+    };
     let pending = RefCell::new(BTreeMap::new());
     join!(
         node.share(&untold, untold.len(), async |commit| this.announce(*commit, true).await),
@@ -100,12 +110,14 @@ impl Coordinator<'_> {
                 "a transfer takes [from, to, amount], a read its accounts".into(),
             ));
         };
+        let admitted = self.admission.share_or_shed(node, ADMITTED_MAX, ADMITTED_MAX).await?;
         for retries in 0..=RETRIES_MAX {
             (!is_abandoned()).then_some(())?;
             self.last.update(|last| last + 1);
             let transaction = self.last.get();
             match self.decide(transaction, &parts).await {
                 Vote::Yes(balances) => {
+                    drop(admitted);
                     let announcement = self.announce(transaction, !is_read(&request.function));
                     join!(announcement, async { node.respond(request, reply(request, &balances)) });
                     return None;
