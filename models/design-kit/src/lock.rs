@@ -42,7 +42,8 @@ impl Lock {
     }
 
     /// Waits until there are fewer holders than this, as with a semaphore.
-    pub(crate) async fn share(&self, node: &Node, holders_max: usize) -> Locked<'_> {
+    #[doc(hidden)]
+    pub async fn share(&self, node: &Node, holders_max: usize) -> Locked<'_> {
         self.released.until(node, || self.holders.get() < holders_max).await;
         self.holders.update(|holders| holders + 1);
         Locked(self)

@@ -12,13 +12,18 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use wrack_design_kit::{Call, MILLISECOND, Machine, Node, Recall, Signal, is_read, join, recover};
+use wrack_design_kit::{
+    Call, Lock, MILLISECOND, Machine, Node, Recall, Signal, is_read, join, recover,
+};
 use wrack_history::Fact;
 use wrack_sim::{NodeId, Reply, Request};
 
 use super::lease::{Acquire, Granted, Refused};
 use super::store::{Confirm, Fenced, Get, Load, Put, Write};
 use super::{LEASE, Rules, STORE, Variant};
+
+/// The number of confirmations that are under way at once. Further reads share the next one.
+const CONFIRMATIONS_MAX: usize = 8;
 
 /// A record of the journal. The time on the wall clock is for people who read it.
 #[derive(Serialize, Deserialize)]
@@ -62,6 +67,7 @@ struct Owner<'a> {
     is_owner: Cell<bool>,
     ownership: RefCell<Ownership>,
     changes: Changes,
+    confirming: Lock,
 }
 
 /// What open requests wait for.
@@ -79,10 +85,20 @@ pub(super) async fn run(node: &Node, rules: Rules) {
     let journal: Vec<_> = recover(node).into_iter().map(|record: Record| record.command).collect();
     let operations = journal.iter().map(|request| request.tag.operation()).collect();
     node.note(Fact::Recovered { operations });
-    let (bid, holder, unsynced, is_owner, ownership, changes) = Default::default();
+    let (bid, holder, unsynced, is_owner, ownership, changes, confirming) = Default::default();
     let unfinished = RefCell::new(journal);
-    let owner =
-        Owner { node, rules, bid, holder, unsynced, unfinished, is_owner, ownership, changes };
+    let owner = Owner {
+        node,
+        rules,
+        bid,
+        holder,
+        unsynced,
+        unfinished,
+        is_owner,
+        ownership,
+        changes,
+        confirming,
+    };
     join!(
         // This comes first: after a pause, the lease may have expired long ago.
         owner.own_whenever_granted(),
@@ -237,18 +253,22 @@ impl Owner<'_> {
     async fn read(&self, request: &Request) -> Option<Reply> {
         let value = self.ownership.borrow().state.table.read(&request.key);
         self.ownership.borrow_mut().reads += 1;
-        let Ownership { epoch, executed, reads, .. } = *self.ownership.borrow();
+        let Ownership { executed, reads, .. } = *self.ownership.borrow();
         let is_open = || self.ownership.borrow().confirmed < reads;
         let confirmed = &self.changes.confirmed;
-        if let Some(answer) =
-            confirmed.during(self.node, is_open, pin!(self.ask_store(Confirm { epoch }))).await
-        {
-            answer?;
-            self.ownership.borrow_mut().confirmed = reads;
+        if let Some(answer) = confirmed.during(self.node, is_open, pin!(self.confirm())).await {
+            self.ownership.borrow_mut().confirmed = answer?;
             confirmed.notify_all();
         }
         self.accepted(executed).await;
         Some(Reply::Ok(value))
+    }
+
+    /// Has the store confirm the epoch. Returns the number of reads that had begun when it was asked.
+    async fn confirm(&self) -> Option<usize> {
+        let _turn = self.confirming.share(self.node, CONFIRMATIONS_MAX).await;
+        let Ownership { epoch, reads, .. } = *self.ownership.borrow();
+        self.ask_store(Confirm { epoch }).await.map(|_| reads)
     }
 
     /// Answers a new command itself, and returns the answer to a retry.
