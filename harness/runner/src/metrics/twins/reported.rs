@@ -49,9 +49,9 @@ impl Twin<'_> {
     pub fn orphans(&self) -> Option<u64> {
         let mut since = BTreeMap::new();
         let mut orphans = BTreeSet::new();
-        for now_ns in
-            (self.run.phases.heal_ns..=self.run.phases.end_ns).step_by(MILLISECOND as usize)
-        {
+        let (heal_ns, end_ns) = (self.run.phases.heal_ns, self.run.phases.end_ns);
+        let changes = self.reports().flat_map(|(ns, _)| [ns.saturating_sub(1), ns]);
+        for &now_ns in BTreeSet::from_iter(changes.chain([heal_ns, end_ns])).range(heal_ns..) {
             let (mut alive, mut released) = (Vec::new(), BTreeSet::new());
             for (_, report) in self.reports().take_while(|(ns, _)| *ns <= now_ns) {
                 match report {

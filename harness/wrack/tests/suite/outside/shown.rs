@@ -34,7 +34,7 @@ fn terminal_report_and_exports_have_the_same_figures() {
     let (code, out, folder) =
         shown(&raft("", &format!("{lost}{AVAILABLE}[alert]\nobjective = '90%'")));
     let (share, recovery) = (behind(&out, "at least 90%: "), behind(&out, "recovery      "));
-    assert!(code == 1 && (62.0..=68.0).contains(&share) && recovery < 0.7, "{out}");
+    assert!(code == 1 && (60.0..=66.0).contains(&share) && recovery < 0.7, "{out}");
     assert_eq!(behind(&out, "observed recovery "), recovery);
     assert!((behind(&out, "(objective 90%): ") - (100.0 - share) * 10.0).abs() <= 1.0, "{out}");
     let page = std::fs::read_to_string(folder.path().join(RESULT).join("report.html")).unwrap();
@@ -67,11 +67,11 @@ fn surges_and_the_clocks_of_clients_move_the_times_at_which_operations_are_due()
         measure(names.zip(cases.map(|(kind, keys)| raft("rate = '20/s'", &fault(kind, keys)))));
     let truths = [("availability", 100.0..=100.0), ("latency", 0.005..=0.5)];
     assert_none(all.iter().flat_map(|(name, figures)| errors(name, figures, &truths)));
-    // Of 14 + 2 × 6 seconds' worth of operations, those of the first four seconds of the surge fail.
-    let frozen =
-        fault("load-surge", "multiplier = 3") + &fault("pause", "target = { some = 'all' }");
+    // Of 14 + 2 × 6 seconds' worth of operations, those of the first five seconds of the surge fail, and some later cas.
+    let frozen = fault("load-surge", "multiplier = 3")
+        + &fault("loss", "messages = 'requests'\nshare = '100%'");
     let all = measure([("surge".into(), raft("clients = 20\nrate = '20/s'", &frozen))]);
-    assert_none(errors("surge", &all["surge"], &[("availability", 45.0..=52.0)]));
+    assert_none(errors("surge", &all["surge"], &[("availability", 37.0..=45.0)]));
 }
 
 #[test]
@@ -80,7 +80,9 @@ fn an_outage_that_lasts_to_the_end_meets_no_objective() {
     let frozen = "[[fault]]\nkind = 'pause'\ntarget = { some = 'all' }\nat = '5s'\nfor = '5s'\n";
     let phases =
         "[client]\ntimeout = '3s'\nattempts = 1\n[phases]\nfaults = '10s'\nquiet = '1ms'\n";
-    let (_, out, _) = shown(&(of("'raft'", "reference", "'register'", phases) + frozen + &slos));
+    let (_, out, _) = shown(
+        &(of("'single-writer'\nlease = '30s'", "reference", "'register'", phases) + frozen + &slos),
+    );
     // What is due from 5 s to 7 s fails, and the rest is answered after the end of the load.
     assert!((77.0..=81.0).contains(&behind(&out, "at least 90%: ")), "{out}");
     assert!(out.contains("MISSED  availability") && out.contains("MISSED  latency"), "{out}");

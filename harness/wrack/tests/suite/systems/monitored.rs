@@ -72,6 +72,26 @@ fn late_work_is_awaited_and_measured() {
 }
 
 #[test]
+fn the_load_goes_on_while_the_service_hangs() {
+    let more = "[[slo]]\nmetric = 'availability'\nat_least = '99%'\n[client]\nattempts = 1\n\
+                [[fault]]\nkind = 'partition'\ngroups = [['web'], [{ some = 'clients' }]]\nat = '1s'\nfor = '4s'\n";
+    let Some(project) = Project::new("late", "", more) else { return };
+    project.change("faults = '1s'", "faults = '5s'").change("timeout = '2s'", "timeout = '500ms'");
+    project.check(RUN, 1, &["MISSED: availability"]);
+    let result: serde_json::Value =
+        serde_json::from_str(&project.read(&format!("{RESULT}/result.json"))).unwrap();
+    let [events, share] =
+        ["events", "number"].map(|key| result["slos"][0]["measured"][key].as_u64().unwrap());
+    // Six seconds at 40/s, of which four fail, less at most one timeout.
+    assert!(
+        (235..=240).contains(&events) && (310_000..430_000).contains(&share),
+        "{}",
+        result["slos"]
+    );
+    project.change("keys = 1", "keys = 1, sessions = 2").check(RUN, 2, &["raise `sessions`"]);
+}
+
+#[test]
 fn work_is_lost_only_after_the_bound() {
     let Some(project) = Project::new("never", "", "") else { return };
     project.check(RUN, 1, &["a lost write", "after a wait of 301 s (`settles_within` is 300s)"]);
