@@ -18,7 +18,9 @@ pub(crate) fn of(scenario: &Scenario, run: &Run) -> Demand {
     };
     let pacing = match scenario.workload.pace {
         Pace::Closed => Pacing::Closed,
-        Pace::Open if lacked_sessions(scenario, run) => Pacing::TooFast,
+        Pace::Open if lacked_sessions(scenario, run) || Demand::has_late_start(run) => {
+            Pacing::TooFast
+        }
         Pace::Open => Pacing::Open,
     };
     let clients = (0..scenario.workload.clients).map(patience).collect();

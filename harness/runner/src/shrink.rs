@@ -145,7 +145,8 @@ fn complete(scenario: &Scenario, variant: &Expectation, run: &Run) -> Scenario {
     let explicit = explicit(scenario, variant, run);
     let faults = resolve::faults(&explicit, run);
     let (minimum, slos) = (scenario.minimum, scenario.slos.clone());
-Scenario { faults, minimum, slos, variants: vec![variant.clone()], ..explicit }.with_sessions(scenario.sessions_max())
+    Scenario { faults, minimum, slos, variants: vec![variant.clone()], ..explicit }
+        .with_sessions(scenario.sessions_max())
 }
 
 /// The scenario with explicit instead of generated operations, a separate fault for each

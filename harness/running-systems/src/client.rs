@@ -22,6 +22,7 @@ use crate::net::Net;
 use crate::route::{Carried, Route};
 use crate::sessions::{Attempt, Sessions};
 use crate::shared::Shared;
+use crate::spares::Spares;
 
 /// The longest time between two checks whether the run has ended early.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
@@ -80,7 +81,7 @@ impl Running<'_, '_> {
     pub fn run(
         plan: ClientPlan,
         (host, seed): (&Host, u64),
-        line: Line,
+        (line, spares): (Line, Option<Spares>),
         shared: &Shared,
         inbox: &Receiver<Input>,
     ) {
@@ -94,7 +95,7 @@ impl Running<'_, '_> {
                 scope.spawn(move || repeat(line, &due, shared));
             }
             let running = Running {
-                sessions: Sessions::new(scope, host, route, plan.operations.sessions_max()),
+                sessions: Sessions::new(scope, host, route, spares),
                 client: plan.client as usize,
                 invoked: 0,
                 clients: plan.clients.into(),
@@ -135,6 +136,7 @@ impl Running<'_, '_> {
                     self.catch_up();
                     if let Some(planned) = self.driver.upcoming() {
                         self.shared.recovery().steer(planned);
+                        self.sessions.check_start(planned.due_ns);
                     }
                     if let Some(own) = self.shared.replanned().get(self.client) {
                         self.driver.continue_with(own.get(self.invoked + 1).cloned());

@@ -75,8 +75,8 @@ impl RunningSystem {
         let (net, places) = (members.net.clone(), members.places.clone());
         let (plans, seed) = (std::mem::take(&mut start.clients), start.config.seed);
         let hosts = places.names.len() as u16..(places.names.len() + plans.len()) as u16;
-        let lines =
-            ready::connect(&net, hosts.clone(), &places).map_err(|why| places.mask(&why))?;
+        let lines = ready::connect(&net, hosts.clone(), &plans, &places)
+            .map_err(|why| places.mask(&why))?;
         let damages =
             if setup.has_rot { Damages::with_rot(&members) } else { Ok(Damages::default()) };
         let damages =

@@ -61,6 +61,7 @@ mod settling;
 mod setup;
 mod shapes;
 mod shared;
+mod spares;
 mod startup;
 mod stops;
 mod tally;

@@ -5,6 +5,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use wrack_sim::NodeId;
+use wrack_sim::client::ClientPlan;
 
 use crate::ask::{Line, Question};
 use crate::members::Members;
@@ -12,6 +13,7 @@ use crate::net::Net;
 use crate::places::Places;
 use crate::protocol::Connections;
 use crate::rehearsal::KEYS;
+use crate::spares::Spares;
 use crate::values::Values;
 
 pub(crate) const PAUSE: Duration = Duration::from_millis(20);
@@ -49,14 +51,16 @@ pub(crate) fn reach(places: &Places, member: usize, within: Duration) -> Result<
     Connections::default().reach(url, values, within).map_err(|why| format!("{url}: {why}"))
 }
 
-/// Creates the line of each of these clients, and connects it to the client's member.
+/// Creates the line of each of these clients, and connects it to the client's member. One that can have further
+/// sessions gets spares.
 ///
 /// Errors: a thread cannot enter the host of a client.
 pub(crate) fn connect(
     net: &Net,
     clients: Range<u16>,
+    plans: &[ClientPlan],
     places: &Places,
-) -> Result<Vec<Line>, String> {
+) -> Result<Vec<(Line, Option<Spares>)>, String> {
     let workload = &places.workload;
     let generates = workload.changes.iter().find(|(function, _)| function == "generate");
     // No message is under the key of the rehearsal, but requests without a key would take one of the workload.
@@ -66,6 +70,8 @@ pub(crate) fn connect(
     let connect = |(place, client): (usize, u16)| {
         net.on(NodeId(client), || {
             let mut line = Line::new(places.seen_by(&**net, NodeId(client)));
+            let operations = &plans[place].operations;
+            let began = (operations.sessions_max() > 1).then(Instant::now);
             if let Some((function, argument)) = harmless {
                 let (to, id) =
                     (&places.system.client.to, &places.id(client.into(), u32::MAX.into()));
@@ -81,7 +87,9 @@ pub(crate) fn connect(
                 // languages.
                 line.ask(to[place % to.len()], question);
             }
-            line
+            let spares =
+                began.map(|began| Spares::new(line.places.clone(), began.elapsed(), operations));
+            (line, spares)
         })
     };
     thread::scope(|scope| {

@@ -25,7 +25,7 @@ const AWAY: Duration = Duration::from_millis(500);
 
 pub(crate) struct Route<'a> {
     line: Line,
-    shared: &'a Shared,
+    pub shared: &'a Shared,
     client: u32,
     policy: RetryPolicy,
     /// The client is this many members behind its own, until that time.
@@ -54,17 +54,21 @@ impl<'a> Route<'a> {
     }
 
     /// The route of another session of the client.
-    pub fn beside(&self) -> Self {
-        let mut line = Line::new(self.line.places.clone());
-        line.prepare();
+    pub fn beside(&self, line: Line) -> Self {
         let attempts = Arc::clone(&self.attempts);
         Self { attempts, ..Self::new(line, (self.client, self.policy.clone()), self.shared) }
+    }
+
+    /// Replaces its line by one that is not connected.
+    pub fn take_line(&mut self) -> Line {
+        let unused = Line::new(self.line.places.clone());
+        std::mem::replace(&mut self.line, unused)
     }
 
     /// Closes its connections until the next attempt. A client program stays: it can have state, and is slow to start.
     pub fn disconnect(&mut self) {
         if matches!(self.line.places.system.client.by, Carrier::Requests { .. }) {
-            self.line = Line::new(self.line.places.clone());
+            self.take_line();
         }
     }
 

@@ -5,13 +5,17 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::Scope;
 use std::time::Duration;
 
+use wrack_history::served::Demand;
 use wrack_sim::{NodeId, Request};
 
 use crate::client::{Host, Input};
 use crate::route::{Carried, Route};
+use crate::spares::Spares;
 
 /// A further session closes its connections after this time without work. A server may allow only few.
 const IDLE_MAX: Duration = Duration::from_secs(1);
+/// If Wrack itself delays an operation for longer, the figures would measure that.
+const DELAY_MAX: Duration = Duration::from_millis(250);
 
 /// An attempt at the operation with this id.
 pub(crate) struct Attempt {
@@ -23,10 +27,11 @@ pub(crate) struct Attempt {
 pub(crate) struct Sessions<'scope, 'a> {
     scope: &'scope Scope<'scope, 'a>,
     host: &'a Host,
-    /// The route of the only session, or of the next new one.
+    /// The route of the only session, or one that those of the threads are made from.
     pub route: Route<'a>,
     /// `None` for a client with one session, which makes its calls itself.
-    threads: Option<Vec<Sender<Attempt>>>,
+    spares: Option<Spares>,
+    threads: Vec<Sender<Attempt>>,
 }
 
 impl<'scope, 'a> Sessions<'scope, 'a> {
@@ -34,29 +39,47 @@ impl<'scope, 'a> Sessions<'scope, 'a> {
         scope: &'scope Scope<'scope, 'a>,
         host: &'a Host,
         route: Route<'a>,
-        count_max: u32,
+        spares: Option<Spares>,
     ) -> Self {
         #[cfg(target_os = "linux")]
-        if count_max > 1 {
+        if spares.is_some() {
             allow_many_files();
         }
-        Self { scope, host, route, threads: (count_max > 1).then(Vec::new) }
+        Self { scope, host, route, spares, threads: Vec::new() }
+    }
+
+    /// Notes it if an operation of an open load that was due at this time has not started in time, although the
+    /// client has not reached its cap.
+    pub fn check_start(&self, due_ns: u64) {
+        if self.spares.as_ref().is_some_and(|spares| self.threads.len() < spares.sessions_max) {
+            self.note_delay(Duration::from_nanos(
+                self.route.shared.now_ns().saturating_sub(due_ns),
+            ));
+        }
+    }
+
+    fn note_delay(&self, delay: Duration) {
+        if delay > DELAY_MAX {
+            self.route.shared.note(0, Demand::late_start());
+        }
     }
 
     /// Makes an attempt in the session with this index. Returns what came of it, or leaves that to the client's inbox.
     pub fn send(&mut self, session: usize, attempt: Attempt) -> Option<(Attempt, Carried)> {
-        let Some(threads) = &mut self.threads else {
+        let Some(spares) = &mut self.spares else {
             let carried = self.route.carry(&attempt);
             return Some((attempt, carried));
         };
-        if session == threads.len() {
-            let (host, (sender, attempts), unused) = (self.host, channel(), self.route.beside());
-            let route = std::mem::replace(&mut self.route, unused);
+        if session == self.threads.len() {
+            let (line, delay) =
+                if session == 0 { (self.route.take_line(), Duration::ZERO) } else { spares.take() };
+            self.note_delay(delay);
+            let (host, route, (sender, attempts)) = (self.host, self.route.beside(line), channel());
             self.scope
                 .spawn(move || work(host, route, &attempts, (session > 0).then_some(IDLE_MAX)));
-            threads.push(sender);
+            self.threads.push(sender);
         }
-        threads[session].send(attempt).expect("the thread ends after the client");
+        self.threads[session].send(attempt).expect("the thread ends after the client");
         None
     }
 }

@@ -94,7 +94,10 @@ pub fn notes(run: &Run) -> Vec<String> {
             format!("as expected: the scenario says that {subject} misses {name}")
         }
         Some(false) => format!("the scenario says that {subject} misses {name}"),
-        _ => format!("{subject} is expected to miss {name}, but this seed did not show it"),
+        None => format!("{subject} is expected to miss {name}, but this seed cannot judge it"),
+        Some(true) => {
+            format!("{subject} is expected to miss {name}, but this seed did not show it")
+        }
     }));
     if run.engine == EXTERNAL
         && run.as_expected

@@ -1,15 +1,23 @@
 //! How the operations of a run fared: their pace, messages between nodes, failures, times and the recovery.
 
-use wrack_history::Run;
 use wrack_history::served::{
-    self, Demand, Latencies, Pacing, due, longest_recovery, time_without_service,
+    self, Demand, Due, Latencies, Pacing, due, longest_recovery, time_without_service,
 };
+use wrack_history::{Operation, Run};
 
 use crate::text;
 
 /// Why the figures of a run with the pace [`Pacing::TooFast`] describe its clients, and not the system.
-pub const TOO_FAST: &str =
-    "a client had no idle session for an operation that was due: raise `sessions` in [workload]";
+pub fn too_fast(run: &Run) -> &'static str {
+    match Demand::has_late_start(run) {
+        true => {
+            "this machine or the client program could not start operations in time: lower the `rate`"
+        }
+        false => {
+            "a client had no idle session for an operation that was due: raise `sessions` in [workload]"
+        }
+    }
+}
 
 /// One line each for what needs attention. With programs as nodes, also messages, availability and latencies.
 pub fn lines(run: &Run) -> Vec<String> {
@@ -23,9 +31,10 @@ pub fn lines(run: &Run) -> Vec<String> {
 pub fn pace(run: &Run) -> Option<(&'static str, String)> {
     match Demand::pacing_of(run)? {
         Pacing::Open => None,
-        Pacing::TooFast => {
-            Some(("limited", format!("no figures of availability or latency, because {TOO_FAST}")))
-        }
+        Pacing::TooFast => Some((
+            "limited",
+            format!("no figures of availability or latency, because {}", too_fast(run)),
+        )),
         Pacing::Closed => Some((
             "closed",
             format!(
@@ -72,7 +81,13 @@ fn of_programs(run: &Run) -> [Option<String>; 4] {
 
 fn latency(run: &Run) -> Option<String> {
     let all = Latencies::of(due(run))?;
-    Some(format!("latency       {}", quantiles(|percent| all.at(percent.into()))))
+    let line = format!("latency       {}", quantiles(|percent| all.at(percent.into())));
+    let is_given_up =
+        |one: &Due<'_>| one.latency_ns.is_some() && !one.operation.is_some_and(Operation::is_ok);
+    Some(match due(run).filter(is_given_up).count() {
+        0 => line,
+        count => format!("{line}; at least, because clients gave up on {count}"),
+    })
 }
 
 /// Quantiles of the time for which reads omitted an acknowledged element of a set: Maelstrom's stable latencies.

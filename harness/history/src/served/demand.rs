@@ -7,6 +7,7 @@ use smol_str::SmolStr;
 use crate::{Fact, Run, Value};
 
 const NAME: &str = "wrack.demand";
+const LATE_START: &str = "wrack.late-start";
 
 /// The load that the workload of a run asked for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,7 +25,8 @@ pub struct Demand {
 pub enum Pacing {
     /// At fixed times.
     Open,
-    /// At fixed times, but a client ran out of sessions. Availability and latency would measure that.
+    /// At fixed times, but a client ran out of sessions or [was late](Demand::has_late_start). Availability and
+    /// latency would measure that.
     TooFast,
     /// Each one after the previous one of its client.
     Closed,
@@ -68,9 +70,21 @@ impl Demand {
         Pacing::NAMES.into_iter().find(|(_, known)| *name == (*known).into()).map(|(one, _)| one)
     }
 
-    /// Whether a fact stores a demand.
+    /// The fact by which a client says that this machine, or its program, has delayed an operation.
+    pub fn late_start() -> Fact {
+        Fact::Custom { name: SmolStr::new_static(LATE_START), value: Value::Nil }
+    }
+
+    /// Whether a run has that fact.
+    pub fn has_late_start(run: &Run) -> bool {
+        run.facts
+            .iter()
+            .any(|one| matches!(&one.fact, Fact::Custom { name, .. } if name == LATE_START))
+    }
+
+    /// Whether a fact is about the demand.
     pub fn is_in(fact: &Fact) -> bool {
-        matches!(fact, Fact::Custom { name, .. } if name == NAME)
+        matches!(fact, Fact::Custom { name, .. } if name == NAME || name == LATE_START)
     }
 }
 

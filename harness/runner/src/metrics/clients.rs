@@ -7,7 +7,7 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::run::Slo;
 use wrack_history::served::{self, Backlog, Demand, Due, Pacing, due, time_without_service};
 use wrack_history::{Operation, Run, Value};
-use wrack_plain_text::traffic::{TOO_FAST, without_service};
+use wrack_plain_text::traffic::{too_fast, without_service};
 use wrack_scenario::Slices;
 use wrack_sequential::only_observes;
 
@@ -25,19 +25,33 @@ pub(super) fn is_unknown(metric: &str, run: &Run) -> bool {
 pub(super) fn qualified(slo: Slo, metric: &str, run: &Run) -> Slo {
     match (Demand::pacing_of(run), FROM_DUE.contains(&metric)) {
         (Some(Pacing::TooFast), true) => {
-            Slo { met: None, measured: None, observed: TOO_FAST.into(), ..slo }
+            Slo { met: None, measured: None, observed: too_fast(run).into(), ..slo }
         }
         // The system had less load than the scenario asks for.
         (Some(Pacing::TooFast), false) if slo.met == Some(true) => {
-            remark(Slo { met: None, ..slo }, TOO_FAST)
+            remark(Slo { met: None, ..slo }, too_fast(run))
         }
         (Some(Pacing::Closed), true) => {
             remark(slo, &format!("closed pace, {}", without_service(run)))
         }
-        (_, true) if slo.met == Some(true) && hides_failures(run) => remark(
-            Slo { met: None, ..slo },
-            "this stored result leaves out failures near its end: run it again",
-        ),
+        (_, true)
+            if slo.met == Some(true)
+                && Backlog::of(run).is_some()
+                && uncounted_failures(run) > 0 =>
+        {
+            remark(
+                Slo { met: None, ..slo },
+                "this stored result leaves out failures near its end: run it again",
+            )
+        }
+        _ if metric == "availability" && Backlog::of(run).is_none() => {
+            match uncounted_failures(run) {
+                0 => slo,
+                count => {
+                    remark(slo, &format!("{count} more failed before the system first served"))
+                }
+            }
+        }
         _ => slo,
     }
 }
@@ -46,9 +60,9 @@ fn remark(slo: Slo, remark: &str) -> Slo {
     Slo { observed: format!("{}; {remark}", slo.observed), ..slo }
 }
 
-/// Whether a stored result that is judged again has failures which its shares do not count.
-fn hides_failures(run: &Run) -> bool {
-    Backlog::of(run).is_some() && due(run).any(|one| !one.is_counted && !one.is_served)
+/// The number of operations that were not served, and that shares leave out.
+fn uncounted_failures(run: &Run) -> usize {
+    due(run).filter(|one| !one.is_counted && !one.is_served).count()
 }
 
 /// The share of operations that were served.

@@ -93,6 +93,11 @@ impl Observed {
             (Bound::AtLeast(least), Self::Share { part, whole }) if *whole >= EVENTS_MIN => {
                 Some(part * 1_000_000 >= whole * u64::from(least))
             }
+            // It would be missed even if all the events that are lacking were good.
+            (Bound::AtLeast(least), Self::Share { part, whole }) => {
+                ((part + EVENTS_MIN - whole) * 1_000_000 < EVENTS_MIN * u64::from(least))
+                    .then_some(false)
+            }
             (Bound::AtMostShare(most), Self::Share { part, whole }) if *whole >= EVENTS_MIN => {
                 Some(part * 1_000_000 <= whole * u64::from(most))
             }
@@ -205,6 +210,12 @@ impl Wait {
 #[cfg(test)]
 mod tests {
     use super::{Bound, Observed, Wait};
+
+    #[test]
+    fn few_events_can_miss_a_share_but_not_meet_it() {
+        let meets = |part| Observed::Share { part, whole: 50 }.meets(Bound::AtLeast(900_000));
+        assert_eq!([39, 40, 50].map(meets), [Some(false), None, None]);
+    }
 
     #[test]
     fn a_wait_that_is_not_over_can_miss_an_objective_but_not_meet_it() {

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use wrack_history::SmolStr;
 use wrack_history::gameday::Standing;
+use wrack_plain_text::text::counted;
 use wrack_reports::{Sweep, SweepGroup, SweepObjective};
 use wrack_runner::functions::Summary;
 use wrack_runner::swarm::kind_of;
@@ -154,7 +155,7 @@ fn human(report: &Report, advice: &dyn Fn(&GroupReport) -> Option<String>) -> St
             continue;
         }
         for (name, reached) in &group.sometimes {
-            text += &format!("  reached in {reached} seeds: {name}\n");
+            text += &format!("  reached in {}: {name}\n", counted(*reached, "seeds"));
         }
         if !group.ineffective.is_empty() {
             text += &format!("  faults without effect: {}\n", group.ineffective.join(", "));

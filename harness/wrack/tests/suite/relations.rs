@@ -135,6 +135,7 @@ fn is_better(one: &Slo, other: &Slo, case: &Case) -> bool {
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "the variable only chooses the cases")]
 fn figures_and_verdicts_follow_the_system_and_not_the_clients() {
     let cases = std::env::var("WRACK_CASES").map_or(CASES, |range| {
         let (from, to) = range.split_once("..").expect("a range such as 0..2000");

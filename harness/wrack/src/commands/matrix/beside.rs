@@ -6,7 +6,7 @@ use serde_json::json;
 use wrack_history::gameday::Standing;
 use wrack_history::served::{self, Demand, Latencies, Pacing};
 use wrack_history::{Run, Verdict};
-use wrack_plain_text::traffic::TOO_FAST;
+use wrack_plain_text::traffic;
 use wrack_reports::Side;
 use wrack_runner::{Case, metrics};
 
@@ -69,13 +69,13 @@ fn side(
         }
         side.recovery_ns = side.recovery_ns.max(metrics::recovery_ns(&run));
         match Demand::pacing_of(&run) {
-            Some(Pacing::TooFast) => too_fast.push(run.seed),
+            Some(Pacing::TooFast) => too_fast.push((run.seed, traffic::too_fast(&run))),
             _ => latencies.extend(count(&mut side, &run)),
         }
     }
-    for seed in too_fast {
+    for (seed, why) in too_fast {
         anstream::eprintln!(
-            "left out: the shares and latencies of {} in seed {seed}, because {TOO_FAST}",
+            "left out: the shares and latencies of {} in seed {seed}, because {why}",
             side.name
         );
     }
