@@ -96,15 +96,19 @@ mod tests {
     use wrack_sequential::Specification;
 
     use super::{Recorded, Task};
-    use crate::exhaustive::histories;
-    use crate::exhaustive::random::every_order;
+    use crate::exhaustive::objects;
+    use crate::exhaustive::random::{Random, XorShift, every_order};
     use crate::story::history;
 
     /// `times` has the time of the effect of each operation, if it has one.
-    fn proves(model: &str, operations: &[Operation], times: &[Option<u64>]) -> bool {
+    fn proves(
+        specification: Specification<'_>,
+        operations: &[Operation],
+        times: &[Option<u64>],
+    ) -> bool {
         let recorded =
             operations.iter().zip(times).filter_map(|(one, ns)| Some((one.id, ((*ns)?, 0))));
-        let (specification, operations) = (Specification::of(model), &Vec::from_iter(operations));
+        let operations = &Vec::from_iter(operations);
         Recorded(recorded.collect()).proves(Task { specification, operations, states_max: 0 })
     }
 
@@ -112,7 +116,9 @@ mod tests {
     fn only_the_right_records_prove_a_history() {
         let text =
             "p1 write k 1 10..?\np2 write k 2 11..50\np3 write k 3 12..?\np4 read k - 60..70 1";
-        let proves = |times: &[_]| proves("cas-register", &history(text).operations, times);
+        let proves = |times: &[_]| {
+            proves(Specification::of("cas-register"), &history(text).operations, times)
+        };
         assert!(proves(&[Some(2), Some(1), None]));
         assert!(!proves(&[Some(1), Some(2), None]) && !proves(&[None, Some(1), None]));
     }
@@ -122,12 +128,16 @@ mod tests {
 
         #[test]
         fn no_records_prove_a_history_without_a_legal_order(
-            (model, random) in prop::sample::select(&["bank", "cas-register", "counter", "stock"][..])
-                .prop_flat_map(|model| (Just(model), histories(model, 2..7))),
+            model in prop::sample::select(&["bank", "cas-register", "counter", "stock"][..]),
+            count in 2..7u64,
+            seed in any::<u64>(),
             times in prop::collection::vec(prop::option::of(0..14u64), 7),
         ) {
+            let object = objects::ALL.iter().find(|object| object.model == model).unwrap();
+            let random = Random::of(object, count, &mut XorShift::new(seed));
+            let specification = Specification { initial: &random.initial, ..Specification::of(model) };
             let operations = &random.history.operations;
-            prop_assert!(!proves(model, operations, &times) || every_order(Specification::of(model), operations));
+            prop_assert!(!proves(specification, operations, &times) || every_order(specification, operations));
         }
     }
 }

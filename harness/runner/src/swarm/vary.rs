@@ -227,6 +227,8 @@ mod tests {
         drawn.extend(queue.parameters.iter().map(|one| format!("workload.{}", one.name)));
         // Searches are too short to retire keys.
         drawn.insert("workload.writes_per_key".into());
+        // Searches keep the cheaper pace of one session for each client.
+        drawn.insert("workload.sessions".into());
         // What a disk promises is the user's assumption, and only running systems have it.
         drawn.insert("disk.model".into());
         let format = schema(&names);

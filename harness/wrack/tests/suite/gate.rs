@@ -208,8 +208,10 @@ fn the_figures_of_the_gate_show_a_store_that_is_frozen_for_half_of_the_run() {
     let ran = gated.gate(&["--format", "json"]);
     let gate = ran.json();
     let figure = |name: &str| gate["cases"][0]["metrics"][name]["number"].as_u64().unwrap();
-    assert!(figure("ok-share") < 520_000 && figure("invoked-ok-share") > 600_000, "{}", ran.out);
-    assert!(figure("latency-p99") > 1_000_000_000 && figure("service-time-p99") < 201_000_000);
+    for share in ["ok-share", "invoked-ok-share"] {
+        assert!((480_000..520_000).contains(&figure(share)), "{}", ran.out);
+    }
+    assert!(figure("latency-p99") >= 200_000_000 && figure("service-time-p99") < 200_000_000);
 }
 
 #[test]

@@ -210,7 +210,8 @@ fn each_flag_has_an_effect_or_is_named() {
 /// A cas of an absent key fails.
 #[test]
 fn availability_is_judged_in_a_short_run() {
-    run("lin-kv", "--node-count 1 --rate 10 --availability total", "").ends(1, "1 is missed: ");
+    run("lin-kv", "--node-count 1 --rate 10 --availability total", "")
+        .ends(1, "MISSED: availability is ");
 }
 
 #[test]

@@ -163,8 +163,8 @@ fn replay_shows_the_stored_history_of_an_older_revision() {
     for line in [
         revisions.as_str(),
         "not linearizable: process ",
-        "partition begins: n4 and client-4",
-        ": read(k4)",
+        "partition begins: n3 and client-3",
+        ": read(k1)",
     ] {
         shown.prints(line);
     }
@@ -286,7 +286,7 @@ fn a_replay_shows_the_steps_around_the_anomaly_and_is_reproducible() {
     assert!(first.out.starts_with(
         "raft/leader-isolated, variant stale_local_read, seed 0: invalid\nnot linearizable: "
     ));
-    first.prints("partition begins: n4 and client-4 from the others");
+    first.prints("partition begins: n3 and client-3 from the others");
     assert_eq!(first.out, run(&["replay", result]).out);
     let path = "scenarios/raft/leader-isolated.toml";
     let words = ["replay", path, "--variant", "stale_local_read", "--seed", "0"];
