@@ -3,13 +3,13 @@
 //!
 //! `cargo bench -p wrack-benchmarks --bench shrink [-- NAME]` runs the cases with NAME in their names.
 
-#[path = "../../runner/src/shrink/repository.rs"]
+#[path = "../../search/src/shrink/repository.rs"]
 mod repository;
 
 use std::time::Instant;
 
 use wrack_runner::Catalogue;
-use wrack_runner::shrink::{Budget, Goal, shrink};
+use wrack_search::shrink::{Budget, Goal, shrink};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

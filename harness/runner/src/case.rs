@@ -1,17 +1,17 @@
 //! A case: a variant of a scenario, with its design.
 
-use wrack_history::picture::Picture;
+use wrack_coverage::Functions;
 use wrack_history::{Run, Seed};
 use wrack_scenario::{Expectation, Scenario};
 use wrack_sim::TraceLevel;
 
 use crate::catalogue::DesignEntry;
-use crate::functions::Functions;
-use crate::group::Group;
-use crate::judge::{Purpose, replay_command, run_case};
+use crate::judge::promises;
 use crate::order::Order;
-use crate::picture;
+use crate::result::{describe, replay_command};
 use crate::states::Moment;
+use crate::watch::Samples;
+use crate::{early, swarm};
 
 /// A variant of a scenario, over the design that the scenario names.
 #[derive(Clone, Copy)]
@@ -85,15 +85,46 @@ impl Case<'_> {
         replay_command(&Order::of(Case { scenario: &scenario, ..self }, seed.first))
     }
 
-    /// The charts and stories for one of its runs.
-    pub fn picture(self, run: &Run) -> Picture {
-        picture::of(run, self)
+    /// Whether a run of it can be repeated exactly, and at little cost.
+    pub fn is_run_again(self) -> bool {
+        self.design.abilities.repeats && !self.design.abilities.is_costly
     }
+}
 
-    /// An empty group for the runs of many seeds.
-    pub fn group(self) -> Group {
-        let mut group = Group::new(&self.scenario.name, self.variant);
-        group.objectives_decide = self.design.abilities.objectives_decide;
-        group
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    Result,
+    /// The objectives and alerts of a broken variant, too.
+    Observation,
+    /// The same, as one of many that a search tries.
+    Trial,
+    /// Only whether it shows an anomaly.
+    Finding,
+    /// Also the functions that a system enters.
+    Sweep,
+    /// Also those, and the states of the cluster.
+    Search,
+}
+
+/// Runs a case on its engine, and judges it.
+fn run_case(case: Case<'_>, seed: u64, trace: TraceLevel, purpose: Purpose) -> (Run, Reached) {
+    let scenario = &swarm::draw(case.scenario, case.design, seed);
+    let looked_for = case.variant.anomaly.as_ref().is_none_or(|code| code == early::CODE);
+    let is_promised =
+        || promises(scenario, case.design).iter().any(|(code, _)| code == early::CODE);
+    let order = Order {
+        trace,
+        observed: purpose == Purpose::Observation,
+        states: purpose == Purpose::Search,
+        functions: matches!(purpose, Purpose::Sweep | Purpose::Search),
+        is_one_of_many: !matches!(purpose, Purpose::Result | Purpose::Observation),
+        early: purpose == Purpose::Finding && looked_for && is_promised(),
+        ..Order::of(Case { scenario, ..case }, seed)
+    };
+    let mut judged = order.execute_and_judge();
+    if judged.record.ended_early && !judged.record.is_void() && !judged.is_invalid() {
+        return run_case(case, seed, trace, Purpose::Result);
     }
+    let Samples { states, functions, .. } = std::mem::take(&mut judged.record.samples);
+    (describe(&order, judged), Reached { states, functions })
 }

@@ -7,14 +7,15 @@ use wrack_engines::engines;
 use wrack_history::Value;
 use wrack_history::catalogue::{DesignInfo, EngineInfo};
 use wrack_scenario::system::own::OWN;
-use wrack_scenario::{Abilities, Scenario, nearest};
+use wrack_scenario::{Abilities, Scenario, System, nearest};
 use wrack_sequential::{Model, OwnModel};
 use wrack_sim::{Design, Registry};
 use wrack_workloads::Entry;
 
+use crate::design;
+use crate::judge::{self, JudgedRecord};
 use crate::order::Order;
 use crate::record::Record;
-use crate::{design, metrics};
 
 #[cfg(feature = "designs")]
 use wrack_designs as designs;
@@ -33,14 +34,7 @@ mod designs {
     }
 }
 
-/// Everything that can be run and judged: what Wrack contains, and what you add.
-///
-/// ```
-/// use wrack_runner::Catalogue;
-///
-/// let catalogue = Catalogue::builtin();
-/// assert!(catalogue.names().design("raft").is_some());
-/// ```
+/// Everything that can be run and judged. `wrack::Catalogue` is the part that users see.
 #[derive(Clone, Default)]
 pub struct Catalogue {
     designs: Vec<DesignEntry>,
@@ -54,6 +48,8 @@ pub struct DesignEntry {
     pub info: &'static DesignInfo,
     /// Runs it.
     pub execute: fn(&Order<'_>) -> Record,
+    /// Runs it, and judges the record. Real programs are judged by more than their guarantees.
+    pub(crate) execute_and_judge: fn(&Order<'_>) -> JudgedRecord,
     /// The engine that runs its nodes.
     pub engine: &'static EngineInfo,
     /// What Wrack can do with it on that engine.
@@ -148,29 +144,41 @@ impl Catalogue {
         self
     }
 
-    /// Takes a running system in, which scenarios were [fitted](crate::system::fit) to.
-    #[cfg(feature = "systems")]
+    /// Adds a system of real programs, with the functions of its [entry](DesignEntry).
     #[must_use]
-    pub fn system(mut self, system: &wrack_scenario::System) -> Self {
-        let execute = crate::system::execute;
-        self.enter(system.info(), system.abilities(), engine_of(system.abilities()), execute);
+    pub fn system(
+        mut self,
+        system: &System,
+        execute: fn(&Order<'_>) -> Record,
+        execute_and_judge: fn(&Order<'_>) -> JudgedRecord,
+    ) -> Self {
+        let abilities = system.abilities();
+        let entry = self.enter(system.info(), abilities, engine_of(abilities), execute);
+        entry.execute_and_judge = execute_and_judge;
         self
     }
 
-    /// Adds an entry; it replaces one of the same name.
+    /// Adds an entry, and returns it; it replaces one of the same name.
     fn enter(
         &mut self,
         info: &'static DesignInfo,
         abilities: &'static Abilities,
         engine: &'static EngineInfo,
         execute: fn(&Order<'_>) -> Record,
-    ) {
-        let info = with_codes(info);
-        self.designs.retain(|entry| entry.info.name != info.name);
-        let own = Arc::clone(&self.own);
-        let is_service = !abilities.runs_on_any_engine;
-        self.designs.push(DesignEntry { info, execute, engine, abilities, is_service, own });
-        self.designs.sort_by_key(|entry| entry.info.name);
+    ) -> &mut DesignEntry {
+        let entry = DesignEntry {
+            info: with_codes(info),
+            execute,
+            execute_and_judge: judge::execute_and_judge,
+            engine,
+            abilities,
+            is_service: !abilities.runs_on_any_engine,
+            own: Arc::clone(&self.own),
+        };
+        self.designs.retain(|other| other.info.name != info.name);
+        let index = self.designs.partition_point(|other| other.info.name < info.name);
+        self.designs.insert(index, entry);
+        &mut self.designs[index]
     }
 
     /// Adds a workload; scenarios name it in `[workload]`.
@@ -263,7 +271,7 @@ impl Catalogue {
             faults: wrack_nemesis::ALL.iter().map(|entry| entry.info).collect(),
             guarantees: self.own.guarantees().iter().map(|guarantee| guarantee.info).collect(),
             models,
-            metrics: metrics::ALL.to_vec(),
+            metrics: wrack_metrics::ALL.to_vec(),
             engine: carried.first().map(|entry| entry.engine),
             services: services.chain(missing).collect(),
             anomalies: wrack_checkers::ANOMALIES,
@@ -273,7 +281,6 @@ impl Catalogue {
 }
 
 /// The engine of something that brings its own.
-#[cfg(any(feature = "service", feature = "systems"))]
 fn engine_of(abilities: &Abilities) -> &'static EngineInfo {
     Box::leak(Box::new(abilities.engine_info(wrack_nemesis::ALL.iter().map(|one| one.info.name))))
 }

@@ -1,6 +1,6 @@
 //! The clients of a run: those of the workload, and the final readers of every key.
 
-pub(crate) mod keys;
+pub mod keys;
 
 use std::ops::Range;
 
@@ -18,9 +18,10 @@ use crate::timing;
 const READER: &str = "final-reader";
 
 /// Who takes part in a run.
-pub(crate) struct Cast {
+pub struct Cast {
     /// Names of the nodes, followed by those of the clients.
     pub names: Vec<SmolStr>,
+    /// The plan of each client.
     pub clients: Vec<ClientPlan>,
     /// Those of the clients that make the final reads, as indices of `names`.
     pub readers: Range<u16>,
@@ -56,7 +57,7 @@ fn final_readers(order: &Order<'_>, entries: &[NodeId]) -> Vec<Vec<NodeId>> {
 
 /// The sessions of the final readers. Each has one, whose number is the index of its client, and the names that
 /// [`names_of`] gave the clients are also in a stored result.
-pub(crate) fn final_sessions(record: &Record) -> Range<u32> {
+pub fn final_sessions(record: &Record) -> Range<u32> {
     let clients = &record.names[record.names.len() - record.clients as usize..];
     let first = clients.iter().take_while(|name| !name.starts_with(READER)).count();
     let readers = clients[first..].iter().take_while(|name| name.starts_with(READER)).count();
@@ -64,7 +65,7 @@ pub(crate) fn final_sessions(record: &Record) -> Range<u32> {
 }
 
 /// The plans of the workload's clients, and of the final readers.
-pub(crate) fn client_plans(
+pub fn client_plans(
     order: &Order<'_>,
     entries: &[NodeId],
     readers: &[Vec<NodeId>],
@@ -141,7 +142,8 @@ fn patient(policy: &RetryPolicy) -> RetryPolicy {
     }
 }
 
-pub(crate) fn names_of(nodes: &[SmolStr], clients: usize, readers: usize) -> Vec<SmolStr> {
+/// The names of the nodes, followed by names for the clients and the final readers.
+pub fn names_of(nodes: &[SmolStr], clients: usize, readers: usize) -> Vec<SmolStr> {
     let client = |number| SmolStr::from(format!("client-{number}"));
     let reader = |number| match readers {
         1 => SmolStr::new_static(READER),

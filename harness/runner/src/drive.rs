@@ -39,7 +39,7 @@ const OPERATIONS_EXPECTED_MAX: usize = 1_000_000;
 pub(crate) type Starter = fn(&Order<'_>, Start) -> Result<Box<dyn Driver>, Refusal>;
 
 /// Executes an order: starts its driver, takes it through all phases, and stops it.
-pub(crate) fn drive(
+pub fn drive(
     order: &Order<'_>,
     cast: Cast,
     starter: impl FnOnce(&Order<'_>, Start) -> Result<Box<dyn Driver>, Refusal>,
@@ -91,13 +91,15 @@ pub(crate) fn drive(
 }
 
 /// What a driver starts from, and the two parts that it shares.
-pub(crate) struct Prepared {
+pub struct Prepared {
+    /// The input of the driver.
     pub start: Start,
     nemesis: Rc<RefCell<Nemesis>>,
     watch: Rc<RefCell<Watch>>,
 }
 
-pub(crate) fn prepare(order: &Order<'_>, Cast { names, clients, .. }: Cast) -> Prepared {
+/// Creates the nemesis and the observer of a run, and what its driver starts from.
+pub fn prepare(order: &Order<'_>, Cast { names, clients, .. }: Cast) -> Prepared {
     let Order { scenario, seed, trace, frame, .. } = *order;
     let Phases { heal_ns, quiet_end_ns, .. } = phases(scenario);
     let nemesis = Nemesis::new(&scenario.faults, seed, heal_ns, &scenario.stays_down);

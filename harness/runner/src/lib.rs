@@ -1,74 +1,43 @@
-//! Runs a scenario with a seed, judges the run, and compares it with the expected result.
+//! Runs a scenario with one seed, and judges the run.
 //!
-//! Everything here is a pure function of scenario, variant, seed and version. Only the module
-//! [`parallel`] uses several threads.
-
-/// Tests include a module of the benchmarks, which uses this name.
-#[cfg(test)]
-extern crate self as wrack_runner;
+//! A [`Case`] and a seed give an [`Order`]. [`drive`] executes it and returns a [`Record`], and
+//! [`judge`] turns that into a result with its verdict and objectives. On the simulator, the result
+//! depends only on scenario, variant, seed and revision.
+//!
+//! This crate starts designs and tokio services. `wrack-system-runner` adds real programs, as entries
+//! of the [`Catalogue`].
 
 mod budget;
 mod case;
 pub mod catalogue;
-pub mod causes;
-pub mod certificate;
-pub mod check;
-mod clients;
+pub mod clients;
 mod demand;
 mod design;
 pub mod determinism;
-pub mod difference;
-mod drive;
+pub mod drive;
 mod early;
-pub mod functions;
-pub mod gameday;
-pub mod group;
-pub mod guide;
+pub mod excerpt;
 pub mod judge;
-pub mod metrics;
-mod narrator;
 mod order;
-pub mod outdated;
 pub mod parallel;
-pub mod picture;
-#[cfg(feature = "systems")]
-mod programs;
 mod record;
-pub mod regression;
-pub mod resolve;
+pub mod result;
 mod routes;
 #[cfg(feature = "service")]
 mod service;
-pub mod shrink;
 pub mod states;
-#[cfg(feature = "systems")]
-mod strace;
-#[cfg(feature = "systems")]
-pub mod supervised;
 pub mod swarm;
-pub mod sweep;
-pub mod sweep_errors;
-pub mod sweep_places;
-#[cfg(feature = "systems")]
-pub mod system;
-mod timing;
+pub mod timing;
 pub mod undirected;
 pub mod vacuity;
-mod watch;
+pub mod watch;
 
 pub use budget::lack_of_memory;
 pub use case::{Case, Reached};
 pub use catalogue::{Catalogue, Own};
-pub use check::{
-    Asked, CheckOptions, Progress, Question, asked, check, check_beside, verify_model,
-};
-pub use group::objective::ObjectiveSummary;
-pub use group::{Group, GroupSummary, Outcome};
-pub use judge::{STATES_MAX, refusal};
-pub use narrator::replay;
-use narrator::{story, why};
-pub use wrack_checkers::{ANOMALIES, is_transactional, level_names};
+pub use judge::STATES_MAX;
+pub use order::{Frame, Order, phases};
+pub use record::{Record, modelled};
+pub use result::refusal;
 pub use wrack_driver::Refusal;
 pub use wrack_engines::engines;
-pub use wrack_history::run::{EXTERNAL, VIRTUAL};
-pub use wrack_sim::TraceLevel;

@@ -6,6 +6,7 @@ use wrack_sim::{Cluster, TraceLevel};
 
 use crate::Case;
 use crate::catalogue::DesignEntry;
+use crate::judge::JudgedRecord;
 use crate::record::Record;
 use crate::timing::overtime;
 
@@ -49,7 +50,7 @@ pub struct Frame {
 
 impl<'a> Order<'a> {
     /// An ordinary run with this seed: it keeps no trace and continues to its end.
-    pub(crate) fn of(Case { scenario, design, variant }: Case<'a>, seed: u64) -> Self {
+    pub fn of(Case { scenario, design, variant }: Case<'a>, seed: u64) -> Self {
         Self {
             scenario,
             design,
@@ -67,21 +68,28 @@ impl<'a> Order<'a> {
     }
 
     /// The order that repeats a run.
-    pub(crate) fn repeating(case: Case<'a>, run: &Run) -> Self {
+    pub fn repeating(case: Case<'a>, run: &Run) -> Self {
         Self { has_overtime: overtime::was_given(run), ..Self::of(case, run.seed) }
     }
 
-    pub(crate) fn execute(&self) -> Record {
+    /// Executes the run, and does not judge it.
+    pub fn execute(&self) -> Record {
         (self.design.execute)(self)
     }
 
-    pub(crate) fn workload(&self) -> &'static wrack_workloads::Entry {
+    /// Executes the run, and judges its record.
+    pub fn execute_and_judge(&self) -> JudgedRecord {
+        (self.design.execute_and_judge)(self)
+    }
+
+    /// The workload of the scenario.
+    pub fn workload(&self) -> &'static wrack_workloads::Entry {
         let name = &self.scenario.workload.name;
         self.design.own.workload(name).expect("the reader knows the workload")
     }
 
     /// The cluster, as its nodes see it.
-    pub(crate) fn cluster(&self) -> Cluster {
+    pub fn cluster(&self) -> Cluster {
         let mut settings = self.scenario.parameters.clone();
         settings.0.extend(self.variant.parameters.0.clone());
         let variant = self.variant.variant.clone();
@@ -90,7 +98,7 @@ impl<'a> Order<'a> {
 }
 
 /// The end of each phase of a scenario. The run itself ends later.
-pub(crate) fn phases(scenario: &Scenario) -> Phases {
+pub fn phases(scenario: &Scenario) -> Phases {
     let heal_ns = scenario.phases.faults_ns;
     let quiet_end_ns = heal_ns + scenario.phases.quiet_ns;
     Phases { heal_ns, quiet_end_ns, end_ns: quiet_end_ns }

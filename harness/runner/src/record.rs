@@ -46,12 +46,12 @@ pub struct Record {
 
 impl Record {
     /// The history that the model of the workload explains: without the own operations of a system.
-    pub(crate) fn modelled(&self, scenario: &Scenario) -> Cow<'_, History> {
+    pub fn modelled(&self, scenario: &Scenario) -> Cow<'_, History> {
         modelled(&self.recording.history, scenario)
     }
 
     /// The empty record of these nodes, if they did not start or cannot go on.
-    pub(crate) fn refused(nodes: &[SmolStr], refusal: Refusal) -> Self {
+    pub fn refused(nodes: &[SmolStr], refusal: Refusal) -> Self {
         let end_ns = match refusal {
             Refusal::GivenUp { at_ns, .. } => at_ns,
             _ => 0,
@@ -72,13 +72,12 @@ impl Record {
     }
 
     /// Whether there is nothing to judge.
-    pub(crate) fn is_void(&self) -> bool {
+    pub fn is_void(&self) -> bool {
         self.doubts.iter().any(Doubt::voids_the_run)
     }
 
     /// Adds facts about the run as a whole.
-    #[cfg(feature = "systems")]
-    pub(crate) fn note(&mut self, all: impl IntoIterator<Item = wrack_history::fact::Observed>) {
+    pub fn note(&mut self, all: impl IntoIterator<Item = wrack_history::fact::Observed>) {
         let ns = self.phases.end_ns;
         let facts = all.into_iter().map(|one| FactRecord { ns, node: 0, fact: one.into() });
         self.recording.facts.extend(facts);
@@ -121,7 +120,7 @@ mod json_lines {
 }
 
 /// A history without the operations of a system's own functions, which no model knows.
-pub(crate) fn modelled<'a>(history: &'a History, scenario: &Scenario) -> Cow<'a, History> {
+pub fn modelled<'a>(history: &'a History, scenario: &Scenario) -> Cow<'a, History> {
     let mut history = Cow::Borrowed(history);
     if let Some(system) = scenario.system().filter(|system| !system.client.own.is_empty()) {
         history.to_mut().operations.retain(|one| !system.client.is_own(&one.function));

@@ -27,7 +27,7 @@ const SLOW_CALL_NS: u64 = 150 * MILLISECOND;
 const DELAY_NS_MAX: u64 = 30 * SECOND;
 
 /// A run does not wait longer than this for pending work after the clients stop.
-pub(crate) const SETTLES_WITHIN_NS: u64 = 30 * SECOND;
+pub const SETTLES_WITHIN_NS: u64 = 30 * SECOND;
 /// The same if latencies may exceed the timeouts inside of a design. Work without progress then
 /// proves no bug, so the run gives up before the engine considers it stuck.
 const SLOW_SETTLES_WITHIN_NS: u64 = 9 * SECOND;

@@ -18,26 +18,24 @@ pub struct Samples {
     /// The states of the cluster, if they were requested.
     pub states: Vec<Moment>,
     /// The functions that members entered, if they were requested.
-    pub functions: crate::functions::Functions,
+    pub functions: wrack_coverage::Functions,
     /// What the hosts of a running system sent to each other, if that was kept.
     pub transfers: Vec<wrack_driver::Transfer>,
-    /// What the supervisor saw, in virtual time.
-    #[cfg(feature = "systems")]
-    pub report: Option<wrack_virtual_time::Report>,
 }
 
 /// The guarantees that are judged fact by fact, and the samples that an order asks for.
-pub(crate) struct Watch {
+pub struct Watch {
     invariants: Vec<(Box<dyn Invariant>, Settings)>,
     /// The interval between two samples; `None` if nothing is sampled.
     step_ns: Option<u64>,
-    pub samples: Samples,
+    pub(crate) samples: Samples,
     states: Option<States>,
     /// When an operation last came nearer to its effect. Only runs with overtime have it.
-    pub progress_ns: Option<u64>,
+    pub(crate) progress_ns: Option<u64>,
 }
 
 impl Watch {
+    /// An observer that has seen no fact yet.
     pub fn of(order: &Order<'_>) -> Self {
         let by_fact = |(code, settings): (SmolStr, Settings)| {
             let Judge::Facts(make) = order.design.own.guarantee(&code)?.judge else { return None };

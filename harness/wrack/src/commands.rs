@@ -40,9 +40,8 @@ use clap::{CommandFactory, Parser};
 use wrack_history::catalogue::EngineInfo;
 use wrack_history::shell;
 use wrack_runner::catalogue::mistakes;
-use wrack_runner::parallel;
+use wrack_runner::{Catalogue, parallel};
 
-use crate::Catalogue;
 use crate::cli::{self, Cli, Command, Jobs};
 use crate::exit::{Exit, Failure};
 use crate::output::print;

@@ -6,7 +6,8 @@ use std::sync::{Mutex, PoisonError};
 use std::thread;
 
 use wrack_history::gameday::Standing;
-use wrack_runner::{GroupSummary, Refusal};
+use wrack_runner::Refusal;
+use wrack_search::group::GroupSummary;
 use wrack_sim::wait_for_stuck;
 
 use crate::results::not_listed;

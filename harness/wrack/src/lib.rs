@@ -184,6 +184,7 @@
 #![cfg_attr(not(feature = "service"), doc = "\n[`Service`]: #test-a-tokio-service")]
 
 // This is the only crate that uses the terminal, reads the environment and writes files.
+mod catalogue;
 #[cfg(feature = "cli")]
 mod cli;
 #[cfg(feature = "cli")]
@@ -230,7 +231,6 @@ pub use wrack_history::catalogue::{
 pub use wrack_history::{
     Anomaly, Fact, FactRecord, Judgement, Operation, Outcome, Settings, SmolStr, Value, Verdict,
 };
-pub use wrack_runner::Catalogue;
 /// The types of a sequential model, which defines the legal results of operations that do not overlap.
 pub use wrack_sequential::{Effect, Model, ModelError};
 pub use wrack_sim as sim;
@@ -252,6 +252,7 @@ pub use wrack_tokio_service::{Host, Service};
 #[cfg(feature = "service")]
 pub use wrack_tokio_service::clock::wall_ns as host_clock;
 
+pub use catalogue::Catalogue;
 pub use trial::{Trial, scenario};
 
 /// Compiles the upgrade steps of the changelog.
@@ -272,7 +273,7 @@ pub fn main(catalogue: Catalogue) -> std::process::ExitCode {
     #[cfg(feature = "systems")]
     {
         wrack_isolated_hosts::begin();
-        wrack_runner::supervised::begin(&catalogue);
+        wrack_system_runner::supervised::begin(&catalogue.inner);
     }
-    exit::guarded(|| commands::dispatch(&catalogue))
+    exit::guarded(|| commands::dispatch(&catalogue.inner))
 }

@@ -9,7 +9,7 @@ use wrack_history::history::Counts;
 use wrack_history::run::{RESULT_FORMAT, Slo};
 use wrack_history::{Anomaly, Picture, Run, Seed, SmolStr, Verdict, codec};
 use wrack_plain_text::{summary, text};
-use wrack_runner::GroupSummary;
+use wrack_search::group::GroupSummary;
 
 use crate::exit::Failure;
 use crate::output::write_file;

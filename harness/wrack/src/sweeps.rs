@@ -12,7 +12,7 @@ use std::io::{BufRead, BufReader, BufWriter, Seek, Write};
 use std::path::{Path, PathBuf};
 
 use wrack_history::shell;
-use wrack_runner::sweep::{Record, Tally};
+use wrack_search::sweep::{Record, Tally};
 
 use crate::exit::{Exit, Failure};
 use crate::output::read_text;

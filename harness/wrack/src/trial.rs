@@ -4,12 +4,15 @@ use std::io::Write as _;
 use std::ops::Range;
 use std::path::Path;
 
+use wrack_explain::picture;
 use wrack_history::gameday::Standing;
 use wrack_history::{Judgement, Run, Verdict, shell};
 use wrack_plain_text::{Links, human, text};
 use wrack_runner::catalogue::mistakes;
-use wrack_runner::{Case, Group, outdated, parallel};
+use wrack_runner::{Case, parallel};
 use wrack_scenario::{Diagnostics, Expectation, Scenario, bring_in_openslo, read_openslo};
+use wrack_search::group::Group;
+use wrack_search::outdated;
 
 use crate::source::{self, Source};
 use crate::{Catalogue, Design, Guarantee, Model, Workload};
@@ -136,7 +139,7 @@ impl Trial {
             return Err(format!("{}: the range of seeds is empty", self.path));
         }
         let case = Case { scenario: &scenario, design: self.catalogue.of(&scenario), variant };
-        let mut tally = Tally::new(case.group());
+        let mut tally = Tally::new(Group::for_case(case));
         let seeds = self.seeds_of(&scenario).into_iter();
         parallel::each(seeds, |seed| case.run(seed), |run| tally.add(run));
         tally.outcome(&self.path, case)
@@ -155,7 +158,7 @@ impl Trial {
     }
 
     fn read(&self) -> Result<Scenario, String> {
-        let mistakes = mistakes(&self.catalogue);
+        let mistakes = mistakes(&self.catalogue.inner);
         if !mistakes.is_empty() {
             return Err(mistakes.join("\n"));
         }
@@ -268,7 +271,7 @@ impl Tally {
         let reasons = self.group.objectives().into_iter().filter_map(|objective| objective.reason);
         message.extend(reasons.map(|reason| reason + "\n"));
         let mut run = self.first.or(self.example).expect("at least one seed ran");
-        run.picture = case.picture(&run);
+        run.picture = picture::draw(case, &run);
         message.extend(run.judgements.iter().filter_map(not_valid));
         // If the test was built without the command line, the printed command adds it.
         let program = match cfg!(feature = "cli") {

@@ -24,7 +24,7 @@ pub(crate) fn planner(order: &Order<'_>) -> Planner {
 }
 
 /// Every key that operations use.
-pub(crate) fn all(order: &Order<'_>) -> Vec<SmolStr> {
+pub fn all(order: &Order<'_>) -> Vec<SmolStr> {
     let Some(operations) = &order.scenario.operations else {
         return planner(order).keys();
     };
@@ -40,7 +40,7 @@ pub(crate) fn all(order: &Order<'_>) -> Vec<SmolStr> {
 }
 
 /// The final reads of every key, from `due_ns` on.
-pub(crate) fn final_reads(order: &Order<'_>, due_ns: u64) -> Operations {
+pub fn final_reads(order: &Order<'_>, due_ns: u64) -> Operations {
     if order.scenario.operations.is_none() {
         return planner(order).final_reads(due_ns);
     }
@@ -67,7 +67,7 @@ fn later_generations(scenario: &Scenario) -> BTreeSet<u32> {
 }
 
 /// When keys whose objects grow are retired.
-pub(crate) fn generations(scenario: &Scenario) -> Generations {
+pub fn generations(scenario: &Scenario) -> Generations {
     let workload = &scenario.workload;
     let length_ns = u128::from(phases(scenario).quiet_end_ns).max(1);
     let usual = u128::from(scenario.operations_expected().saturating_sub(workload.keys.into()));

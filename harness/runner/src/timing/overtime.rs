@@ -9,7 +9,7 @@ use wrack_history::{Fact, FactRecord, Judgement, Run, Settings, SmolStr, Value, 
 
 use super::bounds::{CLEAN_UPS, clean_up_ns, is_about_time, is_stated, recovery_ns};
 use super::{backoff_ns, client_timeout_ns, final_reads_ns, repair_ns, timers};
-use crate::judge::{execute, judge, promises};
+use crate::judge::{JudgedRecord, add_doubts, judge, promises};
 use crate::order::{Order, phases};
 use crate::record::Record;
 
@@ -52,10 +52,11 @@ pub(crate) fn retry(
     promises: &[(SmolStr, Settings)],
     record: &Record,
     judgements: &[Judgement],
-) -> Option<(Record, Vec<Judgement>)> {
+) -> Option<JudgedRecord> {
     may_help(order, record, judgements).then_some(())?;
     let order = &Order { has_overtime: true, ..*order };
-    let mut longer = execute(order);
+    let mut longer = order.execute();
+    add_doubts(order, &mut longer);
     let again = judge(order, promises, &longer);
     let is_same = again.iter().zip(judgements).all(|(one, other)| one.verdict == other.verdict);
     if is_same && longer.is_settled == record.is_settled {
@@ -63,7 +64,7 @@ pub(crate) fn retry(
     }
     let fact = Fact::Custom { name: OVERTIME.into(), value: Value::Nil };
     longer.recording.facts.push(FactRecord { ns: longer.phases.end_ns, node: 0, fact });
-    Some((longer, again))
+    Some(JudgedRecord { record: longer, judgements: again })
 }
 
 /// Whether the fact says that its run has had overtime.

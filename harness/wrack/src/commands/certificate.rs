@@ -5,11 +5,11 @@ use std::io::BufReader;
 
 use wrack_history::certificate::Certificate;
 use wrack_history::shell;
+use wrack_history_check::certificate;
 use wrack_importers::Reading;
-use wrack_runner::certificate;
+use wrack_runner::Catalogue;
 
 use super::check::{format, initial, read_history};
-use crate::Catalogue;
 use crate::cli::VerifyCertificate;
 use crate::exit::{Exit, Failure};
 use crate::output::print;

@@ -7,12 +7,13 @@ mod watch;
 use std::path::Path;
 
 use clap::ValueEnum;
+use wrack_checkers::ANOMALIES;
 use wrack_history::check::Check;
 use wrack_history::{Run, Setting, Value, Verdict, duration, shell};
+use wrack_history_check::{Asked, CheckOptions, Question};
 use wrack_importers::{Reading, Recorded};
-use wrack_runner::{ANOMALIES, Asked, CheckOptions, Question, parallel};
+use wrack_runner::{Catalogue, parallel};
 
-use crate::Catalogue;
 use crate::cli::{self, VersionOrder};
 use crate::commands::follow::follow;
 use crate::commands::parts::{self, Source};
@@ -125,10 +126,11 @@ fn check_source(
         certify: options.certificate.is_some(),
         own: designs.own(),
     };
-    let report = |progress: wrack_runner::Progress<'_>| watch.update(&progress);
+    let report = |progress: wrack_history_check::Progress<'_>| watch.update(&progress);
     let clock_error_ns = options.clock_error;
     let beside = CheckOptions { ignored: &ignored, clock_error_ns, watch: Some(&report) };
-    let mut check = wrack_runner::check_beside(&source.name, imported.into(), &question, &beside);
+    let mut check =
+        wrack_history_check::check_beside(&source.name, imported.into(), &question, &beside);
     check.run.replay = again(&options, source);
     Ok((check, options))
 }
@@ -145,7 +147,7 @@ impl<'a> Plan<'a> {
     fn of(designs: &Catalogue, options: &'a cli::Check) -> Result<Self, Failure> {
         let (initial, guarantees) = asked(designs, options)?;
         let model = model(options)?.0;
-        if options.consistency.is_some() && !wrack_runner::is_transactional(model) {
+        if options.consistency.is_some() && !wrack_checkers::is_transactional(model) {
             return Err(Failure::usage(format!(
                 "--consistency applies to transactions, and the model {model} has none: add --model \
                  list-append or rw-register"
@@ -185,7 +187,7 @@ pub fn model(options: &cli::Check) -> Result<(&str, Option<Value>), Failure> {
 fn ignored<'a>(model: &str, options: &'a cli::Check) -> Result<Vec<&'a str>, Failure> {
     const LOST: &str = "LOST";
     let names: Vec<&str> = options.ignored.iter().map(String::as_str).collect();
-    if !names.is_empty() && !wrack_runner::is_transactional(model) {
+    if !names.is_empty() && !wrack_checkers::is_transactional(model) {
         return Err(Failure::usage(format!(
             "--ignore applies to transactions, and the model {model} has none"
         )));
@@ -243,14 +245,15 @@ pub fn asked(
 ) -> Result<(Option<Value>, Vec<Asked>), Failure> {
     let (model, settings) = model(options)?;
     let (initial, own) = (initial(options.initial.as_deref())?.or(settings), designs.own());
-    wrack_runner::verify_model(model, initial.as_ref(), own)
+    wrack_history_check::verify_model(model, initial.as_ref(), own)
         .map_err(|error| Failure::usage(error.to_string()))?;
     Ok((initial, guarantees(designs, options)?))
 }
 
 /// Errors: unknown guarantee or setting.
 fn guarantees(designs: &Catalogue, options: &cli::Check) -> Result<Vec<Asked>, Failure> {
-    let guarantees = options.guarantees.iter().map(|text| wrack_runner::asked(text, designs.own()));
+    let guarantees =
+        options.guarantees.iter().map(|text| wrack_history_check::asked(text, designs.own()));
     let guarantees: Result<Vec<Asked>, _> = guarantees.collect();
     let mut guarantees = guarantees.map_err(Failure::usage)?;
     if options.order == Some(VersionOrder::Acknowledged) {

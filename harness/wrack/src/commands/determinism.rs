@@ -11,13 +11,13 @@ use std::process::{Command, Stdio};
 use wrack_history::catalogue::EngineInfo;
 use wrack_history::picture::Picture;
 use wrack_history::{Run, codec, shell};
-use wrack_runner::{Case, TraceLevel, determinism, parallel};
+use wrack_runner::{Case, Catalogue, determinism, parallel};
 use wrack_scenario::Scenario;
+use wrack_sim::TraceLevel;
 
 use super::system::with_programs;
 use super::work::{self, SharedCase, Terms, Work};
 use super::{PROGRAM, files, require_deterministic, run, with_engine};
-use crate::Catalogue;
 use crate::cli::VerifyDeterminism;
 use crate::exit::{Exit, Failure};
 use crate::output::print;

@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
+use wrack_explain::difference::{differences, first_event};
 use wrack_history::{Run, Trace};
-use wrack_runner::difference::{differences, first_event};
+use wrack_runner::Catalogue;
 
 use super::replay::in_full;
 use super::rerun;
-use crate::Catalogue;
 use crate::exit::{Exit, Failure};
 use crate::output::print;
 use crate::results;

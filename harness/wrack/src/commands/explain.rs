@@ -9,12 +9,12 @@ use wrack_history::catalogue::{
 };
 use wrack_history::setting::Setting;
 use wrack_history::{Catalogue as Names, shell};
+use wrack_runner::Catalogue;
 use wrack_scenario::Scenario;
 
 use wrack_plain_text::text;
 
 use super::{files, symptoms};
-use crate::Catalogue;
 use crate::exit::{self, Exit, Failure};
 use crate::output::print;
 use crate::source::{self, Source};

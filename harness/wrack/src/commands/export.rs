@@ -4,10 +4,10 @@ use std::io::{IsTerminal, stdout};
 use std::path::Path;
 
 use wrack_history::Run;
+use wrack_runner::Catalogue;
 
 use super::replay::in_full;
 use super::rerun::Rerun;
-use crate::Catalogue;
 use crate::cli::{self, ExportKind, OnAgain};
 use crate::exit::{Exit, Failure};
 use crate::memory;

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use wrack_history::{Catalogue as Names, shell};
-use wrack_runner::outdated;
+use wrack_runner::Catalogue;
 use wrack_scenario::{Given, Scenario, bring_in_openslo, design_of, is_playlist, read_openslo};
+use wrack_search::outdated;
 
 use super::system::{compose, is_repeated};
-use crate::Catalogue;
 use crate::cli::SchemaKind;
 use crate::exit::{Exit, Failure};
 use crate::output::{print, read_text, unreadable};
@@ -237,8 +237,10 @@ pub fn schema(designs: &Catalogue, what: SchemaKind) -> Result<Exit, Failure> {
 mod tests {
     use std::path::Path;
 
+    use wrack_runner::Catalogue;
+
     use super::read;
-    use crate::{Catalogue, source};
+    use crate::source;
 
     #[test]
     fn a_program_without_a_design_runs_the_rest_of_a_family() {

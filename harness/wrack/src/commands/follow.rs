@@ -13,12 +13,12 @@ use wrack_history::check::{Assumption, Check};
 use wrack_history::codec::Event;
 use wrack_history::{Moment, Verdict};
 use wrack_plain_text::summary;
+use wrack_runner::Catalogue;
 
 use super::check::document::document;
 use super::check::{self, check_one};
 use super::now;
 use super::parts::Source;
-use crate::Catalogue;
 use crate::cli::{self, Format};
 use crate::exit::{Exit, Failure};
 use crate::output::print;

@@ -7,9 +7,9 @@ use std::path::Path;
 
 use wrack_history::gameday::{GAMEDAY_FORMAT, GameDay};
 use wrack_history::shell;
+use wrack_runner::Catalogue;
 
 use super::{files, watch::watch};
-use crate::Catalogue;
 use crate::cli::{Gameday, GamedayPage};
 use crate::exit::{Exit, Failure};
 use crate::output::{print, read_text, write_file};

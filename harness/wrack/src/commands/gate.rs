@@ -9,13 +9,14 @@ use wrack_gate::{Baseline, Known, METRICS, Observed, Tally, decide};
 use wrack_history::gameday::Standing;
 use wrack_history::gate::{Class, Gate, Level};
 use wrack_history::{Run, shell};
-use wrack_runner::{Case, Group, ObjectiveSummary, engines, metrics};
+use wrack_runner::{Case, Catalogue, engines};
 use wrack_scenario::{Date, Policy, read_policy};
+use wrack_search::group::Group;
+use wrack_search::group::objective::ObjectiveSummary;
 
 use super::system::Placement;
 use super::work::{self, SharedCase, Terms, Work};
 use super::{determinism, files, limit_jobs, require_deterministic, run, with_engine};
-use crate::Catalogue;
 use crate::cli::{self, Format};
 use crate::exit::{Exit, Failure};
 use crate::output::{print, read_text, verify_writable, write_file};
@@ -49,7 +50,7 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     let (names, mut groups) = (designs.names(), Vec::new());
     for case in cases {
         let tally = Tally::new(case.scenario, case.variant, &names);
-        let mut group = GroupRun { case, group: case.group(), tally, digests: Vec::new() };
+        let mut group = GroupRun { case, group: Group::for_case(case), tally, digests: Vec::new() };
         if options.judge_times {
             group.group.objectives_decide = true;
             group.tally.judge_times();
@@ -86,7 +87,7 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
 }
 
 fn policy(path: &Path) -> Result<Policy, Failure> {
-    let known: Vec<_> = METRICS.iter().chain(metrics::ALL).copied().collect();
+    let known: Vec<_> = METRICS.iter().chain(wrack_metrics::ALL).copied().collect();
     let text = policy_text(path)?;
     read_policy(&path.display().to_string(), &text, &known).map_err(|diagnostics| {
         anstream::eprintln!("{}", diagnostics.render(true));

@@ -3,15 +3,15 @@
 use std::path::{Path, PathBuf};
 
 use wrack_plain_text::text::counted;
-use wrack_runner::regression::{self, Origin};
-use wrack_runner::shrink::write_down;
+use wrack_runner::Catalogue;
+use wrack_search::regression::{self, Origin};
+use wrack_search::shrink::write_down;
 
 use super::reduction::Reduction;
 use super::require_deterministic;
 use super::rerun::Rerun;
 use super::shrink::event;
 use super::work::signal;
-use crate::Catalogue;
 use crate::cli;
 use crate::exit::{Exit, Failure};
 use crate::output::{print, write_new_file};

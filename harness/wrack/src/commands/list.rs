@@ -4,11 +4,10 @@ use serde_json::{Value, json};
 use wrack_history::catalogue::EngineInfo;
 use wrack_history::shell;
 use wrack_plain_text::text;
-use wrack_runner::engines;
+use wrack_runner::{Catalogue, engines};
 use wrack_scenario::Scenario;
 
 use super::{files, gameday, symptoms};
-use crate::Catalogue;
 use crate::cli::{Format, Kind};
 use crate::exit::{Exit, Failure};
 use crate::output::print;

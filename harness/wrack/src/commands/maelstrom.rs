@@ -6,14 +6,14 @@ mod scenario;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use wrack_explain::difference::first_event;
 use wrack_history::seed::SEED_END;
-use wrack_runner::difference::first_event;
-use wrack_runner::{Case, Refusal, TraceLevel};
+use wrack_runner::{Case, Catalogue, Refusal};
+use wrack_sim::TraceLevel;
 
 use super::files;
 use super::run::run;
 use super::system::{threads_max, with_programs};
-use crate::Catalogue;
 use crate::cli::{self, Maelstrom, MaelstromTest, TimeKind};
 use crate::exit::{Exit, Failure};
 use crate::output::write_file;

@@ -6,11 +6,10 @@ use serde_json::json;
 use wrack_history::Verdict;
 use wrack_history::gameday::Standing;
 use wrack_reports::{MatrixCell, MatrixRow};
-use wrack_runner::{Case, engines};
+use wrack_runner::{Case, Catalogue, engines};
 
 use super::work::{Terms, Work};
 use super::{files, limit_jobs, run, with_engine};
-use crate::Catalogue;
 use crate::cli::{self, TableFormat};
 use crate::exit::{Exit, Failure};
 use crate::output::print;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use wrack_runner::sweep;
+use wrack_search::sweep;
 
 use crate::cli::Format;
 use crate::exit::{Exit, Failure};

@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use wrack_history::{Catalogue as Names, shell};
+use wrack_runner::Catalogue;
 use wrack_scenario::SEARCH;
 
 use super::files;
 use super::system::compose::{is_compose, outline};
-use crate::Catalogue;
 use crate::cli::New;
 use crate::exit::{Exit, Failure};
 use crate::output::{print, write_file};

@@ -17,13 +17,12 @@ use wrack_history::load::{Pace, RetryKey};
 use wrack_history::setting::Delay;
 use wrack_history::{Catalogue as Names, shell};
 use wrack_plain_text::text::shown;
-use wrack_runner::Case;
 use wrack_runner::swarm::limits_exceeded;
+use wrack_runner::{Case, Catalogue};
 use wrack_scenario::{Remarks, Scenario};
 
 use super::work::{Terms, Work, unless_interrupted};
 use super::{files, limit_jobs, run};
-use crate::Catalogue;
 use crate::cli::{self, Format};
 use crate::exit::{Exit, Failure};
 use crate::output::{print, write_file};

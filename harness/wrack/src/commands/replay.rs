@@ -2,19 +2,20 @@
 
 use std::collections::BTreeSet;
 
+use wrack_explain::causes::causes;
+use wrack_explain::narrator::replay::{View, steps};
+use wrack_explain::picture;
 use wrack_history::duration::seconds;
 use wrack_history::picture::Causes;
 use wrack_history::{Run, shell};
 use wrack_plain_text::{cause, summary, text};
-use wrack_runner::causes::causes;
-use wrack_runner::replay::{View, steps};
-use wrack_runner::{Case, TraceLevel, engines, swarm};
+use wrack_runner::{Case, Catalogue, engines, swarm};
 use wrack_scenario::{Abilities, Expectation, Scenario};
+use wrack_sim::TraceLevel;
 
 use super::rerun::{self, Rerun};
 use super::system::{again, snapshots, started, stored, visit};
 use super::{files, with_engine};
-use crate::Catalogue;
 use crate::cli;
 use crate::exit::{Exit, Failure};
 use crate::output::print_with;
@@ -50,7 +51,7 @@ pub fn replay(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Failur
     if options.causes {
         show_causes(&find_causes(case, &run)?)?;
     } else {
-        run.picture = case.picture(&run);
+        run.picture = picture::draw(case, &run);
         show(&run, options, &[])?;
     }
     Ok(Exit::AsExpected)
@@ -91,7 +92,7 @@ fn replay_result(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Fai
         results::write(&mut result, results::folder_at(&options.path))?;
         return Ok(Exit::AsExpected);
     }
-    run.picture = case.picture(&run);
+    run.picture = picture::draw(case, &run);
     let notes = match same {
         true => vec![],
         false => vec![

@@ -6,14 +6,13 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::{Run, ScheduledFault, shell};
 use wrack_plain_text::{summary, text};
 use wrack_runner::catalogue::DesignEntry;
-use wrack_runner::shrink::{Goal, NoStory};
-use wrack_runner::{Case, determinism, engines, swarm};
+use wrack_runner::{Case, Catalogue, determinism, engines, swarm};
 use wrack_scenario::system::Time;
 use wrack_scenario::{Abilities, Expectation, Given, Scenario, System};
+use wrack_search::shrink::{Goal, NoStory};
 
 use super::system::{again, changed_programs, system_of};
 use super::{files, with_engine};
-use crate::Catalogue;
 use crate::cli::OnAgain;
 use crate::exit::Failure;
 use crate::results;

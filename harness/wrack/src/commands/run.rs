@@ -10,14 +10,14 @@ use wrack_plain_text::headline::Headline;
 use wrack_plain_text::text::shown;
 use wrack_plain_text::{human, traffic};
 use wrack_reports::Links;
-use wrack_runner::sweep_errors::SweepErrors;
-use wrack_runner::{Case, Group, GroupSummary, lack_of_memory};
+use wrack_runner::{Case, Catalogue, lack_of_memory};
 use wrack_scenario::Scenario;
+use wrack_search::group::{Group, GroupSummary};
+use wrack_search::sweep_errors::SweepErrors;
 
 use super::system::{Placement, rehearse};
 use super::work::{self, SharedCase, Terms, Work, unless_interrupted};
 use super::{files, with_engine};
-use crate::Catalogue;
 use crate::cli::{self, Format, Keep};
 use crate::exit::{Exit, Failure, objectives, shortfalls};
 use crate::output::{print, verify_writable};
@@ -63,7 +63,7 @@ pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
             anstream::eprintln!("{}", defaults(case.scenario));
         }
         let mut store = ResultStore::new(options, case, runs == 1);
-        let mut group = case.group();
+        let mut group = Group::for_case(case);
         let seeds = options.seeds_of(case.scenario);
         for run in work.runs(case, seeds, |case, seed| case.run(seed)) {
             let Some(run) = unless_interrupted(run)? else { break };
@@ -328,7 +328,7 @@ fn defaults(scenario: &Scenario) -> String {
 #[cfg(test)]
 mod tests {
     use wrack_history::Verdict;
-    use wrack_runner::{Group, Outcome};
+    use wrack_search::group::{Group, Outcome};
 
     use super::found_in_runs;
 

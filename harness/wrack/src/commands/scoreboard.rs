@@ -9,12 +9,12 @@ use serde_json::json;
 use wrack_history::When;
 use wrack_history::gameday::Standing;
 use wrack_reports::Score;
-use wrack_runner::{Case, Group, Outcome};
+use wrack_runner::{Case, Catalogue};
 use wrack_scenario::{Expectation, Scenario};
+use wrack_search::group::{Group, Outcome};
 
 use super::work::{Terms, Work};
 use super::{files, run, with_engine};
-use crate::Catalogue;
 use crate::cli::{self, TableFormat};
 use crate::exit::{Exit, Failure};
 use crate::output::print;
@@ -104,7 +104,7 @@ fn score(
 ) -> Result<(Score, Group), Failure> {
     let Case { scenario, variant, .. } = case;
     let seeds = scenario.seeds(options.seeds.clone());
-    let mut group = case.group();
+    let mut group = Group::for_case(case);
     let (mut first, mut simulated_ns, mut foreign) = (None, 0, BTreeSet::new());
     let judged = |case: Case<'_>, seed| {
         let run = case.run(seed);

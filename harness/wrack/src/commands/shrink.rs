@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use serde_json::json;
 use wrack_plain_text::text::counted;
-use wrack_runner::regression::{self, Origin};
-use wrack_runner::shrink::{Goal, Shrunk, shrink as search};
+use wrack_runner::Catalogue;
+use wrack_search::regression::{self, Origin};
+use wrack_search::shrink::{Goal, Shrunk, shrink as search};
 
 use super::reduction::Reduction;
 use super::rerun::Rerun;
 use super::work::{TIME_LIMIT_IF_COSTLY, signal};
 use super::{limit_jobs, require_deterministic};
-use crate::Catalogue;
 use crate::cli::{self, Format};
 use crate::exit::{Exit, Failure};
 use crate::output::{print, write_file};

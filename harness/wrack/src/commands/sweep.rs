@@ -12,16 +12,15 @@ use std::time::Duration;
 use wrack_history::{Run, Seed};
 use wrack_plain_text::text::counted;
 use wrack_runner::swarm::is_general;
-use wrack_runner::sweep::{GroupReport, Record, Tally};
-use wrack_runner::{Case, Reached};
+use wrack_runner::{Case, Catalogue, Reached};
 use wrack_scenario::Scenario;
+use wrack_search::sweep::{GroupReport, Record, Tally};
 
 use super::system::{Placement, rehearse_for_sweep, snapshots};
 use super::work::{
     self, Queue, Results, SharedCase, TIME_LIMIT_IF_COSTLY, Task, Terms, Work, signal,
 };
 use super::{files, limit_jobs, run, with_engine};
-use crate::Catalogue;
 use crate::cli::{self, Format};
 use crate::exit::{Exit, Failure};
 use crate::output::print;

@@ -25,12 +25,12 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 use wrack_history::{Run, SmolStr, shell};
-use wrack_runner::Case;
+use wrack_runner::{Case, Catalogue};
 use wrack_scenario::{Scenario, Subject, System};
 
 use super::rerun::scenario_of;
+use crate::cli;
 use crate::exit::Failure;
-use crate::{Catalogue, cli};
 
 pub use description::{all, system_of};
 pub use placement::Placement;
@@ -63,22 +63,22 @@ pub fn is_repeated() -> bool {
 /// The programs of a result that are not the same files any more.
 pub fn changed_programs(result: &Run, scenario: &Scenario) -> BTreeSet<SmolStr> {
     let Some(system) = scenario.system() else { return BTreeSet::new() };
-    if_built!(wrack_runner::supervised::changed_programs(result, system)).unwrap_or_default()
+    if_built!(wrack_system_runner::supervised::changed_programs(result, system)).unwrap_or_default()
 }
 
 /// The processor time of the runs in virtual time that have ended.
 pub fn supervised_cpu_time() -> Duration {
-    if_built!(wrack_runner::supervised::cpu_time()).unwrap_or_default()
+    if_built!(wrack_system_runner::supervised::cpu_time()).unwrap_or_default()
 }
 
 /// Lines about the snapshots that runs in virtual time have used, or could not use.
 pub fn snapshots() -> String {
-    if_built!(wrack_runner::supervised::snapshots()).unwrap_or_default()
+    if_built!(wrack_system_runner::supervised::snapshots()).unwrap_or_default()
 }
 
 /// The most threads that one of Maelstrom's programs has had.
 pub fn threads_max() -> usize {
-    if_built!(wrack_runner::system::threads_max()).unwrap_or(0)
+    if_built!(wrack_system_runner::system::threads_max()).unwrap_or(0)
 }
 
 /// Starts the system of a case, and returns the exchanges of its rehearsal.
@@ -89,14 +89,14 @@ pub fn rehearse(case: Case<'_>, seed: u64) -> Result<String, Failure> {
         let message = "--rehearse needs a running system with `[system.client]`: add --system";
         return Err(Failure::usage(message));
     }
-    if_built!(wrack_runner::system::rehearse(case, seed).map_err(Failure::from)?)
+    if_built!(wrack_system_runner::system::rehearse(case, seed).map_err(Failure::from)?)
 }
 
 /// Verifies that the system of a case starts, before a sweep that begins with this seed.
 ///
 /// Errors: it does not, or its description does not fit it.
 pub fn rehearse_for_sweep(case: Case<'_>, seed: u64) -> Result<(), Failure> {
-    if_built!(wrack_runner::system::rehearse_for_sweep(case, seed).map_err(Failure::from)?)
+    if_built!(wrack_system_runner::system::rehearse_for_sweep(case, seed).map_err(Failure::from)?)
 }
 
 /// Runs a case up to a time, and then a command. Returns its output, and whether it succeeded.
@@ -109,8 +109,8 @@ pub fn visit(
     command: &str,
 ) -> Result<(String, bool), Failure> {
     if_built!({
-        let visited =
-            wrack_runner::supervised::visit(case, seed, at_ns, command).map_err(Failure::from)?;
+        let visited = wrack_system_runner::supervised::visit(case, seed, at_ns, command)
+            .map_err(Failure::from)?;
         (visited.output, visited.is_ok)
     })
 }
@@ -126,7 +126,7 @@ pub fn stored(designs: &Catalogue, result: &Run) -> Result<Run, Failure> {
     let designs = with_systems(designs, [&scenario]);
     let case =
         Case { scenario: &scenario, design: designs.of(&scenario), variant: &scenario.variants[0] };
-    if_built!(wrack_runner::system::judge_again(case, result))
+    if_built!(wrack_system_runner::system::judge_again(case, result))
 }
 
 /// A scenario, or that of a result, and the designs to repeat its run: with its system, if that took the place of a design.
@@ -167,7 +167,8 @@ fn with_systems<'a>(
     scenarios: impl IntoIterator<Item = &'a Scenario>,
 ) -> Catalogue {
     let systems = scenarios.into_iter().filter_map(Scenario::system);
-    if_built!(systems.fold(designs.clone(), Catalogue::system)).unwrap_or_else(|_| designs.clone())
+    if_built!(systems.fold(designs.clone(), wrack_system_runner::register))
+        .unwrap_or_else(|_| designs.clone())
 }
 
 /// The scenario with this system in the place of its design.
@@ -178,17 +179,19 @@ fn fitted(scenario: &Scenario, subject: Subject, designs: &Catalogue) -> Result<
         let lines = reasons.iter().map(|reason| format!("{}: {reason}", scenario.path));
         Failure::input(lines.collect::<Vec<_>>().join("\n"))
     };
-    if_built!(wrack_runner::system::fit(scenario, subject, designs).map_err(|why| unfit(why.0))?)
+    if_built!(
+        wrack_system_runner::system::fit(scenario, subject, designs).map_err(|why| unfit(why.0))?
+    )
 }
 
 #[cfg(all(test, feature = "systems"))]
 mod tests {
     use std::path::PathBuf;
 
-    use wrack_runner::system::fit;
+    use wrack_runner::Catalogue;
     use wrack_scenario::{Scenario, Subject};
+    use wrack_system_runner::system::fit;
 
-    use crate::Catalogue;
     use crate::commands::files;
     use crate::exit::Exit;
     use crate::source::HELPERS;

@@ -15,6 +15,7 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::{Duration, Instant};
 
+use wrack_explain::picture;
 use wrack_history::Run;
 use wrack_runner::Case;
 use wrack_runner::catalogue::DesignEntry;
@@ -258,18 +259,23 @@ pub fn wait_for<Done: Send + 'static>(task: Task<Done>) -> Result<Done, Failure>
     }
 }
 
-/// Adds its picture to a run, which takes further runs. After a signal, the run stays without one.
+/// Adds its picture to a run, which takes further runs. After a signal, the run gets only what its own trace tells.
 pub fn draw(case: Case<'_>, run: &mut Run) {
     let shared = Arc::new(std::mem::take(run));
     let drawn = Arc::clone(&shared);
-    let picture = wait_for(SharedCase::of(case).task(move |case| case.picture(&drawn)));
+    let picture = wait_for(SharedCase::of(case).task(move |case| picture::draw(case, &drawn)));
     *run = Arc::unwrap_or_clone(shared);
     match picture {
         Ok(picture) => run.picture = picture,
-        Err(_) => anstream::eprintln!(
-            "left out: the charts and the cause of seed {}, because the command was interrupted",
-            run.whole_seed()
-        ),
+        Err(_) => {
+            if let Some(partial) = picture::from_trace(run) {
+                run.picture = partial;
+            }
+            anstream::eprintln!(
+                "left out: the charts and the cause of seed {}, because the command was interrupted",
+                run.whole_seed()
+            );
+        }
     }
 }
 

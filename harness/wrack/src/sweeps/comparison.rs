@@ -4,7 +4,7 @@
 
 use wrack_plain_text::text::{count, counted};
 use wrack_reports::{SweepChange, SweepStatus};
-use wrack_runner::sweep::{Finding, Tally};
+use wrack_search::sweep::{Finding, Tally};
 
 use super::Stored;
 use super::findings::title;

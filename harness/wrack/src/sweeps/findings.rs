@@ -6,8 +6,8 @@ use std::path::Path;
 use wrack_history::{Run, Seed};
 use wrack_plain_text::{cause, summary, text};
 use wrack_reports::{SweepExample, SweepFinding};
-use wrack_runner::GroupSummary;
-use wrack_runner::sweep::{Finding, GroupReport, Report, Sighting};
+use wrack_search::group::GroupSummary;
+use wrack_search::sweep::{Finding, GroupReport, Report, Sighting};
 
 use crate::results;
 

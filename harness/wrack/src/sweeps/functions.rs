@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use wrack_coverage::{FunctionTally, Listing, Summary};
 use wrack_plain_text::human::document;
-use wrack_runner::functions::{self, FunctionTally, Listing, Summary};
 
 use crate::exit::Failure;
 use crate::output::write_file;
@@ -17,7 +17,7 @@ pub fn finish(folder: &Path, tally: &FunctionTally) -> Result<(Summary, String),
     let listings = keep_listings(&[], folder, tally)?;
     let summary = Summary::of(tally, &listings);
     let mut lines = summary.lines();
-    let (lcov, path) = (functions::lcov(tally, &listings), folder.join(LCOV));
+    let (lcov, path) = (wrack_coverage::lcov(tally, &listings), folder.join(LCOV));
     if !lcov.is_empty() {
         write_file(&path, |to| to.write_all(lcov.as_bytes()))?;
         lines.push(format!("all functions (an inlined call enters none): {}", path.display()));

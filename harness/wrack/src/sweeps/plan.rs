@@ -7,10 +7,11 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use wrack_history::seed::SEED_END;
 use wrack_history::{Seed, SmolStr};
-use wrack_runner::guide::Guide;
+use wrack_runner::Case;
 use wrack_runner::swarm::Coverage;
-use wrack_runner::sweep::{Record, Tally};
-use wrack_runner::{Case, Group};
+use wrack_search::group::Group;
+use wrack_search::guide::Guide;
+use wrack_search::sweep::{Record, Tally};
 
 use crate::cli;
 

@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use wrack_coverage::Summary;
 use wrack_history::SmolStr;
 use wrack_history::gameday::Standing;
 use wrack_plain_text::text::counted;
 use wrack_reports::{Sweep, SweepGroup, SweepObjective};
-use wrack_runner::functions::Summary;
 use wrack_runner::swarm::kind_of;
-use wrack_runner::sweep::{self, GroupReport, Report, Tally};
-use wrack_runner::{GroupSummary, ObjectiveSummary};
+use wrack_search::group::GroupSummary;
+use wrack_search::group::objective::ObjectiveSummary;
+use wrack_search::sweep::{self, GroupReport, Report, Tally};
 
 use super::{Plan, Stored, comparison, findings, keep_listings};
 use crate::exit::{Exit, Failure, objectives, shortfalls};

@@ -4,13 +4,15 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use wrack::Catalogue;
+use wrack_explain::picture;
+use wrack_explain::resolve;
 use wrack_history::catalogue::{DesignInfo, VariantInfo};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{Run, SmolStr};
 use wrack_plain_text::{cause, summary};
-use wrack_runner::shrink::{Budget, Goal, shrink};
-use wrack_runner::{Case, parallel, resolve, swarm};
+use wrack_runner::{Case, parallel, swarm};
 use wrack_scenario::{Expectation, Scenario};
+use wrack_search::shrink::{Budget, Goal, shrink};
 
 use crate::manual::{cell, is_current, scenarios};
 use crate::program::{read_json, run};
@@ -31,7 +33,7 @@ fn shown(catalogue: &Catalogue, scenario: &Scenario, variant: &str) -> Run {
         .map(|seed| case.run(seed))
         .find(Run::found)
         .expect("a seed shows it");
-    run.picture = case.picture(&run);
+    run.picture = picture::draw(case, &run);
     run
 }
 
@@ -184,7 +186,7 @@ fn under_the_general_search_a_cause_names_only_faults_that_its_anomaly_needs() {
         let case = Case { scenario: &scenario, design: catalogue.of(&scenario), variant: &variant };
         let mut run =
             (0..seeds).map(|seed| case.run(seed)).find(|run| run.anomalies().next().is_some())?;
-        run.picture = case.picture(&run);
+        run.picture = picture::draw(case, &run);
         Some(check_faults(case, &run))
     });
     let named = Vec::from_iter(named.into_iter().flatten());
@@ -256,7 +258,7 @@ fn without_a_reference_that_holds_the_cause_is_the_step_that_a_checker_saw_or_is
         let variant = scenario.variants.iter().find(|one| one.variant == variant).unwrap();
         let case = Case { scenario, design: &design, variant };
         let mut run = case.run(0);
-        run.picture = case.picture(&run);
+        run.picture = picture::draw(case, &run);
         cause::cause(&run).unwrap()
     };
     let seen = told("projection/old-event-comes-again", "unordered_apply");

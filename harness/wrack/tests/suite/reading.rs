@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 use std::process::Command;
 
 use wrack_history::Verdict;
+use wrack_history_check::Question;
 use wrack_importers::{Layout, Reading, Recorded};
-use wrack_runner::{Own, Question, STATES_MAX};
+use wrack_runner::{Own, STATES_MAX};
 
 use crate::program::{Ran, run, wrack};
 use recorders::Recorder;
@@ -23,11 +24,11 @@ fn verdict(text: &str, world: &World, layout: &Layout) -> Result<bool, String> {
         recorded.and_then(|one| one.imported(&reading)).map_err(|why| why.to_string())?;
     let own = &Own::default();
     let guarantees =
-        &Vec::from_iter(world.guarantee.map(|text| wrack_runner::asked(text, own).unwrap()));
+        &Vec::from_iter(world.guarantee.map(|text| wrack_history_check::asked(text, own).unwrap()));
     let (model, states_max) = (world.model, STATES_MAX);
     let question =
         Question { model, guarantees, consistency: None, states_max, certify: false, own };
-    let run = wrack_runner::check("f", imported.into(), &question).run;
+    let run = wrack_history_check::check("f", imported.into(), &question).run;
     match run.verdict {
         Verdict::Unknown => Err(run.judgements[0].reason.clone().expect("it has a reason")),
         verdict => Ok(verdict == Verdict::Valid),

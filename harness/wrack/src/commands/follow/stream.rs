@@ -10,14 +10,14 @@ use wrack_history::codec::{CodecError, Completion, Event, Reader};
 use wrack_history::history::Counts;
 use wrack_history::text::Plain;
 use wrack_history::{Anomaly, Operation, Settings, Verdict};
+use wrack_history_check::Asked;
 use wrack_plain_text::summary;
-use wrack_runner::Asked;
+use wrack_runner::Catalogue;
 
 use super::NO_END;
 use super::input::Input;
 use wrack_plain_text::text::{name_of, names_of};
 
-use crate::Catalogue;
 use crate::cli::{self, Format};
 use crate::commands::check::{asked, model};
 use crate::exit::Failure;

@@ -7,13 +7,13 @@ use wrack_history::gameday::{
 };
 use wrack_history::run::Slo;
 use wrack_history::{Run, shell};
-use wrack_runner::gameday::{signals, stopped};
-use wrack_runner::{Case, Group, GroupSummary, engines};
+use wrack_runner::{Case, Catalogue, engines};
 use wrack_scenario::{Plan, Playlist, Step};
+use wrack_search::gameday::{signals, stopped};
+use wrack_search::group::{Group, GroupSummary};
 
 use super::playlist::read_for;
 use super::{JSON, write_html};
-use crate::Catalogue;
 use crate::cli::{self, Format, GamedayPage};
 use crate::commands::system::{Placement, flags};
 use crate::commands::work::{self, Terms, Work, unless_interrupted};
@@ -293,7 +293,7 @@ struct PlanRuns {
 fn run_plan(work: &mut Work, designs: &Catalogue, plan: &Plan) -> Result<PlanRuns, Failure> {
     let Plan { scenario, variant, seeds } = plan;
     let case = Case { scenario, design: designs.of(scenario), variant };
-    let mut group = case.group();
+    let mut group = Group::for_case(case);
     let mut runs = Vec::new();
     let mut best: Option<(u8, usize, Run)> = None;
     for run in work.runs(case, seeds.clone(), |case, seed| case.observed(seed)) {

@@ -4,9 +4,9 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 
+use wrack_runner::Catalogue;
 use wrack_scenario::{Given, Playlist, Scenario, read_playlist};
 
-use crate::Catalogue;
 use crate::commands::files;
 use crate::exit::Failure;
 use crate::source::{self, Source};

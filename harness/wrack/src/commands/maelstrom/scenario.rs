@@ -4,8 +4,8 @@ use std::fmt::Write as _;
 use std::ops::Range;
 use std::path::Path;
 
+use wrack_checkers::level_names;
 use wrack_history::duration::{MILLISECOND, SECOND, format};
-use wrack_runner::level_names;
 use wrack_scenario::system::{RECOVERS_WITHIN_NS, Requests, TOPOLOGIES};
 
 use super::flags::{has_transactions, interval_ns, requests};

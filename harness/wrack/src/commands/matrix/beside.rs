@@ -8,9 +8,9 @@ use wrack_history::served::{self, Demand, Latencies, Pacing};
 use wrack_history::{Run, Verdict};
 use wrack_plain_text::traffic;
 use wrack_reports::Side;
-use wrack_runner::{Case, metrics};
+use wrack_runner::{Case, Catalogue};
+use wrack_search::group::Group;
 
-use crate::Catalogue;
 use crate::cli::{self, TableFormat};
 use crate::commands::system::Placement;
 use crate::commands::work::{Terms, Work};
@@ -59,7 +59,7 @@ fn side(
     let (case, design) = (Case { scenario: &scenario, ..case }, case.design);
     let (name, engine) = (design.info.name.into(), design.engine.name.into());
     let mut side = Side { name, engine, ..Side::default() };
-    let (mut group, mut latencies, mut too_fast) = (case.group(), Vec::new(), Vec::new());
+    let (mut group, mut latencies, mut too_fast) = (Group::for_case(case), Vec::new(), Vec::new());
     for run in work.runs(case, seeds, |case, seed| case.run(seed)) {
         let run = run?;
         group.add(&run);
@@ -67,7 +67,7 @@ fn side(
         for verdict in verdicts(&run) {
             *side.verdicts.entry(verdict).or_default() += 1;
         }
-        side.recovery_ns = side.recovery_ns.max(metrics::recovery_ns(&run));
+        side.recovery_ns = side.recovery_ns.max(wrack_metrics::recovery_ns(&run));
         match Demand::pacing_of(&run) {
             Some(Pacing::TooFast) => too_fast.push((run.seed, traffic::too_fast(&run))),
             _ => latencies.extend(count(&mut side, &run)),

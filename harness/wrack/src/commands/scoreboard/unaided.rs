@@ -10,14 +10,14 @@ use std::time::Duration;
 use cpu_time::ThreadTime;
 use wrack_history::{Catalogue as Names, Run, Seed, SmolStr};
 use wrack_reports::Unaided;
-use wrack_runner::guide::Guide;
-use wrack_runner::{Case, Reached};
+use wrack_runner::{Case, Catalogue, Reached};
 use wrack_scenario::{Expectation, SEARCH, Scenario, design_of};
+use wrack_search::guide::Guide;
 
+use crate::cli;
 use crate::commands::files;
 use crate::commands::work::{SharedCase, Terms, Work};
 use crate::exit::Failure;
-use crate::{Catalogue, cli};
 
 /// The distance between the first seeds of two searches. It is larger than the number of runs of a search.
 const APART: u64 = 100_000;

@@ -7,7 +7,7 @@ use wrack_history::catalogue::{DesignInfo, ParameterKind};
 use wrack_history::setting::percent;
 use wrack_runner::Case;
 use wrack_runner::swarm::themes;
-use wrack_runner::sweep::GroupReport;
+use wrack_search::sweep::GroupReport;
 
 /// Names in a list are cut off after this number.
 const NAMES_MAX: usize = 8;

@@ -6,13 +6,14 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
+use wrack_explain::picture;
 use wrack_history::fact::Observed;
 use wrack_history::{Anomaly, FactRecord, Run, Seed};
 use wrack_plain_text::human::document;
 use wrack_plain_text::{cause, text};
 use wrack_runner::Case;
-use wrack_runner::sweep::{Sighting, Sightings, Tally};
 use wrack_scenario::Abilities;
+use wrack_search::sweep::{Sighting, Sightings, Tally};
 
 use super::findings::Finding;
 use crate::commands::work::{Queue, SharedCase, Task, Work, unless_interrupted};
@@ -47,7 +48,7 @@ enum Explained {
 
 impl Explained {
     fn whole(case: Case<'_>, run: Run) -> Self {
-        Self::Whole(Run { picture: case.picture(&run), ..run })
+        Self::Whole(Run { picture: picture::draw(case, &run), ..run })
     }
 }
 

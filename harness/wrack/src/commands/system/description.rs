@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use wrack_history::Run;
+use wrack_runner::Catalogue;
 use wrack_scenario::system::BUILT_IN;
 use wrack_scenario::{System, read_system};
 
 use super::compose;
-use crate::Catalogue;
 use crate::exit::Failure;
 use crate::output::read_text;
 use crate::source::{HELPERS, SYSTEMS};

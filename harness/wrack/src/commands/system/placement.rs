@@ -3,14 +3,15 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use wrack_runner::Catalogue;
 use wrack_scenario::system::Time;
 use wrack_scenario::{Given, Isolation, SEARCH, Scenario, Subject, System, search_of_system};
 
 use super::{description, fitted, is_repeated, with_systems};
+use crate::cli;
 use crate::commands::files;
 use crate::exit::{Exit, Failure};
 use crate::source::{self, Source};
-use crate::{Catalogue, cli};
 
 /// Replaces the designs of scenarios by running systems.
 ///

@@ -1,0 +1,157 @@
+//! Tells a run in words. It reads only the record and the anomalies, whatever was tested.
+//!
+//! A [`Timeline`] has the record as steps: operations, faults, messages, facts and log lines. All that is told is a
+//! selection from it:
+//!
+//! | module | tells |
+//! |---|---|
+//! | [`story`] | the steps that led to an anomaly, or all steps of a small run |
+//! | [`replay`] | the steps within a time, or of a key |
+//! | `messages` | the messages around an anomaly |
+//! | [`why`] | the cause of each anomaly |
+
+pub(crate) mod messages;
+mod observed;
+mod paths;
+pub mod replay;
+mod step;
+pub mod story;
+pub mod why;
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::sync::LazyLock;
+
+use wrack_history::fact::{Observed, is_exclusive};
+use wrack_history::{
+    Anomaly, Fact, FactRecord, NodeIndex, Operation, Run, SmolStr, Trace, TraceKind,
+};
+use wrack_plain_text::text;
+use wrack_runner::excerpt::SHOWN_MAX;
+
+use paths::Paths;
+
+/// The record of a run, and the questions that can be asked about it.
+pub struct Timeline<'a> {
+    run: &'a Run,
+    facts: &'a [FactRecord],
+    pub(crate) trace: &'a Trace,
+    /// The facts by which nodes took a role, or lost it by a crash.
+    role_changes: Vec<&'a FactRecord>,
+    /// The node whose message completed an operation, by time and client.
+    traced_responders: BTreeMap<(u64, NodeIndex), NodeIndex>,
+    /// The node that a client saw answer, by operation.
+    observed_responders: BTreeMap<u64, NodeIndex>,
+    paths: Paths<'a>,
+}
+
+/// The role that a node considers itself to have.
+#[derive(Clone, Copy)]
+struct Role<'a> {
+    node: NodeIndex,
+    name: &'a SmolStr,
+    epoch: u64,
+    since_ns: u64,
+}
+
+impl<'a> Role<'a> {
+    fn of(record: &'a FactRecord) -> Option<Self> {
+        let Fact::Role { role, epoch } = &record.fact else { return None };
+        Some(Self { node: record.node, name: role, epoch: *epoch, since_ns: record.ns })
+    }
+
+    fn is_exclusive(&self) -> bool {
+        is_exclusive(self.name)
+    }
+}
+
+impl<'a> Timeline<'a> {
+    /// With the facts and the trace that the run has kept.
+    pub fn of(run: &'a Run) -> Self {
+        static EMPTY: LazyLock<Trace> = LazyLock::new(Trace::default);
+        Self::new(run, &run.facts, run.trace.as_ref().unwrap_or(&EMPTY))
+    }
+
+    /// With those of its record.
+    pub fn new(run: &'a Run, facts: &'a [FactRecord], trace: &'a Trace) -> Self {
+        let changes_role =
+            |one: &&FactRecord| matches!(one.fact, Fact::Role { .. } | Fact::Crashed);
+        let responder = |one: &FactRecord| match Observed::of(&one.fact)? {
+            Observed::Answer { operation } => Some((operation, one.node)),
+            _ => None,
+        };
+        Self {
+            run,
+            facts,
+            trace,
+            role_changes: facts.iter().filter(changes_role).collect(),
+            traced_responders: responders(trace),
+            observed_responders: facts.iter().filter_map(responder).collect(),
+            paths: Paths::of(trace),
+        }
+    }
+
+    fn name(&self, node: NodeIndex) -> String {
+        text::node(self.run, node)
+    }
+
+    /// The name without its number. A scenario names the nodes of one group so, and they do the same.
+    fn group(&self, node: NodeIndex) -> &'a str {
+        self.run.nodes[usize::from(node)].trim_end_matches(|c: char| c.is_ascii_digit() || c == '-')
+    }
+
+    /// The node, or `any relay` if it is one of several.
+    fn kin(&self, node: NodeIndex) -> String {
+        match self.group(node) {
+            group if group == self.name(node) => group.into(),
+            "n" => "any other node".into(),
+            group => format!("any {group}"),
+        }
+    }
+
+    /// The number of nodes that are not clients.
+    fn servers(&self) -> NodeIndex {
+        (self.run.nodes.len() - self.run.clients as usize) as NodeIndex
+    }
+
+    fn is_server(&self, node: NodeIndex) -> bool {
+        node < self.servers()
+    }
+
+    fn role(&self, node: NodeIndex, ns: u64) -> Option<Role<'a>> {
+        let earlier = &self.role_changes[..self.role_changes.partition_point(|one| one.ns <= ns)];
+        Role::of(earlier.iter().rfind(|one| one.node == node)?)
+    }
+
+    /// The exclusive roles that nodes took within a time.
+    fn takeovers(&self, time: RangeInclusive<u64>) -> impl DoubleEndedIterator<Item = Role<'a>> {
+        let taken = self.role_changes.iter().filter_map(|record| Role::of(record));
+        taken.filter(move |role| role.is_exclusive() && time.contains(&role.since_ns))
+    }
+}
+
+fn responders(trace: &Trace) -> BTreeMap<(u64, NodeIndex), NodeIndex> {
+    let (mut last_delivery, mut responders) = (BTreeMap::new(), BTreeMap::new());
+    for event in &trace.events {
+        match event.kind {
+            TraceKind::Deliver => drop(last_delivery.insert(event.node, event)),
+            TraceKind::Complete => {
+                let response = last_delivery.get(&event.node).filter(|one| one.ns == event.ns);
+                responders.extend(response.map(|one| ((one.ns, one.node), one.peer)));
+            }
+            _ => {}
+        }
+    }
+    responders
+}
+
+/// The operations of an anomaly.
+fn named<'a>(run: &'a Run, anomaly: &Anomaly) -> impl Iterator<Item = &'a Operation> + Clone {
+    anomaly.operations.iter().filter_map(|id| run.history.operation(*id))
+}
+
+/// When an anomaly became visible.
+fn time_of(run: &Run, anomaly: &Anomaly) -> u64 {
+    let completed = named(run, anomaly).map(|one| one.complete.ns).max();
+    anomaly.at_ns.or(completed).unwrap_or(u64::MAX).min(run.phases.end_ns)
+}

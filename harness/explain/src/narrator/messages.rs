@@ -1,0 +1,96 @@
+//! Messages around an anomaly, and the facts that nodes reported at that time.
+//!
+//! Source: Lamport, "Time, clocks, and the ordering of events", 1978, figure 1.
+
+use std::collections::BTreeMap;
+
+use wrack_history::picture::{Mark, Message, SpaceTime};
+use wrack_history::{Anomaly, FactRecord, Operation, TraceEvent, TraceKind};
+use wrack_plain_text::fact::predicate;
+use wrack_plain_text::{operation, text};
+use wrack_runner::excerpt::windows;
+
+use super::Timeline;
+use super::step::is_of_node;
+
+const MESSAGES_MAX: usize = 1_500;
+const MARKS_MAX: usize = 1_500;
+const TEXT_CHARS_MAX: usize = 180;
+
+/// The messages around an anomaly; `None` if the record has no messages.
+pub(crate) fn around(timeline: &Timeline<'_>, anomaly: &Anomaly) -> Option<SpaceTime> {
+    let Timeline { run, facts, trace, .. } = *timeline;
+    if trace.messages.is_empty() {
+        return None;
+    }
+    let windows = windows(run, anomaly);
+    let within = |ns: u64| windows.iter().any(|(from, to)| (*from..=*to).contains(&ns));
+    let mut sent = BTreeMap::<u64, Message>::new();
+    for (event, words) in trace.events.iter().zip(&trace.texts) {
+        match event.kind {
+            TraceKind::Send if within(event.ns) => {
+                sent.insert(event.detail, message(event, words, timeline));
+            }
+            TraceKind::Deliver | TraceKind::Drop => {
+                if let Some(message) = sent.get_mut(&event.detail) {
+                    message.ended_ns.get_or_insert(event.ns);
+                    message.lost |= event.kind == TraceKind::Drop;
+                }
+            }
+            _ => {}
+        }
+    }
+    let (messages, left_out) = kept(sent.into_values().collect(), timeline);
+    let marks = facts.iter().filter(|record| within(record.ns) && is_mark(record));
+    let marks = marks.take(MARKS_MAX).map(|record| Mark {
+        ns: record.ns,
+        node: record.node,
+        text: text::clip(&predicate(record, run), TEXT_CHARS_MAX).into(),
+    });
+    Some(SpaceTime { marks: marks.collect(), messages, windows, left_out })
+}
+
+/// Whether a fact helps a reader of the diagram.
+fn is_mark(record: &FactRecord) -> bool {
+    !matches!(record.fact.kind(), "appended" | "committed" | "applied" | "sometimes" | "durable")
+        && is_of_node(&record.fact)
+}
+
+fn message(event: &TraceEvent, words: &str, timeline: &Timeline<'_>) -> Message {
+    // The text of a sent message has the form `a ⇒ b: content`.
+    let content = words.split_once(": ").map_or(words, |(_, content)| content);
+    // An operation can take several requests, with functions of their own.
+    let is_whole = |one: &&Operation| {
+        content.starts_with("Request(") && content.contains(&format!("{:?}", one.function))
+    };
+    let asked = timeline.carried(event).find(is_whole);
+    let asked = asked.map(|one| format!("Request {}", operation::request(one)));
+    let traced = timeline.trace.message(event);
+    Message {
+        from: event.node,
+        to: event.peer,
+        sent_ns: event.ns,
+        ended_ns: None,
+        lost: false,
+        text: text::clip(asked.as_deref().unwrap_or(content), TEXT_CHARS_MAX).into(),
+        kind: traced.map(|message| message.kind.clone()).unwrap_or_default(),
+    }
+}
+
+/// Limits the number of messages. Messages between nodes are removed first, starting with the
+/// earliest. Messages of clients, and those near the end, where the anomaly shows, remain.
+fn kept(messages: Vec<Message>, timeline: &Timeline<'_>) -> (Vec<Message>, u64) {
+    let over = messages.len().saturating_sub(MESSAGES_MAX);
+    let mut left_out = 0;
+    let mut kept: Vec<Message> = Vec::new();
+    for message in messages {
+        let between_nodes = timeline.is_server(message.from) && timeline.is_server(message.to);
+        if between_nodes && left_out < over {
+            left_out += 1;
+        } else {
+            kept.push(message);
+        }
+    }
+    let rest = kept.len().saturating_sub(MESSAGES_MAX);
+    (kept.split_off(rest), (left_out + rest) as u64)
+}

@@ -1,0 +1,124 @@
+//! Creates the charts and stories of a run by running it again with more measurements.
+//!
+//! The first run does not measure anything for reports, so it stays fast. The second one is
+//! identical, because a run is a function of scenario, variant, seed and version. Memory is
+//! bounded: the trace is only kept around anomalies, and the number of samples is fixed.
+
+mod counts;
+mod marks;
+mod objectives;
+mod series;
+mod staleness;
+
+use std::collections::BTreeSet;
+
+use wrack_history::picture::Picture;
+use wrack_history::{Anomaly, Run};
+use wrack_plain_text::summary;
+use wrack_runner::{Case, Frame, Order, excerpt, swarm};
+use wrack_scenario::{Alerting, Bound, Objective, Scenario};
+use wrack_sim::TraceLevel;
+
+use crate::narrator::{Timeline, messages, story, why};
+
+/// The number of samples over the length of a run.
+const SAMPLES: u64 = 240;
+const STORIES_MAX: usize = 3;
+
+/// The charts, stories and causes of a run. Without a second run, only objectives have charts, from what the result keeps.
+pub fn draw(case: Case<'_>, run: &Run) -> Picture {
+    let has_second_run = case.is_run_again() && !run.judgements.is_empty();
+    let picture = has_second_run.then(|| of_second_run(run, case)).flatten();
+    let picture = picture.unwrap_or_else(|| {
+        let scenario = &swarm::draw(case.scenario, case.design, run.seed);
+        let series = objectives::of(run, Case { scenario, ..case }, &run.facts);
+        Picture { series, ..of_own_record(run, case) }
+    });
+    Picture { logs: run.picture.logs.clone(), ..picture }
+}
+
+/// A costly run is repeated for its messages, if it lacks them, and a few times without faults.
+fn of_own_record(run: &Run, case: Case<'_>) -> Picture {
+    let is_tried = case.design.abilities.repeats && case.design.abilities.is_costly;
+    if run.anomalies().next().is_none() || run.picture.space_time.is_some() && !is_tried {
+        return run.picture.clone();
+    }
+    let scenario = &swarm::draw(case.scenario, case.design, run.seed);
+    let case = Case { scenario, ..case };
+    let again = (is_tried && run.trace.is_none()).then(|| case.traced(run.seed, TraceLevel::Texts));
+    let is_same = |again: &&Run| again.trace_hash == run.trace_hash;
+    let run = again.as_ref().filter(is_same).unwrap_or(run);
+    let why = why::of(run, case, &|| false);
+    Picture { why, ..told(&Timeline::of(run), &explained(run)) }
+}
+
+/// `None` if the second run differs, because the scenario or the program has changed.
+fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
+    let Case { scenario, design: entry, .. } = case;
+    let drawn = swarm::draw(scenario, entry, run.seed);
+    let scenario = drawn.as_ref();
+    let case = Case { scenario, ..case };
+    let explained = explained(run);
+    let step_ns = (run.phases.end_ns / SAMPLES).max(1);
+    let windows = explained.iter().flat_map(|anomaly| excerpt::windows(run, anomaly));
+    let frame = Frame { windows: excerpt::joined(windows.collect()), step_ns };
+    let trace = if frame.windows.is_empty() { TraceLevel::Hash } else { TraceLevel::Texts };
+    let frame = Some(&frame);
+    let order = Order { trace, frame, ..Order::repeating(case, run) };
+    let record = order.execute();
+    if format!("{:016x}", record.recording.trace_hash) != run.trace_hash {
+        return None;
+    }
+    let facts = &record.recording.facts;
+    let mut series = series::of(facts, run, step_ns);
+    series.extend(staleness::of(run, case, facts, step_ns));
+    series.extend(objectives::of(run, case, facts));
+    series.extend(series::of_samples(record.samples));
+    Some(Picture {
+        series,
+        metrics: wrack_metrics::others(run, facts),
+        budget: alerting(scenario).and_then(|(alerting, declared)| {
+            wrack_metrics::alerts::budget(&alerting, declared, run, step_ns)
+        }),
+        why: why::of(run, case, &|| false),
+        ..told(&Timeline::new(run, facts, &record.recording.trace), &explained)
+    })
+}
+
+/// What the trace of a run tells without another run; `None` if the run has kept no trace.
+pub fn from_trace(run: &Run) -> Option<Picture> {
+    let timeline = Timeline::new(run, &run.facts, run.trace.as_ref()?);
+    let logs = run.picture.logs.clone();
+    Some(Picture { why: why::untested(&timeline), logs, ..told(&timeline, &explained(run)) })
+}
+
+/// The stories of these anomalies, and the messages and syncs around the first.
+fn told(timeline: &Timeline<'_>, explained: &[&Anomaly]) -> Picture {
+    let messages = explained.first().and_then(|first| messages::around(timeline, first));
+    Picture {
+        space_time: messages.map(|messages| marks::with_syncs(messages, timeline.trace)),
+        stories: explained.iter().map(|anomaly| story::of(timeline, anomaly)).collect(),
+        ..Picture::default()
+    }
+}
+
+/// The anomalies that get a story, in order of time. The first anomaly of each code comes before the second of any other.
+fn explained(run: &Run) -> Vec<&Anomaly> {
+    let (mut all, mut codes) = (summary::anomalies(run), BTreeSet::new());
+    let firsts: Vec<_> = all.extract_if(.., |anomaly| codes.insert(&anomaly.code)).collect();
+    firsts.into_iter().chain(all).take(STORIES_MAX).collect()
+}
+
+/// The objective of the error budget: the declared one, or else that of the availability.
+fn alerting(scenario: &Scenario) -> Option<(Alerting, bool)> {
+    if let Some(alerting) = scenario.alert {
+        return Some((alerting, true));
+    }
+    let is_of_operations = |slo: &&Objective| slo.metric == "availability" && slo.slices.is_none();
+    let availability = scenario.slos.iter().find(is_of_operations)?;
+    let Bound::AtLeast(objective_per_million) = availability.bound else { return None };
+    let below_all = objective_per_million < 1_000_000;
+    let alerting =
+        Alerting { objective_per_million, baseline_errors_per_million: 0, events_min: 100 };
+    below_all.then_some((alerting, false))
+}

@@ -1,0 +1,81 @@
+//! The course of each objective, and for a missed one the fault that cost most.
+
+mod suspects;
+#[cfg(test)]
+mod tests;
+mod trials;
+
+use wrack_history::picture::Series;
+use wrack_history::run::Slo;
+use wrack_history::{FactRecord, Run};
+use wrack_metrics::{Counted, Fold, Samples, alerts};
+use wrack_runner::Case;
+use wrack_scenario::Objective;
+
+use super::staleness;
+use trials::Trials;
+
+/// An objective of one run, with what its figure was computed from.
+struct Sampled {
+    slo: Slo,
+    /// `None` if the metric is only one number.
+    samples: Option<Samples>,
+}
+
+/// The series of all objectives. The scenario of the case contains what its swarm drew.
+pub(super) fn of(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec<Series> {
+    let (mut series, mut trials) = (Vec::new(), Trials::new(case, run));
+    let has_faults = run.faults.iter().any(|fault| fault.injected_ns.is_some());
+    for (place, one) in sampled(run, case, facts).iter().enumerate() {
+        if let Some((samples, measured)) = one.samples.as_ref().zip(one.slo.measured) {
+            series.extend(samples.course(run.phases.end_ns).stored(place, measured.unit));
+        }
+        if one.slo.met == Some(false) && has_faults {
+            let blame = match case.is_run_again() {
+                true => trials.blame(place, one),
+                false => suspects::blame(run, one),
+            };
+            series.extend(blame.map(|blame| blame.stored(place)));
+        }
+    }
+    series
+}
+
+/// The objectives of a run: those of its scenario, and then the error budget.
+fn sampled(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec<Sampled> {
+    let counted = Counted::new(run, facts);
+    let samples = |objective: Option<&Objective>| match objective {
+        Some(one) if one.metric == "staleness" => staleness::samples(one, run, case, facts),
+        Some(one) => counted.samples(one),
+        None => Some(alerts::spent(case.scenario.alert.as_ref()?, run)),
+    };
+    let one = |(place, slo): (usize, &Slo)| Sampled {
+        slo: slo.clone(),
+        samples: samples(case.scenario.slos.get(place)),
+    };
+    run.slos.iter().enumerate().map(one).collect()
+}
+
+impl Sampled {
+    /// How far a value is beyond the limit; negative if it is within.
+    fn excess(&self, value: u64) -> i128 {
+        let above = i128::from(value) - i128::from(self.slo.limit.unwrap_or(0));
+        if self.slo.measured.is_some_and(|it| it.higher_is_better) { -above } else { above }
+    }
+
+    /// The times of the samples that count against the objective, each with its weight.
+    fn losses(&self) -> Vec<(u64, u64)> {
+        let Some(Samples { fold, values, .. }) = &self.samples else { return Vec::new() };
+        let mut before = 0;
+        let weighed = values.iter().map(|&(ns, value)| {
+            let excess = self.excess(value).max(0) as u64;
+            let weight = match fold {
+                Fold::Total => value - std::mem::replace(&mut before, value),
+                Fold::Quantile(_) => excess.min(1),
+                Fold::Mean | Fold::Faults(_) | Fold::Level => excess,
+            };
+            (ns, weight)
+        });
+        weighed.filter(|(_, weight)| *weight > 0).collect()
+    }
+}

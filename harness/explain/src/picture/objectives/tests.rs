@@ -1,0 +1,122 @@
+//! Courses and blame in runs whose scenarios give the answer.
+
+use wrack_history::Run;
+use wrack_history::duration::SECOND;
+use wrack_plain_text::objective::{Blame, Course};
+use wrack_runner::{Case, Catalogue};
+
+use super::{suspects, trials};
+use crate::picture;
+
+const OUTBOX: &str = "[design]\nname = 'outbox'\n[workload]\nname = 'append-set'\nrate = '20/s'\nmix = { add = 4, read = 1 }\n";
+const RAFT: &str =
+    "[design]\nname = 'raft'\nnodes = 3\n[workload]\nname = 'register'\nrate = '20/s'\n";
+const LAG: &str = "[[slo]]\nmetric = 'event-lag'\nat_most = '1s'\n";
+/// It lasts longest and affects most messages.
+const HARMLESS: &str = "[[fault]]\nkind = 'latency'\ndelay = '1ms'\nat = '1s'\nfor = '14s'\n";
+
+fn fault(kind: &str, target: &str, from: u32, to: u32) -> String {
+    format!(
+        "[[fault]]\nkind = '{kind}'\ntarget = '{target}'\nat = '{from}s'\nfor = '{}s'\n",
+        to - from
+    )
+}
+
+fn cut(from: u32, to: u32) -> String {
+    fault("partition", "consumer", from, to)
+}
+
+fn on<T>(sections: &[&str], look: impl Fn(Case<'_>, Run) -> T) -> T {
+    let (catalogue, sections) = (Catalogue::builtin(), sections.concat());
+    let text = format!(
+        "title = 't'\nstory = 's'\nhypothesis = 'h'\n{sections}[phases]\nfaults = '16s'\nquiet = '4s'\nbeyond_model = true\n"
+    );
+    let scenario = wrack_scenario::read("case", &text, &catalogue.names());
+    let scenario = &scenario.unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let case = Case { scenario, design: catalogue.of(scenario), variant: &scenario.variants[0] };
+    let run = case.run(0);
+    look(case, Run { picture: picture::draw(case, &run), ..run })
+}
+
+/// The blame for the first objective: by repetitions, and by the times alone.
+fn blames(sections: &[&str]) -> [Blame; 2] {
+    on(sections, |case, run| {
+        let untested = suspects::blame(&run, &trials::repeated(case, 0)[0]);
+        [Blame::of(&run.picture, 0), untested].map(|blame| blame.expect(&run.slos[0].observed))
+    })
+}
+
+#[test]
+fn the_longest_outage_costs_most_and_not_the_longest_fault() {
+    let found = blames(&[OUTBOX, LAG, HARMLESS, &cut(2, 4), &cut(6, 11), &cut(13, 15)]);
+    assert_eq!(found, [Blame::Tested(2, Some(false)), Blame::Suspected(2)]);
+    let found = blames(&[OUTBOX, LAG, HARMLESS, &cut(6, 9)]);
+    assert_eq!(found, [Blame::Tested(1, Some(true)), Blame::Suspected(1)]);
+}
+
+#[test]
+fn a_fault_that_another_one_covers_can_cost_most() {
+    let found =
+        blames(&[OUTBOX, LAG, &cut(1, 4), &cut(6, 15), &fault("partition", "relay-1", 7, 15)]);
+    assert_eq!(found, [Blame::Tested(1, Some(false)), Blame::Suspected(1)]);
+}
+
+#[test]
+fn a_fault_that_harms_only_beside_another_one_can_cost_most() {
+    let [first, second] = [fault("crash", "n1", 4, 14), fault("crash", "n2", 6, 13)];
+    let objective = "[[slo]]\nmetric = 'availability'\nat_least = '90%'\n";
+    let found = blames(&[RAFT, objective, HARMLESS, &first, &second]);
+    assert!(
+        matches!(found, [Blame::Tested(1 | 2, Some(true)), Blame::Suspected(1 | 2)]),
+        "{found:?}"
+    );
+}
+
+#[test]
+fn no_fault_is_blamed_for_a_miss_that_needs_none() {
+    let found = blames(&[OUTBOX, &LAG.replace("1s", "1ms"), &cut(6, 9)]);
+    assert_eq!(found, [Blame::NoFault, Blame::OutsideFaults]);
+}
+
+#[test]
+fn the_lag_of_an_event_in_an_outage_is_the_rest_of_that_outage() {
+    on(&[OUTBOX, LAG, "[[slo]]\nmetric = 'peak-backlog'\nat_most = 9\n", &cut(4, 12)], |_, run| {
+        let points = |place| Course::of(&run.picture, place).unwrap().points;
+        for (ns, lag) in points(0).into_iter().filter(|(ns, _)| (4..12).contains(&(ns / SECOND))) {
+            assert!(
+                (ns + lag.unwrap() as u64).abs_diff(12 * SECOND) < 2 * SECOND,
+                "{lag:?} at {ns}"
+            );
+        }
+        assert_eq!(points(0).last().unwrap().1, None, "no event is queued after the load");
+        let backlog = run.picture.series.iter().find(|series| series.name == "backlog").unwrap();
+        let peaks = [
+            points(1).iter().filter_map(|it| it.1).max(),
+            backlog.points.iter().map(|it| it.1).max(),
+        ];
+        assert_eq!(peaks, [run.slos[1].measured.map(|it| it.number as i64); 2]);
+    });
+}
+
+/// The twins of the metrics do the same for all others.
+#[test]
+fn the_samples_of_staleness_slices_and_the_budget_give_their_figures() {
+    let stale = "[[guarantee]]\ncode = 'STALE'\nbound = '20s'\n[[slo]]\nmetric = 'staleness'\nquantile = 'p90'\nat_most = '20s'\n";
+    let crdt = OUTBOX
+        .replace("'outbox'", "'crdt'\nobjects = 'counter'")
+        .replace("append-set", "counter")
+        .replace("add", "increment");
+    let shares = "[[slo]]\nmetric = 'availability'\nslice = '2s'\nat_least = '10%'\n[alert]\nobjective = '10%'\n";
+    let outage = fault("crash", "n1", 4, 12) + &fault("crash", "n2", 4, 12);
+    for sections in [
+        [OUTBOX, stale, &cut(4, 12)],
+        [&crdt, stale, &(fault("partition", "region-1", 4, 12) + "clients_with_target = 2\n")],
+        [RAFT, shares, &outage],
+    ] {
+        for one in on(&sections, |case, _| trials::repeated(case, 0)) {
+            let (samples, figure) = (one.samples.unwrap(), one.slo.measured.unwrap().number);
+            let folded = samples.figure_of(&samples.values).unwrap();
+            assert!(folded.abs_diff(figure) < figure / 50, "{folded} for {:?}", one.slo);
+        }
+    }
+}

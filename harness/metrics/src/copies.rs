@@ -1,0 +1,267 @@
+//! Copies of a base: the delay until changes reach them, and the number of missing changes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use wrack_history::duration::MILLISECOND;
+use wrack_history::{Fact, FactRecord, NodeIndex, Run};
+
+use super::{Delay, Observed, at_quantile};
+
+/// The time between two samples of the backlog, unless a run would have more than [`SAMPLES_MAX`].
+const SAMPLE_NS: u64 = 100 * MILLISECOND;
+/// The slope compares all pairs of samples in a quarter of the run.
+const SAMPLES_MAX: u64 = 6_000;
+
+/// The changes of a base and the progress of its copies, from the facts of a run.
+pub(super) struct Copies {
+    /// The position and time of each change, in order of positions.
+    changes: Vec<(u64, u64)>,
+    /// For each copy, times and the number of changes that it had applied since.
+    copies: BTreeMap<NodeIndex, Vec<(u64, usize)>>,
+}
+
+/// The position that a copy with derived state has reached, if the fact reports one.
+pub(super) fn derived(fact: &Fact) -> Option<u64> {
+    if let Fact::Derived { offset, .. } = fact { Some(*offset) } else { None }
+}
+
+/// The same for a read replica, too.
+pub(super) fn followed(fact: &Fact) -> Option<u64> {
+    if let Fact::Replicated { position } = fact { Some(*position) } else { derived(fact) }
+}
+
+/// These nodes, and those whose names differ only in their number. A replica that gets nothing reports nothing.
+pub(super) fn with_their_like(mut nodes: BTreeSet<NodeIndex>, run: &Run) -> BTreeSet<NodeIndex> {
+    let stems =
+        run.nodes.iter().map(|name| name.trim_end_matches(|one: char| one.is_ascii_digit()));
+    let all = (0..=NodeIndex::MAX).zip(stems);
+    let wanted = BTreeSet::from_iter(
+        all.clone().filter(|(node, _)| nodes.contains(node)).map(|(_, stem)| stem),
+    );
+    nodes.extend(all.filter(|(_, stem)| wanted.contains(stem)).map(|(node, _)| node));
+    nodes
+}
+
+impl Copies {
+    /// Empty if no node reports a position that `reached` accepts.
+    pub fn of(run: &Run, facts: &[FactRecord], reached: fn(&Fact) -> Option<u64>) -> Self {
+        let (mut first, mut bases) = (BTreeMap::new(), BTreeSet::new());
+        let mut offsets = BTreeMap::<NodeIndex, Vec<(u64, u64)>>::new();
+        for FactRecord { ns, node, fact } in facts {
+            if let Fact::Effect { position, .. } = fact {
+                first.entry(*position).or_insert(*ns);
+                bases.insert(*node);
+            } else if let Some(offset) = reached(fact) {
+                offsets.entry(*node).or_default().push((*ns, offset));
+            }
+        }
+        for node in with_their_like(offsets.keys().copied().collect(), run).difference(&bases) {
+            offsets.entry(*node).or_default();
+        }
+        let changes: Vec<(u64, u64)> = first.into_iter().collect();
+        let up_to = |offset| changes.partition_point(|(position, _)| *position <= offset);
+        let copies = offsets.into_iter().map(|(node, offsets)| {
+            let mut steps = vec![(0, 0)];
+            for (ns, offset) in offsets {
+                let (_, before) = *steps.last().expect("there is a first one");
+                if up_to(offset) > before {
+                    steps.push((ns, up_to(offset)));
+                }
+            }
+            (node, steps)
+        });
+        Self { copies: copies.collect(), changes }
+    }
+
+    /// Whether no node is a copy.
+    pub fn is_empty(&self) -> bool {
+        self.copies.is_empty()
+    }
+
+    /// The time until each change reached each copy.
+    pub fn to_each(&self) -> Vec<Delay> {
+        self.sampled(|steps, place, ns| Delay::new(ns, arrived_ns(steps, place)))
+    }
+
+    /// The time until each change reached the last copy.
+    pub fn to_all(&self) -> Vec<Delay> {
+        let delay = |(place, (_, ns)): (usize, &(u64, u64))| {
+            Delay::until_all(*ns, self.copies.values().map(|steps| arrived_ns(steps, place)))
+        };
+        self.changes.iter().enumerate().filter(|_| !self.is_empty()).map(delay).collect()
+    }
+
+    /// At every change, the age of the oldest change that a copy has not applied. One that never arrives goes on ageing.
+    pub fn ages(&self) -> Vec<Delay> {
+        self.sampled(|steps, place, ns| match arrived_ns(steps, place) {
+            Some(_) => Delay::new(self.changes[applied(steps, ns).min(place)].1, Some(ns)),
+            None => Delay::new(ns, None),
+        })
+    }
+
+    /// A sample for each copy and change, from the steps of the copy, and the place and time of the change.
+    fn sampled(&self, sample: impl Fn(&[(u64, usize)], usize, u64) -> Delay) -> Vec<Delay> {
+        let mut all = Vec::with_capacity(self.copies.len() * self.changes.len());
+        for (node, steps) in &self.copies {
+            for (place, (_, ns)) in self.changes.iter().enumerate() {
+                all.push(Delay { node: Some(*node), ..sample(steps, place, *ns) });
+            }
+        }
+        all
+    }
+
+    /// At every change, the number of earlier changes that a copy has not applied.
+    pub fn missing(&self) -> impl Iterator<Item = (u64, u64)> {
+        self.copies.values().flat_map(|steps| {
+            let changes = self.changes.iter().enumerate();
+            changes.map(|(place, (_, ns))| (*ns, place.saturating_sub(applied(steps, *ns)) as u64))
+        })
+    }
+
+    /// A quantile of these numbers.
+    pub fn behind(&self, quantile_per_million: u32) -> Observed {
+        let mut missing = Vec::from_iter(self.missing().map(|(_, count)| count));
+        missing.sort_unstable();
+        let events = missing.len() as u64;
+        at_quantile(&missing, quantile_per_million).map_or(NO_COPY, |count| Observed::Count {
+            count,
+            beside: format!("{events} positions"),
+            events,
+        })
+    }
+
+    /// The pending changes when the load ends, and their increase in the last quarter.
+    pub fn backlog(&self, end_ns: u64) -> Observed {
+        if self.is_empty() || self.changes.is_empty() {
+            return NO_COPY;
+        }
+        let step_ns = SAMPLE_NS.max(end_ns / SAMPLES_MAX);
+        let samples: Vec<i64> = (0..end_ns / step_ns)
+            .rev()
+            .map(|before| self.pending(end_ns - before * step_ns) as i64)
+            .collect();
+        let quarter = &samples[samples.len() - samples.len() / 4..];
+        Observed::Backlog {
+            pending: samples.last().map_or(0, |pending| *pending as u64),
+            rise: rise(quarter),
+            samples: samples.len() as u64,
+        }
+    }
+
+    /// The number of changes that copies have not applied, summed over all copies.
+    fn pending(&self, ns: u64) -> usize {
+        let there = self.changes.partition_point(|(_, at)| *at <= ns);
+        let missing = |steps: &Vec<(u64, usize)>| there.saturating_sub(applied(steps, ns));
+        self.copies.values().map(missing).sum()
+    }
+}
+
+pub(super) const NO_COPY: Observed = Observed::Nothing("no copy or replica reported a change");
+
+/// When a copy applied the change at this place.
+fn arrived_ns(steps: &[(u64, usize)], place: usize) -> Option<u64> {
+    steps.get(steps.partition_point(|(_, applied)| *applied <= place)).map(|(ns, _)| *ns)
+}
+
+/// The number of changes that a copy had applied at a time.
+fn applied(steps: &[(u64, usize)], ns: u64) -> usize {
+    let later = steps.partition_point(|(at, _)| *at <= ns);
+    steps[later.saturating_sub(1)].1
+}
+
+/// The increase from the first to the last sample, from the median slope of all pairs (Theil 1950,
+/// Sen 1968), rounded towards zero.
+fn rise(samples: &[i64]) -> i64 {
+    // Slopes are whole numbers, in millionths per step.
+    let mut slopes = Vec::with_capacity(samples.len() * samples.len() / 2);
+    for (place, one) in samples.iter().enumerate() {
+        for (distance, other) in (1..).zip(&samples[place + 1..]) {
+            slopes.push((other - one) * 1_000_000 / distance);
+        }
+    }
+    slopes.sort_unstable();
+    let median = slopes.get(slopes.len() / 2).copied().unwrap_or(0);
+    median * (samples.len() as i64 - 1).max(0) / 1_000_000
+}
+
+#[cfg(test)]
+mod tests {
+    use wrack_history::duration::SECOND;
+    use wrack_history::{Fact, FactRecord, Run, Value};
+
+    use super::{Copies, Delay, rise};
+    use crate::Observed;
+
+    /// Four changes, one a second. The copy applies two half a second later, and two at 7 s.
+    fn copies() -> Copies {
+        among(&["db-1", "db-2", "monitor"])
+    }
+
+    fn among(nodes: &[&str]) -> Copies {
+        let at = |ns, node, fact| FactRecord { ns, node, fact };
+        let change = |position| Fact::Effect {
+            operation: position,
+            key: "k".into(),
+            value: Value::Integer(1),
+            position,
+        };
+        let derived = |offset| Fact::Derived { offset, key: "k".into(), value: Value::Integer(1) };
+        let facts = [
+            at(SECOND, 0, change(1)),
+            at(SECOND + SECOND / 2, 1, derived(1)),
+            at(2 * SECOND, 0, change(2)),
+            at(2 * SECOND + SECOND / 2, 1, derived(2)),
+            at(3 * SECOND, 0, change(3)),
+            at(4 * SECOND, 0, change(4)),
+            at(7 * SECOND, 1, derived(4)),
+        ];
+        let run =
+            Run { nodes: nodes.iter().map(|name| (*name).into()).collect(), ..Run::default() };
+        Copies::of(&run, &facts, super::derived)
+    }
+
+    fn ms(delays: &[Delay]) -> Vec<Option<u64>> {
+        delays.iter().map(|delay| Some((delay.to_ns? - delay.from_ns) / 1_000_000)).collect()
+    }
+
+    #[test]
+    fn a_change_is_late_until_the_copy_has_applied_it() {
+        assert_eq!(ms(&copies().to_each()), [500, 500, 4_000, 3_000].map(Some));
+        assert_eq!(ms(&copies().to_all()), ms(&copies().to_each()));
+    }
+
+    #[test]
+    fn a_copy_that_never_reports_lacks_every_change() {
+        let copies = among(&["db-1", "db-2", "db-3"]);
+        assert_eq!(ms(&copies.to_each()[4..]), [None; 4]);
+        assert_eq!(ms(&copies.ages()[4..]), [None; 4]);
+        assert_eq!(ms(&copies.to_all()), [None; 4]);
+        assert!(matches!(copies.backlog(6 * SECOND), Observed::Backlog { pending: 6, .. }));
+    }
+
+    #[test]
+    fn a_copy_is_as_old_as_the_first_change_that_it_lacks() {
+        assert_eq!(ms(&copies().ages()), [0, 0, 0, 1_000].map(Some));
+    }
+
+    #[test]
+    fn a_copy_is_behind_by_the_changes_before_one_that_it_lacks() {
+        let behind = |quantile| copies().behind(quantile).to_string();
+        assert_eq!(behind(1_000_000), "1 (4 positions)");
+        assert_eq!(behind(500_000), "0 (4 positions)");
+    }
+
+    #[test]
+    fn pending_changes_are_counted_at_the_end_of_the_quiet_phase() {
+        let backlog = copies().backlog(6 * SECOND);
+        assert!(matches!(backlog, Observed::Backlog { pending: 2, rise: 0, samples: 60 }));
+    }
+
+    #[test]
+    fn a_rise_is_the_median_slope_over_the_length() {
+        assert_eq!(rise(&[0, 1, 2, 3, 4]), 4);
+        assert_eq!(rise(&[4, 3, 90, 1, 0]), -4);
+        assert_eq!(rise(&[5]), 0);
+        assert_eq!(rise(&[]), 0);
+    }
+}

@@ -1,0 +1,385 @@
+//! Measures the service level of a run, and judges its objectives and alerts.
+//!
+//! A metric reads the history, the facts and the judgements of a run. [`ALL`] has the definitions.
+
+use std::cell::OnceCell;
+
+use wrack_checkers::{LOST_WRITES, UNCERTAIN_SUMS};
+use wrack_history::catalogue::{DesignInfo, NamedDoc};
+use wrack_history::picture::Metric;
+use wrack_history::run::{Pooled, Slo};
+use wrack_history::served::due;
+use wrack_history::{FactRecord, Operation, Run, Value, Verdict};
+use wrack_scenario::{Bound, Objective, Scenario};
+use wrack_sequential::only_observes;
+
+pub use self::catalogue::ALL;
+pub use self::delays::Delay;
+pub use self::recovery::recovery_ns;
+pub use self::samples::{Fold, Samples};
+
+use self::caches::Caches;
+use self::copies::Copies;
+use self::leaders::Leaders;
+use self::observed::{Observed, Wait};
+use self::queue::Queues;
+
+mod advice;
+pub mod alerts;
+mod caches;
+mod catalogue;
+mod clients;
+mod conflicts;
+mod convergence;
+mod copies;
+mod counts;
+mod delays;
+mod leaders;
+mod observed;
+mod queue;
+mod recovery;
+mod samples;
+mod settling;
+mod sources;
+#[cfg(test)]
+mod twins;
+
+/// Judges every objective of the scenario.
+///
+/// `facts` are all that nodes reported; a run keeps only those that reports draw.
+pub fn judge(
+    scenario: &Scenario,
+    design: &DesignInfo,
+    run: &Run,
+    facts: &[FactRecord],
+) -> Vec<Slo> {
+    let counted = Counted { declared: design.facts, ..Counted::new(run, facts) };
+    let judged = |one: &Objective| clients::qualified(slo(one, run, &counted), &one.metric, run);
+    let named = scenario.slos.iter().map(judged).zip(scenario.objective_names());
+    named.map(|(slo, name)| Slo { name, ..slo }).collect()
+}
+
+/// The metrics without an objective, if they have data; quantiles are p99.
+pub fn others(run: &Run, facts: &[FactRecord]) -> Vec<Metric> {
+    let counted = Counted::new(run, facts);
+    let is_judged = |name: &str| {
+        run.slos.iter().any(|slo| slo.name.split(' ').next().is_some_and(|first| first == name))
+    };
+    let others = ALL
+        .iter()
+        .filter(|info| !is_judged(info.name) && !clients::is_unknown(info.name, run))
+        .map(|info| Objective {
+            metric: info.name.into(),
+            function: None,
+            deadline_ns: None,
+            quantile_per_million: 990_000,
+            bound: Bound::AtMostCount(0),
+            slices: None,
+        });
+    others
+        .filter_map(|objective| {
+            let observed = observe(&objective, run, &counted);
+            observed.measured(false).filter(|one| one.events > 0)?;
+            Some(Metric { name: objective.short_name().into(), observed: observed.to_string() })
+        })
+        .collect()
+}
+
+/// Values that are derived from facts, computed when the first objective needs them.
+pub struct Counted<'a> {
+    run: &'a Run,
+    facts: &'a [FactRecord],
+    /// The facts that the design says it reports.
+    declared: &'a [NamedDoc],
+    caches: OnceCell<Caches>,
+    copies: OnceCell<Copies>,
+    /// Copies and read replicas.
+    followers: OnceCell<Copies>,
+    leaders: OnceCell<Leaders>,
+    queues: OnceCell<Queues>,
+}
+
+impl<'a> Counted<'a> {
+    /// `facts` are all that the nodes of the run reported.
+    pub fn new(run: &'a Run, facts: &'a [FactRecord]) -> Self {
+        let (caches, copies, followers, leaders, queues) = Default::default();
+        Self { run, facts, declared: &[], caches, copies, followers, leaders, queues }
+    }
+
+    /// The samples of a metric of lag or backlog; none for other metrics.
+    pub fn delays(&self, metric: &str) -> Vec<Delay> {
+        let has_copies = || !self.copies().is_empty();
+        match metric {
+            "event-lag" | "reconciliation" | "reconciler-backlog" if has_copies() => {
+                self.copies().to_each()
+            }
+            "event-lag" => self.queues().arrived.clone(),
+            "event-lag-as-seen" if !self.queues().as_seen.is_empty() => {
+                let unseen = self.delays("event-lag").into_iter().filter(|one| one.to_ns.is_none());
+                unseen.chain(self.queues().as_seen.iter().copied()).collect()
+            }
+            "backlog" | "backlog-age" | "peak-backlog" | "reconciliation" => {
+                self.queues().consumed.clone()
+            }
+            "replica-lag" if has_copies() => self.copies().ages(),
+            "replica-lag" | "replica-lag-positions" => self.followers().to_each(),
+            "propagation" => self.followers().to_all(),
+            "convergence" => convergence::delays(self.run, self.facts),
+            _ => Vec::new(),
+        }
+    }
+
+    fn caches(&self) -> &Caches {
+        self.caches.get_or_init(|| Caches::measure(&self.run.history, self.facts))
+    }
+
+    fn copies(&self) -> &Copies {
+        self.copies.get_or_init(|| Copies::of(self.run, self.facts, copies::derived))
+    }
+
+    fn followers(&self) -> &Copies {
+        self.followers.get_or_init(|| Copies::of(self.run, self.facts, copies::followed))
+    }
+
+    fn leaders(&self) -> &Leaders {
+        self.leaders.get_or_init(|| Leaders::of(self.facts, self.run.phases))
+    }
+
+    fn queues(&self) -> &Queues {
+        self.queues.get_or_init(|| Queues::of(self.run, self.facts))
+    }
+}
+
+fn observe(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Observed {
+    let quantile = f64::from(objective.quantile_per_million) / 1_000_000.0;
+    match objective.metric.as_str() {
+        "write-success" => clients::write_success(run),
+        "staleness" => staleness(objective, run),
+        "backlog" | "backlog-age" | "convergence" | "event-lag" | "event-lag-as-seen"
+        | "peak-backlog" | "propagation" | "reconciliation" | "replica-lag" => {
+            of_delays(objective, counted, quantile)
+        }
+        "duplicate-effects" => counted.queues().duplicates(),
+        "cache-hits" => hit_ratio(counted.caches()),
+        "replica-lag-positions" => counted.followers().behind(objective.quantile_per_million),
+        "reconciler-backlog" => counted.copies().backlog(run.phases.quiet_end_ns),
+        "audit-completeness" => counts::audited(run),
+        "availability" => match objective.slices {
+            None => clients::availability(run),
+            Some(slices) => clients::good_time(run, slices),
+        },
+        "conflicts" => conflicts::rejected(counted.facts),
+        "db-reads" => database_reads(counted.caches()),
+        "dual-belief" => counted.leaders().dual_belief(),
+        "failover-time" => recovery::failover(run, objective.quantile_per_million),
+        "latency" => clients::latency(run, objective.function.as_deref(), quantile),
+        "leader-churn" => counted.leaders().churn(),
+        "leaderless" => counted.leaders().leaderless(),
+        "lost-writes" => counts::examined(run, "LOST", LOST_WRITES),
+        "orphans" => counts::examined(run, "ORPH", wrack_checkers::ORPHANS),
+        "recovery" => recovery::recovery(run, objective.quantile_per_million),
+        "retry-amplification" => attempts(run),
+        "service-time" => clients::service_time(run, objective.function.as_deref(), quantile),
+        "settling-time" => settling::longest(counted.facts, objective.bound),
+        "siblings" => siblings(run),
+        "silent-drops" => silent_drops(run),
+        "stale-hits" => stale_hits(counted.caches()),
+        "write-amplification" => writes(run),
+        "unauthorised-access" => counts::examined(run, "AUTHZ", wrack_checkers::UNAUTHORISED),
+        other => counts::incidents(counted.facts, counted.declared, other),
+    }
+}
+
+fn slo(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Slo {
+    let observed = observe(objective, run, counted);
+    let pooled = pooled(objective, &observed);
+    let met = pooled.map_or_else(|| observed.meets(objective.bound), |pooled| pooled.met());
+    Slo {
+        name: objective.short_name(),
+        objective: objective.bound.to_string(),
+        met,
+        observed: match (met, pooled) {
+            (None, None) => advice::after(&observed, &objective.metric),
+            _ => observed.to_string(),
+        },
+        measured: observed.measured(matches!(objective.bound, Bound::AtLeast(_))),
+        limit: Some(match objective.bound {
+            Bound::AtLeast(share) | Bound::AtMostShare(share) => share.into(),
+            Bound::AtMost(limit) | Bound::AtMostCount(limit) => limit,
+        }),
+        pooled,
+    }
+}
+
+/// The measurement that is judged over all seeds together, if the metric has one.
+fn pooled(objective: &Objective, observed: &Observed) -> Option<Pooled> {
+    match (objective.metric.as_str(), objective.bound, observed) {
+        (Pooled::METRIC, Bound::AtMostShare(most), Observed::Share { part, whole }) => {
+            Some(Pooled { duplicates: *part, effects: *whole, at_most_per_million: most })
+        }
+        _ => None,
+    }
+}
+
+/// Whether the operation asks for a change. A transaction that only reads does not.
+fn is_write(operation: &Operation) -> bool {
+    let reads =
+        |access: &Value| matches!(access.as_list(), Some([Value::Text(kind), ..]) if kind == "r");
+    match operation.function.as_str() {
+        "txn" => !operation.argument.as_list().is_some_and(|all| all.iter().all(reads)),
+        function => !only_observes(function),
+    }
+}
+
+fn staleness(objective: &Objective, run: &Run) -> Observed {
+    let of = |code| run.judgements.iter().find(|judgement| judgement.code == code);
+    let (judgement, name) = match (objective.function.as_deref(), of("STALE"), of("TIER")) {
+        (None | Some("read"), Some(judgement), _) => (judgement, "time to visibility".into()),
+        (Some(tier), _, Some(judgement)) => (judgement, format!("staleness of {tier}")),
+        _ => return Observed::Nothing("the scenario does not promise bounded-staleness"),
+    };
+    let Some(visibility) = judgement.distribution(&name) else {
+        return Observed::Nothing("no write that was read could be placed in a version order");
+    };
+    let (ns, events) = (visibility.quantile(objective.quantile_per_million), visibility.count());
+    let beside = match judgement.verdict {
+        _ if judgement.examined.contains_key(UNCERTAIN_SUMS) => {
+            "sums can hide missing increments: test with a set or a register"
+        }
+        Verdict::Unknown => "its guarantee is unknown",
+        _ => return Observed::Time { ns, events },
+    };
+    Observed::Unfinished { ns, beside: beside.into(), events }
+}
+
+fn of_delays(objective: &Objective, counted: &Counted<'_>, quantile: f64) -> Observed {
+    let (metric, phases) = (objective.metric.as_str(), counted.run.phases);
+    let all = counted.delays(metric);
+    if all.is_empty() {
+        return match metric {
+            "convergence" => Observed::Nothing("no replica reported its updates"),
+            "event-lag-as-seen" => Observed::Nothing("no node reported the lag of its events"),
+            "propagation" | "replica-lag" => copies::NO_COPY,
+            _ => Observed::Nothing("nothing was queued"),
+        };
+    }
+    match (metric, objective.deadline_ns) {
+        ("backlog", _) => delays::left_over(&all, phases.quiet_end_ns),
+        ("peak-backlog", _) => delays::peak(&all),
+        ("reconciliation", None) => Observed::Nothing("it needs a `deadline`"),
+        ("reconciliation", Some(ns)) => delays::in_time(&all, phases.end_ns, ns),
+        _ => match delays::at_quantile(&all, phases.end_ns, quantile) {
+            // Flags and configurations change too rarely for a minimum of events.
+            Observed::Time { ns, events } if metric == "propagation" => {
+                Observed::Span { ns, beside: format!("{events} changes") }
+            }
+            observed => observed,
+        },
+    }
+}
+
+fn hit_ratio(caches: &Caches) -> Observed {
+    match caches.cache_reads() {
+        0 => Observed::Nothing("no cache reported a read"),
+        whole => Observed::Share { part: caches.hits(), whole },
+    }
+}
+
+fn stale_hits(caches: &Caches) -> Observed {
+    match caches.cache_reads() {
+        0 => Observed::Nothing("no cache reported a read"),
+        _ => Observed::Share { part: caches.stale_hits(), whole: caches.hits() },
+    }
+}
+
+fn database_reads(caches: &Caches) -> Observed {
+    match caches.cache_reads() as usize {
+        0 => Observed::Nothing("no cache reported a read"),
+        whole => per_hundred((caches.cache_reads() - caches.hits(), "misses"), (whole, "reads")),
+    }
+}
+
+/// The value at a quantile by nearest rank, of ascending values; `None` without values.
+fn at_quantile<T: Copy>(rising: &[T], quantile_per_million: u32) -> Option<T> {
+    let rank = (rising.len() as u64 * u64::from(quantile_per_million)).div_ceil(1_000_000);
+    rising.get(rank.max(1) as usize - 1).copied()
+}
+
+fn siblings(run: &Run) -> Observed {
+    let judgement = run.judgements.iter().find(|judgement| judgement.code == "CRDT");
+    match judgement.and_then(|judgement| judgement.distribution("siblings")) {
+        Some(siblings) => Observed::Number(siblings.max),
+        None => Observed::Nothing("no register was read at the end of the run"),
+    }
+}
+
+fn silent_drops(run: &Run) -> Observed {
+    let judgement = run.judgements.iter().find(|judgement| judgement.code == "LOST");
+    match judgement.and_then(|judgement| judgement.examined.get("silent drops")) {
+        Some(drops) => Observed::Number(*drops),
+        None => Observed::Nothing("the scenario does not promise no-lost-writes in causal order"),
+    }
+}
+
+fn attempts(run: &Run) -> Observed {
+    let operations = Vec::from_iter(due(run).filter_map(|one| one.operation));
+    let of = "operations";
+    per_hundred(
+        (operations.iter().copied().map(attempts_of).sum(), "attempts"),
+        (operations.len(), of),
+    )
+}
+
+fn attempts_of(operation: &Operation) -> u64 {
+    operation.details.as_ref().and_then(|details| details.attempts).map_or(1, u64::from)
+}
+
+fn writes(run: &Run) -> Observed {
+    let changes = |one: &&Operation| one.is_ok() && is_write(one);
+    let ok = run.history.operations.iter().filter(changes);
+    match run.writes {
+        0 => Observed::Nothing("no write to a disk was counted"),
+        records => per_hundred((records, "records"), (ok.count(), "writes")),
+    }
+}
+
+/// The number of parts per hundred wholes, rounded up. Each number has its unit.
+fn per_hundred((part, parts): (u64, &str), (whole, wholes): (usize, &str)) -> Observed {
+    let events = whole as u64;
+    Observed::Count {
+        count: (part * 100).div_ceil(events.max(1)),
+        beside: format!("{part} {parts} of {whole} {wholes}"),
+        events,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn duplicates_are_judged_with_at_least_thirty_thousand_effects() {
+        let at_most = |metric: &str, whole| {
+            let objective = Objective {
+                metric: metric.into(),
+                function: None,
+                deadline_ns: None,
+                quantile_per_million: 0,
+                bound: Bound::AtMostShare(1_000),
+                slices: None,
+            };
+            pooled(&objective, &Observed::Share { part: 0, whole }).map(|pooled| pooled.met())
+        };
+        assert_eq!(at_most("duplicate-effects", Pooled::EFFECTS_MIN - 1), Some(None));
+        assert_eq!(at_most("duplicate-effects", Pooled::EFFECTS_MIN), Some(Some(true)));
+        assert_eq!(at_most("stale-hits", 100), None);
+    }
+
+    #[test]
+    fn a_quantile_is_a_value_by_nearest_rank() {
+        assert_eq!(at_quantile(&[15, 30, 35, 45], 500_000), Some(30));
+        assert_eq!(at_quantile(&[15, 30, 35, 45], 500_001), Some(35));
+        assert_eq!(at_quantile(&[15, 30, 35, 45], 1_000_000), Some(45));
+        assert_eq!(at_quantile::<u64>(&[], 500_000), None);
+    }
+}

@@ -1,0 +1,193 @@
+//! Creates the result of a judged run: its verdict, its objectives, and whether it is as expected.
+
+use wrack_checkers::{Fate, Monitored};
+use wrack_driver::{Doubt, Refusal};
+use wrack_engines::engines;
+use wrack_history::fact::Observed;
+use wrack_history::gameday::Standing;
+use wrack_history::run::{RESULT_FORMAT, Run, Slo};
+use wrack_history::served::Demand;
+use wrack_history::{Fact, FactRecord, Judgement, SmolStr, Value, Verdict, shell};
+use wrack_plain_text::expected_miss;
+use wrack_plain_text::fact::is_remark;
+use wrack_sim::TraceLevel;
+
+use crate::judge::JudgedRecord;
+use crate::order::Order;
+use crate::record::Record;
+use crate::timing::overtime;
+use crate::{demand, determinism, excerpt, vacuity};
+
+/// The custom fact by which a run that did not begin says why.
+const REFUSAL: &str = "wrack.refusal";
+
+/// A line for each guarantee that is unknown.
+pub fn undecided_lines(judgements: &[Judgement]) -> impl Iterator<Item = String> {
+    let unknown = judgements.iter().filter(|judgement| judgement.verdict == Verdict::Unknown);
+    unknown.map(|Judgement { code, reason, .. }| {
+        let name = wrack_plain_text::text::name_of(code);
+        format!("{name}: {}", reason.as_deref().unwrap_or("a limit was reached"))
+    })
+}
+
+/// Creates the result of a run from its record.
+pub fn describe(order: &Order<'_>, JudgedRecord { record, judgements }: JudgedRecord) -> Run {
+    let Order { scenario, design, variant, .. } = *order;
+    let (is_whole, refusal) = (!record.ended_early && !record.is_void(), refusal_fact(&record));
+    let Record { recording, mut faults, phases, names, clients, doubts, logs, .. } = record;
+    vacuity::count_open_operations(&recording.history, &mut faults, phases.end_ns);
+    // A stall concerns only the guarantees about time, which name it.
+    let doubts = doubts.iter().filter(|doubt| !matches!(doubt, Doubt::Stalled(_)));
+    let mut doubts: Vec<String> =
+        doubts.map(Doubt::to_string).chain(undecided_lines(&judgements)).collect();
+    if is_whole {
+        doubts.extend(vacuity::doubts(scenario, &recording.history, &faults, &recording.sometimes));
+    }
+    let judged = judgements.iter().map(|judgement| judgement.verdict).max().unwrap_or_default();
+    let verdict = if doubts.is_empty() { judged } else { judged.max(Verdict::Unknown) };
+    let mut run = Run {
+        format: RESULT_FORMAT,
+        wrack_version: env!("CARGO_PKG_VERSION").into(),
+        revision: determinism::revision(),
+        scenario: scenario.name.clone(),
+        scenario_hash: scenario.hash.clone(),
+        scenario_path: scenario.path.clone(),
+        title: scenario.title.clone(),
+        story: scenario.story.clone(),
+        hypothesis: scenario.hypothesis.clone(),
+        scenario_source: scenario.source.clone(),
+        system_source: scenario.subject.iter().map(|one| one.system.source.as_str()).collect(),
+        design: scenario.design.to_string(),
+        variant: variant.variant.to_string(),
+        seed: order.seed,
+        branches: scenario.branches.clone(),
+        engine: design.engine.name.into(),
+        not_deterministic: !design.engine.deterministic,
+        expected: variant.expected().into(),
+        verdict,
+        doubts,
+        left_out: scenario.subject.iter().flat_map(|one| one.left_out.clone()).collect(),
+        counts: recording.history.counts(),
+        judgements,
+        faults,
+        phases,
+        nodes: names,
+        clients,
+        sometimes: recording.sometimes,
+        messages: recording.messages,
+        peer_messages: recording.peer_messages,
+        writes: recording.writes,
+        trace_hash: format!("{:016x}", recording.trace_hash),
+        replay: replay_command(order),
+        history: recording.history,
+        ..Run::default()
+    };
+    run.facts = recording.facts;
+    // A costly run can bring a trace unasked. Its cause would otherwise need one more run.
+    if order.trace > TraceLevel::Hash || !recording.trace.events.is_empty() {
+        run.trace = Some(recording.trace);
+    }
+    run.picture.logs = excerpt::logs(&run, logs);
+    if is_whole {
+        measure(order, &mut run);
+    }
+    if order.trace < TraceLevel::Texts {
+        let facts = std::mem::take(&mut run.facts).into_iter();
+        run.facts = facts.filter(|one| is_for_the_report(one) || is_remark(one, &run)).collect();
+        run.facts.shrink_to_fit();
+    }
+    run.facts.extend(refusal);
+    compare(&mut run, order);
+    run
+}
+
+/// Adds the demand, the objectives and the alerts to a run that still has all its facts.
+fn measure(order: &Order<'_>, run: &mut Run) {
+    // A result that is judged again has its demand.
+    if Demand::pacing_of(run).is_none() {
+        let fact = demand::of(order.scenario, run).into();
+        run.facts.push(FactRecord { ns: run.phases.end_ns, node: 0, fact });
+    }
+    if order.variant.anomaly.is_some() && !order.observed {
+        return;
+    }
+    run.slos = wrack_metrics::judge(order.scenario, order.design.info, run, &run.facts);
+    let (budget, alerts) = wrack_metrics::alerts::judge(order.scenario, run);
+    run.slos.extend(budget);
+    run.alerts = alerts;
+}
+
+pub(crate) fn replay_command(Order { scenario, design, variant, seed, .. }: &Order<'_>) -> String {
+    let engine = engines::flag(design.engine);
+    let (program, path) = (shell::program(), shell::word(&scenario.path));
+    let seed = scenario.whole_seed(*seed);
+    if let Some(subject) = &scenario.subject {
+        return format!("{program} run {path}{} --seed {seed}", subject.flags());
+    }
+    format!("{program} run {path} --variant {} --seed {seed}{engine}", variant.variant)
+}
+
+fn compare(run: &mut Run, Order { variant, design, .. }: &Order<'_>) {
+    let consequences = variant.consequences();
+    let mut foreign: Vec<SmolStr> = run
+        .anomalies()
+        .map(|anomaly| anomaly.code.clone())
+        .filter(|code| *code != run.expected && !consequences.contains(code))
+        .collect();
+    foreign.sort();
+    foreign.dedup();
+    let good = variant.anomaly.is_some() || run.verdict == Verdict::Valid;
+    let judged = variant.anomaly.is_none() && design.abilities.objectives_decide;
+    let standing = |slo: &Slo| objective_standing(slo, variant.misses.contains(&slo.name));
+    let slos = !judged || run.slos.iter().all(|slo| standing(slo) == Standing::AsExpected);
+    run.as_expected = foreign.is_empty() && good && slos;
+    run.foreign = foreign;
+    let expected = run.slos.iter().filter(|slo| variant.misses.contains(&slo.name));
+    let facts = expected.map(|slo| expected_miss::fact(&slo.name));
+    run.facts.extend(facts.map(|fact| FactRecord { ns: run.phases.end_ns, node: 0, fact }));
+}
+
+/// Whether reports need this fact: it describes what happened to a node.
+fn is_for_the_report(record: &FactRecord) -> bool {
+    matches!(
+        record.fact,
+        Fact::Booted { .. }
+            | Fact::Crashed
+            | Fact::Paused
+            | Fact::Resumed
+            | Fact::Role { .. }
+            | Fact::AssertionFailed { .. }
+    ) || Observed::of(&record.fact).is_some()
+        || overtime::is_mark(&record.fact)
+        || Fate::of(&record.fact).is_some()
+        || Monitored::of(&record.fact).is_some()
+        || Demand::is_in(&record.fact)
+}
+
+/// The result of an objective in one run. Like an expected anomaly, an expected miss need not show in each run.
+pub fn objective_standing(slo: &Slo, is_miss_expected: bool) -> Standing {
+    match slo.met {
+        Some(false) if !is_miss_expected => Standing::NotAsExpected,
+        None if slo.pooled.is_none() => Standing::Unknown,
+        _ => Standing::AsExpected,
+    }
+}
+
+/// Why the run did not begin, if it did not.
+pub fn refusal(run: &Run) -> Option<Refusal> {
+    match &run.facts.last()?.fact {
+        Fact::Custom { name, value: Value::Text(json) } if name == REFUSAL => {
+            serde_json::from_str(json).ok()
+        }
+        _ => None,
+    }
+}
+
+/// The fact that [`refusal`] reads. A `Run` has only the words of its doubts.
+fn refusal_fact(record: &Record) -> Option<FactRecord> {
+    let (0, [Doubt::Refused(refusal), ..]) = (record.phases.end_ns, &record.doubts[..]) else {
+        return None;
+    };
+    let value = Value::Text(serde_json::to_string(refusal).ok()?.into());
+    Some(FactRecord { ns: 0, node: 0, fact: Fact::Custom { name: REFUSAL.into(), value } })
+}

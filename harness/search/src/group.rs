@@ -1,0 +1,371 @@
+//! The runs of one scenario and variant with many seeds, and the expected result. All commands take their answer from here.
+
+pub mod objective;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+use wrack_history::gameday::Standing;
+use wrack_history::run::{Pooled, Slo};
+use wrack_history::setting::percent;
+use wrack_history::{Run, Seed, SmolStr, Verdict};
+use wrack_plain_text::text;
+use wrack_runner::Case;
+use wrack_runner::result::objective_standing;
+
+use self::objective::ObjectiveSummary;
+
+/// The part of a run that a group needs.
+#[derive(Clone, Debug, Default)]
+pub struct Outcome {
+    /// Its seed.
+    pub seed: Seed,
+    /// Its verdict.
+    pub verdict: Verdict,
+    /// Whether the expected anomaly was found.
+    pub found: bool,
+    /// Codes of unexpected anomalies, each once.
+    pub foreign: Vec<SmolStr>,
+    /// The first reason for an unknown verdict.
+    pub doubt: Option<String>,
+    /// Its objectives.
+    pub slos: Vec<Slo>,
+    /// The first objective that it missed, in words. Sweeps of earlier releases have this in place of `slos`.
+    pub missed: Option<String>,
+}
+
+impl From<&Run> for Outcome {
+    fn from(run: &Run) -> Self {
+        Self {
+            seed: run.whole_seed(),
+            verdict: run.verdict,
+            found: run.found(),
+            foreign: run.foreign.clone(),
+            doubt: run.doubts.first().cloned(),
+            slos: run.slos.clone(),
+            missed: None,
+        }
+    }
+}
+
+/// The outcome of a variant over many seeds.
+#[derive(Clone, Debug)]
+pub struct Group {
+    /// The scenario's name.
+    pub scenario: String,
+    /// The variant's name.
+    pub variant: String,
+    /// `valid`, or the code of the expected anomaly.
+    pub expected: String,
+    /// The number of seeds with the expected result.
+    pub found: u64,
+    /// The number of seeds with the expected verdict, whatever became of their objectives.
+    pub verdicts: u64,
+    /// The total number of seeds.
+    pub seeds: u64,
+    /// The result of the group.
+    pub standing: Standing,
+    /// Unexpected anomalies, and the number of seeds that show them.
+    pub foreign: BTreeMap<SmolStr, u64>,
+    /// The names of the objectives that must be missed.
+    pub misses: BTreeSet<String>,
+    /// Whether objectives count for the result. Otherwise they are warnings.
+    pub objectives_decide: bool,
+    /// The measurements of the first objective that is judged over all seeds together.
+    pub pooled: Option<Pooled>,
+    required_per_million: u64,
+    worst: Standing,
+    unknown: Seeds,
+    missed: Seeds,
+    /// The number of seeds that did not run, because the command was interrupted.
+    absent: u64,
+    objectives: Vec<objective::Tally>,
+}
+
+/// The seeds of a group, and the share of them that must show an expected result.
+#[derive(Clone, Copy)]
+struct Quota {
+    seeds: u64,
+    per_million: u64,
+}
+
+impl Quota {
+    fn is_reached_by(self, count: u64) -> bool {
+        count * 1_000_000 >= self.seeds * self.per_million
+    }
+
+    /// With fewer seeds, none needs to show the result.
+    fn seeds_min(self) -> u64 {
+        1_000_000u64.div_ceil(self.per_million)
+    }
+
+    /// The result if this number of seeds shows an expected anomaly or miss.
+    fn standing(self, count: u64) -> Standing {
+        if self.is_reached_by(count) {
+            Standing::AsExpected
+        } else if self.seeds < self.seeds_min() {
+            Standing::Unknown
+        } else {
+            Standing::NotAsExpected
+        }
+    }
+}
+
+/// Seeds that fall short in the same way.
+#[derive(Clone, Debug, Default)]
+struct Seeds {
+    count: u64,
+    /// The lowest one, and its reason.
+    first: Option<(Seed, String)>,
+}
+
+impl Seeds {
+    fn add(&mut self, seed: &Seed, why: &str) {
+        self.count += 1;
+        if self.first.as_ref().is_none_or(|(first, _)| seed < first) {
+            self.first = Some((seed.clone(), why.into()));
+        }
+    }
+
+    fn line(&self, what: &str) -> Option<String> {
+        let (seed, why) = self.first.as_ref()?;
+        Some(format!("{} {what}, the first with seed {seed}: {why}", self.count))
+    }
+}
+
+impl Group {
+    /// An empty group for the runs of a case.
+    pub fn for_case(Case { scenario, design, variant }: Case<'_>) -> Self {
+        let required = u64::from(variant.share_per_million);
+        Self {
+            misses: variant.misses.clone(),
+            objectives_decide: design.abilities.objectives_decide,
+            ..Self::of(&scenario.name, &variant.variant, variant.expected(), required)
+        }
+    }
+
+    /// An empty group, and the share of seeds in millionths that must show its expected result.
+    pub fn of(scenario: &str, variant: &str, expected: &str, required_per_million: u64) -> Self {
+        Self {
+            scenario: scenario.into(),
+            variant: variant.into(),
+            expected: expected.into(),
+            found: 0,
+            verdicts: 0,
+            seeds: 0,
+            standing: Standing::Unknown,
+            foreign: BTreeMap::new(),
+            misses: BTreeSet::new(),
+            objectives_decide: true,
+            pooled: None,
+            required_per_million,
+            worst: Standing::AsExpected,
+            unknown: Seeds::default(),
+            missed: Seeds::default(),
+            absent: 0,
+            objectives: Vec::new(),
+        }
+    }
+
+    /// Adds a run, and returns the result of that run alone.
+    pub fn add(&mut self, run: impl Into<Outcome>) -> Standing {
+        let run = run.into();
+        self.seeds += 1;
+        let mut standing =
+            if run.foreign.is_empty() { Standing::AsExpected } else { Standing::NotAsExpected };
+        if self.expected == "valid" {
+            standing = standing.max(self.add_verdict(&run)).max(self.add_objectives(&run));
+            self.found += u64::from(standing == Standing::AsExpected && !self.lacks_a_miss(&run));
+        } else {
+            self.found += u64::from(run.found);
+            self.verdicts = self.found;
+        }
+        for code in run.foreign {
+            *self.foreign.entry(code).or_default() += 1;
+        }
+        if standing != Standing::Unknown {
+            self.worst = self.worst.max(standing);
+        }
+        self.standing = self.worst.max(self.standing_of_all_seeds());
+        standing
+    }
+
+    /// Adds the verdict of a run that must be valid.
+    fn add_verdict(&mut self, run: &Outcome) -> Standing {
+        match run.verdict {
+            Verdict::Valid => {
+                self.verdicts += 1;
+                Standing::AsExpected
+            }
+            Verdict::Unknown => {
+                self.unknown.add(&run.seed, run.doubt.as_deref().unwrap_or("a limit was reached"));
+                Standing::Unknown
+            }
+            Verdict::Invalid => Standing::NotAsExpected,
+        }
+    }
+
+    fn add_objectives(&mut self, run: &Outcome) -> Standing {
+        let mut worst = Standing::AsExpected;
+        for slo in &run.slos {
+            let is_miss_expected = self.misses.contains(&slo.name);
+            let index = self
+                .objectives
+                .iter()
+                .position(|one| one.name() == slo.name)
+                .unwrap_or_else(|| {
+                    self.objectives.push(objective::Tally::new(&run.seed, slo, is_miss_expected));
+                    self.objectives.len() - 1
+                });
+            self.objectives[index].add(&run.seed, slo);
+            worst = worst.max(objective_standing(slo, is_miss_expected));
+        }
+        self.pooled = self.objectives.iter().find_map(|one| one.pooled);
+        if let Some(missed) = &run.missed {
+            self.missed.add(&run.seed, missed);
+            worst = Standing::NotAsExpected;
+        }
+        if self.objectives_decide { worst } else { Standing::AsExpected }
+    }
+
+    fn lacks_a_miss(&self, run: &Outcome) -> bool {
+        let is_met = |slo: &Slo| slo.met == Some(true) && self.misses.contains(&slo.name);
+        self.objectives_decide && run.slos.iter().any(is_met)
+    }
+
+    /// The result of what no single run decides: shares of seeds, and pooled objectives.
+    fn standing_of_all_seeds(&self) -> Standing {
+        let objectives = self.objectives.iter().filter(|_| self.objectives_decide);
+        let objectives = objectives.filter_map(|one| Some(one.shortfall(self.quota())?.0));
+        let verdicts = (!self.has_enough_verdicts()).then_some(Standing::Unknown);
+        objectives.chain(verdicts).fold(self.share_standing(), Standing::max)
+    }
+
+    fn quota(&self) -> Quota {
+        Quota { seeds: self.seeds, per_million: self.required_per_million }
+    }
+
+    /// Each objective over all seeds, in the order of the scenario. A variant with an expected anomaly has none.
+    pub fn objectives(&self) -> Vec<ObjectiveSummary> {
+        self.objectives.iter().map(|one| one.summary(self.quota())).collect()
+    }
+
+    /// Ends the group, which should have this number of seeds. If some did not run, only a run
+    /// that is not as expected decides it: shares and pooled objectives need all seeds.
+    pub fn end(&mut self, planned: u64) {
+        self.absent = planned - self.seeds;
+        if self.absent > 0 {
+            self.standing = self.worst.max(Standing::Unknown);
+        }
+    }
+
+    /// Whether the anomaly was found in enough seeds. The result is unknown if it was not found and
+    /// there are too few seeds to expect it.
+    pub fn share_standing(&self) -> Standing {
+        if self.expected == "valid" {
+            Standing::AsExpected
+        } else {
+            self.quota().standing(self.found)
+        }
+    }
+
+    /// Whether the required share of the seeds that must be valid has a verdict.
+    pub fn has_enough_verdicts(&self) -> bool {
+        self.quota().is_reached_by(self.seeds - self.unknown.count)
+    }
+
+    /// What falls short of the expected result, besides unexpected anomalies, one line each.
+    pub fn reasons(&self) -> Vec<String> {
+        let Self { found, seeds, .. } = self;
+        let expected = format!("the violation of {}", text::name_of(&self.expected));
+        let required = percent(self.required_per_million as u32);
+        let share = match self.share_standing() {
+            _ if self.absent > 0 => {
+                Some(format!("{} of {} seeds did not run", self.absent, seeds + self.absent))
+            }
+            Standing::NotAsExpected => Some(format!(
+                "{expected} was found in {found} of {seeds} seeds, but the scenario requires it in \
+                 {required} (`share`)"
+            )),
+            Standing::Unknown => Some(format!(
+                "{expected} was not found, but the scenario expects it in only {required} of the seeds: run at least {}",
+                self.quota().seeds_min()
+            )),
+            Standing::AsExpected | Standing::Open => None,
+        };
+        let lines = [self.unknown.line("unknown"), self.missed.line("missed an objective"), share];
+        let objectives =
+            self.objectives.iter().filter_map(|one| Some(one.shortfall(self.quota())?.1));
+        let warning = if self.objectives_decide { "" } else { "warning: " };
+        lines
+            .into_iter()
+            .flatten()
+            .chain(objectives.map(|line| format!("{warning}{line}")))
+            .collect()
+    }
+
+    /// The number of seeds that had to be valid, and whose verdict is unknown.
+    pub fn unknown(&self) -> u64 {
+        self.unknown.count
+    }
+
+    /// The share of seeds with the expected result.
+    pub fn share(&self) -> f64 {
+        self.found as f64 / self.seeds.max(1) as f64
+    }
+}
+
+/// The summary of a group.
+#[derive(Clone, Debug, Serialize)]
+pub struct GroupSummary {
+    /// The scenario's name.
+    pub scenario: String,
+    /// The variant's name.
+    pub variant: String,
+    /// `valid`, or the code of the expected anomaly.
+    pub expected: String,
+    /// The number of seeds with the expected result.
+    pub found: u64,
+    /// The number of seeds with the expected verdict, whatever became of their objectives.
+    #[serde(skip)]
+    pub verdicts: u64,
+    /// The total number of seeds.
+    pub seeds: u64,
+    /// The share of seeds with the expected result.
+    pub share: f64,
+    /// Whether the group is as expected.
+    pub as_expected: bool,
+    /// Unexpected anomalies, and the number of seeds that show them.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub foreign: BTreeMap<SmolStr, u64>,
+    /// Measurements that are judged over all seeds together.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pooled: Option<Pooled>,
+    /// Each objective over all seeds.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub objectives: Vec<ObjectiveSummary>,
+    /// What else falls short of the expected result, one line each.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub reasons: Vec<String>,
+}
+
+impl From<&Group> for GroupSummary {
+    fn from(group: &Group) -> Self {
+        Self {
+            scenario: group.scenario.clone(),
+            variant: group.variant.clone(),
+            expected: group.expected.clone(),
+            found: group.found,
+            verdicts: group.verdicts,
+            seeds: group.seeds,
+            share: group.share(),
+            as_expected: group.standing == Standing::AsExpected,
+            foreign: group.foreign.clone(),
+            pooled: group.pooled,
+            objectives: group.objectives(),
+            reasons: group.reasons(),
+        }
+    }
+}

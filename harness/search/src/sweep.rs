@@ -1,0 +1,405 @@
+//! Sweeps: the part of each run that is kept, and the summary of many seeds.
+//!
+//! A sweep writes a [`Record`] of each run, one line of JSON. A [`Tally`] collects records in any
+//! order. Apart from the examples, its result depends only on the set of records. An interrupted sweep
+//! can therefore be resumed, and shards can be merged.
+
+mod findings;
+mod kinds;
+mod record;
+mod sighting;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+use wrack_coverage::{FunctionTally, Summary};
+use wrack_history::gameday::Standing;
+use wrack_history::{Seed, SmolStr};
+use wrack_runner::swarm::{self, Coverage};
+
+use crate::group::{Group, GroupSummary};
+use crate::sweep_errors::SweepErrors;
+use crate::sweep_places::SweepPlaces;
+pub use findings::{Finding, Sightings};
+use kinds::Kinds;
+pub use kinds::Signature;
+pub use record::Record;
+pub use sighting::{Breach, Family, Sighting, Size};
+
+/// The result of many runs of one scenario and variant.
+#[derive(Clone, Debug, Serialize)]
+pub struct GroupReport {
+    /// The summary that every group has.
+    #[serde(flatten)]
+    pub summary: GroupSummary,
+    /// The result of the group.
+    #[serde(skip)]
+    pub standing: Standing,
+    /// Seeds whose run is not as expected, in order.
+    pub failures: Vec<Seed>,
+    /// Seeds whose run is inconclusive, in order.
+    pub unknown: Vec<Seed>,
+    /// The upper limit for the share of failing seeds, at 95 % confidence. Only if no run failed
+    /// and the seeds were not chosen by a guide.
+    pub at_most: Option<f64>,
+    /// The simulated time, in virtual nanoseconds.
+    pub simulated_ns: u64,
+    /// The distinct findings.
+    pub findings: Vec<Finding>,
+    /// The kinds of faults that had an effect in no seed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub ineffective: Vec<SmolStr>,
+    /// Situations of the design, and the number of seeds that reached them.
+    pub sometimes: BTreeMap<SmolStr, u64>,
+    /// Cells of a swarm, and the number of seeds that reached them.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub cells: BTreeMap<SmolStr, u64>,
+    /// The errors of a running system.
+    #[serde(skip_serializing_if = "SweepErrors::is_empty")]
+    pub errors: SweepErrors,
+    /// The places that its members passed.
+    #[serde(skip_serializing_if = "SweepPlaces::is_empty")]
+    pub places: SweepPlaces,
+    /// Missing seeds, situations or effects, one a line: they make the sweep inconclusive.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<String>,
+}
+
+/// A broken guarantee or assertion, with every seed that shows it.
+#[derive(Clone, Debug, Serialize)]
+pub struct SignatureReport {
+    /// The scenario's name.
+    pub scenario: String,
+    /// The variant's name.
+    pub variant: String,
+    /// The anomaly's code.
+    pub code: SmolStr,
+    /// The functions of the operations that show it in the example. Of an assertion, its name.
+    pub shape: SmolStr,
+    /// Whether the scenario expects this anomaly, or lists it as a consequence.
+    pub expected: bool,
+    /// The seeds, in order.
+    pub seeds: Vec<Seed>,
+    /// The folder with the complete result of the seed that showed it first, relative to the sweep.
+    pub example: String,
+}
+
+/// The result of a sweep.
+#[derive(Clone, Debug, Serialize)]
+pub struct Report {
+    /// Every scenario and variant.
+    pub groups: Vec<GroupReport>,
+    /// Every broken guarantee and assertion, in order of groups.
+    pub signatures: Vec<SignatureReport>,
+    /// How much of the code of a system the runs entered. Only the files of a sweep have the names for that.
+    #[serde(skip_serializing_if = "Summary::is_empty")]
+    pub functions: Summary,
+    /// The worst result of all groups.
+    #[serde(skip)]
+    pub standing: Standing,
+}
+
+/// Collects the records of one group, in any order.
+#[derive(Clone, Debug)]
+pub struct Tally {
+    group: Group,
+    expected: BTreeSet<SmolStr>,
+    failures: Vec<Seed>,
+    unknown: Vec<Seed>,
+    simulated_ns: u64,
+    /// The number of seeds that reached each situation, including situations that no seed reached.
+    sometimes: BTreeMap<SmolStr, u64>,
+    /// The same for cells.
+    cells: BTreeMap<SmolStr, u64>,
+    /// Whether each kind of fault has had an effect.
+    faults: BTreeMap<SmolStr, bool>,
+    errors: SweepErrors,
+    places: SweepPlaces,
+    coverage: Coverage,
+    functions: FunctionTally,
+    /// Whether a guide chose the seeds: then the share of failures has no statistical meaning.
+    guided: bool,
+    /// The number of planned seeds that did not run.
+    absent: u64,
+    kinds: Kinds,
+    sightings: Sightings,
+}
+
+impl Tally {
+    /// An empty tally; `expected` are the codes that the scenario expects of the variant.
+    pub fn new(group: Group, expected: BTreeSet<SmolStr>, coverage: Coverage) -> Self {
+        let never =
+            |names: &BTreeSet<SmolStr>| names.iter().map(|name| (name.clone(), 0)).collect();
+        let drawn = coverage.cells.iter().map(|cell| swarm::kind_of(cell).into());
+        let drawn = drawn.chain(coverage.faults_required.iter().cloned());
+        Self {
+            sightings: Sightings::new(&group.expected, expected.clone()),
+            faults: drawn.map(|kind| (kind, false)).collect(),
+            group,
+            expected,
+            failures: Vec::new(),
+            unknown: Vec::new(),
+            simulated_ns: 0,
+            sometimes: never(&coverage.situations),
+            cells: never(&coverage.cells),
+            errors: SweepErrors::default(),
+            places: SweepPlaces::default(),
+            coverage,
+            functions: FunctionTally::default(),
+            guided: false,
+            absent: 0,
+            kinds: Kinds::default(),
+        }
+    }
+
+    /// Sets whether a guide chose the seeds.
+    pub fn guided(self, guided: bool) -> Self {
+        Self { guided, ..self }
+    }
+
+    /// Adds a record.
+    pub fn add(&mut self, record: &Record) {
+        match self.group.add(record.outcome()) {
+            Standing::AsExpected | Standing::Open => (),
+            Standing::Unknown => self.unknown.push(record.seed.clone()),
+            Standing::NotAsExpected => self.failures.push(record.seed.clone()),
+        }
+        self.simulated_ns += record.simulated_ns;
+        self.functions.add(&record.functions);
+        for name in &record.sometimes {
+            *self.sometimes.entry(name.clone()).or_default() += 1;
+        }
+        for name in &record.unreached {
+            self.sometimes.entry(name.clone()).or_default();
+        }
+        self.errors.add(&record.errors);
+        self.places.add(&record.places);
+        for cell in &record.cells {
+            *self.cells.entry(cell.clone()).or_default() += 1;
+            self.faults.insert(swarm::kind_of(cell).into(), true);
+        }
+        for (kind, had_effect) in &record.faults {
+            *self.faults.entry(kind.clone()).or_default() |= had_effect;
+        }
+        let sightings = match record.sightings.is_empty() {
+            true => Sighting::of_signatures(&record.signatures),
+            false => record.sightings.clone(),
+        };
+        sightings.into_iter().for_each(|sighting| self.sightings.add(sighting, &record.seed));
+        for signature in &record.signatures {
+            self.kinds.add(signature, &record.seed);
+        }
+    }
+
+    /// Compares with the number of planned seeds, and returns how many did not run. If any is
+    /// missing, the result is at best unknown.
+    pub fn compare_with(&mut self, planned: u64) -> u64 {
+        self.absent = planned.saturating_sub(self.group.seeds);
+        self.absent
+    }
+
+    /// The anomalies so far.
+    pub fn sightings(&self) -> &Sightings {
+        &self.sightings
+    }
+
+    /// Required seeds, situations or effects that are missing.
+    fn missing(&self) -> Vec<String> {
+        let planned = self.group.seeds + self.absent;
+        let absent = format!("{} of {planned} seeds did not run", self.absent);
+        (self.absent > 0).then_some(absent).into_iter().chain(self.unreached()).collect()
+    }
+
+    /// Required situations and effects that no seed showed. Broken variants and groups that
+    /// did not run have no requirements.
+    fn unreached(&self) -> Vec<String> {
+        if self.group.expected != "valid" || self.group.seeds == 0 {
+            return Vec::new();
+        }
+        let required = self.coverage.situations_required.iter();
+        let unreached = required.filter(|name| self.sometimes.get(*name).is_none_or(|n| *n == 0));
+        let unreached = unreached.map(|name| format!("no seed reached \"{name}\""));
+        let ineffective = self.coverage.faults_required.iter().filter(|kind| !self.faults[*kind]);
+        let ineffective = ineffective.map(|kind| format!("{kind} had no effect in any seed"));
+        unreached.chain(ineffective).collect()
+    }
+
+    fn standing(&self) -> Standing {
+        let vacuous =
+            if self.missing().is_empty() { Standing::AsExpected } else { Standing::Unknown };
+        self.group.standing.max(vacuous)
+    }
+
+    /// Runs so far.
+    pub fn seeds(&self) -> u64 {
+        self.group.seeds
+    }
+
+    /// Runs so far whose verdict is not unknown.
+    pub fn judged(&self) -> u64 {
+        self.group.seeds - self.group.unknown()
+    }
+
+    /// Runs so far that were not as expected.
+    pub fn failures(&self) -> usize {
+        self.failures.len()
+    }
+
+    /// The first seed that was not as expected.
+    pub fn first_failure(&self) -> Option<&Seed> {
+        self.failures.first()
+    }
+}
+
+/// The functions that the runs of all tallies entered.
+pub fn functions(tallies: &[Tally]) -> FunctionTally {
+    tallies.iter().map(|tally| &tally.functions).fold(FunctionTally::default(), FunctionTally::join)
+}
+
+/// The report on all tallies, in their order.
+pub fn report(tallies: &[Tally]) -> Report {
+    let sorted = |seeds: &[Seed]| {
+        let mut seeds = seeds.to_vec();
+        seeds.sort_unstable();
+        seeds
+    };
+    let groups = tallies.iter().map(|tally| {
+        let group = &tally.group;
+        let is_valid = group.expected == "valid" && group.standing == Standing::AsExpected;
+        let standing = tally.standing();
+        let as_expected = standing == Standing::AsExpected;
+        let ineffective = tally.faults.iter().filter(|(_, had_effect)| !**had_effect);
+        GroupReport {
+            findings: tally.sightings.findings(),
+            ineffective: ineffective.map(|(kind, _)| kind.clone()).collect(),
+            summary: GroupSummary { as_expected, ..GroupSummary::from(group) },
+            standing,
+            failures: sorted(&tally.failures),
+            unknown: sorted(&tally.unknown),
+            at_most: (is_valid && !tally.guided).then(|| at_most(group.verdicts)),
+            simulated_ns: tally.simulated_ns,
+            sometimes: tally.sometimes.clone(),
+            cells: tally.cells.clone(),
+            errors: tally.errors.clone(),
+            places: tally.places.clone(),
+            missing: tally.missing(),
+        }
+    });
+    let signatures = tallies.iter().flat_map(|tally| {
+        tally.kinds.iter().map(|(signature, seeds)| {
+            let (scenario, variant) = (tally.group.scenario.clone(), tally.group.variant.clone());
+            SignatureReport {
+                code: signature.code.clone(),
+                shape: signature.shape.clone(),
+                expected: tally.expected.contains(&signature.code),
+                example: format!("{scenario}/{variant}/{}", seeds[0].file_name()),
+                scenario,
+                variant,
+                seeds: sorted(seeds),
+            }
+        })
+    });
+    Report {
+        groups: groups.collect(),
+        signatures: signatures.collect(),
+        functions: Summary::default(),
+        standing: tallies.iter().map(Tally::standing).max().unwrap_or(Standing::Unknown),
+    }
+}
+
+/// The upper limit for the share of failing seeds, at 95 % confidence, if none of `seeds` seeds
+/// failed. With this share, a sample of that size without a failure has a probability of 5 %.
+pub fn at_most(seeds: u64) -> f64 {
+    1.0 - libm::exp(libm::log(0.05) / seeds.max(1) as f64)
+}
+
+#[cfg(test)]
+mod tests {
+    use wrack_coverage::Functions;
+    use wrack_history::Verdict;
+
+    use super::*;
+
+    fn record(seed: u64, verdict: Verdict) -> Record {
+        let invalid = verdict == Verdict::Invalid;
+        let signature = Signature { code: "LIN".into(), shape: "write read".into() };
+        Record {
+            group: 0,
+            seed: seed.into(),
+            verdict,
+            as_expected: !invalid,
+            found: false,
+            signatures: invalid.then_some(signature).into_iter().collect(),
+            sightings: Vec::new(),
+            faults: BTreeMap::new(),
+            foreign: if invalid { vec!["LIN".into()] } else { Vec::new() },
+            doubts: Vec::new(),
+            slos: Vec::new(),
+            missed: None,
+            pooled: None,
+            sometimes: seed.is_multiple_of(2).then_some("even".into()).into_iter().collect(),
+            unreached: BTreeSet::new(),
+            errors: SweepErrors::default(),
+            places: SweepPlaces::default(),
+            cells: BTreeSet::new(),
+            states: Vec::new(),
+            functions: Functions::default(),
+            simulated_ns: 10,
+            trace_hash: "0".into(),
+        }
+    }
+
+    fn tally(records: &[Record]) -> Report {
+        let group = Group::of("a/b", "reference", "valid", 1_000_000);
+        let mut tally = Tally::new(group, BTreeSet::new(), Coverage::default());
+        records.iter().for_each(|record| tally.add(record));
+        report(&[tally])
+    }
+
+    #[test]
+    fn the_order_of_records_determines_only_the_examples() {
+        let mut records: Vec<Record> = (0..10).map(|seed| record(seed, Verdict::Valid)).collect();
+        records[3] = record(3, Verdict::Invalid);
+        records[7] = record(7, Verdict::Invalid);
+        records[8] = record(8, Verdict::Unknown);
+        let there = tally(&records);
+        records.reverse();
+        let mut back = tally(&records);
+        assert_eq!(back.signatures[0].example, "a/b/reference/7");
+        back.signatures[0].example.clone_from(&there.signatures[0].example);
+        let json = |report: &Report| serde_json::to_string(report).unwrap();
+        assert_eq!(json(&there), json(&back));
+        let group = &there.groups[0];
+        assert_eq!((group.summary.seeds, group.summary.found, group.at_most), (10, 7, None));
+        let seeds = |seeds: &[u64]| seeds.iter().copied().map(Seed::from).collect::<Vec<_>>();
+        assert_eq!((&group.failures, &group.unknown), (&seeds(&[3, 7]), &seeds(&[8])));
+        assert_eq!(group.sometimes["even"], 5);
+        assert_eq!(there.signatures[0].seeds, seeds(&[3, 7]));
+        assert_eq!(there.signatures[0].example, "a/b/reference/3");
+        assert_eq!(there.standing, Standing::NotAsExpected);
+    }
+
+    #[test]
+    fn a_group_with_missing_seeds_is_unknown() {
+        let mut tally =
+            Tally::new(Group::of("a/b", "weak", "LIN", 0), BTreeSet::new(), Coverage::default());
+        tally.add(&record(0, Verdict::Valid));
+        assert_eq!(tally.compare_with(1), 0);
+        assert_eq!(report(&[tally.clone()]).standing, Standing::AsExpected);
+        assert_eq!(tally.compare_with(10), 9);
+        let report = report(&[tally]);
+        assert_eq!(report.standing, Standing::Unknown);
+        assert!(!report.groups[0].summary.as_expected);
+        assert_eq!(report.groups[0].missing, ["9 of 10 seeds did not run"]);
+    }
+
+    #[test]
+    fn seeds_without_a_failure_limit_the_share_of_failing_seeds() {
+        let report =
+            tally(&(0..10_000).map(|seed| record(seed, Verdict::Valid)).collect::<Vec<_>>());
+        let at_most = report.groups[0].at_most.unwrap();
+        assert!((0.000_29..0.000_31).contains(&at_most), "{at_most}");
+        assert_eq!(report.standing, Standing::AsExpected);
+        assert!(tally(&[]).standing == Standing::Unknown);
+    }
+}

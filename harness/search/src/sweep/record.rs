@@ -1,0 +1,148 @@
+//! The part of each run that a sweep keeps.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use wrack_coverage::Functions;
+use wrack_history::run::{Pooled, Slo};
+use wrack_history::{Run, Seed, SmolStr, Verdict};
+use wrack_plain_text::asserted;
+use wrack_runner::states::Moment;
+use wrack_runner::swarm;
+use wrack_scenario::Bound;
+
+use super::{Sighting, Signature};
+use crate::group::Outcome;
+use crate::sweep_errors::SweepErrors;
+use crate::sweep_places::SweepPlaces;
+
+/// The result of one run in a sweep.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Record {
+    /// The index of its group in the sweep.
+    pub group: u32,
+    /// The seed.
+    pub seed: Seed,
+    /// The verdict.
+    pub verdict: Verdict,
+    /// Whether nothing contradicts what the scenario expects.
+    pub as_expected: bool,
+    /// Whether the expected anomaly was found.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub found: bool,
+    /// The signatures of its anomalies, each once.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub signatures: BTreeSet<Signature>,
+    /// What tells its anomalies from those of other runs. Records of earlier versions have none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sightings: Vec<Sighting>,
+    /// Codes of unexpected anomalies.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub foreign: Vec<SmolStr>,
+    /// Why the verdict is unknown.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub doubts: Vec<String>,
+    /// Its objectives. Records of earlier versions have only `missed` and `pooled`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub slos: Vec<Slo>,
+    /// The first objective that it missed, with its value.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missed: Option<String>,
+    /// Measurements that are judged over all seeds together.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pooled: Option<Pooled>,
+    /// Situations of the design that were reached.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub sometimes: BTreeSet<SmolStr>,
+    /// Assertions of programs that some run should reach, and that this one did not.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub unreached: BTreeSet<SmolStr>,
+    /// The errors of a running system.
+    #[serde(default, skip_serializing_if = "SweepErrors::is_empty")]
+    pub errors: SweepErrors,
+    /// The places that its members passed.
+    #[serde(default, skip_serializing_if = "SweepPlaces::is_empty")]
+    pub places: SweepPlaces,
+    /// Cells of a swarm that were reached.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub cells: BTreeSet<SmolStr>,
+    /// The kinds of its faults, and whether any of each kind had an effect.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub faults: BTreeMap<SmolStr, bool>,
+    /// For a guided search, the states of the cluster that the run reached.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub states: Vec<Moment>,
+    /// The functions that the members of a system entered.
+    #[serde(default, skip_serializing_if = "Functions::is_empty")]
+    pub functions: Functions,
+    /// The simulated time, in virtual nanoseconds.
+    pub simulated_ns: u64,
+    /// A digest of all events of the engine.
+    pub trace_hash: String,
+}
+
+fn is_false(flag: &bool) -> bool {
+    !flag
+}
+
+fn effects(run: &Run) -> BTreeMap<SmolStr, bool> {
+    let mut effects = BTreeMap::new();
+    for fault in &run.faults {
+        *effects.entry(fault.kind.clone()).or_default() |= fault.effect > 0;
+    }
+    effects
+}
+
+impl Record {
+    /// The record of a run in the group of this index; `swarm`: whether the scenario has one.
+    pub fn new(group: u32, run: &Run, swarm: bool) -> Self {
+        let missed = run.slos.iter().find(|slo| slo.met == Some(false));
+        Self {
+            group,
+            seed: run.whole_seed(),
+            verdict: run.verdict,
+            as_expected: run.as_expected,
+            found: run.found(),
+            signatures: run.anomalies().map(|anomaly| Signature::of(anomaly, run)).collect(),
+            sightings: Sighting::distinct(run),
+            foreign: run.foreign.clone(),
+            doubts: run.doubts.clone(),
+            slos: run.slos.clone(),
+            missed: missed.map(|slo| {
+                format!("{} is {}, and must be {}", slo.name, slo.observed, slo.objective)
+            }),
+            pooled: run.pooled(),
+            sometimes: run.sometimes.keys().cloned().collect(),
+            unreached: asserted::unreached(run).collect(),
+            errors: SweepErrors::of(run),
+            places: SweepPlaces::of(&run.facts),
+            cells: if swarm { swarm::cells(run) } else { BTreeSet::new() },
+            faults: effects(run),
+            states: Vec::new(),
+            functions: Functions::default(),
+            simulated_ns: run.phases.end_ns,
+            trace_hash: run.trace_hash.clone(),
+        }
+    }
+
+    pub(super) fn outcome(&self) -> Outcome {
+        let (slos, missed) = match self.slos.is_empty() {
+            true => (Vec::from_iter(self.pooled.map(pooled_objective)), self.missed.clone()),
+            false => (self.slos.clone(), None),
+        };
+        Outcome {
+            seed: self.seed.clone(),
+            verdict: self.verdict,
+            found: self.found,
+            foreign: self.foreign.clone(),
+            doubt: self.doubts.first().cloned(),
+            slos,
+            missed,
+        }
+    }
+}
+
+fn pooled_objective(pooled: Pooled) -> Slo {
+    let objective = Bound::AtMostShare(pooled.at_most_per_million).to_string();
+    Slo { name: Pooled::METRIC.into(), objective, pooled: Some(pooled), ..Slo::default() }
+}

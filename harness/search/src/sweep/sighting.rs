@@ -1,0 +1,216 @@
+//! What a sweep keeps of an anomaly to tell bugs apart. It comes from the record of one run, without further runs.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use wrack_checkers::{EXIT, Exit, Fate};
+use wrack_explain::narrator::Timeline;
+use wrack_explain::narrator::why::suspects::{self, Suspect};
+use wrack_history::fault::ResolvedFault;
+use wrack_history::{Anomaly, Run, SmolStr};
+use wrack_plain_text::{asserted, summary, text};
+
+use super::Signature;
+
+const ASSERT: &str = "ASSERT";
+/// The last line of a log that has none of these may be there by chance.
+const OF_ERRORS: [&str; 6] = ["assert", "corrupt", "error", "exception", "fatal", "panic"];
+const NAME_CHARS_MAX: usize = 100;
+/// The kinds of faults, and actions of failpoints, of [`Family::Restart`].
+const OF_RESTARTS: [&str; 13] = [
+    "bit-rot",
+    "crash",
+    "deploy",
+    "disk-error",
+    "disk-full",
+    "disk-loss",
+    "failpoint",
+    "graceful-stop",
+    "lying-disk",
+    "power-failure",
+    "relay-down",
+    "restore",
+    "upgrade",
+];
+
+/// What broke.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Breach {
+    /// The code of the guarantee.
+    pub code: SmolStr,
+    /// The name of an assertion, or how a kind of member exited; else empty.
+    #[serde(default, skip_serializing_if = "str::is_empty")]
+    pub name: SmolStr,
+}
+
+impl Breach {
+    /// Whether both can be the same. Earlier versions did not record how a member exited.
+    pub(super) fn fits(&self, other: &Self) -> bool {
+        let is_unnamed = self.name.is_empty() || other.name.is_empty();
+        self.code == other.code && (is_unnamed || self.name == other.name)
+    }
+
+    /// Each assertion states something else, so it is never the consequence of another breach.
+    pub(super) fn stands_alone(&self) -> bool {
+        self.code == ASSERT
+    }
+}
+
+/// Faults that expose the same bugs. Finer families would split one bug: a partition, a pause and a lost message all depose a leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Family {
+    /// A node loses its memory, or its disk fails.
+    Restart,
+    /// The network, pauses, load, dependencies and operators.
+    Disruption,
+    /// A clock is wrong.
+    Clock,
+}
+
+impl Family {
+    fn of(fault: &ResolvedFault) -> Self {
+        let action = fault.settings.choice("action").filter(|_| fault.kind == "failpoint");
+        match action.as_deref().unwrap_or(&fault.kind) {
+            kind if OF_RESTARTS.contains(&kind) => Self::Restart,
+            "clock-step" | "clock-uncertainty" | "drift" => Self::Clock,
+            _ => Self::Disruption,
+        }
+    }
+
+    /// Words that follow "after".
+    pub fn words(self) -> &'static str {
+        match self {
+            Self::Restart => "a restart or disk fault",
+            Self::Disruption => "a network fault or other disruption",
+            Self::Clock => "a clock fault",
+        }
+    }
+}
+
+/// How much of a run precedes an anomaly. Records of earlier versions have zeros.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Size {
+    /// The faults that had acted.
+    pub faults: u64,
+    /// The operations that had begun.
+    pub operations: u64,
+}
+
+/// An anomaly in a sweep.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Sighting {
+    /// What broke.
+    #[serde(flatten)]
+    pub breach: Breach,
+    /// The families of all faults that had acted before it; empty if there were none, or if they are not known. With only the
+    /// nearest faults, one bug would often seem to be two.
+    pub after: BTreeSet<Family>,
+    /// How much precedes it.
+    pub size: Size,
+    /// The other guarantees that the run broke in the same place.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub with: BTreeSet<SmolStr>,
+}
+
+impl Sighting {
+    /// The anomalies of a run in order of time, each with its sighting.
+    pub fn all(run: &Run) -> Vec<(&Anomaly, Self)> {
+        let anomalies = summary::anomalies(run);
+        if anomalies.is_empty() {
+            return Vec::new();
+        }
+        let timeline = Timeline::of(run);
+        let sighting = |one| Self::of(one, run, &suspects::of(&timeline, one));
+        anomalies.into_iter().map(|one| (one, sighting(one))).collect()
+    }
+
+    /// The smallest of those that are alike, with the other guarantees of all of them.
+    pub(super) fn distinct(run: &Run) -> Vec<Self> {
+        let mut all = Vec::from_iter(Self::all(run).into_iter().map(|(_, sighting)| sighting));
+        all.sort();
+        all.dedup_by(|next, kept| {
+            let is_alike = (&next.breach, &next.after) == (&kept.breach, &kept.after);
+            if is_alike {
+                kept.with.append(&mut next.with);
+            }
+            is_alike
+        });
+        all
+    }
+
+    /// What the record of an earlier version tells: the signatures of a run.
+    pub(super) fn of_signatures(all: &BTreeSet<Signature>) -> Vec<Self> {
+        let sighting = |signature: &Signature| {
+            let (code, name) = signature.kind();
+            let with = all.iter().map(|other| other.code.clone()).filter(|other| *other != code);
+            let (with, name) = (with.collect(), name.unwrap_or_default());
+            Self { breach: Breach { code, name }, after: [].into(), size: Size::default(), with }
+        };
+        all.iter().map(sighting).collect()
+    }
+
+    fn of(anomaly: &Anomaly, run: &Run, suspects: &[Suspect]) -> Self {
+        let name = asserted::name(run, anomaly).cloned().or_else(|| exit(run, anomaly));
+        let at_ns = anomaly.at_ns.unwrap_or(u64::MAX);
+        let begun = run.history.operations.partition_point(|one| one.invoke.ns <= at_ns);
+        let others = run.anomalies().filter(|other| other.code != anomaly.code);
+        let with = others.filter(|other| is_in_one_place(anomaly, other));
+        Self {
+            breach: Breach { code: anomaly.code.clone(), name: name.unwrap_or_default() },
+            after: suspects.iter().map(|one| Family::of(&run.faults[one.fault])).collect(),
+            size: Size { faults: suspects.len() as u64, operations: begun as u64 },
+            with: with.map(|other| other.code.clone()).collect(),
+        }
+    }
+}
+
+/// Whether two anomalies share a key or an operation. One that concerns only nodes can belong to any other.
+fn is_in_one_place(one: &Anomaly, other: &Anomaly) -> bool {
+    one.key.is_some() && one.key == other.key
+        || one.operations.is_empty()
+        || other.operations.is_empty()
+        || one.operations.iter().any(|id| other.operations.contains(id))
+}
+
+/// The kind of the member whose exit is this anomaly, and how it exited.
+fn exit(run: &Run, anomaly: &Anomaly) -> Option<SmolStr> {
+    let node = *anomaly.nodes.first().filter(|_| anomaly.code == EXIT)?;
+    let mut own = run.facts.iter().filter(|one| one.node == node && Some(one.ns) == anomaly.at_ns);
+    let exit = own.find_map(|one| match Fate::of(&one.fact)? {
+        Fate::Exited(exit) => Some(exit),
+        _ => None,
+    })?;
+    let name = text::node(run, node);
+    let kind = name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '-');
+    let member = if kind == "n" { "a member" } else { kind };
+    Some(text::clip(&format!("{member} exits with {}", ending(&exit)), NAME_CHARS_MAX).into())
+}
+
+/// The status and the error, without words that differ between runs: times, ids, paths and quoted values.
+fn ending(Exit { status, reason, .. }: &Exit) -> String {
+    if !OF_ERRORS.iter().any(|word| reason.to_lowercase().contains(word)) {
+        return status.to_string();
+    }
+    let varies = |word: &str| word.contains(|c: char| c.is_ascii_digit() || "/'\"".contains(c));
+    let words = reason.split_whitespace().map(|word| if varies(word) { "…" } else { word });
+    let mut words = Vec::from_iter(words.skip_while(|word| *word == "…"));
+    words.dedup();
+    format!("{status}, {}", words.join(" "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Exit, ending};
+
+    #[test]
+    fn exits_differ_by_their_errors_but_not_by_values_or_chance() {
+        let check = |reason: &str, expected: &str| {
+            let exit = Exit { status: "code 1".into(), reason: reason.into(), lines: Vec::new() };
+            assert_eq!(ending(&exit), expected);
+        };
+        check("12:01:07 panic: index 7 of /data/a is bad", "code 1, panic: index … of … is bad");
+        check("KeyError: 'apple'", "code 1, KeyError: …");
+        check("serving the next request", "code 1");
+    }
+}

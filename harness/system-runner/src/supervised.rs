@@ -1,0 +1,287 @@
+//! Executes a run in virtual time.
+//!
+//! Each run takes two more processes of this program, in namespaces of their own: the supervisor of
+//! [`wrack_virtual_time`], and under it the director. That gets the order, drives the system or the
+//! programs as it would in real time, and returns the record.
+
+mod commands;
+mod director;
+mod functions;
+mod labels;
+mod layout;
+pub(crate) mod power_failures;
+mod script;
+mod search_path;
+mod stacks;
+mod supervisors;
+mod trace;
+mod transfer;
+pub(crate) mod witness;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::io;
+use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use serde::de::DeserializeOwned;
+use wrack_driver::{Doubt, Refusal};
+use wrack_history::duration::{SECOND, format};
+use wrack_history::fact::Observed;
+use wrack_history::picture::Mark;
+use wrack_history::{SmolStr, shell};
+use wrack_runner::states::Moment;
+use wrack_runner::{Case, Order, Record, swarm};
+use wrack_running_systems::{Visited, with_lines};
+use wrack_scenario::{Scenario, Secrets, Subject};
+use wrack_sim::TraceLevel;
+use wrack_sim::chance::{Digest, finish};
+use wrack_virtual_time::{FOLDER, Loop, Report, Sequel, Setup, Stall, UNAVAILABLE};
+
+pub use director::begin;
+use director::{Input, Job, Ran, Task};
+use layout::Layout;
+use script::Script;
+pub use supervisors::snapshots;
+pub use witness::changed_programs;
+
+use crate::strace;
+use crate::system::{SystemRecord, members_folder, setup_of, startup, subject};
+
+/// The number of seeds in a row that share the start of a system.
+const GROUP: u64 = 16;
+/// The least time for the faults of a branch.
+const BRANCH_NEEDS_NS: u64 = SECOND / 2;
+
+static CPU_NS: AtomicU64 = AtomicU64::new(0);
+
+/// The processor time of all supervisors that have ended, with their programs.
+pub fn cpu_time() -> Duration {
+    Duration::from_nanos(CPU_NS.load(Ordering::Relaxed))
+}
+
+/// Executes a run on the system to which the scenario was fitted.
+pub(crate) fn execute(order: &Order<'_>) -> SystemRecord {
+    let Performed { answer: Ran { mut record, mut files }, mut report, layout } =
+        match perform(order, &Task::Run) {
+            Ok(performed) => performed,
+            Err(refusal) => return Record::refused(&order.scenario.nodes, refusal).into(),
+        };
+    if let Some(instead) = functions::take(order, &mut record, &mut report, &layout) {
+        return instead;
+    }
+    // The history keeps the paths of the run, so that it is the same everywhere.
+    layout.make_recognisable(&mut record.doubts);
+    layout.make_recognisable(&mut record.logs);
+    layout.make_recognisable(&mut record.recording.facts);
+    files.iter_mut().for_each(|(_, text)| *text = layout.recognisable(text));
+    let Subject { system, missed, .. } = subject(order);
+    record.recording.trace_hash = Digest::of(&(record.recording.trace_hash, &report.calls));
+    record.note(witness::programs(&report, system));
+    record.note(report.caveats.iter().map(|caveat| Observed::Note(caveat.into())));
+    if !report.segments.is_empty() {
+        record.recording.trace = trace::of(&report, &record.names, &system.secrets);
+        record.samples.transfers = report.segments.iter().filter_map(transfer::of).collect();
+    }
+    if order.states {
+        record.samples.states = moments(&report, order.scenario.phases.faults_ns);
+    }
+    record.doubts.extend(missed.iter().cloned().map(Doubt::Unsupported));
+    let mut stalls = stalls(&report, &system.secrets);
+    stalls.extend(power_failures::lines(&report, &system.secrets));
+    stalls.sort_by_key(|line| line.ns);
+    let lines =
+        [stacks::keep(&mut record, &report, &layout, &system.secrets), stalls.clone()].concat();
+    let saved = members_folder(order).map(|folder| save(&folder, &files, &lines, &record.names));
+    if let Some(Err(error)) = saved {
+        record.doubts.push(Doubt::Mishap(format!("the logs were not saved: {error}")));
+    }
+    let servers = order.scenario.nodes.len();
+    record.logs.extend(stalls.into_iter().filter(|line| usize::from(line.node) < servers));
+    record.logs.sort_by_key(|line| line.ns);
+    if !report.unmodelled.is_empty() {
+        record.doubts.push(Doubt::Unmodelled(report.unmodelled.clone()));
+    }
+    SystemRecord { record, report: Some(report) }
+}
+
+/// Starts the system of an order, and returns the exchanges of its rehearsal.
+pub(crate) fn rehearse(order: &Order<'_>) -> Result<String, Refusal> {
+    let Performed::<String> { answer, layout, report } = perform(order, &Task::Rehearse)?;
+    if !report.unresolved.is_empty() {
+        // Members may load the function later.
+        functions::verify(order.scenario, &perform::<Ran>(order, &Task::Run)?.report)?;
+    }
+    Ok(layout.recognisable(&answer))
+}
+
+/// Runs a case up to a time, and then a command for a shell on the host of a client.
+///
+/// Errors: why the run did not get there.
+pub fn visit(case: Case<'_>, seed: u64, at_ns: u64, command: &str) -> Result<Visited, Refusal> {
+    let scenario = &swarm::draw(case.scenario, case.design, seed);
+    let named: BTreeSet<_> = commands::words(command).chain(["PATH"]).collect();
+    let export = |(name, value): (String, std::ffi::OsString)| {
+        format!("export {name}={}; ", shell::word(value.display()))
+    };
+    let exports = layout::inherited(|name| named.contains(name)).into_iter().map(export);
+    let task = Task::Visit { at_ns, command: exports.chain([command.into()]).collect() };
+    let Performed::<Visited> { answer, layout, .. } =
+        perform(&Order::of(Case { scenario, ..case }, seed), &task)?;
+    Ok(Visited { output: layout.recognisable(&answer.output), ..answer })
+}
+
+struct Performed<T> {
+    /// The director's answer to its task.
+    answer: T,
+    /// What the supervisor saw meanwhile, with the paths of this machine.
+    report: Report,
+    layout: Layout,
+}
+
+fn perform<T: DeserializeOwned>(order: &Order<'_>, task: &Task) -> Result<Performed<T>, Refusal> {
+    if let Some(why) = UNAVAILABLE {
+        return Err(Refusal::NoVirtualTime(why.into()));
+    }
+    let (scenario, system) = (order.scenario, &subject(order).system);
+    let (mut wanted, mut loops) = (commands::programs(system), Vec::new());
+    let budget = supervisors::budget()?;
+    let (mut report, layout) = loop {
+        let layout = Layout::of(system, &wanted);
+        let (mut input, sequel, script) = input(order, task, layout, &loops, budget > 0)?;
+        let report = supervisors::supervise(&mut input, sequel, script, budget);
+        let report = report.map_err(|why| Refusal::NoVirtualTime(why.to_string()))?;
+        CPU_NS.fetch_add(report.cpu_ns, Ordering::Relaxed);
+        if let Some(found) = report.found_loop {
+            loops.push(found);
+        } else if report.linked.clone().is_some_and(|program| wanted.insert(program)) {
+            // With another `PATH`, threads get to their loops at other times.
+            loops.clear();
+        } else {
+            break (report, input.layout);
+        }
+    };
+    report.caveats.extend(loops.iter().map(|Loop { program, place, .. }| {
+        format!("{program} spins in {place}; the run was restarted to preempt it there")
+    }));
+    layout.make_recognisable(&mut report.inputs);
+    layout.make_recognisable(&mut report.unmodelled);
+    let mut straces = std::mem::take(&mut report.straces);
+    straces.iter_mut().for_each(|(_, text)| *text = layout.recognisable(text));
+    if let Some(folder) = members_folder(order).filter(|_| matches!(task, Task::Run)) {
+        strace::save(&folder, &straces, scenario, system)
+            .map_err(|error| format!("the log of system calls was not saved: {error}"))?;
+        if !report.logs.is_empty() {
+            report.logs.iter_mut().for_each(|(_, text)| *text = layout.recognisable(text));
+            save(&folder, &report.logs, &stalls(&report, &system.secrets), &scenario.nodes)
+                .map_err(|error| format!("the logs were not saved: {error}"))?;
+        }
+    }
+    let output = report.output.take().ok_or_else(|| Refusal::GivenUp {
+        at_ns: report.span_ns.1 - report.span_ns.0,
+        why: system.secrets.mask(report.failure.as_deref().unwrap_or_default()),
+    });
+    let explain = |why: &str| {
+        let gaps = report.unmodelled.iter().map(|gap| format!("\n    without a model: {gap}"));
+        layout.recognisable(why) + &system.secrets.mask(&gaps.collect::<String>())
+    };
+    let answer = output
+        .and_then(|output| serde_json::from_slice(&output).map_err(|error| error.to_string())?)
+        .map_err(|refusal: Refusal| refusal.map(explain))?;
+    Ok(Performed { answer, report, layout })
+}
+
+fn input(
+    order: &Order<'_>,
+    task: &Task,
+    layout: Layout,
+    loops: &[Loop],
+    has_budget: bool,
+) -> Result<(Input, Sequel, Option<Script>), String> {
+    let Order { scenario, seed, .. } = *order;
+    let is_traced = order.trace == TraceLevel::Texts;
+    let job = Job { scenario: for_director(order, &layout), seed, is_traced, task: task.clone() };
+    let inside = &Order { scenario: &job.scenario, ..*order };
+    let prepared = setup_of(inside);
+    let script = prepared.as_ref().filter(|_| has_budget && order.is_one_of_many);
+    let script = script.map(|prepared| Script::of(&job, prepared, &scenario.branches));
+    let mut startup = prepared.map(startup);
+    startup.iter_mut().for_each(|startup| startup.folder = Path::new(FOLDER).join("members"));
+    let logs = startup.as_ref().map(|startup| startup.folder.clone());
+    let setup = Setup {
+        seed: if startup.is_some() { finish(!(seed / GROUP)) } else { seed },
+        takes_snapshot: script.is_some(),
+        straced: strace::members(scenario, &subject(order).system)?,
+        members: scenario.nodes.clone(),
+        logs: logs.or_else(|| members_folder(inside)).unwrap_or_default(),
+        loops: loops.into(),
+        measures_functions: order.functions,
+        failpoints: functions::failpoints(scenario),
+    };
+    let sequel = Sequel {
+        seed,
+        branches: scenario.branches.iter().map(|branch| (branch.at_ns, branch.seed)).collect(),
+        environment: scenario.environment.clone(),
+        disk_model: power_failures::model(scenario),
+        is_traced,
+        job: serde_json::to_string(&job).map_err(|error| error.to_string())?,
+        saves_before_ns: None,
+        core: None,
+    };
+    Ok((Input { setup, layout, startup }, sequel, script))
+}
+
+/// Programs see the paths of their folders. These are the same for every name of the scenario and
+/// every output folder, so a file that `wrack keep` writes gives the same run.
+fn for_director(order: &Order<'_>, layout: &Layout) -> Scenario {
+    let mut system = subject(order).system.clone();
+    system.path = std::path::absolute(&system.path).unwrap_or(system.path);
+    system.here = layout.here.clone().or(system.here);
+    Scenario {
+        // The default depends on the objectives, which the director does not get.
+        sessions: Some(order.scenario.sessions_max()),
+        name: "run".into(),
+        subject: Some(Subject::new(system, Path::new(FOLDER).join("out")).into()),
+        variants: vec![order.variant.clone()],
+        // The supervisor makes them.
+        branches: Vec::new(),
+        ..order.scenario.clone()
+    }
+}
+
+/// Where a search can branch: at each place and function that was new to the run, while there is time for further faults.
+fn moments(report: &Report, faults_ns: u64) -> Vec<Moment> {
+    let early = report.firsts.iter().filter(|(ns, _)| ns + BRANCH_NEEDS_NS < faults_ns);
+    let first = BTreeMap::from_iter(early.rev().map(|(ns, id)| (*id, ns / 1_000)));
+    first.into_iter().map(Moment::from).collect()
+}
+
+/// A line for each stall of a thread on a host.
+fn stalls(report: &Report, secrets: &Secrets) -> Vec<Mark> {
+    let line = |(position, Stall { call, previous, ns }): (usize, &Stall)| {
+        let [program, previous, next] =
+            [call.program, *previous, call.name].map(|name| &report.names[usize::from(name)]);
+        let (span, place) = (format(*ns), stacks::of_stall(report, position, secrets));
+        let text =
+            format!("wrack: {program} stalls for {span} between {previous} and {next}{place}");
+        let (ns, node) = (call.ns - report.span_ns.0, call.host.checked_sub(1)?);
+        Some(Mark { ns, node, text: text.into() })
+    };
+    report.stalls.iter().enumerate().filter_map(line).collect()
+}
+
+/// Writes the logs of the hosts, with their stalls.
+fn save(
+    folder: &Path,
+    files: &[(String, String)],
+    stalls: &[Mark],
+    hosts: &[SmolStr],
+) -> io::Result<()> {
+    fs::create_dir_all(folder)?;
+    files.iter().try_for_each(|(file, text)| {
+        let host = hosts.iter().position(|host| *file == format!("{host}.log"));
+        let stalls = stalls.iter().filter(|line| Some(usize::from(line.node)) == host);
+        fs::write(folder.join(file), with_lines(text, stalls))
+    })
+}

@@ -1,0 +1,157 @@
+//! The two processes of a run in virtual time.
+
+use std::error::Error;
+use std::io::{self, Write};
+use std::path::Path;
+use std::{env, fs, process};
+
+use serde::{Deserialize, Serialize};
+use wrack_driver::Refusal;
+use wrack_isolated_hosts::Surroundings;
+use wrack_runner::{Case, Catalogue, Order, Record};
+use wrack_running_systems::{Plan, Startup};
+use wrack_scenario::Scenario;
+use wrack_sim::TraceLevel;
+use wrack_virtual_time::{JOB, Report, Request, Setup, ask};
+
+use super::layout::Layout;
+use crate::system;
+use crate::system::Earlier;
+
+/// The names under which this program starts itself.
+pub(super) const SUPERVISOR: &str = "wrack-supervisor";
+const DIRECTOR: &str = "wrack-director";
+
+/// The first line that the supervisor gets. Each further one is a [`Sequel`](wrack_virtual_time::Sequel), or `null` to end the
+/// latest snapshot.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Input {
+    pub setup: Setup,
+    pub layout: Layout,
+    /// What it passes on to the director.
+    pub startup: Option<Startup>,
+}
+
+/// What the director is to do once the system has started.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Job {
+    /// With its system, and with only the variant to run.
+    pub scenario: Scenario,
+    pub seed: u64,
+    pub is_traced: bool,
+    pub task: Task,
+}
+
+/// The director answers each with a `Result` whose error is a [`Refusal`].
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) enum Task {
+    /// The answer is a [`Ran`].
+    Run,
+    /// The answer is the text of the exchanges.
+    Rehearse,
+    /// The answer is a [`Visited`](wrack_running_systems::Visited).
+    Visit { at_ns: u64, command: String },
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Ran {
+    pub record: Record,
+    /// The names and texts of the members' logs, whose folder only the director sees.
+    pub files: Vec<(String, String)>,
+}
+
+/// Must be called early in `main`, after [`wrack_isolated_hosts::begin`]. In the processes of a
+/// run in virtual time, it does not return.
+pub fn begin(catalogue: &Catalogue) {
+    let name = env::args_os().next().unwrap_or_default();
+    let result = match name.to_str() {
+        Some(SUPERVISOR) => supervise(),
+        Some(DIRECTOR) => direct(catalogue),
+        _ => return,
+    };
+    process::exit(result.unwrap_or_else(|error| {
+        let _ = writeln!(io::stderr(), "{error}");
+        1
+    }));
+}
+
+/// Writes a result of this process.
+fn output(bytes: &[u8]) -> io::Result<()> {
+    io::stdout().write_all(bytes).and_then(|()| io::stdout().flush())
+}
+
+fn supervise() -> Result<i32, Box<dyn Error>> {
+    if !wrack_isolated_hosts::is_inside() {
+        wrack_virtual_time::detach();
+    }
+    if let Some(code) = wrack_isolated_hosts::contain()? {
+        return Ok(code.into());
+    }
+    let mut lines = io::stdin().lines().map_while(Result::ok);
+    let Input { setup, layout, startup } = serde_json::from_str(&lines.next().unwrap_or_default())?;
+    let caveats = wrack_virtual_time::prepare()?;
+    let mut director = wrack_isolated_hosts::deputy();
+    #[cfg(unix)]
+    std::os::unix::process::CommandExt::arg0(&mut director, DIRECTOR);
+    let input = serde_json::to_vec(&(layout.build(&mut director)?, startup))?;
+    let sequels = lines.map_while(|line| serde_json::from_str(&line).ok());
+    let deliver = |report| {
+        let report = Report { caveats: caveats.clone(), ..report };
+        let bytes = postcard::to_stdvec(&report).map_err(io::Error::other)?;
+        output(&(bytes.len() as u64).to_le_bytes()).and_then(|()| output(&bytes))
+    };
+    wrack_virtual_time::supervise(&setup, &mut director, &input, sequels, deliver)?;
+    Ok(0)
+}
+
+fn direct(catalogue: &Catalogue) -> Result<i32, Box<dyn Error>> {
+    wrack_isolated_hosts::contain()?;
+    let (surroundings, startup): (_, Option<Startup>) =
+        serde_json::from_str(&io::read_to_string(io::stdin())?)?;
+    Surroundings::adopt(surroundings);
+    let earlier = startup.as_ref().map(|it| it.run_supervised(new_plan)).transpose();
+    // With a snapshot, each run continues from here.
+    ask::<()>(&Request::Started);
+    let Job { scenario, seed, is_traced, task } = serde_json::from_slice(&fs::read(JOB)?)?;
+    let designs = crate::register(catalogue.clone(), scenario.system().expect("it has one"));
+    let design = designs.of(&scenario);
+    let case = Case { scenario: &scenario, design, variant: &scenario.variants[0] };
+    let trace = if is_traced { TraceLevel::Texts } else { TraceLevel::Hash };
+    let order = &Order { trace, ..Order::of(case, seed) };
+    let logs = startup.map(|it| it.folder).or_else(|| system::members_folder(order));
+    output(&match task {
+        Task::Run => {
+            serde_json::to_vec(&Ok::<_, Refusal>(run(order, earlier, &logs.unwrap_or_default())))?
+        }
+        Task::Rehearse => serde_json::to_vec(&system::rehearse_here(order, earlier))?,
+        Task::Visit { at_ns, command } => {
+            serde_json::to_vec(&system::visit_here(order, earlier, at_ns, &command))?
+        }
+    })?;
+    Ok(0)
+}
+
+/// The faults and operations of another job, if that continues from a snapshot of this moment.
+fn new_plan() -> Option<Plan> {
+    let text = ask::<bool>(&Request::Awake).then(|| fs::read(JOB).expect("it has been written"))?;
+    let Job { scenario, .. } = serde_json::from_slice(&text).expect("it is a job");
+    let Scenario { faults, operations, workload, nodes, .. } = scenario;
+    let explicit = |all: Vec<_>| wrack_workloads::explicit(&all, workload.clients, &nodes);
+    Some(Plan { faults, operations: operations.map(explicit).unwrap_or_default() })
+}
+
+fn run(order: &Order<'_>, earlier: Earlier, logs: &Path) -> Ran {
+    // A running system says so itself, when its members are ready.
+    if !order.design.abilities.has_rehearsal {
+        ask::<()>(&Request::Begin);
+    }
+    let record = system::execute_here(order, earlier);
+    let read = |file: fs::DirEntry| {
+        let text = String::from_utf8_lossy(&fs::read(file.path()).ok()?).into_owned();
+        Some((file.file_name().into_string().ok()?, text))
+    };
+    Ran {
+        record,
+        files: fs::read_dir(logs).into_iter().flatten().flatten().filter_map(read).collect(),
+    }
+}

@@ -1,0 +1,183 @@
+//! The supervisors of this process. One that has snapshots stays, and serves the later runs with the same start.
+
+mod supervisor;
+mod totals;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::io;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use wrack_driver::Refusal;
+use wrack_runner::parallel;
+use wrack_virtual_time::{Report, SNAPSHOT_MB, Sequel};
+
+use super::director::Input;
+use super::script::Script;
+use supervisor::Supervisor;
+use totals::Totals;
+
+const USUAL_MB: u64 = 2_048;
+/// For each job, this many supervisors wait for further runs. The seeds of a group need few different starts.
+const KEPT_BY_JOB: usize = 4;
+/// The number of runs whose scripts are remembered.
+const SCRIPTS_MAX: usize = 1_024;
+
+/// The hash of an input.
+type Start = [u8; 32];
+
+struct Pool {
+    /// The one that has waited longest comes first.
+    idle: Vec<(Start, Supervisor)>,
+    /// The starts for which a snapshot has failed, and why.
+    unfit: BTreeMap<Start, String>,
+    /// Those of the latest runs.
+    scripts: VecDeque<(Start, Script)>,
+    /// Whether a run had branches. These return to the starts of any earlier seeds.
+    has_branches: bool,
+    totals: Totals,
+}
+
+static POOL: Mutex<Pool> = Mutex::new(Pool {
+    idle: Vec::new(),
+    unfit: BTreeMap::new(),
+    scripts: VecDeque::new(),
+    has_branches: false,
+    totals: Totals::NONE,
+});
+
+fn pool() -> MutexGuard<'static, Pool> {
+    POOL.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Lines about the snapshots of this process: what they took, and why runs had none.
+pub fn snapshots() -> String {
+    pool().totals.to_string()
+}
+
+/// The bytes for the snapshots that wait. With 0, there are none at all.
+///
+/// Errors: the variable is no number.
+pub(super) fn budget() -> Result<u64, Refusal> {
+    let value = std::env::var_os(SNAPSHOT_MB).unwrap_or_default();
+    let megabytes = match value.to_string_lossy().trim() {
+        "" => USUAL_MB,
+        text => text.parse().map_err(|_| {
+            let advice = format!("write a number of megabytes, such as {USUAL_MB}, or 0 for none");
+            Refusal::Misnamed(format!("{SNAPSHOT_MB} is {text:?}; {advice}"))
+        })?,
+    };
+    Ok(megabytes.saturating_mul(1 << 20))
+}
+
+/// Executes a run. One with a script starts from nothing only where there can be no snapshot.
+pub(super) fn supervise(
+    input: &mut Input,
+    sequel: Sequel,
+    script: Option<Script>,
+    budget: u64,
+) -> io::Result<Report> {
+    let (core, _claim) = wrack_virtual_time::claim_core();
+    let (sequel, mut wasted_ns) = (Sequel { core, ..sequel }, 0);
+    if let Some(script) = script {
+        let start = *blake3::hash(&serde_json::to_vec(input)?).as_bytes();
+        let known = pool().unfit.get(&start).cloned();
+        let why = match known {
+            Some(why) => why,
+            None => match from_snapshot(start, input, &sequel, &script, budget) {
+                Ok(report) => return Ok(report),
+                Err(Obstacle { why, cpu_ns }) => {
+                    wasted_ns = cpu_ns;
+                    input.layout.recognisable(&why)
+                }
+            },
+        };
+        let mut pool = pool();
+        pool.totals.note_obstacle(&why);
+        pool.unfit.insert(start, why);
+        input.setup.takes_snapshot = false;
+    }
+    let report = Supervisor::start(input)?.run(&sequel)?;
+    Ok(Report { cpu_ns: report.cpu_ns + wasted_ns, ..report })
+}
+
+/// Why a run has not continued from a snapshot.
+struct Obstacle {
+    why: String,
+    /// The processor time of the attempt.
+    cpu_ns: u64,
+}
+
+impl From<io::Error> for Obstacle {
+    fn from(error: io::Error) -> Self {
+        Self { why: error.to_string(), cpu_ns: 0 }
+    }
+}
+
+fn from_snapshot(
+    start: Start,
+    input: &Input,
+    sequel: &Sequel,
+    script: &Script,
+    budget: u64,
+) -> Result<Report, Obstacle> {
+    let repeated_ns = pool().remember(start, script);
+    let waiting = pool().take(start, script).filter(Supervisor::is_current);
+    let mut supervisor = waiting.map_or_else(|| Supervisor::start(input), Ok)?;
+    supervisor.go_back_for(script)?;
+    let has_room = supervisor.has_room(budget / parallel::threads() as u64);
+    let saves_before_ns = repeated_ns.filter(|_| has_room);
+    let mut report = supervisor.run(&Sequel { saves_before_ns, ..sequel.clone() })?;
+    if let Some(Err(why)) = &report.snapshot
+        && (saves_before_ns.is_some() || supervisor.shared_ns(script) > 0)
+    {
+        pool().totals.note_later_obstacle(&input.layout.recognisable(why));
+        supervisor.keep_only_start()?;
+        let again = supervisor.run(sequel)?;
+        report = Report { cpu_ns: report.cpu_ns + again.cpu_ns, ..again };
+    }
+    // Without one, the run was given up during its start.
+    let Some(snapshot) = report.snapshot.clone() else { return Ok(report) };
+    let restored = snapshot.map_err(|why| Obstacle { why, cpu_ns: report.cpu_ns })?;
+    let files =
+        report.inputs.iter().map(|it| input.layout.recognisable(&it.path.to_string_lossy()));
+    let is_new = supervisor.note(restored, script, files);
+
+    let mut pool = pool();
+    pool.totals.note(restored, is_new);
+    pool.has_branches |= !sequel.branches.is_empty();
+    let dismissed = pool.put(start, supervisor, budget);
+    // To end them takes time.
+    drop((pool, dismissed));
+    Ok(report)
+}
+
+impl Pool {
+    /// Returns the time up to which two earlier runs were the same. What is run a third time will probably be run again.
+    fn remember(&mut self, start: Start, script: &Script) -> Option<u64> {
+        let earlier = self.scripts.iter().filter(|(other, _)| *other == start);
+        let mut shared = Vec::from_iter(earlier.map(|(_, other)| script.shared_ns(other)));
+        shared.sort_unstable();
+        self.scripts.truncate(SCRIPTS_MAX);
+        self.scripts.push_front((start, script.clone()));
+        shared.into_iter().nth_back(1).filter(|ns| *ns > 0)
+    }
+
+    /// The one with the latest snapshot for this run.
+    fn take(&mut self, start: Start, script: &Script) -> Option<Supervisor> {
+        let fitting = self.idle.iter().enumerate().filter(|(_, (other, _))| *other == start);
+        let (place, _) = fitting.max_by_key(|(_, (_, one))| one.shared_ns(script))?;
+        Some(self.idle.remove(place).1)
+    }
+
+    /// Returns those for which there is no room any more.
+    fn put(&mut self, start: Start, new: Supervisor, budget: u64) -> Vec<(Start, Supervisor)> {
+        self.idle.push((start, new));
+        let most = if self.has_branches { usize::MAX } else { KEPT_BY_JOB * parallel::threads() };
+        let mut left = budget;
+        let fits = |(_, one): &&(Start, Supervisor)| {
+            left.checked_sub(one.bytes()).map(|rest| left = rest).is_some()
+        };
+        let kept = self.idle.iter().rev().take(most).take_while(fits).count();
+        self.idle.drain(..self.idle.len() - kept).collect()
+    }
+}

@@ -1,0 +1,60 @@
+//! Judges the stored history of a running system again. The run itself cannot be repeated.
+
+use wrack_driver::Doubt;
+use wrack_history::{Judgement, Run, Trace, Verdict};
+use wrack_runner::judge::{JudgedRecord, judge, promises};
+use wrack_runner::result::{describe, undecided_lines};
+use wrack_runner::watch::Watch;
+use wrack_runner::{Case, Order, Record, swarm, vacuity};
+use wrack_sim::{Observer, Recording};
+
+/// Judges the history and the facts of a stored result, as if the system had just been run.
+///
+/// Faults, and what was observed about the machine, are taken from the result. A guarantee that
+/// the run gave no chance to examine stays unknown.
+pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
+    let scenario = &swarm::draw(case.scenario, case.design, stored.seed);
+    let order = Order::of(Case { scenario, ..case }, stored.seed);
+    let mut watch = Watch::of(&order);
+    watch.facts(&stored.facts);
+    let (watched, samples) = watch.finish(&stored.nodes);
+    let mut derived = vacuity::doubts(scenario, &stored.history, &stored.faults, &stored.sometimes);
+    derived.extend(undecided_lines(&stored.judgements));
+    let of_the_run = stored.doubts.iter().filter(|doubt| !derived.contains(doubt));
+    let mut record = Record {
+        recording: Recording {
+            history: stored.history.clone(),
+            facts: stored.facts.clone(),
+            sometimes: stored.sometimes.clone(),
+            trace: Trace::default(),
+            trace_hash: u64::from_str_radix(&stored.trace_hash, 16).unwrap_or_default(),
+            messages: stored.messages,
+            peer_messages: stored.peer_messages,
+            writes: stored.writes,
+            effects: Vec::new(),
+        },
+        faults: stored.faults.clone(),
+        logs: stored.picture.logs.clone(),
+        phases: stored.phases,
+        names: stored.nodes.clone(),
+        clients: stored.clients,
+        watched,
+        doubts: of_the_run.cloned().map(Doubt::Stored).collect(),
+        is_settled: true,
+        ended_early: false,
+        samples,
+    };
+    let is_withheld = |one: &&Judgement| one.verdict == Verdict::Unknown && one.examined.is_empty();
+    let mut judgements = judge(&order, &promises(scenario, case.design), &record);
+    judgements.retain(|one| stored.judgements.iter().any(|then| then.code == one.code));
+    let system = &super::subject(&order).system;
+    super::judge_assertions(system, &record, &mut judgements);
+    super::excuse(system, &mut record, &mut judgements);
+    for withheld in stored.judgements.iter().filter(is_withheld) {
+        let anew = judgements.iter_mut().filter(|one| one.code == withheld.code);
+        anew.for_each(|one| one.clone_from(withheld));
+    }
+    let mut judged = JudgedRecord { record, judgements };
+    crate::judge::annotate_anomalies(&order, &mut judged);
+    describe(&order, judged)
+}

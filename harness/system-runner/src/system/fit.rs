@@ -1,0 +1,162 @@
+//! Adapts a scenario to a running system: parts that apply only to a design are left out.
+
+mod faults;
+mod guarantees;
+mod own;
+mod workload;
+
+use std::sync::Arc;
+
+use wrack_history::SmolStr;
+use wrack_runner::swarm::is_general;
+use wrack_runner::{Catalogue, Own};
+use wrack_scenario::{Expectation, Follow, Scenario, Subject, System};
+
+/// Why a scenario cannot be run on a system, one line each.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Unfit(pub Vec<String>);
+
+/// A scenario while it is adapted, and what the user must know about that.
+struct Fitting<'a> {
+    scenario: Scenario,
+    system: &'a System,
+    own: &'a Own,
+    /// Whether faults reach each link and each process.
+    is_in_reach: bool,
+    /// The guarantees of the design that the system replaces.
+    of_design: &'static [&'static str],
+    left_out: Lines,
+    missed: Lines,
+    refused: Lines,
+}
+
+/// Lines without repetitions: several faults can have the same reason.
+#[derive(Default)]
+struct Lines(Vec<String>);
+
+impl Lines {
+    fn add(&mut self, line: impl Into<String>) {
+        let line = line.into();
+        if !self.0.contains(&line) {
+            self.0.push(line);
+        }
+    }
+}
+
+/// Replaces the design of a scenario by this system.
+///
+/// Errors: the scenario depends on something that a running system does not support.
+pub fn fit(
+    scenario: &Scenario,
+    mut subject: Subject,
+    designs: &Catalogue,
+) -> Result<Scenario, Unfit> {
+    let system = &subject.system;
+    if system.is_written_whole() && scenario.subject.is_some() {
+        return Ok(of_itself(scenario, subject));
+    }
+    let mut fitting = Fitting::new(scenario, &subject, designs);
+    fitting.choose_workload();
+    fitting.keep_supported_operations();
+    fitting.add_own_operations();
+    fitting.replace_failpoints();
+    fitting.fit_faults();
+    let promises = fitting.choose_guarantees();
+    fitting.expect(&promises);
+    match &system.programs {
+        Some(programs) => fitting.fit_to_messages(programs),
+        None => {
+            fitting.fit_to_hosts();
+            fitting.fit_to_requests();
+        }
+    }
+    let Fitting { scenario, left_out, missed, refused, .. } = fitting;
+    if !refused.0.is_empty() {
+        return Err(Unfit(refused.0));
+    }
+    subject.system.promises = Some(promises);
+    let subject = Subject { left_out: left_out.0, missed: missed.0, ..subject };
+    Ok(Scenario { subject: Some(Arc::new(subject)), ..scenario })
+}
+
+/// A scenario that describes its own programs was read for them. Only the expected anomaly is missing.
+fn of_itself(scenario: &Scenario, subject: Subject) -> Scenario {
+    let mut fitted = scenario.clone();
+    if let (Some(code), [variant]) = (&subject.system.expect, &mut fitted.variants[..]) {
+        variant.anomaly = Some(code.clone());
+        variant.misses.clear();
+    }
+    Scenario { subject: Some(Arc::new(subject)), ..fitted }
+}
+
+impl<'a> Fitting<'a> {
+    /// Begins with the name, the members and the timeout of the system.
+    fn new(given: &Scenario, subject: &'a Subject, designs: &'a Catalogue) -> Self {
+        let (system, mut left_out) = (&subject.system, Lines::default());
+        system.left_out.iter().for_each(|line| left_out.add(line));
+        let design = given.subject.is_none().then_some(&given.design);
+        if let Some(name) = design {
+            left_out.add(format!("the design {name}, with its parameters, variants and disks"));
+        }
+        let mut scenario = Scenario {
+            design: system.name.clone(),
+            parameters: Default::default(),
+            nodes: system.nodes.clone(),
+            ..given.clone()
+        };
+        scenario.stays_down.retain(|name| system.nodes.contains(name));
+        scenario.client.timeout_ns = system.client.timeout_ns.unwrap_or(given.client.timeout_ns);
+        let design = design.and_then(|name| designs.get(name));
+        Self {
+            scenario,
+            system,
+            own: designs.own(),
+            is_in_reach: subject.has_isolated_hosts() || system.abilities().has_simulated_links,
+            of_design: design.map_or(&[], |design| design.info.guarantees),
+            left_out,
+            missed: Lines::default(),
+            refused: Lines::default(),
+        }
+    }
+
+    /// Sets the only variant: the unchanged system. If it is known to break a promise, its other guarantees may fail, too.
+    fn expect(&mut self, promises: &[SmolStr]) {
+        let follow = |code: &SmolStr| Follow {
+            code: code.clone(),
+            because: "the system is known to break a promise".to_owned(),
+        };
+        let named = self.scenario.guarantees.iter().map(|promise| &promise.code);
+        let judged = promises.iter().chain(named);
+        // What a scenario expects of a design does not hold for the system in its place.
+        let is_own = self.scenario.subject.is_some() && self.system.expect.is_none();
+        let own = self.scenario.variants.first().filter(|one| is_own && one.anomaly.is_none());
+        let share_per_million = match (is_general(&self.scenario), &self.system.expect) {
+            (false, _) => own.map_or(1_000_000, |own| own.share_per_million),
+            // With what a seed draws, a guarantee may have nothing to judge.
+            (true, None) => 900_000,
+            // Most seeds draw other faults than the known bug needs.
+            (true, Some(_)) => 10_000,
+        };
+        self.scenario.variants = vec![Expectation {
+            variant: SmolStr::new_static("reference"),
+            anomaly: self.system.expect.clone(),
+            misses: own.map(|own| own.misses.clone()).unwrap_or_default(),
+            share_per_million,
+            follows: judged.filter(|_| self.system.expect.is_some()).map(follow).collect(),
+            parameters: Default::default(),
+        }];
+    }
+
+    /// The name of the workload's model.
+    fn model(&self) -> &'static str {
+        let workload = self.own.workload(&self.scenario.workload.name);
+        workload.expect("the reader knows the workload").info.model
+    }
+
+    /// The functions of the workload that clients call.
+    fn called(&self) -> Vec<SmolStr> {
+        let mix = self.scenario.workload.mix.iter().filter(|(_, weight)| *weight > 0);
+        let mix = mix.filter(|(function, _)| !self.system.client.is_own(function));
+        mix.map(|(function, _)| function.clone()).collect()
+    }
+}

@@ -1,0 +1,52 @@
+//! How long the final reads of a running system wait for acknowledged changes.
+
+use wrack_checkers::{Monitored, Settling};
+use wrack_history::duration::{SECOND, format};
+use wrack_history::{FactRecord, Judgement};
+use wrack_plain_text::text::short_duration;
+use wrack_runner::Order;
+use wrack_runner::judge::promises;
+
+/// The bound without `settles_within`. Queues hand out the job of a dead worker again after a minute or a few.
+const IN_VIRTUAL_TIME_NS: u64 = 300 * SECOND;
+const IN_REAL_TIME_NS: u64 = 30 * SECOND;
+/// The same for a system that promises that each change is visible at once. Its verdict does not depend on the wait.
+const IF_LINEARIZABLE_NS: u64 = 10 * SECOND;
+
+/// The guarantees that a change breaks if it never arrives.
+const AWAITING: [&str; 6] = ["CONS", "LOG", "LOST", "MISS", "QUEUE", "SUM"];
+
+/// The bound; `None` if nothing depends on whether all changes arrive.
+pub(super) fn bound_ns(order: &Order<'_>) -> Option<u64> {
+    let (system, promised) =
+        (&super::subject(order).system, promises(order.scenario, order.design));
+    let is_awaited = promised.iter().any(|(code, settings)| {
+        AWAITING.contains(&code.as_str())
+            && settings.choice("delivery").as_deref() != Some("at-most-once")
+    });
+    let usual_ns = match system.is_supervised {
+        _ if promised.iter().any(|(code, _)| code == "LIN") => IF_LINEARIZABLE_NS,
+        true => IN_VIRTUAL_TIME_NS,
+        false => IN_REAL_TIME_NS,
+    };
+    system.settles_within_ns.or(is_awaited.then_some(usual_ns))
+}
+
+/// Adds the time waited to the anomalies that a longer wait might have avoided.
+pub(crate) fn tell_wait(order: &Order<'_>, facts: &[FactRecord], judgements: &mut [Judgement]) {
+    let in_vain = Monitored::all(facts).find_map(|(record, found)| match found {
+        Monitored::Settling(Settling { unfinished_ns, finished_ns: None }) => {
+            Some((record.ns, unfinished_ns?))
+        }
+        _ => None,
+    });
+    let Some((ended_ns, waited_ns)) = in_vain else { return };
+    let (waited, bound) = (short_duration(waited_ns), format(bound_ns(order).unwrap_or(0)));
+    let awaiting = judgements.iter_mut().filter(|one| AWAITING.contains(&one.code.as_str()));
+    for anomaly in awaiting.flat_map(|judgement| &mut judgement.anomalies) {
+        if anomaly.at_ns.is_some_and(|ns| ns >= ended_ns) {
+            anomaly.explanation +=
+                &format!(", after a wait of {waited} (`settles_within` is {bound})");
+        }
+    }
+}

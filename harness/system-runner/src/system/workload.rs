@@ -1,0 +1,94 @@
+//! Describes the workload of a scenario to the clients of a running system.
+
+use wrack_history::{SmolStr, Value};
+use wrack_runner::Order;
+use wrack_runner::clients::keys;
+use wrack_running_systems::Workload;
+use wrack_scenario::System;
+use wrack_sim::chance::{Purpose, Stream};
+use wrack_sim::client::Argument;
+use wrack_workloads::{Question, transactions};
+
+/// The unique numbers of the rehearsal begin here. No run has this many operations, and the values that workloads derive
+/// from them still fit into 32 bits.
+const UNIQUE: i64 = 100_000_000;
+/// The number of transactions from which the rehearsal takes the longest one, so that it contains a change.
+const DRAWS: i64 = 16;
+
+pub(super) fn of(order: &Order<'_>, system: &System) -> Workload {
+    let (scenario, entry) = (order.scenario, order.workload());
+    let settings = &scenario.workload.settings;
+    // The rehearsal shows that the objects of the last generation work.
+    let last = keys::generations(scenario).count() - 1;
+    let in_last = |txn: Value| match transactions::is_model(entry.info.model) {
+        true => transactions::moved(&txn, settings, |_| last),
+        false => txn,
+    };
+    let (function, argument) = (entry.last_read)(settings);
+    // A `generate` shows no data.
+    let read = (system.has(function) && function != "generate")
+        .then(|| (SmolStr::from(function), in_last(argument)));
+    let draw = |function: &str, unique: i64| {
+        let mut stream = Stream::new(0, Purpose::Workload, unique as u64, 0);
+        in_last(value((entry.argument)(&Question { function, unique, settings }, &mut stream)))
+    };
+    let mut changes: Vec<(SmolStr, Value)> = Vec::new();
+    let used = scenario.workload.mix.iter().filter(|(_, weight)| *weight > 0);
+    let used = used.filter(|(function, _)| !system.client.is_own(function));
+    for (function, _) in
+        used.filter(|(function, _)| !matches!(function.as_str(), "poll" | "read" | "receive"))
+    {
+        let unique = UNIQUE + DRAWS * changes.len() as i64;
+        let drawn = (unique..unique + DRAWS).map(|unique| draw(function, unique));
+        let argument = drawn
+            .max_by_key(|value| value.as_list().map_or(0, <[_]>::len))
+            .expect("there are draws");
+        let written = changes
+            .iter()
+            .find(|(function, _)| function == "write")
+            .map(|(_, value)| value.clone());
+        let arguments = match (function.as_str(), written) {
+            ("cas", Some(written)) => {
+                [written, (UNIQUE - 1).into()].map(|old| Value::pair(old, argument.clone())).into()
+            }
+            ("cas", None) => Vec::new(),
+            _ => vec![argument],
+        };
+        changes.extend(arguments.into_iter().map(|argument| (function.clone(), argument)));
+    }
+    let is_number = |value: &Value| matches!(value, Value::Nil | Value::Integer(_));
+    let has_numbers = |value: &Value| {
+        value.as_pair().map_or(is_number(value), |(old, new)| is_number(old) && is_number(new))
+    };
+    let bounds =
+        scenario.guarantees.iter().filter_map(|promise| promise.settings.duration("bound"));
+    let named = scenario.guarantees.iter().map(|promise| &promise.code);
+    let mut codes = system.promises.iter().flatten().chain(named);
+    Workload {
+        model: entry.info.model.into(),
+        settings: settings.clone(),
+        keys: keys::all(order),
+        initial: (entry.initial)(settings),
+        read,
+        parts: keys::final_reads(order, 0)
+            .iter()
+            .map(|read| (read.key, value(read.argument)))
+            .collect(),
+        changes,
+        judges_values: codes.any(|code| !matches!(code.as_str(), "ASSERT" | "EXIT" | "LIVE")),
+        has_texts: scenario
+            .operations
+            .iter()
+            .flatten()
+            .filter(|one| !system.client.is_own(&one.function))
+            .any(|one| one.function != "txn" && !has_numbers(&one.argument)),
+        timeout_ns: scenario.client.timeout_ns,
+        staleness_ns: bounds.max().unwrap_or(0),
+        settles_within_ns: super::settling::bound_ns(order),
+    }
+}
+
+fn value(argument: Argument) -> Value {
+    let (Argument::Value(value) | Argument::FromSeen(value)) = argument;
+    value
+}
