@@ -9,7 +9,7 @@ use wrack_history::run::Phases;
 use wrack_history::{FactRecord, History, Moment, Operation, SmolStr, Value};
 use wrack_sequential::{OwnModel, Specification};
 
-use crate::effects;
+use crate::support::effects;
 
 /// The input of a checker.
 #[derive(Clone, Debug)]

@@ -118,7 +118,7 @@ mod tests {
     use wrack_history::{Moment, Operation, Outcome};
 
     use super::{Guards, Open, guards, is_ok_observation, may_have_changed};
-    use crate::story::history;
+    use crate::support::story::history;
 
     #[test]
     fn pairs_of_one_key_that_overlap_are_counted() {

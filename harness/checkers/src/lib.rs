@@ -1,4 +1,4 @@
-//! Checkers: one guarantee per file.
+//! Checkers: one guarantee per file, in folders by subject.
 //!
 //! A checker reads only a recorded history and recorded facts, never the state of the simulator. So
 //! it judges runs of Wrack and histories recorded elsewhere in the same way. It uses no clock, no
@@ -8,74 +8,21 @@
 //! also receive facts one by one during a run, and the checkers in [`online`] receive operations one
 //! by one.
 
-mod agreement;
-mod anomaly;
-mod assertion;
-mod atomicity;
-mod audit;
-mod blocking;
-mod causal;
-mod changes;
-mod conservation;
-mod convergence;
-mod counter_bounds;
-mod damage;
-mod deliveries;
-mod delta_atomicity;
-mod drift;
-mod duplicate;
+mod application;
+mod commit;
+mod consistency;
 mod effects;
 mod evidence;
-mod exits;
-mod fate;
-mod fencing;
-mod final_reads;
-mod goodput;
 pub mod guards;
+mod health;
 mod isolation;
-mod linearizability;
-mod liveness;
-mod log;
-mod lost;
-mod lost_update;
-mod missing;
-mod monitored;
-mod monotone_versions;
-mod monotonic_reads;
-mod monotonic_writes;
+mod objects;
 pub mod online;
-mod order;
-mod orphans;
-mod oversell;
-mod phantom;
 pub mod phrase;
 pub mod profile;
-mod promised;
-mod queue;
-mod raft;
-mod read_your_writes;
-mod register;
-mod replicated_value;
-mod revocation;
-mod saga;
-mod sequential;
+mod replication;
 mod sessions;
-mod set_full;
-mod shapes;
-mod staleness;
-mod strong_convergence;
-mod tally;
-mod tiers;
-mod timing;
-mod unique;
-mod unique_ids;
-mod version_lag;
-mod versions;
-mod words;
-mod writes_follow_reads;
-
-#[cfg(test)]
-mod story;
+mod support;
 
 use std::sync::LazyLock;
 
@@ -84,25 +31,29 @@ use wrack_history::{FactRecord, Judgement, Settings, SmolStr};
 
 use self::profile::{Operations, Profile};
 
-pub use audit::{AUDITED, entries as audit_entries};
-pub use damage::{DAMAGED, judge_damage, last_change};
+pub use application::audit::{AUDITED, entries as audit_entries};
+pub use application::orphans::{ORPHANS, orphans};
+pub use application::revocation::{UNAUTHORISED, attempts as attempts_after_revocation};
+pub use consistency::damage::{DAMAGED, judge_damage, last_change};
+pub use consistency::linearizability::{KeyVerdict, Witness, is_linearizable, verdicts, witnesses};
+pub use consistency::staleness::{
+    StalenessSeries, UNCERTAIN_SUMS, over_time as staleness_over_time,
+};
+pub use consistency::tiers::over_time as tier_over_time;
+pub use consistency::timing::Timing;
+pub use effects::lost::LOST_WRITES;
 pub use evidence::{Derived, Evidence, STATES_MAX};
-pub use exits::EXIT;
-pub use fate::{Exit, Fate, refusing};
+pub use health::exits::EXIT;
+#[doc(hidden)]
+pub use health::liveness::judge_late_progress;
+pub use health::member_event::{Exit, MemberEvent, refusing};
+pub use health::monitored::{
+    Assertion, ErrorClass, Errors, Mention, Monitored, Row, Sampled, Settling,
+};
 pub use isolation::anomalies::ANOMALIES;
 pub use isolation::names::level_named;
 pub use isolation::{Levels, is_transactional, level_names, levels, levels_beside};
-pub use linearizability::{KeyVerdict, Witness, is_linearizable, verdicts, witnesses};
-#[doc(hidden)]
-pub use liveness::judge_late_progress;
-pub use lost::LOST_WRITES;
-pub use monitored::{Assertion, ErrorClass, Errors, Mention, Monitored, Row, Sampled, Settling};
-pub use orphans::{ORPHANS, orphans};
-pub use revocation::{UNAUTHORISED, attempts as attempts_after_revocation};
 pub use sessions::is_one as is_of_sessions;
-pub use staleness::{Course, UNCERTAIN_SUMS, over_time as staleness_over_time};
-pub use tiers::over_time as tier_over_time;
-pub use timing::Timing;
 
 /// Tests use the random histories and the reference of `examples/exhaustive`.
 #[cfg(test)]
@@ -197,75 +148,75 @@ impl Guarantee {
 
 /// Lists the guarantees with their profiles: modules, and levels of isolation.
 macro_rules! guarantees {
-    (@guarantee $module:ident) => { $module::GUARANTEE };
-    (@guarantee $module:ident $level:ident) => { $module::$level };
-    (@profile $module:ident) => { $module::PROFILE };
-    (@profile $module:ident $level:ident) => { $module::profile($module::$level.info.name) };
-    ($($module:ident $(:: $level:ident)?,)*) => {
+    (@guarantee isolation $level:ident) => { isolation::$level };
+    (@guarantee $folder:ident $module:ident) => { $folder::$module::GUARANTEE };
+    (@profile isolation $level:ident) => { isolation::profile(isolation::$level.info.name) };
+    (@profile $folder:ident $module:ident) => { $folder::$module::PROFILE };
+    ($($folder:ident :: $entry:ident,)*) => {
         /// Every guarantee, sorted by code.
-        pub const ALL: &[Guarantee] = &[$(guarantees!(@guarantee $module $($level)?)),*];
+        pub const ALL: &[Guarantee] = &[$(guarantees!(@guarantee $folder $entry)),*];
         /// Their profiles, in the same order.
-        static PROFILES: LazyLock<Vec<Profile>> = LazyLock::new(|| vec![$(guarantees!(@profile $module $($level)?)),*]);
+        static PROFILES: LazyLock<Vec<Profile>> = LazyLock::new(|| vec![$(guarantees!(@profile $folder $entry)),*]);
     };
 }
 
 guarantees![
-    agreement,
-    assertion,
-    atomicity,
-    audit,
-    revocation,
-    blocking,
-    causal,
+    replication::agreement,
+    health::assertion,
+    commit::atomicity,
+    application::audit,
+    application::revocation,
+    commit::blocking,
+    consistency::causal,
     isolation::CAUSAL,
-    conservation,
-    convergence,
-    replicated_value,
-    delta_atomicity,
-    drift,
-    duplicate,
-    exits,
-    version_lag,
-    linearizability,
-    liveness,
-    log,
-    lost,
-    lost_update,
-    missing,
-    monotone_versions,
-    monotonic_reads,
-    monotonic_writes,
-    order,
-    orphans,
-    oversell,
+    application::conservation,
+    replication::convergence,
+    replication::replicated_value,
+    consistency::delta_atomicity,
+    replication::drift,
+    effects::duplicate,
+    health::exits,
+    consistency::version_lag,
+    consistency::linearizability,
+    health::liveness,
+    objects::log,
+    effects::lost,
+    effects::lost_update,
+    effects::missing,
+    replication::monotone_versions,
+    sessions::monotonic_reads,
+    sessions::monotonic_writes,
+    effects::order,
+    application::orphans,
+    application::oversell,
     isolation::PREFIX,
-    phantom,
+    consistency::phantom,
     isolation::PARALLEL_SNAPSHOT_ISOLATION,
-    queue,
+    objects::queue,
     isolation::READ_ATOMIC,
-    raft,
+    replication::raft,
     isolation::READ_COMMITTED,
     isolation::READ_COMMITTED_AXIOMATIC,
-    goodput,
+    health::goodput,
     isolation::REPEATABLE_READ,
     isolation::READ_UNCOMMITTED,
-    read_your_writes,
-    saga,
-    strong_convergence,
-    sequential,
+    sessions::read_your_writes,
+    commit::saga,
+    replication::strong_convergence,
+    consistency::sequential,
     isolation::SERIALIZABLE,
-    set_full,
+    objects::set_full,
     isolation::SNAPSHOT_ISOLATION,
-    fencing,
+    replication::fencing,
     isolation::STRICT_SERIALIZABLE,
     isolation::STRONG_SESSION_SERIALIZABLE,
     isolation::STRONG_SESSION_SNAPSHOT_ISOLATION,
-    staleness,
+    consistency::staleness,
     isolation::STRONG_SNAPSHOT_ISOLATION,
-    counter_bounds,
-    tiers,
-    unique_ids,
-    writes_follow_reads,
+    objects::counter_bounds,
+    consistency::tiers,
+    objects::unique_ids,
+    sessions::writes_follow_reads,
 ];
 
 /// The profile of the guarantee with this code. One that users define has no name there.

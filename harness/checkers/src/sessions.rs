@@ -25,22 +25,26 @@
 
 mod known;
 mod merged;
+pub(crate) mod monotonic_reads;
+pub(crate) mod monotonic_writes;
+pub(crate) mod read_your_writes;
 mod some;
 mod timeline;
+pub(crate) mod writes_follow_reads;
 
 use rustc_hash::FxHashSet;
 use wrack_history::catalogue::ParameterInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, Value, Verdict, duration};
 
-use crate::anomaly::{anomaly_of, named_key};
-use crate::changes::{Kind, Objects, Seen, Sight};
+use crate::Evidence;
+use crate::consistency::timing::Clocks;
 use crate::profile::{Needs, Profile};
-use crate::register::is_read;
-use crate::tally::{KeepFirst, Tally, some_ids};
-use crate::timing::Clocks;
-use crate::versions::versions;
-use crate::words::{done_at, list, noun, of, sentence, told};
-use crate::{Evidence, monotonic_reads, monotonic_writes, read_your_writes, writes_follow_reads};
+use crate::support::anomaly::{anomaly_of, named_key};
+use crate::support::changes::{Kind, Objects, Seen, Sight};
+use crate::support::register::is_read;
+use crate::support::tally::{KeepFirst, Tally, some_ids};
+use crate::support::versions::versions;
+use crate::support::words::{done_at, list, noun, of, sentence, told};
 use known::Known;
 use merged::Merged;
 use some::{AnyOrder, Cycle};

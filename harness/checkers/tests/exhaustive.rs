@@ -1,5 +1,5 @@
 //! A small part of the comparisons in `examples/exhaustive`. `PROPTEST_RNG_SEED` selects other
-//! histories for the twins; those of registers are different in each run.
+//! histories for the oracles; those of registers are different in each run.
 
 #[path = "../examples/exhaustive/locks.rs"]
 mod locks;
@@ -14,7 +14,7 @@ use std::hash::{BuildHasher, Hasher, RandomState};
 
 use objects::ALL;
 use proptest::prelude::*;
-use random::twins::twin;
+use random::oracles::oracle;
 use random::{Random, XorShift};
 use small::{compare, shapes};
 use wrack_checkers::{Evidence, by_code, witnesses};
@@ -59,7 +59,7 @@ proptest! {
     })]
 
     #[test]
-    fn random_histories_of_every_model_are_judged_as_by_its_twin(seed: u64) {
+    fn random_histories_of_every_model_are_judged_as_by_its_oracle(seed: u64) {
         for object in &ALL {
             let mut dice = XorShift::new(seed);
             let keys = (0..130).flat_map(|_| Random::of_keys(object, &mut dice).valid_keys());
@@ -69,7 +69,7 @@ proptest! {
     }
 
     #[test]
-    fn locks_with_clients_and_all_settings_are_judged_as_by_the_twin(seed: u64) {
+    fn locks_with_clients_and_all_settings_are_judged_as_by_the_oracle(seed: u64) {
         let mut dice = XorShift::new(seed);
         let valid = (0..400).filter(|_| is_valid_and_shown(&locks::history(&mut dice))).count();
         prop_assert!((190..380).contains(&valid), "{valid} of 400 are valid");
@@ -89,13 +89,16 @@ fn is_valid_and_shown(random: &Random) -> bool {
 }
 
 #[test]
-fn every_model_has_a_twin_and_random_histories() {
-    // The twins of these models stand beside their checkers.
+fn every_model_has_an_oracle_and_random_histories() {
+    // The oracles of these models stand beside their checkers.
     let transactional = ["etcd", "list-append", "rw-register"];
     let all = wrack_sequential::ALL.iter().map(|info| info.name);
     let expected: Vec<&str> = all.filter(|name| !transactional.contains(name)).collect();
     for model in &expected {
-        assert!(twin(model).is_some(), "{model} needs a twin in examples/exhaustive/twins.rs");
+        assert!(
+            oracle(model).is_some(),
+            "{model} needs an oracle in examples/exhaustive/oracles.rs"
+        );
     }
     assert_eq!(ALL.map(|object| object.model).to_vec(), expected);
 }

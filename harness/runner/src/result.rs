@@ -1,6 +1,6 @@
 //! Creates the result of a judged run: its verdict, its objectives, and whether it is as expected.
 
-use wrack_checkers::{Fate, Monitored};
+use wrack_checkers::{MemberEvent, Monitored};
 use wrack_driver::{Doubt, Refusal};
 use wrack_engines::engines;
 use wrack_history::fact::Observed;
@@ -159,7 +159,7 @@ fn is_for_the_report(record: &FactRecord) -> bool {
             | Fact::AssertionFailed { .. }
     ) || Observed::of(&record.fact).is_some()
         || overtime::is_mark(&record.fact)
-        || Fate::of(&record.fact).is_some()
+        || MemberEvent::from_fact(&record.fact).is_some()
         || Monitored::of(&record.fact).is_some()
         || Demand::is_in(&record.fact)
 }

@@ -12,21 +12,24 @@ use wrack_isolated_hosts::Health;
 use wrack_sim::{Controller, NodeId, Observer, Recorder, Recording, TraceLevel, Watched, World};
 use wrack_virtual_time::Request;
 
-use crate::assertions::{self, Assertions};
-use crate::client::{Host, Running};
-use crate::damage::Damages;
-use crate::damaged_reads::{self, Circumstances};
-use crate::final_reads::{self, Readers};
-use crate::invariants::Sampler;
-use crate::leaders::{Claim, watch};
-use crate::places::Places;
-use crate::recovery::Recovery;
-use crate::rehearsal::{Progress, Rehearsed};
-use crate::settling::Wait;
+use crate::clients::client::{Host, Running};
+use crate::clients::protocol;
+use crate::clients::recovery::Recovery;
+use crate::clients::smoke_test::{Progress, SmokeOperation};
+use crate::cluster::{log, ready};
+use crate::context::SystemContext;
+use crate::faults::damage::Damages;
+use crate::observe::assertions::{self, Assertions};
+use crate::observe::damaged_reads::{self, Circumstances};
+use crate::observe::epochs;
+use crate::observe::final_reads::{self, Readers};
+use crate::observe::invariants::Sampler;
+use crate::observe::leaders::{Claim, watch};
+use crate::observe::settling::Wait;
 use crate::setup::Setup;
 use crate::shared::Shared;
 use crate::testbed::Testbed;
-use crate::{NewPlan, Plan, Started, epochs, log, protocol, ready};
+use crate::{NewPlan, Plan, Started};
 
 /// The longest time for the command that looks into a run.
 const COMMAND_WITHIN: Duration = Duration::from_secs(30);
@@ -36,8 +39,8 @@ pub struct RunningSystem {
     testbed: Testbed,
     start: Start,
     new_plan: NewPlan,
-    rehearsed: Vec<Rehearsed>,
-    /// The functions and results of the rehearsal.
+    smoke_operations: Vec<SmokeOperation>,
+    /// The functions and results of the smoke test.
     results: Vec<(SmolStr, Value)>,
     /// The host from which the system is looked at. No fault cuts that of a final reader off.
     observer: NodeId,
@@ -61,7 +64,7 @@ pub struct Visited {
 }
 
 impl RunningSystem {
-    /// Starts the members unless they have started, rehearses, and starts the clients. For isolated hosts, this program must
+    /// Starts the members unless they have started, runs the smoke test, and starts the clients. For isolated hosts, this program must
     /// be inside [`wrack_isolated_hosts::contain`].
     ///
     /// Errors: why the run did not begin.
@@ -71,12 +74,13 @@ impl RunningSystem {
         started: Option<Started>,
     ) -> Result<Self, Refusal> {
         let new_plan = started.as_ref().map_or((|| None) as NewPlan, |started| started.new_plan);
-        let (members, Progress { recorded: rehearsed, results, .. }) = setup.start(started)?;
-        let (net, places) = (members.net.clone(), members.places.clone());
+        let (members, Progress { recorded: smoke_operations, results, .. }) =
+            setup.start(started)?;
+        let (net, context) = (members.net.clone(), members.context.clone());
         let (plans, seed) = (std::mem::take(&mut start.clients), start.config.seed);
-        let hosts = places.names.len() as u16..(places.names.len() + plans.len()) as u16;
-        let lines = ready::connect(&net, hosts.clone(), &plans, &places)
-            .map_err(|why| places.mask(&why))?;
+        let hosts = context.names.len() as u16..(context.names.len() + plans.len()) as u16;
+        let lines = ready::connect(&net, hosts.clone(), &plans, &context)
+            .map_err(|why| context.mask(&why))?;
         let damages =
             if setup.has_rot { Damages::with_rot(&members) } else { Ok(Damages::default()) };
         let damages =
@@ -84,17 +88,17 @@ impl RunningSystem {
         let shared = Arc::new(Shared::new(Recorder::new(TraceLevel::Hash, true)));
         if setup.follows_recovery {
             *shared.recovery() =
-                Recovery::of(&places.workload, plans.len(), setup.patience.heal_ns);
+                Recovery::new(&context.workload, plans.len(), setup.patience.heal_ns);
         }
-        let _ = places.began.set(shared.began);
+        let _ = context.began.set(shared.began);
         net.intervene(&Request::Begin);
-        if !places.system.invariants.is_empty() {
+        if !context.system.invariants.is_empty() {
             net.tap();
         }
-        let readers = Readers::of(&members, &shared, hosts.end..start.config.names.len() as u16);
+        let readers = Readers::new(&members, &shared, hosts.end..start.config.names.len() as u16);
         let observer =
             NodeId(if start.config.names.len() > hosts.end.into() { hosts.end } else { 0 });
-        let parts = || (net.clone(), places.clone(), Arc::clone(&shared));
+        let parts = || (net.clone(), context.clone(), Arc::clone(&shared));
         let (mut controls, mut clients) = (Vec::new(), Vec::new());
         for ((id, plan), line) in hosts.map(NodeId).zip(plans).zip(lines) {
             let ((control, inbox), (net, _, shared)) = (channel(), parts());
@@ -105,16 +109,16 @@ impl RunningSystem {
             }));
         }
         let (changes, claims) = channel();
-        let watchers = Vec::from_iter((0..places.names.len()).map(|member| {
-            let (changes, (net, places, shared)) = (changes.clone(), parts());
-            thread::spawn(move || watch(&net, member, (&places, &shared), &changes))
+        let watchers = Vec::from_iter((0..context.names.len()).map(|member| {
+            let (changes, (net, context, shared)) = (changes.clone(), parts());
+            thread::spawn(move || watch(&net, member, (&context, &shared), &changes))
         }));
-        let samplers = Vec::from_iter((0..places.system.invariants.len()).map(|invariant| {
-            let (net, places, shared) = parts();
+        let samplers = Vec::from_iter((0..context.system.invariants.len()).map(|invariant| {
+            let (net, context, shared) = parts();
             thread::spawn(move || {
                 net.enter(observer).expect("the hosts exist until the run ends");
                 assertions::start_on(observer);
-                Sampler::new(&places, &places.system.invariants[invariant]).watch(&shared)
+                Sampler::new(&context, &context.system.invariants[invariant]).watch(&shared)
             })
         }));
         let testbed = Testbed { damages, ..Testbed::new(setup, members, shared, controls) };
@@ -122,7 +126,7 @@ impl RunningSystem {
             testbed,
             start,
             new_plan,
-            rehearsed,
+            smoke_operations,
             results,
             observer,
             readers,
@@ -136,16 +140,16 @@ impl RunningSystem {
 
     /// Runs a command in a shell, with the addresses of members in the place of `{n1}`.
     pub fn visit(&self, command: &str) -> Visited {
-        let Testbed { net, places, .. } = &self.testbed;
-        let members = places.names.iter().zip(&places.addresses);
+        let Testbed { net, context, .. } = &self.testbed;
+        let members = context.names.iter().zip(&context.addresses);
         let command = members.fold(command.to_owned(), |text, (name, address)| {
             text.replace(&format!("{{{name}}}"), address)
         });
-        let words = ["sh".into(), "-c".into(), places.fill(0, &command)];
+        let words = ["sh".into(), "-c".into(), context.fill(0, &command)];
         let run = || protocol::command::run(&words, Instant::now() + COMMAND_WITHIN);
         match net.on(self.observer, || run().map_err(|error| error.to_string())).flatten() {
             Ok(ended) => Visited {
-                output: places.mask(format!("{}\n{}", ended.out, ended.err).trim()),
+                output: context.mask(format!("{}\n{}", ended.out, ended.err).trim()),
                 is_ok: ended.status.success(),
             },
             Err(output) => Visited { output, is_ok: false },
@@ -202,7 +206,7 @@ impl Driver for RunningSystem {
             return Pending::Bounded;
         }
         testbed.shared.quieten();
-        let mut samplers = testbed.places.system.invariants.iter().zip(&self.samplers);
+        let mut samplers = testbed.context.system.invariants.iter().zip(&self.samplers);
         let is_held =
             samplers.any(|(one, thread)| one.within_ns.is_some() && !thread.is_finished());
         if let Some(readers) = &mut self.readers {
@@ -232,7 +236,7 @@ impl Driver for RunningSystem {
         let Self {
             mut testbed,
             mut start,
-            rehearsed,
+            smoke_operations,
             results,
             readers,
             clients,
@@ -240,13 +244,13 @@ impl Driver for RunningSystem {
             samplers,
             ..
         } = *self;
-        let (net, places, shared) =
-            (testbed.net.clone(), testbed.places.clone(), testbed.shared.clone());
+        let (net, context, shared) =
+            (testbed.net.clone(), testbed.context.clone(), testbed.shared.clone());
         drop(readers);
         let quiet_ns = shared.quieten().since_ns;
         shared.finish_reads();
         let unsampled = samplers.into_iter().filter_map(|sampler| joined(sampler).err());
-        testbed.doubts.extend(unsampled.map(|why| Doubt::Unsampled(places.mask(&why))));
+        testbed.doubts.extend(unsampled.map(|why| Doubt::Unsampled(context.mask(&why))));
         testbed.look_after();
         let providers = testbed.members.relays.values().flat_map(|relay| &relay.inner.provider);
         testbed.doubts.extend(providers.filter_map(|provider| provider.doubt()));
@@ -264,14 +268,15 @@ impl Driver for RunningSystem {
             doubts.extend(shared.errors().doubts());
         }
         recording.facts.sort_by_key(|record| record.ns);
-        recording.facts.extend(epochs::note(&recording.facts, &places.names));
-        prepend(&mut recording.history, rehearsed);
-        let known = Circumstances { workload: &places.workload, rehearsed: &results, quiet_ns };
+        recording.facts.extend(epochs::note(&recording.facts, &context.names));
+        prepend(&mut recording.history, smoke_operations);
+        let known =
+            Circumstances { workload: &context.workload, smoke_results: &results, quiet_ns };
         damaged_reads::mark(&mut recording, &mut shared.tally(), &known);
         recording.facts.extend(shared.tally().facts(end_ns));
         let note = net.note().map(|note| FactRecord { ns: end_ns, node: 0, fact: note.into() });
         recording.facts.extend(note);
-        mask(&mut recording, &places);
+        mask(&mut recording, &context);
         start.observer.facts(&recording.facts);
         let Health { lost, frames, stall_ns_max: late_ns, .. } = net.health();
         if lost > 0 {
@@ -281,7 +286,7 @@ impl Driver for RunningSystem {
         }
         Stopped {
             recording,
-            logs: log::lines(&places.folder, &places.names),
+            logs: log::lines(&context.folder, &context.names),
             transfers: net.tap(),
             doubts,
             late_ns,
@@ -294,19 +299,19 @@ fn joined<T>(thread: JoinHandle<T>) -> T {
     thread.join().expect("it does not panic")
 }
 
-/// Puts the operations of the rehearsal at the time 0, into the session of the first client, each with a new process.
-fn prepend(history: &mut History, rehearsed: Vec<Rehearsed>) {
+/// Puts the operations of the smoke test at the time 0, into the session of the first client, each with a new process.
+fn prepend(history: &mut History, smoke_operations: Vec<SmokeOperation>) {
     let ends = history.operations.iter_mut().flat_map(|one| [&mut one.invoke, &mut one.complete]);
     let moments = ends.chain(history.nemesis.iter_mut().map(|event| &mut event.at));
     moments
         .filter(|at| **at != Moment::NEVER)
-        .for_each(|at| at.index += 2 * rehearsed.len() as u64);
+        .for_each(|at| at.index += 2 * smoke_operations.len() as u64);
     let id = history.operations.iter().map(|one| one.id + 1).max().unwrap_or(0);
     let process = history.operations.iter().map(|one| one.process + 1).max().unwrap_or(1);
-    let first = (0..).zip(rehearsed).map(|(nth, one): (u32, Rehearsed)| {
+    let first = (0..).zip(smoke_operations).map(|(nth, one): (u32, SmokeOperation)| {
         let [invoke, complete] =
             [0, 1].map(|end| Moment { index: u64::from(2 * nth + end), ns: 0 });
-        let Rehearsed { key, function, argument, outcome, result } = one;
+        let SmokeOperation { key, function, argument, outcome, result } = one;
         let blank = final_reads::operation(id + u64::from(nth), 0, (function, argument));
         Operation { process: process + nth, key, outcome, result, invoke, complete, ..blank }
     });
@@ -314,22 +319,22 @@ fn prepend(history: &mut History, rehearsed: Vec<Rehearsed>) {
 }
 
 /// Removes the secrets from all that the system has said.
-fn mask(recording: &mut Recording, places: &Places) {
-    fn masked(value: &Value, places: &Places) -> Value {
+fn mask(recording: &mut Recording, context: &SystemContext) {
+    fn masked(value: &Value, context: &SystemContext) -> Value {
         match value {
-            Value::Text(text) => places.mask(text).as_str().into(),
-            Value::List(values) => Value::list(values.iter().map(|value| masked(value, places))),
+            Value::Text(text) => context.mask(text).as_str().into(),
+            Value::List(values) => Value::list(values.iter().map(|value| masked(value, context))),
             value => value.clone(),
         }
     }
     for Operation { result, details, .. } in &mut recording.history.operations {
-        *result = masked(result, places);
+        *result = masked(result, context);
         let error = details.as_mut().and_then(|details| details.error.as_mut());
-        error.into_iter().for_each(|error| *error = places.mask(error).into());
+        error.into_iter().for_each(|error| *error = context.mask(error).into());
     }
     for record in &mut recording.facts {
         if let Fact::Custom { value, .. } = &mut record.fact {
-            *value = masked(value, places);
+            *value = masked(value, context);
         }
     }
 }

@@ -17,68 +17,31 @@
 //!
 //! In real time, a run takes as long as its scenario, and two runs with the same seed differ. In virtual time, the same code
 //! runs as the director of [`wrack_virtual_time`], which takes the place of the switch and of the clocks.
+//!
+//! The modules at the top start and drive a run, and hold its state. The folders are `cluster` (the
+//! members), `clients`, `faults`, and `observe` (what is watched beside the history).
 
 #![allow(clippy::disallowed_methods, reason = "time and threads are real here")]
 
-mod ask;
-mod assertions;
-mod callers;
-mod client;
-mod damage;
-mod damaged_reads;
-mod dns;
+mod clients;
+mod cluster;
+mod context;
 mod driver;
-mod epochs;
-mod final_reads;
-mod invariants;
-mod kept;
-mod last_words;
-mod leaders;
-mod log;
-mod malformed;
-mod members;
-mod names;
-mod net;
-mod places;
-mod process;
-mod program;
-mod protocol;
-mod provider;
-mod ready;
-mod recovery;
-mod rehearsal;
-mod relay;
-mod requests;
-mod response;
-mod restarts;
-mod rot;
-mod route;
-mod rows;
-mod server;
-mod server_errors;
-mod sessions;
-mod settling;
+mod faults;
+mod observe;
 mod setup;
-mod shapes;
 mod shared;
-mod spares;
 mod startup;
-mod stops;
-mod tally;
 mod testbed;
-mod traps;
-mod upgrade;
-mod values;
-mod world;
 
+pub use cluster::log::with_lines;
+pub use cluster::restarts::Patience;
 pub use driver::{RunningSystem, Visited};
-pub use log::with_lines;
-pub use restarts::Patience;
 pub use setup::{Setup, Workload};
 pub use startup::{NewPlan, Plan, Started, Startup};
 
 /// The beginnings of the notes that matter even in a valid run.
-pub const WARNINGS: [&str; 2] = [epochs::WENT_BACK, tally::UNEXPLAINED];
+pub const WARNINGS: [&str; 2] = [observe::epochs::WENT_BACK, observe::tally::UNEXPLAINED];
 
 #[cfg(test)]
 mod tests {
@@ -88,8 +51,8 @@ mod tests {
     use wrack_scenario::Subject;
 
     use crate::Workload;
-    use crate::net::Open;
-    use crate::places::Places;
+    use crate::cluster::net::Open;
+    use crate::context::SystemContext;
 
     /// A catalogue with the functions `read`, `write` and `cas`.
     pub(crate) fn names() -> Catalogue {
@@ -98,20 +61,25 @@ mod tests {
     }
 
     /// Three members with registers, and these lines in `[system.client]`.
-    pub(crate) fn places(client: &str) -> Places {
-        places_of("command = \"serve\"", client)
+    pub(crate) fn context(client: &str) -> SystemContext {
+        context_of("command = \"serve\"", client)
     }
 
-    pub(crate) fn places_of(system: &str, client: &str) -> Places {
-        places_in(Path::new("two words"), system, client)
+    pub(crate) fn context_of(system: &str, client: &str) -> SystemContext {
+        context_in(Path::new("two words"), system, client)
     }
 
-    pub(crate) fn places_in(folder: &Path, system: &str, client: &str) -> Places {
+    pub(crate) fn context_in(folder: &Path, system: &str, client: &str) -> SystemContext {
         let text =
             format!("[system]\n{system}\n[system.client]\nurl = \"http://{{address}}\"\n{client}");
         let mut system = wrack_scenario::read_system("a.toml", &text, &names()).unwrap();
         system.secrets.fetch(|_| None).unwrap();
         let workload = Workload { model: "cas-register".into(), ..Workload::default() };
-        Places::new(&Subject::new(system, folder.into()), &workload, &Open::default(), folder)
+        SystemContext::new(
+            &Subject::new(system, folder.into()),
+            &workload,
+            &Open::default(),
+            folder,
+        )
     }
 }

@@ -1,4 +1,4 @@
-//! Brings a system up: its hosts, its members, and the rehearsal of its requests.
+//! Brings a system up: its hosts, its members, and the smoke test of its requests.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -9,10 +9,11 @@ use wrack_history::{Settings, SmolStr, Value};
 use wrack_scenario::Subject;
 use wrack_sim::EngineConfig;
 
-use crate::members::Members;
-use crate::rehearsal::{Progress, Rehearsal};
-use crate::restarts::Patience;
-use crate::{Started, Startup, net};
+use crate::clients::smoke_test::{Progress, SmokeTest};
+use crate::cluster::members::Members;
+use crate::cluster::net;
+use crate::cluster::restarts::Patience;
+use crate::{Started, Startup};
 
 /// What a system is started from.
 #[derive(Debug)]
@@ -54,7 +55,7 @@ pub struct Workload {
     pub read: Option<(SmolStr, Value)>,
     /// The keys and arguments with which that function shows all data.
     pub parts: Vec<(SmolStr, Value)>,
-    /// The other functions for the rehearsal, with values that no client writes.
+    /// The other functions for the smoke test, with values that no client writes.
     pub changes: Vec<(SmolStr, Value)>,
     /// Whether a guarantee depends on what reads return.
     pub judges_values: bool,
@@ -75,23 +76,23 @@ impl Workload {
 }
 
 impl Setup {
-    /// Starts the system unless it has started, and returns the exchanges of its rehearsal.
+    /// Starts the system unless it has started, and returns the exchanges of its smoke test.
     ///
     /// Errors: why a run would not begin.
-    pub fn rehearse(&self, started: Option<Started>) -> Result<String, Refusal> {
-        self.start(started).map(|(members, progress)| members.places.mask(&progress.told))
+    pub fn smoke_test(&self, started: Option<Started>) -> Result<String, Refusal> {
+        self.start(started).map(|(members, progress)| members.context.mask(&progress.told))
     }
 
     /// Makes the system ready for clients.
     pub(crate) fn start(&self, started: Option<Started>) -> Result<(Members, Progress), Refusal> {
         let Started { mut members, until, progress, .. } =
             started.map_or_else(|| Startup::of(self).run(|| net::create(self)), Ok)?;
-        let places = &members.places.with_workload(&self.workload);
+        let context = &members.context.with_workload(&self.workload);
         let finish = || {
-            members.admit(&self.config.names, places)?;
-            Rehearsal::new(places, &mut members, until, progress).finish()
+            members.admit(&self.config.names, context)?;
+            SmokeTest::new(context, &mut members, until, progress).finish()
         };
-        let progress = { finish }().map_err(|refusal| refusal.map(|why| places.mask(why)))?;
+        let progress = { finish }().map_err(|refusal| refusal.map(|why| context.mask(why)))?;
         Ok((members, progress))
     }
 }

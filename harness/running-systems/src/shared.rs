@@ -8,9 +8,9 @@ use wrack_history::{Fact, FactRecord, Moment};
 use wrack_sim::Recorder;
 use wrack_sim::client::{Operations, PlannedOperation};
 
-use crate::recovery::Recovery;
-use crate::server_errors::ServerErrors;
-use crate::tally::Tally;
+use crate::clients::recovery::Recovery;
+use crate::observe::server_errors::ServerErrors;
+use crate::observe::tally::Tally;
 
 pub(crate) struct Shared {
     pub began: Instant,

@@ -9,17 +9,18 @@ use wrack_history::ScheduledFault;
 use wrack_scenario::Subject;
 use wrack_sim::client::Operations;
 
-use crate::members::Members;
-use crate::net::{self, Net};
-use crate::places::Places;
-use crate::rehearsal::{self, Progress, Rehearsal};
-use crate::{Setup, Workload, protocol};
+use crate::clients::protocol;
+use crate::clients::smoke_test::{self, Progress, SmokeTest};
+use crate::cluster::members::Members;
+use crate::cluster::net::{self, Net};
+use crate::context::SystemContext;
+use crate::{Setup, Workload};
 
 /// What that start depends on. [`Setup`] explains the fields.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Startup {
     subject: Subject,
-    /// Without its keys; absent if the rehearsal needs those.
+    /// Without its keys; absent if the smoke test needs those.
     workload: Option<Workload>,
     has_disks: bool,
     relayed: Vec<usize>,
@@ -53,7 +54,7 @@ impl Startup {
         let keyless = Workload { keys: Vec::new(), parts: Vec::new(), ..workload.clone() };
         Self {
             subject: subject.clone(),
-            workload: rehearsal::has_own_key(workload, &subject.system).then_some(keyless),
+            workload: smoke_test::has_own_key(workload, &subject.system).then_some(keyless),
             has_disks: *has_disks,
             relayed: relayed.clone(),
             folder: folder.clone(),
@@ -76,14 +77,14 @@ impl Startup {
             return Err(missing.to_owned().into());
         }
         let (net, workload) = (net()?, self.workload.clone().unwrap_or_default());
-        let places = &Places::new(&self.subject, &workload, &*net, &self.folder);
+        let context = &SystemContext::new(&self.subject, &workload, &*net, &self.folder);
         let start = || {
-            let mut members = Members::new(&net, places, self.has_disks)?;
+            let mut members = Members::new(&net, context, self.has_disks)?;
             let until = Instant::now() + Duration::from_nanos(system.starts_within_ns);
             members.relay(&self.relayed)?;
             members.start(until)?;
-            let rehearsal = Rehearsal::new(places, &mut members, until, Progress::default());
-            let progress = self.workload.as_ref().map(|_| rehearsal.begin()).transpose()?;
+            let smoke_test = SmokeTest::new(context, &mut members, until, Progress::default());
+            let progress = self.workload.as_ref().map(|_| smoke_test.begin()).transpose()?;
             Ok(Started {
                 members,
                 until,
@@ -91,6 +92,6 @@ impl Startup {
                 new_plan: || None,
             })
         };
-        start().map_err(|refusal: Refusal| refusal.map(|why| places.mask(why)))
+        start().map_err(|refusal: Refusal| refusal.map(|why| context.mask(why)))
     }
 }

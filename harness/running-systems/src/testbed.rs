@@ -14,19 +14,19 @@ use wrack_sim::world::World;
 use wrack_sim::{Control, NodeId};
 use wrack_virtual_time::Request;
 
-use crate::client::Input;
-use crate::damage::Damages;
-use crate::dns::Outages;
-use crate::leaders::Claim;
-use crate::members::Members;
-use crate::net::{Net, OFTEN};
-use crate::places::Places;
-use crate::restarts::Restarts;
+use crate::clients::client::Input;
+use crate::cluster::members::Members;
+use crate::cluster::net::{Net, OFTEN};
+use crate::cluster::restarts::Restarts;
+use crate::context::SystemContext;
+use crate::faults::damage::Damages;
+use crate::faults::dns::Outages;
+use crate::faults::failpoints::ArmedFailpoints;
+use crate::faults::stops::Stops;
+use crate::faults::upgrade::Upgrades;
+use crate::observe::leaders::Claim;
 use crate::setup::Setup;
 use crate::shared::Shared;
-use crate::stops::Stops;
-use crate::traps::Traps;
-use crate::upgrade::Upgrades;
 
 /// The roles of a member that is not the leader, and of one that is.
 pub(crate) const ROLES: [&str; 2] = ["follower", "leader"];
@@ -36,7 +36,7 @@ const CLOCKS_EVERY_NS: u64 = 20 * MILLISECOND;
 /// The members, links and clients of a run, with the faults that are active. It is the [`World`] of the nemesis.
 pub(crate) struct Testbed {
     pub net: Net,
-    pub places: Places,
+    pub context: SystemContext,
     pub members: Members,
     pub shared: Arc<Shared>,
     pub names: Vec<SmolStr>,
@@ -62,7 +62,7 @@ pub(crate) struct Testbed {
     pub upgrades: Upgrades,
     pub stops: Stops,
     pub outages: Outages,
-    pub traps: Traps,
+    pub failpoints: ArmedFailpoints,
     pub restarts: Restarts,
     pub damages: Damages,
     /// Controls that nodes have received and that are still active.
@@ -83,7 +83,7 @@ impl Testbed {
         let count = members.count();
         Self {
             net: members.net.clone(),
-            places: members.places.clone(),
+            context: members.context.clone(),
             members,
             shared,
             names: config.names.clone(),
@@ -101,7 +101,7 @@ impl Testbed {
             upgrades: Upgrades::default(),
             stops: Stops::new(),
             outages: Outages::default(),
-            traps: Traps::default(),
+            failpoints: ArmedFailpoints::default(),
             restarts: Restarts::new(*patience, count),
             damages: Damages::default(),
             given: BTreeMap::new(),
@@ -162,7 +162,7 @@ impl Testbed {
 
     /// Records exits of members, and the commands of faults that failed. Continues restarts, upgrades and clock steps.
     pub fn look_after(&mut self) {
-        self.attend_traps();
+        self.handle_failpoint_hits();
         self.attend_stops();
         self.attend_exits();
         self.roll();
@@ -180,11 +180,11 @@ impl Testbed {
 
     /// The longest time between two calls of [`Self::look_after`]. A member at a trap must not wait long.
     pub fn look_every(&self) -> Duration {
-        if self.traps.set.is_empty() { self.net.intervals().facts } else { OFTEN.facts }
+        if self.failpoints.set.is_empty() { self.net.intervals().facts } else { OFTEN.facts }
     }
 
     pub fn attend_links(&mut self) {
-        self.net.attend(&self.places).iter().for_each(|why| self.mishap(why));
+        self.net.attend(&self.context).iter().for_each(|why| self.mishap(why));
     }
 
     /// Kills the processes of a member.
@@ -215,6 +215,6 @@ impl Testbed {
 
     /// Records that something went wrong that no fault explains.
     pub fn mishap(&mut self, what: &str) {
-        self.doubts.insert(Doubt::Mishap(self.places.mask(what)));
+        self.doubts.insert(Doubt::Mishap(self.context.mask(what)));
     }
 }

@@ -158,7 +158,7 @@ pub fn rehearse_for_sweep(case: Case<'_>, seed: u64) -> Result<(), Refusal> {
 }
 
 pub(crate) fn rehearse_here(order: &Order<'_>, earlier: Earlier) -> Result<String, Refusal> {
-    setup(order, &prepare(order, cast(order)).start).rehearse(earlier?)
+    setup(order, &prepare(order, cast(order)).start).smoke_test(earlier?)
 }
 
 /// What an order's system is started from. Programs for Maelstrom have no such thing.

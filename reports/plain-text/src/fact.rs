@@ -1,6 +1,6 @@
 //! Facts that nodes reported, as clauses: `n1 restarts`.
 
-use wrack_checkers::{Fate, Monitored};
+use wrack_checkers::{MemberEvent, Monitored};
 use wrack_history::fact::{Reported, place};
 use wrack_history::served::Demand;
 use wrack_history::{Fact, FactRecord, Run, Value};
@@ -18,7 +18,7 @@ pub fn is_change(fact: &Fact) -> bool {
         Fact::Crashed | Fact::Paused | Fact::Resumed | Fact::AssertionFailed { .. } => true,
         Fact::Booted { boot } => *boot > 0,
         Fact::Role { role, .. } => wrack_history::fact::is_exclusive(role),
-        _ => Fate::of(fact).is_some(),
+        _ => MemberEvent::from_fact(fact).is_some(),
     }
 }
 
@@ -40,8 +40,8 @@ pub fn predicate(record: &FactRecord, run: &Run) -> String {
         known
             .map_or_else(|| format!("operation {operation}"), |one| operation::invocation(one, run))
     };
-    if let Some(fate) = Fate::of(&record.fact) {
-        return members::predicate(fate);
+    if let Some(event) = MemberEvent::from_fact(&record.fact) {
+        return members::predicate(event);
     }
     match Reported::of(&record.fact) {
         Some(Reported::Created { resource, owner, by }) => {

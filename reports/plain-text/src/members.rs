@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use wrack_checkers::{Exit, Fate, refusing};
+use wrack_checkers::{Exit, MemberEvent, refusing};
 use wrack_history::{Fact, NodeIndex, Run, SmolStr};
 
 use crate::text;
@@ -25,7 +25,7 @@ struct Life {
     /// Exits that are alike: their times, and the last one. The latest exit is at the end.
     exits: Vec<(Vec<u64>, Exit)>,
     /// Why it is down for good.
-    end: Option<Fate>,
+    end: Option<MemberEvent>,
     /// Whether it was started after its last exit.
     is_restarted: bool,
 }
@@ -37,7 +37,7 @@ pub fn events(run: &Run) -> Vec<Event> {
         let name = text::node(run, member);
         let end = match (life.end, life.is_restarted) {
             (Some(_), _) if refusing.contains_key(&member) => "stays down, as it may after damage",
-            (Some(Fate::NotRestarted), _) => "stays down, because of `restart = \"no\"`",
+            (Some(MemberEvent::NotRestarted), _) => "stays down, because of `restart = \"no\"`",
             (Some(_), _) => "was given up",
             (None, true) => "was restarted",
             (None, false) => "was still down at the end",
@@ -70,13 +70,13 @@ fn lives(run: &Run) -> BTreeMap<NodeIndex, Life> {
         if let (Fact::Booted { .. }, Some(life)) = (&record.fact, lives.get_mut(&record.node)) {
             life.is_restarted = true;
         }
-        let Some(fate) = Fate::of(&record.fact) else { continue };
+        let Some(event) = MemberEvent::from_fact(&record.fact) else { continue };
         let life = lives.entry(record.node).or_default();
-        match fate {
-            Fate::Damaged(words) => {
+        match event {
+            MemberEvent::Damaged(words) => {
                 life.damage.push(format!("{words} ({})", text::moment(record.ns)))
             }
-            Fate::Exited(exit) => {
+            MemberEvent::Exited(exit) => {
                 let alike = life.exits.extract_if(.., |(_, other)| other.is_like(&exit)).next();
                 let mut times_ns = alike.map(|(times_ns, _)| times_ns).unwrap_or_default();
                 times_ns.push(record.ns);
@@ -90,14 +90,16 @@ fn lives(run: &Run) -> BTreeMap<NodeIndex, Life> {
 }
 
 /// An event without its member: `exits with code 1`.
-pub(crate) fn predicate(fate: Fate) -> String {
-    match fate {
-        Fate::Exited(Exit { status, reason, .. }) if reason.is_empty() => {
+pub(crate) fn predicate(event: MemberEvent) -> String {
+    match event {
+        MemberEvent::Exited(Exit { status, reason, .. }) if reason.is_empty() => {
             format!("exits with {status}")
         }
-        Fate::Exited(Exit { status, reason, .. }) => format!("exits with {status}: {reason}"),
-        Fate::Damaged(words) => words.into(),
-        Fate::GivenUp => "is given up".into(),
-        Fate::NotRestarted => "stays down".into(),
+        MemberEvent::Exited(Exit { status, reason, .. }) => {
+            format!("exits with {status}: {reason}")
+        }
+        MemberEvent::Damaged(words) => words.into(),
+        MemberEvent::GivenUp => "is given up".into(),
+        MemberEvent::NotRestarted => "stays down".into(),
     }
 }

@@ -1,12 +1,12 @@
 //! Random histories of locks with clients that wait, time out and continue under other names.
 //!
-//! The twin answers each operation at a random moment. In half of the histories it then ignores
+//! The oracle answers each operation at a random moment. In half of the histories it then ignores
 //! some of its rules.
 
 use wrack_history::{History, Moment, Operation, Outcome, Value};
 
 use super::objects::Style;
-use super::random::twins::lock::{Lock, Settings};
+use super::random::oracles::lock::{Lock, Settings};
 use super::random::{Random, XorShift};
 
 /// A history of 5 to 10 operations on one or two locks with random settings.

@@ -1,4 +1,4 @@
-//! Long comparisons of the checker with the twins of the models.
+//! Long comparisons of the checker with the oracles of the models.
 //!
 //! ```text
 //! cargo run --release -p wrack-checkers --example exhaustive

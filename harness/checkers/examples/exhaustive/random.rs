@@ -1,4 +1,4 @@
-//! Random histories for every model, and their comparison with its twin.
+//! Random histories for every model, and their comparison with its oracle.
 //!
 //! In half of them, an object applies the operations in some order that respects time and provides
 //! the results, so they are known to be valid. In a quarter one result is replaced by a random one,
@@ -6,8 +6,8 @@
 
 #![allow(dead_code, reason = "the example, its test and the tests of the library each use a part")]
 
-#[path = "twins.rs"]
-pub mod twins;
+#[path = "oracles.rs"]
+pub mod oracles;
 
 use wrack_checkers::{Evidence, KeyVerdict, verdicts};
 use wrack_history::{History, Moment, Operation, Outcome, Value, Verdict};
@@ -143,7 +143,7 @@ impl Random {
         let Self { model, initial, history, is_true, .. } = self;
         let evidence = Evidence { initial, ..Evidence::of_history(history, model) };
         let compare = |key: KeyVerdict| {
-            let expected = twins::is_linearizable(model, initial, &history.operations, &key.key);
+            let expected = oracles::is_linearizable(model, initial, &history.operations, &key.key);
             let agreed = if expected { Verdict::Valid } else { Verdict::Invalid };
             assert_eq!(key.verdict, agreed, "{key:?} of {self}");
             assert!(expected || !is_true, "an object has given these answers: {self}");
@@ -212,11 +212,11 @@ fn in_order_of_effect(operations: &[Operation], room: u64, dice: &mut XorShift) 
     moments.into_iter().map(|(_, place)| place).collect()
 }
 
-/// Whether the operations of one key are linearizable, according to the twin of the model.
+/// Whether the operations of one key are linearizable, according to the oracle of the model.
 pub fn every_order(specification: Specification<'_>, operations: &[Operation]) -> bool {
     let Specification { model, initial, .. } = specification;
     operations
         .iter()
         .take(1)
-        .all(|one| twins::is_linearizable(model, initial, operations, &one.key))
+        .all(|one| oracles::is_linearizable(model, initial, operations, &one.key))
 }

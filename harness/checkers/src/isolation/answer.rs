@@ -11,7 +11,7 @@ use super::finding::Finding;
 use super::level::Level;
 use super::observed::Observed;
 use super::transactions::Transactions;
-use crate::tally::KeepFirst;
+use crate::support::tally::KeepFirst;
 
 /// The result for each level: `Ok(holds)`, or why it is unknown.
 pub(crate) struct Answer {

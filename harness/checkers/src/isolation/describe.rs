@@ -9,7 +9,7 @@ use super::level::Level;
 use super::transactions::Transactions;
 use super::{graph, kinds, words};
 use crate::phrase;
-use crate::words::Moments;
+use crate::support::words::Moments;
 
 /// Converts a violation of a level to a finding.
 pub fn describe(history: &Transactions<'_>, level: Level, broken: Broken) -> Finding {

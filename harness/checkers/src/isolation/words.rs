@@ -7,7 +7,7 @@ use super::graph::{Kind, NONE};
 use super::transactions::{Overwriter, Style, Transactions};
 pub use crate::phrase::key_name as key;
 use crate::phrase::{self, binding, ending};
-use crate::words::{ELEMENTS_MAX, Moments};
+use crate::support::words::{ELEMENTS_MAX, Moments};
 
 /// A value of a key, `x = 5`, or an element of its list, `5 in x`.
 pub fn version(style: Style, of: &Value, value: &Value) -> String {

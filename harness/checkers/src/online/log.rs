@@ -1,4 +1,4 @@
-//! LOG, entry by entry: the checks of [`crate::log`] while operations arrive.
+//! LOG, entry by entry: the checks of [`crate::objects::log`] while operations arrive.
 //!
 //! A conflict, a duplicate, a phantom, a reordered and a skipped entry are reported when the last
 //! operation that proves them completes. For this purpose, the checker keeps the offsets that a
@@ -18,15 +18,15 @@ use wrack_history::{Anomaly, Operation, Outcome, SmolStr, Value};
 
 use super::written::Written;
 use super::{Note, Online, anomaly};
-use crate::anomaly::named_key;
-use crate::log::polls::{Begun, Consumers, Entry, Furthest, Handed, entries, first_asked};
-use crate::log::{is_append, is_whole, name};
-use crate::shapes::{fits, misfit};
-use crate::words::{done_at, noun, short};
+use crate::objects::log::polls::{Begun, Consumers, Entry, Furthest, Handed, entries, first_asked};
+use crate::objects::log::{is_append, is_whole, name};
+use crate::support::anomaly::named_key;
+use crate::support::shapes::{fits, misfit};
+use crate::support::words::{done_at, noun, short};
 
 /// The number of entries of a log at which the older half of them is forgotten.
 const ENTRIES_MAX: usize = 1 << 16;
-/// The number of offsets that are checked after the last one of a poll, as in [`crate::log`].
+/// The number of offsets that are checked after the last one of a poll, as in [`crate::objects::log`].
 const PASSED_MAX: i64 = 1_000;
 const GAPS_MAX: usize = 1_024;
 

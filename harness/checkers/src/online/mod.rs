@@ -33,9 +33,9 @@ mod tests;
 use wrack_history::catalogue::defaults;
 use wrack_history::{Anomaly, Operation, Settings, Value};
 
-use crate::anomaly::anomaly_of;
 use crate::by_code;
-use crate::words::short;
+use crate::support::anomaly::anomaly_of;
+use crate::support::words::short;
 
 /// A checker of one guarantee that receives operations one by one.
 pub trait Online {

@@ -1,8 +1,8 @@
-//! LIN of registers with unique values: the zones of [`crate::linearizability`], updated online.
+//! LIN of registers with unique values: the zones of [`crate::consistency::linearizability`], updated online.
 //!
 //! A *version* is a value with its write and its reads. Let `first` be the first completion of a
 //! version, and `last` the last invocation. Two versions contradict each other iff
-//! `first(X) < last(Y)` and `first(Y) < last(X)`. [`crate::linearizability`] proves that a history
+//! `first(X) < last(Y)` and `first(Y) < last(X)`. [`crate::consistency::linearizability`] proves that a history
 //! is linearizable iff no two versions do and each value that was read had been written before.
 //!
 //! # Growing zones
@@ -51,8 +51,8 @@ use wrack_history::{Anomaly, Operation, Outcome, SmolStr, Value};
 use super::forgotten::{ForgottenValue, ForgottenValues};
 use super::{Note, Online};
 use crate::phrase;
-use crate::register::{found, is_refused};
-use crate::words::{noun, short};
+use crate::support::register::{found, is_refused};
+use crate::support::words::{noun, short};
 use broken::Broken;
 
 pub(super) struct Registers {

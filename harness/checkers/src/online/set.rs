@@ -1,7 +1,7 @@
 //! Sets that only grow: LIN, and SETFULL with `immediate`, read by read.
 //!
 //! An element is *known* from the completion of its first ok add or of the first read that found
-//! it. [`crate::linearizability`] requires that the sets that were read form a chain, and that no
+//! it. [`crate::consistency::linearizability`] requires that the sets that were read form a chain, and that no
 //! call of a later phase completed before the invocation of one of an earlier phase. The following
 //! conditions are equivalent. Each read is checked when it completes:
 //! * For every element that it found, an add had been invoked, and it found no element twice.
@@ -30,8 +30,8 @@ use rustc_hash::FxHashMap;
 use wrack_history::{Anomaly, Operation, Outcome, SmolStr, Value};
 
 use super::{Online, anomaly};
-use crate::shapes::fits;
-use crate::words::{keyed, noun, short};
+use crate::support::shapes::fits;
+use crate::support::words::{keyed, noun, short};
 use key::{Key, Stop};
 
 /// The conditions that reads must meet.

@@ -1,7 +1,7 @@
 //! Obligations for a recorded order: only the newest learned version of a key counts.
 
 use super::timeline::{Order, Timeline};
-use crate::versions::Version;
+use crate::support::versions::Version;
 
 pub(super) struct Known<'t, 'a> {
     timeline: &'t Timeline<'a>,

@@ -9,11 +9,11 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::{Anomaly, Judgement, Operation};
 
 use super::{Knows, OwedBy, Rule, unplaced};
-use crate::anomaly::anomaly_of;
-use crate::changes::{Object, Read, Rules, Session, Unplaced};
-use crate::staleness::told;
-use crate::tally::{KeepFirst, Tally, some_ids};
-use crate::words::{done_at, keyed, short};
+use crate::consistency::staleness::told;
+use crate::support::anomaly::anomaly_of;
+use crate::support::changes::{Object, Read, Rules, Session, Unplaced};
+use crate::support::tally::{KeepFirst, Tally, some_ids};
+use crate::support::words::{done_at, keyed, short};
 
 /// A change that a session has learned.
 #[derive(Clone, Copy)]

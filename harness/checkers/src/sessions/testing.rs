@@ -7,8 +7,8 @@ use proptest::test_runner::TestRunner;
 use rayon::prelude::*;
 use wrack_history::{History, Operation, Setting, Settings, Value, Verdict};
 
-use crate::register::{found, left};
-use crate::story::{effects_of, history};
+use crate::support::register::{found, left};
+use crate::support::story::{effects_of, history};
 use crate::{Evidence, Guarantee, by_code, judge_together};
 
 const CODES: [&str; 4] = ["RYW", "MR", "MW", "WFR"];

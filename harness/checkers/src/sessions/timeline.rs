@@ -5,9 +5,9 @@ use wrack_history::{Operation, Outcome, Value};
 
 use super::{Knows, OwedBy, Rule};
 use crate::Evidence;
-use crate::register::{found, is_plain, is_read, left};
-use crate::timing::Clocks;
-use crate::versions::{Version, Versioned, twice};
+use crate::consistency::timing::Clocks;
+use crate::support::register::{found, is_plain, is_read, left};
+use crate::support::versions::{Version, Versioned, twice};
 
 /// A read or a write, and the version that it returned or created.
 pub(super) struct Access<'a> {

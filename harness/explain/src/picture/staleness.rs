@@ -1,6 +1,6 @@
 //! The staleness of reads, of a consumer and of changes over time, from the checker that judges it.
 
-use wrack_checkers::{Course, Evidence};
+use wrack_checkers::{Evidence, StalenessSeries};
 use wrack_history::gate::Unit;
 use wrack_history::picture::{Series, series};
 use wrack_history::{FactRecord, Run};
@@ -46,7 +46,12 @@ pub(super) fn samples(
     Some(Samples::new(Fold::Quantile(objective.quantile_per_million), values))
 }
 
-fn promised(code: &str, run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Option<Course> {
+fn promised(
+    code: &str,
+    run: &Run,
+    case: Case<'_>,
+    facts: &[FactRecord],
+) -> Option<StalenessSeries> {
     let promises = judge::promises(case.scenario, case.design);
     let (_, settings) = promises.iter().find(|(other, _)| other == code)?;
     Some(checked(run, case, facts, |all| wrack_checkers::staleness_over_time(code, all, settings)))
@@ -56,8 +61,8 @@ fn checked(
     run: &Run,
     case: Case<'_>,
     facts: &[FactRecord],
-    check: impl FnOnce(&Evidence<'_>) -> Course,
-) -> Course {
+    check: impl FnOnce(&Evidence<'_>) -> StalenessSeries,
+) -> StalenessSeries {
     let workload = Order::of(case, run.seed).workload();
     let history = wrack_runner::modelled(&run.history, case.scenario);
     check(&Evidence {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use wrack_checkers::{EXIT, Exit, Fate};
+use wrack_checkers::{EXIT, Exit, MemberEvent};
 use wrack_explain::narrator::Timeline;
 use wrack_explain::narrator::why::suspects::{self, Suspect};
 use wrack_history::fault::ResolvedFault;
@@ -177,8 +177,8 @@ fn is_in_one_place(one: &Anomaly, other: &Anomaly) -> bool {
 fn exit(run: &Run, anomaly: &Anomaly) -> Option<SmolStr> {
     let node = *anomaly.nodes.first().filter(|_| anomaly.code == EXIT)?;
     let mut own = run.facts.iter().filter(|one| one.node == node && Some(one.ns) == anomaly.at_ns);
-    let exit = own.find_map(|one| match Fate::of(&one.fact)? {
-        Fate::Exited(exit) => Some(exit),
+    let exit = own.find_map(|one| match MemberEvent::from_fact(&one.fact)? {
+        MemberEvent::Exited(exit) => Some(exit),
         _ => None,
     })?;
     let name = text::node(run, node);

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wrack_checkers::{Evidence, Fate, phrase};
+use wrack_checkers::{Evidence, MemberEvent, phrase};
 use wrack_driver::Doubt;
 use wrack_history::fact::Observed;
 use wrack_history::fault::ResolvedFault;
@@ -35,13 +35,15 @@ pub(super) fn never_executed(history: &History) -> Vec<Doubt> {
 /// Lets the description of bit rot say which files it has damaged, and where.
 pub(super) fn name_damage(fault: &mut ResolvedFault, facts: &[FactRecord], names: &[SmolStr]) {
     let Some((from_ns, to_ns)) = fault.effect_span_ns else { return };
-    let told =
-        |record: &FactRecord| match (&names[usize::from(record.node)], Fate::of(&record.fact)?) {
-            (name, Fate::Damaged(words)) if fault.nodes.contains(name) => {
-                Some(format!("{name} {words}"))
-            }
-            _ => None,
-        };
+    let told = |record: &FactRecord| match (
+        &names[usize::from(record.node)],
+        MemberEvent::from_fact(&record.fact)?,
+    ) {
+        (name, MemberEvent::Damaged(words)) if fault.nodes.contains(name) => {
+            Some(format!("{name} {words}"))
+        }
+        _ => None,
+    };
     let told =
         facts.iter().filter(|record| (from_ns..=to_ns).contains(&record.ns)).filter_map(told);
     fault.detail = first_few(told, NAMED_MAX).join("; ").into();

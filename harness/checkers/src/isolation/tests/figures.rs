@@ -3,7 +3,7 @@
 use wrack_history::{History, Moment, Operation, Outcome, Value, Verdict};
 
 use crate::Evidence;
-use crate::story::blank;
+use crate::support::story::blank;
 
 /// Parses a history with one transaction per line: `session: micro, micro …`. Each transaction
 /// completes before the next one is invoked.

@@ -158,7 +158,7 @@ proptest! {
 fn a_value_of_a_failed_transaction_is_not_read_from_the_future() {
     let read = "p1 txn - [[r,x,-],[w,x,3]] 3..4 [[r,x,3],[w,x,3]]";
     let judge = |failed: &str| {
-        let history = crate::story::history(&format!("{failed}\n{read}"));
+        let history = crate::support::story::history(&format!("{failed}\n{read}"));
         let evidence = crate::Evidence::of_history(&history, "rw-register");
         let judged = ["read-uncommitted", "read-committed"]
             .map(|level| super::levels(&evidence, Some(level)).judgements.remove(0));
@@ -210,7 +210,7 @@ fn large_histories_with_one_violation_of_real_time_are_decided() {
 #[test]
 fn ignored_anomalies_are_omitted_and_all_others_are_reported() {
     let judge = |text: &str, ignored: &[&str]| {
-        let history = crate::story::history(text);
+        let history = crate::support::story::history(text);
         let evidence = crate::Evidence::of_history(&history, "list-append");
         let judged = super::levels_beside(&evidence, Some("snapshot-isolation"), ignored);
         judged.judgements[0].verdict
@@ -243,7 +243,7 @@ fn diverging_lists_violate_read_uncommitted_only_if_all_writers_committed() {
              p2 txn - [[append,x,2]] 5..6 [[append,x,2]]
              p1 txn - [[r,x,-]] 7..8 [[r,x,[2]]]"
         );
-        let history = crate::story::history(&text);
+        let history = crate::support::story::history(&text);
         let evidence = crate::Evidence::of_history(&history, "list-append");
         super::levels(&evidence, Some(level)).judgements[0].verdict
     };

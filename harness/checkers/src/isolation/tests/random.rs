@@ -11,7 +11,7 @@ use wrack_history::{Moment, Operation, Outcome, Value};
 
 use super::super::transactions::Style;
 use super::super::words;
-use crate::story::blank;
+use crate::support::story::blank;
 
 struct Chance(ChaCha8Rng);
 

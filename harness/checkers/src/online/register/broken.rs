@@ -6,8 +6,8 @@ use wrack_history::{Anomaly, Operation, Value};
 use super::super::forgotten::{ForgottenValue, ForgottenValues};
 use super::super::{Note, anomaly};
 use super::{Key, Zone};
-use crate::register::found;
-use crate::words::{done_at, sentence, short};
+use crate::support::register::found;
+use crate::support::words::{done_at, sentence, short};
 
 pub(super) enum Broken {
     /// An operation found a value that it cannot have read.

@@ -5,7 +5,7 @@ use wrack_history::{Anomaly, Operation, Value};
 
 use super::order::{Due, Order};
 use crate::online::{Note, anomaly};
-use crate::words::{done_at, sentence, short};
+use crate::support::words::{done_at, sentence, short};
 
 /// An operation needed this version or a newer one, but found or left an older one.
 pub(super) fn cycle(

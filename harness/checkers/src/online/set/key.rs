@@ -8,7 +8,7 @@ use wrack_history::{Operation, Value};
 
 use super::super::Note;
 use super::Asked;
-use crate::words::{done_at, keyed, of, short, within};
+use crate::support::words::{done_at, keyed, of, short, within};
 
 #[derive(Default)]
 pub(super) struct Key {

@@ -8,7 +8,7 @@ use wrack_history::{Moment, Operation, Outcome, Setting, Settings, Value};
 
 use super::open;
 use crate::online::{Online, online};
-use crate::story::blank;
+use crate::support::story::blank;
 
 /// Clients of atomic objects: an operation takes effect when it completes.
 struct World {

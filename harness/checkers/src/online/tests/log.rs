@@ -6,7 +6,7 @@ use wrack_history::{History, Value};
 use super::{Reference, first};
 use crate::online::Online;
 use crate::online::log::Logs;
-use crate::story;
+use crate::support::story;
 
 /// An operation of a process: function, duration, outcome, and whether its result is wrong.
 type Raw = (u8, u8, u64, u8, u8);

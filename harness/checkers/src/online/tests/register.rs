@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use super::Reference;
 use crate::exhaustive::histories;
-use crate::story;
+use crate::support::story;
 
 #[test]
 fn online_and_offline_agree_on_unique_values_at_every_event() {

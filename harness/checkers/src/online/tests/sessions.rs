@@ -5,8 +5,8 @@ use wrack_history::{History, Operation, Outcome, Value};
 
 use super::Reference;
 use crate::online::sessions::Sessions;
-use crate::register::{found, left};
-use crate::story;
+use crate::support::register::{found, left};
+use crate::support::story;
 
 /// Writes and reads, each as (session, read, key, begin, length, value or outcome).
 type Raw = Vec<(u8, bool, bool, u64, u64, u8)>;

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use wrack_history::{History, Setting, Settings, Value};
 
 use super::Reference;
-use crate::story;
+use crate::support::story;
 
 /// Adds as (element, begin, length, outcome), and reads as (begin, length, elements).
 type Raw = (Vec<(u8, u64, u64, u8)>, Vec<(u64, u64, u8, u8)>);

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use wrack_checkers::Fate;
+use wrack_checkers::MemberEvent;
 use wrack_history::fault::{ResolvedFault, failpoints};
 use wrack_history::stack::{Hit, Stood};
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr, fact::Observed};
@@ -71,8 +71,10 @@ impl<'a> Stop<'a> {
     fn of_member(timeline: &Timeline<'a>, record: &'a FactRecord) -> Option<Self> {
         let FactRecord { node, ns, .. } = *record;
         let own = timeline.facts.iter().filter(|one| one.node == node);
-        let is_exit =
-            |one: &FactRecord| one.ns == ns && matches!(Fate::of(&one.fact), Some(Fate::Exited(_)));
+        let is_exit = |one: &FactRecord| {
+            one.ns == ns
+                && matches!(MemberEvent::from_fact(&one.fact), Some(MemberEvent::Exited(_)))
+        };
         let hits: &[Hit] = match &record.fact {
             Fact::Crashed if !own.clone().any(is_exit) => &[Hit::Crash, Hit::PowerFailure],
             Fact::Paused => &[Hit::Pause],

@@ -1,6 +1,6 @@
 //! What the faults that an anomaly needs did to the members of a running system.
 
-use wrack_checkers::{ErrorClass, Fate, Monitored};
+use wrack_checkers::{ErrorClass, MemberEvent, Monitored};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{FactRecord, NodeIndex};
 use wrack_plain_text::text::{clip, moment};
@@ -86,7 +86,9 @@ pub fn damages(scene: &Scene<'_>) -> Vec<(u64, Sentence)> {
     let of_fault = |(_, fault): (_, &ResolvedFault)| {
         let (from_ns, to_ns) = fault.effect_span_ns.filter(|_| fault.kind != "power-failure")?;
         scene.timeline.facts.iter().rev().find_map(|one| {
-            let Fate::Damaged(words) = Fate::of(&one.fact)? else { return None };
+            let MemberEvent::Damaged(words) = MemberEvent::from_fact(&one.fact)? else {
+                return None;
+            };
             let name = scene.name(one.node);
             let is_its = (from_ns..=to_ns.min(scene.at_ns)).contains(&one.ns)
                 && fault.nodes.iter().any(|node| *node == name);

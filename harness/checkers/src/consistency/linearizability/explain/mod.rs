@@ -1,0 +1,191 @@
+//! Describes a contradiction in words.
+//!
+//! Each model has a few patterns that are a proof by themselves. If none fits, the text lists the
+//! operations with their intervals and states that no order of them is legal.
+
+mod bank;
+mod containers;
+mod counter;
+mod etcd;
+mod kv;
+mod lock;
+mod log;
+mod multi_register;
+mod mutex;
+mod priority_queue;
+mod queue;
+mod register;
+mod set;
+mod stack;
+mod timestamps;
+mod unique_ids;
+
+use std::collections::BTreeSet;
+use std::fmt::Display;
+
+use wrack_history::duration::seconds;
+use wrack_history::{Anomaly, Operation, Outcome, Value};
+
+use super::counterexample::counterexample;
+use super::shrink::Small;
+use crate::support::anomaly::named_key;
+use crate::support::words::{done_at, noun, of, sentence, span};
+
+const OPERATIONS_MAX: usize = 20;
+
+/// Patterns compare every two or three operations, so they are tried only up to this many.
+const COMPARED_MAX: usize = 200;
+
+/// The anomaly of `small`, a part of the key's operations that has no legal order.
+pub(super) fn explain(
+    whole: &[&Operation],
+    Small { specification, since, operations: small }: &Small<'_>,
+) -> Anomaly {
+    let explainer = Explainer { initial: specification.initial, since: *since, whole, small };
+    let told = match specification.model {
+        "bank" => explainer.bank(),
+        "counter" => explainer.counter(),
+        "etcd" => explainer.etcd(),
+        "lock" => explainer.lock(),
+        "mutex" => explainer.mutex(),
+        _ if small.len() > COMPARED_MAX => None,
+        "g-set" | "set" => explainer.set(),
+        "kv" => explainer.kv(),
+        "list" => explainer.entries(false),
+        "log" => explainer.entries(true),
+        "multi-register" => explainer.multi_register(),
+        "priority-queue" => explainer.priority_queue(),
+        "queue" => explainer.queue(),
+        "register" | "cas-register" => explainer.register(),
+        "stack" => explainer.stack(),
+        "timestamps" => explainer.timestamps(),
+        "unique-ids" => explainer.unique_ids(),
+        "unordered-queue" => explainer.container(),
+        _ => None,
+    };
+    let Explanation { text, operations } = told.unwrap_or_else(|| explainer.list());
+    let at = operations.iter().filter(|operation| operation.is_ok());
+    Anomaly {
+        explanation: text,
+        at_ns: at.map(|operation| operation.complete.ns).max(),
+        key: named_key(&whole[0].key),
+        operations: ids(&operations),
+        counterexample: counterexample(*specification, small, whole),
+        ..Anomaly::default()
+    }
+}
+
+fn ids(operations: &[&Operation]) -> Vec<u64> {
+    let sorted: BTreeSet<(u64, u64)> =
+        operations.iter().map(|operation| (operation.invoke.index, operation.id)).collect();
+    sorted.into_iter().take(OPERATIONS_MAX).map(|(_, id)| id).collect()
+}
+
+/// A text, and the operations that it mentions.
+struct Explanation<'a> {
+    text: String,
+    operations: Vec<&'a Operation>,
+}
+
+fn explanation<'a>(
+    text: String,
+    operations: impl IntoIterator<Item = &'a Operation>,
+) -> Option<Explanation<'a>> {
+    let operations = operations.into_iter().collect();
+    Some(Explanation { text, operations })
+}
+
+struct Explainer<'a> {
+    initial: &'a Value,
+    /// The read that returned this value, if the history did not start with it.
+    since: Option<&'a Operation>,
+    /// All operations of the key.
+    whole: &'a [&'a Operation],
+    /// The operations that contradict each other.
+    small: &'a [Operation],
+}
+
+impl<'a> Explainer<'a> {
+    /// The operation as the history has it; shrinking may have removed parts of it.
+    fn full(&self, operation: &Operation) -> &'a Operation {
+        let before = |other: &&Operation| other.invoke.index < operation.invoke.index;
+        self.whole[self.whole.partition_point(before)]
+    }
+
+    fn the_read(&self, read: &Operation) -> String {
+        let full = self.full(read);
+        format!("the read{} by process {} at {}", of(full), full.process, done_at(full))
+    }
+
+    fn noun(&self, operation: &Operation) -> String {
+        noun(self.full(operation))
+    }
+
+    fn sentence(&self, operation: &Operation) -> String {
+        let full = self.full(operation);
+        format!("{} at {}", sentence(full), done_at(full))
+    }
+
+    /// `write(1) by process 2 had already completed at 0.020 s`.
+    fn completed(&self, change: &Operation) -> String {
+        format!("{} had already completed at {}", self.noun(change), done_at(self.full(change)))
+    }
+
+    /// The same, and that the second operation began only then.
+    fn completed_before(&self, first: &Operation, second: &Operation) -> String {
+        let (at, second) = (done_at(self.full(first)), self.noun(second));
+        format!("{} had completed at {at}, before {second} began", self.noun(first))
+    }
+
+    /// Why a change cannot explain the operation that the text has just named.
+    fn failed_or_late(&self, change: &Operation) -> String {
+        let (what, at) = (self.noun(change), seconds(change.invoke.ns));
+        match change.outcome {
+            Outcome::Fail => format!("{what} had failed"),
+            _ => format!("{what} was invoked only later, at {at}"),
+        }
+    }
+
+    /// A read lacks something that a completed change had added.
+    fn missed(&self, read: &Operation, what: impl Display, change: &Operation) -> String {
+        format!("{} did not find {what}, but {}", self.the_read(read), self.completed(change))
+    }
+
+    /// A read lacks something that an earlier one had found.
+    fn lost(&self, read: &Operation, what: impl Display, earlier: &Operation) -> String {
+        let (read, earlier) = (self.the_read(read), self.the_read(earlier));
+        format!("{read} did not find {what}, but {earlier} had already found it")
+    }
+
+    fn ok_reads(&self) -> impl Iterator<Item = &'a Operation> + use<'a> {
+        self.small.iter().filter(|one| one.is_ok() && one.function == "read")
+    }
+
+    fn pairs(&self) -> impl Iterator<Item = (&'a Operation, &'a Operation)> {
+        let small = self.small;
+        let pair = move |a: &'a Operation| small.iter().map(move |b| (a, b));
+        small.iter().flat_map(pair).filter(|(a, b)| a.id != b.id)
+    }
+
+    fn list(&self) -> Explanation<'a> {
+        self.list_of(self.small.iter())
+    }
+
+    fn list_of(&self, operations: impl Iterator<Item = &'a Operation>) -> Explanation<'a> {
+        let full: Vec<&Operation> = operations.map(|small| self.full(small)).collect();
+        let line = |operation: &&Operation| format!("{} {}", sentence(operation), span(operation));
+        let lines: Vec<String> = full.iter().take(OPERATIONS_MAX).map(line).collect();
+        let more = match full.len().saturating_sub(OPERATIONS_MAX) {
+            0 => String::new(),
+            more => format!("; and {more} more"),
+        };
+        let these = match full.len() {
+            1 => "this operation".to_owned(),
+            operations => format!("these {operations} operations"),
+        };
+        Explanation {
+            text: format!("no order of {these} is legal: {}{more}", lines.join("; ")),
+            operations: full,
+        }
+    }
+}

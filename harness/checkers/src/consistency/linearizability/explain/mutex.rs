@@ -1,0 +1,43 @@
+//! Contradictions in a mutex.
+
+use wrack_history::Outcome;
+use wrack_history::duration::seconds;
+use wrack_sequential::is_refused;
+
+use super::{Explainer, Explanation, explanation};
+use crate::support::words::{count, of};
+
+impl<'a> Explainer<'a> {
+    pub(super) fn mutex(&self) -> Option<Explanation<'a>> {
+        self.too_many("acquire", "release", "it was held twice at once")
+            .or_else(|| self.too_many("release", "acquire", "one of them released a free mutex"))
+            .or_else(|| Some(self.certain_only("other operation")))
+    }
+
+    /// More operations of one kind completed than the other kind allows.
+    fn too_many(&self, kind: &str, other: &str, so: &str) -> Option<Explanation<'a>> {
+        let changes = || self.small.iter().filter(|one| !is_refused(one));
+        let certain = || changes().filter(|one| one.is_ok() && one.function == kind);
+        let last = certain().max_by_key(|operation| operation.complete)?;
+        let end = self.full(last).complete;
+        let possible = changes().filter(|one| {
+            one.function == other && one.outcome != Outcome::Fail && one.invoke.index < end.index
+        });
+        let held = *self.initial == true.into();
+        let (done, possible) = (certain().count(), possible.count());
+        if done <= possible + usize::from(held == (kind == "release")) {
+            return None;
+        }
+        let text = format!(
+            "from {} on, when the mutex{} was {}, {} had completed by {}, but only {} had been \
+             invoked, so {so}",
+            seconds(self.small[0].invoke.ns),
+            of(last),
+            if held { "held" } else { "free" },
+            count(done, kind),
+            seconds(end.ns),
+            count(possible, other),
+        );
+        explanation(text, certain())
+    }
+}

@@ -1,0 +1,177 @@
+//! Contradictions in a register.
+
+use wrack_history::{Operation, Outcome, Value};
+
+use super::{Explainer, Explanation, explanation};
+use crate::support::register::{found, is_refused, left};
+use crate::support::words::{done_at, noun, short};
+
+impl<'a> Explainer<'a> {
+    pub(super) fn register(&self) -> Option<Explanation<'a>> {
+        self.found_came_from_nowhere()
+            .or_else(|| self.found_came_from_the_future())
+            .or_else(|| self.twice_from_one_value())
+            .or_else(|| self.overwritten())
+            .or_else(|| self.went_back())
+            .or_else(|| self.refused_for_nothing())
+    }
+
+    /// Operations that certainly found a value, with the value.
+    fn finders(&self) -> impl Iterator<Item = (&'a Operation, &'a Value)> {
+        let finder = |operation: &'a Operation| Some((operation, found(operation)?));
+        self.small.iter().filter_map(finder)
+    }
+
+    /// The operations of the small part that may have left a value.
+    fn writers(&self, value: &Value) -> Vec<&'a Operation> {
+        let writes = |operation: &&Operation| left(operation) == Some(value);
+        self.small.iter().filter(writes).collect()
+    }
+
+    /// The only writer of a value; `Some(None)` if it is the initial one.
+    fn writer(&self, value: &Value) -> Option<Option<&'a Operation>> {
+        match self.writers(value).as_slice() {
+            [] if value == self.initial => Some(None),
+            [writer] if value != self.initial => Some(Some(writer)),
+            _ => None,
+        }
+    }
+
+    fn found_came_from_nowhere(&self) -> Option<Explanation<'a>> {
+        let nowhere = |(_, value): &(&Operation, &Value)| {
+            let writes = |operation: &&&Operation| left(operation) == Some(value);
+            let mut writers = self.whole.iter().filter(writes);
+            *value != self.initial && writers.all(|writer| writer.outcome == Outcome::Fail)
+        };
+        let (finder, value) = self.finders().find(nowhere)?;
+        let failed = self.whole.iter().find(|operation| left(operation) == Some(value));
+        let why = match failed {
+            Some(failed) => format!("but {} had failed", noun(failed)),
+            None => format!("but no client wrote {value}"),
+        };
+        let shown = [Some(finder), failed.copied()];
+        explanation(format!("{}, {why}", self.sentence(finder)), shown.into_iter().flatten())
+    }
+
+    fn found_came_from_the_future(&self) -> Option<Explanation<'a>> {
+        self.finders().find_map(|(finder, value)| {
+            let writer = self.writer(value)?.filter(|writer| finder.precedes(writer))?;
+            let (why, others) = (self.failed_or_late(writer), self.others(Some(writer), value));
+            explanation(format!("{}, but {why}{others}", self.sentence(finder)), [finder, writer])
+        })
+    }
+
+    fn twice_from_one_value(&self) -> Option<Explanation<'a>> {
+        let changes = |operation: &Operation| operation.function == "cas";
+        let twice = |(a, b): &(&Operation, &Operation)| {
+            changes(a) && changes(b) && found(a).is_some() && found(a) == found(b)
+        };
+        let (a, b) = self.pairs().find(twice)?;
+        let value = found(a)?;
+        let writer = self.writer(value)?;
+        let whence = match writer {
+            Some(writer) => format!(
+                "{} is the only operation that wrote it{}",
+                self.noun(writer),
+                self.others(Some(writer), value)
+            ),
+            None => "that is the initial value, and no client wrote it again".to_owned(),
+        };
+        let text = format!(
+            "{}, and {}: both replaced {value}, but {whence}",
+            self.sentence(a),
+            self.sentence(b),
+        );
+        explanation(text, [a, b].into_iter().chain(writer))
+    }
+
+    fn overwritten(&self) -> Option<Explanation<'a>> {
+        self.finders().find_map(|(finder, value)| {
+            let writer = self.writer(value)?;
+            let overwrites = |change: &&Operation| {
+                left(change).is_some_and(|other| other != value)
+                    && change.precedes(finder)
+                    && writer.is_none_or(|writer| writer.precedes(change))
+            };
+            let change = self.small.iter().find(overwrites)?;
+            // A cas that found another value came after the one that replaced this value.
+            let what = match found(self.full(change)).filter(|other| *other != value) {
+                Some(newer) => format!("had already found the newer value {}", short(newer)),
+                None => format!("had overwritten {}", short(value)),
+            };
+            let text = format!(
+                "{}, but {} {what} at {}{}",
+                self.sentence(finder),
+                self.noun(change),
+                done_at(self.full(change)),
+                self.others(writer, value),
+            );
+            explanation(text, [finder, change].into_iter().chain(writer))
+        })
+    }
+
+    /// The end of a sentence: other operations left the same value, but make no difference.
+    /// Shrinking removes each operation that could observe them without them.
+    fn others(&self, writer: Option<&Operation>, value: &Value) -> String {
+        let Some(writer) = writer else { return String::new() };
+        let same = |other: &&&Operation| {
+            left(other) == Some(value) && other.id != writer.id && other.outcome != Outcome::Fail
+        };
+        match self.whole.iter().filter(same).count() {
+            0 => String::new(),
+            1 => format!("; the other change to {value} came too late, or was overwritten too"),
+            count => format!(
+                "; the {count} other changes to {value} came too late, or were overwritten too"
+            ),
+        }
+    }
+
+    /// One operation found a newer value before another one found an older value.
+    fn went_back(&self) -> Option<Explanation<'a>> {
+        self.finders().find_map(|(finder, value)| {
+            let writer = self.writer(value)?;
+            let newer = |(other, newer): &(&Operation, &Value)| {
+                let older = |writer: &Operation| {
+                    let newer = self.writer(newer).flatten();
+                    writer.precedes(other) || newer.is_some_and(|newer| writer.precedes(newer))
+                };
+                *newer != value && other.precedes(finder) && writer.is_none_or(older)
+            };
+            let (other, newer) = self.finders().find(newer)?;
+            let text = format!(
+                "{}, but process {} had already found the newer value {} at {}{}",
+                self.sentence(finder),
+                other.process,
+                short(newer),
+                done_at(self.full(other)),
+                self.others(writer, value),
+            );
+            let newer = self.writer(newer).flatten();
+            explanation(text, [finder, other].into_iter().chain(writer).chain(newer))
+        })
+    }
+
+    /// A cas was refused although the register had the expected value all the time.
+    fn refused_for_nothing(&self) -> Option<Explanation<'a>> {
+        let refused = self.small.iter().find(|operation| is_refused(operation))?;
+        let (expected, _) = refused.argument.as_pair()?;
+        let writer = self.whole.iter().copied().find(|writer| {
+            let others = self.whole.iter().filter(|other| {
+                let differs = left(other).is_some_and(|value| value != expected);
+                differs && other.outcome != Outcome::Fail
+            });
+            let apart = |other: &Operation| other.precedes(writer) || refused.precedes(other);
+            left(writer) == Some(expected)
+                && writer.precedes(refused)
+                && others.into_iter().all(|other| apart(other))
+        })?;
+        let text = format!(
+            "{}, but {} had completed at {}, and nothing that leaves another value was invoked \
+             between",
+            self.sentence(refused),
+            noun(writer),
+            done_at(writer),
+        );
+        explanation(text, [refused, writer])
+    }
+}

@@ -1,0 +1,240 @@
+//! Judges STALE and DELTA from a history alone: some order of versions must keep the bound.
+//!
+//! Each write, delete and cas takes effect at one instant between its invocation and its completion;
+//! one with unknown outcome at any later time, or never. A cas compares the newest version. A read
+//! returns a version that took effect before the read completed, and whose [`Age`] was within the
+//! bound when the read began. Values may repeat, and each key is judged by itself.
+//!
+//! [`behind`] gives a lower limit of the smallest bound. [`super::limits`] narrows it down with
+//! [`super::zones`] or [`super::search`], which decide one bound.
+
+use std::cell::LazyCell;
+
+use wrack_history::duration::{self, MILLISECOND, SECOND};
+use wrack_history::gate::Unit;
+use wrack_history::{Anomaly, Judgement, Operation, SmolStr, Verdict};
+use wrack_sequential::is_acknowledged_change;
+
+use super::StalenessSeries;
+use super::behind::{Behind, behind};
+use super::key::Key;
+use super::limits::{Limits, Narrowing};
+use super::measure::{VISIBILITY, see_in_time};
+use crate::support::anomaly::named_key;
+use crate::support::tally::{KeepFirst, Sizes, Tally, some_ids};
+use crate::support::words::{Moments, list, noun, of, sentence};
+use crate::{Evidence, doubted};
+
+/// From when on a version is old.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Age {
+    /// STALE: a newer version was acknowledged.
+    SinceAcknowledged,
+    /// DELTA: the next version took effect.
+    SinceReplaced,
+}
+
+/// The decision for one key and one bound.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Answer {
+    Holds,
+    /// No order keeps the bound. The orders that come closest fail at the reads of these positions.
+    Broken(Vec<usize>),
+    GaveUp,
+}
+
+pub(crate) fn judge(
+    mut judgement: Judgement,
+    evidence: &Evidence<'_>,
+    (age, bound): (Age, u64),
+    series: &mut StalenessSeries,
+) -> Judgement {
+    let (mut tally, mut sizes) = (Tally::default(), Sizes::new("smallest bound of a key", "ns"));
+    let linearizable = LazyCell::new(|| crate::verdicts(evidence));
+    let mut all = Limits::exactly(0);
+    let (mut visibility, mut has_searched) = (Sizes::new(VISIBILITY, "ns"), false);
+    for (position, (name, operations)) in evidence.by_key().iter().enumerate() {
+        let key = match Key::new(operations, evidence) {
+            Ok(key) => key,
+            Err(reason) => return doubted(judgement, reason),
+        };
+        judgement.examine("keys", 1);
+        judgement.examine("reads", key.reads.len() as u64);
+        let is_linearizable = || linearizable[position].verdict == Verdict::Valid;
+        let found = Found::of(&key, (age, bound), evidence.states_max, is_linearizable);
+        let limits = found.limits;
+        all = all.and(limits);
+        has_searched |= found.has_searched;
+        if limits.lower == limits.upper && limits.upper != Limits::NO_BOUND {
+            sizes.record(operations[0], limits.upper);
+        }
+        for (read, behind) in key.reads.iter().zip(&found.behind) {
+            tally.look(read.operation, behind.ns().is_none_or(|ns| ns > bound));
+            series.reads.extend(behind.ns().map(|ns| (read.operation.invoke.ns, ns)));
+        }
+        if age == Age::SinceAcknowledged && !evidence.nodes.is_empty() {
+            let reads = key.reads.iter().zip(&found.behind);
+            let reads = reads.filter_map(|(read, behind)| Some((read.operation, behind.ns()?)));
+            let changes = operations.iter().copied().filter(|one| is_acknowledged_change(one));
+            let into = (&mut judgement, &mut visibility, &mut *series);
+            see_in_time(into, reads, changes, evidence.phases.end_ns);
+        }
+        if limits.lower > bound {
+            let (explanation, shown) = found.explain(&key, bound);
+            tally.look(shown.last().expect("an anomaly has an operation"), true);
+            judgement.keep_first(anomaly(name, explanation, &shown));
+        } else if limits.upper > bound {
+            judgement.doubt(format!(
+                "the search{} reached its limit of {} configurations: {}",
+                of(operations[0]),
+                evidence.states_max,
+                observed(limits)
+            ));
+        }
+    }
+    if judgement.examined.get("reads").is_none_or(|reads| *reads == 0) {
+        judgement.doubt("no read ended ok");
+    }
+    judgement.observed = Some(observed(all));
+    judgement.algorithm = Some(if has_searched { "search of versions" } else { "zones" }.into());
+    if all.lower == all.upper && all.upper != Limits::NO_BOUND {
+        judgement.compare(bound, all.upper, Unit::Ns);
+    }
+    sizes.tell(&mut judgement);
+    visibility.tell(&mut judgement);
+    tally.tell(&mut judgement);
+    judgement
+}
+
+/// What is known about one key.
+struct Found {
+    limits: Limits,
+    /// By the position of the read.
+    behind: Vec<Behind>,
+    blamed: Vec<usize>,
+    has_searched: bool,
+}
+
+impl Found {
+    fn of(
+        key: &Key<'_>,
+        (age, bound): (Age, u64),
+        states_max: u64,
+        is_linearizable: impl Fn() -> bool,
+    ) -> Self {
+        let behind = behind(key, age);
+        let lower = behind.iter().try_fold(0, |most, read| Some(read.ns()?.max(most)));
+        let Some(lower) = lower else {
+            let limits = Limits::exactly(Limits::NO_BOUND);
+            return Self { limits, behind, blamed: Vec::new(), has_searched: false };
+        };
+        let mut narrowing = Narrowing::new(key, age, lower, states_max);
+        // The search of LIN is the stronger one if many cas have an unknown outcome.
+        if narrowing.limits.lower == 0 && narrowing.limits.upper > 0 && is_linearizable() {
+            narrowing.limits.upper = 0;
+        }
+        narrowing.narrow(bound);
+        let has_searched = narrowing.has_searched();
+        Self { limits: narrowing.limits, behind, blamed: narrowing.blamed, has_searched }
+    }
+
+    /// Why the key does not keep the bound, and the operations that show it first.
+    fn explain<'a>(&self, key: &Key<'a>, bound: u64) -> (String, Vec<&'a Operation>) {
+        let reads = key.reads.iter().zip(&self.behind);
+        let broken = reads.filter(|(_, behind)| behind.ns().is_none_or(|ns| ns > bound));
+        match broken.min_by_key(|(read, _)| read.complete) {
+            Some((read, Behind::Unwritten)) => {
+                let later = key.sources[read.value].first();
+                unwritten(read.operation, later.map(|later| key.changes[*later].operation))
+            }
+            Some((read, &Behind::By { ns, newer })) => {
+                replaced([key.changes[newer].operation, read.operation], ns, bound)
+            }
+            _ => self.no_order(key, bound),
+        }
+    }
+
+    fn no_order<'a>(&self, key: &Key<'a>, bound: u64) -> (String, Vec<&'a Operation>) {
+        let mut shown: Vec<&Operation> =
+            self.blamed.iter().map(|read| key.reads[*read].operation).collect();
+        if shown.is_empty() {
+            let changes = key.changes.iter().map(|change| change.operation);
+            shown.extend(changes.filter(|change| change.function == "cas"));
+            let words = format!(
+                "no order of the writes{} explains both the results of cas, which compares the \
+                 newest version, and reads that are at most {} behind",
+                of(shown[0]),
+                duration::format(bound)
+            );
+            return (words, shown);
+        }
+        let moments = Moments::of(shown.iter().copied());
+        let reads = shown.iter().map(|read| format!("{} {}", noun(read), moments.span(read)));
+        let words = format!(
+            "no order of the writes{} keeps all reads at most {} behind: those that come closest \
+             fail at {}",
+            of(shown[0]),
+            duration::format(bound),
+            list(&reads.collect::<Vec<_>>())
+        );
+        (words, shown)
+    }
+}
+
+fn replaced(shown: [&Operation; 2], ns: u64, bound: u64) -> (String, Vec<&Operation>) {
+    let ([newer, read], moments) = (shown, Moments::of(shown));
+    let words = format!(
+        "{} at {}, but {} had replaced that value by {}, {} before the read began: more than {}",
+        sentence(read),
+        moments.at(read.complete.ns),
+        noun(newer),
+        moments.at(read.invoke.ns - ns),
+        exact(ns),
+        duration::format(bound)
+    );
+    (words, shown.to_vec())
+}
+
+fn unwritten<'a>(
+    read: &'a Operation,
+    later: Option<&'a Operation>,
+) -> (String, Vec<&'a Operation>) {
+    let shown: Vec<&Operation> = later.into_iter().chain([read]).collect();
+    let moments = Moments::of(shown.iter().copied());
+    let why = later.map_or("no write of it took effect".to_owned(), |write| {
+        format!("{} began only at {}", noun(write), moments.at(write.invoke.ns))
+    });
+    let at = moments.at(read.complete.ns);
+    (format!("{} at {at}, but that is not the initial value, and {why}", sentence(read)), shown)
+}
+
+pub(super) fn anomaly(key: &SmolStr, explanation: String, shown: &[&Operation]) -> Anomaly {
+    let completed = shown.iter().filter(|operation| operation.is_ok());
+    Anomaly {
+        explanation,
+        operations: some_ids(shown.iter().copied()),
+        key: named_key(key),
+        at_ns: completed.map(|operation| operation.complete.ns).max(),
+        ..Anomaly::default()
+    }
+}
+
+fn observed(Limits { lower, upper }: Limits) -> String {
+    match (lower, upper) {
+        (Limits::NO_BOUND, _) => "no bound would hold".to_owned(),
+        (_, Limits::NO_BOUND) => format!("the smallest bound is at least {}", exact(lower)),
+        _ if lower == upper => format!("{} would hold", exact(upper)),
+        _ => format!("the smallest bound is between {} and {}", exact(lower), exact(upper)),
+    }
+}
+
+/// A duration with all its digits, because a bound that is rounded down does not hold.
+pub(super) fn exact(ns: u64) -> String {
+    match ns % MILLISECOND {
+        0 => duration::seconds(ns),
+        _ => format!("{}.{} s", ns / SECOND, format!("{:09}", ns % SECOND).trim_end_matches('0')),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,128 @@
+//! DUP: each operation takes effect at most once, and a failed one never.
+//!
+//! Valid: the response was lost, the client retried, and the design recognised the retry.
+//! ```text
+//! client  charge 7 ──x        charge 7 (again) ── ok
+//! effects     7 at 41                  (the same)
+//! ```
+//! Invalid, because the retry took effect again:
+//! ```text
+//! client  charge 7 ──x        charge 7 (again) ── ok
+//! effects     7 at 41              7 at 52
+//! ```
+//! [`crate::effects::missing`] is the other half of exactly-once.
+
+use wrack_history::catalogue::GuaranteeInfo;
+use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings};
+use wrack_sequential::may_change;
+
+use crate::profile::{Needs, Profile};
+use crate::support::anomaly::anomaly_of;
+use crate::support::effects::{Effect, by_operation};
+use crate::support::tally::KeepFirst;
+use crate::support::words::{keyed, list};
+use crate::{Evidence, Guarantee, Judge};
+
+pub const GUARANTEE: Guarantee = Guarantee {
+    info: &GuaranteeInfo {
+        code: "DUP",
+        name: "no duplicate effects",
+        doc: "An operation takes effect at most once, even if it is retried, redelivered or \
+              replayed. An operation that the client knows to have failed takes no effect.\n\n\
+              The harness gives each operation an opaque identity that the design passes on. The \
+              design records every effect with its position in the order of the authority. The \
+              same position recorded by several replicas is one effect; two positions are two \
+              effects.\n\n\
+              Typical causes of a violation: a retry without an idempotency key; a relay that \
+              crashes between publishing a message and marking it as sent; two relays that process \
+              the same message without a claim; a request that the network duplicates.",
+        parameters: &[],
+    },
+    judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "no-duplicate-effects",
+    synonyms: &["at-most-once", "idempotent"],
+    broken: "a duplicate effect",
+    needs: Needs::Facts,
+    ..Profile::USUAL
+};
+
+fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
+    let mut judgement = Judgement::new(GUARANTEE.info.code);
+    if evidence.effects().is_empty() {
+        judgement.doubt("the design recorded no effects");
+    }
+    let lasting = evidence.lasting_effects().count();
+    let of_operation = by_operation(evidence.lasting_effects());
+    judgement.examine("effects", lasting as u64);
+    judgement.examine("operations", of_operation.len() as u64);
+    let mut extra = 0;
+    for operation in &evidence.history.operations {
+        let Some(effects) = of_operation.get(&operation.id) else {
+            continue;
+        };
+        let allowed = u64::from(operation.outcome != Outcome::Fail && may_change(operation));
+        let surplus = (effects.len() as u64).saturating_sub(allowed);
+        extra += surplus;
+        if surplus > 0 {
+            judgement.keep_first(anomaly(operation, effects));
+        }
+    }
+    judgement.observed = Some(format!("{extra} duplicate effects in {lasting}"));
+    judgement
+}
+
+fn anomaly(operation: &Operation, effects: &[&Effect]) -> Anomaly {
+    let positions: Vec<u64> = effects.iter().map(|effect| effect.position).collect();
+    let (places, what) = (list(&positions), keyed(operation));
+    let explanation = match operation.outcome {
+        Outcome::Fail => format!("{what} failed, but took effect at position {places}"),
+        _ if !may_change(operation) => {
+            format!("{what} was refused, but took effect at position {places}")
+        }
+        _ => format!("{what} took effect {} times, at positions {places}", positions.len()),
+    };
+    let at_ns = effects.iter().map(|effect| effect.ns).max();
+    Anomaly { at_ns, ..anomaly_of(operation, explanation) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::GUARANTEE;
+    use crate::support::story::effects;
+
+    #[test]
+    fn records_of_several_replicas_for_one_position_are_one_effect() {
+        GUARANTEE
+            .on("counter", "p1 add k 7 10..20 7")
+            .facts(effects("k", &[(0, 7, 1), (0, 7, 1), (0, 7, 1)]))
+            .accepts();
+    }
+
+    #[test]
+    fn an_effect_at_a_second_position_is_a_second_effect() {
+        GUARANTEE
+            .on("counter", "p1 add k 7 10..20 7")
+            .facts(effects("k", &[(0, 7, 1), (0, 14, 3)]))
+            .rejects("add(7) on k by process 1 took effect 2 times, at positions 1 and 3");
+    }
+
+    #[test]
+    fn a_failed_or_refused_operation_takes_no_effect() {
+        GUARANTEE
+            .on("counter", "p1 add k 7 10..20 fail")
+            .facts(effects("k", &[(0, 7, 1)]))
+            .rejects("add(7) on k by process 1 failed, but took effect at position 1");
+        GUARANTEE
+            .on("cas-register", "p1 cas k [1,2] 10..20 false")
+            .facts(effects("k", &[(0, 2, 5)]))
+            .rejects("cas(1, 2) on k by process 1 was refused, but took effect at position 5");
+    }
+
+    #[test]
+    fn a_design_that_records_no_effects_is_unknown() {
+        GUARANTEE.on("counter", "p1 add k 7 10..20").doubts("the design recorded no effects");
+    }
+}

@@ -1,0 +1,130 @@
+//! MISS: each acknowledged operation takes effect.
+//!
+//! Valid: at the end of the quiet phase each ok write has a position in the order of the authority.
+//! Invalid, because the order was stored, but its event was never published:
+//! ```text
+//! client  order 7 ── ok
+//! effects   (none)
+//! ```
+//! [`crate::effects::duplicate`] is the other half of exactly-once.
+
+use std::collections::BTreeSet;
+
+use rustc_hash::FxHashSet;
+use wrack_history::catalogue::GuaranteeInfo;
+use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value};
+use wrack_sequential::is_acknowledged_change;
+
+use crate::profile::{End, Needs, Profile};
+use crate::support::anomaly::anomaly_of;
+use crate::support::tally::KeepFirst;
+use crate::support::words::{done_at, keyed};
+use crate::{Evidence, Guarantee, Judge};
+
+pub const GUARANTEE: Guarantee = Guarantee {
+    info: &GuaranteeInfo {
+        code: "MISS",
+        name: "no missing effects",
+        doc: "After the quiet phase every acknowledged operation has taken effect.\n\n\
+              The harness gives each operation an opaque identity that the design passes on, and \
+              the design records every effect. An ok write, add, append or successful cas without \
+              an effect is missing. Operations that need not change anything are not judged: a \
+              read, a refused cas, the removal of an element that may be absent, an element that \
+              another operation also added.\n\n\
+              Typical causes of a violation: a crash between two writes that should have been one \
+              transaction; a consumer that commits its offset before it has done the work; two \
+              different operations with the same idempotency key.",
+        parameters: &[],
+    },
+    judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "no-missing-effects",
+    synonyms: &["at-least-once"],
+    broken: "a missing effect",
+    needs: Needs::Facts,
+    end: End::Still,
+    ..Profile::USUAL
+};
+
+fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
+    let mut judgement = Judgement::new(GUARANTEE.info.code);
+    let effects = evidence.effects();
+    let took_effect: FxHashSet<u64> = effects.iter().map(|effect| effect.operation).collect();
+    let doubled = match evidence.is_set() {
+        true => added_by_several(&evidence.history.operations),
+        false => BTreeSet::new(),
+    };
+    let (mut expected, mut missing) = (0, 0);
+    for operation in &evidence.history.operations {
+        if !must_take_effect(operation) || doubled.contains(&element(operation)) {
+            continue;
+        }
+        expected += 1;
+        if took_effect.contains(&operation.id) || effects.is_empty() {
+            continue;
+        }
+        missing += 1;
+        judgement.keep_first(anomaly(operation));
+    }
+    judgement.examine("effects", effects.len() as u64);
+    judgement.examine("operations", expected);
+    if effects.is_empty() {
+        judgement.doubt("the design recorded no effects");
+        return judgement;
+    }
+    judgement.observed = Some(format!("{missing} missing of {expected}"));
+    judgement
+}
+
+fn must_take_effect(operation: &Operation) -> bool {
+    let function = operation.function.as_str();
+    let must = ["write", "add", "append", "cas", "increment", "enqueue", "push", "charge", "buy"];
+    is_acknowledged_change(operation) && must.contains(&function)
+}
+
+fn element(operation: &Operation) -> (&SmolStr, &Value) {
+    (&operation.key, &operation.argument)
+}
+
+/// Elements that several operations add to a set; only one of these operations needs an effect.
+fn added_by_several(operations: &[Operation]) -> BTreeSet<(&SmolStr, &Value)> {
+    let mut once = BTreeSet::new();
+    let adds = operations.iter().filter(|operation| operation.function == "add");
+    adds.map(element).filter(|element| !once.insert(*element)).collect()
+}
+
+fn anomaly(operation: &Operation) -> Anomaly {
+    let (what, at) = (keyed(operation), done_at(operation));
+    anomaly_of(operation, format!("{what} was acknowledged at {at}, but never took effect"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::GUARANTEE;
+    use crate::support::story::effects;
+
+    const HISTORY: &str = "p1 write k 7     10..20
+                           p2 write k 8     11..21 fail
+                           p3 write k 9     12..?
+                           p4 cas   k [1,2] 13..23 false
+                           p5 read  k -     30..31 7";
+
+    #[test]
+    fn only_acknowledged_operations_must_take_effect() {
+        GUARANTEE.on("cas-register", HISTORY).facts(effects("k", &[(0, 7, 1)])).accepts();
+    }
+
+    #[test]
+    fn an_ok_write_without_an_effect_is_missing() {
+        GUARANTEE.on("cas-register", HISTORY).facts(effects("k", &[(2, 9, 1)])).rejects(
+            "write(7) on k by process 1 was acknowledged at 0.020 s, but never took effect",
+        );
+    }
+
+    #[test]
+    fn a_design_that_records_no_effects_is_unknown() {
+        GUARANTEE.on("register", HISTORY).doubts("the design recorded no effects");
+    }
+}

@@ -1,0 +1,119 @@
+//! ASSERT: the assertions of the design hold, and no callback panics.
+//!
+//! Valid: `always("balance is not negative", true)` at every call.
+//! Invalid, because n2 panicked at its third message:
+//! ```text
+//! n1  ────────────────────────────
+//! n2  ────── ✗ index out of bounds
+//! ```
+
+use std::collections::BTreeSet;
+
+use wrack_history::catalogue::GuaranteeInfo;
+use wrack_history::fact::Observed;
+use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
+
+use crate::profile::{Needs, Profile};
+use crate::support::words::node;
+use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
+
+pub const GUARANTEE: Guarantee = Guarantee {
+    info: &GuaranteeInfo {
+        code: "ASSERT",
+        name: "the design's own assertions",
+        doc: "Every `always` assertion of the design holds, and no callback panics.\n\n\
+              A design states an invariant with `always(name, condition)`. A false condition or a \
+              panic is recorded with its event, so that the run can be replayed up to that point. \
+              On a running system, the assertions are the invariants and the `forbidden` texts of its \
+              description, and those that its programs make with an SDK of Antithesis. \
+              A panic of Wrack itself does not count here: it is a bug of the harness.",
+        parameters: &[],
+    },
+    judge: Judge::Facts(|| Box::<Assertions>::default()),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "assertions",
+    synonyms: &["invariants"],
+    broken: "an assertion failed",
+    needs: Needs::Facts,
+    ..Profile::USUAL
+};
+
+#[derive(Default)]
+struct Assertions {
+    facts: u64,
+    seen: BTreeSet<(NodeIndex, SmolStr)>,
+    failed: Vec<FactRecord>,
+}
+
+impl Invariant for Assertions {
+    fn observe(&mut self, record: &FactRecord) {
+        self.facts += u64::from(Observed::of(&record.fact).is_none());
+        if let Fact::AssertionFailed { name, .. } = &record.fact
+            && self.failed.len() < ANOMALIES_MAX
+            && self.seen.insert((record.node, name.clone()))
+        {
+            self.failed.push(record.clone());
+        }
+    }
+
+    fn judgement(&mut self, nodes: &[SmolStr]) -> Judgement {
+        let mut judgement = Judgement::new(GUARANTEE.info.code);
+        judgement.examine("facts", self.facts);
+        for record in &self.failed {
+            let Fact::AssertionFailed { name, message } = &record.fact else {
+                unreachable!("only failed assertions are kept");
+            };
+            let (node, at) = (node(nodes, record.node), duration::seconds(record.ns));
+            let explanation = match (name.as_str(), message.as_str()) {
+                ("panic", message) => format!("{node} panicked at {at}: {message}"),
+                (name, "") => format!("\"{name}\" was false on {node} at {at}"),
+                (name, message) => format!("\"{name}\" was false on {node} at {at}: {message}"),
+            };
+            judgement.contradict(Anomaly {
+                explanation,
+                at_ns: Some(record.ns),
+                nodes: vec![record.node],
+                ..Anomaly::default()
+            });
+        }
+        judgement
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wrack_history::Fact;
+
+    use super::GUARANTEE;
+    use crate::support::story::facts;
+
+    fn failed(name: &str, message: &str) -> Fact {
+        Fact::AssertionFailed { name: name.into(), message: message.into() }
+    }
+
+    #[test]
+    fn a_run_in_which_nothing_failed_is_valid() {
+        GUARANTEE.on("register", "").facts(facts([(0, 1, Fact::Booted { boot: 0 })])).accepts();
+    }
+
+    #[test]
+    fn a_panic_is_an_anomaly_with_node_and_time() {
+        GUARANTEE
+            .on("register", "")
+            .facts(facts([(1, 7, failed("panic", "index out of bounds"))]))
+            .rejects("n2 panicked at 0.007 s: index out of bounds");
+    }
+
+    #[test]
+    fn a_false_assertion_is_reported_once_a_node() {
+        let case = GUARANTEE.on("register", "").facts(facts([
+            (0, 7, failed("one leader", "")),
+            (0, 8, failed("one leader", "")),
+            (1, 9, failed("one leader", "two of them")),
+        ]));
+        case.rejects("\"one leader\" was false on n1 at 0.007 s");
+        assert_eq!(case.judge().anomalies.len(), 2);
+    }
+}

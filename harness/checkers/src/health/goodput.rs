@@ -1,0 +1,155 @@
+//! RETRY: the service recovers after an outage, and retries do not keep it overloaded.
+//!
+//! Valid: soon after the heal nearly all operations complete with ok again.
+//! ```text
+//! faults ████████│ heal ── within ──│
+//!        x  x  x │x  x ok  ok ok ok │ ok ok ok ok ok ok ok ok
+//! ```
+//! Invalid, because few operations complete although all faults are healed:
+//! ```text
+//! faults ████████│ heal ── within ──│
+//!        x  x  x │x  x  x  x  x  x  │ x  x  ok x  x  x  x  x
+//! ```
+//! Operations count until the end of the quiet phase. LIVE requires only that some complete.
+//!
+//! Source: Bronson et al., "Metastable Failures in Distributed Systems", HotOS 2021: a failure that
+//! sustains itself after its trigger has been removed.
+
+use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
+use wrack_history::gate::Unit;
+use wrack_history::setting::percent;
+use wrack_history::{Anomaly, Judgement, Operation, Settings, duration};
+
+use crate::profile::Profile;
+use crate::support::words::count;
+use crate::{Evidence, Guarantee, Judge, doubted};
+
+pub const GUARANTEE: Guarantee = Guarantee {
+    info: &GuaranteeInfo {
+        code: "RETRY",
+        name: "goodput after an outage",
+        doc: "After the faults are healed, the service soon completes nearly all operations again. \
+              It does not spend its capacity on requests whose clients have given up.\n\n\
+              From `within` after the heal on, at least `share` of the invoked operations complete \
+              with ok. The check needs many operations: with fewer than `operations` the result is \
+              unknown. The clients must also send at a constant rate: a few clients that wait for \
+              each response reduce the load on a slow service and hide the problem.\n\n\
+              Typical causes of a violation: every client retries, so an outage multiplies the \
+              load when capacity is lowest; in an unbounded queue each request waits for longer \
+              than its client does, so all work is wasted.",
+        parameters: &[
+            ParameterInfo::duration(
+                "within",
+                5 * duration::SECOND,
+                "Time that the service has to recover after the heal.",
+            ),
+            ParameterInfo::share(
+                "share",
+                950_000,
+                "Share of the operations after that time that must complete with ok.",
+            ),
+            ParameterInfo::integer(
+                "operations",
+                (1, 1_000_000_000),
+                1_000,
+                "Number of operations after that time that the check needs.",
+            ),
+        ],
+    },
+    judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "goodput",
+    synonyms: &["no-retry-storm"],
+    broken: "the service does not recover",
+    is_liveness: true,
+    ..Profile::USUAL
+};
+
+fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
+    let mut judgement = Judgement::new(GUARANTEE.info.code);
+    let within = settings.duration("within").expect("it has a default");
+    let share = settings.per_million("share").expect("it has a default");
+    let least = settings.integer("operations").expect("it has a default");
+    judgement.bound = Some(format!("{} from {} on", percent(share), duration::format(within)));
+    let from_ns = evidence.phases.heal_ns.saturating_add(within);
+    let asked = from_ns..evidence.phases.quiet_end_ns;
+    let offered = evidence.history.operations.iter();
+    let offered: Vec<&Operation> =
+        offered.filter(|operation| asked.contains(&operation.invoke.ns)).collect();
+    judgement.examine("operations", offered.len() as u64);
+    if (offered.len() as i64) < least {
+        let found = count(offered.len(), "operation");
+        return doubted(
+            judgement,
+            format!("only {found} after the time to recover, and the check needs at least {least}"),
+        );
+    }
+    let failed: Vec<u64> =
+        offered.iter().filter(|operation| !operation.is_ok()).map(|one| one.id).collect();
+    let ok = offered.len() - failed.len();
+    let served = (ok as u64 * 1_000_000 / offered.len() as u64) as u32;
+    judgement.observed = Some(percent(served));
+    judgement.compare(share.into(), served.into(), Unit::PerMillion);
+    if served < share {
+        judgement.contradict(Anomaly {
+            explanation: format!(
+                "of {} invoked from {} on ({} after the heal), {} completed with ok instead of at \
+                 least {}",
+                count(offered.len(), "operation"),
+                duration::seconds(from_ns),
+                duration::format(within),
+                percent(served),
+                percent(share),
+            ),
+            operations: failed.into_iter().take(5).collect(),
+            at_ns: Some(from_ns),
+            ..Anomaly::default()
+        });
+    }
+    judgement
+}
+
+#[cfg(test)]
+mod tests {
+    use wrack_history::{Setting, Settings};
+
+    use super::GUARANTEE;
+    use crate::support::story::Case;
+
+    fn case(history: &str) -> Case<'_> {
+        let settings = Settings::default()
+            .with("within", Setting::Duration(200_000_000))
+            .with("share", Setting::PerMillion(500_000))
+            .with("operations", Setting::Integer(2));
+        GUARANTEE.on("register", history).phases(1_000, 2_000, 2_100).settings(settings)
+    }
+
+    #[test]
+    fn operations_before_the_end_of_the_time_to_recover_do_not_count() {
+        let history = "p1 write k 1 500..?
+                       p2 write k 1 1199..?
+                       p3 write k 1 1200..1210
+                       p4 write k 1 1900..?
+                       p5 write k 1 2000..?";
+        case(history).accepts();
+    }
+
+    #[test]
+    fn a_service_that_stays_overloaded_is_an_anomaly() {
+        let history = "p1 write k 1 1200..1210
+                       p2 write k 1 1300..?
+                       p3 write k 1 1400..1500 fail";
+        case(history).rejects(
+            "of 3 operations invoked from 1.200 s on (200ms after the heal), 33.3333% completed \
+             with ok instead of at least 50%",
+        );
+    }
+
+    #[test]
+    fn too_few_operations_are_unknown() {
+        case("p1 write k 1 1200..1210")
+            .doubts("only 1 operation after the time to recover, and the check needs at least 2");
+    }
+}

@@ -1,0 +1,168 @@
+use wrack_history::{Judgement, Moment, NemesisEvent, Setting, Settings, Verdict};
+
+use super::{GUARANTEE, reasons};
+use crate::Evidence;
+use crate::support::story::{Case, history};
+
+fn case(history: &str) -> Case<'_> {
+    GUARANTEE
+        .on("register", history)
+        .phases(1_000, 2_000, 2_100)
+        .settings(Settings::default().with("within", Setting::Duration(200_000_000)))
+}
+
+#[test]
+fn operations_that_complete_soon_and_to_the_end_are_progress() {
+    let history = "p1 write k 1 500..?
+                   p2 write k 1 1100..1199
+                   p2 write k 1 1900..1910
+                   p3 write k 1 1910..?";
+    case(history).accepts();
+}
+
+#[test]
+fn a_first_completion_after_the_bound_is_an_anomaly() {
+    let history = "p1 write k 1 500..1001
+                   p2 write k 1 1100..1301
+                   p2 write k 1 1900..1910";
+    case(history).rejects(
+        "of 1 operation invoked from 1.100 s on, after the heal at 1.000 s, none was answered \
+         within 200ms",
+    );
+}
+
+#[test]
+fn refusals_alone_are_no_progress() {
+    let history = "p1 write k 1 1100..1101 fail
+                   p2 write k 1 1200..1201 fail
+                   p2 write k 1 1320..1330";
+    case(history).rejects(
+        "of 2 operations invoked from 1.100 s on, after the heal at 1.000 s, none succeeded \
+         within 200ms",
+    );
+}
+
+#[test]
+fn the_bound_starts_at_the_first_invocation() {
+    let history = "p1 write k 1 1500..1699
+                   p1 write k 1 1900..1910";
+    case(history).accepts();
+}
+
+#[test]
+fn each_key_needs_a_response() {
+    let history = "p1 write k 1 1100..1110
+                   p2 write j 1 1120..1170 info
+                   p2 write j 1 1180..1230 info
+                   p1 write k 2 1900..1910";
+    case(history).rejects(
+        "of 2 operations of j invoked from 1.120 s on, after the heal at 1.000 s, none was \
+         answered within 200ms",
+    );
+}
+
+#[test]
+fn a_failure_is_a_response_to_a_client() {
+    let served = "p1@1 write k 1 1100..1110
+                  p1@1 write k 2 1900..1910
+                  p2@2 cas k [7,8] 1120..1170 fail
+                  p2@2 write k 1 1171..1172 info
+                  p2@2 write k 1 1173..1174 info
+                  p2@2 write k 1 1180..?";
+    case(served).accepts();
+    case(&served.replace("1170 fail", "1170 info")).rejects(
+        "of 4 operations of session 2 invoked from 1.120 s on, after the heal at 1.000 s, none was \
+         answered within 200ms",
+    );
+}
+
+#[test]
+fn a_session_with_few_operations_may_be_unlucky() {
+    let history = "p1@1 write k 1 1100..1110
+                   p2@2 write k 1 1120..?
+                   p3@3 write k 1 1120..1130 info
+                   p4@3 write k 1 1290..1300 info
+                   p5@3 write k 1 1500..1510
+                   p1@1 write k 2 1900..1910";
+    case(history).accepts();
+}
+
+#[test]
+fn the_most_frequent_reasons_of_clients_are_named() {
+    let mut operations = history(&"p1 write k 1 1..2 info\n".repeat(5)).operations;
+    assert_eq!(reasons(&operations.iter().collect::<Vec<_>>()), "");
+    for (operation, error) in operations.iter_mut().zip(["a", "timeout", "b", "timeout", "c"]) {
+        operation.details_mut().error = Some(error.into());
+    }
+    let named = reasons(&operations.iter().collect::<Vec<_>>());
+    assert_eq!(named, ": timeout (2), a (1), b (1)");
+}
+
+#[test]
+fn a_client_that_stops_early_is_not_judged() {
+    let history = "p1@1 write k 1 1100..1110
+                   p2@2 write k 1 1120..1130 info
+                   p1@1 write k 2 1900..1910";
+    case(history).accepts();
+}
+
+#[test]
+fn a_design_that_stalls_again_is_an_anomaly() {
+    let history = "p2 write k 1 1100..1101
+                   p2 write k 1 1800..?
+                   p3 write k 1 1900..1910 fail";
+    case(history).rejects(
+        "of 2 operations invoked in the last quarter of the quiet phase, from 1.750 s on, none \
+         completed ok",
+    );
+}
+
+/// A history recorded elsewhere, with a fault from 500 to 1,000 ms.
+fn recorded(text: &str, healed: bool) -> Judgement {
+    let mut history = history(text);
+    let event = |ms: u64, injected| NemesisEvent {
+        at: Moment { index: ms, ns: ms * 1_000_000 },
+        fault: 0,
+        occurrence: 0,
+        name: "partition".into(),
+        injected,
+        detail: "".into(),
+    };
+    history.nemesis = vec![event(500, true)];
+    history.nemesis.extend(healed.then(|| event(1_000, false)));
+    let evidence = Evidence::of_history(&history, "queue");
+    GUARANTEE.judge(&evidence, &case("").settings)
+}
+
+#[test]
+fn a_recorded_history_contains_its_heals() {
+    let served = "p1 enqueue k 1 100..110
+                  p1 enqueue k 2 1100..1110
+                  p2 dequeue k - 1900..1910 fail
+                  p2 dequeue k - 2000..2010 fail";
+    assert_eq!(recorded(served, true).verdict, Verdict::Valid);
+    let unknown = recorded(served, false);
+    assert_eq!(unknown.verdict, Verdict::Unknown);
+    assert_eq!(unknown.reason.as_deref(), Some("the history contains no heal of a fault"));
+    let stuck = "p1 enqueue k 1 100..110
+                 p1 enqueue k 2 1100..1300 info
+                 p2 enqueue k 3 1900..2000 info";
+    let stuck = recorded(stuck, true);
+    assert_eq!(stuck.verdict, Verdict::Invalid);
+    let why = "of 2 operations invoked from 1.100 s on, after the heal at 1.000 s, none was answered \
+               within 200ms";
+    assert_eq!(stuck.anomalies[0].explanation, why);
+    assert_eq!(recorded("p1 enqueue k 1 1050..1060", true).verdict, Verdict::Unknown);
+    let seldom = "p1 enqueue k 1 100..110
+                  p1 enqueue k 2 1050..1060 fail
+                  p1 enqueue k 3 1900..1910 fail";
+    assert_eq!(recorded(seldom, true).verdict, Verdict::Invalid);
+}
+
+#[test]
+fn runs_without_operations_or_with_too_little_time_are_unknown() {
+    case("p1 write k 1 500..?").doubts("no operation was invoked after the heal");
+    case("p1 write k 1 1050..?")
+        .phases(1_000, 1_100, 1_150)
+        .doubts("the run ended before the bound had passed");
+}

@@ -1,0 +1,8 @@
+//! Whether a system keeps working: progress, recovery, exits of members and its own assertions.
+
+pub(crate) mod assertion;
+pub(crate) mod exits;
+pub(crate) mod goodput;
+pub(crate) mod liveness;
+pub(crate) mod member_event;
+pub(crate) mod monitored;

@@ -1,0 +1,125 @@
+//! UNIQ: all generated identifiers of a key are unique.
+//!
+//! Valid: `generate = 1`, `generate = 2`, and one operation with unknown outcome, whose identifier
+//! no client knows.
+//! Invalid, because two clients got the same identifier:
+//! ```text
+//! p1  |- generate = 7 -|
+//! p2      |- generate = 7 -|
+//! ```
+//! Source: the unique-ids workload of Jepsen and Maelstrom.
+
+use rustc_hash::FxHashMap;
+use wrack_history::catalogue::GuaranteeInfo;
+use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value};
+
+use crate::profile::{Needs, Profile};
+use crate::support::anomaly::named_key;
+use crate::support::tally::{KeepFirst, Tally, some_ids};
+use crate::support::words::{count, done_at, list, of, short};
+use crate::{Evidence, Guarantee, Judge};
+
+pub const GUARANTEE: Guarantee = Guarantee {
+    info: &GuaranteeInfo {
+        code: "UNIQ",
+        name: "unique identifiers",
+        doc: "All generated identifiers are unique.\n\n\
+              No two ok `generate` operations return the same value. Gaps and any order are \
+              allowed. An operation with unknown outcome proves nothing.\n\n\
+              Typical causes of a violation: every node has its own counter; after a crash a node \
+              restarts from an earlier number; a clock moves backward.",
+        parameters: &[],
+    },
+    judge: Judge::Evidence(judge),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "unique-identifiers",
+    broken: "an identifier is not unique",
+    needs: Needs::Sessions,
+    applies: |all| all.model == "unique-ids",
+    is_around_one: true,
+    is_final: true,
+    ..Profile::USUAL
+};
+
+fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
+    let mut judgement = Judgement::new(GUARANTEE.info.code);
+    let mut first = FxHashMap::<(&SmolStr, &Value), &Operation>::default();
+    let mut doubled = FxHashMap::<u64, Vec<&Operation>>::default();
+    let mut tally = Tally::default();
+    let ok = |one: &&Operation| one.is_ok() && one.function == "generate";
+    for operation in evidence.history.operations.iter().filter(ok) {
+        judgement.examine("identifiers", 1);
+        let known = *first.entry((&operation.key, &operation.result)).or_insert(operation);
+        let again = known.id != operation.id;
+        tally.look(operation, again);
+        if again {
+            doubled.entry(known.id).or_insert_with(|| vec![known]).push(operation);
+        }
+    }
+    if first.is_empty() {
+        judgement.doubt("no identifier was generated");
+    }
+    let mut doubled: Vec<Vec<&Operation>> = doubled.into_values().collect();
+    doubled.sort_unstable_by_key(|operations| operations[0].invoke.index);
+    for operations in &doubled {
+        judgement.keep_first(anomaly(operations));
+    }
+    judgement.observed = Some(format!("{} returned more than once", doubled.len()));
+    tally.tell(&mut judgement);
+    judgement
+}
+
+fn anomaly(operations: &[&Operation]) -> Anomaly {
+    let first = operations[0];
+    let told: Vec<String> = operations
+        .iter()
+        .map(|one| format!("to process {} at {}", one.process, done_at(one)))
+        .collect();
+    let times = count(operations.len(), "time");
+    Anomaly {
+        explanation: format!(
+            "the identifier {}{} was returned {times}: {}",
+            short(&first.result),
+            of(first),
+            list(&told)
+        ),
+        operations: some_ids(operations.iter().copied()),
+        key: named_key(&first.key),
+        at_ns: operations.iter().map(|one| one.complete.ns).max(),
+        ..Anomaly::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::GUARANTEE;
+
+    #[test]
+    fn identifiers_that_differ_are_valid_in_any_order() {
+        let history = "p1 generate ids - 10..20 7
+                       p2 generate ids - 11..21 3
+                       p3 generate ids - 12..?";
+        GUARANTEE.on("unique-ids", history).accepts();
+    }
+
+    #[test]
+    fn an_identifier_that_two_clients_got_is_an_anomaly() {
+        let case = GUARANTEE.on(
+            "unique-ids",
+            "p1 generate ids - 10..20 7
+             p2 generate ids - 11..21 7
+             p2 generate ids - 22..23 8",
+        );
+        case.rejects(
+            "the identifier 7 of ids was returned 2 times: to process 1 at 0.020 s and to process \
+             2 at 0.021 s",
+        );
+    }
+
+    #[test]
+    fn a_history_without_identifiers_is_unknown() {
+        GUARANTEE.on("unique-ids", "p1 generate ids - 10..?").doubts("no identifier was generated");
+    }
+}

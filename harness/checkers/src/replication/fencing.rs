@@ -1,0 +1,191 @@
+//! SPLIT: only the newest owner of a fenced resource can change it.
+//!
+//! Valid: n1 owned epoch 1, n2 took over with epoch 2, and a delayed write of n1 is refused.
+//! ```text
+//! n1  ─ write(1) ✓ ──── pause ─────────── write(1) refused
+//! n2  ─────────────── write(2) ✓ ─ write(2) ✓
+//! ```
+//! Invalid, because the resource accepted the delayed write of epoch 1 after a write of epoch 2:
+//! ```text
+//! n1  ─ write(1) ✓ ──── pause ─────────── write(1) ✓
+//! n2  ─────────────── write(2) ✓
+//! ```
+//! Source: Kleppmann, "How to do distributed locking", 2016; Burrows, Chubby, 2006 (sequencers).
+
+use std::collections::BTreeMap;
+
+use wrack_history::catalogue::GuaranteeInfo;
+use wrack_history::fact::place;
+use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
+
+use crate::profile::{Needs, Profile};
+use crate::support::words::node;
+use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
+
+pub const GUARANTEE: Guarantee = Guarantee {
+    info: &GuaranteeInfo {
+        code: "SPLIT",
+        name: "fencing: one writer per epoch",
+        doc: "If two nodes consider themselves owners of a resource, only the newer owner can \
+              change it.\n\n\
+              Each write carries the epoch (term, fencing token) of the lease or election that \
+              made its writer the owner. The epochs of the writes that the resource accepted never \
+              decrease, and no two writers use the same epoch. Epoch 2.17 is number 17 since the \
+              second start of the service that grants them.\n\n\
+              Typical cause of a violation: an owner pauses (garbage collection, a frozen machine) \
+              for longer than its lease, another node takes over and writes, and the old owner \
+              resumes and completes its write.",
+        parameters: &[],
+    },
+    judge: Judge::Facts(|| Box::<Fencing>::default()),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "fencing",
+    synonyms: &["no-split-brain"],
+    broken: "split brain",
+    needs: Needs::Facts,
+    ..Profile::USUAL
+};
+
+#[derive(Clone, Copy)]
+struct Accepted {
+    epoch: u64,
+    writer: NodeIndex,
+    ns: u64,
+}
+
+#[derive(Default)]
+struct Resource {
+    /// The first accepted write of each epoch.
+    writers: BTreeMap<u64, Accepted>,
+    accepted: u64,
+    broken: bool,
+}
+
+/// A write that the resource should have refused, and the accepted write that it conflicts with.
+struct Violation {
+    resource: SmolStr,
+    earlier: Accepted,
+    later: Accepted,
+}
+
+#[derive(Default)]
+struct Fencing {
+    resources: BTreeMap<SmolStr, Resource>,
+    violations: Vec<Violation>,
+}
+
+impl Invariant for Fencing {
+    fn observe(&mut self, record: &FactRecord) {
+        let Fact::Accepted { resource, epoch, writer } = &record.fact else {
+            return;
+        };
+        let later = Accepted { epoch: *epoch, writer: *writer, ns: record.ns };
+        let known = self.resources.entry(resource.clone()).or_default();
+        known.accepted += 1;
+        let newest = known.writers.last_key_value().map(|(_, accepted)| *accepted);
+        let same = *known.writers.entry(*epoch).or_insert(later);
+        let earlier = match newest {
+            Some(newest) if newest.epoch > *epoch => Some(newest),
+            _ => (same.writer != *writer).then_some(same),
+        };
+        if let Some(earlier) = earlier
+            && !std::mem::replace(&mut known.broken, true)
+        {
+            self.violations.push(Violation { resource: resource.clone(), earlier, later });
+        }
+    }
+
+    fn judgement(&mut self, nodes: &[SmolStr]) -> Judgement {
+        let mut judgement = Judgement::new(GUARANTEE.info.code);
+        let accepted = self.resources.values().map(|resource| resource.accepted);
+        judgement.examine("accepted writes", accepted.sum());
+        judgement.examine("resources", self.resources.len() as u64);
+        if self.resources.is_empty() {
+            judgement.doubt("no fenced resource accepted a write");
+        }
+        for violation in self.violations.iter().take(ANOMALIES_MAX) {
+            judgement.contradict(violation.anomaly(nodes));
+        }
+        judgement
+    }
+}
+
+impl Violation {
+    fn anomaly(&self, nodes: &[SmolStr]) -> Anomaly {
+        let Self { resource, earlier, later } = self;
+        let describe = |accepted: &Accepted| {
+            let (writer, at) = (node(nodes, accepted.writer), duration::seconds(accepted.ns));
+            format!("a write of epoch {} by {writer} at {at}", place(accepted.epoch))
+        };
+        let why = if earlier.epoch > later.epoch {
+            "although it had already accepted"
+        } else {
+            "but another writer had already used this epoch:"
+        };
+        Anomaly {
+            explanation: format!(
+                "{resource} accepted {}, {why} {}",
+                describe(later),
+                describe(earlier)
+            ),
+            key: Some(resource.clone()),
+            at_ns: Some(later.ns),
+            nodes: vec![earlier.writer, later.writer],
+            ..Anomaly::default()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wrack_history::{Fact, NodeIndex};
+
+    use super::GUARANTEE;
+    use crate::support::story::facts;
+
+    fn accepted(epoch: u64, writer: NodeIndex) -> Fact {
+        Fact::Accepted { resource: "disk".into(), epoch, writer }
+    }
+
+    #[test]
+    fn epochs_that_rise_with_one_writer_each_are_valid() {
+        let writes = [(2, 1, accepted(1, 0)), (2, 2, accepted(2, 1)), (2, 3, accepted(2, 1))];
+        GUARANTEE.on("register", "").facts(facts(writes)).accepts();
+    }
+
+    #[test]
+    fn a_late_write_of_an_old_epoch_is_an_anomaly() {
+        let writes = [(2, 1, accepted(1, 0)), (2, 2, accepted(2, 1)), (2, 3, accepted(1, 0))];
+        GUARANTEE.on("register", "").facts(facts(writes)).rejects(
+            "disk accepted a write of epoch 1 by n1 at 0.003 s, although it had already accepted a \
+             write of epoch 2 by n2 at 0.002 s",
+        );
+    }
+
+    /// The upper half is the number of boots of the service that grants epochs.
+    #[test]
+    fn an_epoch_of_two_numbers_is_readable() {
+        let epoch = |counter: u64| (1 << 32) + counter;
+        let writes = [(2, 1, accepted(epoch(17), 0)), (2, 2, accepted(epoch(9), 1))];
+        GUARANTEE.on("register", "").facts(facts(writes)).rejects(
+            "disk accepted a write of epoch 1.9 by n2 at 0.002 s, although it had already accepted a write of \
+             epoch 1.17 by n1 at 0.001 s",
+        );
+    }
+
+    #[test]
+    fn an_epoch_of_two_writers_is_an_anomaly() {
+        let writes = [(2, 1, accepted(1, 0)), (2, 2, accepted(1, 1))];
+        GUARANTEE.on("register", "").facts(facts(writes)).rejects(
+            "disk accepted a write of epoch 1 by n2 at 0.002 s, but another writer had already \
+             used this epoch: a write of epoch 1 by n1 at 0.001 s",
+        );
+    }
+
+    #[test]
+    fn no_accepted_write_is_unknown() {
+        GUARANTEE.on("register", "").doubts("no fenced resource accepted a write");
+    }
+}

@@ -1,0 +1,97 @@
+//! RYW: a session reads its own last acknowledged write or a newer version.
+//!
+//! Valid: session 1 wrote 1 and reads 2, which another session wrote later.
+//! ```text
+//! session 1  |- write 1 -|                 |- read 2 -|
+//! session 2                |- write 2 -|
+//! ```
+//! Invalid, because session 1 reads a version older than its own write:
+//! ```text
+//! session 1  |- write 1 -|   |- read nil -|
+//! ```
+
+use wrack_history::catalogue::GuaranteeInfo;
+
+use crate::profile::Profile;
+use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
+use crate::support::words::{done_at, noun};
+use crate::{Guarantee, Judge};
+
+pub const GUARANTEE: Guarantee = Guarantee {
+    info: &GuaranteeInfo {
+        code: "RYW",
+        name: "read your writes",
+        doc: "A session reads its own last acknowledged write or a newer version.\n\n\
+              The guarantee applies to a session, which may continue on another connection, on \
+              another node, and after an operation with unknown outcome. The session may read \
+              writes of other sessions late. A read of a set, a counter or a register with \
+              concurrent values has all acknowledged changes of its session.\n\n\
+              Typical causes of a violation: reads from any replica; a session that reads from one \
+              replica while its writes go to the leader; a failover to a node that lags \
+              behind.\n\n\
+              Source: Terry et al., Session Guarantees for Weakly Consistent Replicated Data, \
+              1994.",
+        parameters: &[sessions::ORDER],
+    },
+    judge: Judge::Evidence(|evidence, settings| sessions::judge(evidence, settings, RULE.code)),
+};
+
+pub const PROFILE: Profile = Profile {
+    name: "read-your-writes",
+    synonyms: &["read-my-writes"],
+    broken: "a session misses its own write",
+    ..sessions::PROFILE
+};
+
+pub(crate) const RULE: Rule = Rule {
+    code: "RYW",
+    knows: Knows::Writes,
+    owed_by: OwedBy::Reads,
+    broken: "reads older than the session's own write",
+    known,
+};
+
+fn known(knowledge: Knowledge<'_>) -> String {
+    let write = knowledge.origin;
+    let (what, at) = (noun(write), done_at(write));
+    format!("which is older than its session's own {what}, acknowledged at {at}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::GUARANTEE;
+    use crate::support::story::{Case, effects};
+
+    fn case(history: &'static str) -> Case<'static> {
+        GUARANTEE.on("register", history).facts(effects("k", &[(0, 1, 3), (1, 2, 4)]))
+    }
+
+    #[test]
+    fn a_session_reads_its_write_or_a_newer_one() {
+        let history = "p1@1 write k 1 10..20
+                       p2@2 write k 2 12..22
+                       p1@1 read  k - 30..40 2
+                       p3@1 read  k - 50..60 1
+                       p4@3 read  k - 61..62";
+        case(history).accepts();
+    }
+
+    #[test]
+    fn a_read_older_than_the_own_write_is_an_anomaly_also_in_another_process() {
+        let history = "p2@2 write k 1 12..22
+                       p1@1 write k 2 15..25
+                       p9@1 read  k - 30..40 1";
+        case(history).rejects(
+            "process 9 read k = 1 at 0.040 s, which is older than its session's own write(2) by \
+             process 1, acknowledged at 0.025 s",
+        );
+    }
+
+    #[test]
+    fn a_read_that_overlaps_the_write_may_miss_it() {
+        let history = "p1@1 write k 1 10..20
+                       p2@2 write k 2 15..35
+                       p9@2 read  k - 30..40 1";
+        case(history).accepts();
+    }
+}

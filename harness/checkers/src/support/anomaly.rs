@@ -1,0 +1,32 @@
+//! The parts of an anomaly that come from its operations.
+
+use wrack_history::{Anomaly, Operation, SmolStr};
+
+use crate::support::tally::some_ids;
+
+/// An anomaly of one operation and its key, at the time of its completion.
+pub(crate) fn anomaly_of(operation: &Operation, explanation: String) -> Anomaly {
+    Anomaly {
+        explanation,
+        operations: vec![operation.id],
+        key: named_key(&operation.key),
+        at_ns: Some(operation.complete.ns),
+        ..Anomaly::default()
+    }
+}
+
+/// An anomaly of several operations, without a key, at the time of their last completion.
+pub(crate) fn anomaly_among(operations: &[&Operation], explanation: String) -> Anomaly {
+    let (at_ns, operations) = (last_completion(operations), some_ids(operations.iter().copied()));
+    Anomaly { explanation, operations, at_ns, ..Anomaly::default() }
+}
+
+/// The time of the last completion; `None` if none of the operations completed.
+pub(crate) fn last_completion(operations: &[&Operation]) -> Option<u64> {
+    operations.iter().map(|operation| operation.complete.ns).filter(|ns| *ns != u64::MAX).max()
+}
+
+/// The key of an anomaly: none in a history of a single object, whose key is empty.
+pub(crate) fn named_key(key: &SmolStr) -> Option<SmolStr> {
+    (!key.is_empty()).then(|| key.clone())
+}

@@ -1,0 +1,18 @@
+//! The clients: how an operation becomes requests in a protocol, and their responses its outcome.
+//! The smoke test tries each function before the run.
+
+pub(crate) mod ask;
+pub(crate) mod client;
+pub(crate) mod kept;
+pub(crate) mod malformed;
+pub(crate) mod program;
+pub(crate) mod protocol;
+pub(crate) mod recovery;
+pub(crate) mod requests;
+pub(crate) mod response;
+pub(crate) mod route;
+pub(crate) mod sessions;
+pub(crate) mod shapes;
+pub(crate) mod smoke_test;
+pub(crate) mod spares;
+pub(crate) mod values;

@@ -1,0 +1,110 @@
+//! Runs a program for each request. Its output is the response.
+
+use std::io::{self, Read};
+use std::process::{ExitStatus, Stdio};
+use std::sync::mpsc::{Receiver, channel};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use super::{ErrorCategory, Protocol, RequestError, Sending};
+use crate::clients::response::{Ending, Response};
+use crate::clients::values::parsed;
+
+const LOOK_EVERY: Duration = Duration::from_millis(2);
+/// The longest wait for the output of a program that has ended. A child that it left behind can keep the pipe open.
+const COMPLETE_WITHIN: Duration = Duration::from_millis(200);
+const OUTPUT_BYTES_MAX: u64 = 64 << 20;
+
+pub(super) struct Command;
+
+impl Protocol for Command {
+    fn send(&mut self, sending: &mut Sending<'_>) -> Result<Response, RequestError> {
+        let words = sending.values.words(&sending.call.request);
+        sending.transcript.note("ran", || words.join(" "));
+        let variable = crate::observe::assertions::variable_of_client(sending.values.context);
+        let Ended { status, out, err, is_complete } =
+            match run_with(&words, Some(variable), sending.until) {
+                Ok(ended) => ended,
+                Err(error) if error.kind() == io::ErrorKind::TimedOut => {
+                    return Err(RequestError::Doubt("timeout".into()));
+                }
+                Err(error) => return Err(RequestError::NotSent(error.to_string())),
+            };
+        let (code, call) = (status.code().unwrap_or(-1).to_string(), sending.call);
+        if (status.success() || call.ok.iter().any(|ok| *ok == code)) && !sending.explains(&code) {
+            let body = (!out.is_empty()).then(|| parsed(&out));
+            let ending = match body {
+                Some(_) => Ending::Closed,
+                None if is_complete && err.is_empty() => Ending::Silent,
+                None => Ending::Doubtful,
+            };
+            return Ok(Response { body, ending, has_effect: true, ..Response::default() });
+        }
+        // A program that complains is in trouble. One that does not gives its answer by its status.
+        let class =
+            if err.is_empty() { ErrorCategory::Unexplained } else { ErrorCategory::Passing };
+        let said = sending.values.context.shown(if err.is_empty() { &out } else { &err });
+        Err(RequestError::Code(
+            code.into(),
+            format!("{status} {said}").trim_end().to_owned(),
+            class,
+        ))
+    }
+
+    fn probe(&self) -> &'static str {
+        "true"
+    }
+}
+
+/// A program that has ended, with what it wrote.
+pub(crate) struct Ended {
+    pub status: ExitStatus,
+    pub out: String,
+    pub err: String,
+    /// Whether its standard output was read to the end.
+    is_complete: bool,
+}
+
+/// Runs a program on the host of this thread.
+///
+/// Errors: it cannot be started; `TimedOut` if it has not ended in time, and was killed.
+pub(crate) fn run(words: &[String], until: Instant) -> io::Result<Ended> {
+    run_with(words, None, until)
+}
+
+fn run_with(
+    words: &[String],
+    variable: Option<(String, String)>,
+    until: Instant,
+) -> io::Result<Ended> {
+    let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
+    let mut command = std::process::Command::new(program);
+    command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command.envs(variable);
+    let named = |error: io::Error| io::Error::new(error.kind(), format!("{program}: {error}"));
+    let mut child = command.spawn().map_err(named)?;
+    let (out, err) = (collect(child.stdout.take()), collect(child.stderr.take()));
+    let status = loop {
+        match child.try_wait()? {
+            Some(status) => break status,
+            None if Instant::now() < until => thread::sleep(LOOK_EVERY),
+            None => {
+                child.kill().and_then(|()| child.wait())?;
+                return Err(io::ErrorKind::TimedOut.into());
+            }
+        }
+    };
+    let [out, err] = [out, err].map(|text| text.recv_timeout(COMPLETE_WITHIN));
+    let is_complete = out.is_ok();
+    Ok(Ended { status, out: out.unwrap_or_default(), err: err.unwrap_or_default(), is_complete })
+}
+
+fn collect(pipe: Option<impl Read + Send + 'static>) -> Receiver<String> {
+    let (sender, text) = channel();
+    thread::spawn(move || {
+        let mut bytes = Vec::new();
+        let _ = pipe.expect("it is piped").take(OUTPUT_BYTES_MAX).read_to_end(&mut bytes);
+        sender.send(String::from_utf8_lossy(&bytes).trim().to_owned())
+    });
+    text
+}

@@ -1,0 +1,306 @@
+//! HTTP/1.1, with or without TLS.
+//!
+//! A connection is reused while it works. No request is sent twice: if the connection breaks while a request is in
+//! flight, the outcome of the request is unknown. Redirects are not followed.
+//! Source: RFC 9110, section 15, for the meaning of statuses.
+
+use std::fmt::Display;
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::body::Bytes;
+use hyper::client::conn::http1::{SendRequest, handshake};
+use hyper::header::{
+    AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE, HOST, SET_COOKIE, TRANSFER_ENCODING,
+};
+use hyper::http::response::Parts;
+use hyper::{Request, Uri};
+use hyper_util::rt::TokioIo;
+use percent_encoding::percent_decode_str;
+use serde_json::Value as Json;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio::runtime::Runtime;
+use tokio::time::timeout_at;
+use wrack_scenario::system::Call;
+
+use super::{ErrorCategory, Protocol, RequestError, Sending, authority, runtime};
+use crate::clients::response::{Ending, HEADER, Response};
+use crate::clients::values::{Values, parsed};
+
+const BODY_BYTES_MAX: usize = 256 << 20;
+/// Successes that are not complete: the request is only accepted, or the response is only a part or a list of statuses.
+const INCOMPLETE: [u16; 3] = [202, 206, 207];
+/// The code of a success whose body reports an error, as JSON-RPC and GraphQL do.
+const ERROR: &str = "error";
+
+type Sender = SendRequest<Full<Bytes>>;
+
+pub(super) struct Http {
+    /// The URL without user and password.
+    url: String,
+    /// User and password of the URL, as the header field of Basic authentication contains them.
+    credentials: Option<String>,
+    sender: Option<Sender>,
+    runtime: Runtime,
+}
+
+impl Http {
+    pub fn new(url: &str) -> Self {
+        let user = authority(url).0;
+        let credentials = user.map(|user| percent_decode_str(user).collect::<Vec<u8>>());
+        let url = user.map_or(url.to_owned(), |user| url.replacen(&format!("{user}@"), "", 1));
+        let url = if url.contains("://") { url } else { format!("http://{url}") };
+        let credentials = credentials.map(|text| BASE64_STANDARD.encode(text));
+        Self { url, credentials, sender: None, runtime: runtime() }
+    }
+
+    /// The URL of a request, and the request.
+    fn request(&self, call: &Call, values: Values<'_>) -> Result<(Uri, Request<String>), String> {
+        let (method, path) = call.request.split_once(' ').unwrap_or(("GET", &call.request));
+        let url = match path {
+            _ if call.url.is_empty() => self.url.clone(),
+            // An earlier response has named the place, on the same server.
+            _ if path.starts_with('{') => {
+                let place: Uri = values.plain(path).parse().map_err(|error| format!("{error}"))?;
+                let origin = self.url.splitn(4, '/').take(3).collect::<Vec<_>>().join("/");
+                origin + place.path_and_query().map_or("/", |path| path.as_str())
+            }
+            _ => self.url.clone() + &values.in_url(path),
+        };
+        let uri: Uri = url.parse().map_err(|error| format!("{url}: {error}"))?;
+        let host = uri.authority().ok_or_else(|| format!("{url}: the URL has no host"))?;
+        let basic = self.credentials.as_ref().map(|credentials| format!("Basic {credentials}"));
+        let json = call.body.as_ref().map(|_| "application/json".to_owned());
+        let usual = [(HOST, Some(host.to_string())), (AUTHORIZATION, basic), (CONTENT_TYPE, json)];
+        let path = uri.path_and_query().map_or("/", |path| path.as_str());
+        let mut request = Request::builder().method(method).uri(path);
+        for (name, text) in usual {
+            if let Some(text) = text.filter(|_| !call.headers.contains_key(name.as_str())) {
+                request = request.header(name, text);
+            }
+        }
+        for (name, text) in &call.headers {
+            request = request.header(name, values.plain(text));
+        }
+        let body = call.body.as_ref().map(|body| match call.headers.get(CONTENT_TYPE.as_str()) {
+            Some(kind) if kind.contains("x-www-form-urlencoded") => values.in_url(body),
+            Some(kind) if !kind.contains("json") => values.plain(body),
+            _ => values.in_json(body),
+        });
+        let request = request.body(body.unwrap_or_default()).map_err(|error| error.to_string())?;
+        Ok((uri, request))
+    }
+}
+
+impl Protocol for Http {
+    fn send(&mut self, sending: &mut Sending<'_>) -> Result<Response, RequestError> {
+        let Sending { call, values, until, .. } = *sending;
+        let (uri, request) = self.request(call, values).map_err(RequestError::NotSent)?;
+        if let Some(credentials) = self.credentials.as_ref().filter(|_| self.sender.is_none()) {
+            values.context.hide(credentials, "credentials");
+        }
+        let method = request.method().clone();
+        sending.transcript.note("sent", || format!("{method} {uri} {}", request.body()));
+        for (name, text) in &call.headers {
+            sending.transcript.note("", || format!("{name}: {}", values.plain(text)));
+        }
+        let server = Server { uri: &uri, call, values };
+        let (mut sender, mut is_sent) = (self.sender.take(), false);
+        let request = request.map(|body| Full::new(body.into()));
+        let exchange = exchange(&mut sender, &server, request, &mut is_sent);
+        let (head, body) =
+            match self.runtime.block_on(async { timeout_at(until.into(), exchange).await }) {
+                Ok(answer) => answer?,
+                Err(_) if is_sent => return Err(RequestError::Doubt("timeout".into())),
+                Err(_) => return Err(RequestError::NotSent("the connection timed out".into())),
+            };
+        // A connection is not reused after a failure, because a late response could still arrive on it.
+        self.sender = sender;
+        let text = String::from_utf8_lossy(&body);
+        let response = response(call, &head, text.trim(), &|text| values.context.shown(text))?;
+        let host = uri.authority().map(ToString::to_string);
+        Ok(Response { host, has_effect: !method.is_safe(), ..response })
+    }
+
+    fn probe(&self) -> &'static str {
+        "GET "
+    }
+}
+
+/// The response, if its status means that the request was executed. `shown` prepares a body for a message.
+fn response(
+    call: &Call,
+    head: &Parts,
+    text: &str,
+    shown: &dyn Fn(&str) -> String,
+) -> Result<Response, RequestError> {
+    let (status, code) = (head.status.as_u16(), head.status.as_str());
+    let is_named = [&call.absent, &call.mismatch].into_iter().flatten().any(|named| named == code);
+    let is_executed = match &call.ok[..] {
+        [] => head.status.is_success() && !INCOMPLETE.contains(&status),
+        ok => ok.iter().any(|known| known == code),
+    };
+    let is_page =
+        head.headers.get(CONTENT_TYPE).is_some_and(|it| it.as_bytes().starts_with(b"text/html"));
+    let why = || {
+        let body = if is_page { shown(&words_of_page(text)) } else { shown(text) };
+        format!("status {status} {body}").trim_end().to_owned()
+    };
+    if is_named || !is_executed {
+        let is_passing = head.status.is_server_error() || matches!(status, 408 | 421 | 425 | 429);
+        let class = if is_passing { ErrorCategory::Passing } else { ErrorCategory::Unexplained };
+        return Err(RequestError::Code(code.into(), why(), class));
+    }
+    let body = (!text.is_empty()).then(|| parsed(text));
+    let is_read = |name: &str| call.value.iter().any(|path| path.starts_with(name));
+    let reports = |name: &str| match body.as_ref().and_then(|body| body.get(name)) {
+        Some(Json::String(text)) => !text.is_empty(),
+        Some(Json::Array(items)) => !items.is_empty(),
+        Some(Json::Object(fields)) => !fields.is_empty(),
+        other => other == Some(&Json::Bool(true)),
+    };
+    if (reports("error") || reports("errors")) && !is_read(ERROR) {
+        return Err(RequestError::Code(ERROR.into(), why(), ErrorCategory::Unexplained));
+    }
+    let field = |name: &hyper::header::HeaderName| {
+        let texts = head.headers.get_all(name).iter().filter_map(|text| text.to_str().ok());
+        // A client returns cookies without their attributes.
+        let text = match name == SET_COOKIE {
+            true => texts.filter_map(|text| text.split(';').next()).collect::<Vec<_>>().join("; "),
+            false => texts.collect::<Vec<_>>().join(", "),
+        };
+        (format!("{HEADER}{name}"), text.into())
+    };
+    let named = head.headers.keys().map(field).collect();
+    let has = |name| head.headers.contains_key(name);
+    let ending = match status {
+        200 if has(CONTENT_LENGTH) || has(TRANSFER_ENCODING) => Ending::Marked,
+        200 => Ending::Closed,
+        _ => Ending::Doubtful,
+    };
+    Ok(Response { body, named, status: Some(status), ending, ..Response::default() })
+}
+
+/// What a browser shows of an error page, whose markup would otherwise fill a message.
+fn words_of_page(page: &str) -> String {
+    let mut parts = page.split('<');
+    let first = parts.next();
+    let shown = parts.filter_map(|part| {
+        let (tag, text) = part.split_once('>').unwrap_or(("", part));
+        let name = tag.split_whitespace().next().unwrap_or_default().to_lowercase();
+        (!["script", "style", "title"].contains(&name.as_str())).then_some(text)
+    });
+    Vec::from_iter(first.into_iter().chain(shown).flat_map(str::split_whitespace)).join(" ")
+}
+
+/// What is needed to connect.
+struct Server<'a> {
+    uri: &'a Uri,
+    #[cfg_attr(not(feature = "tls"), expect(dead_code, reason = "it names certificates"))]
+    call: &'a Call,
+    #[cfg_attr(not(feature = "tls"), expect(dead_code, reason = "they fill in their path"))]
+    values: Values<'a>,
+}
+
+async fn exchange(
+    sender: &mut Option<Sender>,
+    server: &Server<'_>,
+    mut request: Request<Full<Bytes>>,
+    is_sent: &mut bool,
+) -> Result<(Parts, Bytes), RequestError> {
+    // Lets the connection's task detect that the server has closed the connection.
+    tokio::task::yield_now().await;
+    loop {
+        let is_old = match sender {
+            Some(open) => !open.is_closed() && open.ready().await.is_ok(),
+            None => false,
+        };
+        if !is_old {
+            *sender = Some(connect(server).await?);
+        }
+        let open = sender.as_mut().expect("it was connected above");
+        *is_sent = true;
+        match open.try_send_request(request).await {
+            Ok(response) => {
+                let (head, body) = response.into_parts();
+                let body = Limited::new(body, BODY_BYTES_MAX).collect().await;
+                let body = body.map_err(|error| RequestError::Doubt(error.to_string()))?;
+                return Ok((head, body.to_bytes()));
+            }
+            Err(mut error) => match error.take_message() {
+                // The request was returned unsent, because the server had already closed the reused connection.
+                Some(unsent) if is_old => {
+                    (request, *sender, *is_sent) = (unsent, None, false);
+                }
+                Some(_) => return Err(not_sent(error.error())),
+                None => return Err(RequestError::Doubt(error.error().to_string())),
+            },
+        }
+    }
+}
+
+async fn connect(server: &Server<'_>) -> Result<Sender, RequestError> {
+    let is_secure = server.uri.scheme_str() == Some("https");
+    let host = server.uri.host().unwrap_or_default().trim_matches(['[', ']']);
+    let port = server.uri.port_u16().unwrap_or(if is_secure { 443 } else { 80 });
+    let stream = TcpStream::connect((host, port)).await.map_err(not_sent)?;
+    stream.set_nodelay(true).map_err(not_sent)?;
+    #[cfg(feature = "tls")]
+    if is_secure {
+        let file = server.call.certificates.as_ref().map(|path| server.values.plain(path));
+        return begin(super::tls::connect(stream, host, file.as_deref()).await?).await;
+    }
+    begin(stream).await
+}
+
+async fn begin(
+    stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
+) -> Result<Sender, RequestError> {
+    let (sender, connection) = handshake(TokioIo::new(stream)).await.map_err(not_sent)?;
+    tokio::spawn(connection);
+    Ok(sender)
+}
+
+fn not_sent(error: impl Display) -> RequestError {
+    RequestError::NotSent(error.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use wrack_scenario::system::Call;
+
+    use super::{ErrorCategory, RequestError, Response, response, words_of_page};
+
+    #[test]
+    fn only_a_complete_success_has_a_result() {
+        let call = Call { absent: Some("204".into()), ..Call::default() };
+        let of = |call: &Call, status: u16, body: &str| -> Result<Response, RequestError> {
+            let head = hyper::Response::builder().status(status);
+            let head = head.header("set-cookie", "a=1; Path=/").header("set-cookie", "b=2");
+            response(call, &head.body(()).unwrap().into_parts().0, body, &str::to_owned)
+        };
+        let found = of(&call, 200, r#"{"v": 3, "error": null}"#).unwrap();
+        assert_eq!(found.at("v"), Some(json!(3)));
+        assert_eq!(found.at("header:Set-Cookie"), Some(json!("a=1; b=2")));
+        let code = |status, body: &str| match of(&call, status, body) {
+            Err(RequestError::Code(code, _, class)) => (code, class),
+            other => panic!("{other:?}"),
+        };
+        assert_eq!(code(204, ""), ("204".into(), ErrorCategory::Unexplained));
+        assert_eq!(code(202, ""), ("202".into(), ErrorCategory::Unexplained));
+        assert_eq!(code(503, "ask n2"), ("503".into(), ErrorCategory::Passing));
+        assert_eq!(code(200, r#"{"errors": [{}]}"#), ("error".into(), ErrorCategory::Unexplained));
+        assert!(of(&Call { ok: vec!["202".into()], ..call.clone() }, 202, "").is_ok());
+    }
+
+    #[test]
+    fn an_error_page_is_told_by_its_words() {
+        let page = "<!doctype html>\n<TITLE>500</TITLE><style media=all>a > b {}</style>\n\
+                    <h1 id='a'>KeyError\n at /orders</h1><pre>'name'</pre>";
+        assert_eq!(words_of_page(page), "KeyError at /orders 'name'");
+        assert_eq!(words_of_page("no such order"), "no such order");
+    }
+}

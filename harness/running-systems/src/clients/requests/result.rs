@@ -1,0 +1,99 @@
+//! Reads the result of an operation from the response to one of its requests.
+
+use serde_json::{Value as Json, json};
+use wrack_history::Value;
+use wrack_scenario::system::{Call, Shape};
+
+use super::{Attempt, End, found, gap, missing};
+use crate::clients::ask::{Gap, Question};
+use crate::clients::malformed::{Malformed, is_broken, is_message};
+use crate::clients::response::{HEADER, Response};
+use crate::clients::shapes::value;
+
+impl<'a> Attempt<'a> {
+    /// The result of the operation in a response.
+    pub(super) fn result(
+        &self,
+        call: &Call,
+        response: &Response,
+        question: Question<'_>,
+    ) -> Result<Value, End<'a>> {
+        let (shape, reading) = question.reading(self.context);
+        let has_path = !call.value.is_empty() && call.condition.is_none();
+        if self.context.system.client.is_own(question.function) {
+            let found = has_path.then(|| found(call, response, self.values(), false));
+            let found = found.unwrap_or(Some(Json::Null)).ok_or_else(|| End::Gap(missing(call)))?;
+            return Ok(value(&found));
+        }
+        let is_skipped = response.is_skipped && call.condition.is_none() && !self.has_effect;
+        let json = match shape {
+            Shape::Nothing | Shape::NumberIfGiven if is_skipped => {
+                return Err(gap(
+                    "the server has changed nothing",
+                    "correct `request`, or say with `is` or `at_least` which answer is a success",
+                ));
+            }
+            Shape::Nothing | Shape::NumberIfGiven if !has_path => return Ok(Value::Nil),
+            Shape::Any if !has_path && question.function != "read" => return Ok(Value::Nil),
+            Shape::Success if call.condition.is_some() => json!(true),
+            Shape::Success
+                if !has_path && (response.status.is_some() || response.body.is_none()) =>
+            {
+                json!(true)
+            }
+            Shape::Success if !has_path && let Some(count) = response.changed => json!(count > 0),
+            _ => self.data_in(call, response, shape)?,
+        };
+        let wrong = || {
+            let (function, found) = (question.function, self.context.shown(&json.to_string()));
+            let why = format!("{function} must return {}, not {found}", shape.told());
+            let gap = Gap::lasting(why, "set `value` to the path of the result");
+            suspect(gap, Malformed::value(shape, &json, self.context), response)
+        };
+        // Clients write numbers, so a page in the place of a value is no value.
+        let is_bare = !has_path && (response.status.is_some() || call.is_program);
+        if is_bare
+            && shape == Shape::Value
+            && !reading.has_texts
+            && json.as_str().is_some_and(is_message)
+        {
+            return Err(wrong());
+        }
+        match reading.result(shape, &json).ok_or_else(wrong)? {
+            Value::Bool(false) if shape == Shape::Success => Err(End::Condition(json)),
+            Value::List(elements) if shape == Shape::Elements && question.function == "read" => {
+                let mut elements = elements.to_vec();
+                elements.sort();
+                Ok(Value::list(elements))
+            }
+            result => Ok(result),
+        }
+    }
+
+    /// What the paths of a request lead to.
+    fn data_in(&self, call: &Call, response: &Response, shape: Shape) -> Result<Json, End<'a>> {
+        let is_list = matches!(shape, Shape::Elements | Shape::Balances | Shape::Entries);
+        let may_lack_it = match &response.body {
+            Some(Json::Object(_) | Json::Array(_)) => true,
+            Some(Json::String(text)) if is_broken(text) => false,
+            _ => call.is_program,
+        };
+        // Some services leave out what is empty or false. Those with a status for that do not.
+        let is_left_out = may_lack_it && call.absent.is_none() && call.mismatch.is_none();
+        let found = found(call, response, self.values(), is_list);
+        found.or(is_left_out.then_some(Json::Null)).ok_or_else(|| {
+            let is_in_body = !call.value.iter().any(|path| path.starts_with(HEADER));
+            let malformed = Malformed::body(shape, response.body.as_ref(), self.context);
+            let malformed = malformed.filter(|_| is_in_body).map(|one| Malformed {
+                may_be_absence: one.may_be_absence && call.absent.is_none(),
+                ..one
+            });
+            suspect(missing(call), malformed, response)
+        })
+    }
+}
+
+fn suspect<'a>(gap: Gap, malformed: Option<Malformed>, response: &Response) -> End<'a> {
+    let malformed = malformed.map(|one| Malformed { ending: response.ending, ..one });
+    End::Gap(Gap { malformed, ..gap })
+}

@@ -1,0 +1,157 @@
+//! Chooses the member for each attempt of a client, and says whether the client may repeat it.
+//!
+//! A client has a member of its own. After a failure it asks the next one, and returns a little later. Otherwise a member
+//! that had failed once would never be tested again.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use wrack_history::load::RetryPolicy;
+use wrack_history::{Operation, SmolStr, Value};
+use wrack_scenario::system::Carrier;
+use wrack_sim::{Reply, Request};
+
+use crate::clients::ask::{Line, Question};
+use crate::clients::client::next_offset;
+use crate::clients::kept::{Party, lack};
+use crate::clients::sessions::Attempt;
+use crate::observe::server_errors::Attempted;
+use crate::shared::Shared;
+
+/// How long a client stays away from its member after a failure.
+const AWAY: Duration = Duration::from_millis(500);
+
+pub(crate) struct Route<'a> {
+    line: Line,
+    pub shared: &'a Shared,
+    client: u32,
+    policy: RetryPolicy,
+    /// The client is this many members behind its own, until that time.
+    away: Option<(usize, Instant)>,
+    /// For each log, the offset behind the last entry that the client has received.
+    offsets: BTreeMap<SmolStr, i64>,
+    /// The number of the last operation of which an attempt had an unknown outcome.
+    doubted: Option<u64>,
+    /// The number of attempts so far, in all sessions of the client.
+    attempts: Arc<AtomicU64>,
+}
+
+/// What came of an attempt.
+pub(crate) struct Carried {
+    pub reply: Reply,
+    /// Whether another attempt is safe although the outcome is unknown.
+    pub may_repeat: bool,
+    /// The member and the id for a late duplicate, if one is safe.
+    pub duplicate: Option<(usize, String)>,
+}
+
+impl<'a> Route<'a> {
+    pub fn new(line: Line, (client, policy): (u32, RetryPolicy), shared: &'a Shared) -> Self {
+        let (away, offsets, doubted, attempts) = Default::default();
+        Self { line, shared, client, policy, away, offsets, doubted, attempts }
+    }
+
+    /// The route of another session of the client.
+    pub fn beside(&self, line: Line) -> Self {
+        let attempts = Arc::clone(&self.attempts);
+        Self { attempts, ..Self::new(line, (self.client, self.policy.clone()), self.shared) }
+    }
+
+    /// Replaces its line by one that is not connected.
+    pub fn take_line(&mut self) -> Line {
+        let unused = Line::new(self.line.context.clone());
+        std::mem::replace(&mut self.line, unused)
+    }
+
+    /// Closes its connections until the next attempt. A client program stays: it can have state, and is slow to start.
+    pub fn disconnect(&mut self) {
+        if matches!(self.line.context.system.client.by, Carrier::Requests { .. }) {
+            self.take_line();
+        }
+    }
+
+    /// The argument of an own operation with the values that it needs; `None` if it needs none.
+    pub fn complete(&self, operation: &Operation, number: u64) -> Option<Value> {
+        let (Operation { function, key, argument, .. }, context) = (operation, &self.line.context);
+        let party =
+            Party { client: &context.system.client, function, key, origin: (self.client, number) };
+        (!party.client.needs(function).is_empty()).then(|| context.kept().complete(party, argument))
+    }
+
+    /// Sends an operation to one member after the other, as long as it certainly has no effect. A read is sent again
+    /// after any failure but malformed data.
+    pub fn carry(&mut self, &Attempt { to: home, operation, ref request }: &Attempt) -> Carried {
+        let Request { function, key, argument, number, idempotency, .. } = &**request;
+        let ends = |reply| Carried { reply, may_repeat: false, duplicate: None };
+        // Systems differ in how a cas treats a missing key, so a cas that expects one is not sent.
+        if function == "cas" && argument.as_pair().is_some_and(|(expected, _)| expected.is_nil()) {
+            return ends(Reply::Fail("the client has not observed a value yet".into()));
+        }
+        let context = self.line.context.clone();
+        if let Some(why) = lack(&context.system.client, function, argument) {
+            return ends(Reply::Fail(why.into()));
+        }
+        let (to, is_read) =
+            (&context.system.client.to, matches!(function.as_str(), "read" | "poll"));
+        let is_retry = self.doubted == Some(*number);
+        let is_idempotent = !is_read
+            && function != "receive"
+            && context.system.client.idempotent.contains(function);
+        self.shared.tally().repeated[0] += u64::from(is_retry);
+        let attempt = self.attempts.fetch_add(1, Ordering::Relaxed) + 1;
+        let id = context.id(self.client, idempotency.map_or(attempt, |key| key.sequence));
+        let offset = argument.as_integer().or(self.offsets.get(key).copied()).unwrap_or(0);
+        let least_ns = self.shared.recovery().patience_ns(self.shared.now_ns());
+        let within = Duration::from_nanos(self.policy.timeout_ns.max(least_ns));
+        let question = Question { function, key, argument, id: &id, offset, within };
+        let first = to.iter().position(|member| *member == home.index()).unwrap_or(0);
+        let mut moved =
+            self.away.filter(|(_, until)| Instant::now() < *until).map_or(0, |(moved, _)| moved);
+        let mut why = SmolStr::default();
+        for _ in 0..if is_read { self.policy.attempts_max as usize } else { to.len() } {
+            let member = to[(first + moved) % to.len()];
+            let answer = self.line.ask(member, question);
+            self.shared.tally().add((operation, question), member, &answer);
+            let (ns, server_error) = (self.shared.now_ns(), self.line.take_server_error());
+            let attempted = Attempted { ns, member, function, answer: &answer, server_error };
+            self.shared.errors().add(attempted);
+            let (is_unknown, duplicate) =
+                (answer.is_unknown(), is_idempotent.then(|| (member, id.clone())));
+            // Another attempt could hide damaged data.
+            let is_last = answer.malformed().is_some();
+            match answer.result() {
+                // An earlier attempt may still be under way, and a later one could be accepted.
+                Ok(Value::Bool(false)) if is_retry => {
+                    return ends(Reply::Fail("declined after an attempt without an answer".into()));
+                }
+                Ok(Value::Bool(false)) => return ends(Reply::Ok(false.into())),
+                Ok(result) => {
+                    let (client, origin) = (&context.system.client, (self.client, *number));
+                    context
+                        .kept()
+                        .add(Party { client, function, key, origin }, self.line.kept(function));
+                    let next = next_offset(&result).filter(|_| function == "poll");
+                    self.offsets.extend(next.map(|next| (key.clone(), next)));
+                    return Carried { duplicate, ..ends(Reply::Ok(result)) };
+                }
+                Err(reason) => why = reason,
+            }
+            moved += 1;
+            self.away = Some((moved % to.len(), Instant::now() + AWAY));
+            if is_unknown && !is_read {
+                self.doubted = Some(*number);
+                return Carried {
+                    reply: Reply::Unknown(why),
+                    may_repeat: is_idempotent && !is_last,
+                    duplicate,
+                };
+            }
+            if is_last {
+                break;
+            }
+        }
+        ends(Reply::Fail(why))
+    }
+}

@@ -1,0 +1,475 @@
+//! The smoke test: one client sends each function before the run, without faults.
+//!
+//! If answers do not have the shape that the model needs, or never show what was written, the description is wrong and
+//! not the system. The smoke test uses a key of its own if the requests have keys. Otherwise its changes enter the history.
+
+mod own;
+
+use std::fmt::Write;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use wrack_history::{Outcome, SmolStr, Value};
+use wrack_scenario::System;
+use wrack_scenario::system::{Carrier, PREPARE, Shape};
+use wrack_sim::NodeId;
+
+use crate::Workload;
+use crate::clients::ask::{Answer, Gap, Line, Question, Transcript};
+use crate::cluster::members::Members;
+use crate::cluster::ready::PAUSE;
+use crate::context::SystemContext;
+use crate::observe::invariants::{Sample, Sampler};
+use wrack_driver::Refusal;
+
+/// The keys of the smoke test, which no workload uses. If one shows no change, the system may have lost it, so the next
+/// one is tried before the description is blamed.
+pub(crate) const KEYS: [&str; 3] = ["wrack-ready", "wrack-ready-2", "wrack-ready-3"];
+const ANSWER_WITHIN: Duration = Duration::from_secs(5);
+/// How long a system that has just started may give an error that the description does not explain, or lack a change.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// The same for an answer with a wrong shape, and for a key that is not the last one.
+const SHORT_PATIENCE: Duration = Duration::from_secs(1);
+/// The distance between the values that are written through different members.
+const SPREAD: i64 = 1_000;
+/// The number of attempts with an unknown outcome at a change that enters the history.
+const RECORDED_MAX: usize = 3;
+/// The number of characters of a request or a response that the transcript shows.
+const LINE_CHARS_MAX: usize = 400;
+
+/// An operation of the smoke test that belongs into the history.
+#[derive(Clone, Debug)]
+pub(crate) struct SmokeOperation {
+    pub key: SmolStr,
+    pub function: SmolStr,
+    pub argument: Value,
+    pub outcome: Outcome,
+    pub result: Value,
+}
+
+pub(crate) struct SmokeTest<'a> {
+    host: NodeId,
+    context: &'a SystemContext,
+    members: &'a mut Members,
+    /// The end of `starts_within`.
+    until: Instant,
+    line: Line,
+    key: SmolStr,
+    /// Whether no workload uses the key.
+    is_own: bool,
+    /// Whether another key follows if this one fails.
+    is_hasty: bool,
+    progress: Progress,
+}
+
+/// What a smoke test has done so far.
+#[derive(Default)]
+pub(crate) struct Progress {
+    is_complete: bool,
+    /// The number of operations.
+    count: u64,
+    /// The exchanges that succeeded, for people.
+    pub told: String,
+    pub recorded: Vec<SmokeOperation>,
+    /// The functions and results of all operations that succeeded.
+    pub results: Vec<(SmolStr, Value)>,
+}
+
+/// Judges a result. The error is why it is wrong, and what to change.
+type Accept<'a> = &'a dyn Fn(&Value) -> Result<(), Gap>;
+
+impl<'a> SmokeTest<'a> {
+    /// It sends from the host of the first client.
+    pub fn new(
+        context: &'a SystemContext,
+        members: &'a mut Members,
+        until: Instant,
+        progress: Progress,
+    ) -> Self {
+        let (host, line) = (NodeId(context.names.len() as u16), Line::new(context.clone()));
+        let is_own = has_own_key(&context.workload, &context.system);
+        Self {
+            host,
+            context,
+            members,
+            until,
+            line,
+            key: KEYS[0].into(),
+            is_own,
+            is_hasty: false,
+            progress,
+        }
+    }
+
+    /// Does all that does not depend on the keys of the workload. It must [have its own](has_own_key).
+    ///
+    /// Errors: the description does not fit, a member exited, or the system was not ready in time.
+    pub fn begin(mut self) -> Result<Progress, Refusal> {
+        self.on_own_keys()?;
+        if self.context.system.has(PREPARE) { Ok(self.progress) } else { self.conclude() }
+    }
+
+    /// Does the rest, with the same errors.
+    pub fn finish(mut self) -> Result<Progress, Refusal> {
+        if self.progress.is_complete {
+            return Ok(self.progress);
+        }
+        let told = std::mem::take(&mut self.progress.told);
+        self.context.workload.keys.iter().rev().try_for_each(|key| self.prepare(key))?;
+        if self.is_own {
+            self.progress.told = told;
+        } else {
+            self.operations()?;
+        }
+        self.conclude()
+    }
+
+    fn conclude(mut self) -> Result<Progress, Refusal> {
+        self.own_operations().and_then(|()| self.invariants())?;
+        Ok(Progress { is_complete: true, ..self.progress })
+    }
+
+    /// Begins anew with this key.
+    fn prepare(&mut self, key: &str) -> Result<(), Refusal> {
+        (self.key, self.progress.told) = (key.into(), String::new());
+        if self.context.system.has(PREPARE) {
+            self.succeed(self.context.system.client.to[0], (PREPARE, &Value::Nil), &|_| Ok(()))?;
+        }
+        Ok(())
+    }
+
+    fn on_own_keys(&mut self) -> Result<(), Refusal> {
+        let [others @ .., last] = KEYS;
+        self.is_hasty = true;
+        for key in others {
+            match self.prepare(key).and_then(|()| self.operations()) {
+                Err(Refusal::Unfit(_)) => {}
+                done => return done,
+            }
+        }
+        self.is_hasty = false;
+        self.prepare(last).and_then(|()| self.operations())
+    }
+
+    fn operations(&mut self) -> Result<(), Refusal> {
+        let (workload, to) = (&self.context.workload, &self.context.system.client.to);
+        let is_own = self.is_own;
+        let read = workload.read.as_ref().map(|(function, argument)| (function.as_str(), argument));
+        // A new key needs no look, and a look at a queue would take from it.
+        let has_data = !is_own || !workload.initial.is_nil();
+        if let Some(read) = read.filter(|(function, _)| has_data && *function != "receive") {
+            let is_initial = |result: &Value| as_initial(result, &workload.initial);
+            to.iter().try_for_each(|member| self.succeed(*member, read, &is_initial).map(drop))?;
+        }
+        let mut done = Vec::new();
+        for (nth, (function, argument)) in workload.changes.iter().enumerate() {
+            let change = (function.as_str(), argument);
+            if nth == 0 && is_own {
+                for (place, member) in to.iter().enumerate().rev() {
+                    let argument = match argument {
+                        Value::Integer(unique) if !is_repeatable(function) => {
+                            (unique + SPREAD * place as i64).into()
+                        }
+                        same => same.clone(),
+                    };
+                    let result = self.succeed(*member, (function, &argument), &|_| Ok(()))?;
+                    done.push((argument, result));
+                }
+                continue;
+            }
+            // A cas expects the value of the write before it, or one that nobody writes.
+            let is_written = |(written, _): &(Value, _)| {
+                argument.as_pair().is_some_and(|pair| pair.0 == written)
+            };
+            let wanted = (function == "cas").then(|| done.iter().any(is_written));
+            let result = self.attempt(to[0], change, &|result| as_wanted(result, wanted))?;
+            done.extend(result.ok().map(|result| (argument.clone(), result)));
+        }
+        done.retain(|(_, result)| *result != false.into());
+        let Some(read) = read.filter(|_| !done.is_empty()) else { return Ok(()) };
+        let written: Vec<&Value> = done.iter().map(|(argument, _)| argument).collect();
+        let shape = Shape::of(read.0, &workload.model);
+        let shows = |result: &Value| match workload.judges_values {
+            true => as_changed(result, shape, &written, &workload.initial),
+            false => Ok(()),
+        };
+        let readers = if read.0 == "receive" && !is_own { &to[..1] } else { to };
+        readers.iter().try_for_each(|member| self.succeed(*member, read, &shows).map(drop))
+    }
+
+    fn invariants(&mut self) -> Result<(), Refusal> {
+        for invariant in &self.context.system.invariants {
+            let (mut sampler, began) = (Sampler::new(self.context, invariant), Instant::now());
+            loop {
+                sampler.transcript = Transcript(Some(Vec::new()));
+                let sample = self.members.net.on(self.host, || sampler.sample())?;
+                let what = format!("the invariant \"{}\"", invariant.name);
+                let exchanges = exchanges(self.context, &what, &mut sampler.transcript);
+                let said = match sample {
+                    Sample::Holds => "it holds".to_owned(),
+                    Sample::Broken(found, _) => format!("it does not hold: {found}"),
+                    Sample::Failed(why) if began.elapsed() > PATIENCE => {
+                        let gap = Gap::passing(why, "correct its query");
+                        return Err(unfit(&exchanges, &what, &gap));
+                    }
+                    Sample::Failed(_) => {
+                        self.pause()?;
+                        continue;
+                    }
+                };
+                let _ = writeln!(self.progress.told, "{exchanges}  {:<10}{said}", "means");
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    fn pause(&mut self) -> Result<(), Refusal> {
+        thread::sleep(PAUSE);
+        Ok(self.members.are_running()?)
+    }
+
+    /// Like [`attempt`](Self::attempt), but the system is not ready before the operation succeeds.
+    fn succeed(
+        &mut self,
+        member: usize,
+        operation: (&str, &Value),
+        accept: Accept<'_>,
+    ) -> Result<Value, Refusal> {
+        loop {
+            match self.attempt(member, operation, accept)? {
+                Ok(result) => return Ok(result),
+                Err(why) if Instant::now() > self.until => {
+                    let (name, function) = (&self.context.names[member], operation.0);
+                    return Err(format!(
+                        "{name} was not ready within `starts_within`: {function} failed: {why}"
+                    )
+                    .into());
+                }
+                Err(_) => {}
+            }
+        }
+    }
+
+    /// Repeats an operation until its result is accepted. After some time, returns why the system did not execute it.
+    ///
+    /// Errors: for some time, the description has explained no answer; a member exited.
+    fn attempt(
+        &mut self,
+        member: usize,
+        (function, argument): (&str, &Value),
+        accept: Accept<'_>,
+    ) -> Result<Result<Value, SmolStr>, Refusal> {
+        let context = self.context;
+        let patience = PATIENCE + Duration::from_nanos(context.workload.staleness_ns);
+        let is_read = context
+            .workload
+            .read
+            .as_ref()
+            .is_some_and(|read| (&*read.0, &read.1) == (function, argument));
+        let is_recorded =
+            !self.is_own && function != PREPARE && (!is_read || function == "receive");
+        let (began, mut gaps_since, mut unknown) = (Instant::now(), None, 0);
+        loop {
+            self.progress.count += 1;
+            let (id, key) = (&context.id(u32::MAX, self.progress.count), self.key.clone());
+            let within = ANSWER_WITHIN.max(context.workload.timeout());
+            let question = Question { function, key: &key, argument, id, offset: 0, within };
+            self.line.transcript = Transcript(Some(Vec::new()));
+            let answer = self.members.net.on(self.host, || self.line.ask(member, question))?;
+            let what = format!("{function}{} at {}", spaced(argument), context.names[member]);
+            let exchanges = exchanges(context, &what, &mut self.line.transcript);
+            let had_effect = answer.is_unknown() || matches!(answer, Answer::Ok(..));
+            if is_recorded && had_effect {
+                let outcome = if answer.is_unknown() { Outcome::Info } else { Outcome::Ok };
+                let (function, argument, result) = (
+                    function.into(),
+                    argument.clone(),
+                    answer.clone().result().unwrap_or_default(),
+                );
+                self.progress.recorded.push(SmokeOperation {
+                    key,
+                    function,
+                    argument,
+                    outcome,
+                    result,
+                });
+            }
+            // After an attempt with an unknown outcome, a change can rightly be declined.
+            let judge =
+                |result: &Value| if unknown > 0 && !is_read { Ok(()) } else { accept(result) };
+            let failure = match &answer {
+                Answer::Ok(result, _) => match judge(result) {
+                    Ok(()) => {
+                        let _ = writeln!(
+                            self.progress.told,
+                            "{exchanges}  {:<10}ok{}",
+                            "means",
+                            spaced(result)
+                        );
+                        self.progress.results.push((function.into(), result.clone()));
+                        return Ok(Ok(result.clone()));
+                    }
+                    Err(gap) => Ok(gap),
+                },
+                Answer::Unexplained(gap) => Ok(gap.clone()),
+                Answer::Refused(why) | Answer::NotSent(why) | Answer::Doubt(why) => {
+                    Err(why.clone())
+                }
+            };
+            unknown += usize::from(answer.is_unknown());
+            // A change that enters the history must not take effect twice, because its value is unique.
+            let is_last = is_recorded
+                && !is_read
+                && had_effect
+                && (unknown == RECORDED_MAX || !is_repeatable(function));
+            match failure {
+                Ok(gap) => {
+                    let since = *gaps_since.get_or_insert_with(Instant::now);
+                    let is_late = is_read && matches!(answer, Answer::Ok(..));
+                    let bound_ns = context.workload.settles_within_ns.filter(|_| is_late);
+                    let patience = match gap.may_pass && !self.is_hasty {
+                        true => patience.max(Duration::from_nanos(bound_ns.unwrap_or(0))),
+                        false => SHORT_PATIENCE,
+                    };
+                    if is_last || since.elapsed() > patience {
+                        return Err(unfit(&exchanges, &format!("`{function}`"), &gap));
+                    }
+                    // A long wait needs few looks.
+                    thread::sleep(since.elapsed() / 20);
+                }
+                Err(why)
+                    if is_last || began.elapsed() > patience || Instant::now() > self.until =>
+                {
+                    let _ = writeln!(
+                        self.progress.told,
+                        "{exchanges}  {:<10}no result: {why}",
+                        "means"
+                    );
+                    return Ok(Err(why));
+                }
+                Err(_) => gaps_since = None,
+            }
+            self.pause()?;
+        }
+    }
+}
+
+/// Whether a function has no unique value, so that a history can contain the same operation twice.
+fn is_repeatable(function: &str) -> bool {
+    matches!(function, "buy" | "charge" | "generate" | "increment" | "transfer")
+}
+
+/// Whether operations on a key that the workload does not use have objects of their own.
+pub(crate) fn has_own_key(workload: &Workload, system: &System) -> bool {
+    let client = &system.client;
+    let mut all = workload.changes.iter().chain(&workload.read);
+    let is_program = matches!(client.by, Carrier::Command { .. });
+    // A program finds the objects of a transaction in its argument.
+    all.all(|(function, _)| client.has_keys(function) && !(is_program && function == "txn"))
+        && (workload.initial.is_nil() || system.has(PREPARE))
+}
+
+fn spaced(value: &Value) -> String {
+    if value.is_nil() { String::new() } else { format!(" {}", wrack_history::value::short(value)) }
+}
+
+/// A heading, and a line for each request and response.
+fn exchanges(context: &SystemContext, heading: &str, transcript: &mut Transcript) -> String {
+    let line = |(what, text): (&str, String)| {
+        let words: Vec<String> =
+            context.mask(&text).split_whitespace().map(str::to_owned).collect();
+        let text: String =
+            words.join(" ").chars().filter(|c| !c.is_control()).take(LINE_CHARS_MAX).collect();
+        format!("  {what:<10}{text}\n")
+    };
+    format!("{heading}\n")
+        + &transcript.0.take().into_iter().flatten().map(line).collect::<String>()
+}
+
+fn unfit(exchanges: &str, what: &str, gap: &Gap) -> Refusal {
+    Refusal::Unfit(format!(
+        "{exchanges}  {:<10}{}\n  {:<10}in {what}, {}",
+        "but", gap.why, "to do", gap.advice
+    ))
+}
+
+fn wrong(why: String, advice: &str) -> Result<(), Gap> {
+    Err(Gap::passing(why, advice))
+}
+
+/// Whether a result shows no data: nothing, zero, an empty list, or micro-operations that read such.
+pub(crate) fn is_empty(result: &Value) -> bool {
+    let reads_nothing = |micro: &Value| matches!(micro.as_list(), Some([Value::Text(_), _, found]) if is_empty(found));
+    match result {
+        Value::List(items) => items.iter().all(reads_nothing),
+        value => matches!(value, Value::Nil | Value::Integer(0)),
+    }
+}
+
+fn as_initial(result: &Value, initial: &Value) -> Result<(), Gap> {
+    match result == initial || is_empty(result) && is_empty(initial) {
+        true => Ok(()),
+        false => wrong(
+            format!(
+                "the read returns{}, and the workload begins with{}",
+                or_nothing(result),
+                or_nothing(initial)
+            ),
+            "correct `value`, or make the data in `setup` or `prepare` agree with the settings of the workload",
+        ),
+    }
+}
+
+fn or_nothing(value: &Value) -> String {
+    if value.is_nil() { " nothing".to_owned() } else { spaced(value) }
+}
+
+fn as_wanted(result: &Value, wanted: Option<bool>) -> Result<(), Gap> {
+    match wanted {
+        Some(true) if *result == false.into() => wrong(
+            "that means a mismatch, although the expected value was just written".into(),
+            "correct `request` or `value`",
+        ),
+        Some(false) if *result != false.into() => wrong(
+            "that means a success, although nobody wrote the expected value".into(),
+            "set `mismatch` or `value`, so that a mismatch can be recognised",
+        ),
+        _ => Ok(()),
+    }
+}
+
+/// Whether a read shows one of the changes with these arguments.
+fn as_changed(
+    result: &Value,
+    shape: Shape,
+    written: &[&Value],
+    initial: &Value,
+) -> Result<(), Gap> {
+    fn numbers(value: &Value) -> Vec<i64> {
+        value.as_list().map_or(value.as_integer().into_iter().collect(), |all| {
+            all.iter().flat_map(numbers).collect()
+        })
+    }
+    // Offsets and objects have small numbers, and the values of the smoke test large ones.
+    let largest = written.iter().filter_map(|argument| numbers(argument).into_iter().max());
+    let is_changed = match shape {
+        Shape::Any => true,
+        Shape::Number | Shape::Balances => as_initial(result, initial).is_err() && !result.is_nil(),
+        _ => { largest }.any(|value| numbers(result).contains(&value)),
+    };
+    let why = || {
+        format!(
+            "the read still returns{}, which does not show the changes before it",
+            or_nothing(result)
+        )
+    };
+    if is_changed {
+        Ok(())
+    } else {
+        wrong(
+            why(),
+            "correct `request` or `value`, or the request of the change; or raise `settles_within`",
+        )
+    }
+}

@@ -1,0 +1,168 @@
+//! The logs of the members. Each line has the time of the run at which the member wrote it, and no secrets.
+//!
+//! ```text
+//!      start  the log of n1 begins
+//!    2.311 s  n1 lost its connection to n2
+//! ```
+
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, PipeReader, PipeWriter, Read, Write};
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Receiver, channel};
+use std::thread;
+use std::time::Duration;
+
+use wrack_history::duration::{SECOND, seconds};
+use wrack_history::picture::Mark;
+use wrack_history::{NodeIndex, SmolStr};
+
+use crate::cluster::log_tail::LogTail;
+use crate::context::SystemContext;
+
+/// Longer lines are split, in bytes.
+const LINE_MAX: u64 = 16 * 1_024;
+/// The longest wait for the last lines of a process that has ended. A child that it left behind could keep the log open.
+const COMPLETE_WITHIN: Duration = Duration::from_secs(1);
+/// Lines that are this close to the last one can tell why a process ended.
+const RECENT_NS: u64 = SECOND;
+/// In place of the time of lines that were written before the run began.
+const START: &str = "start";
+
+/// The log of a process. A thread copies the output of the process into the file.
+pub(crate) struct Log {
+    path: PathBuf,
+    /// The length of the file before the process wrote to it.
+    earlier_bytes: usize,
+    /// Gets the time of the run at which the output has ended, and is then closed.
+    copied: Receiver<Option<u64>>,
+}
+
+impl Log {
+    /// Appends to the log with this name what is written into the returned pipe.
+    pub fn open(name: &str, context: &SystemContext) -> io::Result<(Self, PipeWriter)> {
+        let path = context.folder.join(format!("{name}.log"));
+        let file = File::options().create(true).append(true).open(&path)?;
+        let earlier_bytes = file.metadata()?.len() as usize;
+        let (output, input) = io::pipe()?;
+        let (copying, copied) = channel();
+        let context = context.clone();
+        thread::spawn(move || {
+            let _ = copy(output, file, &context);
+            let _ = copying.send(now_ns(&context));
+        });
+        Ok((Self { path, earlier_bytes, copied }, input))
+    }
+
+    /// What a process that has ended wrote, without the times.
+    pub fn log_tail(&self) -> LogTail {
+        self.complete();
+        let bytes = fs::read(&self.path).unwrap_or_default();
+        let text = String::from_utf8_lossy(bytes.get(self.earlier_bytes..).unwrap_or_default());
+        let lines = text.lines().filter_map(split).filter(|(_, text)| !text.is_empty());
+        let (times_ns, lines): (Vec<_>, Vec<_>) =
+            lines.map(|(ns, text)| (ns.unwrap_or(0), text.to_owned())).unzip();
+        let last_ns = times_ns.last().copied().unwrap_or(0);
+        LogTail { lines, recent: times_ns.iter().filter(|ns| *ns + RECENT_NS >= last_ns).count() }
+    }
+
+    /// Waits for the end of the output. The first call returns the time of the run at which it ended.
+    pub fn complete(&self) -> Option<u64> {
+        self.copied.recv_timeout(COMPLETE_WITHIN).ok().flatten()
+    }
+}
+
+impl Drop for Log {
+    fn drop(&mut self) {
+        self.complete();
+    }
+}
+
+fn copy(output: PipeReader, mut log: File, context: &SystemContext) -> io::Result<()> {
+    let mut output = BufReader::new(output);
+    let mut line = Vec::new();
+    while output.by_ref().take(LINE_MAX).read_until(b'\n', &mut line)? > 0 {
+        let ns = now_ns(context);
+        let text = context.mask(String::from_utf8_lossy(&line).trim_end());
+        // Without a reader, the member would stop at its next line, so this continues if the disk is full.
+        let _ = log.write_all(timed(ns, &text).as_bytes());
+        line.clear();
+    }
+    Ok(())
+}
+
+/// The time of the run, if it has begun.
+fn now_ns(context: &SystemContext) -> Option<u64> {
+    context.began.get().map(|began| began.elapsed().as_nanos() as u64)
+}
+
+fn timed(ns: Option<u64>, text: &str) -> String {
+    format!("{:>10}  {text}\n", ns.map_or(START.to_owned(), seconds))
+}
+
+/// A log with further lines, each at its time of the run.
+pub fn with_lines<'a>(log: &str, further: impl Iterator<Item = &'a Mark>) -> String {
+    let further: String = further.map(|line| timed(Some(line.ns), &line.text)).collect();
+    let mut lines: Vec<_> =
+        log.split_inclusive('\n').chain(further.split_inclusive('\n')).collect();
+    lines.sort_by_cached_key(|line| split(line)?.0);
+    lines.concat()
+}
+
+/// The time of a line, and its text; `None` if it is not from [`Log`].
+fn split(line: &str) -> Option<(Option<u64>, &str)> {
+    let (time, text) = line.trim_start().split_once("  ")?;
+    if time == START {
+        return Some((None, text));
+    }
+    let time: f64 = time.strip_suffix(" s")?.parse().ok()?;
+    Some((Some((time * SECOND as f64) as u64), text))
+}
+
+/// The lines that the members with these names logged in a folder during the run, in their order.
+pub(crate) fn lines(folder: &Path, names: &[SmolStr]) -> Vec<Mark> {
+    let mut lines = Vec::new();
+    for (node, name) in names.iter().enumerate() {
+        let text = fs::read_to_string(folder.join(format!("{name}.log"))).unwrap_or_default();
+        let mark = |line: &str| {
+            let (ns, text) = split(line)?;
+            Some(Mark { ns: ns?, node: node as NodeIndex, text: text.into() })
+        };
+        lines.extend(text.lines().filter_map(mark));
+    }
+    lines.sort_by_key(|line| line.ns);
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use wrack_history::duration::MILLISECOND;
+
+    use super::{Mark, lines, split, with_lines};
+
+    #[test]
+    fn a_line_has_its_time() {
+        assert_eq!(split("     start  etcd 3.4"), Some((None, "etcd 3.4")));
+        assert_eq!(split("   2.311 s  a  b"), Some((Some(2_311 * MILLISECOND), "a  b")));
+        assert_eq!(split("hello"), None);
+    }
+
+    #[test]
+    fn further_lines_stand_at_their_times() {
+        let log = "     start  up\n   2.000 s  b\n   2.000 s  a\n  10.000 s  d\n";
+        let merged =
+            with_lines(log, [Mark { ns: 3_000 * MILLISECOND, node: 0, text: "c".into() }].iter());
+        assert_eq!(merged, log.replace("a\n", "a\n   3.000 s  c\n"));
+    }
+
+    #[test]
+    fn the_lines_of_all_members_are_merged_by_time() {
+        let folder = tempfile::tempdir().unwrap();
+        let folder = folder.path();
+        let log = |name: &str, text: &str| std::fs::write(folder.join(name), text).unwrap();
+        log("n1.log", "     start  up\n   0.500 s  early\n   3.000 s  third\n");
+        log("n2.log", "   1.000 s  first\n   2.000 s  second\n");
+        let lines = lines(folder, &["n1".into(), "n2".into(), "n3".into()]);
+        let lines: Vec<_> = lines.iter().map(|line| (line.node, line.text.as_str())).collect();
+        assert_eq!(lines, [(0, "early"), (1, "first"), (1, "second"), (0, "third")]);
+    }
+}

@@ -1,0 +1,114 @@
+//! Each member and client has its own host, connected to Wrack's switch.
+
+use std::io;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+use wrack_driver::Transfer;
+use wrack_isolated_hosts::{Health, Hosts, Process, Program, Shown, Tapped, check_clocks};
+use wrack_sim::NodeId;
+use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
+use wrack_virtual_time::Request;
+
+use super::Hosting;
+use crate::Setup;
+use crate::cluster::members::Contained;
+use crate::cluster::process::{Launch, Running};
+
+pub(super) struct Isolated(Hosts);
+
+impl Isolated {
+    pub fn create(setup: &Setup) -> Result<Self, String> {
+        if setup.steps_clocks {
+            check_clocks().map_err(|error| error.to_string())?;
+        }
+        let members = setup.subject.system.nodes.len();
+        let hosts =
+            Hosts::new(setup.config.seed, &setup.config.names, members, &setup.config.environment);
+        hosts.map(Self).map_err(|error| format!("cannot create the isolated hosts: {error}"))
+    }
+}
+
+impl Hosting for Isolated {
+    fn add_rule(&self, fault: FaultHandle, rule: LinkRule) -> RuleId {
+        self.0.add_rule(fault, rule)
+    }
+
+    fn refuse(&self, rule: RuleId) {
+        self.0.refuse(rule);
+    }
+
+    fn remove_rule(&self, rule: RuleId) {
+        self.0.remove_rule(rule);
+    }
+
+    fn touched(&self, fault: FaultHandle) -> u64 {
+        self.0.touched(fault)
+    }
+
+    fn address(&self, member: usize) -> String {
+        self.0.address(NodeId(member as u16)).to_string()
+    }
+
+    fn table(&self) -> Option<String> {
+        Some(self.0.table())
+    }
+
+    fn enter(&self, host: NodeId) -> io::Result<()> {
+        self.0.enter(host)
+    }
+
+    fn start(&self, launch: Launch) -> io::Result<Running> {
+        start(self, &self.0, launch, |program| program)
+    }
+
+    fn read_only(&self) -> Vec<PathBuf> {
+        self.0.read_only()
+    }
+
+    fn divert(&self, member: NodeId, port: u16) -> io::Result<()> {
+        self.0.divert(member, port)
+    }
+
+    fn meant_port(&self, member: NodeId, caller: SocketAddr) -> Option<u16> {
+        let SocketAddr::V4(caller) = caller else { return None };
+        self.0.meant_port(member, caller)
+    }
+
+    fn tap(&self) -> Vec<Transfer> {
+        let transfer = |one: Tapped| Transfer::in_packet(one.ns, [one.from, one.to], &one.packet);
+        self.0.tap().into_iter().filter_map(transfer).collect()
+    }
+
+    fn health(&self) -> Health {
+        self.0.health()
+    }
+}
+
+/// Starts a program on one of these hosts.
+pub(super) fn start(
+    net: &dyn Hosting,
+    hosts: &Hosts,
+    launch: Launch,
+    equip: fn(Program) -> Program,
+) -> io::Result<Running> {
+    let Launch { host, argv, environment, folder, working, here, names, assertions, .. } = launch;
+    let output = launch.output;
+    if let Some(Contained { mut container, origins }) = launch.contained {
+        container.environment.extend(environment);
+        let names = names.map(|real| Shown { real, at: "/etc/hosts".into(), is_read_only: false });
+        container.mounts.extend(names.into_iter().chain([Shown::in_place(&assertions)]));
+        let started = net.on(host, || {
+            net.intervene(&Request::Contain { origins, is_root: container.user.id == 0 });
+            Process::start_in(hosts, host, container, output)
+        });
+        return started.map_err(io::Error::other)?.map(Running::Isolated);
+    }
+    let program =
+        equip(Program::new(&argv[0], &folder).args(&argv[1..]).shares(&here).shares(&assertions));
+    let program = environment.into_iter().fold(program, |all, (name, value)| all.env(name, value));
+    let program = program.works_in(&working.unwrap_or_default());
+    let program = program.looks_up_in(&names.unwrap_or_default());
+    let started = net.on(host, || Process::start(hosts, host, &program, output));
+    started.map_err(io::Error::other)?.map(Running::Isolated)
+}

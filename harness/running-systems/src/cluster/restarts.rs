@@ -1,0 +1,202 @@
+//! Restarts members that exit by themselves, as the supervisor of a service would, and gives up those that keep exiting.
+
+use wrack_checkers::MemberEvent;
+use wrack_history::Fact;
+use wrack_history::duration::{MILLISECOND, SECOND};
+use wrack_sim::world::World;
+
+use crate::cluster::members::Ended;
+use crate::testbed::Testbed;
+
+/// The delay before a restart, as systemd has it. It doubles with each exit, as in Docker, up to a limit.
+const DELAY_NS_FIRST: u64 = 100 * MILLISECOND;
+const DELAY_NS_MAX: u64 = 2 * SECOND;
+/// The number of exits after the heal before a member can be given up.
+const EXITS_MIN: usize = 3;
+
+/// How long members may keep exiting.
+#[derive(Clone, Copy, Debug)]
+pub struct Patience {
+    /// The end of the fault phase. No member is given up before it.
+    pub heal_ns: u64,
+    /// The time for which a member may then keep exiting, and for which it must run to count as up.
+    pub within_ns: u64,
+}
+
+/// The restarts of all members.
+pub(crate) struct Restarts {
+    patience: Patience,
+    members: Vec<RestartState>,
+    /// When Wrack last saw which members run.
+    looked_ns: u64,
+}
+
+/// The restarts of one member.
+#[derive(Clone, Default)]
+struct RestartState {
+    stage: Stage,
+    /// The last delay before a restart; 0 if the next one is the first.
+    delay_ns: u64,
+    /// The times of its exits after the heal.
+    late_exits_ns: Vec<u64>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Stage {
+    /// It runs, unless a fault keeps it down.
+    #[default]
+    Steady,
+    /// It is started at this time, or when faults let it.
+    Waits { until_ns: u64 },
+    /// It was started again, and may exit again.
+    OnTrial { since_ns: u64 },
+    /// It is never started again.
+    Down,
+}
+
+impl Restarts {
+    pub fn new(patience: Patience, members: usize) -> Self {
+        Self { patience, members: vec![RestartState::default(); members], looked_ns: 0 }
+    }
+
+    /// Plans the restart after an exit. Returns false if the member is given up instead.
+    fn plan(&mut self, member: usize, ns: u64) -> bool {
+        let (Patience { heal_ns, within_ns }, state) = (self.patience, &mut self.members[member]);
+        state.late_exits_ns.extend((ns >= heal_ns).then_some(ns));
+        let exits_ns = &state.late_exits_ns;
+        if exits_ns.len() >= EXITS_MIN && ns - exits_ns[0] >= within_ns {
+            return false;
+        }
+        let had_recovered =
+            !matches!(state.stage, Stage::OnTrial { since_ns } if ns < since_ns + within_ns);
+        let doubled_ns = if had_recovered { 0 } else { 2 * state.delay_ns };
+        state.delay_ns = doubled_ns.clamp(DELAY_NS_FIRST, DELAY_NS_MAX);
+        state.stage = Stage::Waits { until_ns: ns + state.delay_ns };
+        true
+    }
+
+    /// Lets a member that Wrack has killed start again as soon as faults let it.
+    pub fn start_soon(&mut self, member: usize) {
+        self.members[member].stage = Stage::Waits { until_ns: 0 };
+    }
+
+    /// Notes that a member is about to start. Returns false if it must stay down.
+    pub fn may_start(&mut self, member: usize, now_ns: u64) -> bool {
+        let stage = &mut self.members[member].stage;
+        if matches!(stage, Stage::Waits { .. } | Stage::OnTrial { .. }) {
+            *stage = Stage::OnTrial { since_ns: now_ns };
+        }
+        *stage != Stage::Down
+    }
+
+    /// Ends all delays, so that those which a fault has caused do not count against the recovery from it.
+    pub fn hurry(&mut self) {
+        for state in &mut self.members {
+            state.delay_ns = 0;
+            if let Stage::Waits { until_ns } = &mut state.stage {
+                *until_ns = 0;
+            }
+        }
+    }
+
+    /// Whether a member has no process, and is not down only because of a crash.
+    pub fn has_exited(&self, member: usize) -> bool {
+        matches!(self.members[member].stage, Stage::Waits { .. } | Stage::Down)
+    }
+
+    pub fn stays_down(&self, member: usize) -> bool {
+        self.members[member].stage == Stage::Down
+    }
+
+    /// Whether it is still open if this member stays up.
+    fn is_undecided(&self, member: usize, now_ns: u64) -> bool {
+        match self.members[member].stage {
+            Stage::Waits { .. } => true,
+            Stage::OnTrial { since_ns } => now_ns < since_ns + self.patience.within_ns,
+            Stage::Steady | Stage::Down => false,
+        }
+    }
+}
+
+impl Testbed {
+    /// Records the exits since the last call, and starts the members that are due.
+    pub fn attend_exits(&mut self) {
+        let now_ns = self.now_ns();
+        let looked_ns = std::mem::replace(&mut self.restarts.looked_ns, now_ns);
+        for member in 0..self.members.count() {
+            if self.is_stopping(member) {
+                continue;
+            }
+            if let Some(Ended { exit, status, ns }) = self.members.take_ended(member) {
+                // A program can close its output long before it exits.
+                let ns = ns.filter(|ns| (looked_ns..now_ns).contains(ns)).unwrap_or(now_ns);
+                self.note_failed_syncs(member, ns);
+                self.note_at(ns, member, MemberEvent::Exited(exit).into());
+                self.note_at(ns, member, Fact::Crashed);
+                self.claims[member] = None;
+                self.plan_restart(member, ns, status.success());
+            }
+            let stage = self.restarts.members[member].stage;
+            if matches!(stage, Stage::Waits { until_ns } if until_ns <= now_ns)
+                && self.is_free(member)
+            {
+                self.start(member);
+            }
+        }
+    }
+
+    fn plan_restart(&mut self, member: usize, ns: u64, has_succeeded: bool) {
+        let kind = self.context.system.kind_of(member);
+        let is_wanted = kind.start.policy.is_none_or(|policy| policy.restarts(has_succeeded));
+        let event = if !(kind.is_restarted() && is_wanted) {
+            MemberEvent::NotRestarted
+        } else if !self.restarts.plan(member, ns) {
+            MemberEvent::GivenUp
+        } else {
+            return;
+        };
+        self.restarts.members[member].stage = Stage::Down;
+        self.note_at(ns, member, event.into());
+    }
+
+    /// Whether the end of the run must wait, to see if a restarted member stays up.
+    pub fn awaits_restarts(&self) -> bool {
+        let now_ns = self.now_ns();
+        let is_open = |member| self.is_free(member) && self.restarts.is_undecided(member, now_ns);
+        !self.stops.is_empty() || (0..self.members.count()).any(is_open)
+    }
+
+    /// Whether no fault keeps a member down or paused.
+    fn is_free(&self, member: usize) -> bool {
+        self.down[member].is_empty() && self.paused[member].is_empty()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{MILLISECOND, Patience, Restarts, SECOND, Stage};
+
+    /// The times of the exits of a member that always runs this long, in a run that heals at 5 s. It has at most 50.
+    fn exits_ms(runs_ms: u64) -> Vec<u64> {
+        let mut restarts =
+            Restarts::new(Patience { heal_ns: 5 * SECOND, within_ns: 3 * SECOND }, 1);
+        let mut exits_ns = vec![runs_ms * MILLISECOND];
+        while exits_ns.len() < 50 && restarts.plan(0, exits_ns[exits_ns.len() - 1]) {
+            let Stage::Waits { until_ns } = restarts.members[0].stage else { panic!("it waits") };
+            assert!(restarts.may_start(0, until_ns) && restarts.is_undecided(0, until_ns));
+            assert!(!restarts.is_undecided(0, until_ns + 3 * SECOND));
+            exits_ns.push(until_ns + runs_ms * MILLISECOND);
+        }
+        exits_ns.iter().map(|ns| ns / MILLISECOND).collect()
+    }
+
+    #[test]
+    fn a_member_is_given_up_only_after_the_heal_and_the_bound() {
+        assert_eq!(exits_ms(0), [0, 100, 300, 700, 1_500, 3_100, 5_100, 7_100, 9_100]);
+    }
+
+    #[test]
+    fn a_member_that_exits_slowly_is_restarted_at_once_and_given_up_too() {
+        assert_eq!(exits_ms(4_000), [4_000, 8_100, 12_200, 16_300]);
+    }
+}

@@ -1,0 +1,113 @@
+//! Damages the data folders of members: bit rot, and the loss of a disk.
+//!
+//! A running program reads from the page cache, which the decay of a disk does not change. So files are damaged only while
+//! their member is down, and bit rot restarts it.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use wrack_checkers::MemberEvent;
+use wrack_sim::NodeId;
+use wrack_sim::chance::{Digest, Purpose, Stream};
+use wrack_sim::disk::Damage;
+use wrack_sim::network::FaultHandle;
+use wrack_sim::world::DiskTrouble;
+
+use crate::cluster::members::Members;
+use crate::faults::bit_rot::{Sectors, rot};
+use crate::testbed::Testbed;
+
+/// What has happened to the disks of the members, and what is about to.
+#[derive(Default)]
+pub(crate) struct Damages {
+    /// The data of each member when the run began, if it has bit rot.
+    at_first: Vec<Sectors>,
+    /// The bit rot that the nemesis has asked for.
+    due: BTreeMap<(FaultHandle, usize), Vec<Damage>>,
+    /// The faults that make syncs of a member lose data, each with the words for that until they are told.
+    of_syncs: BTreeMap<(FaultHandle, usize), Option<&'static str>>,
+}
+
+impl Damages {
+    /// For a run with bit rot, which is about to begin.
+    pub fn with_rot(members: &Members) -> io::Result<Self> {
+        let at_first = (0..members.count()).map(|member| members.sectors(member));
+        Ok(Self { at_first: at_first.collect::<io::Result<_>>()?, ..Self::default() })
+    }
+
+    pub fn add_rot(&mut self, fault: FaultHandle, node: NodeId, damage: Damage) {
+        self.due.entry((fault, node.index())).or_default().push(damage);
+    }
+
+    pub fn add_trouble(&mut self, fault: FaultHandle, node: NodeId, trouble: &DiskTrouble) {
+        let words = match trouble {
+            DiskTrouble::Error => "has a disk on which syncs have failed",
+            DiskTrouble::Lying => "has a disk on which syncs have made nothing durable",
+            DiskTrouble::Slow(_) | DiskTrouble::Full { .. } => return,
+        };
+        self.of_syncs.insert((fault, node.index()), Some(words));
+    }
+
+    /// Whether the effects of a fault are syncs that have lost data.
+    pub fn loses_syncs(&self, fault: FaultHandle) -> bool {
+        self.of_syncs.keys().any(|(other, _)| *other == fault)
+    }
+}
+
+impl Testbed {
+    /// Carries out the bit rot that is due.
+    pub fn attend_rot(&mut self) {
+        for ((fault, member), damages) in std::mem::take(&mut self.damages.due) {
+            if self.members.runs(member) {
+                self.kill(member);
+                self.restarts.start_soon(member);
+            }
+            let mut stream = Stream::new(self.seed, Purpose::Disk, Digest::of(&drawn(&damages)), 0);
+            self.members.settle(member);
+            let told = self.members.sectors(member).and_then(|sectors| {
+                let (folder, at_first) =
+                    (self.context.folder_of(member), &self.damages.at_first[member]);
+                rot(&folder, &sectors.candidates(at_first), &damages, &mut stream)
+            });
+            self.members.settle(member);
+            match told {
+                Ok(told) => told.iter().for_each(|words| self.note_damage(fault, member, words)),
+                Err(error) => self.failed(member, "given bit rot", &error),
+            }
+            self.attend_exits();
+        }
+    }
+
+    /// Empties the data folder of a member that is down.
+    pub fn lose_disk(&mut self, fault: FaultHandle, member: usize) {
+        match self.members.replace_disk(member) {
+            Ok(()) => self.note_damage(fault, member, "loses all its files"),
+            Err(error) => self.failed(member, "given an empty disk", &error),
+        }
+    }
+
+    /// Records, once for each fault, that syncs of a member have lost data before it exited.
+    pub fn note_failed_syncs(&mut self, member: usize, ns: u64) {
+        let (net, all) = (&self.net, self.damages.of_syncs.iter_mut());
+        let hits = all.filter(|((fault, of), _)| *of == member && net.touched(*fault) > 0);
+        for words in Vec::from_iter(hits.filter_map(|(_, words)| words.take())) {
+            self.note_at(ns, member, MemberEvent::Damaged(words.into()).into());
+        }
+    }
+
+    /// The damage stays, so it counts even if no operation is open.
+    fn note_damage(&mut self, fault: FaultHandle, member: usize, words: &str) {
+        let ns = self.shared.now_ns();
+        self.shared.lock().touch_span(fault, 1, (ns, ns));
+        self.note_at(ns, member, MemberEvent::Damaged(self.context.mask(words).into()).into());
+    }
+}
+
+/// The random numbers that the nemesis has drawn for the damage.
+fn drawn(damages: &[Damage]) -> Vec<u64> {
+    let number = |damage: &Damage| match *damage {
+        Damage::Flipped(number) | Damage::Torn(number) => number,
+        Damage::Overwritten { by } => by as u64,
+    };
+    damages.iter().map(number).collect()
+}

@@ -1,0 +1,114 @@
+//! Stands between a member and the other members that call it, and lets their HTTP requests go wrong.
+//!
+//! ```text
+//! caller ── link, with its faults ──▶ relay on the member's host ──▶ the member, at the port that the caller meant
+//! ```
+//! Bytes pass unchanged, and answers are not parsed. So streams and other protocols work as before.
+
+mod connection;
+mod faults;
+mod request;
+
+use std::io::{self, PipeWriter, Write};
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::net::TcpListener;
+use wrack_sim::NodeId;
+
+use crate::cluster::log::Log;
+use crate::cluster::net::Net;
+use crate::cluster::provider::Provider;
+use crate::cluster::server::Server;
+use crate::context::SystemContext;
+use connection::{Callee, Connection};
+pub(crate) use faults::Faults;
+
+/// The pause after a connection could not be accepted, for example for lack of descriptors.
+const BETWEEN_ACCEPTS: Duration = Duration::from_millis(10);
+
+/// The relay of a member, or a provider with its relay.
+pub(crate) struct Relay {
+    pub inner: Arc<Inner>,
+    server: Option<Server>,
+    // Dropped last: the log is complete when `inner` has closed its pipe.
+    _log: Log,
+}
+
+pub(crate) struct Inner {
+    pub faults: Faults,
+    pub provider: Option<Provider>,
+    net: Net,
+    host: NodeId,
+    address: String,
+    output: PipeWriter,
+}
+
+impl Relay {
+    /// It does not listen yet.
+    pub fn new(net: &Net, context: &SystemContext, member: usize) -> io::Result<Self> {
+        let name = &context.names[member];
+        let (log, output) = Log::open(name, context)?;
+        let described = context.system.kind_of(member).provider.clone();
+        let inner = Inner {
+            faults: Faults::default(),
+            provider: described.map(|described| Provider::new(name, described)),
+            net: Net::clone(net),
+            host: NodeId(member as u16),
+            address: context.addresses[member].clone(),
+            output,
+        };
+        Ok(Self { inner: Arc::new(inner), server: None, _log: log })
+    }
+
+    /// Listens at the port of the provider, or else takes the connections of the member.
+    pub fn open(&mut self) -> io::Result<()> {
+        let Inner { net, host, address, provider, .. } = &*self.inner;
+        let port = provider.as_ref().map_or(0, Provider::port);
+        let listener = net.on(*host, || std::net::TcpListener::bind((address.as_str(), port)));
+        let listener = listener.map_err(io::Error::other)??;
+        listener.set_nonblocking(true)?;
+        if provider.is_none() {
+            net.divert(*host, listener.local_addr()?.port())?;
+        }
+        self.server = Some(Server::start(net, *host, accept(listener, Arc::clone(&self.inner))));
+        Ok(())
+    }
+
+    /// Stops to listen, and closes all connections.
+    pub fn close(&mut self) {
+        self.server = None;
+        // As a process would, it starts without the pause that it may have had.
+        self.inner.provider.iter().for_each(|provider| _ = provider.is_paused.send_replace(false));
+    }
+}
+
+impl Inner {
+    /// Writes a line into the log of the member.
+    pub fn log(&self, line: &str) {
+        let _ = (&self.output).write_all(format!("{line}\n").as_bytes());
+    }
+}
+
+async fn accept(listener: std::net::TcpListener, relay: Arc<Inner>) -> io::Result<()> {
+    let listener = TcpListener::from_std(listener)?;
+    loop {
+        let Ok((caller, from)) = listener.accept().await else {
+            tokio::time::sleep(BETWEEN_ACCEPTS).await;
+            continue;
+        };
+        let relay = Arc::clone(&relay);
+        tokio::spawn(async move {
+            let own = caller.local_addr()?;
+            let callee = match relay.provider {
+                Some(_) => Callee::Provider,
+                None => {
+                    let port = relay.net.meant_port(relay.host, from).unwrap_or(own.port());
+                    Callee::Member(SocketAddr::new(own.ip(), port))
+                }
+            };
+            Connection::open(caller, callee, relay).await?.carry().await
+        });
+    }
+}

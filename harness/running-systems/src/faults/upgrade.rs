@@ -1,0 +1,88 @@
+//! A rolling upgrade: members change their version one after the other, each when the last one is ready again.
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+use wrack_history::Fact;
+use wrack_sim::NodeId;
+
+use crate::cluster::process::Process;
+use crate::cluster::ready::reach;
+use crate::testbed::Testbed;
+
+/// A member that has not ended this long after SIGTERM is killed.
+const STOPS_WITHIN: Duration = Duration::from_secs(5);
+/// The time that a member without a URL `ready` gets for its start.
+const STARTS_IN: Duration = Duration::from_secs(1);
+/// The nemesis waits this long for a look at a member that starts.
+const LOOK_WITHIN: Duration = Duration::from_millis(50);
+
+/// The members that have yet to change their version.
+#[derive(Default)]
+pub(crate) struct Upgrades {
+    /// Each with whether it changes to the new version.
+    waiting: VecDeque<(usize, bool)>,
+    /// The member that changes now, and since when it is in its stage.
+    current: Option<(usize, Stage, Instant)>,
+}
+
+enum Stage {
+    Stops(Option<Process>),
+    Starts,
+}
+
+impl Upgrades {
+    pub fn add(&mut self, member: usize, is_new: bool) {
+        self.waiting.push_back((member, is_new));
+    }
+
+    pub fn is_done(&self) -> bool {
+        self.current.is_none() && self.waiting.is_empty()
+    }
+}
+
+impl Testbed {
+    /// Takes the upgrade one step further, if its current step is complete.
+    pub(crate) fn roll(&mut self) {
+        let now = Instant::now();
+        self.upgrades.current = match self.upgrades.current.take() {
+            None => self.upgrades.waiting.pop_front().map(|(member, is_new)| {
+                (member, Stage::Stops(self.members.stop_for(member, is_new)), now)
+            }),
+            Some((member, Stage::Stops(mut process), since)) => {
+                let runs =
+                    process.as_mut().is_some_and(|one| matches!(one.exit_status(), Ok(None)));
+                if runs && now - since < STOPS_WITHIN {
+                    Some((member, Stage::Stops(process), since))
+                } else {
+                    drop(process);
+                    // A member that a fault keeps down starts with its new version when that fault heals.
+                    self.down[member].is_empty().then(|| {
+                        self.note(member, Fact::Crashed);
+                        self.start(member);
+                        (member, Stage::Starts, now)
+                    })
+                }
+            }
+            Some((member, Stage::Starts, since)) => {
+                let (context, waited) = (&self.context, now - since);
+                let is_ready = match context.system.kind_of(member).ready {
+                    Some(_) => {
+                        self.net.on(NodeId(member as u16), || reach(context, member, LOOK_WITHIN))
+                            == Ok(Ok(()))
+                    }
+                    None => waited > STARTS_IN,
+                };
+                let is_late = waited > Duration::from_nanos(context.system.starts_within_ns);
+                if is_late && !is_ready {
+                    self.mishap(&format!("{} was not ready after its upgrade", self.names[member]));
+                }
+                (!is_ready && !is_late && self.members.runs(member)).then_some((
+                    member,
+                    Stage::Starts,
+                    since,
+                ))
+            }
+        };
+    }
+}

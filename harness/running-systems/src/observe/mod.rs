@@ -1,0 +1,13 @@
+//! What Wrack observes beside the operations of the workload: leaders, assertions, invariants,
+//! errors, and the state at the end of a run.
+
+pub(crate) mod assertions;
+pub(crate) mod damaged_reads;
+pub(crate) mod epochs;
+pub(crate) mod final_reads;
+pub(crate) mod invariants;
+pub(crate) mod leaders;
+pub(crate) mod rows;
+pub(crate) mod server_errors;
+pub(crate) mod settling;
+pub(crate) mod tally;

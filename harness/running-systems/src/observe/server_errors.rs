@@ -1,0 +1,94 @@
+//! Counts the answers to clients that are errors.
+
+use std::collections::BTreeMap;
+
+use wrack_checkers::{ErrorClass, Errors, Monitored};
+use wrack_driver::Doubt;
+use wrack_history::{FactRecord, SmolStr};
+
+use crate::clients::ask::Answer;
+
+/// The number of groups beyond which errors are told apart only by their status.
+const GROUPS_MAX: usize = 30;
+
+#[derive(Default)]
+pub(crate) struct ServerErrors {
+    /// The answers with a status from 500 to 599, by member and shape, with the time of the first one.
+    groups: BTreeMap<(usize, String), (u64, Errors)>,
+    functions: BTreeMap<SmolStr, Share>,
+}
+
+/// The attempts at a function, and those that ended in an error.
+#[derive(Default)]
+struct Share {
+    attempts: u64,
+    errors: u64,
+    first: SmolStr,
+}
+
+/// An attempt of a client that has ended.
+pub(crate) struct Attempted<'a> {
+    pub ns: u64,
+    pub member: usize,
+    pub function: &'a str,
+    pub answer: &'a Answer,
+    pub server_error: Option<ServerError>,
+}
+
+/// An answer with a status from 500 to 599.
+pub(crate) struct ServerError {
+    pub status: SmolStr,
+    /// The status with the beginning of the body.
+    pub text: String,
+}
+
+impl ServerError {
+    /// The error with this code of any protocol, if it is such a status. Exit codes are smaller, and SQLSTATEs longer.
+    pub fn from_answer(code: &SmolStr, text: &str) -> Option<Self> {
+        let is_it = code.len() == 3 && matches!(code.parse(), Ok(500..=599));
+        is_it.then(|| Self { status: code.clone(), text: text.into() })
+    }
+}
+
+impl ServerErrors {
+    pub fn add(&mut self, Attempted { ns, member, function, answer, server_error }: Attempted<'_>) {
+        let share = self.functions.entry(function.into()).or_default();
+        share.attempts += 1;
+        // A description can give a status another meaning, such as `absent`.
+        let Err(why) = answer.clone().result() else { return };
+        if server_error.is_some() || !matches!(answer, Answer::Refused(_)) {
+            share.errors += 1;
+            if share.errors == 1 {
+                share.first = why;
+            }
+        }
+        let Some(ServerError { status, text }) = server_error else { return };
+        let (class, text) = (ErrorClass::Status, Vec::from_iter(text.split_whitespace()).join(" "));
+        let mut title = format!("{text} (to {function})");
+        let key = |title: &str| (member, Errors::shape(class, title));
+        if self.groups.len() >= GROUPS_MAX && !self.groups.contains_key(&key(&title)) {
+            title = format!("status {status} (various others)");
+        }
+        let first = Errors { class, title: (&title).into(), lines: vec![], count: 0, last_ns: ns };
+        let (_, group) = self.groups.entry(key(&title)).or_insert((ns, first));
+        (group.count, group.last_ns) = (group.count + 1, ns);
+    }
+
+    pub fn facts(&self) -> impl Iterator<Item = FactRecord> {
+        self.groups.iter().map(|((member, _), (ns, group))| FactRecord {
+            ns: *ns,
+            node: *member as u16,
+            fact: Monitored::Errors(group.clone()).into(),
+        })
+    }
+
+    /// Names the functions that mostly ended in errors. In a run without faults, little of them was tested.
+    pub fn doubts(&self) -> impl Iterator<Item = Doubt> {
+        let failing = self.functions.iter().filter(|(_, one)| 2 * one.errors > one.attempts);
+        failing.map(|(function, Share { attempts, errors, first })| {
+            Doubt::Untested(format!(
+                "without any fault, {errors} of {attempts} attempts at {function} ended in an error; the first: {first}"
+            ))
+        })
+    }
+}

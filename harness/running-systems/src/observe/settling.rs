@@ -1,0 +1,191 @@
+//! Decides when the final reads can begin: late work is not lost work.
+//!
+//! A queue may still hold an acknowledged change when the clients stop, and a replica may lag behind. So the readers look
+//! again and again, until no change is missing or the bound has passed, and then until all members agree.
+
+use wrack_checkers::{Derived, Evidence, Monitored, Settling, by_code};
+use wrack_driver::Pending;
+use wrack_history::duration::MILLISECOND;
+use wrack_history::{History, Moment, Operation, Outcome, Settings, SmolStr, Value, Verdict};
+
+use crate::Workload;
+use crate::observe::final_reads::{Readers, operation};
+use crate::shared::Shared;
+
+/// The shortest time between two looks.
+const PAUSE_NS_MIN: u64 = 100 * MILLISECOND;
+
+/// The time between two looks after such a wait. A long wait needs few looks, and is still measured to a twentieth.
+pub(crate) fn pause_ns(waited_ns: u64) -> u64 {
+    PAUSE_NS_MIN.max(waited_ns / 20)
+}
+
+/// The wait for the final reads.
+#[derive(Default)]
+pub(crate) struct Wait {
+    settling: Settling,
+    /// When the next look is due.
+    due_ns: u64,
+}
+
+impl Wait {
+    /// The work that is pending now. `is_held` says that the final reads cannot begin anyway.
+    pub fn pending(&mut self, readers: &mut Readers, is_held: bool) -> Pending {
+        let (shared, bound_ns) = (readers.shared.clone(), readers.bound_ns());
+        let (began_ns, quiet_ns) = (shared.now_ns(), shared.quieten().since_ns);
+        let is_awaited = bound_ns.is_some() && self.settling.finished_ns.is_none();
+        if began_ns < self.due_ns || is_held && !is_awaited {
+            return Pending::Bounded;
+        }
+        let look = match readers.look() {
+            Ok(look) => look,
+            Err(doubt) => return Pending::Open(doubt),
+        };
+        self.note(&look, began_ns, readers);
+        let until_ns = quiet_ns.saturating_add(bound_ns.unwrap_or(0));
+        let due_ns = shared.now_ns() + pause_ns(began_ns - quiet_ns);
+        self.due_ns = match look.is_complete {
+            Some(false) if began_ns < until_ns => due_ns.min(until_ns),
+            _ if is_held => due_ns,
+            _ => return readers.compare(&look).err().map_or(Pending::Nothing, Pending::Open),
+        };
+        Pending::Bounded
+    }
+
+    fn note(&mut self, look: &Look, began_ns: u64, readers: &mut Readers) {
+        let (now_ns, stopped_ns) = (readers.shared.now_ns(), readers.shared.quieten().stopped_ns);
+        match look.is_complete {
+            Some(true) => _ = self.settling.finished_ns.get_or_insert(now_ns - stopped_ns),
+            Some(false) => {
+                // The wait must not hide a read that a guarantee such as LIN forbids.
+                if self.settling.unfinished_ns.is_none() {
+                    readers.read_early();
+                }
+                let unfinished_ns = Some(began_ns - stopped_ns);
+                self.settling = Settling { unfinished_ns, finished_ns: None };
+            }
+            None => {}
+        }
+    }
+
+    /// Records how long it took, if changes were awaited.
+    pub fn finish(&self, shared: &Shared) {
+        record(self.settling, shared);
+    }
+}
+
+/// Records a wait, if any look had a result.
+pub(crate) fn record(settling: Settling, shared: &Shared) {
+    if settling != Settling::default() {
+        shared.note(0, Monitored::Settling(settling).into());
+    }
+}
+
+/// The answers of one round of reads, by member and then by key.
+pub(crate) type Round = Vec<Vec<Result<Value, SmolStr>>>;
+
+/// A round of reads that is not recorded.
+pub(crate) struct Look {
+    pub round: Round,
+    /// Whether it shows every acknowledged change; `None` if that is not asked, or not known because a read failed.
+    pub is_complete: Option<bool>,
+}
+
+/// Whether these answers, as final reads, would show every change that was acknowledged among the operations.
+pub(crate) fn is_complete(
+    mut operations: Vec<Operation>,
+    (parts, round): (&[(SmolStr, Value)], &Round),
+    workload: &Workload,
+) -> Option<bool> {
+    let (function, _) = workload.read.clone()?;
+    let first = operations.iter().map(|one| one.id + 1).max()?;
+    let moments = operations.iter().flat_map(|one| [one.invoke, one.complete]);
+    let mut last = moments.filter(|at| *at != Moment::NEVER).max()?;
+    let mut next = || {
+        last.index += 1;
+        last
+    };
+    operations.retain(|one| !matches!(one.function.as_str(), "read" | "poll"));
+    // To LOST, only increments change a sum.
+    for charge in operations.iter_mut().filter(|one| one.function == "charge") {
+        charge.function = "increment".into();
+    }
+    let answers = round.iter().flat_map(|answers| parts.iter().zip(answers));
+    for (id, ((key, argument), answer)) in (first..).zip(answers) {
+        let Ok(result) = answer else { continue };
+        // A whole log is a list of its entries.
+        let entry = |pair: &Value| Some(pair.as_pair()?.1.clone());
+        let entries = || Value::list(result.as_list().into_iter().flatten().filter_map(entry));
+        let (call, result) = match function.as_str() {
+            "poll" => (("read".into(), Value::Nil), entries()),
+            _ => ((function.clone(), argument.clone()), result.clone()),
+        };
+        let (key, outcome, invoke, complete) = (key.clone(), Outcome::Ok, next(), next());
+        let blank = operation(id, SESSION + (id - first) as u32, call);
+        operations.push(Operation { key, result, outcome, invoke, complete, ..blank });
+    }
+    let trial = History { operations, nemesis: Vec::new() };
+    let evidence = Evidence {
+        initial: &workload.initial,
+        derived: Derived::with_final_sessions(SESSION..u32::MAX),
+        ..Evidence::of_history(&trial, &workload.model)
+    };
+    // Money that has left one account and not reached the other is under way, too.
+    let code = if workload.model == "bank" { "CONS" } else { "LOST" };
+    match by_code(code)?.judge(&evidence, &Settings::default()).verdict {
+        Verdict::Invalid => Some(false),
+        _ => round.iter().flatten().all(Result::is_ok).then_some(true),
+    }
+}
+
+/// The first session of the reads that are only tried. No client has such a number.
+const SESSION: u32 = 1 << 24;
+
+#[cfg(test)]
+mod tests {
+    use wrack_history::{Moment, Operation, Outcome, Value};
+
+    use super::is_complete;
+    use crate::Workload;
+    use crate::observe::final_reads::operation;
+
+    /// Two changes with the arguments 1 and 2 have ended ok, and one with 4 has an unknown outcome.
+    fn check(model: &str, [change, read]: [&str; 2], answer: Value, expected: bool) {
+        let one = |(id, (argument, outcome)): (u64, (i64, Outcome))| Operation {
+            key: "k".into(),
+            outcome,
+            invoke: Moment { index: 2 * id, ns: 2 * id },
+            complete: Moment { index: 2 * id + 1, ns: 2 * id + 1 },
+            ..operation(id, id as u32, (change.into(), argument.into()))
+        };
+        let changes = [(1, Outcome::Ok), (2, Outcome::Ok), (4, Outcome::Info)];
+        let operations = Vec::from_iter((0..).zip(changes).map(one));
+        let (parts, read) = (&[("k".into(), Value::Nil)], Some((read.into(), Value::Nil)));
+        let workload = Workload { model: model.into(), read, ..Workload::default() };
+        let mut round = vec![vec![Ok(answer)]];
+        assert_eq!(
+            is_complete(operations.clone(), (parts, &round), &workload),
+            Some(expected),
+            "{round:?}"
+        );
+        round.push(vec![Err("timeout".into())]);
+        assert_eq!(
+            is_complete(operations, (parts, &round), &workload),
+            (!expected).then_some(false)
+        );
+    }
+
+    #[test]
+    fn only_acknowledged_changes_are_awaited() {
+        let list = |all: &[i64]| Value::list(all.iter().map(|one| Value::from(*one)));
+        check("set", ["add", "read"], list(&[1, 2]), true);
+        check("set", ["add", "read"], list(&[1, 4]), false);
+        check("cas-register", ["write", "read"], 2.into(), true);
+        check("cas-register", ["write", "read"], 1.into(), false);
+        check("counter", ["charge", "read"], 99.into(), true);
+        check("counter", ["charge", "read"], 2.into(), false);
+        check("counter", ["increment", "read"], 2.into(), false);
+        check("log", ["append", "poll"], Value::list([list(&[0, 1]), list(&[1, 2])]), true);
+        check("log", ["append", "poll"], Value::list([list(&[2, 1])]), false);
+    }
+}
