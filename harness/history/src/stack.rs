@@ -94,7 +94,7 @@ pub struct Stack {
 
 /// Where a member stood when a fault hit it. Its fact has the member and the time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Stood {
+pub struct FaultBacktrace {
     /// What the fault did.
     pub hit: Hit,
     /// The place of the stack, if it is one.
@@ -144,7 +144,7 @@ impl Frame {
     }
 }
 
-impl Stood {
+impl FaultBacktrace {
     pub(crate) fn into_value(self) -> Value {
         let Stack { program, call, frames, lack } = self.stack;
         let place =

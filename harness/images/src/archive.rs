@@ -9,7 +9,7 @@ use serde::Deserialize;
 use wrack_isolated_hosts::resolve;
 
 use crate::cache::Found;
-use crate::layer::{self, Room};
+use crate::layer::{self, SizeBudget};
 use crate::manifest::{Descriptor, Manifest, Store, document, parse};
 use crate::{Images, about, refused};
 
@@ -67,7 +67,7 @@ impl Images<'_> {
 
     pub(crate) fn of_archive(&self, Place { path, tag }: &Place<'_>) -> io::Result<Found> {
         let scratch = self.cache.scratch()?;
-        layer::apply(File::open(path)?, scratch.path(), &mut Room::of(self.limit))?;
+        layer::apply(File::open(path)?, scratch.path(), &mut SizeBudget::new(self.limit))?;
         self.of_folder(scratch.path(), tag)
     }
 

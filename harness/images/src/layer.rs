@@ -28,13 +28,13 @@ const OPAQUE: &[u8] = b".wh..opq";
 const ENTRY_BYTES: u64 = 4_096;
 
 /// How much more the layers of an image may write.
-pub struct Room {
+pub struct SizeBudget {
     limit: u64,
     left: u64,
 }
 
-impl Room {
-    pub fn of(limit: u64) -> Self {
+impl SizeBudget {
+    pub fn new(limit: u64) -> Self {
         Self { limit, left: limit }
     }
 
@@ -45,7 +45,7 @@ impl Room {
 }
 
 /// Unpacks a tar archive, which can be compressed with gzip or zstd. Returns its digest without the compression.
-pub fn apply(archive: impl Read, root: &Path, room: &mut Room) -> io::Result<Digest> {
+pub fn apply(archive: impl Read, root: &Path, budget: &mut SizeBudget) -> io::Result<Digest> {
     let mut archive = BufReader::new(archive);
     let plain: Box<dyn Read> = match archive.fill_buf()? {
         [0x1f, 0x8b, ..] => Box::new(MultiGzDecoder::new(archive)),
@@ -53,8 +53,8 @@ pub fn apply(archive: impl Read, root: &Path, room: &mut Room) -> io::Result<Dig
         _ => Box::new(archive),
     };
     // Headers and padding take no room, and must not go on for ever either.
-    let mut plain = Hashing::new(plain.take(room.limit.saturating_mul(2)));
-    let mut layer = Layer { root, room, written: BTreeSet::new() };
+    let mut plain = Hashing::new(plain.take(budget.limit.saturating_mul(2)));
+    let mut layer = Layer { root, budget, written: BTreeSet::new() };
     let broken = |why: io::Error| refused(format!("not a tar archive: {why}"));
     for entry in Archive::new(&mut plain).entries().map_err(broken)? {
         let mut entry = entry.map_err(broken)?;
@@ -66,7 +66,7 @@ pub fn apply(archive: impl Read, root: &Path, room: &mut Room) -> io::Result<Dig
 
 struct Layer<'a> {
     root: &'a Path,
-    room: &'a mut Room,
+    budget: &'a mut SizeBudget,
     /// What this layer has written, with the folders above. Its own whiteouts spare that.
     written: BTreeSet<PathBuf>,
 }
@@ -80,7 +80,7 @@ impl Layer<'_> {
             Some(b"" | b"." | b"..") => Err(refused("the whiteout names no file")),
             Some(hidden) => self.hide(&folder.join(OsStr::from_bytes(hidden))),
             None => {
-                self.room.take(entry.size().saturating_add(ENTRY_BYTES))?;
+                self.budget.take(entry.size().saturating_add(ENTRY_BYTES))?;
                 self.create_folders(folder)?;
                 self.write(&place, entry)?;
                 self.written.extend(place.ancestors().map(Path::to_owned));
@@ -102,7 +102,7 @@ impl Layer<'_> {
     fn create_folders(&mut self, folder: &Path) -> io::Result<()> {
         let missing = Vec::from_iter(folder.ancestors().take_while(|above| !above.is_dir()));
         missing.into_iter().rev().try_for_each(|folder| {
-            self.room.take(ENTRY_BYTES)?;
+            self.budget.take(ENTRY_BYTES)?;
             fs::create_dir(folder)?;
             fs::set_permissions(folder, Permissions::from_mode(0o755))
         })
@@ -171,7 +171,7 @@ mod tests {
 
     use tar::{Builder, EntryType, Header};
 
-    use super::{Room, apply};
+    use super::{SizeBudget, apply};
 
     /// Its entries are `folder/`, `file=text`, `link->target` or `link=>file`.
     fn archive(entries: &str) -> Vec<u8> {
@@ -215,9 +215,9 @@ mod tests {
         let outside = tempfile::tempdir_in("/tmp").unwrap();
         let (root, out) = (outside.path().join("root"), outside.path().to_str().unwrap());
         fs::create_dir(&root).and_then(|()| fs::write(outside.path().join("own"), "1")).unwrap();
-        let mut room = Room::of(1_000_000);
+        let mut budget = SizeBudget::new(1_000_000);
         let mut layers = layers.iter().map(|layer| archive(&layer.replace("OUT", out)));
-        let result = layers.try_for_each(|layer| apply(&layer[..], &root, &mut room).map(drop));
+        let result = layers.try_for_each(|layer| apply(&layer[..], &root, &mut budget).map(drop));
         let files = listed(&root, "").join(" ").replace(&out[1..], "OUT");
         fs::remove_dir_all(root).unwrap();
         assert_eq!(listed(outside.path(), ""), ["own=1"]);
@@ -266,7 +266,8 @@ mod tests {
         let many = archive(&Vec::from_iter((0..300).map(|it| format!("{it}/a="))).join(" "));
         for layer in [bomb, many] {
             let root = tempfile::tempdir().unwrap();
-            let refusal = apply(&layer[..], root.path(), &mut Room::of(2_000_000)).unwrap_err();
+            let refusal =
+                apply(&layer[..], root.path(), &mut SizeBudget::new(2_000_000)).unwrap_err();
             assert!(refusal.to_string().contains("more than 2 MB"), "{refusal}");
         }
     }

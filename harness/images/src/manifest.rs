@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 
 use crate::cache::Found;
 use crate::digest::{Digest, Hashing};
-use crate::layer::{self, Room};
+use crate::layer::{self, SizeBudget};
 use crate::settings::Configuration;
 use crate::{Images, about, refused, too_large};
 
@@ -133,12 +133,12 @@ impl Images<'_> {
             return Err(refused("its manifest and its configuration list different layers"));
         }
         self.cache.add(configuration, |root| {
-            let mut room = Room::of(self.limit);
+            let mut budget = SizeBudget::new(self.limit);
             (1..).zip(layers.zip(&rootfs.diff_ids)).try_for_each(|(number, (file, digest))| {
                 let name = format!("layer {number} of {count}");
                 let unpacked = file.and_then(|file| {
                     (self.tell)(&format!("unpacking {name}"));
-                    digest.verify(&layer::apply(File::open(file)?, root, &mut room)?)
+                    digest.verify(&layer::apply(File::open(file)?, root, &mut budget)?)
                 });
                 unpacked.map_err(about(name))
             })

@@ -24,7 +24,7 @@ use signal_hook::consts::{SIGCHLD, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 
 use crate::attend::attend;
-use crate::{cable, guest, refusal, tenant, user};
+use crate::{guest, refusal, tenant, user, veth};
 
 /// The environment variable that tells a process of the program its stage.
 pub(crate) const STAGE: &str = "WRACK_HOSTS_STAGE";
@@ -180,16 +180,16 @@ fn end_with_parent(parent: &str) -> io::Result<()> {
 /// Prepares the namespaces, starts the inner program, and returns its process id.
 fn first(parent: &str) -> io::Result<u32> {
     end_with_parent(parent)?;
-    furnish().map_err(refusal::explain)?;
+    prepare_namespaces().map_err(refusal::explain)?;
     Ok(again(INSIDE).spawn()?.id())
 }
 
 /// Hides later mounts from the outside, mounts `/proc`, and activates `lo`.
-fn furnish() -> io::Result<()> {
+fn prepare_namespaces() -> io::Result<()> {
     mount(None::<&str>, "/", None::<&str>, MsFlags::MS_REC | MsFlags::MS_PRIVATE, None::<&str>)?;
     mount_proc()?;
-    cable::quiet()?;
-    cable::raise_loopback()
+    veth::quiet()?;
+    veth::raise_loopback()
 }
 
 /// Mounts a `/proc` that shows only this pid namespace.

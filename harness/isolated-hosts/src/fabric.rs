@@ -230,7 +230,7 @@ mod tests {
         fabric.take(CLIENT, &mut frame, now_ns);
     }
 
-    fn lay(fabric: &mut Fabric, messages: Messages, action: LinkAction) -> RuleId {
+    fn create(fabric: &mut Fabric, messages: Messages, action: LinkAction) -> RuleId {
         let everyone = || (0..4).map(NodeId).collect();
         let rule = LinkRule { id: 0, from: everyone(), to: everyone(), messages, action };
         fabric.network.add_rule(3, rule)
@@ -259,7 +259,7 @@ mod tests {
     fn a_cut_stops_frames_in_flight() {
         let mut fabric = fabric();
         send(&mut fabric, [10, 77, 0, 1], 0);
-        lay(&mut fabric, Messages::Requests, LinkAction::Cut);
+        create(&mut fabric, Messages::Requests, LinkAction::Cut);
         send(&mut fabric, [10, 77, 0, 1], 10);
         assert!(fabric.due(9_999).is_none());
         assert_eq!(fabric.touched[3], 2);
@@ -268,7 +268,7 @@ mod tests {
     #[test]
     fn a_rule_for_answers_spares_requests() {
         let mut fabric = fabric();
-        lay(&mut fabric, Messages::Responses, LinkAction::Cut);
+        create(&mut fabric, Messages::Responses, LinkAction::Cut);
         send(&mut fabric, [10, 77, 0, 1], 0);
         assert!(fabric.due(9_999).is_some());
     }
@@ -276,7 +276,7 @@ mod tests {
     #[test]
     fn held_frames_are_sent_on_when_the_rule_is_removed() {
         let mut fabric = fabric();
-        let rule = lay(&mut fabric, Messages::All, LinkAction::Hold);
+        let rule = create(&mut fabric, Messages::All, LinkAction::Hold);
         send(&mut fabric, [10, 77, 0, 1], 0);
         assert!(fabric.due(9_999).is_none());
         fabric.remove_rule(rule, 10_000);

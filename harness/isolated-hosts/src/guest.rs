@@ -18,7 +18,7 @@ use crate::attend::{Attendant, ended};
 use crate::contain::STAGE;
 use crate::tracer::Tracer;
 use crate::user::map_own_ids;
-use crate::{Alias, refusal, room};
+use crate::{Alias, file_system, refusal};
 
 /// The user name that the program sees. It is not root, because some programs refuse to run as root.
 pub(crate) const USER: &str = "wrack";
@@ -31,9 +31,9 @@ pub(crate) const PAUSED: &str = "paused";
 pub(crate) const RESUME: Signal = Signal::SIGCONT;
 pub(crate) const RESUMED: &str = "resumed";
 
-/// The environment of a program on a host.
+/// What is mounted for a program on a host, and where the program starts.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Room {
+pub(crate) struct MountPlan {
     /// The name of the host.
     pub name: String,
     /// The text of `/etc/hosts`.
@@ -52,8 +52,8 @@ pub(crate) struct Room {
     pub aliases: Vec<Alias>,
 }
 
-impl Room {
-    /// Converts the room into command-line arguments, which precede those of the program.
+impl MountPlan {
+    /// Converts the plan into command-line arguments, which precede those of the program.
     pub fn to_arguments(&self) -> Vec<OsString> {
         let mut words: Vec<OsString> = vec![
             (&self.name).into(),
@@ -71,7 +71,7 @@ impl Room {
         words
     }
 
-    /// Reads the room from the first command-line arguments.
+    /// Reads the plan from the first command-line arguments.
     fn from_arguments(words: &mut impl Iterator<Item = OsString>) -> Option<Self> {
         let name = words.next()?.into_string().ok()?;
         let hosts = words.next()?.into_string().ok()?;
@@ -132,11 +132,11 @@ fn pass_on(program: Pid, signal: Signal) -> Option<&'static str> {
 pub(crate) fn begin() -> io::Result<Started> {
     let mut words = env::args_os().skip(1);
     let incomplete = || io::Error::other("the command line of a host is incomplete");
-    let room = Room::from_arguments(&mut words).ok_or_else(incomplete)?;
+    let plan = MountPlan::from_arguments(&mut words).ok_or_else(incomplete)?;
     let mut command = Command::new(words.next().ok_or_else(incomplete)?);
-    separate(&room.name)?;
-    room::furnish(&room)?;
-    env::set_current_dir(&room.working)?;
+    separate(&plan.name)?;
+    file_system::mount_all(&plan)?;
+    env::set_current_dir(&plan.working)?;
     become_user(USER_ID, USER_ID)?;
     command.args(words).env_remove(STAGE);
     start(command, spawn)
@@ -175,12 +175,12 @@ pub(crate) fn spawn(command: &mut Command) -> io::Result<(Pid, Option<Tracer>)> 
 
 #[cfg(test)]
 mod tests {
-    use super::{Alias, Room};
+    use super::{Alias, MountPlan};
 
     #[test]
-    fn a_room_comes_back_from_a_command_line() {
+    fn a_plan_comes_back_from_a_command_line() {
         let visible = vec!["/tmp/a b".into(), "/tmp/c".into()];
-        let room = Room {
+        let plan = MountPlan {
             name: "n1".into(),
             hosts: "10.77.0.1 n1\n".into(),
             names: "".into(),
@@ -191,8 +191,8 @@ mod tests {
             shared: vec!["/x".into()],
             aliases: vec![Alias { real: "/x".into(), shown: "/y/_".into() }],
         };
-        let mut words = room.to_arguments().into_iter().chain(["etcd".into()]);
-        assert_eq!(Room::from_arguments(&mut words), Some(room));
+        let mut words = plan.to_arguments().into_iter().chain(["etcd".into()]);
+        assert_eq!(MountPlan::from_arguments(&mut words), Some(plan));
         assert_eq!(words.next(), Some("etcd".into()));
     }
 }

@@ -1,4 +1,4 @@
-//! The hosts of a run: each is a network namespace with a virtual cable to the switch.
+//! The hosts of a run: each is a network namespace with a veth pair to the switch.
 
 use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -14,14 +14,14 @@ use wrack_sim::NodeId;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
 
 use crate::address::{KIND_MAX, Plan};
-use crate::cable::{self, Cable};
 use crate::diversion::Diversion;
 use crate::fabric::Fabric;
 use crate::health::Health;
 use crate::port::{self, Port};
 use crate::switch::Switch;
+use crate::veth::{self, Veth};
 use crate::view::View;
-use crate::{Surroundings, contain, room};
+use crate::{Surroundings, contain, file_system};
 
 /// The number of sets of hosts that this program has created. It makes the names of their ports unique.
 static SETS: AtomicU32 = AtomicU32::new(0);
@@ -71,9 +71,9 @@ impl Hosts {
     pub fn unwired(names: &[SmolStr], servers: usize) -> io::Result<Self> {
         let (plan, network) = plan(names, servers)?;
         let set = SETS.fetch_add(1, Ordering::Relaxed);
-        let cable = |host| cable_of(host, plan, set, network);
+        let veth = |host| veth_of(host, plan, set, network);
         let of = |host: NodeId| match host.index() < servers {
-            true => in_thread(|| new_network(|| cable::lay_idle(&cable(host)))),
+            true => in_thread(|| new_network(|| veth::create_idle(&veth(host)))),
             false => network.try_clone(),
         };
         Ok(Self {
@@ -172,7 +172,7 @@ impl Hosts {
     /// The folders that the user may write to and programs may not, because the kernel has refused an overlay.
     pub fn read_only(&self) -> Vec<PathBuf> {
         let refused = self.view.get().into_iter().flat_map(|view| &view.read_only);
-        refused.filter(|folder| !room::is_own(folder)).cloned().collect()
+        refused.filter(|folder| !file_system::is_own(folder)).cloned().collect()
     }
 
     pub(crate) fn view(&self) -> io::Result<&View> {
@@ -211,26 +211,26 @@ pub(crate) fn in_thread<T: Send>(work: impl FnOnce() -> io::Result<T> + Send) ->
     thread::scope(|scope| scope.spawn(work).join().expect("the work does not panic"))
 }
 
-/// The cable of a host, to a port whose buffer has no limit.
-fn cable_of(host: NodeId, plan: Plan, set: u32, switch: &File) -> Cable<'_> {
+/// The veth pair of a host, to a port whose buffer has no limit.
+fn veth_of(host: NodeId, plan: Plan, set: u32, switch: &File) -> Veth<'_> {
     let (port, address) = (format!("w{set}.{}", host.0), plan.address(host));
-    Cable { port, switch, hardware: Plan::hardware(host), address, room: usize::MAX }
+    Veth { port, switch, hardware: Plan::hardware(host), address, buffer_bytes: usize::MAX }
 }
 
-/// Creates the networks of all hosts. The switch's ends of their cables are in this thread's network namespace.
+/// Creates the networks of all hosts. The switch's ends of their veth pairs are in this thread's network namespace.
 fn networks(plan: Plan, set: u32, switch: &File) -> io::Result<(Vec<File>, Vec<Port>)> {
-    let room = port::room()?;
-    let cables = plan.ids().map(|host| Cable { room, ..cable_of(host, plan, set, switch) });
-    let cables: Vec<_> = cables.collect();
+    let buffer_bytes = port::buffer_bytes()?;
+    let veths = plan.ids().map(|host| Veth { buffer_bytes, ..veth_of(host, plan, set, switch) });
+    let veths: Vec<_> = veths.collect();
     let networks = thread::scope(|scope| {
-        let threads = cables.iter().map(|cable| scope.spawn(|| new_network(|| cable::lay(cable))));
+        let threads = veths.iter().map(|veth| scope.spawn(|| new_network(|| veth::create(veth))));
         let threads: Vec<_> = threads.collect();
         let joined = threads.into_iter().map(|thread| thread.join().expect("it does not panic"));
         joined.collect::<io::Result<Vec<_>>>()
     })?;
-    let ports = cables.iter().map(|cable| {
-        cable::raise(&cable.port)?;
-        Port::open(&cable.port)
+    let ports = veths.iter().map(|veth| {
+        veth::raise(&veth.port)?;
+        Port::open(&veth.port)
     });
     Ok((networks, ports.collect::<io::Result<_>>()?))
 }

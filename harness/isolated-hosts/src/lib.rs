@@ -1,7 +1,7 @@
 //! Runs processes on isolated hosts, connected by a switch that injects network faults.
 //!
 //! A program calls [`begin`] first and then [`contain`]. It continues inside namespaces from which no packet can leave
-//! the machine. There it creates [`Hosts`]. Each host is a network namespace with one virtual cable to a switch in this
+//! the machine. There it creates [`Hosts`]. Each host is a network namespace with one veth pair to a switch in this
 //! program. The switch applies the link rules of the simulator to every frame. So a partition, a loss or a delay has
 //! the same meaning for a real system as in a simulated run. A [`Process`] is a program on such a host,
 //! with the files of this machine or with those of a [`Container`].
@@ -50,8 +50,6 @@ mod alias;
 #[cfg(target_os = "linux")]
 mod attend;
 #[cfg(target_os = "linux")]
-mod cable;
-#[cfg(target_os = "linux")]
 mod clock;
 #[cfg(target_os = "linux")]
 mod contain;
@@ -64,6 +62,8 @@ mod diversion;
 mod elsewhere;
 #[cfg(target_os = "linux")]
 mod fabric;
+#[cfg(target_os = "linux")]
+mod file_system;
 #[cfg(target_os = "linux")]
 mod guest;
 mod health;
@@ -88,8 +88,6 @@ mod program;
 mod refusal;
 #[cfg(target_os = "linux")]
 mod reset;
-#[cfg(target_os = "linux")]
-mod room;
 mod surroundings;
 #[cfg(target_os = "linux")]
 mod switch;
@@ -101,6 +99,8 @@ mod tenant;
 mod tracer;
 #[cfg(target_os = "linux")]
 mod user;
+#[cfg(target_os = "linux")]
+mod veth;
 #[cfg(target_os = "linux")]
 mod view;
 #[cfg(target_os = "linux")]

@@ -1,4 +1,4 @@
-//! The rtnetlink(7) messages that create a virtual cable and assign an address.
+//! The rtnetlink(7) messages that create a veth pair and assign an address.
 
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};

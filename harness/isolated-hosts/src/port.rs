@@ -1,4 +1,4 @@
-//! A port of the switch: the switch's end of a host's cable.
+//! A port of the switch: the switch's end of a host's veth pair.
 
 use std::io;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
@@ -15,7 +15,7 @@ use nix::{getsockopt_impl, libc, setsockopt_impl, sockopt_impl};
 /// missing. The switch returns the header with the frame, so the checksum never has to be computed.
 pub(crate) const PREAMBLE: usize = 10;
 
-/// The largest frame with its preamble. A host may send several packets as one large frame, although its cable is
+/// The largest frame with its preamble. A host may send several packets as one large frame, although its veth pair is
 /// configured not to.
 pub(crate) const FRAME_MAX: usize = PREAMBLE + 14 + 65_535;
 
@@ -37,7 +37,7 @@ sockopt_impl!(StatisticsOption, GetOnly, libc::SOL_PACKET, PACKET_STATISTICS, St
 sockopt_impl!(PreambleOption, SetOnly, libc::SOL_PACKET, PACKET_VNET_HDR, libc::c_int);
 
 /// Opens a packet socket with the largest receive buffer that the system grants.
-fn roomy_socket() -> io::Result<OwnedFd> {
+fn socket_with_large_buffer() -> io::Result<OwnedFd> {
     let flags = SockFlag::SOCK_CLOEXEC | SockFlag::SOCK_NONBLOCK;
     // With the protocol IPv4, the socket receives incoming packets only, and not those that it sends.
     let socket = socket(AddressFamily::Packet, SockType::Raw, flags, SockProtocol::EthIp)?;
@@ -48,8 +48,8 @@ fn roomy_socket() -> io::Result<OwnedFd> {
 }
 
 /// The size of a port's receive buffer in bytes, as the kernel counts them.
-pub(crate) fn room() -> io::Result<usize> {
-    Ok(getsockopt(&roomy_socket()?, sockopt::RcvBuf)?)
+pub(crate) fn buffer_bytes() -> io::Result<usize> {
+    Ok(getsockopt(&socket_with_large_buffer()?, sockopt::RcvBuf)?)
 }
 
 pub(crate) struct Port(OwnedFd);
@@ -57,7 +57,7 @@ pub(crate) struct Port(OwnedFd);
 impl Port {
     /// Opens the port with this name in this thread's network namespace.
     pub fn open(name: &str) -> io::Result<Self> {
-        let socket = roomy_socket()?;
+        let socket = socket_with_large_buffer()?;
         setsockopt(&socket, PreambleOption, &1)?;
         let addresses = getifaddrs()?.filter(|interface| interface.interface_name == name);
         let mut addresses = addresses.filter_map(|interface| interface.address);

@@ -15,7 +15,7 @@ use wrack_sim::NodeId;
 use crate::attend::PASSED_ON;
 use crate::clock::ClockFunctions;
 use crate::contain::{GUEST, STAGE, TENANT};
-use crate::guest::{self, Room};
+use crate::guest::{self, MountPlan};
 use crate::hosts::{Hosts, in_thread};
 use crate::tenant::{LEASE, Lease};
 use crate::{Container, Program, Surroundings};
@@ -60,7 +60,7 @@ impl Process {
         }
         // If the program needs files directly in the user's home, that stays visible.
         let home = surroundings.home.clone().filter(|home| !visible.contains(home));
-        let room = Room {
+        let plan = MountPlan {
             name: hosts.names()[host.index()].to_string(),
             hosts: hosts.table(),
             names: program.names.clone(),
@@ -72,9 +72,9 @@ impl Process {
             aliases: surroundings.aliases.clone(),
         };
         let mut command = Command::new("/proc/self/exe");
-        command.arg0("wrack-host").args(room.to_arguments()).args(argv).env_clear();
+        command.arg0("wrack-host").args(plan.to_arguments()).args(argv).env_clear();
         command.envs(surroundings.variables.iter().cloned());
-        command.envs([("HOME", room.folder.as_os_str()), ("TMPDIR", "/tmp".as_ref())]);
+        command.envs([("HOME", plan.folder.as_os_str()), ("TMPDIR", "/tmp".as_ref())]);
         command.envs([("USER", guest::USER), ("LOGNAME", guest::USER)]);
         command.envs(program.environment.iter().map(|(name, value)| (name, value)));
         Self::spawn(command.env(STAGE, GUEST).stderr(output), || {

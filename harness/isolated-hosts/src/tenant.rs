@@ -14,7 +14,7 @@ use crate::guest::{self, Started};
 use crate::mounts::{Held, bind, cover, protect};
 use crate::tracer::Tracer;
 use crate::view::enter;
-use crate::{Container, Shown, cable, resolve, room};
+use crate::{Container, Shown, file_system, resolve, veth};
 
 /// The variable with the [`Lease`] as JSON. The variables of the program must not affect Wrack, and can be secret.
 pub(crate) const LEASE: &str = "WRACK_HOSTS_LEASE";
@@ -31,8 +31,8 @@ pub(crate) fn begin() -> io::Result<Started> {
     let lease = serde_json::from_str(&env::var(LEASE).unwrap_or_default())?;
     let Lease { name, is_supervised, container } = lease;
     guest::separate(&name)?;
-    cable::open_low_ports()?;
-    furnish(&container.root, container.mounts)?;
+    veth::open_low_ports()?;
+    mount_all(&container.root, container.mounts)?;
     let working = Path::new("/").join(container.working);
     let entered = fs::create_dir_all(&working).and_then(|()| env::set_current_dir(&working));
     entered.map_err(|why| io::Error::other(format!("cannot work in {working:?}: {why}")))?;
@@ -61,7 +61,7 @@ fn signal(text: &str) -> io::Result<Signal> {
 }
 
 /// Makes a folder the root of this process. All paths in it are resolved first, because its links could lead anywhere.
-fn furnish(root: &Path, mut mounts: Vec<Shown>) -> io::Result<()> {
+fn mount_all(root: &Path, mut mounts: Vec<Shown>) -> io::Result<()> {
     // Only a mount of its own can be moved.
     bind(root, root)?;
     let folder = |path: &str| -> io::Result<PathBuf> {
@@ -70,8 +70,8 @@ fn furnish(root: &Path, mut mounts: Vec<Shown>) -> io::Result<()> {
     };
     let (devices, kernel) = (folder("/dev")?, folder("/sys")?);
     cover(&devices, "mode=755")?;
-    room::complete_devices(&devices)?;
-    for device in room::DEVICES.map(Path::new) {
+    file_system::complete_devices(&devices)?;
+    for device in file_system::DEVICES.map(Path::new) {
         let name = device.file_name().expect("it has one");
         Held::open(device).map_or(Ok(()), |held| held.show_at(&devices.join(name)))?;
     }
@@ -82,7 +82,7 @@ fn furnish(root: &Path, mut mounts: Vec<Shown>) -> io::Result<()> {
     folder("/proc")?;
     enter(root)?;
     mount_proc()?;
-    room::protect_kernel()
+    file_system::protect_kernel()
 }
 
 fn show(root: &Path, Shown { real, at, is_read_only }: &Shown) -> io::Result<()> {

@@ -123,7 +123,7 @@ fn counted_hits(times: u64, hit: Hit) -> String {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::stack::{Stack, Stood};
+    use wrack_history::stack::{FaultBacktrace, Stack};
 
     use super::*;
 
@@ -132,7 +132,8 @@ mod tests {
             Observed::Place(Passed { id: *id, act: *act, count: 9, words: "in f".into() })
         };
         let (place, stack) = (Some(places[0]), Stack::default());
-        let stood = Observed::Stack(Stood { hit: Hit::Crash, place, passed_ns: crash, stack });
+        let stood =
+            Observed::Stack(FaultBacktrace { hit: Hit::Crash, place, passed_ns: crash, stack });
         let fact = |one: Observed| FactRecord { ns: 0, node: 0, fact: one.into() };
         SweepPlaces::of(&Vec::from_iter(places.iter().map(passed).chain([stood]).map(fact)))
     }

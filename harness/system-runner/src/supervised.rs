@@ -37,7 +37,7 @@ use wrack_running_systems::{Visited, with_lines};
 use wrack_scenario::{Scenario, Secrets, Subject};
 use wrack_sim::TraceLevel;
 use wrack_sim::chance::{Digest, finish};
-use wrack_virtual_time::{FOLDER, Loop, Report, Sequel, Setup, Stall, UNAVAILABLE};
+use wrack_virtual_time::{FOLDER, Loop, Report, ResumeConfig, Setup, Stall, UNAVAILABLE};
 
 pub use director::begin;
 use director::{Input, Job, Ran, Task};
@@ -149,8 +149,8 @@ fn perform<T: DeserializeOwned>(order: &Order<'_>, task: &Task) -> Result<Perfor
     let budget = supervisors::budget()?;
     let (mut report, layout) = loop {
         let layout = Layout::of(system, &wanted);
-        let (mut input, sequel, script) = input(order, task, layout, &loops, budget > 0)?;
-        let report = supervisors::supervise(&mut input, sequel, script, budget);
+        let (mut input, resume_config, script) = input(order, task, layout, &loops, budget > 0)?;
+        let report = supervisors::supervise(&mut input, resume_config, script, budget);
         let report = report.map_err(|why| Refusal::NoVirtualTime(why.to_string()))?;
         CPU_NS.fetch_add(report.cpu_ns, Ordering::Relaxed);
         if let Some(found) = report.found_loop {
@@ -198,7 +198,7 @@ fn input(
     layout: Layout,
     loops: &[Loop],
     has_budget: bool,
-) -> Result<(Input, Sequel, Option<Script>), String> {
+) -> Result<(Input, ResumeConfig, Option<Script>), String> {
     let Order { scenario, seed, .. } = *order;
     let is_traced = order.trace == TraceLevel::Texts;
     let job = Job { scenario: for_director(order, &layout), seed, is_traced, task: task.clone() };
@@ -219,7 +219,7 @@ fn input(
         measures_functions: order.functions,
         failpoints: functions::failpoints(scenario),
     };
-    let sequel = Sequel {
+    let resume_config = ResumeConfig {
         seed,
         branches: scenario.branches.iter().map(|branch| (branch.at_ns, branch.seed)).collect(),
         environment: scenario.environment.clone(),
@@ -229,7 +229,7 @@ fn input(
         saves_before_ns: None,
         core: None,
     };
-    Ok((Input { setup, layout, startup }, sequel, script))
+    Ok((Input { setup, layout, startup }, resume_config, script))
 }
 
 /// Programs see the paths of their folders. These are the same for every name of the scenario and

@@ -5,13 +5,13 @@
 use std::io;
 use std::process::Command;
 
-use crate::{Report, Request, Sequel, Setup, UNAVAILABLE};
+use crate::{Report, Request, ResumeConfig, Setup, UNAVAILABLE};
 
 pub fn supervise(
     _: &Setup,
     _: &mut Command,
     _: &[u8],
-    _: impl Iterator<Item = Sequel>,
+    _: impl Iterator<Item = ResumeConfig>,
     _: impl Fn(Report) -> io::Result<()>,
 ) -> io::Result<()> {
     Err(io::Error::other(UNAVAILABLE.unwrap_or_default()))

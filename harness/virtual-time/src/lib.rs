@@ -26,15 +26,15 @@ mod protocol;
 pub use data::Data;
 pub use protocol::{
     Call, DiskModel, Input, Loop, Measured, Place, PowerFailure, Report, Request, Restored,
-    Segment, Sequel, Setup, Stacks, Stall, Struck, Trapped,
+    ResumeConfig, Segment, Setup, Stacks, Stall, Struck, Trapped,
 };
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use linux::{
-    place::claim_core, place::detach, place::prepare, processor::without_processor_chance,
-    requests::ask, supervise,
+    environment::claim_core, environment::detach, environment::prepare,
+    processor::without_processor_chance, requests::ask, supervise,
 };
 
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]

@@ -2,15 +2,15 @@
 
 mod calls;
 mod cost;
+mod coverage;
 mod disk;
-mod functions;
+pub mod environment;
 mod host;
 mod life;
 mod machine;
 mod memory;
 mod mountinfo;
 mod net;
-pub mod place;
 pub mod processor;
 mod record;
 pub mod requests;
@@ -31,7 +31,7 @@ use std::process::Command;
 
 use wrack_tracee::{Status, Tid};
 
-use crate::{FOLDER, Report, Restored, Sequel, Setup};
+use crate::{FOLDER, Report, Restored, ResumeConfig, Setup};
 use machine::{Halt, Machine};
 use snapshot::Snapshot;
 
@@ -40,8 +40,8 @@ fn standard_files() -> [String; 3] {
     ["input", "output", "errors"].map(|name| format!("{FOLDER}/{name}"))
 }
 
-/// Runs the director with this standard input, and delivers a report for the first sequel. With a snapshot, it does so for
-/// each. A run that takes a further snapshot serves the next sequels from that, until they pause with a `None`, which an empty
+/// Runs the director with this standard input, and delivers a report for the first resume config. With a snapshot, it does so for
+/// each. A run that takes a further snapshot serves the next resume configs from that, until they pause with a `None`, which an empty
 /// report confirms. This process must have its own namespaces for processes, mounts and the network, and only one thread, and must have
 /// called [`prepare`](crate::prepare).
 ///
@@ -50,18 +50,18 @@ pub fn supervise(
     setup: &Setup,
     director: &mut Command,
     input: &[u8],
-    mut sequels: impl Iterator<Item = Sequel>,
+    mut resume_configs: impl Iterator<Item = ResumeConfig>,
     deliver: impl Fn(Report) -> io::Result<()>,
 ) -> io::Result<()> {
-    let Some(first) = sequels.next() else { return Ok(()) };
-    place::stay_on(first.core);
+    let Some(first) = resume_configs.next() else { return Ok(()) };
+    environment::stay_on(first.core);
     let [from, to, errors] = standard_files();
     fs::write(&from, input)?;
     director.stdin(File::open(from)?).stdout(File::create(to)?).stderr(File::create(errors)?);
     let mut machine = Machine::start(setup, director)?;
     match machine.run() {
         Ok(Halt::Waiting) if setup.takes_snapshot => {
-            repeat(machine, first, &mut sequels, &deliver, 0)
+            repeat(machine, first, &mut resume_configs, &deliver, 0)
         }
         Ok(Halt::Waiting) => {
             let halt = machine.go_on(first);
@@ -71,12 +71,12 @@ pub fn supervise(
     }
 }
 
-/// Saves the machine, and runs each sequel from there in a copy of this process. Those of which this is a copy have spent
+/// Saves the machine, and runs each resume config from there in a copy of this process. Those of which this is a copy have spent
 /// `earlier_ns` of processor time for the first one.
 fn repeat(
     mut machine: Machine,
-    first: Sequel,
-    sequels: &mut dyn Iterator<Item = Sequel>,
+    first: ResumeConfig,
+    resume_configs: &mut dyn Iterator<Item = ResumeConfig>,
     deliver: &dyn Fn(Report) -> io::Result<()>,
     mut earlier_ns: u64,
 ) -> io::Result<()> {
@@ -95,16 +95,16 @@ fn repeat(
     let save_ns = own_ns() - before_ns;
     earlier_ns += save_ns;
 
-    let mut sequel = first;
-    place::stay_on(sequel.core);
+    let mut resume_config = first;
+    environment::stay_on(resume_config.core);
     while let Some(copy) = snapshot.fork()? {
         match copy.wait()? {
             Status::Ended(0) => {}
             end => return Err(io::Error::other(format!("a supervisor has ended: {end:?}"))),
         }
-        let Some(next) = sequels.next() else { return deliver(Report::default()) };
-        (sequel, earlier_ns) = (next, 0);
-        place::stay_on(sequel.core);
+        let Some(next) = resume_configs.next() else { return deliver(Report::default()) };
+        (resume_config, earlier_ns) = (next, 0);
+        environment::stay_on(resume_config.core);
     }
 
     if let Err(why) = snapshot.restore(&mut machine) {
@@ -113,12 +113,12 @@ fn repeat(
     let (at_ns, restore_ns) = (machine.run_ns(), machine.cost.total_ns());
     let restored = Restored { at_ns, bytes: snapshot.bytes(), save_ns, restore_ns };
     machine.pays_from_ns = restore_ns + (save_ns + restore_ns);
-    let halt = machine.go_on(sequel);
+    let halt = machine.go_on(resume_config);
     if let Ok(Halt::Waiting) = halt {
         // Its descriptors would become part of the next one.
         drop(snapshot);
-        let sequel = Sequel { saves_before_ns: None, ..machine.sequel.clone() };
-        return repeat(machine, sequel, sequels, deliver, earlier_ns);
+        let resume_config = ResumeConfig { saves_before_ns: None, ..machine.resume_config.clone() };
+        return repeat(machine, resume_config, resume_configs, deliver, earlier_ns);
     }
     // To free it would copy its pages.
     std::mem::forget(snapshot);

@@ -8,7 +8,7 @@ use wrack_history::SmolStr;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::load::Environment;
 use wrack_history::setting::Delay;
-use wrack_history::stack::{Act, PlaceId, Stack, Stood};
+use wrack_history::stack::{Act, FaultBacktrace, PlaceId, Stack};
 use wrack_sim::NodeId;
 use wrack_sim::network::{FaultHandle, LinkRule};
 use wrack_sim::world::{DiskFault, FailpointAction, Impact, TailChance, Trap};
@@ -16,9 +16,9 @@ use wrack_sim::world::{DiskFault, FailpointAction, Impact, TailChance, Trap};
 /// What the start of a system depends on.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Setup {
-    /// Decides the start, as [`Sequel::seed`] does the rest.
+    /// Decides the start, as [`ResumeConfig::seed`] does the rest.
     pub seed: u64,
-    /// Whether the start serves several sequels, from a snapshot.
+    /// Whether the start serves several resume configs, from a snapshot.
     pub takes_snapshot: bool,
     /// The members whose system calls the report contains as text.
     pub straced: Vec<NodeId>,
@@ -36,7 +36,7 @@ pub struct Setup {
 
 /// What decides a run from [`Request::Started`] on.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Sequel {
+pub struct ResumeConfig {
     /// Decides the order of threads, all delays, and the random numbers of programs.
     pub seed: u64,
     /// Other seeds, each with the time of the run from which it decides.
@@ -55,7 +55,7 @@ pub struct Sequel {
     pub core: Option<usize>,
 }
 
-impl Sequel {
+impl ResumeConfig {
     /// What holds during a start: links and disks take 1 to 4 ms.
     pub fn of_start(seed: u64) -> Self {
         let usual = Delay::Uniform { min_ns: MILLISECOND, max_ns: 4 * MILLISECOND };
@@ -149,11 +149,11 @@ pub enum Request {
     /// The file system at this folder is the disk of a host, which can lose power. What it contains
     /// now is durable.
     Mount(NodeId, PathBuf),
-    /// The members have started. The answer comes when all threads wait, and the [`Sequel`] decides.
+    /// The members have started. The answer comes when all threads wait, and the [`ResumeConfig`] decides.
     Started,
     /// The clients are ready, and the time of the run begins.
     Begin,
-    /// The nemesis has woken, and done nothing yet. The answer is whether another [`Sequel`] goes on from here, a `bool`.
+    /// The nemesis has woken, and done nothing yet. The answer is whether another [`ResumeConfig`] goes on from here, a `bool`.
     Awake,
     /// Adds a rule to links. The answer is its number, a `u32`.
     AddRule(FaultHandle, LinkRule),
@@ -331,7 +331,7 @@ pub struct Struck {
     /// The member.
     pub host: NodeId,
     /// Where it stood.
-    pub stood: Stood,
+    pub backtrace: FaultBacktrace,
 }
 
 /// A file of this machine on which a run depends.

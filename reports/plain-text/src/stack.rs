@@ -1,7 +1,7 @@
 //! Words for where in its code a member stood.
 
 use wrack_history::fact::Observed;
-use wrack_history::stack::{Frame, Stack, Stood};
+use wrack_history::stack::{FaultBacktrace, Frame, Stack};
 use wrack_history::{FactRecord, NodeIndex};
 
 use crate::text::{clip, short_duration};
@@ -11,7 +11,7 @@ const CALLERS_SHOWN: usize = 2;
 const NAME_CHARS_MAX: usize = 80;
 
 /// Where members stood when faults hit them: the time, the member and the stack.
-pub fn all(facts: &[FactRecord]) -> impl Iterator<Item = (u64, NodeIndex, Stood)> {
+pub fn all(facts: &[FactRecord]) -> impl Iterator<Item = (u64, NodeIndex, FaultBacktrace)> {
     facts.iter().filter_map(|record| match Observed::of(&record.fact)? {
         Observed::Stack(stood) => Some((record.ns, record.node, stood)),
         _ => None,
@@ -20,7 +20,7 @@ pub fn all(facts: &[FactRecord]) -> impl Iterator<Item = (u64, NodeIndex, Stood)
 
 /// What follows "n1 lost power at 2.104 s": `in wal.(*WAL).sync (wal.go:803), called from
 /// wal.(*WAL).Save`, or `3.20 ms after its last send, in …`.
-pub fn stood(stood: &Stood) -> String {
+pub fn stood(stood: &FaultBacktrace) -> String {
     let words = words(&stood.stack);
     match stood.passed_ns.zip(stood.place) {
         Some((ns, (_, act))) => {
@@ -32,7 +32,7 @@ pub fn stood(stood: &Stood) -> String {
 
 /// The same as [`stood`], for a cause. If the functions that it names are all of one package, such as the client of a
 /// database, it adds the first caller from another one. If no line is known, it says what the member was doing.
-pub fn in_cause(hit: &Stood) -> String {
+pub fn in_cause(hit: &FaultBacktrace) -> String {
     let own = Vec::from_iter(hit.stack.frames.iter().filter(|frame| frame.is_own));
     let Some(first) = own.iter().find(|frame| !frame.file.is_empty()) else {
         let has_code = own.iter().any(|frame| !frame.code.is_empty());
@@ -50,7 +50,7 @@ pub fn in_cause(hit: &Stood) -> String {
 }
 
 /// `power failure in … (place:1a2b3c4d)`, above the [`lines`] of the stack.
-pub fn heading(hit: &Stood) -> String {
+pub fn heading(hit: &FaultBacktrace) -> String {
     let place = hit.place.map(|(id, _)| format!(" (place:{id:08x})")).unwrap_or_default();
     format!("{} {}{place}", hit.hit.name(), stood(hit))
 }
@@ -227,7 +227,7 @@ mod tests {
     fn a_cause_looks_past_a_library_and_names_the_act_if_no_line_is_known() {
         let check = |frames: &[&str], expected: &str| {
             let (place, stack) = (Some((1, Act::Sync)), stack(frames));
-            let hit = Stood { hit: Hit::Crash, place, passed_ns: None, stack };
+            let hit = FaultBacktrace { hit: Hit::Crash, place, passed_ns: None, stack };
             assert_eq!(in_cause(&hit), expected);
         };
         check(
@@ -241,7 +241,7 @@ mod tests {
 
     #[test]
     fn a_stored_stack_says_how_long_ago_the_member_was_there() {
-        let stored = Stood {
+        let stored = FaultBacktrace {
             hit: Hit::PowerFailure,
             place: Some((u32::MAX, Act::Send)),
             passed_ns: Some(3_200_000),

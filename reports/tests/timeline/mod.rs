@@ -3,7 +3,7 @@
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fact::Observed;
 use wrack_history::picture::{Cause, Mark, SpaceTime};
-use wrack_history::stack::{Frame, Hit, Stack, Stood};
+use wrack_history::stack::{FaultBacktrace, Frame, Hit, Stack};
 use wrack_history::{FactRecord, Run};
 use wrack_plain_text::{fact, marks, stack};
 use wrack_reports::html;
@@ -78,7 +78,7 @@ fn stacks_and_states_are_events_once_although_logs_and_marks_repeat_them() {
     let mut run = sample::invalid(50);
     let frames = vec![Frame { function: "save".into(), is_own: true, ..Frame::default() }];
     let stack = Stack { frames, ..Stack::default() };
-    let stood = Stood { hit: Hit::Crash, place: None, passed_ns: None, stack };
+    let stood = FaultBacktrace { hit: Hit::Crash, place: None, passed_ns: None, stack };
     run.picture.logs =
         vec![mark(0, &format!("wrack: {}", stack::heading(&stood))), mark(0, "wrack:     save")];
     let state = &run.facts[0];

@@ -3,7 +3,7 @@
 use smol_str::SmolStr;
 
 use super::Fact;
-use crate::stack::{Passed, Stood};
+use crate::stack::{FaultBacktrace, Passed};
 use crate::value::Value;
 
 /// An observation of a running system.
@@ -38,7 +38,7 @@ pub enum Observed {
     /// A sentence about the run as a whole.
     Note(SmolStr),
     /// A fault hit the member at this stack.
-    Stack(Stood),
+    Stack(FaultBacktrace),
     /// Members passed a place.
     Place(Passed),
 }
@@ -58,7 +58,7 @@ impl From<Observed> for Fact {
                 ("wrack.program", Value::pair(Value::Text(path), Value::Text(hash)))
             }
             Observed::Note(text) => ("wrack.note", Value::Text(text)),
-            Observed::Stack(stood) => ("wrack.stack", stood.into_value()),
+            Observed::Stack(backtrace) => ("wrack.stack", backtrace.into_value()),
             Observed::Place(passed) => ("wrack.place", passed.into_value()),
         };
         Self::Custom { name: SmolStr::new_static(name), value }
@@ -84,7 +84,7 @@ impl Observed {
                 Self::Program { path: path.clone(), hash: hash.clone() }
             }
             ("wrack.note", Value::Text(text), _) => Self::Note(text.clone()),
-            ("wrack.stack", ..) => Self::Stack(Stood::of(value)?),
+            ("wrack.stack", ..) => Self::Stack(FaultBacktrace::of(value)?),
             ("wrack.place", ..) => Self::Place(Passed::of(value)?),
             _ => return None,
         })

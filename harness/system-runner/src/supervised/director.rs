@@ -22,7 +22,7 @@ use crate::system::Earlier;
 pub(super) const SUPERVISOR: &str = "wrack-supervisor";
 const DIRECTOR: &str = "wrack-director";
 
-/// The first line that the supervisor gets. Each further one is a [`Sequel`](wrack_virtual_time::Sequel), or `null` to end the
+/// The first line that the supervisor gets. Each further one is a [`ResumeConfig`](wrack_virtual_time::ResumeConfig), or `null` to end the
 /// latest snapshot.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Input {
@@ -94,13 +94,13 @@ fn supervise() -> Result<i32, Box<dyn Error>> {
     #[cfg(unix)]
     std::os::unix::process::CommandExt::arg0(&mut director, DIRECTOR);
     let input = serde_json::to_vec(&(layout.build(&mut director)?, startup))?;
-    let sequels = lines.map_while(|line| serde_json::from_str(&line).ok());
+    let resume_configs = lines.map_while(|line| serde_json::from_str(&line).ok());
     let deliver = |report| {
         let report = Report { caveats: caveats.clone(), ..report };
         let bytes = postcard::to_stdvec(&report).map_err(io::Error::other)?;
         output(&(bytes.len() as u64).to_le_bytes()).and_then(|()| output(&bytes))
     };
-    wrack_virtual_time::supervise(&setup, &mut director, &input, sequels, deliver)?;
+    wrack_virtual_time::supervise(&setup, &mut director, &input, resume_configs, deliver)?;
     Ok(0)
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use wrack_history::fact::Observed;
 use wrack_history::picture::Mark;
-use wrack_history::stack::{Frame, Passed, Stood};
+use wrack_history::stack::{FaultBacktrace, Frame, Passed};
 use wrack_history::{FactRecord, SmolStr};
 use wrack_plain_text::stack;
 use wrack_runner::Record;
@@ -25,18 +25,19 @@ pub(super) fn keep(
 ) -> Vec<Mark> {
     let shown = |text: &str| SmolStr::from(secrets.mask(&layout.recognisable(text)));
     let (mut lines, mut lacks) = (Vec::new(), BTreeSet::new());
-    for Struck { ns, host, stood } in &report.stacks.struck {
-        let (ns, node, mut stood) = (ns.saturating_sub(report.span_ns.0), host.0, stood.clone());
-        for Frame { function, file, code, .. } in &mut stood.stack.frames {
+    for Struck { ns, host, backtrace } in &report.stacks.struck {
+        let (ns, node, mut backtrace) =
+            (ns.saturating_sub(report.span_ns.0), host.0, backtrace.clone());
+        for Frame { function, file, code, .. } in &mut backtrace.stack.frames {
             [function, file, code].into_iter().for_each(|text| *text = shown(text));
         }
-        (stood.stack.program, stood.stack.lack) =
-            (shown(&stood.stack.program), shown(&stood.stack.lack));
-        lines.extend(told(&stood).map(|text| Mark { ns, node, text: text.into() }));
-        lacks.insert(stood.stack.lack.clone());
+        (backtrace.stack.program, backtrace.stack.lack) =
+            (shown(&backtrace.stack.program), shown(&backtrace.stack.lack));
+        lines.extend(told(&backtrace).map(|text| Mark { ns, node, text: text.into() }));
+        lacks.insert(backtrace.stack.lack.clone());
         let facts = &mut record.recording.facts;
         let later = facts.iter().position(|fact| fact.ns > ns).unwrap_or(facts.len());
-        facts.insert(later, FactRecord { ns, node, fact: Observed::Stack(stood).into() });
+        facts.insert(later, FactRecord { ns, node, fact: Observed::Stack(backtrace).into() });
     }
     lacks.remove("");
     record.note(lacks.iter().map(|lack| Observed::Note(format!("stacks: {lack}").into())));
@@ -52,9 +53,10 @@ pub(super) fn keep(
     lines
 }
 
-fn told(stood: &Stood) -> impl Iterator<Item = String> {
-    let first = format!("wrack: {}", stack::heading(stood));
-    let frames = stack::lines(&stood.stack).into_iter().map(|line| format!("wrack:     {line}"));
+fn told(backtrace: &FaultBacktrace) -> impl Iterator<Item = String> {
+    let first = format!("wrack: {}", stack::heading(backtrace));
+    let frames =
+        stack::lines(&backtrace.stack).into_iter().map(|line| format!("wrack:     {line}"));
     [first].into_iter().chain(frames)
 }
 

@@ -9,7 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use wrack_driver::Refusal;
 use wrack_runner::parallel;
-use wrack_virtual_time::{Report, SNAPSHOT_MB, Sequel};
+use wrack_virtual_time::{Report, ResumeConfig, SNAPSHOT_MB};
 
 use super::director::Input;
 use super::script::Script;
@@ -72,18 +72,18 @@ pub(super) fn budget() -> Result<u64, Refusal> {
 /// Executes a run. One with a script starts from nothing only where there can be no snapshot.
 pub(super) fn supervise(
     input: &mut Input,
-    sequel: Sequel,
+    resume_config: ResumeConfig,
     script: Option<Script>,
     budget: u64,
 ) -> io::Result<Report> {
     let (core, _claim) = wrack_virtual_time::claim_core();
-    let (sequel, mut wasted_ns) = (Sequel { core, ..sequel }, 0);
+    let (resume_config, mut wasted_ns) = (ResumeConfig { core, ..resume_config }, 0);
     if let Some(script) = script {
         let start = *blake3::hash(&serde_json::to_vec(input)?).as_bytes();
         let known = pool().unfit.get(&start).cloned();
         let why = match known {
             Some(why) => why,
-            None => match from_snapshot(start, input, &sequel, &script, budget) {
+            None => match from_snapshot(start, input, &resume_config, &script, budget) {
                 Ok(report) => return Ok(report),
                 Err(Obstacle { why, cpu_ns }) => {
                     wasted_ns = cpu_ns;
@@ -96,7 +96,7 @@ pub(super) fn supervise(
         pool.unfit.insert(start, why);
         input.setup.takes_snapshot = false;
     }
-    let report = Supervisor::start(input)?.run(&sequel)?;
+    let report = Supervisor::start(input)?.run(&resume_config)?;
     Ok(Report { cpu_ns: report.cpu_ns + wasted_ns, ..report })
 }
 
@@ -116,7 +116,7 @@ impl From<io::Error> for Obstacle {
 fn from_snapshot(
     start: Start,
     input: &Input,
-    sequel: &Sequel,
+    resume_config: &ResumeConfig,
     script: &Script,
     budget: u64,
 ) -> Result<Report, Obstacle> {
@@ -126,13 +126,13 @@ fn from_snapshot(
     supervisor.go_back_for(script)?;
     let has_room = supervisor.has_room(budget / parallel::threads() as u64);
     let saves_before_ns = repeated_ns.filter(|_| has_room);
-    let mut report = supervisor.run(&Sequel { saves_before_ns, ..sequel.clone() })?;
+    let mut report = supervisor.run(&ResumeConfig { saves_before_ns, ..resume_config.clone() })?;
     if let Some(Err(why)) = &report.snapshot
         && (saves_before_ns.is_some() || supervisor.shared_ns(script) > 0)
     {
         pool().totals.note_later_obstacle(&input.layout.recognisable(why));
         supervisor.keep_only_start()?;
-        let again = supervisor.run(sequel)?;
+        let again = supervisor.run(resume_config)?;
         report = Report { cpu_ns: report.cpu_ns + again.cpu_ns, ..again };
     }
     // Without one, the run was given up during its start.
@@ -144,7 +144,7 @@ fn from_snapshot(
 
     let mut pool = pool();
     pool.totals.note(restored, is_new);
-    pool.has_branches |= !sequel.branches.is_empty();
+    pool.has_branches |= !resume_config.branches.is_empty();
     let dismissed = pool.put(start, supervisor, budget);
     // To end them takes time.
     drop((pool, dismissed));

@@ -53,7 +53,7 @@ pub use futex::Futexes;
 pub use open::note_program;
 pub use signals::bit;
 pub use stat::FileStatus;
-pub use syncs::{Ambush, delays_power_failure, note_unseen_stores};
+pub use syncs::{PendingPowerFailure, delays_power_failure, note_unseen_stores};
 pub use table::filter;
 pub use timers::Timers;
 

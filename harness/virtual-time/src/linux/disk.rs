@@ -6,13 +6,13 @@
 
 mod contents;
 mod failure;
-mod luck;
 mod names;
 mod pages;
 mod syncs;
 #[cfg(test)]
 mod tests;
 mod tree;
+mod write_survival;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
@@ -25,7 +25,7 @@ use rustix::fs::Stat;
 use wrack_history::duration::SECOND;
 use wrack_sim::chance::Stream;
 
-use super::calls::Ambush;
+use super::calls::PendingPowerFailure;
 use super::snapshot::Renumbered;
 use crate::DiskModel;
 use contents::Contents;
@@ -78,10 +78,10 @@ pub struct Disk {
     next_round_ns: u64,
     syncs: Syncs,
     /// Why the disk has lost track of a change.
-    mishap: Option<io::Error>,
+    tracking_error: Option<io::Error>,
     /// The true time of its last power failure.
     pub cut_ns: Option<u64>,
-    pub ambush: Option<Ambush>,
+    pub pending_failure: Option<PendingPowerFailure>,
     pub chance: Stream,
 }
 
@@ -125,7 +125,7 @@ pub struct Prepared {
 impl Disk {
     pub fn new(chance: Stream) -> Self {
         let (mount, began_ns, now, state, rounds, next_round_ns) = Default::default();
-        let (syncs, mishap, cut_ns, ambush) = Default::default();
+        let (syncs, tracking_error, cut_ns, pending_failure) = Default::default();
         Self {
             mount,
             began_ns,
@@ -134,9 +134,9 @@ impl Disk {
             rounds,
             next_round_ns,
             syncs,
-            mishap,
+            tracking_error,
             cut_ns,
-            ambush,
+            pending_failure,
             chance,
         }
     }
@@ -211,8 +211,8 @@ impl Disk {
         self.now.ns = now - self.began_ns.unwrap_or(now);
     }
 
-    fn or_mishap<T>(&mut self, result: io::Result<T>) -> Option<T> {
-        result.map_err(|error| self.mishap = Some(error)).ok()
+    fn or_note_error<T>(&mut self, result: io::Result<T>) -> Option<T> {
+        result.map_err(|error| self.tracking_error = Some(error)).ok()
     }
 
     /// To be called before an edit, and [`Self::record`] after it.
@@ -223,7 +223,7 @@ impl Disk {
         let (inode, size) = (stat.st_ino, stat.st_size as u64);
         let bytes = edit.bytes(size);
         self.observe(inode, bytes.clone());
-        let replaced = self.or_mishap(pages::read(file, bytes.start..bytes.end.min(size)))?;
+        let replaced = self.or_note_error(pages::read(file, bytes.start..bytes.end.min(size)))?;
         Some(Prepared { inode, size, edit, replaced })
     }
 
@@ -234,7 +234,7 @@ impl Disk {
         let is_journaled = contents.record(prepared, &mut self.now);
         self.note_inode(inode, is_journaled);
         if let Some(refreshed) = self.state.mapped.get_mut(&inode).map(|one| one.refresh(bytes)) {
-            self.or_mishap(refreshed);
+            self.or_note_error(refreshed);
         }
     }
 
@@ -262,7 +262,7 @@ impl Disk {
     /// To be called before the last name of a file goes, and [`Self::note_removal`] after that.
     pub fn prepare_removal(&mut self, file: impl AsFd, stat: &Stat) -> Option<Remains> {
         self.observe(stat.st_ino, WHOLE);
-        self.or_mishap(Remains::of(file, stat))
+        self.or_note_error(Remains::of(file, stat))
     }
 
     pub fn note_removal(&mut self, remains: Remains) {
@@ -275,7 +275,7 @@ impl Disk {
         if self.is_on(stat.st_dev)
             && self.state.ever_mapped.insert(stat.st_ino)
             && !self.state.journal.has_removed(stat.st_ino)
-            && let Some(shadow) = self.or_mishap(Shadow::of(file))
+            && let Some(shadow) = self.or_note_error(Shadow::of(file))
         {
             self.state.mapped.insert(stat.st_ino, shadow);
         }
@@ -285,7 +285,7 @@ impl Disk {
     fn observe(&mut self, inode: Inode, bytes: Range<u64>) {
         let Some(shadow) = self.state.mapped.get_mut(&inode) else { return };
         let replaced = shadow.refresh(bytes);
-        for (start, page) in self.or_mishap(replaced).unwrap_or_default() {
+        for (start, page) in self.or_note_error(replaced).unwrap_or_default() {
             let (at, allocates) = (self.now.next(), page.is_empty());
             self.state.files.entry(inode).or_default().record_store(at, start, page);
             self.note_inode(inode, allocates);
@@ -347,7 +347,7 @@ impl Disk {
                 Some(path) => contents.evict(&tree::open(path)?, bytes),
                 None => Ok(()),
             });
-            self.or_mishap(evicted);
+            self.or_note_error(evicted);
         }
     }
 }

@@ -192,7 +192,7 @@ impl Machine {
         if waits {
             self.threads[tid].state = State::Lending;
         }
-        self.functions.inherit(pid, parent);
+        self.coverage.inherit(pid, parent);
         if pid == child { self.threads.add_process(pid, parent) } else { Ok(()) }
     }
 

@@ -15,7 +15,7 @@ use wrack_tracee::{Clock as SharedClock, Resume, Status, Tid};
 
 use super::calls::{self, Caller, FileStatus, Futexes, Timers};
 use super::cost::Cost;
-use super::functions::Functions;
+use super::coverage::Coverage;
 use super::host::Hosts;
 use super::life::CLOCK_FILE;
 use super::mountinfo::devices_of_machine;
@@ -25,11 +25,11 @@ use super::record::Record;
 use super::scheduler::{self, Next, Scheduler};
 use super::snapshot::{self, Renumbered};
 use super::spin::Known;
-use super::stacks::Whereabouts;
+use super::stacks::Unwinder;
 use super::strace::Strace;
 use super::thread::{NEVER, State, Thread, Threads};
 use super::traps::Traps;
-use crate::{Call, JOB, Report, Sequel, Setup};
+use crate::{Call, JOB, Report, ResumeConfig, Setup};
 
 /// The virtual time that a system call takes.
 const CALL_NS: u64 = MICROSECOND;
@@ -42,7 +42,7 @@ const SAVES_WITHIN_NS: u64 = 300 * MILLISECOND;
 
 /// Why the loop has returned.
 pub enum Halt {
-    /// The director waits for a sequel.
+    /// The director waits for a resume config.
     Waiting,
     /// It has ended with this code.
     Ended(i32),
@@ -51,7 +51,7 @@ pub enum Halt {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
     Starting,
-    /// At this true time, the director has asked for its sequel.
+    /// At this true time, the director has asked for its resume config.
     Started(u64),
     Continued,
     /// The director waits in the middle of a run, which a snapshot interrupts.
@@ -61,7 +61,7 @@ pub enum Stage {
 /// All that programs run on. Each part has its own state, and this type connects them.
 pub struct Machine {
     pub setup: Setup,
-    pub sequel: Sequel,
+    pub resume_config: ResumeConfig,
     pub stage: Stage,
     /// The file systems that existed before the run.
     pub devices: BTreeSet<u64>,
@@ -81,18 +81,18 @@ pub struct Machine {
     pub file_status: FileStatus,
     pub futexes: Futexes,
     pub timers: Timers,
-    pub functions: Functions,
+    pub coverage: Coverage,
     pub traps: Traps,
     pub loops: Vec<Known>,
     pub record: Record,
-    pub whereabouts: Whereabouts,
+    pub unwinder: Unwinder,
     pub strace: Strace,
 }
 
 impl Machine {
     pub fn start(setup: &Setup, director: &mut Command) -> io::Result<Self> {
         let readiness = epoll::create(epoll::CreateFlags::CLOEXEC)?;
-        let sequel = Sequel::of_start(setup.seed);
+        let resume_config = ResumeConfig::of_start(setup.seed);
         let mut machine = Self {
             setup: setup.clone(),
             stage: Stage::Starting,
@@ -105,21 +105,21 @@ impl Machine {
             hosts: Hosts::new(setup.seed),
             clock: SharedClock::create(&File::create_new(CLOCK_FILE)?)?,
             processor: Processor::default(),
-            net: Net::new(&sequel, readiness.try_clone()?, SOCKETS.into())?,
+            net: Net::new(&resume_config, readiness.try_clone()?, SOCKETS.into())?,
             file_status: FileStatus::new()?,
             futexes: Futexes::default(),
             timers: Timers::default(),
-            functions: Functions::default(),
+            coverage: Coverage::default(),
             traps: Traps::default(),
             loops: setup.loops.iter().map(Known::new).collect(),
             record: Record::default(),
-            whereabouts: Whereabouts::default(),
+            unwinder: Unwinder::default(),
             strace: Strace::of(&setup.straced),
             threads: Threads::new(
                 wrack_tracee::spawn(director, &calls::filter(), RawFd::MAX)?,
                 readiness,
             ),
-            sequel,
+            resume_config,
         };
         wrack_tracee::start_ticks()?;
         machine.adopt_director()?;
@@ -136,19 +136,19 @@ impl Machine {
     }
 
     /// Lets the director go on after [`Halt::Waiting`], up to the next halt.
-    pub fn go_on(&mut self, sequel: Sequel) -> io::Result<Halt> {
-        fs::write(JOB, &sequel.job)?;
+    pub fn go_on(&mut self, resume_config: ResumeConfig) -> io::Result<Halt> {
+        fs::write(JOB, &resume_config.job)?;
         if self.stage == Stage::Saving {
-            self.scheduler.replace_branches(&sequel.branches, self.run_ns());
-            self.sequel = sequel;
+            self.scheduler.replace_branches(&resume_config.branches, self.run_ns());
+            self.resume_config = resume_config;
             // Without a snapshot, nothing would have come between the calls of its turn.
             self.turn(self.threads.director)?;
         } else {
-            self.scheduler = Scheduler::new(sequel.seed, &sequel.branches);
-            self.hosts.reseed(sequel.seed);
-            self.hosts.disks().for_each(|disk| disk.set_model(sequel.disk_model));
-            self.net.follow(&sequel);
-            (self.sequel, self.stage) = (sequel, Stage::Continued);
+            self.scheduler = Scheduler::new(resume_config.seed, &resume_config.branches);
+            self.hosts.reseed(resume_config.seed);
+            self.hosts.disks().for_each(|disk| disk.set_model(resume_config.disk_model));
+            self.net.follow(&resume_config);
+            (self.resume_config, self.stage) = (resume_config, Stage::Continued);
             self.threads.wake(self.threads.director);
         }
         self.run()
@@ -163,7 +163,7 @@ impl Machine {
     pub fn wants_snapshot(&mut self) -> bool {
         let is_due = |ns: u64| (ns.saturating_sub(SAVES_WITHIN_NS)..ns).contains(&self.run_ns());
         self.stage == Stage::Continued
-            && self.sequel.saves_before_ns.is_some_and(is_due)
+            && self.resume_config.saves_before_ns.is_some_and(is_due)
             && self.cost.total_ns() >= self.pays_from_ns
             && self.hosts.disks().all(|disk| disk.can_be_renumbered())
             && self.threads.alive().all(|thread| thread.wait.sync.is_none())
@@ -196,8 +196,8 @@ impl Machine {
             segments: self.net.into_segments(),
             straces: self.strace.into_texts(began_ns),
             span_ns: (began_ns, self.now),
-            measured: self.functions.measured(),
-            unresolved: self.functions.unresolved(&self.setup.failpoints),
+            measured: self.coverage.measured(),
+            unresolved: self.coverage.unresolved(&self.setup.failpoints),
             ..self.record.into_report()
         }
     }

@@ -2,12 +2,12 @@
 //!
 //! The kernel's TCP has timers in real time, so the supervisor has its own. It copies bytes from and
 //! to the memory of programs. Their descriptors are Unix sockets, which it makes as ready as the
-//! sockets that they stand for ([`bell`]).
+//! sockets that they stand for ([`readiness_proxy`]).
 
-mod bell;
 mod diversion;
 mod options;
 mod ports;
+mod readiness_proxy;
 mod socket;
 mod tables;
 mod tcp;
@@ -32,8 +32,8 @@ use wrack_sim::chance::{Digest, Noise};
 use wrack_sim::network::{FaultHandle, LinkRule, Network, RuleId, Stop};
 use wrack_tracee::Tid;
 
-pub use bell::PLUG;
 pub use options::{Treatment, treatment};
+pub use readiness_proxy::FILLER_BYTES;
 pub use socket::{Handle, Kind, Setting, Socket, SocketId};
 pub use tcp::{RECEIVE_BYTES, SEND_BYTES, State};
 pub use udp::{Datagram, Envelope, MTU, PACKET_MAX};
@@ -41,7 +41,7 @@ pub use udp::{Datagram, Envelope, MTU, PACKET_MAX};
 use super::host::node_of;
 use super::snapshot::Renumbered;
 use super::thread::NEVER;
-use crate::{Segment, Sequel};
+use crate::{ResumeConfig, Segment};
 use ports::{Addresses, Ports};
 
 /// The folder with the paths of the Unix sockets.
@@ -68,7 +68,7 @@ impl Link {
 }
 
 /// What a link does with something that is sent.
-enum Fate {
+enum DeliveryOutcome {
     /// Each copy arrives at its time.
     Arrives(Vec<u64>),
     Lost,
@@ -187,7 +187,11 @@ impl IndexMut<SocketId> for Net {
     }
 }
 
-fn links(hosts: usize, servers: usize, Sequel { seed, environment, .. }: &Sequel) -> Network {
+fn links(
+    hosts: usize,
+    servers: usize,
+    ResumeConfig { seed, environment, .. }: &ResumeConfig,
+) -> Network {
     let latency = (environment.peer_latency.clone(), environment.client_latency.clone());
     Network::new(hosts, servers, Noise::new(*seed), latency)
 }
@@ -196,7 +200,11 @@ impl Net {
     /// `readiness` reports with this number that programs have closed connections.
     pub const MARK: u64 = 1 << 32;
 
-    pub fn new(sequel: &Sequel, readiness: OwnedFd, folder: PathBuf) -> io::Result<Self> {
+    pub fn new(
+        resume_config: &ResumeConfig,
+        readiness: OwnedFd,
+        folder: PathBuf,
+    ) -> io::Result<Self> {
         fs::create_dir(&folder)?;
         let closes = epoll::create(epoll::CreateFlags::CLOEXEC)?;
         epoll::add(
@@ -206,7 +214,7 @@ impl Net {
             epoll::EventFlags::IN,
         )?;
         Ok(Self {
-            links: links(0, 0, sequel),
+            links: links(0, 0, resume_config),
             servers: 0,
             stations: vec![Station::default()],
             refusing: Vec::new(),
@@ -218,7 +226,7 @@ impl Net {
             by_inode: FxHashMap::default(),
             ports: Ports::default(),
             connections_begun: 0,
-            seed: sequel.seed,
+            seed: resume_config.seed,
             lingering: Lingering::default(),
             diagnosing: FxHashSet::default(),
             switchboard: UnixListener::bind(folder.join(tcp::SWITCHBOARD))?,
@@ -229,16 +237,22 @@ impl Net {
     }
 
     /// Adds those of the hosts that it does not have. All links begin anew.
-    pub fn add_hosts(&mut self, hosts: Vec<(Ipv4Addr, SmolStr)>, servers: usize, sequel: &Sequel) {
-        (self.links, self.servers) = (links(hosts.len(), servers, sequel), servers);
+    pub fn add_hosts(
+        &mut self,
+        hosts: Vec<(Ipv4Addr, SmolStr)>,
+        servers: usize,
+        resume_config: &ResumeConfig,
+    ) {
+        (self.links, self.servers) = (links(hosts.len(), servers, resume_config), servers);
         for (address, kind) in hosts.into_iter().skip(self.stations.len() - 1) {
             self.stations.push(Station { address: Some(address), kind, ..Station::default() });
         }
     }
 
-    /// The system has started. Its links follow the sequel from [`Self::add_hosts`] on.
-    pub fn follow(&mut self, sequel: &Sequel) {
-        (self.seed, self.trace) = (sequel.seed, sequel.is_traced.then(Default::default));
+    /// The system has started. Its links follow the resume config from [`Self::add_hosts`] on.
+    pub fn follow(&mut self, resume_config: &ResumeConfig) {
+        (self.seed, self.trace) =
+            (resume_config.seed, resume_config.is_traced.then(Default::default));
     }
 
     pub fn renumber(&mut self, renumbered: &Renumbered) {
@@ -330,7 +344,7 @@ impl Net {
         while let Some(due) = self.events.first_entry().filter(|due| due.key().ns <= now) {
             match due.remove() {
                 Event::Arrival(packet) => match self.obstacle(packet.link) {
-                    Some(fate) => self.suffer(fate, packet, now),
+                    Some(delivery) => self.suffer(delivery, packet, now),
                     None => self.arrive(packet, now),
                 },
                 Event::Refusal(packet) => self.arrive(packet, now),
@@ -341,26 +355,26 @@ impl Net {
     }
 
     fn send(&mut self, packet: Packet, now: u64) {
-        let fate = self.route(&packet, now);
-        self.suffer(fate, packet, now);
+        let delivery = self.route(&packet, now);
+        self.suffer(delivery, packet, now);
     }
 
-    fn suffer(&mut self, fate: Fate, packet: Packet, now: u64) {
-        match (fate, &packet.payload) {
-            (Fate::Arrives(times), _) => {
+    fn suffer(&mut self, delivery: DeliveryOutcome, packet: Packet, now: u64) {
+        match (delivery, &packet.payload) {
+            (DeliveryOutcome::Arrives(times), _) => {
                 let copies = std::iter::repeat_n(packet, times.len());
                 for (ns, copy) in times.into_iter().zip(copies) {
                     self.plan(ns, Event::Arrival(copy));
                 }
             }
-            (Fate::Held(rule), _) => self.held.push((rule, packet)),
-            (Fate::Refused, Payload::Segment(segment)) => {
+            (DeliveryOutcome::Held(rule), _) => self.held.push((rule, packet)),
+            (DeliveryOutcome::Refused, Payload::Segment(segment)) => {
                 let Some(payload) = segment.refusal().map(Payload::Segment) else { return };
                 let (link, addresses) = (packet.link.reversed(), packet.addresses.reversed());
                 let reset = Packet { link, addresses, payload, ..packet };
                 self.plan(now + REFUSAL_NS, Event::Refusal(reset));
             }
-            (Fate::Lost | Fate::Refused, _) => {}
+            (DeliveryOutcome::Lost | DeliveryOutcome::Refused, _) => {}
         }
     }
 
@@ -390,39 +404,40 @@ impl Net {
 
     /// What a rule or a missing power supply does to something that arrives now; `None` if it gets
     /// through.
-    fn obstacle(&mut self, link @ Link { from, to }: Link) -> Option<Fate> {
+    fn obstacle(&mut self, link @ Link { from, to }: Link) -> Option<DeliveryOutcome> {
         let stop = (from != to)
             .then(|| self.links.stopped((node_of(from), node_of(to)), || self.class(link)))
             .flatten();
         let Some(Stop { rule, fault, is_held }) = stop else {
-            return self.stations[to].is_dark.then_some(Fate::Lost);
+            return self.stations[to].is_dark.then_some(DeliveryOutcome::Lost);
         };
         *self.touched.entry(fault).or_default() += 1;
         Some(match is_held {
-            true => Fate::Held(rule),
-            false if self.refusing.contains(&rule) => Fate::Refused,
-            false => Fate::Lost,
+            true => DeliveryOutcome::Held(rule),
+            false if self.refusing.contains(&rule) => DeliveryOutcome::Refused,
+            false => DeliveryOutcome::Lost,
         })
     }
 
     /// Puts a packet on its link.
-    fn route(&mut self, packet: &Packet, now: u64) -> Fate {
+    fn route(&mut self, packet: &Packet, now: u64) -> DeliveryOutcome {
         let (link @ Link { from, to }, port, bytes) = (packet.link, packet.port, packet.shown());
         bytes.inspect(|bytes| self.stations[from].digest.push(Digest::of(bytes)));
         if from == to {
-            return Fate::Arrives(vec![now]);
+            return DeliveryOutcome::Arrives(vec![now]);
         }
-        let fate = self.obstacle(link).unwrap_or_else(|| {
+        let delivery = self.obstacle(link).unwrap_or_else(|| {
             let routed =
                 self.links.route_with_rules(now, node_of(from), node_of(to), self.class(link));
             routed.touched.iter().for_each(|fault| *self.touched.entry(*fault).or_default() += 1);
             let times: Vec<u64> = routed.deliveries.iter().map(|(ns, _)| *ns).collect();
-            if times.is_empty() { Fate::Lost } else { Fate::Arrives(times) }
+            if times.is_empty() { DeliveryOutcome::Lost } else { DeliveryOutcome::Arrives(times) }
         });
         if let (Some((Some(began_ns), segments)), Some(bytes)) = (&mut self.trace, bytes) {
             let shown = |byte: &u8| if byte.is_ascii_graphic() { char::from(*byte) } else { ' ' };
             let text: String = bytes.iter().take(SHOWN_MAX).map(shown).collect();
-            let arrival = if let Fate::Arrives(times) = &fate { Some(times[0]) } else { None };
+            let arrival =
+                if let DeliveryOutcome::Arrives(times) = &delivery { Some(times[0]) } else { None };
             segments.push(Segment {
                 link: (node_of(from), node_of(to)),
                 sent_ns: now - *began_ns,
@@ -432,6 +447,6 @@ impl Net {
                 data: packet.data(),
             });
         }
-        fate
+        delivery
     }
 }

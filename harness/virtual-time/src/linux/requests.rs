@@ -71,15 +71,15 @@ impl Machine {
         let now = self.now;
         match request {
             Request::Hosts { hosts, servers } => {
-                self.hosts.add(hosts.len(), self.sequel.seed);
-                self.net.add_hosts(hosts, servers, &self.sequel);
+                self.hosts.add(hosts.len(), self.resume_config.seed);
+                self.net.add_hosts(hosts, servers, &self.resume_config);
             }
             Request::Enter(node) => self.threads[tid].host = host_of(node),
             Request::Contain { origins, is_root } => {
                 self.threads[tid].container = Some(Container::new(origins, is_root))
             }
             Request::Mount(node, folder) => {
-                self.hosts[host_of(node)].disk.mount(folder, self.sequel.disk_model)?
+                self.hosts[host_of(node)].disk.mount(folder, self.resume_config.disk_model)?
             }
             Request::Started => {}
             Request::Begin => self.begin(),
@@ -105,7 +105,7 @@ impl Machine {
                 self.hosts[host_of(node)].disk.set_trouble(fault, trouble)
             }
             Request::SetTrap(fault, trap, impact) => {
-                self.traps.set(fault, (trap, impact), self.sequel.seed)
+                self.traps.set(fault, (trap, impact), self.resume_config.seed)
             }
             Request::RemoveTraps(fault) => self.traps.remove(fault),
             Request::Awake

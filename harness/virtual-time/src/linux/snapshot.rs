@@ -11,7 +11,7 @@ mod memory;
 mod mounts;
 mod namespaces;
 mod process;
-mod puppet;
+mod remote_syscalls;
 mod segments;
 mod sockets;
 mod text;
@@ -34,7 +34,7 @@ use super::thread::State;
 use descriptions::{Descriptions, Id, Survey};
 use mounts::Mounts;
 use process::{Builder, Process};
-use puppet::Puppet;
+use remote_syscalls::RemoteSyscalls;
 use text::Text;
 
 /// The last id that was given to a thread, in the namespace of the process that reads or writes it.
@@ -171,7 +171,7 @@ impl Snapshot {
 
         set_last_id(machine.threads.director.0 - 1)?;
         let first = wrack_tracee::spawn(&mut Command::new(WRACK), &calls::filter(), opened.first)?;
-        let first = Puppet::of_new_program(first, &machine.clock, opened.number(self.clock))?;
+        let first = RemoteSyscalls::after_exec(first, &machine.clock, opened.number(self.clock))?;
         let (director, clock, last_id) = (&self.director, self.clock, self.last_id.0);
         let epolls = &self.descriptions.epolls;
         Builder { opened: &opened, epolls, director, clock, last_id, host: None }

@@ -25,7 +25,7 @@ use super::host::node_of;
 use super::machine::Machine;
 use super::thread::State;
 use crate::{Place, Stacks, Struck};
-use hits::{Blow, Member};
+use hits::{FaultHit, Member};
 use module::Modules;
 use naming::Names;
 use places::Known;
@@ -35,17 +35,17 @@ use scripts::Scripts;
 pub use space::Space;
 use walk::Walk;
 
-/// What the supervisor knows about the code of members, and where they have been in it.
+/// Unwinds the stacks of members, and keeps those of places, faults and stalls.
 #[derive(Default)]
-pub struct Whereabouts {
+pub struct Unwinder {
     modules: Modules,
     scripts: Scripts,
     reader: Reader,
     places: BTreeMap<PlaceId, Known>,
-    /// By their hosts.
+    /// Where each member was last seen, by its host.
     members: BTreeMap<usize, Member>,
-    blows: Vec<Blow>,
-    /// For each stall of the scheduler.
+    fault_hits: Vec<FaultHit>,
+    /// The stack of each stall of the scheduler.
     stalls: Vec<Trace>,
 }
 
@@ -81,7 +81,7 @@ impl Machine {
         let call = is_calling.then_some(thread.registers.orig_rax);
         let mut trace = Trace { program, call, ..Trace::default() };
         if let Some((process, registers)) = self.threads.processes.get_mut(&pid).zip(registers) {
-            let Whereabouts { modules, scripts, reader, .. } = &mut self.whereabouts;
+            let Unwinder { modules, scripts, reader, .. } = &mut self.unwinder;
             reader.turn_to(tid);
             let (space, trace) = (&mut process.space, &mut trace);
             Walk { tid, modules, scripts, reader, space, trace }.from(&registers);
@@ -101,12 +101,12 @@ impl Machine {
     pub fn note_stalled(&mut self, tid: Tid) {
         let is_member = self.net.is_member(self.threads[tid].host);
         let trace = if is_member { self.trace(tid) } else { Trace::default() };
-        self.whereabouts.stalls.push(trace);
+        self.unwinder.stalls.push(trace);
     }
 
     /// The stacks of the run, with names.
     pub fn stacks(&self) -> Stacks {
-        let Whereabouts { modules, scripts, places, blows, stalls, .. } = &self.whereabouts;
+        let Unwinder { modules, scripts, places, fault_hits, stalls, .. } = &self.unwinder;
         let mut names = Names::new(modules, scripts, self.record.names());
         let place = |(id, Known { act, count, trace }): (&PlaceId, &Known)| Place {
             id: *id,
@@ -115,12 +115,12 @@ impl Machine {
             stack: names.brief(trace),
         };
         let places = places.iter().map(place).collect();
-        let struck = |blow: &Blow| Struck {
-            ns: blow.ns,
-            host: node_of(blow.host),
-            stood: blow.stood(names.whole(&blow.stand.trace)),
+        let struck = |fault_hit: &FaultHit| Struck {
+            ns: fault_hit.ns,
+            host: node_of(fault_hit.host),
+            backtrace: fault_hit.backtrace(names.whole(&fault_hit.location.trace)),
         };
-        let struck = blows.iter().map(struck).collect();
+        let struck = fault_hits.iter().map(struck).collect();
         Stacks { places, struck, stalls: stalls.iter().map(|trace| names.brief(trace)).collect() }
     }
 }

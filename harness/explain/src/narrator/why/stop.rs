@@ -4,7 +4,7 @@ use std::fmt;
 
 use wrack_checkers::MemberEvent;
 use wrack_history::fault::{ResolvedFault, failpoints};
-use wrack_history::stack::{Hit, Stood};
+use wrack_history::stack::{FaultBacktrace, Hit};
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr, fact::Observed};
 use wrack_plain_text::stack;
 use wrack_plain_text::text::moment;
@@ -143,12 +143,12 @@ impl fmt::Display for Stop<'_> {
     }
 }
 
-fn point(stood: &Stood) -> Option<SmolStr> {
+fn point(stood: &FaultBacktrace) -> Option<SmolStr> {
     let (id, _) = stood.place.filter(|_| stood.passed_ns.is_none())?;
     Some(format!("{}{id:08x}", failpoints::PLACE).into())
 }
 
-fn stood(fact: &Fact) -> Option<Stood> {
+fn stood(fact: &Fact) -> Option<FaultBacktrace> {
     if let Observed::Stack(stood) = Observed::of(fact)? { Some(stood) } else { None }
 }
 

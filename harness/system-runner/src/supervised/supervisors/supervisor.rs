@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::SystemTime;
 
 use serde::Serialize;
-use wrack_virtual_time::{Report, Restored, Sequel};
+use wrack_virtual_time::{Report, Restored, ResumeConfig};
 
 use crate::supervised::director::{Input, SUPERVISOR};
 use crate::supervised::script::Script;
@@ -107,8 +107,8 @@ impl Supervisor {
         is_new
     }
 
-    pub fn run(&mut self, sequel: &Sequel) -> io::Result<Report> {
-        self.send(sequel).and_then(|()| self.receive())
+    pub fn run(&mut self, resume_config: &ResumeConfig) -> io::Result<Report> {
+        self.send(resume_config).and_then(|()| self.receive())
     }
 
     /// Writes a line of JSON.

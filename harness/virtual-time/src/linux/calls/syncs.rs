@@ -100,10 +100,12 @@ fn begin_for_file(caller: &mut Caller<'_>, stat: &Stat, bytes: Range<u64>, is_da
 }
 
 fn begin(caller: &mut Caller<'_>, scopes: Vec<Scope>) {
-    let Machine { hosts, threads, sequel, net, .. } = &mut *caller.machine;
+    let Machine { hosts, threads, resume_config, net, .. } = &mut *caller.machine;
     let disk = &mut hosts[threads[caller.tid].host].disk;
-    let sync = disk.begin_sync(scopes, &sequel.environment.sync_latency, &mut net.touched);
-    if let Some(Ambush { director, .. }) = disk.ambush.take_if(Ambush::counts_last_sync) {
+    let sync = disk.begin_sync(scopes, &resume_config.environment.sync_latency, &mut net.touched);
+    if let Some(PendingPowerFailure { director, .. }) =
+        disk.pending_failure.take_if(PendingPowerFailure::counts_last_sync)
+    {
         threads[director].wait.until = Some(Some(Clock::Monotonic.at(0)));
         threads.wake(director);
     }
@@ -132,7 +134,7 @@ pub fn end_at_once(caller: &mut Caller<'_>, fd: Option<Fd>) -> Result<()> {
         |(fd, inode): (Fd, u64)| Descriptor { process: process.0, number: fd.0, inode };
     let own = fd.zip(sync.inodes().next()).map(descriptor);
     let result = caller.host().disk.finish_sync(&sync, own);
-    if result.is_ok() && caller.machine.sequel.is_traced {
+    if result.is_ok() && caller.machine.resume_config.is_traced {
         let (host, now) = (caller.thread().host, caller.machine.now);
         caller.machine.record.note_sync(now, host);
     }
@@ -216,12 +218,12 @@ pub fn note_unseen_stores(machine: &mut Machine, host: usize) {
 }
 
 /// A power failure that waits for a sync.
-pub struct Ambush {
+pub struct PendingPowerFailure {
     director: Tid,
     syncs_spared: u64,
 }
 
-impl Ambush {
+impl PendingPowerFailure {
     fn counts_last_sync(&mut self) -> bool {
         let left = self.syncs_spared.checked_sub(1);
         self.syncs_spared = left.unwrap_or(0);
@@ -242,11 +244,12 @@ pub fn delays_power_failure(caller: &mut Caller<'_>, host: usize) -> Result<bool
         let disk = &mut hosts[host].disk;
         let waits = !is_due && disk.chance.below(4) < if disk.is_clean() { 3 } else { 1 };
         let syncs_spared = disk.chance.word().trailing_zeros().into();
-        disk.ambush = waits.then_some(Ambush { director: caller.tid, syncs_spared });
+        disk.pending_failure =
+            waits.then_some(PendingPowerFailure { director: caller.tid, syncs_spared });
         Ok(Some(caller.after(if waits { PATIENCE_NS } else { 0 })))
     })?;
     if left_ns == 0 {
-        caller.machine.hosts[host].disk.ambush = None;
+        caller.machine.hosts[host].disk.pending_failure = None;
     }
     Ok(left_ns > 0)
 }

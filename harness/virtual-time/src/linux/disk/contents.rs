@@ -9,8 +9,8 @@ use std::io;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 
-use super::luck::Luck;
 use super::pages::{PAGE, split, start_of_page};
+use super::write_survival::WriteSurvival;
 use super::{Moment, Prepared};
 
 /// A disk writes each sector whole or not at all.
@@ -125,10 +125,10 @@ impl Page {
     }
 
     /// Lets some sectors of the change at this position survive, and others not.
-    fn tear(&mut self, place: usize, luck: &mut Luck<'_>) {
+    fn tear(&mut self, place: usize, survival: &mut WriteSurvival<'_>) {
         let sectors = Vec::from_iter(split(self.changes[place].bytes.clone(), SECTOR));
         if sectors.len() > 1 {
-            let survivors = luck.chance.between(1, (1 << sectors.len()) - 2);
+            let survivors = survival.chance.between(1, (1 << sectors.len()) - 2);
             let lost = (0..).zip(sectors).filter(|(bit, _)| survivors >> bit & 1 == 0);
             let lost = Vec::from_iter(lost.filter_map(|(_, lost)| self.changes[place].part(lost)));
             self.changes.splice(place..=place, lost);
@@ -279,14 +279,14 @@ impl Contents {
         mut self,
         file: &File,
         journal_end: Option<u64>,
-        luck: &mut Luck<'_>,
+        survival: &mut WriteSurvival<'_>,
     ) -> io::Result<Lost> {
         let size = file.metadata()?.len();
         self.correct_length(size);
         if let Some(end) = journal_end {
             self.commit(end - 1);
         }
-        let (kept, length) = self.draw_length(journal_end, luck);
+        let (kept, length) = self.draw_length(journal_end, survival);
         let (length, lost_steps) = (length.unwrap_or(size), &self.steps[kept..]);
         let cuts = Vec::from_iter(lost_steps.iter().filter_map(|one| Some((one.at, one.cut()?))));
         let cut = cuts.first().map(|(at, _)| *at);
@@ -308,9 +308,10 @@ impl Contents {
                 most = page.changes.iter().position(is_out_of_reach).unwrap_or(most);
                 least = page.changes.iter().rposition(appended).map_or(0, |last| last + 1);
             }
-            let kept = luck.kept(page.changes.iter().map(|one| one.at.tick)).min(most).max(least);
-            if luck.tears && kept < most && luck.chance.below(2) == 0 {
-                page.tear(kept, luck);
+            let kept =
+                survival.kept(page.changes.iter().map(|one| one.at.tick)).min(most).max(least);
+            if survival.tears && kept < most && survival.chance.below(2) == 0 {
+                page.tear(kept, survival);
             }
             let undone = &page.changes[kept..];
             let differs = !undone.is_empty() && undo(file, start, undone, length)?;
@@ -325,15 +326,19 @@ impl Contents {
     }
 
     /// The number of steps that survive, and the length unless all do.
-    fn draw_length(&self, journal_end: Option<u64>, luck: &mut Luck<'_>) -> (usize, Option<u64>) {
+    fn draw_length(
+        &self,
+        journal_end: Option<u64>,
+        survival: &mut WriteSurvival<'_>,
+    ) -> (usize, Option<u64>) {
         let end = journal_end.unwrap_or(u64::MAX);
         let possible = &self.steps[..self.steps.partition_point(|step| step.at.tick < end)];
-        let mut kept = luck.kept(possible.iter().map(|step| step.at.tick));
-        match possible.get(kept).filter(|_| luck.tears) {
+        let mut kept = survival.kept(possible.iter().map(|step| step.at.tick));
+        match possible.get(kept).filter(|_| survival.tears) {
             Some(Step { before, after, cause: Cause::Append { .. }, .. })
                 if journal_end.is_none() =>
             {
-                return (kept, Some(luck.chance.between(*before, *after)));
+                return (kept, Some(survival.chance.between(*before, *after)));
             }
             Some(Step { cause: Cause::Append { continues: true }, .. }) => kept += 1,
             _ => {}

@@ -7,15 +7,15 @@ use wrack_history::duration::seconds;
 use wrack_sim::world::TailChance;
 
 use super::contents::Lost;
-use super::luck::Luck;
 use super::names::{Entry, NameChange, Verb};
-use super::syncs::{Fate, Syncs};
+use super::syncs::{SyncOutcome, Syncs};
 use super::tree::{Paths, Remains, Tree};
+use super::write_survival::WriteSurvival;
 use super::{Disk, Inode, Moment, Mount, Volatile};
 use crate::DiskModel;
 
 /// Words for a change that was taken back.
-struct Told {
+struct LostChange {
     at: Moment,
     text: String,
 }
@@ -29,64 +29,70 @@ impl Disk {
         self.set_time(now);
         self.observe_all();
         let mut state = std::mem::take(&mut self.state);
-        let mut told = Vec::new();
+        let mut losses = Vec::new();
         if let Some(mount) = &self.mount {
             let files = state.files.values().flat_map(|contents| contents.ticks());
             let ticks = files.chain(state.journal.changes.iter().map(|(at, _)| at.tick));
-            let mut luck = Luck::draw(&mut self.chance, tail, ticks.collect());
-            let journal_end = state.draw_names(mount, &mut luck)?;
+            let mut survival = WriteSurvival::draw(&mut self.chance, tail, ticks.collect());
+            let journal_end = state.draw_names(mount, &mut survival)?;
             let tree = Tree::new(&mount.folder, state.journal.removed.values())?;
-            let teller = Teller { root: &mount.folder, paths: &tree.paths, syncs: &self.syncs };
+            let describer =
+                LossDescriber { root: &mount.folder, paths: &tree.paths, syncs: &self.syncs };
             let names = &state.journal.changes;
-            told.extend(names.iter().map(|(at, change)| teller.of_names(*at, change)));
+            losses.extend(names.iter().map(|(at, change)| describer.of_names(*at, change)));
             for (inode, contents) in state.files {
                 let Some(path) = tree.paths.get(&inode) else { continue };
                 let was_dropped = contents.has_dropped_pages();
-                let lost = contents.take_back(&super::tree::open(path)?, journal_end, &mut luck)?;
-                if let Some(name) = teller.name_of(inode, names) {
-                    told.extend(teller.of_contents(inode, &name, &lost, was_dropped));
+                let lost =
+                    contents.take_back(&super::tree::open(path)?, journal_end, &mut survival)?;
+                if let Some(name) = describer.name_of(inode, names) {
+                    losses.extend(describer.of_contents(inode, &name, &lost, was_dropped));
                 }
             }
             tree.restore(&state.journal.first_entries())?;
         }
         self.syncs.attempts.clear();
         self.syncs.failures.clear();
-        told.sort_by_key(|one| std::cmp::Reverse(one.at.tick));
-        let told = told.into_iter().map(|one| (one.at.ns, one.text));
-        self.mishap.take().map_or(Ok(told.collect()), Err)
+        losses.sort_by_key(|one| std::cmp::Reverse(one.at.tick));
+        let losses = losses.into_iter().map(|one| (one.at.ns, one.text));
+        self.tracking_error.take().map_or(Ok(losses.collect()), Err)
     }
 }
 
 impl Volatile {
     /// Leaves the changes of names in the journal that do not survive. If they persist in order,
     /// returns the tick of the first change that is lost, which can also be the cut of a file.
-    fn draw_names(&mut self, mount: &Mount, luck: &mut Luck<'_>) -> io::Result<Option<u64>> {
+    fn draw_names(
+        &mut self,
+        mount: &Mount,
+        survival: &mut WriteSurvival<'_>,
+    ) -> io::Result<Option<u64>> {
         // A file system commits its journal when it needs the blocks of removed files.
         let space = rustix::fs::statvfs(&mount.folder)?;
         let needed: u64 = self.journal.removed.values().map(Remains::bytes).sum();
         let is_full = needed > space.f_bavail * space.f_frsize;
         if mount.model == DiskModel::Posix {
-            self.journal.commit(|tick, _| is_full || luck.kept([tick]) == 1);
+            self.journal.commit(|tick, _| is_full || survival.kept([tick]) == 1);
             return Ok(None);
         }
         let cuts = self.files.values().flat_map(|contents| contents.cuts());
         let names = self.journal.changes.iter().map(|(at, _)| at.tick);
         let mut ticks = Vec::from_iter(cuts.chain(names).filter(|at| *at > self.journal.committed));
         ticks.sort_unstable();
-        let first_lost = ticks.get(luck.kept(ticks.iter().copied())).filter(|_| !is_full);
+        let first_lost = ticks.get(survival.kept(ticks.iter().copied())).filter(|_| !is_full);
         let end = first_lost.copied().unwrap_or(u64::MAX);
         self.journal.commit(|tick, _| tick < end);
         Ok(Some(end))
     }
 }
 
-struct Teller<'a> {
+struct LossDescriber<'a> {
     root: &'a Path,
     paths: &'a Paths,
     syncs: &'a Syncs,
 }
 
-impl Teller<'_> {
+impl LossDescriber<'_> {
     fn path(&self, inode: Inode) -> Option<&Path> {
         self.paths.get(&inode)?.strip_prefix(self.root).ok().filter(|path| !Tree::is_aside(path))
     }
@@ -108,15 +114,15 @@ impl Teller<'_> {
 
     /// What became of a sync of a file or folder that began after a change.
     fn attempt(&self, inode: Inode, at: Moment) -> Option<&'static str> {
-        let (_, fate) = self.syncs.attempts.get(&inode).filter(|(tick, _)| *tick > at.tick)?;
-        Some(match fate {
-            Fate::Honest => "had not finished",
-            Fate::Lying => "was falsely confirmed",
-            Fate::Failing => "failed",
+        let (_, outcome) = self.syncs.attempts.get(&inode).filter(|(tick, _)| *tick > at.tick)?;
+        Some(match outcome {
+            SyncOutcome::Honest => "had not finished",
+            SyncOutcome::Lying => "was falsely confirmed",
+            SyncOutcome::Failing => "failed",
         })
     }
 
-    fn of_names(&self, at: Moment, NameChange { verb, entries, .. }: &NameChange) -> Told {
+    fn of_names(&self, at: Moment, NameChange { verb, entries, .. }: &NameChange) -> LostChange {
         let names = Vec::from_iter(entries.iter().map(|entry| self.entry(entry))).join(" to ");
         let what = match verb {
             Verb::Creation => "creation of",
@@ -128,10 +134,16 @@ impl Teller<'_> {
             Some(attempt) => format!("the sync of its folder {attempt}"),
             None => "its folder was never synced".into(),
         };
-        Told { at, text: format!("the {what} {names} at {}: {why}", seconds(at.ns)) }
+        LostChange { at, text: format!("the {what} {names} at {}: {why}", seconds(at.ns)) }
     }
 
-    fn of_contents(&self, inode: Inode, name: &str, lost: &Lost, was_dropped: bool) -> Vec<Told> {
+    fn of_contents(
+        &self,
+        inode: Inode,
+        name: &str,
+        lost: &Lost,
+        was_dropped: bool,
+    ) -> Vec<LostChange> {
         let tell = |at: Moment, what: String| {
             let why = match (self.syncs.failures.get(&inode), self.attempt(inode, at)) {
                 (Some(failure), _) if was_dropped && failure.tick > at.tick => {
@@ -140,7 +152,7 @@ impl Teller<'_> {
                 (_, Some(attempt)) => format!("the sync of the file {attempt}"),
                 _ => "no sync that began afterwards covered it".into(),
             };
-            Told { at, text: format!("{what}: {why}") }
+            LostChange { at, text: format!("{what}: {why}") }
         };
         let length = match lost.lengths {
             [before, after] if before == after => String::new(),

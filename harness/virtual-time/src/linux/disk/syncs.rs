@@ -30,14 +30,15 @@ pub enum Scope {
 #[derive(Clone)]
 pub struct Sync {
     pub ns: u64,
-    fate: Fate,
+    outcome: SyncOutcome,
     tick: u64,
     /// Each with the tick up to which it commits the journal.
     scopes: Vec<(Scope, u64)>,
 }
 
+/// What the faults of a disk make of a sync.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Fate {
+pub(super) enum SyncOutcome {
     Honest,
     /// It succeeds, and makes nothing durable.
     Lying,
@@ -56,7 +57,7 @@ pub struct Descriptor {
 pub(super) struct Syncs {
     troubles: BTreeMap<FaultHandle, DiskFault>,
     /// The last sync of each file, unless it has done its work.
-    pub(super) attempts: BTreeMap<Inode, (u64, Fate)>,
+    pub(super) attempts: BTreeMap<Inode, (u64, SyncOutcome)>,
     /// When the last sync of each file failed that dropped pages.
     pub(super) failures: BTreeMap<Inode, Moment>,
     /// The descriptors whose next sync reports such a failure.
@@ -74,7 +75,7 @@ impl Syncs {
 
 impl Sync {
     pub fn is_failing(&self) -> bool {
-        self.fate == Fate::Failing
+        self.outcome == SyncOutcome::Failing
     }
 
     pub fn inodes(&self) -> impl Iterator<Item = Inode> {
@@ -86,7 +87,7 @@ impl Sync {
 
     /// For `sync`, which has no way to report an error.
     pub fn without_failure(self) -> Self {
-        Self { fate: if self.is_failing() { Fate::Honest } else { self.fate }, ..self }
+        Self { outcome: if self.is_failing() { SyncOutcome::Honest } else { self.outcome }, ..self }
     }
 }
 
@@ -103,21 +104,21 @@ impl Disk {
         latency: &Delay,
         touched: &mut Touched,
     ) -> Sync {
-        let (mut ns, mut fate) = (self.chance.delay(latency), Fate::Honest);
+        let (mut ns, mut outcome) = (self.chance.delay(latency), SyncOutcome::Honest);
         for (fault, DiskFault { per_million, trouble, .. }) in &self.syncs.troubles {
             if self.chance.chance(*per_million) {
                 *touched.entry(*fault).or_default() += 1;
                 match trouble {
                     DiskTrouble::Slow(delay) => ns += self.chance.delay(delay),
-                    DiskTrouble::Lying => fate = Fate::Lying,
-                    DiskTrouble::Error => fate = Fate::Failing,
+                    DiskTrouble::Lying => outcome = SyncOutcome::Lying,
+                    DiskTrouble::Error => outcome = SyncOutcome::Failing,
                     DiskTrouble::Full { .. } => {}
                 }
             }
         }
         let scopes = scopes.into_iter().map(|scope| self.cover(scope)).collect();
-        let sync = Sync { ns, fate, tick: self.now.next().tick, scopes };
-        self.syncs.attempts.extend(sync.inodes().map(|inode| (inode, (sync.tick, fate))));
+        let sync = Sync { ns, outcome, tick: self.now.next().tick, scopes };
+        self.syncs.attempts.extend(sync.inodes().map(|inode| (inode, (sync.tick, outcome))));
         sync
     }
 
@@ -142,16 +143,16 @@ impl Disk {
         let failed = |inode| self.syncs.failures.get(&inode).is_some_and(|at| at.tick > sync.tick);
         let has_failed = is_told || sync.is_failing() || sync.inodes().any(failed);
         for (scope, committed) in sync.scopes.iter().cloned() {
-            match (scope, sync.fate) {
-                (Scope::Disk, Fate::Honest) => self.make_durable(sync.tick),
-                (Scope::File { inode, bytes, .. }, Fate::Honest) => {
+            match (scope, sync.outcome) {
+                (Scope::Disk, SyncOutcome::Honest) => self.make_durable(sync.tick),
+                (Scope::File { inode, bytes, .. }, SyncOutcome::Honest) => {
                     self.sync_file(inode, bytes, sync.tick);
                     self.commit_for(inode, committed);
                 }
-                (Scope::File { inode, bytes, .. }, Fate::Failing) => {
+                (Scope::File { inode, bytes, .. }, SyncOutcome::Failing) => {
                     self.drop_pages(inode, bytes, sync.tick);
                 }
-                (Scope::Disk, Fate::Failing) | (_, Fate::Lying) => {}
+                (Scope::Disk, SyncOutcome::Failing) | (_, SyncOutcome::Lying) => {}
             }
         }
         if has_failed { Err(Errno::IO) } else { Ok(()) }

@@ -1,4 +1,4 @@
-//! Compares the disk with a naive twin, which copies the whole file system after each step.
+//! Compares the disk with a naive oracle, which copies the whole file system after each step.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -63,7 +63,7 @@ impl Copy {
 struct Bench {
     root: TempDir,
     disk: Disk,
-    /// The twin: a copy after each step, and positions among these.
+    /// The oracle: a copy after each step, and positions among these.
     copies: Vec<Copy>,
     synced: BTreeMap<Inode, usize>,
     touched: BTreeMap<Inode, usize>,
@@ -247,7 +247,7 @@ proptest! {
     }
 
     #[test]
-    fn without_luck_linux_keeps_only_the_names_that_a_sync_committed(steps in steps(), seed: u64) {
+    fn at_worst_linux_keeps_only_the_names_that_a_sync_committed(steps in steps(), seed: u64) {
         let steps = Vec::from_iter(steps.into_iter().filter(|it| !matches!(it, Step::Store(..))));
         let mut bench = Bench::new(Linux, seed);
         let left = bench.run(&steps).cut_power(NOTHING);

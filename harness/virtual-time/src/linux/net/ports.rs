@@ -105,7 +105,7 @@ impl Net {
             self.ports.bound.remove(&(port, id));
             let _ = fs::remove_file(self.path(id));
             if port.is_datagram {
-                (self[id].bell, self[id].mailbox) = Default::default();
+                (self[id].proxy, self[id].mailbox) = Default::default();
             }
         }
         open.into_iter().map(|(_, id)| id).collect()
@@ -160,7 +160,7 @@ impl Net {
             self.ports.bound_max = 2 * self.all_bound().len() + 64;
         }
         self.ports.bound.insert((self[id].port(address.port()), id));
-        if self[id].kind.is_datagram { self.hang_bell(handle) } else { Ok(()) }
+        if self[id].kind.is_datagram { self.attach_proxy(handle) } else { Ok(()) }
     }
 
     /// Binds a socket to a free port unless it has one.

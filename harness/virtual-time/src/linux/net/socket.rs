@@ -9,8 +9,8 @@ use rustix::fs::{FileType, Stat, fstat};
 use rustix::io::{Errno, Result};
 use rustix::net::{AddressFamily, SocketFlags, SocketType, socket_with, sockopt};
 
-use super::bell::Bell;
 use super::options::{Name, Options, Shape};
+use super::readiness_proxy::ReadinessProxy;
 use super::tcp::{Backlog, Connection};
 use super::udp::Mailbox;
 use super::{Due, Net};
@@ -46,7 +46,7 @@ pub struct Socket {
     pub options: Options,
     /// The device and the inode of its Unix socket, once a program has that.
     pub(super) inode: Option<(u64, u64)>,
-    pub(super) bell: Option<Bell>,
+    pub(super) proxy: Option<ReadinessProxy>,
     /// Whether its Unix socket has connected or listened, which it can do only once.
     pub is_spent: bool,
     pub connection: Option<Box<Connection>>,
@@ -138,7 +138,7 @@ impl Net {
 
     /// Gives a socket that is spent a new Unix socket.
     pub fn renew(&mut self, handle: &Handle) -> Result<()> {
-        (self[handle.id].is_spent, self[handle.id].bell) = (false, None);
+        (self[handle.id].is_spent, self[handle.id].proxy) = (false, None);
         self.attach(handle)?;
         if self[handle.id].bound.is_some() { self.bind_to_path(handle) } else { Ok(()) }
     }

@@ -19,8 +19,8 @@ pub use connection::{Connection, State};
 pub(super) use segment::Segment;
 pub use settings::{RECEIVE_BYTES, SEND_BYTES};
 
-use super::bell::Bell;
 use super::ports::{Addresses, Port};
+use super::readiness_proxy::ReadinessProxy;
 use super::socket::{OWN_FLAGS, own_socket};
 use super::{Event, Handle, Net, Packet, Payload, Socket, SocketId};
 use crate::linux::thread::NEVER;
@@ -61,10 +61,10 @@ impl Socket {
 
     /// Makes its Unix socket as ready as it is. One that is not accepted yet shows nothing.
     fn show(&mut self, file: Option<&OwnedFd>) {
-        match (&self.connection, &mut self.bell) {
+        match (&self.connection, &mut self.proxy) {
             _ if self.inode.is_none() => {}
-            _ if self.error.is_some() => self.bell = None,
-            (Some(connection), Some(bell)) => bell.show(connection.readiness(), file),
+            _ if self.error.is_some() => self.proxy = None,
+            (Some(connection), Some(proxy)) => proxy.show(connection.readiness(), file),
             _ => {}
         }
     }
@@ -92,8 +92,8 @@ impl Net {
         let (id, switchboard) = (handle.id, SocketAddrUnix::new(self.folder.join(SWITCHBOARD))?);
         let addresses = self.choose_addresses(id, to, now)?;
         rustix::net::connect(&handle.file, &switchboard)?;
-        self.plug_in(id, rustix::net::accept_with(&self.switchboard, OWN_FLAGS)?)?;
-        Bell::set_fuse(&handle.file)?;
+        self.connect_proxy(id, rustix::net::accept_with(&self.switchboard, OWN_FLAGS)?)?;
+        ReadinessProxy::arm_error(&handle.file)?;
         (self[id].is_spent, self[id].error) = (true, None);
         self.begin_connection(id, addresses, None, now);
         self.conclude(handle, now);
@@ -137,7 +137,7 @@ impl Net {
         let id = self[listener].backlog.as_mut().and_then(|backlog| backlog.waiting.pop_front());
         let handle = Handle { id: id.ok_or(Errno::CONNABORTED)?, file };
         self.attach(&handle)?;
-        Bell::set_fuse(&handle.file)?;
+        ReadinessProxy::arm_error(&handle.file)?;
         self[handle.id].show(Some(&handle.file));
         Ok(handle)
     }
@@ -215,7 +215,7 @@ impl Net {
         for &epoll::Event { data, flags, .. } in &events {
             let id = SocketId(data.u64() as usize);
             let has_error = flags.contains(epoll::EventFlags::ERR);
-            if self[id].bell.as_ref().is_some_and(|bell| has_error || !bell.has_hung_up()) {
+            if self[id].proxy.as_ref().is_some_and(|proxy| has_error || !proxy.has_hung_up()) {
                 self.close(id, now);
             }
         }
@@ -233,7 +233,7 @@ impl Net {
 
     fn close(&mut self, id: SocketId, now: u64) {
         let is_accepted = self[id].inode.is_some();
-        self[id].bell = None;
+        self[id].proxy = None;
         self.change(id, now, |connection| {
             if !is_accepted {
                 connection.abort(Errno::CONNRESET, now);
@@ -259,11 +259,11 @@ impl Net {
 
 /// The events of the network.
 impl Net {
-    /// Gives a socket its bell, whose hang-up tells that the program has closed it.
-    fn plug_in(&mut self, id: SocketId, own: OwnedFd) -> Result<()> {
+    /// Gives a socket its readiness proxy, whose hang-up tells that the program has closed it.
+    fn connect_proxy(&mut self, id: SocketId, own: OwnedFd) -> Result<()> {
         let mark = epoll::EventData::new_u64(id.0 as u64);
         epoll::add(&self.closes, &own, mark, epoll::EventFlags::ET)?;
-        self[id].bell = Some(Bell::new(own));
+        self[id].proxy = Some(ReadinessProxy::new(own));
         Ok(())
     }
 
@@ -297,7 +297,7 @@ impl Net {
         let is_news = connection.incoming.total > had_arrived
             && connection.readiness().contains(PollFlags::IN);
         socket.error = connection.failure.take().or(socket.error);
-        socket.bell.iter_mut().filter(|_| is_news).for_each(Bell::ring);
+        socket.proxy.iter_mut().filter(|_| is_news).for_each(ReadinessProxy::signal_readable);
         socket.show(None);
         let (host, addresses, is_server) = (socket.host, key.1, socket.listener.is_some());
         if has_ended {
@@ -378,7 +378,7 @@ impl Net {
         let own = own_socket(SocketType::STREAM)?;
         rustix::net::connect(&own, &SocketAddrUnix::new(self.path(listener))?)?;
         self[listener].backlog.as_mut().ok_or(Errno::CONNREFUSED)?.waiting.push_back(id);
-        self.plug_in(id, own)
+        self.connect_proxy(id, own)
     }
 
     /// A host without power answers nothing, and forgets its connections without a word. Its peers

@@ -9,8 +9,8 @@ use rustix::event::PollFlags;
 use rustix::io::{Errno, Result};
 use rustix::net::{Shutdown, SocketAddrUnix, SocketType, sockopt};
 
-use super::bell::Bell;
 use super::ports::{Addresses, Port};
+use super::readiness_proxy::ReadinessProxy;
 use super::socket::own_socket;
 use super::{Handle, Net, Packet, Payload, Socket, SocketId};
 
@@ -70,14 +70,14 @@ impl Socket {
 
 impl Net {
     /// Connects the Unix socket of a program to one of the supervisor, in both directions.
-    pub(super) fn hang_bell(&mut self, Handle { id, file }: &Handle) -> Result<()> {
+    pub(super) fn attach_proxy(&mut self, Handle { id, file }: &Handle) -> Result<()> {
         let (own, path) = (own_socket(SocketType::DGRAM)?, self.path(*id));
         let own_path = path.with_extension("bell");
         rustix::net::bind(&own, &SocketAddrUnix::new(&own_path)?)?;
         rustix::net::connect(&own, &SocketAddrUnix::new(path)?)?;
         rustix::net::connect(file, &SocketAddrUnix::new(&own_path)?)?;
-        self[*id].bell = Some(Bell::new(own));
-        let _ = Bell::set_fuse(file);
+        self[*id].proxy = Some(ReadinessProxy::new(own));
+        let _ = ReadinessProxy::arm_error(file);
         rustix::fs::unlink(own_path)
     }
 
@@ -184,7 +184,7 @@ impl Net {
     pub(super) fn arrive_datagram(&mut self, host: usize, datagram: Datagram) -> Option<Datagram> {
         let port = Port { host, is_datagram: true, number: datagram.addresses.to.port() };
         let Some(id) = self.receiver(port, datagram.addresses) else { return Some(datagram) };
-        let Socket { mailbox, options, bell, .. } = &mut self[id];
+        let Socket { mailbox, options, proxy, .. } = &mut self[id];
         let used_bytes = mailbox.used_bytes + OVERHEAD_BYTES + datagram.bytes.len();
         let capacity = options.number((SOL_SOCKET, libc::SO_RCVBUF)) as usize;
         if used_bytes > capacity && !mailbox.arrived.is_empty() {
@@ -193,7 +193,7 @@ impl Net {
         }
         mailbox.used_bytes = used_bytes;
         mailbox.arrived.push_back(datagram);
-        bell.iter_mut().for_each(Bell::ring);
+        proxy.iter_mut().for_each(ReadinessProxy::signal_readable);
         None
     }
 
@@ -210,16 +210,16 @@ impl Net {
         }
         if keeps_errors || socket.peer.is_some() {
             socket.error = Some(Errno::CONNREFUSED);
-            socket.bell.as_ref().map(|bell| bell.blow_fuse(&path));
+            socket.proxy.as_ref().map(|proxy| proxy.raise_error(&path));
         }
     }
 
     pub fn take_datagram(&mut self, Handle { id, file }: &Handle) {
-        let Socket { mailbox, bell, .. } = &mut self[*id];
+        let Socket { mailbox, proxy, .. } = &mut self[*id];
         let taken = mailbox.arrived.pop_front();
         mailbox.used_bytes -= taken.map_or(0, |taken| OVERHEAD_BYTES + taken.bytes.len());
         let readable = if mailbox.arrived.is_empty() { PollFlags::empty() } else { PollFlags::IN };
-        bell.iter_mut().for_each(|bell| bell.show(readable | PollFlags::OUT, Some(file)));
+        proxy.iter_mut().for_each(|proxy| proxy.show(readable | PollFlags::OUT, Some(file)));
     }
 
     /// Takes the first entry of the queue of errors.
@@ -233,11 +233,11 @@ impl Net {
 
     /// A program has taken an error. Its socket shows one as long as the queue has more.
     pub(super) fn renew_fuse(&mut self, Handle { id, file }: &Handle) {
-        let _ = (sockopt::socket_error(file), Bell::set_fuse(file));
-        if let Some(bell) =
-            self[*id].bell.as_ref().filter(|_| !self[*id].mailbox.returned.is_empty())
+        let _ = (sockopt::socket_error(file), ReadinessProxy::arm_error(file));
+        if let Some(proxy) =
+            self[*id].proxy.as_ref().filter(|_| !self[*id].mailbox.returned.is_empty())
         {
-            let _ = bell.blow_fuse(&self.path(*id));
+            let _ = proxy.raise_error(&self.path(*id));
         }
     }
 }

@@ -10,7 +10,7 @@ use rustix::event::epoll::{self, EventData, EventFlags};
 use syscalls::Sysno;
 
 use super::descriptions::{Found, Id, Opened, Survey, info_of};
-use super::puppet::Puppet;
+use super::remote_syscalls::RemoteSyscalls;
 use super::{refuse, text};
 
 /// The flags of an entry that are no events.
@@ -127,7 +127,7 @@ impl Epoll {
     /// Lets a process add the entries for those of its signals that it `has` open. It has the `epoll` with this number.
     pub fn add_signals(
         &self,
-        process: &Puppet<'_>,
+        process: &RemoteSyscalls<'_>,
         epoll: RawFd,
         has: impl Fn(RawFd, Id) -> bool,
     ) -> io::Result<()> {

@@ -13,7 +13,7 @@ use wrack_symbols::Mapping;
 use wrack_tracee::{Clock, Tid};
 
 use super::descriptions::{Holder, Id, Opened, Survey, below_root, id_of, reopen};
-use super::puppet::Puppet;
+use super::remote_syscalls::RemoteSyscalls;
 use super::text::{self, Text};
 use super::{FileId, refuse};
 use crate::linux::memory::word;
@@ -119,7 +119,7 @@ impl Memory {
     }
 
     /// Replaces the memory of a new program.
-    pub fn restore(&self, process: &Puppet<'_>, opened: &Opened) -> io::Result<()> {
+    pub fn restore(&self, process: &RemoteSyscalls<'_>, opened: &Opened) -> io::Result<()> {
         let present =
             Vec::from_iter(Mapping::all_of(process.tid.0)?.into_iter().filter(is_of_kernel));
         let saved = self.0.iter().map(|area| &area.mapping).filter(|it| is_of_kernel(it));
@@ -155,7 +155,7 @@ impl Area {
         table.iter().filter(|(flag, _)| self.has(flag)).map(|(_, bits)| *bits as u64)
     }
 
-    fn map(&self, process: &Puppet<'_>, opened: &Opened) -> io::Result<()> {
+    fn map(&self, process: &RemoteSyscalls<'_>, opened: &Opened) -> io::Result<()> {
         let Mapping { addresses: Range { start, end }, offset, inode, is_shared, .. } =
             self.mapping;
         let sharing = if is_shared { libc::MAP_SHARED } else { libc::MAP_PRIVATE };

@@ -12,7 +12,7 @@ use wrack_tracee::Tid;
 
 use super::descriptions::{Survey, handle, id_of};
 use super::namespaces::visit;
-use super::puppet::Puppet;
+use super::remote_syscalls::RemoteSyscalls;
 use super::trees::Tree;
 use super::{FileId, Renumbered, refuse};
 use crate::linux::machine::Machine;
@@ -141,7 +141,7 @@ impl Proc {
     }
 
     /// Lets the new first process of the host make them again.
-    pub fn mount(&self, first: &Puppet<'_>) -> io::Result<()> {
+    pub fn mount(&self, first: &RemoteSyscalls<'_>) -> io::Result<()> {
         let c = |path: &Path| [path.as_os_str().as_encoded_bytes(), &[0]].concat();
         let mount = |from: &Path, to: &Path, flags: u64| {
             let (from, to) = (c(from), c(to));

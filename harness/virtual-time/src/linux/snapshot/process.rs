@@ -14,7 +14,7 @@ use wrack_tracee::Tid;
 use super::descriptions::{Holder, Id, Survey, handle};
 use super::memory::{Mapped, Memory};
 use super::mounts::Proc;
-use super::puppet::Puppet;
+use super::remote_syscalls::RemoteSyscalls;
 use super::segments::Segments;
 use super::text::{self, Text};
 use super::thread::Thread;
@@ -168,9 +168,13 @@ impl Saver<'_> {
             if tid.shares_with(pid)?.contains(&false) {
                 return refuse("a thread has descriptors or folders of its own");
             }
-            threads.push(Thread::save(&Puppet::of(tid, &machine.clock)?, is_director, survey)?);
+            threads.push(Thread::save(
+                &RemoteSyscalls::new(tid, &machine.clock)?,
+                is_director,
+                survey,
+            )?);
         }
-        let first = Puppet::of(pid, &machine.clock)?;
+        let first = RemoteSyscalls::new(pid, &machine.clock)?;
         let has_own = |kind| io::Result::Ok(namespace(pid.0, kind)? != namespace(parent.0, kind)?);
         let thread = &machine.threads[pid];
         let is_host = has_own("pid")?;
@@ -200,7 +204,7 @@ impl Saver<'_> {
     }
 }
 
-fn last_id(process: &Puppet<'_>) -> io::Result<u64> {
+fn last_id(process: &RemoteSyscalls<'_>) -> io::Result<u64> {
     let file = process.call(Sysno::open, &[process.lend(format!("{LAST_ID}\0").as_bytes())])?;
     let read: [u64; 2] = process.ask(Sysno::read, |room| [file, room, 16])?;
     text::number(String::from_utf8_lossy(&bytes_of(&read)).trim_end_matches('\0'), 10)

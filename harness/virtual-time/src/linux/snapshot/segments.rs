@@ -8,8 +8,8 @@ use syscalls::Sysno;
 use wrack_tracee::Tid;
 
 use super::namespaces::visit;
-use super::puppet::Puppet;
 use super::refuse;
+use super::remote_syscalls::RemoteSyscalls;
 use super::text::{self, Text};
 
 /// The most segments that a host may have made. Ids count up.
@@ -49,7 +49,7 @@ impl Segments {
         read("shm")?.lines().skip(1).map(parse).collect::<io::Result<_>>().map(Self)
     }
 
-    pub fn create(&self, process: &Puppet<'_>) -> io::Result<()> {
+    pub fn create(&self, process: &RemoteSyscalls<'_>) -> io::Result<()> {
         process.call(Sysno::unshare, &[libc::CLONE_NEWIPC as u64])?;
         'all: for Segment { id, key, mode, size } in &self.0 {
             for _ in 0..MADE_MAX {

@@ -21,7 +21,7 @@ use super::descriptions::{Found, Holder, Id, Opened, Survey, id_of, info_of};
 use super::mounts::Mounts;
 use super::namespaces::{visit, within};
 use super::{FileId, refuse};
-use crate::linux::net::{PLUG, SOCKETS};
+use crate::linux::net::{FILLER_BYTES, SOCKETS};
 use diagnosis::Diagnosis;
 
 /// With more unread bytes, it can matter in which pieces they were sent. Those of a plug are known.
@@ -186,15 +186,15 @@ impl Socket {
         poll(&mut polled, Some(&Timespec::default()))?;
         let is_reset = polled[0].revents().contains(PollFlags::ERR);
         let receive = || {
-            let mut bytes = vec![0; 2 * PLUG];
+            let mut bytes = vec![0; 2 * FILLER_BYTES];
             let (length, _) = net::recv(file, &mut bytes[..], RecvFlags::DONTWAIT).ok()?;
             (length > 0).then(|| bytes[..length].to_vec())
         };
         let mut unread = Vec::from_iter(std::iter::from_fn(receive));
         match unread.concat().len() {
             ..UNREAD_MAX => {}
-            length if is_of_network && length == PLUG + 2 => {
-                unread = vec![vec![0], vec![0; PLUG], vec![0]]
+            length if is_of_network && length == FILLER_BYTES + 2 => {
+                unread = vec![vec![0], vec![0; FILLER_BYTES], vec![0]]
             }
             length => return refuse(format!("has {length} unread bytes")),
         }
@@ -202,7 +202,7 @@ impl Socket {
         let name = (!is_connection && is_named(&address))
             .then(|| Name::save(address, holder, state.file, (survey, mounts)))
             .transpose()?;
-        // The bell of a socket that is closed needs no name.
+        // The readiness proxy of a socket that is closed needs no name.
         let name =
             name.filter(|name| !is_of_network || name.mode.is_some() || state.peer != Some(0));
         let has_peer = state.peer.is_some_and(|peer| peer != 0 || name.is_none());

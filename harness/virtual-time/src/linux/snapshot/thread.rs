@@ -6,8 +6,8 @@ use syscalls::Sysno;
 use wrack_tracee::{Registers, Tid};
 
 use super::descriptions::{Id, Opened, Survey};
-use super::puppet::Puppet;
 use super::refuse;
+use super::remote_syscalls::RemoteSyscalls;
 use super::text::{self, Text};
 use crate::linux::calls::bit;
 
@@ -54,7 +54,11 @@ pub struct Thread {
 
 impl Thread {
     /// The director has no handler for `SIGCHLD`, and nothing wakes it for that.
-    pub fn save(thread: &Puppet<'_>, is_director: bool, survey: &mut Survey) -> io::Result<Self> {
+    pub fn save(
+        thread: &RemoteSyscalls<'_>,
+        is_director: bool,
+        survey: &mut Survey,
+    ) -> io::Result<Self> {
         let tid = thread.tid;
         let status = Text::read(format!("/proc/{}/status", tid.0))?;
         let stat = Text::read(format!("/proc/{0}/task/{0}/stat", tid.0))?;
@@ -96,7 +100,12 @@ impl Thread {
     }
 
     /// The new thread has the network of the first one.
-    pub fn restore(&self, thread: &Puppet<'_>, first: &Self, opened: &Opened) -> io::Result<()> {
+    pub fn restore(
+        &self,
+        thread: &RemoteSyscalls<'_>,
+        first: &Self,
+        opened: &Opened,
+    ) -> io::Result<()> {
         if self.network != first.network {
             thread.call(Sysno::setns, &[opened.number(self.network)])?;
         }
@@ -121,7 +130,7 @@ impl Thread {
     }
 
     /// Programs of containers give up capabilities. Source: capset(2).
-    fn restore_rights(&self, thread: &Puppet<'_>) -> io::Result<()> {
+    fn restore_rights(&self, thread: &RemoteSyscalls<'_>) -> io::Result<()> {
         let bounds = Text::read(format!("/proc/{}/status", self.tid.0))?.number("CapBnd:", 16)?;
         let dropped = bounds & !self.status.number("CapBnd:", 16)?;
         for right in (0..64).filter(|right| dropped >> right & 1 != 0) {
@@ -139,7 +148,7 @@ impl Thread {
     /// Lets it wait in its own call again.
     ///
     /// Errors: it has something that no snapshot contains.
-    pub fn release(&self, thread: Puppet<'_>) -> io::Result<()> {
+    pub fn release(&self, thread: RemoteSyscalls<'_>) -> io::Result<()> {
         thread.release(self.registers)?;
         let status = Text::read(format!("/proc/{}/status", self.tid.0))?;
         match VERIFIED.into_iter().find(|line| status.get(line) != self.status.get(line)) {

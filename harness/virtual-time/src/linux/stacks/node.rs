@@ -118,7 +118,7 @@ impl Machine {
     /// the name of the file tells its places apart, as a further frame.
     pub(super) fn add_file_of_node(&mut self, tid: Tid, act: Act, trace: &mut Trace) {
         let has_scripts = trace.sites.iter().any(|site| matches!(site, Site::Script(_)));
-        if has_scripts || !trace.is_in_node(&self.whereabouts.modules) {
+        if has_scripts || !trace.is_in_node(&self.unwinder.modules) {
             return;
         }
         let (pid, path) = (self.threads[tid].pid, file_of_call(&self.threads[tid]));
@@ -131,7 +131,7 @@ impl Machine {
             let function = format!("the {} of {}", act.name(), pattern(&name.to_string_lossy()));
             let (function, file) = (function.into(), "".into());
             let script = Script { function, file, line: 0, origin: Origin::Own };
-            trace.sites.push(self.whereabouts.scripts.site(script));
+            trace.sites.push(self.unwinder.scripts.site(script));
         }
     }
 }

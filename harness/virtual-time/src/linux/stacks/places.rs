@@ -9,7 +9,7 @@ use wrack_tracee::Tid;
 
 use super::module::Kind;
 use super::origin::Origin;
-use super::{Site, Trace, Whereabouts};
+use super::{Site, Trace, Unwinder};
 use crate::linux::machine::Machine;
 
 /// The id of a place depends on this many of its innermost frames.
@@ -32,7 +32,7 @@ pub struct Passing {
     pub(super) ns: u64,
 }
 
-impl Whereabouts {
+impl Unwinder {
     /// Only names of files, positions in them and lines of scripts count, because they are the same
     /// in every process. A frame that recurs counts once.
     fn id(&self, trace: &Trace, act: Act) -> PlaceId {
@@ -79,19 +79,19 @@ impl Machine {
     fn place(&mut self, tid: Tid, act: Act) -> PlaceId {
         let identify = |machine: &mut Self, mut trace: Trace| {
             machine.add_file_of_node(tid, act, &mut trace);
-            (machine.whereabouts.id(&trace, act), trace)
+            (machine.unwinder.id(&trace, act), trace)
         };
         let trace = self.trace(tid);
         let (mut id, mut trace) = identify(self, trace);
-        if !self.whereabouts.places.contains_key(&id) {
+        if !self.unwinder.places.contains_key(&id) {
             let afresh = self.trace_afresh(tid);
             (id, trace) = identify(self, afresh);
         }
-        if !self.whereabouts.places.contains_key(&id) {
+        if !self.unwinder.places.contains_key(&id) {
             self.note_first(id);
         }
         let known = || Known { act, count: 0, trace: trace.clone() };
-        self.whereabouts.places.entry(id).or_insert_with(known).count += 1;
+        self.unwinder.places.entry(id).or_insert_with(known).count += 1;
         self.threads[tid].wait.passing = Some(Passing { place: (id, act), trace, ns: self.now });
         id
     }
@@ -99,7 +99,7 @@ impl Machine {
     /// The current call of a thread takes effect, or has.
     pub fn leave_place(&mut self, tid: Tid) {
         if let Some(passing) = self.threads[tid].wait.passing.take() {
-            let member = self.whereabouts.members.entry(self.threads[tid].host).or_default();
+            let member = self.unwinder.members.entry(self.threads[tid].host).or_default();
             member.last = Some(Passing { ns: self.now, ..passing });
         }
     }

@@ -14,7 +14,7 @@ use wrack_sim::NodeId;
 use wrack_sim::network::{LinkAction, LinkRule, Messages, NodeSet};
 
 use super::{Connection, Handle, Net, OWN_FLAGS, RECEIVE_BYTES, SEND_BYTES, State, own_socket};
-use crate::Sequel;
+use crate::ResumeConfig;
 use crate::linux::net::{Kind, Setting, Treatment, treatment};
 
 const CLIENT: usize = 1;
@@ -40,12 +40,13 @@ impl Pair {
     fn new(seed: u64) -> Self {
         let [peer_latency, client_latency, sync_latency] = [LATENCY_NS; 3].map(Delay::constant);
         let environment = Environment { peer_latency, client_latency, sync_latency };
-        let sequel = Sequel { environment, is_traced: true, ..Sequel::of_start(seed) };
+        let resume_config =
+            ResumeConfig { environment, is_traced: true, ..ResumeConfig::of_start(seed) };
         let folder = TempDir::new().unwrap();
         let readiness = epoll::create(epoll::CreateFlags::CLOEXEC).unwrap();
-        let mut net = Net::new(&sequel, readiness, folder.path().join("sockets")).unwrap();
-        net.add_hosts(ADDRESSES.map(|address| (address, "peers".into())).into(), 2, &sequel);
-        net.follow(&sequel);
+        let mut net = Net::new(&resume_config, readiness, folder.path().join("sockets")).unwrap();
+        net.add_hosts(ADDRESSES.map(|address| (address, "peers".into())).into(), 2, &resume_config);
+        net.follow(&resume_config);
         net.begin(0);
         let listener = open(&mut net, SERVER);
         net.bind(&listener, SocketAddr::from((ADDRESSES[1], PORT)), 0).unwrap();

@@ -9,8 +9,8 @@ use wrack_isolated_hosts::Identity;
 use super::{Descriptor, Process};
 use crate::linux::snapshot::descriptions::{Id, Opened};
 use crate::linux::snapshot::epolls::Epoll;
-use crate::linux::snapshot::puppet::Puppet;
 use crate::linux::snapshot::refuse;
+use crate::linux::snapshot::remote_syscalls::RemoteSyscalls;
 use crate::linux::snapshot::thread::Thread;
 
 const THREAD: i32 = libc::CLONE_VM
@@ -29,12 +29,12 @@ pub struct Builder<'a> {
     pub clock: Id,
     pub last_id: Id,
     /// The first process of the host, which chooses the ids there.
-    pub host: Option<Puppet<'a>>,
+    pub host: Option<RemoteSyscalls<'a>>,
 }
 
 impl<'a> Builder<'a> {
     /// Turns a new process into the saved one.
-    pub fn build(mut self, saved: &Process, process: Puppet<'a>) -> io::Result<()> {
+    pub fn build(mut self, saved: &Process, process: RemoteSyscalls<'a>) -> io::Result<()> {
         let named = |why| io::Error::other(format!("{}: {why}", saved.holder.program));
         self.host = saved.host.as_ref().and(Some(process)).or(self.host);
         self.prepare(saved, &process).map_err(named)?;
@@ -53,13 +53,18 @@ impl<'a> Builder<'a> {
         host.call(Sysno::pwrite64, &arguments).map(drop)
     }
 
-    fn create(&self, parent: &Puppet<'a>, saved: &Thread, flags: i32) -> io::Result<Puppet<'a>> {
+    fn create(
+        &self,
+        parent: &RemoteSyscalls<'a>,
+        saved: &Thread,
+        flags: i32,
+    ) -> io::Result<RemoteSyscalls<'a>> {
         self.set_last_id(saved.own("NSpid:")? - 1)?;
         parent.clone_as(saved.tid, flags)
     }
 
     /// Gives it what its children inherit.
-    fn prepare(&self, saved: &Process, process: &Puppet<'_>) -> io::Result<()> {
+    fn prepare(&self, saved: &Process, process: &RemoteSyscalls<'_>) -> io::Result<()> {
         let [own, group, session] =
             ["NSpid:", "NSpgid:", "NSsid:"].map(|line| saved.threads[0].own(line));
         let group = group?;
@@ -71,7 +76,7 @@ impl<'a> Builder<'a> {
         saved.segments.iter().try_for_each(|segments| segments.create(process))
     }
 
-    fn complete(&self, saved: &Process, process: Puppet<'a>) -> io::Result<()> {
+    fn complete(&self, saved: &Process, process: RemoteSyscalls<'a>) -> io::Result<()> {
         let (opened, first) = (self.opened, &saved.threads[0]);
         self.enter(saved, &process)?;
         let process = match saved.program {
@@ -95,7 +100,7 @@ impl<'a> Builder<'a> {
     }
 
     /// Takes it to its namespaces and folders, and ends its privileges.
-    fn enter(&self, saved: &Process, process: &Puppet<'_>) -> io::Result<()> {
+    fn enter(&self, saved: &Process, process: &RemoteSyscalls<'_>) -> io::Result<()> {
         let with = |call, file: Id| process.call(call, &[self.opened.number(file)]).map(drop);
         let mut namespaces = saved.namespaces.into_iter().chain([saved.threads[0].network]);
         namespaces.try_for_each(|namespace| with(Sysno::setns, namespace))?;
@@ -119,7 +124,11 @@ impl<'a> Builder<'a> {
     }
 
     /// Gives it its own descriptors in the place of all others.
-    fn hand_over(&self, descriptors: &[Descriptor], process: &Puppet<'_>) -> io::Result<()> {
+    fn hand_over(
+        &self,
+        descriptors: &[Descriptor],
+        process: &RemoteSyscalls<'_>,
+    ) -> io::Result<()> {
         let first = self.opened.first as u64;
         process.call(Sysno::close_range, &[0, first - 1])?;
         for Descriptor { number, file, ends_at_exec, .. } in descriptors {
@@ -140,7 +149,7 @@ impl<'a> Builder<'a> {
     }
 }
 
-fn lock(process: &Puppet<'_>, file: u64, line: &str) -> io::Result<()> {
+fn lock(process: &RemoteSyscalls<'_>, file: u64, line: &str) -> io::Result<()> {
     let [_, kind, _, access, _, _, start, last] = line.split_whitespace().collect::<Vec<_>>()[..]
     else {
         return refuse(format!("it has the lock `{line}`"));

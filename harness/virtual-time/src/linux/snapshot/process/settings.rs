@@ -6,7 +6,7 @@ use syscalls::Sysno;
 
 use crate::linux::calls::bit;
 use crate::linux::memory::bytes_of;
-use crate::linux::snapshot::puppet::Puppet;
+use crate::linux::snapshot::remote_syscalls::RemoteSyscalls;
 use crate::linux::snapshot::text::{self, Text};
 
 /// The number of kinds of limits.
@@ -30,7 +30,7 @@ pub struct Settings {
 }
 
 impl Settings {
-    pub fn save(process: &Puppet<'_>, status: &Text) -> io::Result<Self> {
+    pub fn save(process: &RemoteSyscalls<'_>, status: &Text) -> io::Result<Self> {
         let stat = Text::read(format!("/proc/{}/stat", process.tid.0))?;
         let field = |field| match field {
             0 => process.call(Sysno::brk, &[]),
@@ -59,7 +59,7 @@ impl Settings {
     }
 
     /// The process has its memory, and one thread.
-    pub fn restore(&self, process: &Puppet<'_>) -> io::Result<()> {
+    pub fn restore(&self, process: &RemoteSyscalls<'_>) -> io::Result<()> {
         let length = 8 * (self.layout.len() as u64 + 2);
         // The vector follows the structure, whose last half word says that the file of the program stays.
         let end = [process.lend(&[]) + length, self.auxiliary.len() as u64 | u64::MAX << 32];
@@ -82,7 +82,7 @@ impl Settings {
     }
 
     /// Sets what would hinder the rest of a restore. A new process has the settings of the director.
-    pub fn restrict(&self, process: &Puppet<'_>, director: &Self) -> io::Result<()> {
+    pub fn restrict(&self, process: &RemoteSyscalls<'_>, director: &Self) -> io::Result<()> {
         for ((kind, limit), inherited) in (0..).zip(&self.limits).zip(&director.limits) {
             if limit != inherited {
                 process.call(Sysno::setrlimit, &[kind, process.lend_words(limit)])?;

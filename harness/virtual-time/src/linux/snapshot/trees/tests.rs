@@ -1,4 +1,4 @@
-//! The twin of a rollback: a plain description of the folder must be the same as before.
+//! The oracle of a rollback: a plain description of the folder must be the same as before.
 
 use std::fs::{self, File, Permissions};
 use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt, symlink};

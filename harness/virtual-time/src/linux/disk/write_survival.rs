@@ -9,7 +9,8 @@ use wrack_sim::world::TailChance;
 /// Half of the splits are among this many of the last changes.
 const RECENT: usize = 4;
 
-pub struct Luck<'a> {
+/// Which changes survive one power failure.
+pub struct WriteSurvival<'a> {
     pub chance: &'a mut Stream,
     survivors: Survivors,
     /// Whether writes can survive in part.
@@ -24,7 +25,7 @@ enum Survivors {
     Any,
 }
 
-impl<'a> Luck<'a> {
+impl<'a> WriteSurvival<'a> {
     pub fn draw(chance: &'a mut Stream, tail: TailChance, mut ticks: Vec<u64>) -> Self {
         ticks.sort_unstable();
         ticks.dedup();

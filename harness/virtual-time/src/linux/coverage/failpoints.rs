@@ -8,7 +8,7 @@ use wrack_history::fault::failpoints::FUNCTION;
 use wrack_tracee::{Registers, Resume, Status, Tid};
 
 use super::role::Role;
-use super::{Functions, INT3, block_trap_again, replace};
+use super::{Coverage, INT3, block_trap_again, replace};
 use crate::linux::machine::Machine;
 use crate::linux::watchdog::Watchdog;
 
@@ -20,13 +20,13 @@ impl Machine {
     pub fn try_trap_at_function(&mut self, tid: Tid) -> io::Result<i32> {
         let (registers, pid) = (tid.registers()?, self.threads[tid].pid);
         let rip = registers.rip.wrapping_sub(1);
-        let site = self.functions.site_at([pid, tid], rip).filter(|(_, site)| site.is_failpoint);
+        let site = self.coverage.site_at([pid, tid], rip).filter(|(_, site)| site.is_failpoint);
         let Some((file, site)) = site else { return self.screen_signal(tid, libc::SIGTRAP) };
         tid.set_registers(&Registers { rip, ..registers })?;
-        let was_trapped = self.functions.trapped.extract_if(.., |it| *it == tid).count() > 0;
-        let failpoints = self.functions.files[file].failpoints[&site.address].clone();
+        let was_trapped = self.coverage.trapped.extract_if(.., |it| *it == tid).count() > 0;
+        let failpoints = self.coverage.files[file].failpoints[&site.address].clone();
         if !was_trapped && failpoints.iter().any(|failpoint| self.reach(tid, failpoint)) {
-            self.functions.trapped.push(tid);
+            self.coverage.trapped.push(tid);
             // That ends its turn.
             let thread = &mut self.threads[tid];
             thread.stall_end_ns = thread.stall_end_ns.max(self.now + 1);
@@ -45,7 +45,7 @@ impl Machine {
     }
 }
 
-impl Functions {
+impl Coverage {
     /// Those of the failpoints that mean no function of the run, or several, each with the words for that.
     pub fn unresolved(&self, failpoints: &[SmolStr]) -> Vec<(SmolStr, String)> {
         let unresolved = |(index, failpoint): (usize, &SmolStr)| {

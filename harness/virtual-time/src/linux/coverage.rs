@@ -28,7 +28,7 @@ const INT3: u8 = 0xcc;
 const PAGE: u64 = 4_096;
 
 #[derive(Default)]
-pub struct Functions {
+pub struct Coverage {
     /// The programs and libraries that members have run.
     files: Vec<File>,
     /// By the ids of processes.
@@ -59,7 +59,7 @@ struct Region {
     cleared: usize,
 }
 
-impl Functions {
+impl Coverage {
     /// A new process has the memory of its parent, with its breakpoints.
     pub fn inherit(&mut self, child: Tid, parent: Tid) {
         match self.spaces.get(&parent).cloned() {
@@ -138,8 +138,8 @@ impl Region {
 impl Machine {
     /// A process stands before the first instruction of a program.
     pub fn watch_functions(&mut self, pid: Tid) {
-        let (functions, thread) = (&mut self.functions, &self.threads[pid]);
-        functions.spaces.remove(&pid);
+        let (coverage, thread) = (&mut self.coverage, &self.threads[pid]);
+        coverage.spaces.remove(&pid);
         let is_wanted = self.setup.measures_functions || !self.setup.failpoints.is_empty();
         if !is_wanted || thread.is_wrack || !self.net.is_member(thread.host) {
             return;
@@ -148,17 +148,17 @@ impl Machine {
         let program = program.to_string_lossy().into_owned();
         let (role, regions) = (Role::of_program(&program), Vec::new());
         let container = thread.container.clone();
-        functions.spaces.insert(pid, Space { program: program.clone(), role, container, regions });
+        coverage.spaces.insert(pid, Space { program: program.clone(), role, container, regions });
         self.watch_new_code(pid);
-        for file in self.functions.files.iter_mut().filter(|file| file.path == program) {
+        for file in self.coverage.files.iter_mut().filter(|file| file.path == program) {
             file.names.insert(self.record.program_of(&self.threads[pid]).into());
         }
     }
 
     /// Sets the breakpoints in what the process of a thread has mapped since the last look.
     fn watch_new_code(&mut self, tid: Tid) {
-        let (functions, pid) = (&mut self.functions, self.threads[tid].pid);
-        let Some(mut space) = functions.spaces.remove(&pid) else { return };
+        let (coverage, pid) = (&mut self.coverage, self.threads[tid].pid);
+        let Some(mut space) = coverage.spaces.remove(&pid) else { return };
         let mut code = Mapping::all_of(tid.0).unwrap_or_default();
         code.retain(|mapping| mapping.is_code && !mapping.is_shared);
         // Code that a program has copied to huge pages has lost its file, and kept its breakpoints.
@@ -167,10 +167,10 @@ impl Machine {
             .retain(|it| code.iter().any(|now| now.addresses.contains(&it.addresses.start)));
         for mapping in code.iter().filter(|mapping| mapping.inode != 0) {
             if !space.regions.iter().any(|it| it.addresses.contains(&mapping.addresses.start)) {
-                functions.add_region(tid, &mut space, mapping, &self.setup);
+                coverage.add_region(tid, &mut space, mapping, &self.setup);
             }
         }
-        functions.spaces.insert(pid, space);
+        coverage.spaces.insert(pid, space);
     }
 
     /// A thread has got `SIGTRAP`. Returns whether it can continue as if it had not.
@@ -199,17 +199,17 @@ impl Machine {
 
     /// Counts the function that has a breakpoint at an address, and removes that unless it stays.
     fn enter(&mut self, tid: Tid, address: u64) -> io::Result<Option<Site>> {
-        let (functions, pid) = (&mut self.functions, self.threads[tid].pid);
-        let Some((file, site)) = functions.site_at([pid, tid], address) else { return Ok(None) };
-        functions.files[file].note_entry(site);
+        let (coverage, pid) = (&mut self.coverage, self.threads[tid].pid);
+        let Some((file, site)) = coverage.site_at([pid, tid], address) else { return Ok(None) };
+        coverage.files[file].note_entry(site);
         if !site.is_failpoint && !site.is_of_loader {
             replace(tid, [(address, INT3, site.original)])?;
-            functions.clear([pid, tid])?;
+            coverage.clear([pid, tid])?;
             // Otherwise each child of a server that forks would do that again.
             if let Some(process) = self.threads.processes.get(&pid) {
-                let _ = functions.clear([process.parent; 2]);
+                let _ = coverage.clear([process.parent; 2]);
             }
-            let id = Digest::of(&(&functions.files[file].path, site.address));
+            let id = Digest::of(&(&coverage.files[file].path, site.address));
             self.note_first(id as u32);
         }
         Ok(Some(site))

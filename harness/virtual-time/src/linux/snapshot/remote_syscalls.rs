@@ -17,35 +17,35 @@ const CODE: [u8; 16] = {
 };
 const CODE_BYTES: u64 = 12;
 
-/// A thread that does what the supervisor wants. Its code and its data are in the page of the clock.
+/// Makes a stopped thread execute system calls. Their code and data are in the page of the clock.
 #[derive(Clone, Copy)]
-pub struct Puppet<'a> {
+pub struct RemoteSyscalls<'a> {
     pub tid: Tid,
     clock: &'a Clock,
     registers: Registers,
     code: u64,
 }
 
-impl<'a> Puppet<'a> {
-    pub fn of(tid: Tid, clock: &'a Clock) -> io::Result<Self> {
+impl<'a> RemoteSyscalls<'a> {
+    pub fn new(tid: Tid, clock: &'a Clock) -> io::Result<Self> {
         Ok(Self { tid, clock, registers: tid.registers()?, code: clock.lend(&CODE) })
     }
 
-    /// For a program before its first instruction. It has the file of the clock with this number.
-    pub fn of_new_program(tid: Tid, clock: &'a Clock, file: u64) -> io::Result<Self> {
-        let puppet = Self::of(tid, clock)?;
-        let code = puppet.registers.rip;
+    /// Takes over a program before its first instruction. It has the file of the clock with this number.
+    pub fn after_exec(tid: Tid, clock: &'a Clock, file: u64) -> io::Result<Self> {
+        let remote = Self::new(tid, clock)?;
+        let code = remote.registers.rip;
         tid.patch(code, word(&CODE)).and(tid.patch(code + 8, word(&CODE[8..])))?;
         let access = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
         let flags = (libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE) as u64;
         let arguments = [Clock::ADDRESS, Clock::LENGTH as u64, access, flags, file, 0];
-        Self { code, ..puppet }.call(Sysno::mmap, &arguments)?;
+        Self { code, ..remote }.call(Sysno::mmap, &arguments)?;
         // Not every processor can do this.
-        let _ = puppet.call(Sysno::arch_prctl, &[ARCH_SET_CPUID, 0]);
-        Ok(puppet)
+        let _ = remote.call(Sysno::arch_prctl, &[ARCH_SET_CPUID, 0]);
+        Ok(remote)
     }
 
-    /// Further arguments are 0.
+    /// Executes a call, and returns its result. Further arguments are 0.
     pub fn call(&self, number: Sysno, arguments: &[u64]) -> io::Result<u64> {
         let registers = with_arguments(with_arguments(self.registers, &[0; 6]), arguments);
         let (rip, rax) = (self.code, number as u64);
@@ -89,9 +89,9 @@ impl<'a> Puppet<'a> {
         number: Sysno,
         arguments: impl FnOnce(u64) -> [u64; A],
     ) -> io::Result<[u64; N]> {
-        let room = self.lend_words(&[0; N]);
-        self.call(number, &arguments(room))?;
-        Ok(Pointer::new(self.tid, room).words()?)
+        let buffer = self.lend_words(&[0; N]);
+        self.call(number, &arguments(buffer))?;
+        Ok(Pointer::new(self.tid, buffer).words()?)
     }
 
     /// Creates a thread or a process, which must get this id.
@@ -105,7 +105,7 @@ impl<'a> Puppet<'a> {
     pub fn execute(self, file: u64, clock_file: u64) -> io::Result<Self> {
         let nothing = self.lend_words(&[0]);
         self.call(Sysno::execveat, &[file, nothing, nothing, nothing, libc::AT_EMPTY_PATH as u64])?;
-        Self::of_new_program(self.tid, self.clock, clock_file)
+        Self::after_exec(self.tid, self.clock, clock_file)
     }
 
     /// Takes the thread to the beginning of the call at which it had these registers.

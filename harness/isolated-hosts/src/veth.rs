@@ -1,4 +1,4 @@
-//! The virtual cable (veth) of a host. One end is `eth0` in the host's network namespace, and the other end belongs to
+//! The veth pair of a host. One end is `eth0` in the host's network namespace, and the other end belongs to
 //! the switch.
 
 use std::fs::{self, File};
@@ -27,8 +27,8 @@ const LOOKS_MAX: usize = 20_000;
 const VETH_INFO_PEER: u16 = 1;
 const LOOPBACK: u32 = 1;
 
-/// The two ends of a cable.
-pub(crate) struct Cable<'a> {
+/// The two ends of a veth pair.
+pub(crate) struct Veth<'a> {
     /// The name of the switch's end.
     pub port: String,
     /// The network namespace of the switch.
@@ -38,27 +38,27 @@ pub(crate) struct Cable<'a> {
     /// The address of the host.
     pub address: Ipv4Addr,
     /// The size of the receive buffer at the switch's end, in bytes.
-    pub room: usize,
+    pub buffer_bytes: usize,
 }
 
-/// Creates the cable of the host whose network namespace this thread has entered.
-pub(crate) fn lay(cable: &Cable) -> io::Result<()> {
+/// Creates the veth pair of the host whose network namespace this thread has entered.
+pub(crate) fn create(veth: &Veth) -> io::Result<()> {
     quiet()?;
     raise_loopback()?;
     // With these settings, programs on the host can send pings and listen on ports below 1024 without root privileges.
     set("net/ipv4/ip_unprivileged_port_start", "0")?;
     set("net/ipv4/ping_group_range", "0 0")?;
     // The send buffer of a connection is limited to half of the port's buffer. Otherwise a busy machine loses frames.
-    let under_way = (cable.room / 2).min(SEND_BUFFER_MAX);
+    let under_way = (veth.buffer_bytes / 2).min(SEND_BUFFER_MAX);
     set("net/ipv4/tcp_wmem", &format!("4096 16384 {under_way}"))?;
     let netlink = Netlink::open()?;
     // The switch finds hosts by their IP addresses, so hosts need no ARP. ARP entries would expire during a cut and
     // change its effect.
     let flags = libc::IFF_UP | libc::IFF_NOARP;
-    let veth =
+    let message =
         Message::new(libc::RTM_NEWLINK, libc::NLM_F_CREATE | libc::NLM_F_EXCL, &link(0, flags))
             .with(libc::IFLA_IFNAME, b"eth0\0")
-            .with(libc::IFLA_ADDRESS, &cable.hardware)
+            .with(libc::IFLA_ADDRESS, &veth.hardware)
             .with(libc::IFLA_MTU, &MTU.to_ne_bytes())
             // Each frame contains a single packet. Without this setting, the kernel leaves it to the network card to
             // split large frames, and a virtual card does not do that.
@@ -67,29 +67,29 @@ pub(crate) fn lay(cable: &Cable) -> io::Result<()> {
                 info.with(libc::IFLA_INFO_KIND, b"veth").holding(libc::IFLA_INFO_DATA, |data| {
                     data.holding(VETH_INFO_PEER, |peer| {
                         peer.raw(&link(0, 0))
-                            .with(libc::IFLA_IFNAME, &[cable.port.as_bytes(), b"\0"].concat())
+                            .with(libc::IFLA_IFNAME, &[veth.port.as_bytes(), b"\0"].concat())
                             .with(libc::IFLA_MTU, &MTU.to_ne_bytes())
-                            .with(libc::IFLA_NET_NS_FD, &cable.switch.as_raw_fd().to_ne_bytes())
+                            .with(libc::IFLA_NET_NS_FD, &veth.switch.as_raw_fd().to_ne_bytes())
                     })
                 })
             });
-    netlink.ask(veth)?;
-    add_address(if_nametoindex("eth0")?, cable.address)
+    netlink.ask(message)?;
+    add_address(if_nametoindex("eth0")?, veth.address)
 }
 
 /// Gives the host of this thread the `eth0` that it would have with a switch, for a supervisor that
-/// carries its packets. On a kernel without cables, `lo` gets its address.
-pub(crate) fn lay_idle(cable: &Cable) -> io::Result<()> {
+/// carries its packets. On a kernel without veth pairs, `lo` gets its address.
+pub(crate) fn create_idle(veth: &Veth) -> io::Result<()> {
     let own = File::open("/proc/thread-self/ns/net")?;
-    match lay(cable) {
+    match create(veth) {
         Err(error) if error.raw_os_error() == Some(libc::EOPNOTSUPP) => {
-            return add_address(LOOPBACK, cable.address);
+            return add_address(LOOPBACK, veth.address);
         }
         result => result?,
     }
-    setns(cable.switch, CloneFlags::CLONE_NEWNET)?;
-    set(&format!("net/ipv6/conf/{}/disable_ipv6", cable.port), "1")?;
-    raise(&cable.port)?;
+    setns(veth.switch, CloneFlags::CLONE_NEWNET)?;
+    set(&format!("net/ipv6/conf/{}/disable_ipv6", veth.port), "1")?;
+    raise(&veth.port)?;
     setns(own, CloneFlags::CLONE_NEWNET)?;
     // The kernel marks a link as running a moment later. No program may see it before that.
     let is_running = |one: InterfaceAddress| {
@@ -116,7 +116,7 @@ fn add_address(index: u32, address: Ipv4Addr) -> io::Result<()> {
     )
 }
 
-/// Activates the end of a cable that is in this thread's network namespace.
+/// Activates the end of a veth pair that is in this thread's network namespace.
 pub(crate) fn raise(name: &str) -> io::Result<()> {
     raise_index(if_nametoindex(name)?)
 }

@@ -8,7 +8,7 @@ use nix::mount::{MsFlags, mount};
 
 use crate::Alias;
 use crate::contain::mount_proc;
-use crate::guest::{Room, USER, USER_ID};
+use crate::guest::{MountPlan, USER, USER_ID};
 use crate::mounts::{Held, bind, cover, protect};
 use crate::names::TABLE;
 use crate::view::View;
@@ -30,26 +30,26 @@ const LINKS: [(&str, &str); 5] = [
 /// The folder for files that replace others, such as `/etc/hosts`.
 const FILES: &str = "/run/wrack";
 
-/// Mounts the file system that the room describes. This process has a copy of the namespace of a [`View`].
-pub(crate) fn furnish(room: &Room) -> io::Result<()> {
+/// Mounts the file system that the plan describes. This process has a copy of the namespace of a [`View`].
+pub(crate) fn mount_all(plan: &MountPlan) -> io::Result<()> {
     let hold = |path: &PathBuf| Ok((path.clone(), Held::open(path)?));
-    let shared = room.shared.iter().map(hold).collect::<io::Result<Vec<_>>>()?;
-    let names = Held::open(&room.names).ok().filter(|_| Path::new(TABLE).exists());
+    let shared = plan.shared.iter().map(hold).collect::<io::Result<Vec<_>>>()?;
+    let names = Held::open(&plan.names).ok().filter(|_| Path::new(TABLE).exists());
     View::enter()?;
     let own = OWN.into_iter().map(|(own, options)| (Path::new(own), options));
-    let own = own.chain([(room.home.as_path(), "mode=755")]);
+    let own = own.chain([(plan.home.as_path(), "mode=755")]);
     let is_hidden = |path: &PathBuf| own.clone().any(|(own, _)| is_below(path, own));
-    let visible = room.visible.iter().cloned().chain(DEVICES.map(PathBuf::from));
+    let visible = plan.visible.iter().cloned().chain(DEVICES.map(PathBuf::from));
     let visible: Vec<_> = visible.filter(is_hidden).flat_map(|path| hold(&path)).collect();
     for (own, options) in own.clone().filter(|(own, _)| own.is_dir()) {
         cover(own, options)?;
     }
     complete_devices("/dev".as_ref())?;
     visible.iter().chain(&shared).try_for_each(|(path, held)| held.show_at(path))?;
-    room.aliases.iter().try_for_each(Alias::mount)?;
+    plan.aliases.iter().try_for_each(Alias::mount)?;
     mount_proc()?;
     protect_kernel()?;
-    replace_files(room)?;
+    replace_files(plan)?;
     names.map_or(Ok(()), |names| names.show_at(TABLE.as_ref()))
 }
 
@@ -79,12 +79,12 @@ pub(crate) fn protect_kernel() -> io::Result<()> {
     protect(all, MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC)
 }
 
-fn replace_files(room: &Room) -> io::Result<()> {
+fn replace_files(plan: &MountPlan) -> io::Result<()> {
     fs::create_dir(FILES)?;
     // No name server listens at this address, so lookups of names that are not in `/etc/hosts` fail at once.
     replace("/etc/resolv.conf", "nameserver 127.0.0.1\noptions timeout:1 attempts:1\n")?;
-    replace(TABLE, &room.hosts)?;
-    let home = room.folder.display();
+    replace(TABLE, &plan.hosts)?;
+    let home = plan.folder.display();
     own_line("/etc/passwd", &format!("{USER}:x:{USER_ID}:{USER_ID}::{home}:/bin/sh"))?;
     own_line("/etc/group", &format!("{USER}:x:{USER_ID}:"))
 }
