@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::{FunctionTally, Listing};
+use super::{CoverageTally, Listing};
 
 /// The functions of one source file by their lines and names, with the runs that entered them.
 type Source<'a> = BTreeMap<(u32, &'a str), u64>;
 
 /// A record for each source file; empty if no program has lines. Only the first line of a function
 /// is measured, so it is the only one in the record. Counts are runs, not calls.
-pub fn lcov(tally: &FunctionTally, listings: &BTreeMap<u32, Listing>) -> String {
+pub fn lcov(tally: &CoverageTally, listings: &BTreeMap<u32, Listing>) -> String {
     let mut sources: BTreeMap<&str, Source<'_>> = BTreeMap::new();
     for (id, listing) in listings {
         for (function, runs) in listing.functions.iter().zip(&tally.programs[id].runs) {

@@ -20,7 +20,7 @@ pub use summary::Summary;
 
 /// What one run has entered.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Functions {
+pub struct FunctionCoverage {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     programs: Vec<Entered>,
     /// The names of the other programs, each with its reason: `a shell`.
@@ -38,7 +38,7 @@ struct Entered {
 
 /// What many runs have entered. The order in which they are added does not matter.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct FunctionTally {
+pub struct CoverageTally {
     /// By the ids of their listings.
     pub programs: BTreeMap<u32, Program>,
     /// Reasons, each with the name of a program.
@@ -56,7 +56,7 @@ pub struct Program {
     runs: Vec<u64>,
 }
 
-impl Functions {
+impl FunctionCoverage {
     /// Adds a program, with the id of its [`Listing`] and a flag for each function in it.
     pub fn add_program(&mut self, id: u32, path: String, names: Vec<String>, entered: Vec<bool>) {
         self.programs.push(Entered { id, path, names, entered: Positions(entered) });
@@ -81,9 +81,9 @@ impl Functions {
     }
 }
 
-impl FunctionTally {
+impl CoverageTally {
     /// Adds a run, and returns the number of functions that it is the first to enter.
-    pub fn add(&mut self, run: &Functions) -> usize {
+    pub fn add(&mut self, run: &FunctionCoverage) -> usize {
         self.unmeasured
             .extend(run.unmeasured.iter().map(|(name, why)| (why.clone(), name.clone())));
         for Entered { id, path, names, entered } in &run.programs {

@@ -39,7 +39,7 @@ type Counted<'a> = (&'a Listed, u64);
 
 impl Parts {
     /// Each function comes with the number of runs that entered it.
-    pub(super) fn of(all: &[Counted<'_>]) -> Self {
+    pub(super) fn new(all: &[Counted<'_>]) -> Self {
         let file = |function: &Listed| match &function.source {
             Some((path, _)) => path.clone(),
             None => family(&function.name),
@@ -47,14 +47,14 @@ impl Parts {
         let folder = |it: &Listed| file(it).rsplit_once('/').map_or("", |(it, _)| it).to_owned();
         let (mut parts, mut in_use) = (Self::default(), Vec::new());
         for (name, functions) in grouped(all, folder) {
-            match Part::of(name, &functions) {
+            match Part::new(name, &functions) {
                 part if part.is_untested() && !part.name.is_empty() => {
                     parts.untested_packages.push(part)
                 }
                 _ => in_use.extend(functions),
             }
         }
-        let files = grouped(&in_use, file).into_iter().map(|(name, all)| Part::of(name, &all));
+        let files = grouped(&in_use, file).into_iter().map(|(name, all)| Part::new(name, &all));
         (parts.untested_files, parts.partly_entered) = files
             .filter(|part| !part.largest_never_entered.is_empty())
             .partition(Part::is_untested);
@@ -71,7 +71,7 @@ impl Parts {
 }
 
 impl Part {
-    fn of(name: String, all: &[Counted<'_>]) -> Self {
+    fn new(name: String, all: &[Counted<'_>]) -> Self {
         let bytes =
             |some: &[Counted<'_>]| some.iter().fold(0, |sum, (it, _)| it.bytes.saturating_add(sum));
         let (never, entered): (Vec<_>, Vec<_>) = all.iter().partition(|(_, runs)| *runs == 0);
@@ -169,7 +169,7 @@ mod tests {
         .map(|(name, file, bytes, runs)| {
             (Listed { name: name.into(), bytes, source: Some((file.into(), 1)) }, runs)
         });
-        let parts = Parts::of(&Vec::from_iter(functions.iter().map(|(it, runs)| (it, *runs))));
+        let parts = Parts::new(&Vec::from_iter(functions.iter().map(|(it, runs)| (it, *runs))));
         let names =
             |parts: &[Part]| Vec::from_iter(parts.iter().map(|it| it.name.as_str())).join(" ");
         assert_eq!(names(&parts.untested_packages), "db/snap db/auth");

@@ -7,7 +7,7 @@ use serde::Serialize;
 use wrack_plain_text::text::{clip, count, counted, first_few, list};
 
 use super::parts::{Part, Parts};
-use super::{FunctionTally, Listing, Program};
+use super::{CoverageTally, Listing, Program};
 
 const NAME_CHARS_MAX: usize = 60;
 /// In a terminal: the most programs, the most parts of each kind, and the most functions of a part.
@@ -37,7 +37,7 @@ struct OfProgram {
 
 impl Summary {
     /// `listings` has those of the programs by their ids, as far as they are known.
-    pub fn of(tally: &FunctionTally, listings: &BTreeMap<u32, Listing>) -> Self {
+    pub fn new(tally: &CoverageTally, listings: &BTreeMap<u32, Listing>) -> Self {
         let programs = tally.programs.iter().map(|(id, it)| OfProgram::new(it, listings.get(id)));
         let mut summary = Self { programs: programs.collect(), ..Self::default() };
         summary.programs.sort_by_key(|program| Reverse(program.entered));
@@ -104,7 +104,7 @@ impl OfProgram {
             own_code: listing.map(|listing| listing.rule.clone()),
             functions: program.runs.len(),
             entered: program.runs.iter().filter(|runs| **runs > 0).count(),
-            parts: Parts::of(&Vec::from_iter(functions)),
+            parts: Parts::new(&Vec::from_iter(functions)),
         }
     }
 

@@ -4,8 +4,8 @@
 //! their steps and words. Both may repeat the run: with its trace, with fewer faults, or on another
 //! variant.
 
-pub mod causes;
 pub mod difference;
+pub mod likelihood;
 pub mod narrator;
 pub mod picture;
 pub mod resolve;

@@ -8,15 +8,15 @@
 //! | [`story`] | the steps that led to an anomaly, or all steps of a small run |
 //! | [`replay`] | the steps within a time, or of a key |
 //! | `messages` | the messages around an anomaly |
-//! | [`why`] | the cause of each anomaly |
+//! | [`cause`] | the cause of each anomaly |
 
+pub mod cause;
 pub(crate) mod messages;
 mod observed;
 mod paths;
 pub mod replay;
 mod step;
 pub mod story;
-pub mod why;
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -55,7 +55,7 @@ struct Role<'a> {
 }
 
 impl<'a> Role<'a> {
-    fn of(record: &'a FactRecord) -> Option<Self> {
+    fn from_fact(record: &'a FactRecord) -> Option<Self> {
         let Fact::Role { role, epoch } = &record.fact else { return None };
         Some(Self { node: record.node, name: role, epoch: *epoch, since_ns: record.ns })
     }
@@ -67,7 +67,7 @@ impl<'a> Role<'a> {
 
 impl<'a> Timeline<'a> {
     /// With the facts and the trace that the run has kept.
-    pub fn of(run: &'a Run) -> Self {
+    pub fn from_run(run: &'a Run) -> Self {
         static EMPTY: LazyLock<Trace> = LazyLock::new(Trace::default);
         Self::new(run, &run.facts, run.trace.as_ref().unwrap_or(&EMPTY))
     }
@@ -87,7 +87,7 @@ impl<'a> Timeline<'a> {
             role_changes: facts.iter().filter(changes_role).collect(),
             traced_responders: responders(trace),
             observed_responders: facts.iter().filter_map(responder).collect(),
-            paths: Paths::of(trace),
+            paths: Paths::from_trace(trace),
         }
     }
 
@@ -120,12 +120,12 @@ impl<'a> Timeline<'a> {
 
     fn role(&self, node: NodeIndex, ns: u64) -> Option<Role<'a>> {
         let earlier = &self.role_changes[..self.role_changes.partition_point(|one| one.ns <= ns)];
-        Role::of(earlier.iter().rfind(|one| one.node == node)?)
+        Role::from_fact(earlier.iter().rfind(|one| one.node == node)?)
     }
 
     /// The exclusive roles that nodes took within a time.
     fn takeovers(&self, time: RangeInclusive<u64>) -> impl DoubleEndedIterator<Item = Role<'a>> {
-        let taken = self.role_changes.iter().filter_map(|record| Role::of(record));
+        let taken = self.role_changes.iter().filter_map(|record| Role::from_fact(record));
         taken.filter(move |role| role.is_exclusive() && time.contains(&role.since_ns))
     }
 }

@@ -15,11 +15,11 @@ use std::collections::BTreeSet;
 use wrack_history::picture::Picture;
 use wrack_history::{Anomaly, Run};
 use wrack_plain_text::summary;
-use wrack_runner::{Case, Frame, Order, excerpt, swarm};
+use wrack_runner::{Case, RunRequest, Sampling, excerpt, swarm};
 use wrack_scenario::{Alerting, Bound, Objective, Scenario};
 use wrack_sim::TraceLevel;
 
-use crate::narrator::{Timeline, messages, story, why};
+use crate::narrator::{Timeline, cause, messages, story};
 
 /// The number of samples over the length of a run.
 const SAMPLES: u64 = 240;
@@ -27,11 +27,11 @@ const STORIES_MAX: usize = 3;
 
 /// The charts, stories and causes of a run. Without a second run, only objectives have charts, from what the result keeps.
 pub fn draw(case: Case<'_>, run: &Run) -> Picture {
-    let has_second_run = case.is_run_again() && !run.judgements.is_empty();
+    let has_second_run = case.is_cheap_to_repeat() && !run.judgements.is_empty();
     let picture = has_second_run.then(|| of_second_run(run, case)).flatten();
     let picture = picture.unwrap_or_else(|| {
         let scenario = &swarm::draw(case.scenario, case.design, run.seed);
-        let series = objectives::of(run, Case { scenario, ..case }, &run.facts);
+        let series = objectives::to_series(run, Case { scenario, ..case }, &run.facts);
         Picture { series, ..of_own_record(run, case) }
     });
     Picture { logs: run.picture.logs.clone(), ..picture }
@@ -48,8 +48,8 @@ fn of_own_record(run: &Run, case: Case<'_>) -> Picture {
     let again = (is_tried && run.trace.is_none()).then(|| case.traced(run.seed, TraceLevel::Texts));
     let is_same = |again: &&Run| again.trace_hash == run.trace_hash;
     let run = again.as_ref().filter(is_same).unwrap_or(run);
-    let why = why::of(run, case, &|| false);
-    Picture { why, ..told(&Timeline::of(run), &explained(run)) }
+    let why = cause::find_all(run, case, &|| false);
+    Picture { why, ..stories_and_messages(&Timeline::from_run(run), &explained(run)) }
 }
 
 /// `None` if the second run differs, because the scenario or the program has changed.
@@ -61,18 +61,18 @@ fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
     let explained = explained(run);
     let step_ns = (run.phases.end_ns / SAMPLES).max(1);
     let windows = explained.iter().flat_map(|anomaly| excerpt::windows(run, anomaly));
-    let frame = Frame { windows: excerpt::joined(windows.collect()), step_ns };
-    let trace = if frame.windows.is_empty() { TraceLevel::Hash } else { TraceLevel::Texts };
-    let frame = Some(&frame);
-    let order = Order { trace, frame, ..Order::repeating(case, run) };
-    let record = order.execute();
+    let sampling = Sampling { windows: excerpt::joined(windows.collect()), step_ns };
+    let trace = if sampling.windows.is_empty() { TraceLevel::Hash } else { TraceLevel::Texts };
+    let sampling = Some(&sampling);
+    let request = RunRequest { trace, sampling, ..RunRequest::repeating(case, run) };
+    let record = request.execute();
     if format!("{:016x}", record.recording.trace_hash) != run.trace_hash {
         return None;
     }
     let facts = &record.recording.facts;
-    let mut series = series::of(facts, run, step_ns);
-    series.extend(staleness::of(run, case, facts, step_ns));
-    series.extend(objectives::of(run, case, facts));
+    let mut series = series::from_facts(facts, run, step_ns);
+    series.extend(staleness::to_series(run, case, facts, step_ns));
+    series.extend(objectives::to_series(run, case, facts));
     series.extend(series::of_samples(record.samples));
     Some(Picture {
         series,
@@ -80,8 +80,8 @@ fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
         budget: alerting(scenario).and_then(|(alerting, declared)| {
             wrack_metrics::alerts::budget(&alerting, declared, run, step_ns)
         }),
-        why: why::of(run, case, &|| false),
-        ..told(&Timeline::new(run, facts, &record.recording.trace), &explained)
+        why: cause::find_all(run, case, &|| false),
+        ..stories_and_messages(&Timeline::new(run, facts, &record.recording.trace), &explained)
     })
 }
 
@@ -89,15 +89,19 @@ fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
 pub fn from_trace(run: &Run) -> Option<Picture> {
     let timeline = Timeline::new(run, &run.facts, run.trace.as_ref()?);
     let logs = run.picture.logs.clone();
-    Some(Picture { why: why::untested(&timeline), logs, ..told(&timeline, &explained(run)) })
+    Some(Picture {
+        why: cause::untested(&timeline),
+        logs,
+        ..stories_and_messages(&timeline, &explained(run))
+    })
 }
 
 /// The stories of these anomalies, and the messages and syncs around the first.
-fn told(timeline: &Timeline<'_>, explained: &[&Anomaly]) -> Picture {
+fn stories_and_messages(timeline: &Timeline<'_>, explained: &[&Anomaly]) -> Picture {
     let messages = explained.first().and_then(|first| messages::around(timeline, first));
     Picture {
         space_time: messages.map(|messages| marks::with_syncs(messages, timeline.trace)),
-        stories: explained.iter().map(|anomaly| story::of(timeline, anomaly)).collect(),
+        stories: explained.iter().map(|anomaly| story::of_anomaly(timeline, anomaly)).collect(),
         ..Picture::default()
     }
 }

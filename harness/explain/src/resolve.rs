@@ -96,7 +96,7 @@ pub(crate) fn split(entry: &ScheduledFault) -> impl Iterator<Item = ScheduledFau
 /// The injected faults, with fixed times and names instead of triggers, roles and random targets.
 pub fn faults(scenario: &Scenario, run: &Run) -> Vec<ScheduledFault> {
     let resolve = |entry: ScheduledFault| {
-        let resolved = of(&entry, run)?;
+        let resolved = result_of(&entry, run)?;
         let injected_ns = resolved.injected_ns?;
         // A fault that is triggered by a fact comes after all other events of that instant; a fault
         // with a fixed time comes before them. One nanosecond more keeps the order.
@@ -123,7 +123,7 @@ pub fn at_place(mut entry: ScheduledFault, run: &Run) -> ScheduledFault {
         settings.0.insert("point".into(), Setting::Choice(place));
     } else if point == NEW_PLACE
         && settings.integer("count").is_none_or(|count| count == 1)
-        && let Some(place) = crate::narrator::why::point_of(run, at)
+        && let Some(place) = crate::narrator::cause::point_of(run, at)
     {
         // No member had been there before.
         let first = [("nth", Setting::Integer(1)), ("chance", Setting::PerMillion(1_000_000))];
@@ -134,7 +134,7 @@ pub fn at_place(mut entry: ScheduledFault, run: &Run) -> ScheduledFault {
 }
 
 /// The result of a fault with one occurrence.
-pub fn of<'a>(entry: &ScheduledFault, run: &'a Run) -> Option<&'a ResolvedFault> {
+pub fn result_of<'a>(entry: &ScheduledFault, run: &'a Run) -> Option<&'a ResolvedFault> {
     run.faults.iter().find(|fault| is_result(fault, entry))
 }
 

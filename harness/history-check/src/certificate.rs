@@ -30,7 +30,7 @@ pub fn verify(
     }
     let mut shown = Vec::new();
     for order in &certificate.orders {
-        let replay = Replay::of(certificate, order, recording)?;
+        let replay = Replay::new(certificate, order, recording)?;
         for level in &order.levels {
             replay.verify(level).map_err(|reason| format!("{level}: {reason}"))?;
             shown.push(level.clone());
@@ -100,7 +100,7 @@ fn micros(operation: &Operation) -> Result<Vec<(&str, &Value, &Value)>, String> 
 }
 
 impl<'a> Replay<'a> {
-    fn of(
+    fn new(
         certificate: &Certificate,
         order: &Order,
         recording: &'a Recording,

@@ -36,8 +36,8 @@ pub(super) fn faults(history: &History, end_ns: u64) -> Vec<ResolvedFault> {
         }
     }
     if !faults.is_empty() {
-        let all = Open::of(history.operations.iter());
-        let failed = Open::of(history.operations.iter().filter(|one| !one.is_ok()));
+        let all = Open::from_operations(history.operations.iter());
+        let failed = Open::from_operations(history.operations.iter().filter(|one| !one.is_ok()));
         for fault in &mut faults {
             // A fault that is never healed lasts until the end of the history.
             let (from_ns, to_ns) =
@@ -57,7 +57,7 @@ struct Open {
 }
 
 impl Open {
-    fn of<'a>(operations: impl Iterator<Item = &'a Operation>) -> Self {
+    fn from_operations<'a>(operations: impl Iterator<Item = &'a Operation>) -> Self {
         let (mut begun, mut ended): (Vec<u64>, Vec<u64>) =
             operations.map(|one| (one.invoke.ns, one.complete.ns)).unzip();
         begun.sort_unstable();

@@ -77,7 +77,7 @@ const PAIRS: [Pair; 4] = [
 /// has no `[alert]`; no pairs if there are too few operations.
 pub fn judge(scenario: &Scenario, run: &Run) -> (Option<Slo>, Vec<Alert>) {
     let Some(alerting) = &scenario.alert else { return (None, Vec::new()) };
-    let traffic = Traffic::of(run, alerting);
+    let traffic = Traffic::from_run(run, alerting);
     let slo = clients::qualified(traffic.budget(), NAME, run);
     let alerts = match slo.met {
         Some(_) => PAIRS.iter().map(|pair| traffic.alert(pair, run)).collect(),
@@ -88,7 +88,7 @@ pub fn judge(scenario: &Scenario, run: &Run) -> (Option<Slo>, Vec<Alert>) {
 
 /// The budget over time, sampled every `step_ns`, for a report.
 pub fn budget(alerting: &Alerting, declared: bool, run: &Run, step_ns: u64) -> Option<Budget> {
-    let traffic = Traffic::of(run, alerting);
+    let traffic = Traffic::from_run(run, alerting);
     if traffic.total() < alerting.events_min || clients::is_unknown(NAME, run) {
         return None;
     }
@@ -119,7 +119,7 @@ pub fn budget(alerting: &Alerting, declared: bool, run: &Run, step_ns: u64) -> O
 
 /// The share of the budget that was spent so far.
 pub fn spent(alerting: &Alerting, run: &Run) -> Samples {
-    let traffic = Traffic::of(run, alerting);
+    let traffic = Traffic::from_run(run, alerting);
     let times = (0..=traffic.length_ns).step_by(traffic.step_ns as usize);
     Samples::new(
         Fold::Total,
@@ -143,7 +143,7 @@ struct Traffic<'a> {
 }
 
 impl<'a> Traffic<'a> {
-    fn of(run: &Run, alerting: &'a Alerting) -> Self {
+    fn from_run(run: &Run, alerting: &'a Alerting) -> Self {
         let end_ns = run.phases.quiet_end_ns;
         let counted = || due(run).filter(|one| one.is_counted && one.at_ns < end_ns);
         let last_ns = counted().map(|one| one.until_ns).max().unwrap_or(0);
@@ -321,7 +321,7 @@ mod tests {
     }
 
     fn alerts(run: &Run, alerting: &Alerting) -> Vec<Alert> {
-        let traffic = Traffic::of(run, alerting);
+        let traffic = Traffic::from_run(run, alerting);
         PAIRS.iter().map(|pair| traffic.alert(pair, run)).collect()
     }
 
@@ -340,7 +340,7 @@ mod tests {
     fn a_shorter_outage_triggers_no_page_but_exceeds_the_budget() {
         let run = run(60, |ns| ns < 51 * SECOND);
         assert!(alerts(&run, &ALERTING).iter().all(|alert| alert.fired_ns.is_none()));
-        let slo = Traffic::of(&run, &ALERTING).budget();
+        let slo = Traffic::from_run(&run, &ALERTING).budget();
         assert_eq!(slo.met, Some(false));
         assert_eq!(slo.measured.unwrap().number, 850_000_000);
     }
@@ -385,15 +385,15 @@ mod tests {
 
     #[test]
     fn with_too_few_events_the_budget_is_not_judged() {
-        let slo = Traffic::of(&run(1, |_| true), &ALERTING).budget();
+        let slo = Traffic::from_run(&run(1, |_| true), &ALERTING).budget();
         assert_eq!(slo.met, Some(false));
         let many = Alerting { events_min: 101, ..ALERTING };
-        assert_eq!(Traffic::of(&run(1, |_| true), &many).budget().met, None);
+        assert_eq!(Traffic::from_run(&run(1, |_| true), &many).budget().met, None);
     }
 
     #[test]
     fn a_budget_that_is_spent_exactly_is_met() {
-        let slo = Traffic::of(&run(10, |ns| ns == 0), &ALERTING).budget();
+        let slo = Traffic::from_run(&run(10, |ns| ns == 0), &ALERTING).budget();
         assert_eq!(slo.met, Some(true));
         assert_eq!(slo.observed, "100% (1 of 1000 failed; 0.01% of the budget of 30 days)");
     }
@@ -402,7 +402,7 @@ mod tests {
     #[test]
     fn a_large_share_is_also_given_of_the_period() {
         let strict = Alerting { objective_per_million: 999_990, ..ALERTING };
-        let slo = Traffic::of(&run(26, |ns| ns < 13 * SECOND), &strict).budget();
+        let slo = Traffic::from_run(&run(26, |ns| ns < 13 * SECOND), &strict).budget();
         assert_eq!(slo.observed, "5000000% (1300 of 2600 failed; 51% of the budget of 30 days)");
     }
 

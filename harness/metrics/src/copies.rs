@@ -44,7 +44,7 @@ pub(super) fn with_their_like(mut nodes: BTreeSet<NodeIndex>, run: &Run) -> BTre
 
 impl Copies {
     /// Empty if no node reports a position that `reached` accepts.
-    pub fn of(run: &Run, facts: &[FactRecord], reached: fn(&Fact) -> Option<u64>) -> Self {
+    pub fn from_facts(run: &Run, facts: &[FactRecord], reached: fn(&Fact) -> Option<u64>) -> Self {
         let (mut first, mut bases) = (BTreeMap::new(), BTreeSet::new());
         let mut offsets = BTreeMap::<NodeIndex, Vec<(u64, u64)>>::new();
         for FactRecord { ns, node, fact } in facts {
@@ -217,7 +217,7 @@ mod tests {
         ];
         let run =
             Run { nodes: nodes.iter().map(|name| (*name).into()).collect(), ..Run::default() };
-        Copies::of(&run, &facts, super::derived)
+        Copies::from_facts(&run, &facts, super::derived)
     }
 
     fn ms(delays: &[Delay]) -> Vec<Option<u64>> {

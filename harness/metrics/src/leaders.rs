@@ -31,7 +31,7 @@ pub(super) struct Leaders {
 
 impl Leaders {
     /// Evaluates the facts of a run, which are in order of time.
-    pub fn of(facts: &[FactRecord], phases: Phases) -> Self {
+    pub fn from_facts(facts: &[FactRecord], phases: Phases) -> Self {
         let mut leaders = Self::default();
         let mut claimants = BTreeMap::<NodeIndex, u64>::new();
         let mut since_ns = None;
@@ -119,7 +119,7 @@ mod tests {
         };
         let facts: Vec<FactRecord> = facts.iter().map(record).collect();
         let phases = Phases { heal_ns: 5 * SECOND, quiet_end_ns: 10 * SECOND, end_ns: 12 * SECOND };
-        Leaders::of(&facts, phases)
+        Leaders::from_facts(&facts, phases)
     }
 
     fn check(facts: &[(u64, NodeIndex, Fact)], churn: &str, leaderless: &str, dual: &str) {

@@ -36,13 +36,13 @@ mod counts;
 mod delays;
 mod leaders;
 mod observed;
+#[cfg(test)]
+mod oracles;
 mod queue;
 mod recovery;
 mod samples;
 mod settling;
 mod sources;
-#[cfg(test)]
-mod twins;
 
 /// Judges every objective of the scenario.
 ///
@@ -53,15 +53,15 @@ pub fn judge(
     run: &Run,
     facts: &[FactRecord],
 ) -> Vec<Slo> {
-    let counted = Counted { declared: design.facts, ..Counted::new(run, facts) };
-    let judged = |one: &Objective| clients::qualified(slo(one, run, &counted), &one.metric, run);
+    let sources = MetricSources { declared: design.facts, ..MetricSources::new(run, facts) };
+    let judged = |one: &Objective| clients::qualified(slo(one, run, &sources), &one.metric, run);
     let named = scenario.slos.iter().map(judged).zip(scenario.objective_names());
     named.map(|(slo, name)| Slo { name, ..slo }).collect()
 }
 
 /// The metrics without an objective, if they have data; quantiles are p99.
 pub fn others(run: &Run, facts: &[FactRecord]) -> Vec<Metric> {
-    let counted = Counted::new(run, facts);
+    let sources = MetricSources::new(run, facts);
     let is_judged = |name: &str| {
         run.slos.iter().any(|slo| slo.name.split(' ').next().is_some_and(|first| first == name))
     };
@@ -78,7 +78,7 @@ pub fn others(run: &Run, facts: &[FactRecord]) -> Vec<Metric> {
         });
     others
         .filter_map(|objective| {
-            let observed = observe(&objective, run, &counted);
+            let observed = observe(&objective, run, &sources);
             observed.measured(false).filter(|one| one.events > 0)?;
             Some(Metric { name: objective.short_name().into(), observed: observed.to_string() })
         })
@@ -86,7 +86,7 @@ pub fn others(run: &Run, facts: &[FactRecord]) -> Vec<Metric> {
 }
 
 /// Values that are derived from facts, computed when the first objective needs them.
-pub struct Counted<'a> {
+pub struct MetricSources<'a> {
     run: &'a Run,
     facts: &'a [FactRecord],
     /// The facts that the design says it reports.
@@ -99,7 +99,7 @@ pub struct Counted<'a> {
     queues: OnceCell<Queues>,
 }
 
-impl<'a> Counted<'a> {
+impl<'a> MetricSources<'a> {
     /// `facts` are all that the nodes of the run reported.
     pub fn new(run: &'a Run, facts: &'a [FactRecord]) -> Self {
         let (caches, copies, followers, leaders, queues) = Default::default();
@@ -134,64 +134,64 @@ impl<'a> Counted<'a> {
     }
 
     fn copies(&self) -> &Copies {
-        self.copies.get_or_init(|| Copies::of(self.run, self.facts, copies::derived))
+        self.copies.get_or_init(|| Copies::from_facts(self.run, self.facts, copies::derived))
     }
 
     fn followers(&self) -> &Copies {
-        self.followers.get_or_init(|| Copies::of(self.run, self.facts, copies::followed))
+        self.followers.get_or_init(|| Copies::from_facts(self.run, self.facts, copies::followed))
     }
 
     fn leaders(&self) -> &Leaders {
-        self.leaders.get_or_init(|| Leaders::of(self.facts, self.run.phases))
+        self.leaders.get_or_init(|| Leaders::from_facts(self.facts, self.run.phases))
     }
 
     fn queues(&self) -> &Queues {
-        self.queues.get_or_init(|| Queues::of(self.run, self.facts))
+        self.queues.get_or_init(|| Queues::from_facts(self.run, self.facts))
     }
 }
 
-fn observe(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Observed {
+fn observe(objective: &Objective, run: &Run, sources: &MetricSources<'_>) -> Observed {
     let quantile = f64::from(objective.quantile_per_million) / 1_000_000.0;
     match objective.metric.as_str() {
         "write-success" => clients::write_success(run),
         "staleness" => staleness(objective, run),
         "backlog" | "backlog-age" | "convergence" | "event-lag" | "event-lag-as-seen"
         | "peak-backlog" | "propagation" | "reconciliation" | "replica-lag" => {
-            of_delays(objective, counted, quantile)
+            of_delays(objective, sources, quantile)
         }
-        "duplicate-effects" => counted.queues().duplicates(),
-        "cache-hits" => hit_ratio(counted.caches()),
-        "replica-lag-positions" => counted.followers().behind(objective.quantile_per_million),
-        "reconciler-backlog" => counted.copies().backlog(run.phases.quiet_end_ns),
+        "duplicate-effects" => sources.queues().duplicates(),
+        "cache-hits" => hit_ratio(sources.caches()),
+        "replica-lag-positions" => sources.followers().behind(objective.quantile_per_million),
+        "reconciler-backlog" => sources.copies().backlog(run.phases.quiet_end_ns),
         "audit-completeness" => counts::audited(run),
         "availability" => match objective.slices {
             None => clients::availability(run),
             Some(slices) => clients::good_time(run, slices),
         },
-        "conflicts" => conflicts::rejected(counted.facts),
-        "db-reads" => database_reads(counted.caches()),
-        "dual-belief" => counted.leaders().dual_belief(),
+        "conflicts" => conflicts::rejected(sources.facts),
+        "db-reads" => database_reads(sources.caches()),
+        "dual-belief" => sources.leaders().dual_belief(),
         "failover-time" => recovery::failover(run, objective.quantile_per_million),
         "latency" => clients::latency(run, objective.function.as_deref(), quantile),
-        "leader-churn" => counted.leaders().churn(),
-        "leaderless" => counted.leaders().leaderless(),
+        "leader-churn" => sources.leaders().churn(),
+        "leaderless" => sources.leaders().leaderless(),
         "lost-writes" => counts::examined(run, "LOST", LOST_WRITES),
         "orphans" => counts::examined(run, "ORPH", wrack_checkers::ORPHANS),
         "recovery" => recovery::recovery(run, objective.quantile_per_million),
         "retry-amplification" => attempts(run),
         "service-time" => clients::service_time(run, objective.function.as_deref(), quantile),
-        "settling-time" => settling::longest(counted.facts, objective.bound),
+        "settling-time" => settling::longest(sources.facts, objective.bound),
         "siblings" => siblings(run),
         "silent-drops" => silent_drops(run),
-        "stale-hits" => stale_hits(counted.caches()),
+        "stale-hits" => stale_hits(sources.caches()),
         "write-amplification" => writes(run),
         "unauthorised-access" => counts::examined(run, "AUTHZ", wrack_checkers::UNAUTHORISED),
-        other => counts::incidents(counted.facts, counted.declared, other),
+        other => counts::incidents(sources.facts, sources.declared, other),
     }
 }
 
-fn slo(objective: &Objective, run: &Run, counted: &Counted<'_>) -> Slo {
-    let observed = observe(objective, run, counted);
+fn slo(objective: &Objective, run: &Run, sources: &MetricSources<'_>) -> Slo {
+    let observed = observe(objective, run, sources);
     let pooled = pooled(objective, &observed);
     let met = pooled.map_or_else(|| observed.meets(objective.bound), |pooled| pooled.met());
     Slo {
@@ -252,9 +252,9 @@ fn staleness(objective: &Objective, run: &Run) -> Observed {
     Observed::Unfinished { ns, beside: beside.into(), events }
 }
 
-fn of_delays(objective: &Objective, counted: &Counted<'_>, quantile: f64) -> Observed {
-    let (metric, phases) = (objective.metric.as_str(), counted.run.phases);
-    let all = counted.delays(metric);
+fn of_delays(objective: &Objective, sources: &MetricSources<'_>, quantile: f64) -> Observed {
+    let (metric, phases) = (objective.metric.as_str(), sources.run.phases);
+    let all = sources.delays(metric);
     if all.is_empty() {
         return match metric {
             "convergence" => Observed::Nothing("no replica reported its updates"),

@@ -53,7 +53,7 @@ impl Reports<'_> {
 
 impl Queues {
     /// Evaluates the facts of a run.
-    pub fn of(run: &Run, facts: &[FactRecord]) -> Self {
+    pub fn from_facts(run: &Run, facts: &[FactRecord]) -> Self {
         let mut queues = Self::default();
         let (mut all, mut stored) = (BTreeMap::<u64, Reports>::new(), Stored::new());
         for record in facts {
@@ -151,7 +151,7 @@ mod tests {
             FactRecord { ns: *ns, node, fact: fact.clone() }
         };
         let run = Run { judgements: vec![Judgement::new(promise)], ..Run::default() };
-        Queues::of(&run, &Vec::from_iter(facts.iter().map(record)))
+        Queues::from_facts(&run, &Vec::from_iter(facts.iter().map(record)))
     }
 
     #[test]

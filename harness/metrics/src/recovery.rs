@@ -35,7 +35,7 @@ pub(super) fn failover(run: &Run, quantile_per_million: u32) -> Observed {
 pub(super) fn gaps(run: &Run) -> Vec<(u64, Wait)> {
     let writes = run.history.operations.iter().filter(|one| is_write(one));
     let writes =
-        Writes::of(writes.map(|one| (one.invoke.ns, one.is_ok().then_some(one.complete.ns))));
+        Writes::new(writes.map(|one| (one.invoke.ns, one.is_ok().then_some(one.complete.ns))));
     let starts = || run.faults.iter().filter_map(|fault| fault.injected_ns);
     let waits = run.faults.iter().filter_map(|fault| {
         // Harm can come late, as when a lease ends, or a node returns. It is that of the last fault.
@@ -68,7 +68,7 @@ struct Writes(Vec<(u64, Option<u64>)>);
 
 impl Writes {
     /// From the invocation and the acknowledgement of each write, in order of invocation.
-    fn of(writes: impl Iterator<Item = (u64, Option<u64>)>) -> Self {
+    fn new(writes: impl Iterator<Item = (u64, Option<u64>)>) -> Self {
         let (mut writes, mut earliest_ns) = (Vec::from_iter(writes), None);
         for (_, acknowledged_ns) in writes.iter_mut().rev() {
             earliest_ns = acknowledged_ns.iter().copied().chain(earliest_ns).min();
@@ -96,7 +96,7 @@ mod tests {
     fn a_failover_is_the_longest_time_in_which_writes_are_not_acknowledged() {
         let writes =
             [(9, Some(30)), (12, Some(40)), (20, Some(25)), (30, None), (50, Some(55)), (70, None)];
-        let writes = Writes::of(writes.into_iter());
+        let writes = Writes::new(writes.into_iter());
         let gaps = [10..29, 10..60, 10..100, 80..100].map(|period| writes.longest_gap(period, 100));
         assert_eq!(
             gaps.map(|gap| (gap.ns, gap.is_over)),

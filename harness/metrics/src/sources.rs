@@ -4,10 +4,11 @@ use wrack_history::served::{Due, due};
 use wrack_scenario::Objective;
 
 use super::{
-    Counted, Delay, Fold, Samples, Wait, attempts_of, clients, conflicts, counts, delays, recovery,
+    Delay, Fold, MetricSources, Samples, Wait, attempts_of, clients, conflicts, counts, delays,
+    recovery,
 };
 
-impl Counted<'_> {
+impl MetricSources<'_> {
     /// `None` if the metric is only one number, or if a checker has its samples.
     pub fn samples(&self, objective: &Objective) -> Option<Samples> {
         let (run, metric, function) = (self.run, &*objective.metric, objective.function.as_deref());

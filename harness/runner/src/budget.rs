@@ -10,7 +10,7 @@ use wrack_driver::Doubt;
 use wrack_history::duration::{MILLISECOND, SECOND, seconds};
 use wrack_scenario::Scenario;
 
-use crate::order::phases;
+use crate::request::phases;
 use crate::{parallel, timing};
 
 const TOO_LARGE: &str = "the run needs more memory than";
@@ -81,7 +81,7 @@ pub(crate) struct Budget {
 }
 
 impl Budget {
-    pub fn of(scenario: &Scenario) -> Self {
+    pub fn from_scenario(scenario: &Scenario) -> Self {
         let steps = scenario.operations_expected() / OPERATIONS_EACH;
         Self {
             step_ns: (phases(scenario).quiet_end_ns / steps.max(1)).max(MILLISECOND),

@@ -1,13 +1,13 @@
 //! A case: a variant of a scenario, with its design.
 
-use wrack_coverage::Functions;
+use wrack_coverage::FunctionCoverage;
 use wrack_history::{Run, Seed};
 use wrack_scenario::{Expectation, Scenario};
 use wrack_sim::TraceLevel;
 
 use crate::catalogue::DesignEntry;
 use crate::judge::promises;
-use crate::order::Order;
+use crate::request::RunRequest;
 use crate::result::{describe, replay_command};
 use crate::states::Moment;
 use crate::watch::Samples;
@@ -30,7 +30,7 @@ pub struct Reached {
     /// The states of the cluster.
     pub states: Vec<Moment>,
     /// The functions of a system in virtual time.
-    pub functions: Functions,
+    pub functions: FunctionCoverage,
 }
 
 impl Case<'_> {
@@ -82,11 +82,11 @@ impl Case<'_> {
     /// The command that runs it with a seed.
     pub fn command(self, seed: &Seed) -> String {
         let scenario = Scenario { branches: seed.branches.clone(), ..self.scenario.clone() };
-        replay_command(&Order::of(Case { scenario: &scenario, ..self }, seed.first))
+        replay_command(&RunRequest::new(Case { scenario: &scenario, ..self }, seed.first))
     }
 
     /// Whether a run of it can be repeated exactly, and at little cost.
-    pub fn is_run_again(self) -> bool {
+    pub fn is_cheap_to_repeat(self) -> bool {
         self.design.abilities.repeats && !self.design.abilities.is_costly
     }
 }
@@ -112,19 +112,19 @@ fn run_case(case: Case<'_>, seed: u64, trace: TraceLevel, purpose: Purpose) -> (
     let looked_for = case.variant.anomaly.as_ref().is_none_or(|code| code == early::CODE);
     let is_promised =
         || promises(scenario, case.design).iter().any(|(code, _)| code == early::CODE);
-    let order = Order {
+    let request = RunRequest {
         trace,
         observed: purpose == Purpose::Observation,
         states: purpose == Purpose::Search,
         functions: matches!(purpose, Purpose::Sweep | Purpose::Search),
         is_one_of_many: !matches!(purpose, Purpose::Result | Purpose::Observation),
         early: purpose == Purpose::Finding && looked_for && is_promised(),
-        ..Order::of(Case { scenario, ..case }, seed)
+        ..RunRequest::new(Case { scenario, ..case }, seed)
     };
-    let mut judged = order.execute_and_judge();
+    let mut judged = request.execute_and_judge();
     if judged.record.ended_early && !judged.record.is_void() && !judged.is_invalid() {
         return run_case(case, seed, trace, Purpose::Result);
     }
     let Samples { states, functions, .. } = std::mem::take(&mut judged.record.samples);
-    (describe(&order, judged), Reached { states, functions })
+    (describe(&request, judged), Reached { states, functions })
 }

@@ -14,8 +14,8 @@ use wrack_workloads::Entry;
 
 use crate::design;
 use crate::judge::{self, JudgedRecord};
-use crate::order::Order;
 use crate::record::Record;
+use crate::request::RunRequest;
 
 #[cfg(feature = "designs")]
 use wrack_designs as designs;
@@ -47,9 +47,9 @@ pub struct DesignEntry {
     /// Its description.
     pub info: &'static DesignInfo,
     /// Runs it.
-    pub execute: fn(&Order<'_>) -> Record,
+    pub execute: fn(&RunRequest<'_>) -> Record,
     /// Runs it, and judges the record. Real programs are judged by more than their guarantees.
-    pub(crate) execute_and_judge: fn(&Order<'_>) -> JudgedRecord,
+    pub(crate) execute_and_judge: fn(&RunRequest<'_>) -> JudgedRecord,
     /// The engine that runs its nodes.
     pub engine: &'static EngineInfo,
     /// What Wrack can do with it on that engine.
@@ -149,8 +149,8 @@ impl Catalogue {
     pub fn system(
         mut self,
         system: &System,
-        execute: fn(&Order<'_>) -> Record,
-        execute_and_judge: fn(&Order<'_>) -> JudgedRecord,
+        execute: fn(&RunRequest<'_>) -> Record,
+        execute_and_judge: fn(&RunRequest<'_>) -> JudgedRecord,
     ) -> Self {
         let abilities = system.abilities();
         let entry = self.enter(system.info(), abilities, engine_of(abilities), execute);
@@ -164,7 +164,7 @@ impl Catalogue {
         info: &'static DesignInfo,
         abilities: &'static Abilities,
         engine: &'static EngineInfo,
-        execute: fn(&Order<'_>) -> Record,
+        execute: fn(&RunRequest<'_>) -> Record,
     ) -> &mut DesignEntry {
         let entry = DesignEntry {
             info: with_codes(info),

@@ -10,15 +10,15 @@ use wrack_scenario::Scenario;
 use wrack_sim::NodeId;
 use wrack_sim::client::{ClientPlan, Operations, SURGE, SurgePlan};
 
-use crate::order::Order;
 use crate::record::Record;
+use crate::request::RunRequest;
 use crate::timing;
 
 /// The names of final readers begin with this.
 const READER: &str = "final-reader";
 
 /// Who takes part in a run.
-pub struct Cast {
+pub struct ClientSet {
     /// Names of the nodes, followed by those of the clients.
     pub names: Vec<SmolStr>,
     /// The plan of each client.
@@ -29,27 +29,27 @@ pub struct Cast {
     pub settles_within_ns: u64,
 }
 
-impl Cast {
+impl ClientSet {
     /// The nodes, the clients of the workload and the final readers, which call these entries.
-    pub fn of(order: &Order<'_>, entries: &[NodeId]) -> Self {
-        let readers = final_readers(order, entries);
-        let clients = client_plans(order, entries, &readers);
-        let names = names_of(&order.scenario.nodes, clients.len() - readers.len(), readers.len());
+    pub fn new(request: &RunRequest<'_>, entries: &[NodeId]) -> Self {
+        let readers = final_readers(request, entries);
+        let clients = client_plans(request, entries, &readers);
+        let names = names_of(&request.scenario.nodes, clients.len() - readers.len(), readers.len());
         let readers = (names.len() - readers.len()) as u16..names.len() as u16;
-        let settles_within_ns = timing::settles_within_ns(order.scenario);
+        let settles_within_ns = timing::settles_within_ns(request.scenario);
         Self { names, clients, readers, settles_within_ns }
     }
 }
 
 /// The nodes of each final reader: one reader for all, or one per node if all replicas must agree.
 /// None if the scenario or its workload has no final reads.
-fn final_readers(order: &Order<'_>, entries: &[NodeId]) -> Vec<Vec<NodeId>> {
-    let (scenario, workload) = (order.scenario, order.workload());
+fn final_readers(request: &RunRequest<'_>, entries: &[NodeId]) -> Vec<Vec<NodeId>> {
+    let (scenario, workload) = (request.scenario, request.workload());
     let (last_read, _) = (workload.last_read)(&scenario.workload.settings);
     if !scenario.final_reads || !workload.info.functions.contains(&last_read) {
         return Vec::new();
     }
-    if order.design.info.guarantees.iter().any(|name| wrack_checkers::code_of(name) == "CONV") {
+    if request.design.info.guarantees.iter().any(|name| wrack_checkers::code_of(name) == "CONV") {
         return entries.iter().map(|entry| vec![*entry]).collect();
     }
     vec![entries.to_vec()]
@@ -66,20 +66,20 @@ pub fn final_sessions(record: &Record) -> Range<u32> {
 
 /// The plans of the workload's clients, and of the final readers.
 pub fn client_plans(
-    order: &Order<'_>,
+    request: &RunRequest<'_>,
     entries: &[NodeId],
     readers: &[Vec<NodeId>],
 ) -> Vec<ClientPlan> {
-    let scenario = order.scenario;
+    let scenario = request.scenario;
     let duration_ns = scenario.phases.faults_ns + scenario.phases.quiet_ns;
     let plans = match &scenario.operations {
         Some(operations) => {
             wrack_workloads::explicit(operations, scenario.workload.clients, &scenario.nodes)
         }
-        None => keys::planner(order).plan(duration_ns.saturating_add(surplus_ns(scenario))),
+        None => keys::planner(request).plan(duration_ns.saturating_add(surplus_ns(scenario))),
     };
     let surges = scenario.operations.is_none() && surplus_ns(scenario) > 0;
-    let hot_key = surges.then(|| keys::all(order).into_iter().next()).flatten();
+    let hot_key = surges.then(|| keys::all(request).into_iter().next()).flatten();
     let first_reader = plans.len() as u32;
     let clients = first_reader + readers.len() as u32;
     let plan = |client, operations: Operations, pace, policy: &RetryPolicy| ClientPlan {
@@ -107,7 +107,7 @@ pub fn client_plans(
         .zip(plans.into_iter().map(|operations| operations.in_sessions(scenario.sessions_max())))
         .map(|(client, operations)| plan(client, operations, pace, policy_of(client)))
         .collect();
-    let reads = keys::final_reads(order, timing::final_reads_ns(scenario));
+    let reads = keys::final_reads(request, timing::final_reads_ns(scenario));
     let policy = patient(&scenario.client);
     all.extend((first_reader..).zip(readers).map(|(client, entries)| ClientPlan {
         entries: entries.clone(),

@@ -11,7 +11,7 @@ use wrack_sim::client::SURGE;
 const MILLION: u64 = 1_000_000;
 
 /// The demand of a run of this scenario.
-pub(crate) fn of(scenario: &Scenario, run: &Run) -> Demand {
+pub(crate) fn from_run(scenario: &Scenario, run: &Run) -> Demand {
     let patience = |client| match client < scenario.patience.clients {
         true => patience(&scenario.client, scenario.patience.timeout_ns),
         false => patience(&scenario.client, scenario.client.timeout_ns),

@@ -7,25 +7,25 @@ use wrack_history::Setting;
 use wrack_sim::client::Client;
 use wrack_sim::{Cluster, Design, Member, NodeId};
 
-use crate::clients::Cast;
+use crate::clients::ClientSet;
 use crate::drive::{Starter, drive};
-use crate::order::Order;
 use crate::record::Record;
+use crate::request::RunRequest;
 use crate::timing;
 
-pub(crate) fn execute<D: Design>(order: &Order<'_>) -> Record {
-    on_engine(order, &D::entries(&order.cluster()), start::<D>)
+pub(crate) fn execute<D: Design>(request: &RunRequest<'_>) -> Record {
+    on_engine(request, &D::entries(&request.cluster()), start::<D>)
 }
 
 /// The part that is compiled once for all designs.
-fn on_engine(order: &Order<'_>, entries: &[NodeId], start: Starter) -> Record {
-    let run = || drive(order, Cast::of(order, entries), start);
-    if order.design.engine.name == SIM.name { run() } else { thread::alone(run) }
+fn on_engine(request: &RunRequest<'_>, entries: &[NodeId], start: Starter) -> Record {
+    let run = || drive(request, ClientSet::new(request, entries), start);
+    if request.design.engine.name == SIM.name { run() } else { thread::alone(run) }
 }
 
 /// The cluster, with the times from which the kit derives its timeouts.
-fn cluster(order: &Order<'_>) -> Cluster {
-    let (scenario, cluster) = (order.scenario, order.cluster());
+fn cluster(request: &RunRequest<'_>) -> Cluster {
+    let (scenario, cluster) = (request.scenario, request.cluster());
     let settings = cluster
         .settings
         .with(Cluster::ROUND_TRIP, Setting::Duration(scenario.round_trip_ns()))
@@ -33,12 +33,15 @@ fn cluster(order: &Order<'_>) -> Cluster {
     Cluster { settings, ..cluster }
 }
 
-fn start<D: Design>(order: &Order<'_>, mut start: Start) -> Result<Box<dyn Driver>, Refusal> {
-    let (cluster, clients) = (cluster(order), std::mem::take(&mut start.clients));
+fn start<D: Design>(
+    request: &RunRequest<'_>,
+    mut start: Start,
+) -> Result<Box<dyn Driver>, Refusal> {
+    let (cluster, clients) = (cluster(request), std::mem::take(&mut start.clients));
     let boot = move |id: NodeId, _| match id.index().checked_sub(cluster.names.len()) {
         Some(client) => Member::<D>::Client(Client::new(clients[client].clone())),
         None => Member::Server(D::boot(&cluster, id)),
     };
     let is_busy = |member: &_| matches!(member, Member::Client(client) if !client.is_done());
-    Ok(engines::start(order.design.engine, start, Members { boot: Box::new(boot), is_busy }))
+    Ok(engines::start(request.design.engine, start, Members { boot: Box::new(boot), is_busy }))
 }

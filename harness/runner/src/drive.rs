@@ -16,10 +16,10 @@ use wrack_nemesis::Nemesis;
 use wrack_sim::{EngineConfig, NodeId, TraceLevel};
 
 use crate::budget::Budget;
-use crate::clients::Cast;
+use crate::clients::ClientSet;
 use crate::early::{self, Early};
-use crate::order::{Order, phases};
 use crate::record::Record;
+use crate::request::{RunRequest, phases};
 use crate::timing::overtime::Overtime;
 use crate::watch::{Samples, Watch};
 use crate::{routes, timing};
@@ -36,41 +36,41 @@ const LATE_NS_MAX: u64 = 500 * MILLISECOND;
 const OPERATIONS_EXPECTED_MAX: usize = 1_000_000;
 
 /// Starts what is tested.
-pub(crate) type Starter = fn(&Order<'_>, Start) -> Result<Box<dyn Driver>, Refusal>;
+pub(crate) type Starter = fn(&RunRequest<'_>, Start) -> Result<Box<dyn Driver>, Refusal>;
 
-/// Executes an order: starts its driver, takes it through all phases, and stops it.
+/// Executes a request: starts its driver, takes it through all phases, and stops it.
 pub fn drive(
-    order: &Order<'_>,
-    cast: Cast,
-    starter: impl FnOnce(&Order<'_>, Start) -> Result<Box<dyn Driver>, Refusal>,
+    request: &RunRequest<'_>,
+    client_set: ClientSet,
+    starter: impl FnOnce(&RunRequest<'_>, Start) -> Result<Box<dyn Driver>, Refusal>,
 ) -> Record {
-    let (names, readers) = (cast.names.clone(), cast.readers.clone());
-    let settles_within_ns = cast.settles_within_ns;
-    let Prepared { start, nemesis, watch } = prepare(order, cast);
-    let refused = |refusal| Record::refused(&order.scenario.nodes, refusal);
-    let driver = match starter(order, start) {
+    let (names, readers) = (client_set.names.clone(), client_set.readers.clone());
+    let settles_within_ns = client_set.settles_within_ns;
+    let Prepared { start, nemesis, watch } = prepare(request, client_set);
+    let refused = |refusal| Record::refused(&request.scenario.nodes, refusal);
+    let driver = match starter(request, start) {
         Ok(driver) => driver,
         Err(refusal) => return refused(refusal),
     };
-    let mut course = Course {
-        order,
+    let mut state = RunState {
+        request,
         driver,
         nemesis: &nemesis,
         watch: &watch,
-        budget: Budget::of(order.scenario),
-        early: Early::of(order),
+        budget: Budget::from_scenario(request.scenario),
+        early: Early::from_request(request),
         unsettled: None,
         is_settled: false,
-        phases: phases(order.scenario),
+        phases: phases(request.scenario),
     };
-    let cut = course.load().and_then(|()| course.end(readers, settles_within_ns)).err();
-    let Course { driver, unsettled, is_settled, phases, .. } = course;
+    let early_end = state.load().and_then(|()| state.end(readers, settles_within_ns)).err();
+    let RunState { driver, unsettled, is_settled, phases, .. } = state;
     let Stopped { recording, logs, transfers, mut doubts, late_ns, end_ns } = driver.stop();
-    let ended_early = matches!(cut, Some(Cut::Anomaly));
-    match cut {
-        Some(Cut::Doubt(Doubt::Refused(refusal))) => return refused(refusal),
-        Some(Cut::Doubt(doubt)) => doubts.insert(0, doubt),
-        Some(Cut::Anomaly) | None => {}
+    let ended_early = matches!(early_end, Some(EarlyEnd::Anomaly));
+    match early_end {
+        Some(EarlyEnd::Doubt(Doubt::Refused(refusal))) => return refused(refusal),
+        Some(EarlyEnd::Doubt(doubt)) => doubts.insert(0, doubt),
+        Some(EarlyEnd::Anomaly) | None => {}
     }
     doubts.extend(unsettled);
     doubts.extend((late_ns > LATE_NS_MAX).then_some(Doubt::Stalled(late_ns)));
@@ -80,7 +80,7 @@ pub fn drive(
         recording,
         logs,
         phases: Phases { end_ns, ..phases },
-        clients: (names.len() - order.scenario.nodes.len()) as u32,
+        clients: (names.len() - request.scenario.nodes.len()) as u32,
         names,
         watched,
         doubts,
@@ -99,12 +99,12 @@ pub struct Prepared {
 }
 
 /// Creates the nemesis and the observer of a run, and what its driver starts from.
-pub fn prepare(order: &Order<'_>, Cast { names, clients, .. }: Cast) -> Prepared {
-    let Order { scenario, seed, trace, frame, .. } = *order;
+pub fn prepare(request: &RunRequest<'_>, ClientSet { names, clients, .. }: ClientSet) -> Prepared {
+    let RunRequest { scenario, seed, trace, sampling, .. } = *request;
     let Phases { heal_ns, quiet_end_ns, .. } = phases(scenario);
     let nemesis = Nemesis::new(&scenario.faults, seed, heal_ns, &scenario.stays_down);
     let (nemesis, watch) =
-        (Rc::new(RefCell::new(nemesis)), Rc::new(RefCell::new(Watch::of(order))));
+        (Rc::new(RefCell::new(nemesis)), Rc::new(RefCell::new(Watch::new(request))));
     let operations = match &scenario.operations {
         Some(operations) => operations.len(),
         None => wrack_workloads::expected_operations(&scenario.workload, quiet_end_ns),
@@ -116,12 +116,12 @@ pub fn prepare(order: &Order<'_>, Cast { names, clients, .. }: Cast) -> Prepared
             servers: scenario.nodes.len(),
             environment: scenario.environment.clone(),
             trace,
-            keep_all_facts: trace == TraceLevel::Texts && frame.is_none(),
+            keep_all_facts: trace == TraceLevel::Texts && sampling.is_none(),
         },
         clients,
         nemesis: nemesis.clone(),
         observer: watch.clone(),
-        windows: frame.map(|frame| frame.windows.clone()),
+        windows: sampling.map(|sampling| sampling.windows.clone()),
         events_max: scenario.budget.events,
         operations: (operations + scenario.workload.keys as usize).min(OPERATIONS_EXPECTED_MAX),
     };
@@ -133,15 +133,15 @@ fn taken_back<T>(shared: Rc<RefCell<T>>) -> T {
 }
 
 /// Why a run does not go through all its phases.
-enum Cut {
-    /// It shows the anomaly that the order looks for.
+enum EarlyEnd {
+    /// It shows the anomaly that the request looks for.
     Anomaly,
     Doubt(Doubt),
 }
 
 /// A run in progress.
-struct Course<'a> {
-    order: &'a Order<'a>,
+struct RunState<'a> {
+    request: &'a RunRequest<'a>,
     driver: Box<dyn Driver>,
     nemesis: &'a RefCell<Nemesis>,
     watch: &'a RefCell<Watch>,
@@ -153,10 +153,10 @@ struct Course<'a> {
     phases: Phases,
 }
 
-impl Course<'_> {
+impl RunState<'_> {
     /// Runs clients and faults, up to the last instant before the final reads are due.
-    fn load(&mut self) -> Result<(), Cut> {
-        let scenario = self.order.scenario;
+    fn load(&mut self) -> Result<(), EarlyEnd> {
+        let scenario = self.request.scenario;
         if !scenario.routes.is_empty() {
             self.driver.apply(&mut |world| routes::lay(&scenario.routes, world));
         }
@@ -164,9 +164,9 @@ impl Course<'_> {
             return self.load_until_recovered();
         }
         let until_ns = timing::final_reads_ns(scenario) - 1;
-        let step_ns = match self.order.frame {
-            Some(frame) => frame.step_ns.max(1),
-            None if self.order.early => early::CHECK_EVERY_NS,
+        let step_ns = match self.request.sampling {
+            Some(sampling) => sampling.step_ns.max(1),
+            None if self.request.early => early::CHECK_EVERY_NS,
             None => STEP_NS,
         };
         let mut branches = scenario.branches.iter().peekable();
@@ -186,7 +186,7 @@ impl Course<'_> {
     }
 
     /// The same for clients that stop by themselves, which ends the quiet period.
-    fn load_until_recovered(&mut self) -> Result<(), Cut> {
+    fn load_until_recovered(&mut self) -> Result<(), EarlyEnd> {
         let Phases { heal_ns, quiet_end_ns, .. } = self.phases;
         self.advance(heal_ns + 1)?;
         while !self.driver.has_finished() && self.driver.now_ns() < quiet_end_ns {
@@ -197,10 +197,10 @@ impl Course<'_> {
     }
 
     /// Waits for pending work, and then for the final reads.
-    fn end(&mut self, readers: Range<u16>, settles_within_ns: u64) -> Result<(), Cut> {
+    fn end(&mut self, readers: Range<u16>, settles_within_ns: u64) -> Result<(), EarlyEnd> {
         let mut deadline_ns = self.driver.now_ns() + settles_within_ns;
         let mut pause = None;
-        let overtime = self.order.has_overtime.then(|| Overtime::of(self.order));
+        let overtime = self.request.has_overtime.then(|| Overtime::new(self.request));
         let pending = loop {
             let pending = overtime
                 .as_ref()
@@ -229,7 +229,8 @@ impl Course<'_> {
         let unread = self.driver.read_finally().err();
         self.unsettled = pending.or(unread);
         self.is_settled = self.unsettled.is_none();
-        let deadline_ns = self.driver.now_ns() + timing::final_reads_within_ns(self.order.scenario);
+        let deadline_ns =
+            self.driver.now_ns() + timing::final_reads_within_ns(self.request.scenario);
         self.advance(self.driver.now_ns() + 1)?;
         while !self.driver.has_finished() && self.driver.now_ns() < deadline_ns {
             self.advance(self.driver.now_ns() + FINISHED_EVERY_NS)?;
@@ -249,18 +250,18 @@ impl Course<'_> {
     }
 
     /// Advances the driver. A simulator is held to its budget, and can stop at an anomaly.
-    fn advance(&mut self, until_ns: u64) -> Result<(), Cut> {
+    fn advance(&mut self, until_ns: u64) -> Result<(), EarlyEnd> {
         let step_ns = self.driver.simulator().map_or(until_ns, |_| self.budget.step_ns);
         while self.driver.now_ns() < until_ns {
             let to_ns = until_ns.min(self.driver.now_ns() + step_ns);
-            self.driver.advance(to_ns).map_err(Cut::Doubt)?;
+            self.driver.advance(to_ns).map_err(EarlyEnd::Doubt)?;
             if let Some(simulator) = self.driver.simulator() {
-                self.budget.check(simulator.messages_sent(), to_ns).map_err(Cut::Doubt)?;
+                self.budget.check(simulator.messages_sent(), to_ns).map_err(EarlyEnd::Doubt)?;
             }
         }
         let looking = self.early.as_mut().zip(self.driver.simulator());
         match looking.is_some_and(|(early, simulator)| early.finds(simulator.history())) {
-            true => Err(Cut::Anomaly),
+            true => Err(EarlyEnd::Anomaly),
             false => Ok(()),
         }
     }

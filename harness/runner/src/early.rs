@@ -11,7 +11,7 @@
 use wrack_checkers::online::{Online, online};
 use wrack_history::{History, Moment, Operation, Outcome, Settings, Value};
 
-use crate::order::Order;
+use crate::request::RunRequest;
 
 /// The guarantee for which runs can stop early.
 pub(crate) const CODE: &str = "LIN";
@@ -26,10 +26,10 @@ pub(crate) struct Early {
 }
 
 impl Early {
-    /// `None` unless the order allows it, and its model can be checked while a run continues.
-    pub fn of(order: &Order<'_>) -> Option<Self> {
-        let workload = order.early.then(|| order.workload())?;
-        let initial = (workload.initial)(&order.scenario.workload.settings);
+    /// `None` unless the request allows it, and its model can be checked while a run continues.
+    pub fn from_request(request: &RunRequest<'_>) -> Option<Self> {
+        let workload = request.early.then(|| request.workload())?;
+        let initial = (workload.initial)(&request.scenario.workload.settings);
         let checker = online(CODE, workload.info.model, &initial, &Settings::default())?;
         Some(Self { checker, seen: 0, open: Vec::new() })
     }

@@ -11,8 +11,8 @@ use wrack_scenario::{Scenario, nearest};
 
 use crate::catalogue::DesignEntry;
 use crate::clients::final_sessions;
-use crate::order::Order;
 use crate::record::Record;
+use crate::request::RunRequest;
 use crate::timing::{bounds, overtime};
 use crate::watch::Samples;
 use crate::{early, timing, vacuity};
@@ -40,24 +40,24 @@ impl JudgedRecord {
 }
 
 /// Executes a run of a design or a tokio service, and judges it.
-pub(crate) fn execute_and_judge(order: &Order<'_>) -> JudgedRecord {
-    judge_record(order, order.execute())
+pub(crate) fn execute_and_judge(request: &RunRequest<'_>) -> JudgedRecord {
+    judge_record(request, request.execute())
 }
 
 /// Judges a record by all promised guarantees. A design whose run may have ended too early runs
 /// again with overtime; if that changes a verdict, the longer record is returned.
-pub fn judge_record(order: &Order<'_>, mut record: Record) -> JudgedRecord {
-    add_doubts(order, &mut record);
+pub fn judge_record(request: &RunRequest<'_>, mut record: Record) -> JudgedRecord {
+    add_doubts(request, &mut record);
     if record.is_void() {
         record.samples = Samples::default();
         return JudgedRecord { record, judgements: Vec::new() };
     }
-    let mut promises = promises(order.scenario, order.design);
+    let mut promises = promises(request.scenario, request.design);
     if record.ended_early {
         promises.retain(|(code, _)| code == early::CODE);
     }
-    let judgements = judge(order, &promises, &record);
-    match overtime::retry(order, &promises, &record, &judgements) {
+    let judgements = judge(request, &promises, &record);
+    match overtime::retry(request, &promises, &record, &judgements) {
         Some(mut longer) => {
             // A search branches from the run without overtime.
             longer.record.samples.states = record.samples.states;
@@ -68,11 +68,11 @@ pub fn judge_record(order: &Order<'_>, mut record: Record) -> JudgedRecord {
 }
 
 /// Adds the doubts about undeclared situations, and about branches that were not taken.
-pub(crate) fn add_doubts(order: &Order<'_>, record: &mut Record) {
-    if !order.design.abilities.is_black_box {
-        record.doubts.extend(undeclared(order.design.info, &record.recording.sometimes));
+pub(crate) fn add_doubts(request: &RunRequest<'_>, record: &mut Record) {
+    if !request.design.abilities.is_black_box {
+        record.doubts.extend(undeclared(request.design.info, &record.recording.sometimes));
     }
-    if !order.scenario.branches.is_empty() && !order.design.abilities.can_branch {
+    if !request.scenario.branches.is_empty() && !request.design.abilities.can_branch {
         let message = "only the simulator can branch: the first seed determined the whole run";
         record.doubts.push(Doubt::Unsupported(message.into()));
     }
@@ -124,15 +124,15 @@ pub fn applies(guarantee: &Guarantee, scenario: &Scenario, design: &DesignEntry)
 
 /// The judgement of each of these guarantees.
 pub fn judge(
-    order: &Order<'_>,
+    request: &RunRequest<'_>,
     promises: &[(SmolStr, Settings)],
     record: &Record,
 ) -> Vec<Judgement> {
-    let (own, workload) = (&order.design.own, order.workload());
-    let initial = (workload.initial)(&order.scenario.workload.settings);
+    let (own, workload) = (&request.design.own, request.workload());
+    let initial = (workload.initial)(&request.scenario.workload.settings);
     let readers = final_sessions(record);
     let is_still = vacuity::is_still(&record.recording.history, &readers);
-    let modelled = record.modelled(order.scenario);
+    let modelled = record.modelled(request.scenario);
     let evidence_of = |history| Evidence {
         history,
         facts: &record.recording.facts,
@@ -145,7 +145,7 @@ pub fn judge(
         real_time: true,
         derived: Derived::with_final_sessions(readers.clone())
             .with_clients(record.clients)
-            .of_black_box(order.design.abilities.is_black_box),
+            .of_black_box(request.design.abilities.is_black_box),
     };
     let (of_model, of_all) = (evidence_of(&modelled), evidence_of(&record.recording.history));
     let spoiled = record.doubts.iter().find(|doubt| doubt.spoils_times()).map(Doubt::to_string);
@@ -163,13 +163,13 @@ pub fn judge(
             return Some(undecided(code, reason));
         }
         let evidence = if code == "LIVE" { &of_all } else { &of_model };
-        let judgement = bounds::judge(order, judge, evidence, settings);
-        let excuse =
-            (judgement.verdict == Verdict::Invalid).then(|| timing::excuse(order, code, settings));
+        let judgement = bounds::judge(request, judge, evidence, settings);
+        let excuse = (judgement.verdict == Verdict::Invalid)
+            .then(|| timing::excuse(request, code, settings));
         Some(excuse.flatten().map_or(judgement, |reason| undecided(code, &reason)))
     };
     let mut judgements = promises.iter().filter_map(judge).collect();
-    if order.design.abilities.is_black_box {
+    if request.design.abilities.is_black_box {
         wrack_checkers::judge_damage(&modelled, &mut judgements);
     }
     judgements

@@ -1,6 +1,6 @@
 //! Runs a scenario with one seed, and judges the run.
 //!
-//! A [`Case`] and a seed give an [`Order`]. [`drive`] executes it and returns a [`Record`], and
+//! A [`Case`] and a seed give a [`RunRequest`]. [`drive`] executes it and returns a [`Record`], and
 //! [`judge`] turns that into a result with its verdict and objectives. On the simulator, the result
 //! depends only on scenario, variant, seed and revision.
 //!
@@ -18,9 +18,9 @@ pub mod drive;
 mod early;
 pub mod excerpt;
 pub mod judge;
-mod order;
 pub mod parallel;
 mod record;
+mod request;
 pub mod result;
 mod routes;
 #[cfg(feature = "service")]
@@ -36,8 +36,8 @@ pub use budget::lack_of_memory;
 pub use case::{Case, Reached};
 pub use catalogue::{Catalogue, Own};
 pub use judge::STATES_MAX;
-pub use order::{Frame, Order, phases};
 pub use record::{Record, modelled};
+pub use request::{RunRequest, Sampling, phases};
 pub use result::refusal;
 pub use wrack_driver::Refusal;
 pub use wrack_engines::engines;

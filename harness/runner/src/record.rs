@@ -18,7 +18,7 @@ use crate::watch::Samples;
 /// What happened in a run.
 #[derive(Serialize, Deserialize)]
 pub struct Record {
-    /// Operations, facts, and the messages that the order asked for.
+    /// Operations, facts, and the messages that the request asked for.
     #[serde(with = "Recorded")]
     pub recording: Recording,
     /// The faults as they were injected.
@@ -39,7 +39,7 @@ pub struct Record {
     pub is_settled: bool,
     /// Whether it stopped as soon as it was not linearizable.
     pub ended_early: bool,
-    /// What the order asked to be measured.
+    /// What the request asked to be measured.
     #[serde(skip)]
     pub samples: Samples,
 }

@@ -13,8 +13,8 @@ use wrack_plain_text::fact::is_remark;
 use wrack_sim::TraceLevel;
 
 use crate::judge::JudgedRecord;
-use crate::order::Order;
 use crate::record::Record;
+use crate::request::RunRequest;
 use crate::timing::overtime;
 use crate::{demand, determinism, excerpt, vacuity};
 
@@ -31,8 +31,11 @@ pub fn undecided_lines(judgements: &[Judgement]) -> impl Iterator<Item = String>
 }
 
 /// Creates the result of a run from its record.
-pub fn describe(order: &Order<'_>, JudgedRecord { record, judgements }: JudgedRecord) -> Run {
-    let Order { scenario, design, variant, .. } = *order;
+pub fn describe(
+    request: &RunRequest<'_>,
+    JudgedRecord { record, judgements }: JudgedRecord,
+) -> Run {
+    let RunRequest { scenario, design, variant, .. } = *request;
     let (is_whole, refusal) = (!record.ended_early && !record.is_void(), refusal_fact(&record));
     let Record { recording, mut faults, phases, names, clients, doubts, logs, .. } = record;
     vacuity::count_open_operations(&recording.history, &mut faults, phases.end_ns);
@@ -59,7 +62,7 @@ pub fn describe(order: &Order<'_>, JudgedRecord { record, judgements }: JudgedRe
         system_source: scenario.subject.iter().map(|one| one.system.source.as_str()).collect(),
         design: scenario.design.to_string(),
         variant: variant.variant.to_string(),
-        seed: order.seed,
+        seed: request.seed,
         branches: scenario.branches.clone(),
         engine: design.engine.name.into(),
         not_deterministic: !design.engine.deterministic,
@@ -78,46 +81,48 @@ pub fn describe(order: &Order<'_>, JudgedRecord { record, judgements }: JudgedRe
         peer_messages: recording.peer_messages,
         writes: recording.writes,
         trace_hash: format!("{:016x}", recording.trace_hash),
-        replay: replay_command(order),
+        replay: replay_command(request),
         history: recording.history,
         ..Run::default()
     };
     run.facts = recording.facts;
     // A costly run can bring a trace unasked. Its cause would otherwise need one more run.
-    if order.trace > TraceLevel::Hash || !recording.trace.events.is_empty() {
+    if request.trace > TraceLevel::Hash || !recording.trace.events.is_empty() {
         run.trace = Some(recording.trace);
     }
     run.picture.logs = excerpt::logs(&run, logs);
     if is_whole {
-        measure(order, &mut run);
+        measure(request, &mut run);
     }
-    if order.trace < TraceLevel::Texts {
+    if request.trace < TraceLevel::Texts {
         let facts = std::mem::take(&mut run.facts).into_iter();
         run.facts = facts.filter(|one| is_for_the_report(one) || is_remark(one, &run)).collect();
         run.facts.shrink_to_fit();
     }
     run.facts.extend(refusal);
-    compare(&mut run, order);
+    compare(&mut run, request);
     run
 }
 
 /// Adds the demand, the objectives and the alerts to a run that still has all its facts.
-fn measure(order: &Order<'_>, run: &mut Run) {
+fn measure(request: &RunRequest<'_>, run: &mut Run) {
     // A result that is judged again has its demand.
     if Demand::pacing_of(run).is_none() {
-        let fact = demand::of(order.scenario, run).into();
+        let fact = demand::from_run(request.scenario, run).into();
         run.facts.push(FactRecord { ns: run.phases.end_ns, node: 0, fact });
     }
-    if order.variant.anomaly.is_some() && !order.observed {
+    if request.variant.anomaly.is_some() && !request.observed {
         return;
     }
-    run.slos = wrack_metrics::judge(order.scenario, order.design.info, run, &run.facts);
-    let (budget, alerts) = wrack_metrics::alerts::judge(order.scenario, run);
+    run.slos = wrack_metrics::judge(request.scenario, request.design.info, run, &run.facts);
+    let (budget, alerts) = wrack_metrics::alerts::judge(request.scenario, run);
     run.slos.extend(budget);
     run.alerts = alerts;
 }
 
-pub(crate) fn replay_command(Order { scenario, design, variant, seed, .. }: &Order<'_>) -> String {
+pub(crate) fn replay_command(
+    RunRequest { scenario, design, variant, seed, .. }: &RunRequest<'_>,
+) -> String {
     let engine = engines::flag(design.engine);
     let (program, path) = (shell::program(), shell::word(&scenario.path));
     let seed = scenario.whole_seed(*seed);
@@ -127,7 +132,7 @@ pub(crate) fn replay_command(Order { scenario, design, variant, seed, .. }: &Ord
     format!("{program} run {path} --variant {} --seed {seed}{engine}", variant.variant)
 }
 
-fn compare(run: &mut Run, Order { variant, design, .. }: &Order<'_>) {
+fn compare(run: &mut Run, RunRequest { variant, design, .. }: &RunRequest<'_>) {
     let consequences = variant.consequences();
     let mut foreign: Vec<SmolStr> = run
         .anomalies()

@@ -3,12 +3,14 @@
 use wrack_engines::thread;
 use wrack_tokio_service::Service;
 
-use crate::clients::Cast;
+use crate::clients::ClientSet;
 use crate::drive::{Starter, drive};
-use crate::order::Order;
 use crate::record::Record;
+use crate::request::RunRequest;
 
-pub(crate) fn execute<S: Service>(order: &Order<'_>) -> Record {
-    let start: Starter = |order, start| wrack_tokio_service::start::<S>(start, order.cluster());
-    thread::alone(|| drive(order, Cast::of(order, &S::entries(&order.cluster())), start))
+pub(crate) fn execute<S: Service>(request: &RunRequest<'_>) -> Record {
+    let start: Starter = |request, start| wrack_tokio_service::start::<S>(start, request.cluster());
+    thread::alone(|| {
+        drive(request, ClientSet::new(request, &S::entries(&request.cluster())), start)
+    })
 }

@@ -1,6 +1,6 @@
 //! Swarms: the scenario that a seed draws, and what the runs of many seeds reached.
 
-mod course;
+mod load;
 mod systems;
 mod vary;
 
@@ -18,7 +18,7 @@ use wrack_scenario::{Load, SEARCH, Scenario};
 use crate::catalogue::DesignEntry;
 use crate::judge::applies;
 
-use course::Turn;
+use load::SeedTheme;
 pub use vary::limits_exceeded;
 
 /// The number of occurrences of a fault that are reserved for each branch of a run.
@@ -78,9 +78,9 @@ pub fn draw<'a>(scenario: &'a Scenario, entry: &DesignEntry, seed: u64) -> Cow<'
     if one_of("", "vary").chance(scenario.vary_per_million) {
         drawn.vary_per_million = 1_000_000;
         if let Some(system) = system {
-            let turn = Turn::of(seed, &course::cycle(&drawn, &swarm));
-            theme = Some((turn.theme, turn.cycles));
-            swarm = Cow::Owned(course::draw(&mut drawn, (&swarm, system), entry, (seed, turn)));
+            let seed_theme = SeedTheme::from_seed(seed, &load::cycle(&drawn, &swarm));
+            theme = Some((seed_theme.theme, seed_theme.cycles));
+            swarm = Cow::Owned(load::draw(&mut drawn, (&swarm, system), entry, (seed, seed_theme)));
         } else {
             vary::vary(&mut drawn, entry, seed);
         }
@@ -123,7 +123,7 @@ pub fn themes(scenario: &Scenario) -> Vec<&'static str> {
     let has_themes = scenario.vary_per_million > 0
         && scenario.system().is_some_and(|system| system.programs.is_none());
     let swarm = scenario.swarm.iter().filter(|_| has_themes);
-    swarm.flat_map(|swarm| course::cycle(scenario, swarm)).map(Theme::name).collect()
+    swarm.flat_map(|swarm| load::cycle(scenario, swarm)).map(Theme::name).collect()
 }
 
 /// What the runs of a group can reach, and what they must reach.
@@ -141,7 +141,7 @@ pub struct Coverage {
 
 impl Coverage {
     /// The coverage of a scenario with this design.
-    pub fn of(scenario: &Scenario, design: &DesignInfo) -> Self {
+    pub fn new(scenario: &Scenario, design: &DesignInfo) -> Self {
         let situations = design.situations.iter().map(|one| SmolStr::new_static(one.name));
         let drawn = scenario.swarm.as_ref();
         // A general search also draws kinds that a design tolerates because it never notices them.

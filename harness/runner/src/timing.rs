@@ -15,7 +15,7 @@ use wrack_history::setting::Delay;
 use wrack_scenario::{Scenario, typical_ns};
 
 use crate::clients::keys;
-use crate::order::{Order, phases};
+use crate::request::{RunRequest, phases};
 
 /// The number of messages in a row, each with a sync, that an operation may need.
 const OPERATION_HOPS: u64 = 4;
@@ -115,8 +115,8 @@ fn slow_ns(delay: &Delay) -> u64 {
 ///
 /// A deadline that the scenario sets is a requirement, and holds with any latencies. Those of a
 /// running system are not known.
-pub(crate) fn excuse(order: &Order<'_>, code: &str, settings: &Settings) -> Option<String> {
-    let Order { scenario, design, .. } = order;
+pub(crate) fn excuse(request: &RunRequest<'_>, code: &str, settings: &Settings) -> Option<String> {
+    let RunRequest { scenario, design, .. } = request;
     let time = |ns: u64| format(ns.next_multiple_of(MILLISECOND));
     let short_timeout = scenario.short_timeout().map(|name| {
         format!(

@@ -5,7 +5,7 @@ use wrack_history::{Fact, FactRecord, Judgement, Settings, SmolStr};
 use wrack_sim::Observer;
 
 use crate::judge::promises;
-use crate::order::Order;
+use crate::request::RunRequest;
 use crate::states::{Moment, States};
 
 /// Samples that were taken during a run.
@@ -18,12 +18,12 @@ pub struct Samples {
     /// The states of the cluster, if they were requested.
     pub states: Vec<Moment>,
     /// The functions that members entered, if they were requested.
-    pub functions: wrack_coverage::Functions,
+    pub functions: wrack_coverage::FunctionCoverage,
     /// What the hosts of a running system sent to each other, if that was kept.
     pub transfers: Vec<wrack_driver::Transfer>,
 }
 
-/// The guarantees that are judged fact by fact, and the samples that an order asks for.
+/// The guarantees that are judged fact by fact, and the samples that a request asks for.
 pub struct Watch {
     invariants: Vec<(Box<dyn Invariant>, Settings)>,
     /// The interval between two samples; `None` if nothing is sampled.
@@ -36,20 +36,22 @@ pub struct Watch {
 
 impl Watch {
     /// An observer that has seen no fact yet.
-    pub fn of(order: &Order<'_>) -> Self {
+    pub fn new(request: &RunRequest<'_>) -> Self {
         let by_fact = |(code, settings): (SmolStr, Settings)| {
-            let Judge::Facts(make) = order.design.own.guarantee(&code)?.judge else { return None };
+            let Judge::Facts(make) = request.design.own.guarantee(&code)?.judge else {
+                return None;
+            };
             Some((make(), settings))
         };
-        let invariants = promises(order.scenario, order.design).into_iter().filter_map(by_fact);
-        let servers = order.scenario.nodes.len();
-        let none = vec![Vec::new(); if order.frame.is_some() { servers } else { 0 }];
+        let invariants = promises(request.scenario, request.design).into_iter().filter_map(by_fact);
+        let servers = request.scenario.nodes.len();
+        let none = vec![Vec::new(); if request.sampling.is_some() { servers } else { 0 }];
         Self {
             invariants: invariants.collect(),
-            step_ns: order.frame.map(|frame| frame.step_ns.max(1)),
+            step_ns: request.sampling.map(|sampling| sampling.step_ns.max(1)),
             samples: Samples { clocks: none.clone(), commits: none, ..Samples::default() },
-            states: order.states.then(|| States::new(servers)),
-            progress_ns: order.has_overtime.then_some(0),
+            states: request.states.then(|| States::new(servers)),
+            progress_ns: request.has_overtime.then_some(0),
         }
     }
 

@@ -142,12 +142,12 @@ impl Group {
         Self {
             misses: variant.misses.clone(),
             objectives_decide: design.abilities.objectives_decide,
-            ..Self::of(&scenario.name, &variant.variant, variant.expected(), required)
+            ..Self::new(&scenario.name, &variant.variant, variant.expected(), required)
         }
     }
 
     /// An empty group, and the share of seeds in millionths that must show its expected result.
-    pub fn of(scenario: &str, variant: &str, expected: &str, required_per_million: u64) -> Self {
+    pub fn new(scenario: &str, variant: &str, expected: &str, required_per_million: u64) -> Self {
         Self {
             scenario: scenario.into(),
             variant: variant.into(),

@@ -16,5 +16,3 @@ pub mod outdated;
 pub mod regression;
 pub mod shrink;
 pub mod sweep;
-pub mod sweep_errors;
-pub mod sweep_places;

@@ -97,10 +97,9 @@ fn remarks(scenario: &Scenario, run: &Run) -> Remarks {
             effect => format!("{detail}: {effect} {unit}"),
         }
     };
-    let faults = scenario
-        .faults
-        .iter()
-        .map(|entry| resolve::of(entry, run).map_or_else(|| "never injected".into(), touched));
+    let faults = scenario.faults.iter().map(|entry| {
+        resolve::result_of(entry, run).map_or_else(|| "never injected".into(), touched)
+    });
     Remarks {
         operations: scenario.operations.iter().flatten().map(learned).collect(),
         faults: faults.collect(),

@@ -111,7 +111,7 @@ pub fn shrink(
     goal: &Goal,
     budget: &Budget<'_>,
 ) -> Result<Shrunk, NoStory> {
-    let mut shrinker = Shrinker::of(scenario, design, catalogue, goal, budget)?;
+    let mut shrinker = Shrinker::start(scenario, design, catalogue, goal, budget)?;
     let written = shrinker.best.clone();
     if !shrinker.begin(&written)? {
         return Err(NoStory::Lost);
@@ -128,7 +128,7 @@ pub fn write_down(
     goal: &Goal,
     budget: &Budget<'_>,
 ) -> Result<Shrunk, NoStory> {
-    let mut shrinker = Shrinker::of(scenario, design, catalogue, goal, budget)?;
+    let mut shrinker = Shrinker::start(scenario, design, catalogue, goal, budget)?;
     let written = complete(scenario, &shrinker.best.variants[0], &shrinker.run);
     if !shrinker.begin(&written)? {
         // A fault that must be injected at the exact time of a fact needs its trigger.
@@ -210,7 +210,7 @@ const PARTS_FIRST: usize = 32;
 
 impl<'a> Shrinker<'a> {
     /// The initial state, with the original run.
-    fn of(
+    fn start(
         scenario: &Scenario,
         design: &'a DesignEntry,
         catalogue: &'a Catalogue,
@@ -241,7 +241,7 @@ impl<'a> Shrinker<'a> {
             reference: reference.filter(|(_, shown)| !shown.contains(&goal.code)),
             needs_faults: !codes(&without_faults(&best), variant).contains(&goal.code),
             best,
-            before: Size::of(scenario, &run),
+            before: Size::from_run(scenario, &run),
             run,
             runs: 0,
         })
@@ -249,7 +249,7 @@ impl<'a> Shrinker<'a> {
 
     fn finish(mut self) -> Shrunk {
         let finished = !self.is_over();
-        let after = Size::of(&self.best, &self.run);
+        let after = Size::from_run(&self.best, &self.run);
         let is_traced = match self.design.abilities.is_costly {
             true => !(self.budget.is_over)(),
             false => self.run.history.operations.len() <= story::STEPS_MAX,
@@ -258,8 +258,11 @@ impl<'a> Shrinker<'a> {
             // Only a trace in words has the delayed requests of a small story, and the cause of a costly run.
             self.run = self.case(&self.best).traced(self.goal.seed, TraceLevel::Texts);
         }
-        self.run.picture.why =
-            wrack_explain::narrator::why::of(&self.run, self.case(&self.best), self.budget.is_over);
+        self.run.picture.why = wrack_explain::narrator::cause::find_all(
+            &self.run,
+            self.case(&self.best),
+            self.budget.is_over,
+        );
         let Self { goal, best, run, runs, before, .. } = self;
         Shrunk { code: goal.code, scenario: best, run, before, after, runs, finished }
     }
@@ -267,7 +270,7 @@ impl<'a> Shrinker<'a> {
     /// The result if the search had to end now.
     fn so_far(&self) -> Shrunk {
         let (code, scenario, run) = (self.goal.code.clone(), self.best.clone(), self.run.clone());
-        let (before, after) = (self.before, Size::of(&scenario, &run));
+        let (before, after) = (self.before, Size::from_run(&scenario, &run));
         Shrunk { code, scenario, run, before, after, runs: self.runs, finished: false }
     }
 
@@ -309,12 +312,12 @@ impl<'a> Shrinker<'a> {
     fn reduce(&mut self, parts_max: usize) {
         let rounds = if parts_max == PARTS_FIRST { 1 } else { ROUNDS_MAX };
         for _ in 0..rounds {
-            let before = Size::of(&self.best, &self.run);
+            let before = Size::from_run(&self.best, &self.run);
             self.fewer_faults();
             self.fewer_operations(parts_max);
             self.fewer_members();
             self.less_time();
-            if self.is_over() || Size::of(&self.best, &self.run) >= before {
+            if self.is_over() || Size::from_run(&self.best, &self.run) >= before {
                 break;
             }
         }
@@ -426,7 +429,7 @@ impl Shrunk {
 
 impl Size {
     /// The size of a scenario and its run.
-    pub fn of(scenario: &Scenario, run: &Run) -> Self {
+    pub fn from_run(scenario: &Scenario, run: &Run) -> Self {
         let injected = run.faults.iter().filter(|fault| fault.injected_ns.is_some());
         Self {
             operations: run.history.operations.len(),

@@ -1,9 +1,11 @@
 //! Sweeps: the part of each run that is kept, and the summary of many seeds.
 //!
-//! A sweep writes a [`Record`] of each run, one line of JSON. A [`Tally`] collects records in any
+//! A sweep writes a [`SweepRecord`] of each run, one line of JSON. A [`Tally`] collects records in any
 //! order. Apart from the examples, its result depends only on the set of records. An interrupted sweep
 //! can therefore be resumed, and shards can be merged.
 
+pub mod call_sites;
+pub mod errors;
 mod findings;
 mod kinds;
 mod record;
@@ -12,18 +14,18 @@ mod sighting;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
-use wrack_coverage::{FunctionTally, Summary};
+use wrack_coverage::{CoverageTally, Summary};
 use wrack_history::gameday::Standing;
 use wrack_history::{Seed, SmolStr};
 use wrack_runner::swarm::{self, Coverage};
 
 use crate::group::{Group, GroupSummary};
-use crate::sweep_errors::SweepErrors;
-use crate::sweep_places::SweepPlaces;
+use crate::sweep::call_sites::SweepCallSites;
+use crate::sweep::errors::SweepErrors;
 pub use findings::{Finding, Sightings};
 use kinds::Kinds;
 pub use kinds::Signature;
-pub use record::Record;
+pub use record::SweepRecord;
 pub use sighting::{Breach, Family, Sighting, Size};
 
 /// The result of many runs of one scenario and variant.
@@ -58,8 +60,8 @@ pub struct GroupReport {
     #[serde(skip_serializing_if = "SweepErrors::is_empty")]
     pub errors: SweepErrors,
     /// The places that its members passed.
-    #[serde(skip_serializing_if = "SweepPlaces::is_empty")]
-    pub places: SweepPlaces,
+    #[serde(skip_serializing_if = "SweepCallSites::is_empty")]
+    pub places: SweepCallSites,
     /// Missing seeds, situations or effects, one a line: they make the sweep inconclusive.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<String>,
@@ -114,9 +116,9 @@ pub struct Tally {
     /// Whether each kind of fault has had an effect.
     faults: BTreeMap<SmolStr, bool>,
     errors: SweepErrors,
-    places: SweepPlaces,
+    places: SweepCallSites,
     coverage: Coverage,
-    functions: FunctionTally,
+    functions: CoverageTally,
     /// Whether a guide chose the seeds: then the share of failures has no statistical meaning.
     guided: bool,
     /// The number of planned seeds that did not run.
@@ -143,9 +145,9 @@ impl Tally {
             sometimes: never(&coverage.situations),
             cells: never(&coverage.cells),
             errors: SweepErrors::default(),
-            places: SweepPlaces::default(),
+            places: SweepCallSites::default(),
             coverage,
-            functions: FunctionTally::default(),
+            functions: CoverageTally::default(),
             guided: false,
             absent: 0,
             kinds: Kinds::default(),
@@ -158,7 +160,7 @@ impl Tally {
     }
 
     /// Adds a record.
-    pub fn add(&mut self, record: &Record) {
+    pub fn add(&mut self, record: &SweepRecord) {
         match self.group.add(record.outcome()) {
             Standing::AsExpected | Standing::Open => (),
             Standing::Unknown => self.unknown.push(record.seed.clone()),
@@ -252,8 +254,8 @@ impl Tally {
 }
 
 /// The functions that the runs of all tallies entered.
-pub fn functions(tallies: &[Tally]) -> FunctionTally {
-    tallies.iter().map(|tally| &tally.functions).fold(FunctionTally::default(), FunctionTally::join)
+pub fn functions(tallies: &[Tally]) -> CoverageTally {
+    tallies.iter().map(|tally| &tally.functions).fold(CoverageTally::default(), CoverageTally::join)
 }
 
 /// The report on all tallies, in their order.
@@ -315,15 +317,15 @@ pub fn at_most(seeds: u64) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use wrack_coverage::Functions;
+    use wrack_coverage::FunctionCoverage;
     use wrack_history::Verdict;
 
     use super::*;
 
-    fn record(seed: u64, verdict: Verdict) -> Record {
+    fn record(seed: u64, verdict: Verdict) -> SweepRecord {
         let invalid = verdict == Verdict::Invalid;
         let signature = Signature { code: "LIN".into(), shape: "write read".into() };
-        Record {
+        SweepRecord {
             group: 0,
             seed: seed.into(),
             verdict,
@@ -340,17 +342,17 @@ mod tests {
             sometimes: seed.is_multiple_of(2).then_some("even".into()).into_iter().collect(),
             unreached: BTreeSet::new(),
             errors: SweepErrors::default(),
-            places: SweepPlaces::default(),
+            places: SweepCallSites::default(),
             cells: BTreeSet::new(),
             states: Vec::new(),
-            functions: Functions::default(),
+            functions: FunctionCoverage::default(),
             simulated_ns: 10,
             trace_hash: "0".into(),
         }
     }
 
-    fn tally(records: &[Record]) -> Report {
-        let group = Group::of("a/b", "reference", "valid", 1_000_000);
+    fn tally(records: &[SweepRecord]) -> Report {
+        let group = Group::new("a/b", "reference", "valid", 1_000_000);
         let mut tally = Tally::new(group, BTreeSet::new(), Coverage::default());
         records.iter().for_each(|record| tally.add(record));
         report(&[tally])
@@ -358,7 +360,8 @@ mod tests {
 
     #[test]
     fn the_order_of_records_determines_only_the_examples() {
-        let mut records: Vec<Record> = (0..10).map(|seed| record(seed, Verdict::Valid)).collect();
+        let mut records: Vec<SweepRecord> =
+            (0..10).map(|seed| record(seed, Verdict::Valid)).collect();
         records[3] = record(3, Verdict::Invalid);
         records[7] = record(7, Verdict::Invalid);
         records[8] = record(8, Verdict::Unknown);
@@ -382,7 +385,7 @@ mod tests {
     #[test]
     fn a_group_with_missing_seeds_is_unknown() {
         let mut tally =
-            Tally::new(Group::of("a/b", "weak", "LIN", 0), BTreeSet::new(), Coverage::default());
+            Tally::new(Group::new("a/b", "weak", "LIN", 0), BTreeSet::new(), Coverage::default());
         tally.add(&record(0, Verdict::Valid));
         assert_eq!(tally.compare_with(1), 0);
         assert_eq!(report(&[tally.clone()]).standing, Standing::AsExpected);

@@ -1,12 +1,12 @@
 //! Executes a run in virtual time.
 //!
 //! Each run takes two more processes of this program, in namespaces of their own: the supervisor of
-//! [`wrack_virtual_time`], and under it the director. That gets the order, drives the system or the
+//! [`wrack_virtual_time`], and under it the director. That gets the request, drives the system or the
 //! programs as it would in real time, and returns the record.
 
 mod commands;
+mod coverage;
 mod director;
-mod functions;
 mod labels;
 mod layout;
 pub(crate) mod power_failures;
@@ -32,7 +32,7 @@ use wrack_history::fact::Observed;
 use wrack_history::picture::Mark;
 use wrack_history::{SmolStr, shell};
 use wrack_runner::states::Moment;
-use wrack_runner::{Case, Order, Record, swarm};
+use wrack_runner::{Case, Record, RunRequest, swarm};
 use wrack_running_systems::{Visited, with_lines};
 use wrack_scenario::{Scenario, Secrets, Subject};
 use wrack_sim::TraceLevel;
@@ -62,13 +62,13 @@ pub fn cpu_time() -> Duration {
 }
 
 /// Executes a run on the system to which the scenario was fitted.
-pub(crate) fn execute(order: &Order<'_>) -> SystemRecord {
+pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
     let Performed { answer: Ran { mut record, mut files }, mut report, layout } =
-        match perform(order, &Task::Run) {
+        match perform(request, &Task::Run) {
             Ok(performed) => performed,
-            Err(refusal) => return Record::refused(&order.scenario.nodes, refusal).into(),
+            Err(refusal) => return Record::refused(&request.scenario.nodes, refusal).into(),
         };
-    if let Some(instead) = functions::take(order, &mut record, &mut report, &layout) {
+    if let Some(instead) = coverage::take(request, &mut record, &mut report, &layout) {
         return instead;
     }
     // The history keeps the paths of the run, so that it is the same everywhere.
@@ -76,16 +76,17 @@ pub(crate) fn execute(order: &Order<'_>) -> SystemRecord {
     layout.make_recognisable(&mut record.logs);
     layout.make_recognisable(&mut record.recording.facts);
     files.iter_mut().for_each(|(_, text)| *text = layout.recognisable(text));
-    let Subject { system, missed, .. } = subject(order);
+    let Subject { system, missed, .. } = subject(request);
     record.recording.trace_hash = Digest::of(&(record.recording.trace_hash, &report.calls));
     record.note(witness::programs(&report, system));
     record.note(report.caveats.iter().map(|caveat| Observed::Note(caveat.into())));
     if !report.segments.is_empty() {
-        record.recording.trace = trace::of(&report, &record.names, &system.secrets);
-        record.samples.transfers = report.segments.iter().filter_map(transfer::of).collect();
+        record.recording.trace = trace::from_report(&report, &record.names, &system.secrets);
+        record.samples.transfers =
+            report.segments.iter().filter_map(transfer::from_segment).collect();
     }
-    if order.states {
-        record.samples.states = moments(&report, order.scenario.phases.faults_ns);
+    if request.states {
+        record.samples.states = moments(&report, request.scenario.phases.faults_ns);
     }
     record.doubts.extend(missed.iter().cloned().map(Doubt::Unsupported));
     let mut stalls = stalls(&report, &system.secrets);
@@ -93,11 +94,11 @@ pub(crate) fn execute(order: &Order<'_>) -> SystemRecord {
     stalls.sort_by_key(|line| line.ns);
     let lines =
         [stacks::keep(&mut record, &report, &layout, &system.secrets), stalls.clone()].concat();
-    let saved = members_folder(order).map(|folder| save(&folder, &files, &lines, &record.names));
+    let saved = members_folder(request).map(|folder| save(&folder, &files, &lines, &record.names));
     if let Some(Err(error)) = saved {
         record.doubts.push(Doubt::Mishap(format!("the logs were not saved: {error}")));
     }
-    let servers = order.scenario.nodes.len();
+    let servers = request.scenario.nodes.len();
     record.logs.extend(stalls.into_iter().filter(|line| usize::from(line.node) < servers));
     record.logs.sort_by_key(|line| line.ns);
     if !report.unmodelled.is_empty() {
@@ -106,12 +107,12 @@ pub(crate) fn execute(order: &Order<'_>) -> SystemRecord {
     SystemRecord { record, report: Some(report) }
 }
 
-/// Starts the system of an order, and returns the exchanges of its rehearsal.
-pub(crate) fn rehearse(order: &Order<'_>) -> Result<String, Refusal> {
-    let Performed::<String> { answer, layout, report } = perform(order, &Task::Rehearse)?;
+/// Starts the system of a request, and returns the exchanges of its smoke test.
+pub(crate) fn smoke_test(request: &RunRequest<'_>) -> Result<String, Refusal> {
+    let Performed::<String> { answer, layout, report } = perform(request, &Task::SmokeTest)?;
     if !report.unresolved.is_empty() {
         // Members may load the function later.
-        functions::verify(order.scenario, &perform::<Ran>(order, &Task::Run)?.report)?;
+        coverage::verify(request.scenario, &perform::<Ran>(request, &Task::Run)?.report)?;
     }
     Ok(layout.recognisable(&answer))
 }
@@ -128,7 +129,7 @@ pub fn visit(case: Case<'_>, seed: u64, at_ns: u64, command: &str) -> Result<Vis
     let exports = layout::inherited(|name| named.contains(name)).into_iter().map(export);
     let task = Task::Visit { at_ns, command: exports.chain([command.into()]).collect() };
     let Performed::<Visited> { answer, layout, .. } =
-        perform(&Order::of(Case { scenario, ..case }, seed), &task)?;
+        perform(&RunRequest::new(Case { scenario, ..case }, seed), &task)?;
     Ok(Visited { output: layout.recognisable(&answer.output), ..answer })
 }
 
@@ -140,16 +141,19 @@ struct Performed<T> {
     layout: Layout,
 }
 
-fn perform<T: DeserializeOwned>(order: &Order<'_>, task: &Task) -> Result<Performed<T>, Refusal> {
+fn perform<T: DeserializeOwned>(
+    request: &RunRequest<'_>,
+    task: &Task,
+) -> Result<Performed<T>, Refusal> {
     if let Some(why) = UNAVAILABLE {
         return Err(Refusal::NoVirtualTime(why.into()));
     }
-    let (scenario, system) = (order.scenario, &subject(order).system);
+    let (scenario, system) = (request.scenario, &subject(request).system);
     let (mut wanted, mut loops) = (commands::programs(system), Vec::new());
     let budget = supervisors::budget()?;
     let (mut report, layout) = loop {
-        let layout = Layout::of(system, &wanted);
-        let (mut input, resume_config, script) = input(order, task, layout, &loops, budget > 0)?;
+        let layout = Layout::new(system, &wanted);
+        let (mut input, resume_config, script) = input(request, task, layout, &loops, budget > 0)?;
         let report = supervisors::supervise(&mut input, resume_config, script, budget);
         let report = report.map_err(|why| Refusal::NoVirtualTime(why.to_string()))?;
         CPU_NS.fetch_add(report.cpu_ns, Ordering::Relaxed);
@@ -169,7 +173,7 @@ fn perform<T: DeserializeOwned>(order: &Order<'_>, task: &Task) -> Result<Perfor
     layout.make_recognisable(&mut report.unmodelled);
     let mut straces = std::mem::take(&mut report.straces);
     straces.iter_mut().for_each(|(_, text)| *text = layout.recognisable(text));
-    if let Some(folder) = members_folder(order).filter(|_| matches!(task, Task::Run)) {
+    if let Some(folder) = members_folder(request).filter(|_| matches!(task, Task::Run)) {
         strace::save(&folder, &straces, scenario, system)
             .map_err(|error| format!("the log of system calls was not saved: {error}"))?;
         if !report.logs.is_empty() {
@@ -193,31 +197,31 @@ fn perform<T: DeserializeOwned>(order: &Order<'_>, task: &Task) -> Result<Perfor
 }
 
 fn input(
-    order: &Order<'_>,
+    request: &RunRequest<'_>,
     task: &Task,
     layout: Layout,
     loops: &[Loop],
     has_budget: bool,
 ) -> Result<(Input, ResumeConfig, Option<Script>), String> {
-    let Order { scenario, seed, .. } = *order;
-    let is_traced = order.trace == TraceLevel::Texts;
-    let job = Job { scenario: for_director(order, &layout), seed, is_traced, task: task.clone() };
-    let inside = &Order { scenario: &job.scenario, ..*order };
+    let RunRequest { scenario, seed, .. } = *request;
+    let is_traced = request.trace == TraceLevel::Texts;
+    let job = Job { scenario: for_director(request, &layout), seed, is_traced, task: task.clone() };
+    let inside = &RunRequest { scenario: &job.scenario, ..*request };
     let prepared = setup_of(inside);
-    let script = prepared.as_ref().filter(|_| has_budget && order.is_one_of_many);
-    let script = script.map(|prepared| Script::of(&job, prepared, &scenario.branches));
+    let script = prepared.as_ref().filter(|_| has_budget && request.is_one_of_many);
+    let script = script.map(|prepared| Script::new(&job, prepared, &scenario.branches));
     let mut startup = prepared.map(startup);
     startup.iter_mut().for_each(|startup| startup.folder = Path::new(FOLDER).join("members"));
     let logs = startup.as_ref().map(|startup| startup.folder.clone());
     let setup = Setup {
         seed: if startup.is_some() { finish(!(seed / GROUP)) } else { seed },
         takes_snapshot: script.is_some(),
-        straced: strace::members(scenario, &subject(order).system)?,
+        straced: strace::members(scenario, &subject(request).system)?,
         members: scenario.nodes.clone(),
         logs: logs.or_else(|| members_folder(inside)).unwrap_or_default(),
         loops: loops.into(),
-        measures_functions: order.functions,
-        failpoints: functions::failpoints(scenario),
+        measures_functions: request.functions,
+        failpoints: coverage::failpoints(scenario),
     };
     let resume_config = ResumeConfig {
         seed,
@@ -234,19 +238,19 @@ fn input(
 
 /// Programs see the paths of their folders. These are the same for every name of the scenario and
 /// every output folder, so a file that `wrack keep` writes gives the same run.
-fn for_director(order: &Order<'_>, layout: &Layout) -> Scenario {
-    let mut system = subject(order).system.clone();
+fn for_director(request: &RunRequest<'_>, layout: &Layout) -> Scenario {
+    let mut system = subject(request).system.clone();
     system.path = std::path::absolute(&system.path).unwrap_or(system.path);
     system.here = layout.here.clone().or(system.here);
     Scenario {
         // The default depends on the objectives, which the director does not get.
-        sessions: Some(order.scenario.sessions_max()),
+        sessions: Some(request.scenario.sessions_max()),
         name: "run".into(),
         subject: Some(Subject::new(system, Path::new(FOLDER).join("out")).into()),
-        variants: vec![order.variant.clone()],
+        variants: vec![request.variant.clone()],
         // The supervisor makes them.
         branches: Vec::new(),
-        ..order.scenario.clone()
+        ..request.scenario.clone()
     }
 }
 

@@ -22,10 +22,10 @@ use wrack_history::Target;
 use wrack_history::duration::SECOND;
 use wrack_history::fact::Observed;
 use wrack_history::fault::ResolvedFault;
-use wrack_runner::clients::{Cast, client_plans, names_of};
+use wrack_runner::clients::{ClientSet, client_plans, names_of};
 use wrack_runner::drive::{drive, prepare};
 use wrack_runner::judge::promises;
-use wrack_runner::{Case, Order, Record, phases, swarm, timing};
+use wrack_runner::{Case, Record, RunRequest, phases, swarm, timing};
 use wrack_running_systems::{Patience, RunningSystem, Setup, Started, Startup, Visited};
 use wrack_scenario::system::{EXTERNAL_API, HTTP_FAILURE};
 use wrack_scenario::{Scenario, Subject, System};
@@ -68,37 +68,37 @@ impl From<Record> for SystemRecord {
 }
 
 /// Executes a run on the system to which the scenario was [fitted](fit).
-pub(crate) fn execute(order: &Order<'_>) -> SystemRecord {
-    let subject = subject(order);
-    let watch = changes::Watch::begin(subject, &subject.folder.join(&order.scenario.name));
-    let execute = |order: &Order<'_>| {
+pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
+    let subject = subject(request);
+    let watch = changes::Watch::begin(subject, &subject.folder.join(&request.scenario.name));
+    let execute = |request: &RunRequest<'_>| {
         if subject.system.is_supervised {
-            supervised::execute(order)
+            supervised::execute(request)
         } else {
-            execute_here(order, Ok(None)).into()
+            execute_here(request, Ok(None)).into()
         }
     };
-    let SystemRecord { mut record, mut report } = execute(order);
-    if let Some(scenario) = without_fresh_keys(order.scenario, &record) {
-        SystemRecord { record, report } = execute(&Order { scenario: &scenario, ..*order });
+    let SystemRecord { mut record, mut report } = execute(request);
+    if let Some(scenario) = without_fresh_keys(request.scenario, &record) {
+        SystemRecord { record, report } = execute(&RunRequest { scenario: &scenario, ..*request });
         record.note([Observed::Note(
             "the smoke test failed on fresh keys, so the run keeps its initial keys".into(),
         )]);
     }
     if subject.system.programs.is_none() && !record.is_void() {
         let facts = &mut record.recording.facts;
-        for fact in errors::of(&subject.system, &record.logs, facts) {
+        for fact in errors::from_logs(&subject.system, &record.logs, facts) {
             facts.insert(facts.partition_point(|earlier| earlier.ns <= fact.ns), fact);
         }
-        assertions::note_reached(order, &mut record);
+        assertions::note_reached(request, &mut record);
     }
     record.note(images::facts(&subject.system));
-    record.note(images::spared(&subject.system, order.scenario));
+    record.note(images::spared(&subject.system, request.scenario));
     record.note(watch.iter().flat_map(changes::Watch::notes));
     SystemRecord { record, report }
 }
 
-/// The scenario without the fresh keys that its seed has drawn, if the rehearsal has failed. The setup of a system may make
+/// The scenario without the fresh keys that its seed has drawn, if the smoke test has failed. The setup of a system may make
 /// exactly the usual objects.
 fn without_fresh_keys(scenario: &Scenario, record: &Record) -> Option<Scenario> {
     let is_unfit = matches!(record.doubts[..], [Doubt::Refused(Refusal::Unfit(_)), ..]);
@@ -106,21 +106,23 @@ fn without_fresh_keys(scenario: &Scenario, record: &Record) -> Option<Scenario> 
     without.workload.settings.0.remove(WRITES_PER_KEY.name).and(Some(without))
 }
 
-/// What has come of a start that precedes the order, as in virtual time.
-pub(crate) type Earlier = Result<Option<Started>, Refusal>;
+/// What has come of a start that precedes the request, as in virtual time.
+pub(crate) type EarlierStart = Result<Option<Started>, Refusal>;
 
 /// Executes a run in this process.
-pub(crate) fn execute_here(order: &Order<'_>, earlier: Earlier) -> Record {
-    let Subject { system, missed, .. } = subject(order);
+pub(crate) fn execute_here(request: &RunRequest<'_>, earlier: EarlierStart) -> Record {
+    let Subject { system, missed, .. } = subject(request);
     if system.programs.is_some() {
-        return programs::execute(order);
+        return programs::execute(request);
     }
-    let mut record =
-        drive(order, cast(order), |order, with| Ok(Box::new(start(order, with, earlier)?)));
+    let mut record = drive(request, client_set(request), |request, with| {
+        Ok(Box::new(start(request, with, earlier)?))
+    });
     if record.is_void() {
         return record;
     }
-    record.note(observed::levels(&record.modelled(order.scenario), order.workload().info.model));
+    record
+        .note(observed::levels(&record.modelled(request.scenario), request.workload().info.model));
     record.doubts.extend(observed::never_executed(&record.recording.history));
     record.doubts.extend(missed.iter().cloned().map(Doubt::Unsupported));
     for fault in &mut record.faults {
@@ -132,39 +134,42 @@ pub(crate) fn execute_here(order: &Order<'_>, earlier: Earlier) -> Record {
     record
 }
 
-/// Starts the system of a case, and returns the exchanges of its rehearsal.
+/// Starts the system of a case, and returns the exchanges of its smoke test.
 ///
 /// Errors: why a run would not begin.
-pub fn rehearse(case: Case<'_>, seed: u64) -> Result<String, Refusal> {
+pub fn smoke_test(case: Case<'_>, seed: u64) -> Result<String, Refusal> {
     let scenario = &swarm::draw(case.scenario, case.design, seed);
-    let order = &Order::of(Case { scenario, ..case }, seed);
-    if subject(order).system.is_supervised {
-        supervised::rehearse(order)
+    let request = &RunRequest::new(Case { scenario, ..case }, seed);
+    if subject(request).system.is_supervised {
+        supervised::smoke_test(request)
     } else {
-        rehearse_here(order, Ok(None))
+        smoke_test_here(request, Ok(None))
     }
 }
 
 /// Verifies that the system of a case starts and fits its description. A sweep from this seed continues from that start.
 ///
 /// Errors: why a run would not begin.
-pub fn rehearse_for_sweep(case: Case<'_>, seed: u64) -> Result<(), Refusal> {
+pub fn smoke_test_for_sweep(case: Case<'_>, seed: u64) -> Result<(), Refusal> {
     let scenario = &swarm::draw(case.scenario, case.design, seed);
-    let order = Order::of(Case { scenario, ..case }, seed);
+    let request = RunRequest::new(Case { scenario, ..case }, seed);
     // Some programs do not start with breakpoints, and the setup of some makes no fresh keys.
     let as_in_sweep =
-        supervised::rehearse(&Order { functions: true, is_one_of_many: true, ..order });
-    as_in_sweep.or_else(|_| rehearse(case, 0)).map(drop)
+        supervised::smoke_test(&RunRequest { functions: true, is_one_of_many: true, ..request });
+    as_in_sweep.or_else(|_| smoke_test(case, 0)).map(drop)
 }
 
-pub(crate) fn rehearse_here(order: &Order<'_>, earlier: Earlier) -> Result<String, Refusal> {
-    setup(order, &prepare(order, cast(order)).start).smoke_test(earlier?)
+pub(crate) fn smoke_test_here(
+    request: &RunRequest<'_>,
+    earlier: EarlierStart,
+) -> Result<String, Refusal> {
+    setup(request, &prepare(request, client_set(request)).start).smoke_test(earlier?)
 }
 
-/// What an order's system is started from. Programs for Maelstrom have no such thing.
-pub(crate) fn setup_of(order: &Order<'_>) -> Option<Setup> {
-    let is_system = subject(order).system.programs.is_none();
-    is_system.then(|| setup(order, &prepare(order, cast(order)).start))
+/// What a request's system is started from. Programs for Maelstrom have no such thing.
+pub(crate) fn setup_of(request: &RunRequest<'_>) -> Option<Setup> {
+    let is_system = subject(request).system.programs.is_none();
+    is_system.then(|| setup(request, &prepare(request, client_set(request)).start))
 }
 
 /// The part of a setup that seeds share.
@@ -176,61 +181,67 @@ pub(crate) fn startup(mut setup: Setup) -> Startup {
 
 /// Runs the system up to a time, and then a command for a shell on the host of a client.
 pub(crate) fn visit_here(
-    order: &Order<'_>,
-    earlier: Earlier,
+    request: &RunRequest<'_>,
+    earlier: EarlierStart,
     at_ns: u64,
     command: &str,
 ) -> Result<Visited, Refusal> {
-    let mut system = Box::new(start(order, prepare(order, cast(order)).start, earlier)?);
+    let mut system =
+        Box::new(start(request, prepare(request, client_set(request)).start, earlier)?);
     let visited = system.advance(at_ns).map(|()| system.visit(command));
     system.stop();
     visited.map_err(|doubt| doubt.to_string().into())
 }
 
-fn start(order: &Order<'_>, start: Start, earlier: Earlier) -> Result<RunningSystem, Refusal> {
-    RunningSystem::start(&setup(order, &start), start, earlier?)
+fn start(
+    request: &RunRequest<'_>,
+    start: Start,
+    earlier: EarlierStart,
+) -> Result<RunningSystem, Refusal> {
+    RunningSystem::start(&setup(request, &start), start, earlier?)
 }
 
 /// The clients, and the names of the final readers, which the driver runs itself.
-fn cast(order: &Order<'_>) -> Cast {
-    let system = &subject(order).system;
+fn client_set(request: &RunRequest<'_>) -> ClientSet {
+    let system = &subject(request).system;
     let entries: Vec<NodeId> = system.client.to.iter().map(|place| NodeId(*place as u16)).collect();
-    let workload = workload::of(order, system);
-    let reads = order.scenario.final_reads && workload.read.is_some();
+    let workload = workload::from_request(request, system);
+    let reads = request.scenario.final_reads && workload.read.is_some();
     // Invariants are sampled from the host of a final reader, which no fault affects.
     let readers = if reads { entries.len() } else { usize::from(!system.invariants.is_empty()) };
-    let mut clients = client_plans(order, &entries, &[]);
-    let names = names_of(&order.scenario.nodes, clients.len(), readers);
+    let mut clients = client_plans(request, &entries, &[]);
+    let names = names_of(&request.scenario.nodes, clients.len(), readers);
     clients.iter_mut().for_each(|plan| plan.clients += readers as u32);
     let stated_ns = system.settles_within_ns.unwrap_or(0);
     let settles_within_ns = timing::SETTLES_WITHIN_NS.max(stated_ns) + workload.staleness_ns;
-    Cast { names, clients, readers: 0..0, settles_within_ns }
+    ClientSet { names, clients, readers: 0..0, settles_within_ns }
 }
 
-fn setup(order: &Order<'_>, start: &Start) -> Setup {
-    let subject = subject(order).clone();
+fn setup(request: &RunRequest<'_>, start: &Start) -> Setup {
+    let subject = subject(request).clone();
     let has = |kind: &str| {
-        let mut faults = order.scenario.faults.iter().map(|entry| &entry.fault);
+        let mut faults = request.scenario.faults.iter().map(|entry| &entry.fault);
         faults.any(|one| one.kind == kind || one.settings.choice("action").as_deref() == Some(kind))
     };
     Setup {
-        workload: workload::of(order, &subject.system),
+        workload: workload::from_request(request, &subject.system),
         subject,
         config: start.config.clone(),
         // A failpoint can name a place that changes a file of the disk.
         has_disks: [DISK_FULL, DISK_ERROR, POWER_FAILURE, "failpoint"].into_iter().any(has),
-        follows_recovery: order.scenario.follows_recovery && order.scenario.operations.is_none(),
+        follows_recovery: request.scenario.follows_recovery
+            && request.scenario.operations.is_none(),
         steps_clocks: has(CLOCK_STEP),
         has_rot: has(BIT_ROT),
-        relayed: relayed(order),
-        patience: patience(order),
-        folder: members_folder(order).expect("a running system has an output folder"),
+        relayed: relayed(request),
+        patience: patience(request),
+        folder: members_folder(request).expect("a running system has an output folder"),
     }
 }
 
 /// The members that faults of HTTP can affect.
-fn relayed(order: &Order<'_>) -> Vec<usize> {
-    let faults = order.scenario.faults.iter().map(|entry| &entry.fault);
+fn relayed(request: &RunRequest<'_>) -> Vec<usize> {
+    let faults = request.scenario.faults.iter().map(|entry| &entry.fault);
     let faults = faults.filter(|fault| matches!(fault.kind.as_str(), EXTERNAL_API | HTTP_FAILURE));
     let is_aimed_at = |name| {
         faults.clone().any(|fault| match fault.settings.target("target") {
@@ -239,27 +250,27 @@ fn relayed(order: &Order<'_>) -> Vec<usize> {
             _ => true,
         })
     };
-    let members = order.scenario.nodes.iter().cloned().enumerate();
+    let members = request.scenario.nodes.iter().cloned().enumerate();
     members.filter_map(|(member, name)| is_aimed_at(name).then_some(member)).collect()
 }
 
-fn patience(order: &Order<'_>) -> Patience {
-    let (_, settings) = promises(order.scenario, order.design)
+fn patience(request: &RunRequest<'_>) -> Patience {
+    let (_, settings) = promises(request.scenario, request.design)
         .into_iter()
         .find(|(code, _)| code == EXIT)
         .unwrap_or_default();
     let within_ns = settings.duration("within").unwrap_or(SERVES_WITHIN_NS);
-    Patience { heal_ns: phases(order.scenario).heal_ns, within_ns }
+    Patience { heal_ns: phases(request.scenario).heal_ns, within_ns }
 }
 
-pub(crate) fn subject<'a>(order: &Order<'a>) -> &'a Subject {
-    order.scenario.subject.as_deref().expect("it was fitted to a system")
+pub(crate) fn subject<'a>(request: &RunRequest<'a>) -> &'a Subject {
+    request.scenario.subject.as_deref().expect("it was fitted to a system")
 }
 
 /// The folder for the logs of the members, beside the result; `None` if no results are stored.
-pub(crate) fn members_folder(order: &Order<'_>) -> Option<PathBuf> {
-    let Order { scenario, variant, seed, .. } = order;
-    let folder = &subject(order).folder;
+pub(crate) fn members_folder(request: &RunRequest<'_>) -> Option<PathBuf> {
+    let RunRequest { scenario, variant, seed, .. } = request;
+    let folder = &subject(request).folder;
     let own = folder.join(&scenario.name).join(variant.variant.as_str());
     (!folder.as_os_str().is_empty())
         .then(|| own.join(scenario.whole_seed(*seed).file_name()).join("members"))

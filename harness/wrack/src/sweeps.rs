@@ -12,7 +12,7 @@ use std::io::{BufRead, BufReader, BufWriter, Seek, Write};
 use std::path::{Path, PathBuf};
 
 use wrack_history::shell;
-use wrack_search::sweep::{Record, Tally};
+use wrack_search::sweep::{SweepRecord, Tally};
 
 use crate::exit::{Exit, Failure};
 use crate::output::read_text;
@@ -84,7 +84,7 @@ impl Log {
         Ok(())
     }
 
-    pub fn add(&mut self, record: &Record) -> Result<(), Failure> {
+    pub fn add(&mut self, record: &SweepRecord) -> Result<(), Failure> {
         let line = serde_json::to_string(record).expect("a record is plain data");
         self.failing(|to| writeln!(to, "{line}"))
     }
@@ -144,7 +144,7 @@ fn read_plan(folder: &Path) -> Result<Plan, Failure> {
 fn read_records(
     path: &Path,
     plan: &Plan,
-    mut take: impl FnMut(Record) -> Result<(), Failure>,
+    mut take: impl FnMut(SweepRecord) -> Result<(), Failure>,
 ) -> Result<u64, Failure> {
     let failed = |error: std::io::Error| Failure::file(path.display(), error);
     let mut lines = BufReader::new(File::open(path).map_err(failed)?);
@@ -160,7 +160,7 @@ fn read_records(
         let bad = |column: usize, what: String| {
             Failure::input(format!("{}:{number}:{column}: {what}", path.display()))
         };
-        let record: Record =
+        let record: SweepRecord =
             serde_json::from_str(&line).map_err(|error| bad(error.column(), error.to_string()))?;
         if record.group as usize >= plan.groups.len() {
             return Err(bad(1, format!("the plan has no group {}", record.group)));
@@ -172,9 +172,9 @@ fn read_records(
 /// The runs of several shards without duplicates, sorted by group and seed.
 ///
 /// Errors: the plans differ in more than the shard, or two shards contain different results for the same run.
-pub fn union(folders: &[PathBuf]) -> Result<(Plan, Vec<Record>), Failure> {
+pub fn union(folders: &[PathBuf]) -> Result<(Plan, Vec<SweepRecord>), Failure> {
     let mut whole: Option<Plan> = None;
-    let mut records: Vec<Record> = Vec::new();
+    let mut records: Vec<SweepRecord> = Vec::new();
     for folder in folders {
         let plan = read_plan(folder)?.of_all_shards();
         if whole.as_ref().is_some_and(|whole| *whole != plan) {

@@ -44,7 +44,7 @@ pub(super) struct Answer {
 }
 
 impl<'a> Paths<'a> {
-    pub fn of(trace: &'a Trace) -> Self {
+    pub fn from_trace(trace: &'a Trace) -> Self {
         let mut this = Self::default();
         for event @ &TraceEvent { ns, detail, kind, node, peer } in &trace.events {
             if kind == TraceKind::Send {

@@ -74,7 +74,7 @@ impl View {
 
 /// The steps of a run as lines. Without its trace in words, they lack what only messages show.
 pub fn steps(run: &Run, view: &View) -> Vec<String> {
-    let timeline = Timeline::of(run);
+    let timeline = Timeline::from_run(run);
     let keys = BTreeMap::from_iter(run.history.operations.iter().map(|one| (one.id, &one.key)));
     let mut logs = run.picture.logs.iter().filter(|line| view.window.contains(&line.ns));
     let logs_from_ns = logs.nth_back(LAST_LOG_LINES - 1).map_or(0, |line| line.ns);

@@ -28,7 +28,7 @@ const MESSAGES_MAX: usize = 24;
 /// A run as text with one sentence per line: its faults and operations, followed by the anomaly and its cause. Delayed
 /// requests are only included if the run has its trace.
 pub fn whole(run: &Run, anomaly: &Anomaly) -> String {
-    let timeline = Timeline::of(run);
+    let timeline = Timeline::from_run(run);
     let steps = timeline.steps(|step| {
         matches!(step.what, What::Fault { .. } | What::Invoked(_) | What::Late { .. })
     });
@@ -46,7 +46,7 @@ pub fn whole(run: &Run, anomaly: &Anomaly) -> String {
 }
 
 /// The story of an anomaly of the run.
-pub(crate) fn of(timeline: &Timeline<'_>, anomaly: &Anomaly) -> Story {
+pub(crate) fn of_anomaly(timeline: &Timeline<'_>, anomaly: &Anomaly) -> Story {
     let mut steps = leading_to(timeline, anomaly);
     if steps.len() > ANOMALY_STEPS_MAX {
         steps.retain(|step| !matches!(step.what, What::Fault { fault, .. } if fault.effect == 0));

@@ -10,7 +10,7 @@ use wrack_history::{Fact, FactRecord, Run};
 const NEVER: u64 = u64::MAX;
 
 /// The series that the run has data for, at these times.
-pub(super) fn of(facts: &[FactRecord], run: &Run, samples: &[u64]) -> Vec<Series> {
+pub(super) fn to_series(facts: &[FactRecord], run: &Run, samples: &[u64]) -> Vec<Series> {
     let judged = |code| run.judgements.iter().find(|judgement| judgement.code == code);
     let mut all = Vec::new();
     if judged("ORPH").is_some() {

@@ -8,7 +8,7 @@ mod trials;
 use wrack_history::picture::Series;
 use wrack_history::run::Slo;
 use wrack_history::{FactRecord, Run};
-use wrack_metrics::{Counted, Fold, Samples, alerts};
+use wrack_metrics::{Fold, MetricSources, Samples, alerts};
 use wrack_runner::Case;
 use wrack_scenario::Objective;
 
@@ -23,7 +23,7 @@ struct Sampled {
 }
 
 /// The series of all objectives. The scenario of the case contains what its swarm drew.
-pub(super) fn of(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec<Series> {
+pub(super) fn to_series(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec<Series> {
     let (mut series, mut trials) = (Vec::new(), Trials::new(case, run));
     let has_faults = run.faults.iter().any(|fault| fault.injected_ns.is_some());
     for (place, one) in sampled(run, case, facts).iter().enumerate() {
@@ -31,7 +31,7 @@ pub(super) fn of(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec<Series>
             series.extend(samples.course(run.phases.end_ns).stored(place, measured.unit));
         }
         if one.slo.met == Some(false) && has_faults {
-            let blame = match case.is_run_again() {
+            let blame = match case.is_cheap_to_repeat() {
                 true => trials.blame(place, one),
                 false => suspects::blame(run, one),
             };
@@ -43,10 +43,10 @@ pub(super) fn of(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec<Series>
 
 /// The objectives of a run: those of its scenario, and then the error budget.
 fn sampled(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec<Sampled> {
-    let counted = Counted::new(run, facts);
+    let sources = MetricSources::new(run, facts);
     let samples = |objective: Option<&Objective>| match objective {
         Some(one) if one.metric == "staleness" => staleness::samples(one, run, case, facts),
-        Some(one) => counted.samples(one),
+        Some(one) => sources.samples(one),
         None => Some(alerts::spent(case.scenario.alert.as_ref()?, run)),
     };
     let one = |(place, slo): (usize, &Slo)| Sampled {

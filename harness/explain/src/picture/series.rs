@@ -3,7 +3,7 @@
 use wrack_history::gate::Unit;
 use wrack_history::picture::{Series, series};
 use wrack_history::{FactRecord, Run, SmolStr};
-use wrack_metrics::{Counted, Fold};
+use wrack_metrics::{Fold, MetricSources};
 use wrack_plain_text::objective::with_gaps;
 use wrack_runner::watch::Samples;
 
@@ -18,24 +18,25 @@ const BACKLOGS: [&str; 2] = ["backlog", "replica-lag-positions"];
 const NODES_MAX: usize = 12;
 
 /// The lag of copies and events, and the backlog, from the samples of their metrics.
-pub(super) fn of(facts: &[FactRecord], run: &Run, step_ns: u64) -> Vec<Series> {
-    let (counted, end_ns, mut all) = (Counted::new(run, facts), run.phases.end_ns, Vec::new());
+pub(super) fn from_facts(facts: &[FactRecord], run: &Run, step_ns: u64) -> Vec<Series> {
+    let (sources, end_ns, mut all) =
+        (MetricSources::new(run, facts), run.phases.end_ns, Vec::new());
     for metric in LAGS {
-        let mut delays = counted.delays(metric);
+        let mut delays = sources.delays(metric);
         // One line stands for the events of all copies.
         delays.iter_mut().filter(|_| metric != series::REPLICA_LAG).for_each(|one| one.node = None);
         for of_node in delays.chunk_by(|one, next| one.node == next.node).take(NODES_MAX) {
-            let points = counted.lags(metric, Fold::LARGEST, of_node).course(end_ns).points;
+            let points = sources.lags(metric, Fold::LARGEST, of_node).course(end_ns).points;
             let both = with_gaps(metric, Unit::Ns, &points).into_iter();
             all.extend(both.map(|series| Series { node: of_node[0].node, ..series }));
         }
     }
-    let mut backlogs = BACKLOGS.into_iter().map(|metric| counted.waiting(metric));
+    let mut backlogs = BACKLOGS.into_iter().map(|metric| sources.waiting(metric));
     if let Some(backlog) = backlogs.find(|one| !one.values.is_empty()) {
         all.extend(with_gaps(series::BACKLOG, Unit::Count, &backlog.course(end_ns).points));
     }
     let times = Vec::from_iter((1..=end_ns / step_ns).map(|sample| sample * step_ns));
-    all.extend(counts::of(facts, run, &times));
+    all.extend(counts::to_series(facts, run, &times));
     all
 }
 

@@ -6,11 +6,16 @@ use wrack_history::picture::{Series, series};
 use wrack_history::{FactRecord, Run};
 use wrack_metrics::{Fold, Samples};
 use wrack_plain_text::objective::with_gaps;
-use wrack_runner::{Case, Order, judge};
+use wrack_runner::{Case, RunRequest, judge};
 use wrack_scenario::Objective;
 
 /// The series of the guarantee, for a run with a staleness bound.
-pub(super) fn of(run: &Run, case: Case<'_>, facts: &[FactRecord], step_ns: u64) -> Vec<Series> {
+pub(super) fn to_series(
+    run: &Run,
+    case: Case<'_>,
+    facts: &[FactRecord],
+    step_ns: u64,
+) -> Vec<Series> {
     let of = |code| promised(code, run, case, facts);
     let Some(course) = of("STALE").or_else(|| of("DELTA")) else { return Vec::new() };
     let both = [
@@ -63,7 +68,7 @@ fn checked(
     facts: &[FactRecord],
     check: impl FnOnce(&Evidence<'_>) -> StalenessSeries,
 ) -> StalenessSeries {
-    let workload = Order::of(case, run.seed).workload();
+    let workload = RunRequest::new(case, run.seed).workload();
     let history = wrack_runner::modelled(&run.history, case.scenario);
     check(&Evidence {
         facts,

@@ -11,27 +11,27 @@ use wrack_workloads::{Generations, Planner, transactions};
 
 use super::surplus_ns;
 use crate::Catalogue;
-use crate::order::{Order, phases};
+use crate::request::{RunRequest, phases};
 
 /// The planner of a run that generates its operations.
-pub(crate) fn planner(order: &Order<'_>) -> Planner {
-    let planner = Planner::new(order.workload(), &order.scenario.workload, order.seed);
-    let planner = planner.with(generations(order.scenario));
-    let Some(subject) = order.scenario.subject.clone() else { return planner };
+pub(crate) fn planner(request: &RunRequest<'_>) -> Planner {
+    let planner = Planner::new(request.workload(), &request.scenario.workload, request.seed);
+    let planner = planner.with(generations(request.scenario));
+    let Some(subject) = request.scenario.subject.clone() else { return planner };
     planner.beside(Box::new(move |question, stream| {
         subject.system.client.draw(question.function, question.unique, |bound| stream.below(bound))
     }))
 }
 
 /// Every key that operations use.
-pub fn all(order: &Order<'_>) -> Vec<SmolStr> {
-    let Some(operations) = &order.scenario.operations else {
-        return planner(order).keys();
+pub fn all(request: &RunRequest<'_>) -> Vec<SmolStr> {
+    let Some(operations) = &request.scenario.operations else {
+        return planner(request).keys();
     };
     // Sorted by length first, so that numbered keys are in the order of their numbers.
     let place = |key: &SmolStr| (key.len(), key.clone());
     // The objects of transactions are all under the empty key.
-    let is_transactional = wrack_checkers::is_transactional(order.workload().info.model);
+    let is_transactional = wrack_checkers::is_transactional(request.workload().info.model);
     let key = |one: &ExplicitOperation| {
         if is_transactional && one.function != "txn" { "".into() } else { one.key.clone() }
     };
@@ -40,18 +40,18 @@ pub fn all(order: &Order<'_>) -> Vec<SmolStr> {
 }
 
 /// The final reads of every key, from `due_ns` on.
-pub fn final_reads(order: &Order<'_>, due_ns: u64) -> Operations {
-    if order.scenario.operations.is_none() {
-        return planner(order).final_reads(due_ns);
+pub fn final_reads(request: &RunRequest<'_>, due_ns: u64) -> Operations {
+    if request.scenario.operations.is_none() {
+        return planner(request).final_reads(due_ns);
     }
-    let (function, argument) = (order.workload().last_read)(&order.scenario.workload.settings);
-    let mut reads = Vec::from_iter(all(order).into_iter().map(|key| (key, argument.clone())));
-    if order.scenario.subject.is_some() && transactions::is_model(order.workload().info.model) {
+    let (function, argument) = (request.workload().last_read)(&request.scenario.workload.settings);
+    let mut reads = Vec::from_iter(all(request).into_iter().map(|key| (key, argument.clone())));
+    if request.scenario.subject.is_some() && transactions::is_model(request.workload().info.model) {
         let moved = |generation| {
-            transactions::moved(&argument, &order.scenario.workload.settings, |_| generation)
+            transactions::moved(&argument, &request.scenario.workload.settings, |_| generation)
         };
         reads.extend(
-            later_generations(order.scenario).into_iter().map(|one| ("".into(), moved(one))),
+            later_generations(request.scenario).into_iter().map(|one| ("".into(), moved(one))),
         );
     }
     wrack_workloads::final_reads(function, reads, due_ns)

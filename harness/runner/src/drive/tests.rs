@@ -10,9 +10,9 @@ use wrack_scenario::Scenario;
 use wrack_sim::{Recorder, World};
 
 use super::drive;
-use crate::clients::Cast;
-use crate::order::Order;
+use crate::clients::ClientSet;
 use crate::record::Record;
+use crate::request::RunRequest;
 use crate::{Case, Catalogue};
 
 const ORDERS: &str = r#"
@@ -87,8 +87,8 @@ impl Driver for Scripted {
 fn driven(scripted: Scripted) -> Record {
     SCRIPTED.set(scripted);
     with_case(|case| {
-        let order = &Order::of(case, 0);
-        drive(order, Cast::of(order, &[]), |_, _| Ok(Box::new(SCRIPTED.take())))
+        let request = &RunRequest::new(case, 0);
+        drive(request, ClientSet::new(request, &[]), |_, _| Ok(Box::new(SCRIPTED.take())))
     })
 }
 
@@ -128,7 +128,7 @@ fn a_run_that_cannot_go_on_is_not_settled_and_one_that_is_refused_is_void() {
     let refused = failing(refusal.clone().into());
     assert!(refused.is_void());
     let judged = crate::judge::JudgedRecord { record: refused, judgements: Vec::new() };
-    let run = with_case(|case| crate::result::describe(&Order::of(case, 0), judged));
+    let run = with_case(|case| crate::result::describe(&RunRequest::new(case, 0), judged));
     assert_eq!((run.verdict, crate::refusal(&run)), (Verdict::Unknown, Some(refusal)));
 }
 

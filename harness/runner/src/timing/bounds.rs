@@ -7,7 +7,7 @@ use wrack_history::{Judgement, Setting, Settings, Verdict, When};
 use wrack_scenario::Scenario;
 
 use super::{backoff_ns, client_timeout_ns, detours_ns, operation_ns, repair_ns, timers};
-use crate::order::{Order, phases};
+use crate::request::{RunRequest, phases};
 
 /// The bounds on the age of what clients read, by guarantee and name.
 const AGES: &[(&str, &str)] =
@@ -55,7 +55,7 @@ pub(crate) fn adapt_age(
     else {
         return;
     };
-    let timers = timers::of(design, &scenario.parameters);
+    let timers = timers::of_design(design, &scenario.parameters);
     let age_ns = repair_ns(scenario)
         + match FALL_BEHIND.contains(&design.name) {
             true => outage_ns(scenario) + timers::chance_ns(timers).max(SECOND),
@@ -75,7 +75,7 @@ fn outage_ns(scenario: &Scenario) -> u64 {
 
 /// Judges a guarantee. If the run misses a deadline that is only a default, the one that follows from the settings decides.
 pub(crate) fn judge(
-    order: &Order<'_>,
+    request: &RunRequest<'_>,
     checker: fn(&Evidence<'_>, &Settings) -> Judgement,
     evidence: &Evidence<'_>,
     settings: &Settings,
@@ -84,7 +84,7 @@ pub(crate) fn judge(
     let code = judgement.code.as_str();
     let Some(&Setting::Duration(default_ns)) = settings.0.get("within") else { return judgement };
     let is_required =
-        order.design.abilities.is_black_box || is_stated(order.scenario, code, "within");
+        request.design.abilities.is_black_box || is_stated(request.scenario, code, "within");
     if judgement.verdict != Verdict::Invalid || is_required {
         return judgement;
     }
@@ -92,40 +92,41 @@ pub(crate) fn judge(
     match code {
         "LIVE" => {
             let mut late =
-                wrack_checkers::judge_late_progress(evidence, service_ns(order).max(default_ns));
+                wrack_checkers::judge_late_progress(evidence, service_ns(request).max(default_ns));
             if late.verdict == Verdict::Unknown {
                 let short = || {
                     "the run ended before the bound had passed: lengthen `quiet`, or set `within`"
                         .into()
                 };
-                late.reason = Some(super::excuse(order, code, settings).unwrap_or_else(short));
+                late.reason = Some(super::excuse(request, code, settings).unwrap_or_else(short));
             }
             late
         }
-        "RETRY" => within(service_ns(order).max(default_ns)),
-        _ if order.has_overtime && CLEAN_UPS.contains(&code) => {
-            within(clean_up_ns(order).max(default_ns))
+        "RETRY" => within(service_ns(request).max(default_ns)),
+        _ if request.has_overtime && CLEAN_UPS.contains(&code) => {
+            within(clean_up_ns(request).max(default_ns))
         }
         _ => judgement,
     }
 }
 
 /// The time in which the design has repaired what a fault did to it.
-pub(super) fn recovery_ns(order: &Order<'_>) -> u64 {
-    timers::chance_ns(timers::of(order.design.info, &order.cluster().settings))
-        + repair_ns(order.scenario)
+pub(super) fn recovery_ns(request: &RunRequest<'_>) -> u64 {
+    timers::chance_ns(timers::of_design(request.design.info, &request.cluster().settings))
+        + repair_ns(request.scenario)
 }
 
 /// The time in which clients notice that. An attempt that began just before may have to time out.
-fn service_ns(order: &Order<'_>) -> u64 {
+fn service_ns(request: &RunRequest<'_>) -> u64 {
     let of_clients =
-        [client_timeout_ns, detours_ns, backoff_ns, operation_ns].map(|ns| ns(order.scenario));
-    of_clients.into_iter().fold(recovery_ns(order), u64::saturating_add).next_multiple_of(SECOND)
+        [client_timeout_ns, detours_ns, backoff_ns, operation_ns].map(|ns| ns(request.scenario));
+    of_clients.into_iter().fold(recovery_ns(request), u64::saturating_add).next_multiple_of(SECOND)
 }
 
 /// The time in which it has also worked off its backlog. That grows with the length of the load, and with the time of a call.
-pub(super) fn clean_up_ns(order: &Order<'_>) -> u64 {
-    let load_ns = phases(order.scenario).quiet_end_ns;
-    let backlog_ns = (load_ns / EVEN_ROUND_TRIP_NS).saturating_mul(order.scenario.round_trip_ns());
-    (recovery_ns(order) + backlog_ns.min(BACKLOG_LOADS_MAX * load_ns)).next_multiple_of(SECOND)
+pub(super) fn clean_up_ns(request: &RunRequest<'_>) -> u64 {
+    let load_ns = phases(request.scenario).quiet_end_ns;
+    let backlog_ns =
+        (load_ns / EVEN_ROUND_TRIP_NS).saturating_mul(request.scenario.round_trip_ns());
+    (recovery_ns(request) + backlog_ns.min(BACKLOG_LOADS_MAX * load_ns)).next_multiple_of(SECOND)
 }

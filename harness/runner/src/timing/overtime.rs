@@ -10,8 +10,8 @@ use wrack_history::{Fact, FactRecord, Judgement, Run, Settings, SmolStr, Value, 
 use super::bounds::{CLEAN_UPS, clean_up_ns, is_about_time, is_stated, recovery_ns};
 use super::{backoff_ns, client_timeout_ns, final_reads_ns, repair_ns, timers};
 use crate::judge::{JudgedRecord, add_doubts, judge, promises};
-use crate::order::{Order, phases};
 use crate::record::Record;
+use crate::request::{RunRequest, phases};
 
 /// The custom fact of a run that has had overtime.
 const OVERTIME: &str = "wrack.overtime";
@@ -31,33 +31,33 @@ pub(crate) struct Overtime {
 }
 
 impl Overtime {
-    pub fn of(order: &Order<'_>) -> Self {
-        let scenario = order.scenario;
-        let (reads_ns, idle_ns) = (final_reads_ns(scenario), recovery_ns(order).max(IDLE_NS_MIN));
+    pub fn new(request: &RunRequest<'_>) -> Self {
+        let scenario = request.scenario;
+        let (reads_ns, idle_ns) = (final_reads_ns(scenario), recovery_ns(request).max(IDLE_NS_MIN));
         let attempt_ns = client_timeout_ns(scenario).saturating_add(backoff_ns(scenario));
         let clients_ns = attempt_ns.saturating_mul(scenario.client.attempts_max.into());
         let latest_ns = (reads_ns + idle_ns).saturating_mul(LENGTHS_MAX);
-        let cleans_up = promises(scenario, order.design)
+        let cleans_up = promises(scenario, request.design)
             .iter()
             .any(|(code, _)| CLEAN_UPS.contains(&code.as_str()));
         let wait_ns =
-            clients_ns.saturating_add(idle_ns + if cleans_up { clean_up_ns(order) } else { 0 });
+            clients_ns.saturating_add(idle_ns + if cleans_up { clean_up_ns(request) } else { 0 });
         Self { earliest_ns: reads_ns.saturating_add(wait_ns).min(latest_ns), idle_ns, latest_ns }
     }
 }
 
 /// The record and the judgements of the same run with overtime, if that changes a verdict.
 pub(crate) fn retry(
-    order: &Order<'_>,
+    request: &RunRequest<'_>,
     promises: &[(SmolStr, Settings)],
     record: &Record,
     judgements: &[Judgement],
 ) -> Option<JudgedRecord> {
-    may_help(order, record, judgements).then_some(())?;
-    let order = &Order { has_overtime: true, ..*order };
-    let mut longer = order.execute();
-    add_doubts(order, &mut longer);
-    let again = judge(order, promises, &longer);
+    may_help(request, record, judgements).then_some(())?;
+    let request = &RunRequest { has_overtime: true, ..*request };
+    let mut longer = request.execute();
+    add_doubts(request, &mut longer);
+    let again = judge(request, promises, &longer);
     let is_same = again.iter().zip(judgements).all(|(one, other)| one.verdict == other.verdict);
     if is_same && longer.is_settled == record.is_settled {
         return None;
@@ -72,17 +72,17 @@ pub(crate) fn is_mark(fact: &Fact) -> bool {
     matches!(fact, Fact::Custom { name, .. } if name == OVERTIME)
 }
 
-/// Whether an order needs overtime to repeat this run.
+/// Whether a request needs overtime to repeat this run.
 pub(crate) fn was_given(run: &Run) -> bool {
     run.facts.iter().rev().any(|record| is_mark(&record.fact))
 }
 
-fn may_help(order: &Order<'_>, record: &Record, judgements: &[Judgement]) -> bool {
+fn may_help(request: &RunRequest<'_>, record: &Record, judgements: &[Judgement]) -> bool {
     let is_pending = record.doubts.iter().any(|doubt| matches!(doubt, Doubt::Pending(_)));
-    let can_repeat = order.design.engine.deterministic && !order.design.abilities.is_black_box;
+    let can_repeat = request.design.engine.deterministic && !request.design.abilities.is_black_box;
     let is_about_the_end = |code: &str| !matches!(wrack_checkers::profile(code).end, End::Any);
     let is_open =
-        |code: &str| CLEAN_UPS.contains(&code) && !is_stated(order.scenario, code, "within");
+        |code: &str| CLEAN_UPS.contains(&code) && !is_stated(request.scenario, code, "within");
     let mut failed = judgements.iter().filter(|one| one.verdict != Verdict::Valid);
     // A missed deadline says nothing about losses, but no wait repairs any other anomaly.
     let is_broken = failed.clone().any(|one| {
@@ -94,18 +94,18 @@ fn may_help(order: &Order<'_>, record: &Record, judgements: &[Judgement]) -> boo
     failed.any(|Judgement { code, verdict, .. }| {
         let depends_on_the_end = match verdict {
             Verdict::Invalid => is_about_the_end(code),
-            _ => order.scenario.final_reads && (is_about_the_end(code) || code == "LIVE"),
+            _ => request.scenario.final_reads && (is_about_the_end(code) || code == "LIVE"),
         };
-        is_open(code) || depends_on_the_end && !had_their_chance(order)
+        is_open(code) || depends_on_the_end && !had_their_chance(request)
     })
 }
 
 /// Whether all timers of the design could fire before the final reads were due.
-fn had_their_chance(order: &Order<'_>) -> bool {
-    let (phases, reads_ns) = (phases(order.scenario), final_reads_ns(order.scenario));
-    timers::of(order.design.info, &order.cluster().settings).all(|timer| {
+fn had_their_chance(request: &RunRequest<'_>) -> bool {
+    let (phases, reads_ns) = (phases(request.scenario), final_reads_ns(request.scenario));
+    timers::of_design(request.design.info, &request.cluster().settings).all(|timer| {
         let from_ns =
             if timer.is_routine || timer.is_raised { phases.quiet_end_ns } else { phases.heal_ns };
-        from_ns + timer.chance_ns + repair_ns(order.scenario) <= reads_ns
+        from_ns + timer.chance_ns + repair_ns(request.scenario) <= reads_ns
     })
 }

@@ -4,7 +4,7 @@ use wrack_history::duration::SECOND;
 use wrack_history::{Run, Setting, Target, Verdict};
 use wrack_scenario::{Remarks, Scenario, read, search, write};
 
-use crate::order::Order;
+use crate::request::RunRequest;
 use crate::{Case, Catalogue};
 
 const ORDERS: &str = "[workload]\nname = 'append-set'\n[design]\nname = 'outbox'\n";
@@ -33,7 +33,7 @@ fn check(sections: &[&str], verdict: Verdict) -> Run {
     };
     let run = case.run(0);
     assert_eq!(run.verdict, verdict, "{:?} {:?}", run.doubts, run.anomalies().next());
-    assert_eq!(Order::repeating(case, &run).execute().phases.end_ns, run.phases.end_ns);
+    assert_eq!(RunRequest::repeating(case, &run).execute().phases.end_ns, run.phases.end_ns);
     run
 }
 
@@ -125,7 +125,7 @@ fn no_design_sends_ever_more_messages_during_an_outage() {
                     design: catalogue.of(scenario),
                     variant: &scenario.variants[0],
                 };
-                Order::of(case, 0).execute().recording.messages
+                RunRequest::new(case, 0).execute().recording.messages
             });
             assert!(long < 5 * short, "{} without {node}: {short} and {long}", design.name);
         }

@@ -41,7 +41,7 @@ pub(super) struct Timer {
     pub is_routine: bool,
 }
 
-pub(super) fn of(design: &DesignInfo, settings: &Settings) -> impl Iterator<Item = Timer> {
+pub(super) fn of_design(design: &DesignInfo, settings: &Settings) -> impl Iterator<Item = Timer> {
     design.parameters.iter().filter_map(|info| {
         let key = (design.name, info.name);
         let ns = length_ns(settings.0.get(info.name)?).filter(|_| !NO_TIMERS.contains(&key))?;

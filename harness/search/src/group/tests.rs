@@ -12,7 +12,7 @@ fn with_objective(met: Option<bool>, pooled: Option<Pooled>) -> Outcome {
 
 /// A group whose seeds meet the objective (`+`), miss it (`-`), or cannot judge it (`?`).
 fn group_of(seeds: &str, percent: u64, prepare: fn(&mut Group)) -> Group {
-    let mut group = Group::of("s", "reference", "valid", percent * 10_000);
+    let mut group = Group::new("s", "reference", "valid", percent * 10_000);
     prepare(&mut group);
     for seed in seeds.chars() {
         group.add(with_objective((seed != '?').then_some(seed == '+'), None));
@@ -68,7 +68,7 @@ fn a_missed_objective_outweighs_an_unknown_verdict() {
 
 #[test]
 fn an_expected_anomaly_counts_as_found_beside_an_unexpected_one() {
-    let mut group = Group::of("s", "broken", "DUP", 1_000_000);
+    let mut group = Group::new("s", "broken", "DUP", 1_000_000);
     let (verdict, found) = (Verdict::Invalid, true);
     let foreign = vec!["LIN".into()];
     group.add(Outcome { verdict, found, foreign, ..Outcome::default() });
@@ -78,7 +78,7 @@ fn an_expected_anomaly_counts_as_found_beside_an_unexpected_one() {
 
 #[test]
 fn the_share_of_valid_seeds_limits_the_inconclusive_ones() {
-    let mut group = Group::of("s", "reference", "valid", 900_000);
+    let mut group = Group::new("s", "reference", "valid", 900_000);
     let outcome = |verdict| Outcome { verdict, ..Outcome::default() };
     assert_eq!(group.add(outcome(Verdict::Unknown)), Standing::Unknown);
     assert_eq!(group.standing, Standing::Unknown);
@@ -115,7 +115,7 @@ fn a_group_that_is_not_as_expected_says_why() {
         for (pair, required) in
             pairs.flat_map(|pair| [0, 100_000, 500_000, 1_000_000].map(|share| (pair, share)))
         {
-            let mut group = Group::of("s", "v", expected, required);
+            let mut group = Group::new("s", "v", expected, required);
             pair.into_iter().for_each(|one| _ = group.add(one.clone()));
             let says_why = !group.reasons().is_empty() || !group.foreign.is_empty();
             assert!(says_why || group.standing == Standing::AsExpected, "{group:?}");
@@ -125,7 +125,7 @@ fn a_group_that_is_not_as_expected_says_why() {
 
 #[test]
 fn duplicates_of_all_seeds_are_judged_together() {
-    let mut group = Group::of("s", "reference", "valid", 0);
+    let mut group = Group::new("s", "reference", "valid", 0);
     let mut add = |duplicates| {
         let pooled = Pooled { duplicates, effects: 15_000, at_most_per_million: 100 };
         group.add(with_objective(None, Some(pooled)));

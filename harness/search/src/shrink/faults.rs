@@ -39,7 +39,7 @@ impl Shrinker<'_> {
             let mut candidate = self.best.clone();
             candidate.faults[place].lasts_ns = None;
             let heal_ns = self.run.phases.heal_ns;
-            let healed = resolve::of(&self.best.faults[place], &self.run)
+            let healed = resolve::result_of(&self.best.faults[place], &self.run)
                 .is_some_and(|fault| fault.healed_ns == Some(heal_ns));
             if healed && candidate.faults != self.best.faults {
                 self.first([candidate]);

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use wrack_explain::narrator::Timeline;
-use wrack_explain::narrator::why::suspects::{self, Suspect};
+use wrack_explain::narrator::cause::suspects::{self, Suspect};
 use wrack_explain::resolve;
 use wrack_history::{Branch, Operation, ScheduledFault, Setting, When};
 use wrack_scenario::{ExplicitOperation, Scenario};
@@ -66,7 +66,7 @@ impl Shrinker<'_> {
     }
 
     fn suspects(&self) -> Vec<Suspect> {
-        suspects::of(&Timeline::of(&self.run), self.anomaly())
+        suspects::find_all(&Timeline::from_run(&self.run), self.anomaly())
     }
 
     fn changes(&self) -> Vec<&Operation> {
@@ -182,7 +182,7 @@ impl Shrinker<'_> {
     /// their first hit.
     fn armed_at(&self, mut scenario: Scenario, from_ns: u64) -> Scenario {
         for entry in scenario.faults.iter_mut().filter(|one| one.fault.kind == "failpoint") {
-            let Some(fault) = resolve::of(entry, &self.run) else { continue };
+            let Some(fault) = resolve::result_of(entry, &self.run) else { continue };
             let (Some(set_ns), Some((hit_ns, _))) = (fault.injected_ns, fault.effect_span_ns)
             else {
                 continue;

@@ -39,7 +39,7 @@ impl Shrinker<'_> {
             let operations = scenario.operations.as_mut().expect("operations are explicit");
             operations.retain(|one| one.at_ns <= end_ns && keep(one));
             scenario.faults.retain(|fault| {
-                let resolved = resolve::of(fault, &self.run);
+                let resolved = resolve::result_of(fault, &self.run);
                 resolved.is_some_and(|one| one.injected_ns.is_some_and(|ns| ns <= end_ns))
             });
             self.end_at(&mut scenario, end_ns.saturating_add(AFTERWARDS_NS));

@@ -36,7 +36,7 @@ fn a_smaller_story_has_the_same_causes() {
     let (catalogue, design) = (designs.names(), designs.of(scenario));
     let goal = Goal { variant: "heuristic_abort".into(), seed: 0, code: "ATOM".into() };
     let budget = Budget { runs_max: 1, is_over: &|| false, tell: &|_, _| () };
-    let shrinker = Shrinker::of(scenario, design, &catalogue, &goal, &budget);
+    let shrinker = Shrinker::start(scenario, design, &catalogue, &goal, &budget);
     let shrinker = shrinker.unwrap_or_else(|why| panic!("{why:?}"));
     assert!(shrinker.has_same_causes(&shrinker.best));
     assert!(shrinker.needs_faults);

@@ -63,7 +63,8 @@ impl Shrinker<'_> {
     /// Shortens the phases as far as possible.
     fn end_earlier(&mut self) {
         let last_ns = self.event_times().into_iter().max().unwrap_or(0);
-        let started = self.best.faults.iter().filter_map(|fault| resolve::of(fault, &self.run));
+        let started =
+            self.best.faults.iter().filter_map(|fault| resolve::result_of(fault, &self.run));
         let started = started.filter_map(|fault| fault.injected_ns).max().unwrap_or(0);
         let now = self.best.phases;
         let mut candidates = Vec::new();
@@ -144,7 +145,7 @@ impl Shrinker<'_> {
 
     /// The start and end of a fault in the run of `best`; no end if the phase heals it.
     fn window(&self, fault: &ScheduledFault) -> Option<(u64, Option<u64>)> {
-        let start_ns = resolve::of(fault, &self.run)?.injected_ns?;
+        let start_ns = resolve::result_of(fault, &self.run)?.injected_ns?;
         Some((start_ns, fault.lasts_ns.map(|ns| start_ns.saturating_add(ns))))
     }
 

@@ -54,7 +54,7 @@ impl Finding {
         self.seeds.iter().filter(|seed| other.seeds.binary_search(seed).is_err()).count()
     }
 
-    fn of(mut seen: Vec<&Seen>, expected: bool) -> Self {
+    fn from_sightings(mut seen: Vec<&Seen>, expected: bool) -> Self {
         seen.sort_by_key(|one| (one.sighting.size, &one.seed));
         let mut seeds = BTreeSet::new();
         let by_size = seen.iter().map(|one| &one.seed).filter(|seed| seeds.insert(*seed));
@@ -103,7 +103,10 @@ impl Evidence {
             parts.entry(part).or_default().push(one);
         }
         let is_split = parts.len() > 1;
-        parts.into_values().map(|seen| Finding { is_split, ..Finding::of(seen, false) }).collect()
+        parts
+            .into_values()
+            .map(|seen| Finding { is_split, ..Finding::from_sightings(seen, false) })
+            .collect()
     }
 }
 
@@ -170,8 +173,10 @@ impl Sightings {
         });
         let mut findings: Vec<Finding> = Vec::new();
         for (breach, evidence) in all {
-            let own =
-                Finding::of(evidence.seen.iter().collect(), self.expected.contains(&breach.code));
+            let own = Finding::from_sightings(
+                evidence.seen.iter().collect(),
+                self.expected.contains(&breach.code),
+            );
             let leads = findings.iter_mut().filter(|lead| comes_with(&own, evidence, lead));
             match leads.min_by_key(|lead| own.seeds_without(lead)) {
                 Some(lead) => lead.with.push(own),

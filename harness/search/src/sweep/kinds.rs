@@ -23,7 +23,7 @@ type Kind = (SmolStr, Option<SmolStr>);
 
 impl Signature {
     /// That of an anomaly of this run.
-    pub fn of(anomaly: &Anomaly, run: &Run) -> Self {
+    pub fn from_anomaly(anomaly: &Anomaly, run: &Run) -> Self {
         let operations = anomaly.operations.iter().filter_map(|id| run.history.operation(*id));
         let mut functions = Vec::from_iter(operations.map(|one| one.function.as_str()));
         functions.dedup();

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use wrack_coverage::Functions;
+use wrack_coverage::FunctionCoverage;
 use wrack_history::run::{Pooled, Slo};
 use wrack_history::{Run, Seed, SmolStr, Verdict};
 use wrack_plain_text::asserted;
@@ -13,12 +13,12 @@ use wrack_scenario::Bound;
 
 use super::{Sighting, Signature};
 use crate::group::Outcome;
-use crate::sweep_errors::SweepErrors;
-use crate::sweep_places::SweepPlaces;
+use crate::sweep::call_sites::SweepCallSites;
+use crate::sweep::errors::SweepErrors;
 
 /// The result of one run in a sweep.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Record {
+pub struct SweepRecord {
     /// The index of its group in the sweep.
     pub group: u32,
     /// The seed.
@@ -61,8 +61,8 @@ pub struct Record {
     #[serde(default, skip_serializing_if = "SweepErrors::is_empty")]
     pub errors: SweepErrors,
     /// The places that its members passed.
-    #[serde(default, skip_serializing_if = "SweepPlaces::is_empty")]
-    pub places: SweepPlaces,
+    #[serde(default, skip_serializing_if = "SweepCallSites::is_empty")]
+    pub places: SweepCallSites,
     /// Cells of a swarm that were reached.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub cells: BTreeSet<SmolStr>,
@@ -73,8 +73,8 @@ pub struct Record {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub states: Vec<Moment>,
     /// The functions that the members of a system entered.
-    #[serde(default, skip_serializing_if = "Functions::is_empty")]
-    pub functions: Functions,
+    #[serde(default, skip_serializing_if = "FunctionCoverage::is_empty")]
+    pub functions: FunctionCoverage,
     /// The simulated time, in virtual nanoseconds.
     pub simulated_ns: u64,
     /// A digest of all events of the engine.
@@ -93,7 +93,7 @@ fn effects(run: &Run) -> BTreeMap<SmolStr, bool> {
     effects
 }
 
-impl Record {
+impl SweepRecord {
     /// The record of a run in the group of this index; `swarm`: whether the scenario has one.
     pub fn new(group: u32, run: &Run, swarm: bool) -> Self {
         let missed = run.slos.iter().find(|slo| slo.met == Some(false));
@@ -103,7 +103,10 @@ impl Record {
             verdict: run.verdict,
             as_expected: run.as_expected,
             found: run.found(),
-            signatures: run.anomalies().map(|anomaly| Signature::of(anomaly, run)).collect(),
+            signatures: run
+                .anomalies()
+                .map(|anomaly| Signature::from_anomaly(anomaly, run))
+                .collect(),
             sightings: Sighting::distinct(run),
             foreign: run.foreign.clone(),
             doubts: run.doubts.clone(),
@@ -114,12 +117,12 @@ impl Record {
             pooled: run.pooled(),
             sometimes: run.sometimes.keys().cloned().collect(),
             unreached: asserted::unreached(run).collect(),
-            errors: SweepErrors::of(run),
-            places: SweepPlaces::of(&run.facts),
+            errors: SweepErrors::from_run(run),
+            places: SweepCallSites::from_facts(&run.facts),
             cells: if swarm { swarm::cells(run) } else { BTreeSet::new() },
             faults: effects(run),
             states: Vec::new(),
-            functions: Functions::default(),
+            functions: FunctionCoverage::default(),
             simulated_ns: run.phases.end_ns,
             trace_hash: run.trace_hash.clone(),
         }

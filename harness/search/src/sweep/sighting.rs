@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use wrack_checkers::{EXIT, Exit, MemberEvent};
 use wrack_explain::narrator::Timeline;
-use wrack_explain::narrator::why::suspects::{self, Suspect};
+use wrack_explain::narrator::cause::suspects::{self, Suspect};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{Anomaly, Run, SmolStr};
 use wrack_plain_text::{asserted, summary, text};
@@ -69,7 +69,7 @@ pub enum Family {
 }
 
 impl Family {
-    fn of(fault: &ResolvedFault) -> Self {
+    fn from_fault(fault: &ResolvedFault) -> Self {
         let action = fault.settings.choice("action").filter(|_| fault.kind == "failpoint");
         match action.as_deref().unwrap_or(&fault.kind) {
             kind if OF_RESTARTS.contains(&kind) => Self::Restart,
@@ -120,8 +120,8 @@ impl Sighting {
         if anomalies.is_empty() {
             return Vec::new();
         }
-        let timeline = Timeline::of(run);
-        let sighting = |one| Self::of(one, run, &suspects::of(&timeline, one));
+        let timeline = Timeline::from_run(run);
+        let sighting = |one| Self::from_anomaly(one, run, &suspects::find_all(&timeline, one));
         anomalies.into_iter().map(|one| (one, sighting(one))).collect()
     }
 
@@ -150,7 +150,7 @@ impl Sighting {
         all.iter().map(sighting).collect()
     }
 
-    fn of(anomaly: &Anomaly, run: &Run, suspects: &[Suspect]) -> Self {
+    fn from_anomaly(anomaly: &Anomaly, run: &Run, suspects: &[Suspect]) -> Self {
         let name = asserted::name(run, anomaly).cloned().or_else(|| exit(run, anomaly));
         let at_ns = anomaly.at_ns.unwrap_or(u64::MAX);
         let begun = run.history.operations.partition_point(|one| one.invoke.ns <= at_ns);
@@ -158,7 +158,7 @@ impl Sighting {
         let with = others.filter(|other| is_in_one_place(anomaly, other));
         Self {
             breach: Breach { code: anomaly.code.clone(), name: name.unwrap_or_default() },
-            after: suspects.iter().map(|one| Family::of(&run.faults[one.fault])).collect(),
+            after: suspects.iter().map(|one| Family::from_fault(&run.faults[one.fault])).collect(),
             size: Size { faults: suspects.len() as u64, operations: begun as u64 },
             with: with.map(|other| other.code.clone()).collect(),
         }

@@ -8,7 +8,7 @@ use std::{env, fs, process};
 use serde::{Deserialize, Serialize};
 use wrack_driver::Refusal;
 use wrack_isolated_hosts::Surroundings;
-use wrack_runner::{Case, Catalogue, Order, Record};
+use wrack_runner::{Case, Catalogue, Record, RunRequest};
 use wrack_running_systems::{Plan, Startup};
 use wrack_scenario::Scenario;
 use wrack_sim::TraceLevel;
@@ -16,7 +16,7 @@ use wrack_virtual_time::{JOB, Report, Request, Setup, ask};
 
 use super::layout::Layout;
 use crate::system;
-use crate::system::Earlier;
+use crate::system::EarlierStart;
 
 /// The names under which this program starts itself.
 pub(super) const SUPERVISOR: &str = "wrack-supervisor";
@@ -48,7 +48,7 @@ pub(super) enum Task {
     /// The answer is a [`Ran`].
     Run,
     /// The answer is the text of the exchanges.
-    Rehearse,
+    SmokeTest,
     /// The answer is a [`Visited`](wrack_running_systems::Visited).
     Visit { at_ns: u64, command: String },
 }
@@ -117,15 +117,15 @@ fn direct(catalogue: &Catalogue) -> Result<i32, Box<dyn Error>> {
     let design = designs.of(&scenario);
     let case = Case { scenario: &scenario, design, variant: &scenario.variants[0] };
     let trace = if is_traced { TraceLevel::Texts } else { TraceLevel::Hash };
-    let order = &Order { trace, ..Order::of(case, seed) };
-    let logs = startup.map(|it| it.folder).or_else(|| system::members_folder(order));
+    let request = &RunRequest { trace, ..RunRequest::new(case, seed) };
+    let logs = startup.map(|it| it.folder).or_else(|| system::members_folder(request));
     output(&match task {
         Task::Run => {
-            serde_json::to_vec(&Ok::<_, Refusal>(run(order, earlier, &logs.unwrap_or_default())))?
+            serde_json::to_vec(&Ok::<_, Refusal>(run(request, earlier, &logs.unwrap_or_default())))?
         }
-        Task::Rehearse => serde_json::to_vec(&system::rehearse_here(order, earlier))?,
+        Task::SmokeTest => serde_json::to_vec(&system::smoke_test_here(request, earlier))?,
         Task::Visit { at_ns, command } => {
-            serde_json::to_vec(&system::visit_here(order, earlier, at_ns, &command))?
+            serde_json::to_vec(&system::visit_here(request, earlier, at_ns, &command))?
         }
     })?;
     Ok(0)
@@ -140,12 +140,12 @@ fn new_plan() -> Option<Plan> {
     Some(Plan { faults, operations: operations.map(explicit).unwrap_or_default() })
 }
 
-fn run(order: &Order<'_>, earlier: Earlier, logs: &Path) -> Ran {
+fn run(request: &RunRequest<'_>, earlier: EarlierStart, logs: &Path) -> Ran {
     // A running system says so itself, when its members are ready.
-    if !order.design.abilities.has_rehearsal {
+    if !request.design.abilities.has_rehearsal {
         ask::<()>(&Request::Begin);
     }
-    let record = system::execute_here(order, earlier);
+    let record = system::execute_here(request, earlier);
     let read = |file: fs::DirEntry| {
         let text = String::from_utf8_lossy(&fs::read(file.path()).ok()?).into_owned();
         Some((file.file_name().into_string().ok()?, text))

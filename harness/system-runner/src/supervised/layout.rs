@@ -55,7 +55,7 @@ pub(super) struct Layout {
 
 impl Layout {
     /// `wanted` has the names of programs of `PATH` that the run is known to execute.
-    pub fn of(system: &System, wanted: &BTreeSet<String>) -> Self {
+    pub fn new(system: &System, wanted: &BTreeSet<String>) -> Self {
         let fixed = FIXED.into_iter().chain(wrack_virtual_time::without_processor_chance());
         let mut fixed: Variables = fixed.map(|(name, value)| (name.into(), value.into())).collect();
         // Their commands contain paths of this machine.
@@ -68,7 +68,7 @@ impl Layout {
             system.helpers.is_empty().then(|| Alias::new(&system.here(), HERE.as_ref(), ABOVE));
         let working = Alias::new(".".as_ref(), WORKING.as_ref(), ABOVE);
         let home = Alias::new(&env::home_dir().unwrap_or_default(), HOME.as_ref(), 0);
-        let search = SearchPath::of(wanted, here.as_ref());
+        let search = SearchPath::new(wanted, here.as_ref());
         fixed.push(("PATH".into(), search.value.clone()));
         let user = [("HOME", home.shown.as_path()), ("USER", "root".as_ref())];
         let user = user.map(|(name, value)| (name.to_owned(), value.into())).into();

@@ -4,7 +4,7 @@ use wrack_history::duration::seconds;
 use wrack_history::fact::Observed;
 use wrack_history::picture::Mark;
 use wrack_history::{Judgement, Verdict};
-use wrack_runner::{Order, Record};
+use wrack_runner::{Record, RunRequest};
 use wrack_scenario::{self as scenario, Scenario, Secrets};
 use wrack_virtual_time::{DiskModel, PowerFailure, Report};
 
@@ -37,7 +37,7 @@ pub(super) fn lines(report: &Report, secrets: &Secrets) -> Vec<Mark> {
 
 /// If a run is not valid, notes the model and the last losses before its first anomaly, if it has one.
 pub(crate) fn explain(
-    order: &Order<'_>,
+    request: &RunRequest<'_>,
     report: &Report,
     judgements: &[Judgement],
     record: &mut Record,
@@ -53,7 +53,7 @@ pub(crate) fn explain(
         return;
     }
     failures.retain(|failure| !failure.taken_back.is_empty());
-    let mut notes = vec![model_in_words(order.scenario, failures.is_empty())];
+    let mut notes = vec![model_in_words(request.scenario, failures.is_empty())];
     for failure in &failures[failures.len().saturating_sub(FAILURES_SHOWN)..] {
         let (member, changes) = (&record.names[failure.host.index()], &failure.taken_back);
         let subject = format!("the power failure of {member} at {}", seconds(time(failure)));
@@ -64,7 +64,7 @@ pub(crate) fn explain(
         let shown = changes.iter().take(CHANGES_SHOWN).map(|(_, what)| what.clone()).chain(more);
         notes.extend(shown.map(|what| format!("{subject} lost {what}")));
     }
-    let secrets = &subject(order).system.secrets;
+    let secrets = &subject(request).system.secrets;
     record.note(notes.iter().map(|note| Observed::Note(secrets.mask(note).into())));
 }
 

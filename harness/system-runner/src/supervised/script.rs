@@ -32,7 +32,7 @@ fn part(ns: u64, content: impl Debug) -> Part {
 }
 
 impl Script {
-    pub fn of(job: &Job, setup: &Setup, branches: &[Branch]) -> Self {
+    pub fn new(job: &Job, setup: &Setup, branches: &[Branch]) -> Self {
         let Job { scenario, seed, is_traced, task } = job;
         let mut rest = scenario.clone();
         (rest.path, rest.hash, rest.faults) = Default::default();

@@ -32,7 +32,7 @@ pub(super) struct SearchPath {
 
 impl SearchPath {
     /// `wanted` has the names of the programs that the run executes.
-    pub fn of(wanted: &BTreeSet<String>, here: Option<&Alias>) -> Self {
+    pub fn new(wanted: &BTreeSet<String>, here: Option<&Alias>) -> Self {
         FOLDERS.search_path(wanted, here)
     }
 

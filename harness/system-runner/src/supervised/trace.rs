@@ -8,7 +8,7 @@ use super::labels::{Labelled, Labeller};
 
 /// A power failure has an event [`TraceKind::Crash`] for each change that it took back, the latest first. Its detail is
 /// the time of that change.
-pub(super) fn of(report: &Report, names: &[SmolStr], secrets: &Secrets) -> Trace {
+pub(super) fn from_report(report: &Report, names: &[SmolStr], secrets: &Secrets) -> Trace {
     let mut trace = Trace::default();
     let mut events = Vec::new();
     let mut labeller = Labeller::new(&report.segments, secrets);

@@ -12,7 +12,7 @@ use wrack_history::duration::seconds;
 use wrack_history::fact::Observed;
 use wrack_history::{FactRecord, Run, SmolStr};
 use wrack_plain_text::text::count;
-use wrack_runner::{Order, Record};
+use wrack_runner::{Record, RunRequest};
 use wrack_scenario::System;
 use wrack_sim::TraceLevel;
 use wrack_virtual_time::{Call, Report};
@@ -79,11 +79,15 @@ pub fn changed_programs(run: &Run, system: &System) -> BTreeSet<SmolStr> {
     then.symmetric_difference(&now).map(|(path, _)| path.clone()).collect()
 }
 
-/// Executes the order of a supervised run again, and notes in its record whether that repeats it.
+/// Executes the request of a supervised run again, and notes in its record whether that repeats it.
 /// If so, the record gets the messages.
-pub(crate) fn repeat(order: &Order<'_>, report: &Report, first: &mut Record) {
-    let traced =
-        Order { trace: TraceLevel::Texts, functions: false, is_one_of_many: false, ..*order };
+pub(crate) fn repeat(request: &RunRequest<'_>, report: &Report, first: &mut Record) {
+    let traced = RunRequest {
+        trace: TraceLevel::Texts,
+        functions: false,
+        is_one_of_many: false,
+        ..*request
+    };
     let SystemRecord { record: second, report: second_report } = system::execute(&traced);
     let note = match &second_report {
         Some(_) if second.recording.trace_hash == first.recording.trace_hash => {

@@ -5,7 +5,7 @@ use wrack_history::{Judgement, Run, Trace, Verdict};
 use wrack_runner::judge::{JudgedRecord, judge, promises};
 use wrack_runner::result::{describe, undecided_lines};
 use wrack_runner::watch::Watch;
-use wrack_runner::{Case, Order, Record, swarm, vacuity};
+use wrack_runner::{Case, Record, RunRequest, swarm, vacuity};
 use wrack_sim::{Observer, Recording};
 
 /// Judges the history and the facts of a stored result, as if the system had just been run.
@@ -14,8 +14,8 @@ use wrack_sim::{Observer, Recording};
 /// the run gave no chance to examine stays unknown.
 pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
     let scenario = &swarm::draw(case.scenario, case.design, stored.seed);
-    let order = Order::of(Case { scenario, ..case }, stored.seed);
-    let mut watch = Watch::of(&order);
+    let request = RunRequest::new(Case { scenario, ..case }, stored.seed);
+    let mut watch = Watch::new(&request);
     watch.facts(&stored.facts);
     let (watched, samples) = watch.finish(&stored.nodes);
     let mut derived = vacuity::doubts(scenario, &stored.history, &stored.faults, &stored.sometimes);
@@ -45,9 +45,9 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
         samples,
     };
     let is_withheld = |one: &&Judgement| one.verdict == Verdict::Unknown && one.examined.is_empty();
-    let mut judgements = judge(&order, &promises(scenario, case.design), &record);
+    let mut judgements = judge(&request, &promises(scenario, case.design), &record);
     judgements.retain(|one| stored.judgements.iter().any(|then| then.code == one.code));
-    let system = &super::subject(&order).system;
+    let system = &super::subject(&request).system;
     super::judge_assertions(system, &record, &mut judgements);
     super::excuse(system, &mut record, &mut judgements);
     for withheld in stored.judgements.iter().filter(is_withheld) {
@@ -55,6 +55,6 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
         anew.for_each(|one| one.clone_from(withheld));
     }
     let mut judged = JudgedRecord { record, judgements };
-    crate::judge::annotate_anomalies(&order, &mut judged);
-    describe(&order, judged)
+    crate::judge::annotate_anomalies(&request, &mut judged);
+    describe(&request, judged)
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use wrack_checkers::{Evidence, Monitored, by_code};
 use wrack_history::{Fact, Judgement, Settings, Verdict};
 use wrack_runner::states::Moment;
-use wrack_runner::{Order, Record};
+use wrack_runner::{Record, RunRequest};
 use wrack_scenario::System;
 use wrack_sim::chance::Digest;
 
@@ -57,14 +57,14 @@ pub(crate) fn judge_assertions(system: &System, record: &Record, judgements: &mu
 }
 
 /// Notes the assertions that the run has reached, for sweeps. A search continues from the situations among them.
-pub(super) fn note_reached(order: &Order<'_>, record: &mut Record) {
+pub(super) fn note_reached(request: &RunRequest<'_>, record: &mut Record) {
     let mut known = BTreeSet::new();
     for (fact, found) in Monitored::all(&record.recording.facts) {
         let Monitored::Assertion(one) = found else { continue };
         if one.is_reached && one.is_required {
             *record.recording.sometimes.entry(one.name.clone()).or_default() += 1;
             let state = Digest::of(&one.name) as u32;
-            if order.states && one.is_situation && known.insert(state) {
+            if request.states && one.is_situation && known.insert(state) {
                 record.samples.states.push(Moment { state, us: fact.ns / 1_000 });
             }
         }

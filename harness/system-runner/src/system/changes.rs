@@ -39,7 +39,7 @@ enum Version {
 }
 
 impl Version {
-    fn of(status: &Metadata) -> Self {
+    fn from_metadata(status: &Metadata) -> Self {
         #[cfg(unix)]
         let status_changed = {
             use std::os::unix::fs::MetadataExt;
@@ -71,10 +71,10 @@ impl Watch {
         let here = system.here().canonicalize().ok().filter(|_| system.helpers.is_empty());
         let written = [&subject.folder, results, "/dev/stdout".as_ref(), "/dev/stderr".as_ref()];
         let skipped = written.into_iter().flat_map(Path::canonicalize).collect();
-        Some(Self { is_contained: subject.has_isolated_hosts(), ..Self::of(here, skipped) })
+        Some(Self { is_contained: subject.has_isolated_hosts(), ..Self::new(here, skipped) })
     }
 
-    fn of(here: Option<PathBuf>, skipped: Vec<PathBuf>) -> Self {
+    fn new(here: Option<PathBuf>, skipped: Vec<PathBuf>) -> Self {
         let mut watch = Self {
             unlisted: here.iter().cloned().collect(),
             here: here.unwrap_or_default(),
@@ -97,7 +97,8 @@ impl Watch {
 
     fn entries(&self, folder: &Path) -> BTreeMap<PathBuf, Version> {
         let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-        let entry = |one: fs::DirEntry| Some((one.path(), Version::of(&one.metadata().ok()?)));
+        let entry =
+            |one: fs::DirEntry| Some((one.path(), Version::from_metadata(&one.metadata().ok()?)));
         entries.filter_map(entry).filter(|(path, _)| !self.skipped.contains(path)).collect()
     }
 
@@ -161,7 +162,7 @@ mod tests {
         for path in ["kept", "a/changed", "old/one", "old/b/two", "out/result"] {
             write(path, "");
         }
-        let watch = Watch::of(Some(here.path().into()), vec![here.path().join("out")]);
+        let watch = Watch::new(Some(here.path().into()), vec![here.path().join("out")]);
         assert_eq!(watch.notes().count(), 0);
         for path in ["a/changed", "a/added", "cache/c/three", "out/result"] {
             write(path, "text");

@@ -17,7 +17,7 @@ const CHARS_MAX: usize = 300;
 
 /// A fact for each group of errors of each member, and a failed assertion for each forbidden text that occurs.
 /// `facts` has the errors of answers.
-pub(super) fn of(system: &System, logs: &[Mark], facts: &[FactRecord]) -> Vec<FactRecord> {
+pub(super) fn from_logs(system: &System, logs: &[Mark], facts: &[FactRecord]) -> Vec<FactRecord> {
     let mut new = Vec::new();
     for node in 0..system.nodes.len() as NodeIndex {
         let found = log_errors::find(of_programs(logs).filter(|line| line.node == node));

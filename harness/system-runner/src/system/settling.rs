@@ -4,7 +4,7 @@ use wrack_checkers::{Monitored, Settling};
 use wrack_history::duration::{SECOND, format};
 use wrack_history::{FactRecord, Judgement};
 use wrack_plain_text::text::short_duration;
-use wrack_runner::Order;
+use wrack_runner::RunRequest;
 use wrack_runner::judge::promises;
 
 /// The bound without `settles_within`. Queues hand out the job of a dead worker again after a minute or a few.
@@ -17,9 +17,9 @@ const IF_LINEARIZABLE_NS: u64 = 10 * SECOND;
 const AWAITING: [&str; 6] = ["CONS", "LOG", "LOST", "MISS", "QUEUE", "SUM"];
 
 /// The bound; `None` if nothing depends on whether all changes arrive.
-pub(super) fn bound_ns(order: &Order<'_>) -> Option<u64> {
+pub(super) fn bound_ns(request: &RunRequest<'_>) -> Option<u64> {
     let (system, promised) =
-        (&super::subject(order).system, promises(order.scenario, order.design));
+        (&super::subject(request).system, promises(request.scenario, request.design));
     let is_awaited = promised.iter().any(|(code, settings)| {
         AWAITING.contains(&code.as_str())
             && settings.choice("delivery").as_deref() != Some("at-most-once")
@@ -33,7 +33,11 @@ pub(super) fn bound_ns(order: &Order<'_>) -> Option<u64> {
 }
 
 /// Adds the time waited to the anomalies that a longer wait might have avoided.
-pub(crate) fn tell_wait(order: &Order<'_>, facts: &[FactRecord], judgements: &mut [Judgement]) {
+pub(crate) fn tell_wait(
+    request: &RunRequest<'_>,
+    facts: &[FactRecord],
+    judgements: &mut [Judgement],
+) {
     let in_vain = Monitored::all(facts).find_map(|(record, found)| match found {
         Monitored::Settling(Settling { unfinished_ns, finished_ns: None }) => {
             Some((record.ns, unfinished_ns?))
@@ -41,7 +45,7 @@ pub(crate) fn tell_wait(order: &Order<'_>, facts: &[FactRecord], judgements: &mu
         _ => None,
     });
     let Some((ended_ns, waited_ns)) = in_vain else { return };
-    let (waited, bound) = (short_duration(waited_ns), format(bound_ns(order).unwrap_or(0)));
+    let (waited, bound) = (short_duration(waited_ns), format(bound_ns(request).unwrap_or(0)));
     let awaiting = judgements.iter_mut().filter(|one| AWAITING.contains(&one.code.as_str()));
     for anomaly in awaiting.flat_map(|judgement| &mut judgement.anomalies) {
         if anomaly.at_ns.is_some_and(|ns| ns >= ended_ns) {

@@ -1,7 +1,7 @@
 //! Describes the workload of a scenario to the clients of a running system.
 
 use wrack_history::{SmolStr, Value};
-use wrack_runner::Order;
+use wrack_runner::RunRequest;
 use wrack_runner::clients::keys;
 use wrack_running_systems::Workload;
 use wrack_scenario::System;
@@ -9,16 +9,16 @@ use wrack_sim::chance::{Purpose, Stream};
 use wrack_sim::client::Argument;
 use wrack_workloads::{Question, transactions};
 
-/// The unique numbers of the rehearsal begin here. No run has this many operations, and the values that workloads derive
+/// The unique numbers of the smoke test begin here. No run has this many operations, and the values that workloads derive
 /// from them still fit into 32 bits.
 const UNIQUE: i64 = 100_000_000;
-/// The number of transactions from which the rehearsal takes the longest one, so that it contains a change.
+/// The number of transactions from which the smoke test takes the longest one, so that it contains a change.
 const DRAWS: i64 = 16;
 
-pub(super) fn of(order: &Order<'_>, system: &System) -> Workload {
-    let (scenario, entry) = (order.scenario, order.workload());
+pub(super) fn from_request(request: &RunRequest<'_>, system: &System) -> Workload {
+    let (scenario, entry) = (request.scenario, request.workload());
     let settings = &scenario.workload.settings;
-    // The rehearsal shows that the objects of the last generation work.
+    // The smoke test shows that the objects of the last generation work.
     let last = keys::generations(scenario).count() - 1;
     let in_last = |txn: Value| match transactions::is_model(entry.info.model) {
         true => transactions::moved(&txn, settings, |_| last),
@@ -67,10 +67,10 @@ pub(super) fn of(order: &Order<'_>, system: &System) -> Workload {
     Workload {
         model: entry.info.model.into(),
         settings: settings.clone(),
-        keys: keys::all(order),
+        keys: keys::all(request),
         initial: (entry.initial)(settings),
         read,
-        parts: keys::final_reads(order, 0)
+        parts: keys::final_reads(request, 0)
             .iter()
             .map(|read| (read.key, value(read.argument)))
             .collect(),
@@ -84,7 +84,7 @@ pub(super) fn of(order: &Order<'_>, system: &System) -> Workload {
             .any(|one| one.function != "txn" && !has_numbers(&one.argument)),
         timeout_ns: scenario.client.timeout_ns,
         staleness_ns: bounds.max().unwrap_or(0),
-        settles_within_ns: super::settling::bound_ns(order),
+        settles_within_ns: super::settling::bound_ns(request),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use wrack_explain::causes::causes;
+use wrack_explain::likelihood::causes;
 use wrack_explain::narrator::replay::{View, steps};
 use wrack_explain::picture;
 use wrack_history::duration::seconds;

@@ -13,7 +13,7 @@ use wrack_reports::Links;
 use wrack_runner::{Case, Catalogue, lack_of_memory};
 use wrack_scenario::Scenario;
 use wrack_search::group::{Group, GroupSummary};
-use wrack_search::sweep_errors::SweepErrors;
+use wrack_search::sweep::errors::SweepErrors;
 
 use super::system::{Placement, rehearse};
 use super::work::{self, SharedCase, Terms, Work, unless_interrupted};
@@ -178,7 +178,7 @@ impl<'a> ResultStore<'a> {
     /// Adds a run; `index` is its position in the summary.
     fn add(&mut self, mut run: Run, standing: Standing, index: usize) -> Result<(), Failure> {
         self.too_fast = self.too_fast.take().or_else(|| too_fast(&run));
-        self.errors.add(&SweepErrors::of(&run));
+        self.errors.add(&SweepErrors::from_run(&run));
         let result = (standing, run.verdict == Verdict::Invalid);
         let is_worst = result > self.worst;
         self.worst = self.worst.max(result);
@@ -335,7 +335,7 @@ mod tests {
     #[test]
     fn an_anomaly_of_a_running_system_is_counted_over_all_runs() {
         let group = |expected: &str, anomalies: &[u64]| {
-            let mut group = Group::of("cut-off", "reference", expected, 0);
+            let mut group = Group::new("cut-off", "reference", expected, 0);
             for run in 0..20 {
                 let is_broken = anomalies.contains(&run);
                 let verdict = if is_broken { Verdict::Invalid } else { Verdict::Valid };

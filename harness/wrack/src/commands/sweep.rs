@@ -14,7 +14,7 @@ use wrack_plain_text::text::counted;
 use wrack_runner::swarm::is_general;
 use wrack_runner::{Case, Catalogue, Reached};
 use wrack_scenario::Scenario;
-use wrack_search::sweep::{GroupReport, Record, Tally};
+use wrack_search::sweep::{GroupReport, SweepRecord, Tally};
 
 use super::system::{Placement, rehearse_for_sweep, snapshots};
 use super::work::{
@@ -171,7 +171,7 @@ struct Schedule<'a> {
 
 /// The result of a run in a sweep.
 struct Swept {
-    record: Record,
+    record: SweepRecord,
     /// The whole run if it has an anomaly: it may be the first of its kind.
     run: Option<Box<Run>>,
 }
@@ -195,10 +195,10 @@ impl<'a> Schedule<'a> {
                 () if guided => case.explore(seed.first),
                 () => case.swept(seed.first),
             };
-            let record = Record {
+            let record = SweepRecord {
                 states,
                 functions,
-                ..Record::new(group as u32, &run, scenario.swarm.is_some())
+                ..SweepRecord::new(group as u32, &run, scenario.swarm.is_some())
             };
             Swept { run: (!record.signatures.is_empty()).then(|| Box::new(run)), record }
         })

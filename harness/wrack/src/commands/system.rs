@@ -89,14 +89,14 @@ pub fn rehearse(case: Case<'_>, seed: u64) -> Result<String, Failure> {
         let message = "--rehearse needs a running system with `[system.client]`: add --system";
         return Err(Failure::usage(message));
     }
-    if_built!(wrack_system_runner::system::rehearse(case, seed).map_err(Failure::from)?)
+    if_built!(wrack_system_runner::system::smoke_test(case, seed).map_err(Failure::from)?)
 }
 
 /// Verifies that the system of a case starts, before a sweep that begins with this seed.
 ///
 /// Errors: it does not, or its description does not fit it.
 pub fn rehearse_for_sweep(case: Case<'_>, seed: u64) -> Result<(), Failure> {
-    if_built!(wrack_system_runner::system::rehearse_for_sweep(case, seed).map_err(Failure::from)?)
+    if_built!(wrack_system_runner::system::smoke_test_for_sweep(case, seed).map_err(Failure::from)?)
 }
 
 /// Runs a case up to a time, and then a command. Returns its output, and whether it succeeded.

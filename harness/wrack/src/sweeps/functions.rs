@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use wrack_coverage::{FunctionTally, Listing, Summary};
+use wrack_coverage::{CoverageTally, Listing, Summary};
 use wrack_plain_text::human::document;
 
 use crate::exit::Failure;
@@ -13,9 +13,9 @@ use crate::output::write_file;
 const LCOV: &str = "coverage.lcov";
 
 /// Writes the files, and returns the summary with its text.
-pub fn finish(folder: &Path, tally: &FunctionTally) -> Result<(Summary, String), Failure> {
+pub fn finish(folder: &Path, tally: &CoverageTally) -> Result<(Summary, String), Failure> {
     let listings = keep_listings(&[], folder, tally)?;
-    let summary = Summary::of(tally, &listings);
+    let summary = Summary::new(tally, &listings);
     let mut lines = summary.lines();
     let (lcov, path) = (wrack_coverage::lcov(tally, &listings), folder.join(LCOV));
     if !lcov.is_empty() {
@@ -32,7 +32,7 @@ pub fn finish(folder: &Path, tally: &FunctionTally) -> Result<(Summary, String),
 pub fn keep_listings(
     shards: &[PathBuf],
     folder: &Path,
-    tally: &FunctionTally,
+    tally: &CoverageTally,
 ) -> Result<BTreeMap<u32, Listing>, Failure> {
     let mut listings = BTreeMap::new();
     for (id, program) in &tally.programs {

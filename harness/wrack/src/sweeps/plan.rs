@@ -11,7 +11,7 @@ use wrack_runner::Case;
 use wrack_runner::swarm::Coverage;
 use wrack_search::group::Group;
 use wrack_search::guide::Guide;
-use wrack_search::sweep::{Record, Tally};
+use wrack_search::sweep::{SweepRecord, Tally};
 
 use crate::cli;
 
@@ -82,7 +82,7 @@ pub struct PlannedGroup {
 impl Plan {
     pub fn new(cases: &[Case<'_>], options: &cli::Sweep, time_limit: Option<Duration>) -> Self {
         let group = |Case { scenario, design, variant }: &Case<'_>| PlannedGroup {
-            coverage: Coverage::of(scenario, design.info),
+            coverage: Coverage::new(scenario, design.info),
             scenario: scenario.name.clone(),
             scenario_hash: scenario.hash.clone(),
             variant: variant.variant.to_string(),
@@ -171,7 +171,7 @@ impl Plan {
             let mut codes = group.follows.clone();
             codes.insert(expected.as_str().into());
             let required = u64::from(*share_per_million);
-            let mut runs = Group::of(scenario, variant, expected, required);
+            let mut runs = Group::new(scenario, variant, expected, required);
             runs.misses.clone_from(&group.misses);
             Tally::new(runs, codes, group.coverage.clone())
                 // Chosen seeds, like the single seed of a scenario file, do not represent the share of all seeds.
@@ -205,14 +205,14 @@ impl SeedOrder {
     }
 
     /// Adds a completed run, which can influence the next seeds.
-    pub fn learn(&mut self, record: &Record) {
+    pub fn learn(&mut self, record: &SweepRecord) {
         if let Self::Guided(guide, _) = self {
             guide.learn(&record.seed, &record.states);
         }
     }
 
     /// Adds a run of an interrupted sweep. Returns `false` if the run was added before.
-    pub(super) fn restore(&mut self, record: &Record) -> bool {
+    pub(super) fn restore(&mut self, record: &SweepRecord) -> bool {
         match self {
             Self::Plain(_, done) => done.insert(record.seed.first),
             Self::Guided(guide, done) => {

@@ -48,7 +48,7 @@ pub fn write_report(
 ) -> Result<(), Failure> {
     let Stored { folder, plan, tallies } = stored;
     let entered = sweep::functions(tallies);
-    let functions = Summary::of(&entered, &keep_listings(&[], folder, &entered)?);
+    let functions = Summary::new(&entered, &keep_listings(&[], folder, &entered)?);
     let sweep = Sweep {
         changes: baseline.map(|baseline| comparison::changes(stored, baseline)),
         is_beside_results: path.parent() == Some(folder),

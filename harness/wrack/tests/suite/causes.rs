@@ -122,7 +122,7 @@ fn with_only(case: Case<'_>, run: &Run, stays: impl Fn(&ResolvedFault) -> bool) 
     let surges = scenario.faults.iter().filter(|one| one.fault.kind == "load-surge").cloned();
     scenario.faults = resolve::occurrences(&scenario).into_iter().chain(surges).collect();
     scenario.faults.retain(|one| {
-        resolve::of(one, run).is_some_and(|one| one.injected_ns.is_some() && stays(one))
+        resolve::result_of(one, run).is_some_and(|one| one.injected_ns.is_some() && stays(one))
     });
     Case { scenario: &scenario, ..case }.run(run.seed)
 }

@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use wrack_history::Run;
 use wrack_metrics::Fold;
 use wrack_plain_text::objective::Blame;
-use wrack_runner::{Case, Order, result};
+use wrack_runner::{Case, RunRequest, result};
 use wrack_scenario::Scenario;
 
 use super::{Sampled, sampled, suspects};
-use crate::narrator::why::occurrences;
+use crate::narrator::cause::occurrences;
 
 /// Bounds of the number of faults that are tested. Between them, their repetitions send about `MESSAGES_MAX` messages.
 const TESTED_MIN: u64 = 2;
@@ -37,7 +37,7 @@ struct Harm {
 }
 
 impl Harm {
-    fn of(objective: &Sampled) -> Self {
+    fn from_samples(objective: &Sampled) -> Self {
         let is_quantile =
             objective.samples.as_ref().is_some_and(|it| matches!(it.fold, Fold::Quantile(_)));
         Self {
@@ -55,7 +55,7 @@ impl<'a> Trials<'a> {
 
     /// The blame for the missed objective at this place; `None` if the repetitions do not tell.
     pub fn blame(&mut self, place: usize, objective: &Sampled) -> Option<Blame> {
-        let (whole, calm) = (Harm::of(objective), self.with(place, |_| false)?);
+        let (whole, calm) = (Harm::from_samples(objective), self.with(place, |_| false)?);
         match calm.met {
             Some(false) => return Some(Blame::NoFault),
             None if calm.excess > 0 => return None,
@@ -90,7 +90,7 @@ impl<'a> Trials<'a> {
         let (kept, faults) = injected.filter(|(at, _)| stays(*at)).unzip();
         let harms = self.shown.entry(kept).or_insert_with(|| {
             let scenario = &Scenario { faults, ..case.scenario.clone() };
-            repeated(Case { scenario, ..case }, run.seed).iter().map(Harm::of).collect()
+            repeated(Case { scenario, ..case }, run.seed).iter().map(Harm::from_samples).collect()
         });
         harms.get(place).copied()
     }
@@ -98,11 +98,11 @@ impl<'a> Trials<'a> {
 
 /// The objectives of a further run. Their samples need all its facts, which a result does not keep.
 pub(super) fn repeated(case: Case<'_>, seed: u64) -> Vec<Sampled> {
-    let order = Order { observed: true, ..Order::of(case, seed) };
-    let judged = order.execute_and_judge();
+    let request = RunRequest { observed: true, ..RunRequest::new(case, seed) };
+    let judged = request.execute_and_judge();
     if judged.record.is_void() {
         return Vec::new();
     }
     let facts = judged.record.recording.facts.clone();
-    sampled(&result::describe(&order, judged), case, &facts)
+    sampled(&result::describe(&request, judged), case, &facts)
 }

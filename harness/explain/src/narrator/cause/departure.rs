@@ -1,0 +1,291 @@
+//! The steps at which a variant departs from the reference of its design.
+//!
+//! With the same seed, both runs are equal up to the first step in which a node does something else. That step shows the
+//! variant's mistake, although it may be harmless there. Random draws are keyed by time and link, so many later steps
+//! still have the same trigger in both runs. Most of their differences only follow from earlier ones, so a later step is told
+//! only if it bears on the anomaly and shows a decision.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use wrack_history::duration::MILLISECOND;
+use wrack_history::fact::UpdateName;
+use wrack_history::{Run, TraceKind};
+
+use super::context::AnomalyContext;
+use super::difference::Difference;
+use super::relevance::{Relevance, closest, relevance};
+use super::steps::{self, Act, Step};
+use super::wording::Wording;
+
+/// A step that the reference never takes is a habit of the variant, and no accident of the run, if it is so frequent.
+const HABIT_MIN: usize = 3;
+/// What a checker sees so soon after the first difference is part of it.
+const SAME_STEP_NS: u64 = 10 * MILLISECOND;
+
+/// A run beside that of the reference.
+pub(super) struct Comparison<'s> {
+    reference_run: &'s Run,
+    /// What the sentences call the reference.
+    name: String,
+    own: &'s [Step<'s>],
+    reference: &'s [Step<'s>],
+    first: Difference<'s>,
+    /// The differences in steps with the same trigger, in order of time.
+    paired: Vec<Difference<'s>>,
+}
+
+impl<'s> Comparison<'s> {
+    /// `None` if all steps are equal.
+    pub fn new(
+        own: &'s [Step<'s>],
+        reference: &'s [Step<'s>],
+        reference_run: &'s Run,
+    ) -> Option<Self> {
+        let trigger = |step: &'s Step<'s>| {
+            (
+                step.ns(),
+                step.node(),
+                step.trigger.event.peer,
+                &step.trigger.kind,
+                step.trigger.content,
+            )
+        };
+        let mut unpaired: BTreeMap<_, VecDeque<_>> = BTreeMap::new();
+        reference
+            .iter()
+            .for_each(|step| unpaired.entry(trigger(step)).or_default().push_back(step));
+        let pairs = own.iter().map(|step| Difference {
+            own: Some(step),
+            reference: unpaired.get_mut(&trigger(step)).and_then(VecDeque::pop_front),
+        });
+        let mut paired: Vec<_> = pairs.filter(Difference::is_real).collect();
+        let first_own = paired.first().copied();
+        paired.retain(|one| one.reference.is_some());
+        let missing = unpaired.into_values().flatten().find(|step| !step.actions.is_empty());
+        let missing = missing.map(|step| Difference { own: None, reference: Some(step) });
+        let first = first_own.into_iter().chain(missing).min_by_key(|one| one.step().ns())?;
+        let name = match reference_run.variant.as_str() {
+            "reference" => "reference".into(),
+            other => format!("variant {other}"),
+        };
+        Some(Self { reference_run, name, own, reference, first, paired })
+    }
+
+    pub fn reference_keeps(&self, guarantee: &str) -> bool {
+        self.reference_run.anomalies().all(|one| one.code != guarantee)
+    }
+
+    /// Until when the runs are equal.
+    pub fn first_ns(&self) -> u64 {
+        self.first.step().ns()
+    }
+
+    /// The faulty step on the way to an anomaly. Where none is found, the first difference.
+    pub fn tell(&self, context: &AnomalyContext<'_>) -> Vec<String> {
+        // What is left undone is dated by the operation, and goes wrong later.
+        let until_ns = if self.first_ns() > context.at_ns { u64::MAX } else { context.until_ns() };
+        let steps = &self.own[..self.own.partition_point(|step| step.ns() <= until_ns)];
+        let wording =
+            Wording { context, own: self.own, reference: self.reference, name: &self.name };
+        let all = std::iter::once(self.first).chain(self.paired.iter().copied());
+        let all =
+            all.filter(|one| one.step().ns() <= until_ns).chain(self.displaced(context, steps));
+        let tied = all
+            .filter_map(|one| Some((relevance(context, one.step(), one.actions().concat())?, one)));
+        let mut tied = Vec::from_iter(tied);
+        tied.sort_by_key(|(_, one)| one.step().ns());
+
+        let (first, is_clear) = (&self.first, wording.is_clear(&self.first));
+        let shape = |one: &Difference<'s>| {
+            (trigger_of(context, one.step()), one.decisions().map(kinds), wording.contrasted(one))
+        };
+        let first_shape = shape(first);
+        let alike = tied
+            .iter()
+            .filter(|(_, one)| shape(one) == first_shape && (is_clear || self.merges(one)));
+        // Once a value is wrong, so is every later merge into it.
+        let first_wrong = alike.clone().find(|(_, one)| self.merges(one)).map(|(_, one)| *one);
+        let is_seen = alike.clone().any(|(tie, _)| *tie == Relevance::Moment);
+        let mistaken = first_wrong
+            .filter(|_| !is_seen)
+            .or_else(|| closest(alike.copied()))
+            .map(|one| wording.instance(first, &self.first_merge(one)));
+        let repeated = || {
+            Some(wording.repetition(first, self.repetition(context, steps).filter(|_| is_clear)?))
+        };
+        let habit = self.habit(context, steps).map(|habit| wording.habit(habit));
+        // Nodes that start differently do so after every crash, whatever that has to do with the anomaly.
+        let is_start = self.first_ns() == 0 && first.step().trigger.event.kind == TraceKind::Boot;
+        if let Some(step) = mistaken.or_else(repeated).filter(|_| !is_start || habit.is_none()) {
+            return vec![format!("The faulty step: {step}")];
+        }
+
+        let mut others = tied.iter().map(|(_, one)| one);
+        let telling = others.clone().find(|one| is_noted(one) || self.merges(one));
+        // A difference that shows in no action at first, such as a missing record, shows after the crash that the anomaly needs.
+        let crash = context.stops(0..=until_ns).find(|stop| stop.is_crash());
+        let shows = |one: &&Difference<'s>| {
+            crash.is_none_or(|crash| crash.ns <= one.step().ns())
+                && sends_otherwise(one)
+                && !one.is_shifted()
+        };
+        let telling = telling.or_else(|| others.find(shows).filter(|_| !is_clear));
+        let second = telling.map(|one| wording.difference(&self.first_merge(*one))).or(habit);
+        let witness =
+            context.witness().filter(|step| is_clear && step.ns() > self.first_ns() + SAME_STEP_NS);
+        let second = second.or_else(|| witness.map(|step| wording.step(step)));
+        let first = (is_clear || second.is_none() && wording.differing_label(first).is_some())
+            .then(|| {
+                format!(
+                    "The first difference from the {}: {}",
+                    self.name,
+                    wording.difference(first)
+                )
+            });
+        first
+            .into_iter()
+            .chain(second.map(|step| format!("Leading up to the anomaly: {step}")))
+            .collect()
+    }
+
+    /// The steps in which a node gets an operation of the anomaly as in the first difference, each beside the step in
+    /// which it gets that operation in the reference at another time.
+    fn displaced(
+        &self,
+        context: &AnomalyContext<'_>,
+        steps: &'s [Step<'s>],
+    ) -> Vec<Difference<'s>> {
+        let is_wanted = |step: &&Step<'_>| {
+            step.trigger.kind == self.first.step().trigger.kind
+                && step.trigger.shares(&context.anomaly.operations)
+        };
+        let counterparts = Vec::from_iter(self.reference.iter().filter(is_wanted));
+        let with_counterpart = |own: &'s Step<'s>| {
+            let alike = counterparts.iter().filter(|counterpart| {
+                trigger_of(context, counterpart) == trigger_of(context, own)
+                    && counterpart.trigger.operations == own.trigger.operations
+            });
+            let counterpart =
+                alike.min_by_key(|counterpart| counterpart.ns().abs_diff(own.ns()))?;
+            (counterpart.ns() != own.ns())
+                .then_some(Difference { own: Some(own), reference: Some(counterpart) })
+        };
+        steps
+            .iter()
+            .filter(is_wanted)
+            .filter_map(with_counterpart)
+            .filter(Difference::is_real)
+            .collect()
+    }
+
+    /// Whether a replica merges as in the reference, has the same updates as there, and another value.
+    fn merges(&self, difference: &Difference<'_>) -> bool {
+        let step = difference.step();
+        let is_same = |key| updates(self.own, step, key) == updates(self.reference, step, key);
+        let [own, _] = difference.actions();
+        !difference.is_decision()
+            && own.iter().any(|action| action.merged().is_some())
+            && own.iter().filter_map(|action| action.merged()).all(|(key, _)| is_same(key))
+    }
+
+    /// For a merge with a wrong result, the one since which the node's value of that key has been wrong.
+    fn first_merge(&self, merge: Difference<'s>) -> Difference<'s> {
+        let [own, _] = merge.actions();
+        let Some((key, _)) =
+            own.iter().find_map(|action| action.merged()).filter(|_| self.merges(&merge))
+        else {
+            return merge;
+        };
+        let is_of_key = |action: &Act<'_>| action.merged().is_some_and(|(of, _)| of == key);
+        let earlier = steps::before(self.own, merge.step().node(), merge.step().ns());
+        let wrong = earlier.filter(|step| step.actions.iter().any(is_of_key)).map_while(|step| {
+            let from = self.paired.partition_point(|one| one.step().ns() < step.ns());
+            let mut then =
+                self.paired[from..].iter().take_while(|one| one.step().ns() == step.ns());
+            then.find(|one| {
+                std::ptr::eq(one.step(), step)
+                    && !one.is_decision()
+                    && one.actions()[0].iter().any(|action| is_of_key(action))
+            })
+        });
+        wrong.last().copied().filter(|one| self.merges(one)).unwrap_or(merge)
+    }
+
+    /// A step that bears on the anomaly and is like the first difference, if the reference never takes such a step.
+    fn repetition(
+        &self,
+        context: &AnomalyContext<'_>,
+        steps: &'s [Step<'s>],
+    ) -> Option<&'s Step<'s>> {
+        let first = self.first.own?;
+        let [surplus, lacking] = self.first.decisions().map(kinds);
+        let is_like = |step: &&'s Step<'s>| {
+            trigger_of(context, step) == trigger_of(context, first)
+                && kinds(&step.actions).is_superset(&surplus)
+                && kinds(&step.actions).is_disjoint(&lacking)
+        };
+        (!self.reference.iter().any(|step| is_like(&step))).then_some(())?;
+        let like = steps.iter().filter(is_like);
+        closest(like.filter_map(|step| Some((relevance(context, step, &step.actions)?, step))))
+    }
+
+    /// The first step with an operation of the anomaly in which a node does what it never does with such a trigger in the
+    /// reference, and those actions.
+    fn habit(
+        &self,
+        context: &AnomalyContext<'s>,
+        steps: &'s [Step<'s>],
+    ) -> Option<(&'s Step<'s>, Vec<&'s Act<'s>>)> {
+        let counts = |steps: &'s [Step<'s>]| {
+            let mut counts: BTreeMap<_, usize> = BTreeMap::new();
+            for step in steps {
+                for kind in kinds(&step.actions) {
+                    *counts.entry((trigger_of(context, step), kind)).or_default() += 1;
+                }
+            }
+            counts
+        };
+        let (own, reference) = (counts(self.own), counts(self.reference));
+        steps.iter().find_map(|step| {
+            let tie = relevance(context, step, &step.actions)
+                .filter(|tie| *tie >= Relevance::Operation)?;
+            let is_habit = |action: &&'s Act<'s>| {
+                let edge = (trigger_of(context, step), action.kind.as_str());
+                action.kind != "role"
+                    && !reference.contains_key(&edge)
+                    && (own[&edge] >= HABIT_MIN || tie == Relevance::Moment)
+            };
+            Some((step, Vec::from_iter(step.actions.iter().filter(is_habit))))
+                .filter(|(_, actions)| !actions.is_empty())
+        })
+    }
+}
+
+/// Whether only the reference reports a situation, as designs do where they guard against one.
+fn is_noted(difference: &Difference<'_>) -> bool {
+    let [_, reference] = difference.decisions();
+    difference.step().trigger.event.kind == TraceKind::Deliver
+        && reference.iter().any(|action| action.is_situation())
+}
+
+/// Whether one of the runs sends a message for which the other has none of that kind.
+fn sends_otherwise(difference: &Difference<'_>) -> bool {
+    difference.decisions().iter().flatten().any(|action| action.event.kind == TraceKind::Send)
+}
+
+/// The updates of a key that the node of a step has merged by its end.
+fn updates(steps: &[Step<'_>], step: &Step<'_>, key: &str) -> BTreeSet<UpdateName> {
+    let merged = steps::before(steps, step.node(), step.ns() + 1)
+        .flat_map(|one| &one.actions)
+        .filter_map(Act::merged);
+    merged.filter(|(of, _)| *of == key).flat_map(|(_, updates)| updates).copied().collect()
+}
+
+/// What like steps have in common: the group and the role of the node, and the kind of the trigger.
+fn trigger_of<'a>(context: &AnomalyContext<'a>, step: &'a Step<'_>) -> [&'a str; 3] {
+    [context.timeline.group(step.node()), step.role, &step.trigger.kind]
+}
+
+fn kinds<'a>(actions: impl IntoIterator<Item = &'a Act<'a>>) -> BTreeSet<&'a str> {
+    actions.into_iter().map(|action| action.kind.as_str()).collect()
+}

@@ -1,0 +1,113 @@
+//! Whether another run of a seed shows the same anomaly. An operation has the same id in all of them.
+
+use wrack_history::duration::MILLISECOND;
+use wrack_history::fault::ResolvedFault;
+use wrack_history::{Anomaly, Run};
+
+use super::context::only_reads;
+use crate::narrator::named;
+
+/// Anomalies without operations are the same if they are so close in time.
+const SAME_NS: u64 = 20 * MILLISECOND;
+/// Anomalies of other operations are alike if they began so close in time.
+const ALIKE_NS: u64 = 300 * MILLISECOND;
+
+/// An anomaly without its run.
+pub(super) struct Trail {
+    anomaly: Anomaly,
+    /// When it was seen. If only the end of the run showed it: when its last earlier operation was invoked, if any.
+    origin_ns: Option<u64>,
+}
+
+impl Trail {
+    pub fn all(run: &Run) -> Vec<Self> {
+        let trail = |one: &Anomaly| Self {
+            anomaly: one.clone(),
+            origin_ns: origin_ns(&first_harm(one, run), run),
+        };
+        run.anomalies().map(trail).collect()
+    }
+}
+
+/// What distinguishes an anomaly from the others of its guarantee.
+pub(super) struct Identity<'a> {
+    anomaly: &'a Anomaly,
+    /// Its last change, and its last operation. A final read counts only without a change, because it sees the harm of
+    /// the whole run.
+    marks: Vec<u64>,
+    /// When its first operation was invoked, unless that is a final read.
+    begin_ns: Option<u64>,
+    origin_ns: Option<u64>,
+}
+
+impl<'a> Identity<'a> {
+    pub fn from_anomaly(anomaly: &'a Anomaly, run: &Run) -> Self {
+        let change =
+            named(run, anomaly).filter(|one| !only_reads(one)).max_by_key(|one| one.invoke);
+        let last = named(run, anomaly).max_by_key(|one| one.invoke);
+        let last = last.filter(|one| change.is_none() || one.invoke.ns < run.phases.quiet_end_ns);
+        let marks = change.into_iter().chain(last).map(|one| one.id).collect();
+        let begin_ns = named(run, anomaly)
+            .map(|one| one.invoke.ns)
+            .min()
+            .filter(|ns| *ns < run.phases.quiet_end_ns);
+        Self { anomaly, marks, begin_ns, origin_ns: origin_ns(anomaly, run) }
+    }
+
+    pub fn is_among(&self, shown: &[Trail]) -> bool {
+        self.of_its_code(shown).filter(|one| one.anomaly.key == self.anomaly.key).any(|one| match (
+            &self.marks[..],
+            self.origin_ns,
+        ) {
+            (_, None) => true,
+            ([], _) => one.anomaly.nodes == self.anomaly.nodes && self.is_near(one, SAME_NS),
+            (marks, _) => marks.iter().any(|id| one.anomaly.operations.contains(id)),
+        })
+    }
+
+    /// Whether the guarantee breaks at about the same time.
+    pub fn has_like_among(&self, shown: &[Trail]) -> bool {
+        self.of_its_code(shown).any(|one| self.is_near(one, ALIKE_NS))
+    }
+
+    /// Whether a fault was over well before the operations of the anomaly began.
+    pub fn is_long_after(&self, fault: &ResolvedFault) -> bool {
+        let over_ns = fault.healed_ns.or(fault.injected_ns);
+        over_ns.zip(self.begin_ns).is_some_and(|(over_ns, begin_ns)| over_ns + ALIKE_NS < begin_ns)
+    }
+
+    pub fn has_code_among(&self, shown: &[Trail]) -> bool {
+        self.of_its_code(shown).next().is_some()
+    }
+
+    fn of_its_code<'t>(&self, shown: &'t [Trail]) -> impl Iterator<Item = &'t Trail> {
+        shown.iter().filter(|one| one.anomaly.code == self.anomaly.code)
+    }
+
+    fn is_near(&self, other: &Trail, within_ns: u64) -> bool {
+        self.origin_ns
+            .zip(other.origin_ns)
+            .is_some_and(|(own, other)| own.abs_diff(other) <= within_ns)
+    }
+}
+
+/// The anomaly, with only the first of its changes if it lists several that were lost independently of each other.
+pub(super) fn first_harm(anomaly: &Anomaly, run: &Run) -> Anomaly {
+    let (reads, changes): (Vec<_>, Vec<_>) = named(run, anomaly).partition(|one| only_reads(one));
+    let is_list = anomaly.counterexample.is_none()
+        && !reads.is_empty()
+        && changes.iter().all(|one| one.function == "add");
+    let first = changes.iter().min_by_key(|one| one.invoke).filter(|_| is_list);
+    let operations =
+        first.map(|first| [first].into_iter().chain(&reads).map(|one| one.id).collect());
+    Anomaly {
+        operations: operations.unwrap_or_else(|| anomaly.operations.clone()),
+        ..anomaly.clone()
+    }
+}
+
+fn origin_ns(anomaly: &Anomaly, run: &Run) -> Option<u64> {
+    let is_early = |ns: &u64| *ns < run.phases.quiet_end_ns;
+    let invoked = || named(run, anomaly).map(|one| one.invoke.ns);
+    anomaly.at_ns.or(invoked().max()).filter(is_early).or(invoked().filter(is_early).max())
+}

@@ -1,0 +1,183 @@
+//! The faults that an anomaly needs, found by running its seed without single occurrences.
+//!
+//! Bisection finds the faults up to the harm: the fewest first ones with which the anomaly still happens. The run is then
+//! repeated without each of them. All anomalies of a run share these repetitions.
+
+use std::collections::BTreeMap;
+
+use wrack_history::fault::ResolvedFault;
+use wrack_history::{Anomaly, Run, ScheduledFault};
+use wrack_runner::Case;
+use wrack_scenario::Scenario;
+
+use super::identity::{Identity, Trail};
+use super::trials::Shown;
+use crate::resolve;
+
+/// Bounds of the number of repetitions. Between them, all repetitions together send about `MESSAGES_MAX` messages.
+const REPEATS_MIN: u64 = 16;
+const REPEATS_MAX: u64 = 96;
+const MESSAGES_MAX: u64 = 4_000_000;
+/// If a guarantee breaks without faults, and an anomaly needs more than so many, they only set its timing.
+const SPECIFIC_MAX: usize = 2;
+
+/// What the repetitions say about an anomaly. Faults are places in [`Run::faults`], in order of injection.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Blame {
+    /// It also happens without faults, or another one of its guarantee does.
+    None { is_same: bool },
+    /// It is gone without any one of these. Not all earlier faults may have been tested.
+    Each { faults: Vec<usize>, is_complete: bool, breaks_anyway: bool },
+    /// It needs faults, but no single one. This one is enough.
+    Several { enough: Option<usize> },
+    /// What a few repetitions of a costly run have shown.
+    Tried(Shown),
+    /// No repetition was left for it. The record suggests this fault.
+    Suspected(usize),
+    /// No fault had begun before it.
+    EarlierStart,
+    /// The repetitions were used up.
+    Untested,
+    /// There were no repetitions. These faults were active.
+    NotRepeated { active: Vec<usize> },
+}
+
+impl Blame {
+    /// The faults that a cause can name.
+    pub fn faults(&self) -> &[usize] {
+        if let Self::NotRepeated { active } = self { active } else { self.needed() }
+    }
+
+    /// Those that were shown to lead to the anomaly, or else the suspected one.
+    pub fn needed(&self) -> &[usize] {
+        match self {
+            Self::Each { faults, .. } => faults,
+            Self::Several { enough } => enough.as_slice(),
+            Self::Tried(shown) => &shown.needed,
+            Self::Suspected(fault) => std::slice::from_ref(fault),
+            Self::None { .. } | Self::EarlierStart | Self::Untested | Self::NotRepeated { .. } => {
+                &[]
+            }
+        }
+    }
+}
+
+/// Each occurrence of the faults of a case, with its place in the run if it was injected.
+pub(crate) fn occurrences(
+    case: Case<'_>,
+    run: &Run,
+) -> impl Iterator<Item = (Option<usize>, ScheduledFault)> {
+    case.scenario.faults.iter().flat_map(resolve::split).map(|one| {
+        let is_it = |fault: &ResolvedFault| {
+            (fault.id, fault.occurrence) == (one.id, one.occurrence) && fault.injected_ns.is_some()
+        };
+        (run.faults.iter().position(is_it), one)
+    })
+}
+
+pub(super) struct Needed<'a> {
+    case: Case<'a>,
+    run: &'a Run,
+    /// Each occurrence that was injected, in order of time, with its place in the run.
+    injected: Vec<(usize, ScheduledFault)>,
+    /// The anomalies of each repetition, by the places in `injected` of its faults.
+    shown: BTreeMap<Vec<usize>, Vec<Trail>>,
+    repeats_max: usize,
+}
+
+impl<'a> Needed<'a> {
+    pub fn new(case: Case<'a>, run: &'a Run) -> Self {
+        let injected = |(at, one): (Option<usize>, _)| Some((at?, one));
+        let mut injected = Vec::from_iter(occurrences(case, run).filter_map(injected));
+        injected.sort_by_key(|(at, _)| run.faults[*at].injected_ns);
+        let shown = BTreeMap::from([((0..injected.len()).collect(), Trail::all(run))]);
+        let repeats_max =
+            (MESSAGES_MAX / run.messages.max(1)).clamp(REPEATS_MIN, REPEATS_MAX) as usize;
+        Self { case, run, injected, shown, repeats_max }
+    }
+
+    pub fn blame(&mut self, anomaly: &Anomaly, at_ns: u64) -> Blame {
+        self.tested(&Identity::from_anomaly(anomaly, self.run), at_ns).unwrap_or(Blame::Untested)
+    }
+
+    fn tested(&mut self, this: &Identity<'_>, at_ns: u64) -> Option<Blame> {
+        let all = self.injected.len();
+        let calm = self.without(0, all)?;
+        if this.is_among(calm) {
+            return Some(Blame::None { is_same: true });
+        }
+        let (is_usual, breaks_anyway) = (this.has_like_among(calm), this.has_code_among(calm));
+        let count = self.up_to_harm(this, at_ns)?;
+        let (mut needed, mut shifting, mut is_complete) = (Vec::new(), None, true);
+        for place in (0..count).rev() {
+            match self.without(place, place + 1) {
+                None => is_complete = false,
+                Some(shown) if this.is_among(shown) => {}
+                // Such a fault only decides which operations the anomaly hits.
+                Some(shown) if this.has_like_among(shown) => shifting = shifting.or(Some(place)),
+                Some(_) => needed.push(place),
+            }
+        }
+        // So do all faults before one with which a like anomaly can do.
+        let mut can_begin =
+            |place: &usize| self.without(0, *place).is_some_and(|shown| this.has_like_among(shown));
+        if let Some(last) = needed[..needed.len().saturating_sub(1)].iter().position(&mut can_begin)
+        {
+            needed.truncate(last + 1);
+        }
+        let is_remote =
+            |place: &usize| this.is_long_after(&self.run.faults[self.injected[*place].0]);
+        let is_timing =
+            needed.len() > SPECIFIC_MAX || needed.iter().chain(&shifting).all(is_remote);
+        if is_usual && needed.is_empty() || breaks_anyway && is_timing {
+            return Some(Blame::None { is_same: false });
+        }
+        needed.extend(shifting.filter(|_| needed.is_empty()));
+        let faults = Vec::from_iter(needed.iter().rev().map(|place| self.injected[*place].0));
+        match faults.is_empty() {
+            false => Some(Blame::Each { faults, is_complete, breaks_anyway }),
+            true if is_complete => {
+                let last = count.checked_sub(1)?;
+                let suffices =
+                    self.with(|place| place == last).is_some_and(|shown| this.is_among(shown));
+                Some(Blame::Several { enough: suffices.then(|| self.injected[last].0) })
+            }
+            true => None,
+        }
+    }
+
+    /// The number of first faults with which the anomaly happens, while it does not with one less.
+    fn up_to_harm(&mut self, this: &Identity<'_>, at_ns: u64) -> Option<usize> {
+        let is_before = |(at, _): &(usize, _)| self.run.faults[*at].injected_ns <= Some(at_ns);
+        let (before, all) = (self.injected.partition_point(is_before), self.injected.len());
+        // What is left undone is dated by the operation, and its fault may come later.
+        let is_enough = this.is_among(self.without(before, all)?);
+        let (mut too_few, mut enough) = if is_enough { (0, before) } else { (before, all) };
+        while too_few + 1 < enough {
+            let count = too_few.midpoint(enough);
+            match this.is_among(self.without(count, all)?) {
+                true => enough = count,
+                false => too_few = count,
+            }
+        }
+        Some(enough)
+    }
+
+    /// The anomalies of the run without the faults in `from..to`; `None` if no repetition is left.
+    fn without(&mut self, from: usize, to: usize) -> Option<&[Trail]> {
+        self.with(|place| !(from..to).contains(&place))
+    }
+
+    /// The same for the run with only the faults that stay.
+    fn with(&mut self, stays: impl Fn(usize) -> bool) -> Option<&[Trail]> {
+        let kept = Vec::from_iter((0..self.injected.len()).filter(|place| stays(*place)));
+        if !self.shown.contains_key(&kept) {
+            (self.shown.len() <= self.repeats_max).then_some(())?;
+            let faults = kept.iter().map(|place| self.injected[*place].1.clone()).collect();
+            let scenario = Scenario { faults, ..self.case.scenario.clone() };
+            let run = Case { scenario: &scenario, ..self.case }.run(self.run.seed);
+            self.shown.insert(kept.clone(), Trail::all(&run));
+        }
+        Some(&self.shown[&kept])
+    }
+}

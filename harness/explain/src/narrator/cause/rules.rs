@@ -1,0 +1,80 @@
+//! The ways in which an operation goes wrong. The first rule that applies tells the cause.
+//!
+//! A rule states only what the record shows, and only of faults that the anomaly needs.
+
+mod answers;
+mod changes;
+mod members;
+mod nodes;
+mod outage;
+mod race;
+mod repeated;
+mod served;
+mod trails;
+
+use super::context::{AnomalyContext, Sentence, only_reads};
+
+#[derive(Default)]
+pub(super) struct Explanation {
+    pub sentences: Vec<Sentence>,
+    /// Whether they say what went wrong, and not only what happened before.
+    pub explains: bool,
+}
+
+fn explanation(sentences: impl IntoIterator<Item = Option<Sentence>>) -> Option<Explanation> {
+    Some(Explanation { sentences: sentences.into_iter().flatten().collect(), explains: true })
+}
+
+/// A sentence that tells of no fault.
+fn plain(words: String) -> Option<Sentence> {
+    Some(words.into())
+}
+
+type Rule = fn(&AnomalyContext<'_>) -> Option<Explanation>;
+
+const RULES: [Rule; 17] = [
+    nodes::exit,
+    trails::repeated_request,
+    nodes::orphan,
+    outage::no_leader,
+    outage::overload,
+    repeated::executed_twice,
+    answers::replaced_leader,
+    changes::acknowledged_before_sync,
+    changes::stopped_midway,
+    changes::lost_message,
+    changes::not_passed_on,
+    answers::outdated_answer,
+    changes::overtaken,
+    trails::last_trace,
+    race::race,
+    nodes::of_nodes,
+    interrupted,
+];
+
+/// The others follow operations through messages, which those of a running system do not name.
+const OF_SYSTEMS: [Rule; 4] =
+    [nodes::exit, trails::repeated_request, trails::last_trace, served::operations];
+
+/// The number of the rule that applies, and what it tells.
+pub(super) fn explain(context: &AnomalyContext<'_>) -> (Option<usize>, Explanation) {
+    let rules = if context.timeline.is_observed() { &OF_SYSTEMS[..] } else { &RULES };
+    let mut rules = rules.iter().enumerate();
+    rules.find_map(|(number, rule)| Some((Some(number), rule(context)?))).unwrap_or_default()
+}
+
+/// The stops that the last operations met.
+fn interrupted(context: &AnomalyContext<'_>) -> Option<Explanation> {
+    let last = &context.named[context.named.len().saturating_sub(2)..];
+    let mut sentences = Vec::from_iter(last.iter().filter_map(|one| {
+        match only_reads(one) {
+            true => context
+                .timeline
+                .origin(one)
+                .and_then(|by| context.last_restart(by.node, 0..=by.sent_ns)),
+            false => context.interrupted(one),
+        }
+    }));
+    sentences.dedup_by(|one, other| one.words == other.words);
+    Some(Explanation { sentences, explains: false })
+}

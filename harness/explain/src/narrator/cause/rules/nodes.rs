@@ -1,0 +1,130 @@
+//! Rules for anomalies in the state of nodes, which no client sees.
+
+use wrack_checkers::EXIT;
+use wrack_history::duration::{MILLISECOND, SECOND};
+use wrack_history::fact::Reported;
+use wrack_history::{Fact, FactRecord, TraceEvent, TraceKind};
+use wrack_plain_text::text::moment;
+
+use super::{Explanation, explanation, members, plain};
+use crate::narrator::cause::context::{AnomalyContext, Sentence};
+use crate::narrator::cause::stop::Stop;
+
+/// The number of events of nodes that are told.
+const EVENTS_MAX: usize = 4;
+
+/// A member of a running system exited: it tells the stops that this needs, and since when that process had run.
+pub fn exit(context: &AnomalyContext<'_>) -> Option<Explanation> {
+    let node = *context.anomaly.nodes.first().filter(|_| context.anomaly.code == EXIT)?;
+    let is_restart = |one: &&FactRecord| {
+        one.node == node && one.ns <= context.at_ns && matches!(one.fact, Fact::Booted { .. })
+    };
+    let since = match context.timeline.facts.iter().rfind(is_restart) {
+        Some(restart) => format!("its restart at {}", moment(restart.ns)),
+        None => "the run began".into(),
+    };
+    let words =
+        format!("The process of {} that exited had been running since {since}", context.name(node));
+    Some(members::after_stops(context, vec![words.into()]))
+}
+
+/// A resource was created, and never destroyed.
+pub fn orphan(context: &AnomalyContext<'_>) -> Option<Explanation> {
+    let (timeline, owner) = (context.timeline, context.anomaly.key.as_ref()?);
+    let reports = timeline.facts.iter().filter_map(|one| Some((one.ns, Reported::of(&one.fact)?)));
+    let (mut created, mut released_ns) = (Vec::<(_, _, _)>::new(), None);
+    for (ns, report) in reports {
+        match report {
+            // A node that boots reports its resources again.
+            Reported::Created { resource, .. } if created.iter().any(|one| one.2 == resource) => {}
+            Reported::Created { resource, owner: of, by } if of == *owner => {
+                created.push((ns, by, resource))
+            }
+            Reported::Released(of) if of == *owner => released_ns = released_ns.or(Some(ns)),
+            _ => {}
+        }
+    }
+    let (first_ns, first, resource) = created.first()?;
+    let until_ns = created
+        .get(1)
+        .map(|(ns, ..)| *ns)
+        .or(released_ns)
+        .unwrap_or(context.at_ns)
+        .max(*first_ns + 50 * MILLISECOND);
+    let (name, at) = (context.name(*first), moment(*first_ns));
+    let words = format!("{name} created {resource} for {owner} at {at}");
+    let creation = match context.stop(*first, *first_ns..=until_ns) {
+        Some(stop) => stop.within(format!("{words}, and {stop}")),
+        None => words.into(),
+    };
+    let fate = match (created.get(1), released_ns) {
+        (Some((ns, second, other)), _) => {
+            format!("{} also created {other} for it at {}", context.name(*second), moment(*ns))
+        }
+        (None, Some(ns)) => format!(
+            "The object was deleted at {}, and no node destroyed {resource} in time",
+            moment(ns)
+        ),
+        (None, None) => return None,
+    };
+    explanation([Some(creation), plain(fate)])
+}
+
+/// The anomaly is in the state of nodes: it tells what happened to them last.
+pub fn of_nodes(context: &AnomalyContext<'_>) -> Option<Explanation> {
+    let (timeline, at_ns) = (context.timeline, context.at_ns);
+    let witnesses = timeline
+        .facts
+        .iter()
+        .filter(|one| one.ns == at_ns && timeline.is_server(one.node))
+        .map(|one| one.node);
+    let mut nodes: Vec<_> = context.anomaly.nodes.iter().copied().take(2).collect();
+    nodes.first()?;
+    nodes.extend(witnesses.filter(|node| !context.anomaly.nodes.contains(node)).take(1));
+    let mut last = Vec::new();
+    for &node in &nodes {
+        let stop = context.stops(0..=at_ns.saturating_sub(1)).rfind(|stop| stop.node == node);
+        last.extend(stop.map(|stop| (stop.ns, stop_and_return(context, stop))));
+        let taken = timeline.takeovers(0..=at_ns).rfind(|role| role.node == node);
+        last.extend(taken.map(|role| (role.since_ns, context.became(role))));
+    }
+    if last.iter().all(|(ns, _)| ns + SECOND < at_ns) {
+        last.extend(last_loss(context));
+    }
+    last.sort_by_cached_key(|(ns, sentence)| (*ns, sentence.words.clone()));
+    last.dedup_by(|(_, one), (_, other)| one.words == other.words);
+    let earlier = last.len().saturating_sub(EVENTS_MAX);
+    let sentences = last.into_iter().skip(earlier).map(|(_, sentence)| sentence);
+    let interrupted = context.changes.first().and_then(|one| context.interrupted(one));
+    Some(Explanation {
+        sentences: interrupted.into_iter().chain(sentences).collect(),
+        explains: false,
+    })
+}
+
+/// A stop, and how its node came back before the anomaly.
+fn stop_and_return(context: &AnomalyContext<'_>, stop: Stop<'_>) -> Sentence {
+    let later = |kind| context.timeline.first(kind, stop.node, stop.ns..=context.at_ns);
+    let then = match (later(TraceKind::Resume), later(TraceKind::Boot)) {
+        (Some(ns), _) if !stop.is_crash() => {
+            format!(", and resumed at {}", moment(ns))
+        }
+        (_, Some(_)) => ", and restarted from its disk".into(),
+        _ => String::new(),
+    };
+    stop.within(context.stopped(stop).words + &then)
+}
+
+/// The last message to a node of the anomaly that a needed fault lost, with its time.
+fn last_loss(context: &AnomalyContext<'_>) -> Option<(u64, Sentence)> {
+    let timeline = context.timeline;
+    let is_it = |one: &&TraceEvent| {
+        let is_theirs = timeline.is_server(one.node) && context.anomaly.nodes.contains(&one.peer);
+        one.kind == TraceKind::Drop && is_theirs && context.is_loss_needed(one)
+    };
+    let lost = timeline.events(0..=context.at_ns).iter().rfind(is_it)?;
+    let (kind, at) = (&timeline.trace.message(lost)?.kind, moment(lost.ns));
+    let [from, to] = [lost.node, lost.peer].map(|node| context.name(node));
+    let words = format!("Messages to {to} were lost; the last was {kind} from {from} at {at}");
+    Some((lost.ns, words.into()))
+}

@@ -1,0 +1,84 @@
+//! Rules for clients that waited in vain.
+
+use wrack_history::Operation;
+use wrack_history::duration::SECOND;
+use wrack_plain_text::operation::{request, result};
+use wrack_plain_text::text::{self, moment};
+
+use super::{Explanation, explanation, plain};
+use crate::narrator::cause::context::AnomalyContext;
+
+/// Whether clients waited in vain.
+fn is_outage(context: &AnomalyContext<'_>) -> bool {
+    wrack_checkers::profile(&context.anomaly.code).is_liveness
+}
+
+/// Clients waited while no node had the exclusive role that one had before, or while it moved again and again.
+pub fn no_leader(context: &AnomalyContext<'_>) -> Option<Explanation> {
+    let (timeline, from_ns) =
+        (context.timeline, context.named.first().filter(|_| is_outage(context))?.invoke.ns);
+    let last = timeline.takeovers(0..=context.at_ns).next_back()?;
+    let (count, role) =
+        (timeline.takeovers(from_ns..=context.at_ns).count(), text::label(last.name));
+    if count >= 3 {
+        let (from, until) = (moment(from_ns), moment(context.at_ns));
+        let often = format!("A node became {role} {count} times between {from} and {until}");
+        return explanation([plain(often + ", so none could finish its work")]);
+    }
+    let leads = |node| timeline.role(node, context.at_ns).is_some_and(|role| role.is_exclusive());
+    (count == 0 && !timeline.takeovers(0..=context.at_ns).any(|one| leads(one.node)))
+        .then_some(())?;
+    explanation([plain(format!(
+        "No node was {role} while clients waited. The last one was {}, since {}",
+        context.name(last.node),
+        moment(last.since_ns)
+    ))])
+}
+
+/// Clients waited or were refused: it follows one such operation as far as it got.
+pub fn overload(context: &AnomalyContext<'_>) -> Option<Explanation> {
+    let timeline = context.timeline;
+    is_outage(context).then_some(())?;
+    let failed = |one: &&Operation| {
+        !one.is_ok() && one.invoke.ns <= context.at_ns && timeline.path(one).next().is_some()
+    };
+    let all = &timeline.run.history.operations;
+    let one = context.named.iter().copied().find(failed).or_else(|| all.iter().rfind(failed))?;
+    let last = timeline
+        .path(one)
+        .filter(|hop| timeline.is_server(hop.to))
+        .max_by_key(|hop| (timeline.is_server(hop.from), std::cmp::Reverse(hop.sent_ns)))?;
+    let alike = timeline
+        .path(one)
+        .filter(|hop| (hop.from, hop.to, hop.kind) == (last.from, last.to, last.kind));
+    let count = alike.clone().count();
+    let when = if count == 1 { "at".into() } else { format!("{count} times, first at") };
+    let (from, to) = (context.name(last.from), context.name(last.to));
+    let sent = format!("{from} sent {} to {to} {when} {}", request(one), moment(last.sent_ns));
+    let fate = match (alike.flat_map(|hop| hop.arrived_ns.first()).min(), timeline.origin(one)) {
+        (None, _) => "It never arrived".into(),
+        (Some(_), Some(answer)) if answer.node == last.to && answer.sent_ns == answer.asked_ns => {
+            format!("{to} answered at once: {}", result(one))
+        }
+        (Some(ns), _) => match timeline.noted(one).find(|fact| fact.node == last.to) {
+            Some(done) => format!(
+                "{to} executed it {} later, but its client had no answer in time",
+                text::short_duration(done.ns.saturating_sub(*ns))
+            ),
+            None => format!("It arrived, but did not succeed: {}", result(one)),
+        },
+    };
+    let load = |to_ns: u64| timeline.heard(last.to, to_ns.saturating_sub(SECOND)..=to_ns).count();
+    let (now, before) = (
+        load(last.sent_ns),
+        timeline.run.faults.iter().filter_map(|fault| fault.injected_ns).min().map(load),
+    );
+    let load = before.filter(|before| count != 1 && *before > 0 && now >= 2 * before).map(
+        |before| {
+            format!(
+                "{to} then received {now} messages per second, against {before} before the first fault"
+            )
+        },
+    );
+    explanation([plain(sent), plain(fate), load.and_then(plain)])
+}

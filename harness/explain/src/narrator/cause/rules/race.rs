@@ -1,0 +1,77 @@
+//! The rule for changes that were made side by side.
+
+use wrack_history::Operation;
+use wrack_plain_text::operation::request;
+use wrack_plain_text::text::moment;
+
+use super::{Explanation, explanation, plain};
+use crate::narrator::cause::context::AnomalyContext;
+use crate::narrator::paths::Answer;
+
+/// Among more operations some always overlap.
+const NAMED_MAX: usize = 3;
+/// The number of earlier changes with which a single one is compared.
+const RIVALS_MAX: usize = 7;
+
+/// Two nodes made changes without knowing of each other, or two changes overlapped.
+pub fn race(context: &AnomalyContext<'_>) -> Option<Explanation> {
+    pairs(context).into_iter().find_map(|pair| {
+        let words = unaware(context, pair).or_else(|| overlapped(context, pair))?;
+        explanation([plain(words), pair.into_iter().find_map(|one| context.interrupted(one))])
+    })
+}
+
+/// The changes that may have raced, the earlier one first.
+fn pairs<'s>(context: &'s AnomalyContext<'_>) -> Vec<[&'s Operation; 2]> {
+    let changes =
+        Vec::from_iter(context.acknowledged().filter(|_| context.named.len() <= NAMED_MAX));
+    // An anomaly may name only the change that was one too many.
+    if let (&[late], 1, []) = (&changes[..], context.named.len(), &context.anomaly.nodes[..]) {
+        let is_rival = |other: &&Operation| {
+            (&other.key, &other.function) == (&late.key, &late.function)
+                && other.is_ok()
+                && other.invoke < late.invoke
+        };
+        let rivals = context.timeline.run.history.operations.iter().rev().filter(is_rival);
+        let count = if context.has_effect(late) { RIVALS_MAX } else { 0 };
+        return rivals.take(count).map(|early| [early, late]).collect();
+    }
+    let with_earlier = |at: usize| changes[at + 1..].iter().map(move |early| (at, *early));
+    (0..changes.len()).flat_map(with_earlier).map(|(at, early)| [early, changes[at]]).collect()
+}
+
+/// Two nodes acknowledged the changes, and neither had seen the other one.
+fn unaware(context: &AnomalyContext<'_>, pair: [&Operation; 2]) -> Option<String> {
+    let (timeline, [early, late]) = (context.timeline, pair);
+    let mut answers = [timeline.origin(early)?, timeline.origin(late)?];
+    if answers[0].node == answers[1].node {
+        answers = [timeline.answer(early)?, timeline.answer(late)?];
+    }
+    let [first, second] = answers;
+    let has_seen =
+        |by: Answer, one| timeline.reached(one, by.node).is_some_and(|ns| ns <= by.sent_ns);
+    if first.node == second.node || has_seen(second, early) || has_seen(first, late) {
+        return None;
+    }
+    let both = match pair.map(request) {
+        [what, same] if what == same => format!("one {what} each"),
+        both => both.join(" and "),
+    };
+    let names = answers.map(|by| context.name(by.node)).join(" and ");
+    let times = answers.map(|by| moment(by.sent_ns)).join(" and ");
+    let neither = if early.precedes(late) { "Neither" } else { "The two overlapped, and neither" };
+    let unseen = format!("{neither} node had seen the other's operation");
+    Some(format!("{names} acknowledged {both}, at {times}. {unseen}"))
+}
+
+/// Two changes of the anomaly were open at the same time.
+fn overlapped(context: &AnomalyContext<'_>, pair: [&Operation; 2]) -> Option<String> {
+    let [early, late] = pair;
+    if early.precedes(late) || context.named.len() == 1 || !context.anomaly.nodes.is_empty() {
+        return None;
+    }
+    let nodes =
+        context.names([context.timeline.answer(early)?.node, context.timeline.answer(late)?.node]);
+    let (both, from) = (pair.map(request).join(" and "), moment(late.invoke.ns));
+    Some(format!("The operations {both} overlapped at {nodes}, starting at {from}"))
+}

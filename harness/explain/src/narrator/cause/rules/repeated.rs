@@ -1,0 +1,122 @@
+//! The rule for a change that took effect twice.
+
+use wrack_history::{Fact, FactRecord, NodeIndex, Operation};
+use wrack_plain_text::operation::request;
+use wrack_plain_text::text::moment;
+
+use super::changes::PASSED_ON_NS;
+use super::{Explanation, explanation, plain};
+use crate::narrator::cause::context::{AnomalyContext, Sentence};
+use crate::narrator::cause::stop::Stop;
+use crate::narrator::paths::Hop;
+
+/// An operation took effect twice: it looks for where its path forks.
+pub fn executed_twice(context: &AnomalyContext<'_>) -> Option<Explanation> {
+    let (&[operation], 1) = (&context.changes[..], context.named.len()) else { return None };
+    let [first, second] = two_effects(context, operation)?;
+    let again = match first.node == second.node {
+        true => "again".into(),
+        false => format!("{} did so again", context.name(second.node)),
+    };
+    let (name, what) = (context.name(first.node), request(operation));
+    let [first_at, second_at] = [first.ns, second.ns].map(moment);
+    let twice = format!("{name} executed {what} at {first_at}, and {again} at {second_at}");
+    let fork = first_fork(context, operation, second);
+    let forgot = context.last_restart(second.node, first.ns..=second.ns);
+    let forgot = forgot.filter(|_| fork.is_none_or(|fork| fork.subject() != second.node));
+    explanation([plain(twice), fork.map(|fork| fork.sentence(context)), forgot])
+}
+
+/// The first effect of an operation, and one at another position of its key, preferably on the same node.
+fn two_effects<'a>(
+    context: &AnomalyContext<'a>,
+    operation: &Operation,
+) -> Option<[&'a FactRecord; 2]> {
+    let effects = context.timeline.noted(operation).filter_map(|noted| match &noted.fact {
+        Fact::Effect { key, position, .. } => Some((noted, key, *position)),
+        _ => None,
+    });
+    let (first, key, position) = effects.clone().next()?;
+    let others = effects.filter(|(_, of, at)| *of == key && *at != position);
+    let (second, ..) = others.min_by_key(|(other, ..)| other.node != first.node)?;
+    Some([first, second])
+}
+
+/// A message by which an operation arrived once more.
+#[derive(Clone, Copy)]
+struct Fork<'a> {
+    hop: &'a Hop<'a>,
+    /// The earlier message that it repeats; `None` if the network duplicated it.
+    earlier: Option<&'a Hop<'a>>,
+    /// The stop of the sender or receiver of the earlier one, between the two.
+    stop: Option<Stop<'a>>,
+}
+
+/// From the last fork before the second effect back, as long as a node only passed on what it had received again.
+fn first_fork<'a>(
+    context: &AnomalyContext<'a>,
+    operation: &Operation,
+    second: &FactRecord,
+) -> Option<Fork<'a>> {
+    let timeline = context.timeline;
+    let path = timeline.path(operation).filter(|hop| timeline.is_server(hop.to));
+    let path =
+        Vec::from_iter(path.filter(|hop| hop.sent_ns <= second.ns && !hop.arrived_ns.is_empty()));
+    let forks =
+        (0..path.len()).filter_map(|at| Fork::at(context, path[at], &path[..at], second.ns));
+    let forks = Vec::from_iter(forks);
+    let upstream = |later: &&Fork<'a>| forks.iter().rfind(|fork| is_passed_on(fork.hop, later.hop));
+    let last = forks.iter().rfind(|fork| fork.hop.to == second.node).or(forks.last());
+    std::iter::successors(last, upstream).last().copied()
+}
+
+fn is_passed_on(received: &Hop<'_>, sent: &Hop<'_>) -> bool {
+    let is_just_before = |ns: &u64| (*ns..=ns + PASSED_ON_NS).contains(&sent.sent_ns);
+    received.to == sent.from
+        && received.sent_ns < sent.sent_ns
+        && received.arrived_ns.iter().any(is_just_before)
+}
+
+impl<'a> Fork<'a> {
+    /// The fork at a message, if it arrived twice up to a time, or repeats one of those before it.
+    fn at(
+        context: &AnomalyContext<'a>,
+        hop: &'a Hop<'a>,
+        before: &[&'a Hop<'a>],
+        until_ns: u64,
+    ) -> Option<Self> {
+        if hop.arrived_ns.iter().filter(|ns| **ns <= until_ns).count() > 1 {
+            return Some(Self { hop, earlier: None, stop: None });
+        }
+        let shape =
+            |hop: &Hop<'a>| ([hop.from, hop.to].map(|node| context.timeline.group(node)), hop.kind);
+        let earlier = before.iter().copied().find(|other| {
+            shape(other) == shape(hop) && (other.to == hop.to || other.sent_ns < hop.sent_ns)
+        })?;
+        let stop = |node| context.stop(node, earlier.sent_ns..=hop.sent_ns);
+        Some(Self { hop, earlier: Some(earlier), stop: stop(earlier.from).or(stop(earlier.to)) })
+    }
+
+    /// The node that its sentence is about.
+    fn subject(self) -> NodeIndex {
+        let node = if self.earlier.is_some() { self.hop.from } else { self.hop.to };
+        self.stop.map_or(node, |stop| stop.node)
+    }
+
+    fn sentence(self, context: &AnomalyContext<'_>) -> Sentence {
+        let (from, to) = (context.name(self.hop.from), context.name(self.hop.to));
+        let how = match self.earlier {
+            None => {
+                return format!("The network delivered the message from {from} to {to} twice")
+                    .into();
+            }
+            Some(earlier) if earlier.from == self.hop.from => "again".into(),
+            Some(earlier) => format!("as {} had", context.name(earlier.from)),
+        };
+        let sent = format!("{from} sent it to {to} {how} at {}", moment(self.hop.sent_ns));
+        match self.stop {
+            Some(stop) => stop.within(format!("{sent}, after {} {stop}", context.name(stop.node))),
+            None => sent.into(),
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! The faults that can have led to an anomaly, and how likely the record makes each of them.
+//!
+//! It only decides what is tried first, for a cause and by the shrinker. Nothing is told because of it.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
+use wrack_history::duration::SECOND;
+use wrack_history::fault::ResolvedFault;
+use wrack_history::stack::Hit;
+use wrack_history::{Anomaly, NodeIndex, Operation, Run};
+use wrack_plain_text::trail;
+
+use super::context::only_reads;
+use super::identity::first_harm;
+use super::stop::Stop;
+use crate::narrator::{Timeline, named, time_of};
+
+/// A fault that acted before an anomaly showed.
+#[derive(Clone, Copy, Debug)]
+pub struct Suspect {
+    /// Its place in [`Run::faults`].
+    pub fault: usize,
+    /// When it most likely did the harm: the time of one of its stops, or else its beginning.
+    pub harm_ns: u64,
+    /// How strongly the record points to the fault.
+    pub likelihood: Likelihood,
+}
+
+/// The signs against a fault, the strongest first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Likelihood {
+    /// Effects are only counted while an operation is open, so a fault without one may still have acted.
+    pub has_effect: bool,
+    /// It acted between the first change of the anomaly and the moment when that showed, or was over only just before.
+    pub is_near: bool,
+    /// It took data from a disk.
+    pub is_lossy: bool,
+    /// It concerns a node of the anomaly.
+    pub is_aimed: bool,
+    /// It stopped a node, or cut one off.
+    pub is_stop: bool,
+    /// The time from it to that change, or else to that moment.
+    pub distance_ns: Reverse<u64>,
+}
+
+/// The suspects of an anomaly, in the order in which they first acted.
+pub fn find_all(timeline: &Timeline<'_>, anomaly: &Anomaly) -> Vec<Suspect> {
+    let faults = &timeline.run.faults;
+    let reach = Reach::new(timeline, &first_harm(anomaly, timeline.run));
+    let stops = Stop::all(timeline, &Vec::from_iter(0..faults.len()));
+    let suspect = |(at, fault): (usize, &ResolvedFault)| {
+        let own = Vec::from_iter(stops.iter().copied().filter(|stop| stop.fault == at));
+        let first_ns = match fault.kind.as_str() {
+            // A trap does nothing until it triggers.
+            "failpoint" => own.first().map(|it| it.ns).or(fault.effect_span_ns.map(|it| it.0)),
+            _ => fault.injected_ns,
+        };
+        let first_ns = first_ns.filter(|ns| *ns <= reach.until_ns)?;
+        let stop = reach.decisive(timeline, &own);
+        let harm_ns = stop.map_or(first_ns, |stop| stop.ns);
+        let likelihood = reach.likelihood(timeline, fault, (harm_ns, stop));
+        Some((first_ns, Suspect { fault: at, harm_ns, likelihood }))
+    };
+    let mut all = Vec::from_iter(faults.iter().enumerate().filter_map(suspect));
+    all.sort_by_key(|(first_ns, _)| *first_ns);
+    all.into_iter().map(|(_, suspect)| suspect).collect()
+}
+
+/// The operations of an anomaly that change something; of several that were lost independently, only the first.
+pub fn changes<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<&'a Operation> {
+    let is_outage = wrack_checkers::profile(&anomaly.code).is_liveness;
+    named(run, &first_harm(anomaly, run)).filter(|one| !is_outage && !only_reads(one)).collect()
+}
+
+/// The index of the most likely one.
+pub fn likeliest(suspects: &[Suspect]) -> Option<usize> {
+    (0..suspects.len()).max_by_key(|at| suspects[*at].likelihood)
+}
+
+/// The time and the nodes in which an anomaly has developed.
+pub(super) struct Reach {
+    /// When its first change began, or the first message with its value was sent.
+    from_ns: Option<u64>,
+    /// No later fault can have led to it.
+    until_ns: u64,
+    nodes: BTreeSet<NodeIndex>,
+}
+
+impl Reach {
+    pub fn new(timeline: &Timeline<'_>, anomaly: &Anomaly) -> Self {
+        let (run, named) = (timeline.run, named(timeline.run, anomaly));
+        let is_outage = wrack_checkers::profile(&anomaly.code).is_liveness;
+        let changes = changes(run, anomaly).into_iter();
+        let trail = trail::of(run, anomaly);
+        let begins = changes.map(|one| one.invoke.ns).chain(trail.iter().map(|(one, _)| one.ns));
+        // What is left undone is dated by its operation, and only the end of the run shows it.
+        let has_seen = |one: &Operation| is_outage || only_reads(one) || !one.result.is_nil();
+        let is_undone = named.clone().next().is_some() && !named.clone().any(has_seen);
+        let completed = named.clone().filter(|one| one.is_ok()).map(|one| one.complete.ns);
+        let until_ns = completed.fold(time_of(run, anomaly), u64::max);
+        let serving = named.filter_map(|one| Some(timeline.served(one)?.node));
+        let ends = trail.iter().flat_map(|(sent, one)| one.to.into_iter().chain([sent.node]));
+        Self {
+            from_ns: begins.min(),
+            until_ns: if is_undone { run.phases.end_ns } else { until_ns },
+            nodes: serving.chain(ends).chain(anomaly.nodes.iter().copied()).collect(),
+        }
+    }
+
+    /// The stop of a fault that most likely did the harm.
+    pub fn decisive<'a>(&self, timeline: &Timeline<'_>, stops: &[Stop<'a>]) -> Option<Stop<'a>> {
+        let earlier = stops.iter().copied().filter(|stop| stop.ns <= self.until_ns);
+        earlier.max_by_key(|stop| {
+            let is_later = self.from_ns.is_none_or(|ns| ns <= stop.ns);
+            let is_aimed = self.nodes.contains(&stop.node);
+            (is_later, is_lossy(timeline, *stop), is_aimed, self.distance_ns(stop.ns))
+        })
+    }
+
+    fn likelihood(
+        &self,
+        timeline: &Timeline<'_>,
+        fault: &ResolvedFault,
+        (harm_ns, stop): (u64, Option<Stop<'_>>),
+    ) -> Likelihood {
+        let is_its = |node: &NodeIndex| match stop {
+            Some(stop) => stop.node == *node,
+            None => fault.nodes.contains(&timeline.run.nodes[usize::from(*node)]),
+        };
+        let is_damage = matches!(fault.kind.as_str(), "bit-rot" | "disk-loss");
+        let is_lossy = is_damage || stop.is_some_and(|stop| is_lossy(timeline, stop));
+        let over_ns = match (stop, fault.settings.duration("down")) {
+            // What was lost before a change began is not that change.
+            (Some(_), _) if is_lossy && self.from_ns > Some(harm_ns) => None,
+            (Some(_), Some(down_ns)) => Some(harm_ns + down_ns),
+            _ => Some(fault.healed_ns.unwrap_or(u64::MAX)),
+        };
+        Likelihood {
+            has_effect: fault.effect > 0,
+            is_near: over_ns.is_some_and(|ns| self.overlaps(harm_ns..=ns)),
+            is_lossy,
+            is_aimed: fault.nodes.is_empty() && stop.is_none() || self.nodes.iter().any(is_its),
+            is_stop: stop.is_some() || fault.kind == "partition",
+            distance_ns: self.distance_ns(harm_ns),
+        }
+    }
+
+    fn overlaps(&self, time: RangeInclusive<u64>) -> bool {
+        self.from_ns.is_none_or(|ns| ns <= time.end().saturating_add(SECOND / 2))
+    }
+
+    fn distance_ns(&self, ns: u64) -> Reverse<u64> {
+        Reverse(self.from_ns.unwrap_or(self.until_ns).abs_diff(ns))
+    }
+}
+
+/// Without a trace, each power failure counts.
+fn is_lossy(timeline: &Timeline<'_>, stop: Stop<'_>) -> bool {
+    let is_known = !timeline.trace.events.is_empty();
+    stop.hit == Hit::PowerFailure
+        && !(is_known && timeline.taken_back(stop.node, stop.ns).is_empty())
+}

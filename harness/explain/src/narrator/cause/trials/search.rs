@@ -1,0 +1,277 @@
+//! Finds the faults that an anomaly of a real program needs, with few runs.
+//!
+//! An anomaly that stays without some faults does not need them. One that is gone may have lost only its timing, for in a
+//! real program each fault changes all that follows. So a fault counts as needed only if the anomaly is gone without it,
+//! and is there with it under a second timing; or if it took data from a disk on the way of the anomaly.
+//!
+//! | step | runs | with |
+//! |---|---|---|
+//! | 1 | 1 | no faults |
+//! | 2 | 1 | only the likeliest one; if that is enough, it goes on with step 5 |
+//! | 3 | 1 or 2, and a bisection if the guess is wrong | the first few faults, to find the last one that is needed |
+//! | 4 | up to 3 | that one, and fewer of the earlier ones |
+//! | 5 | up to 1 | other random draws after it, unless the timing has already changed |
+//! | 6 | the rest | without single earlier ones |
+
+use super::super::needed::Blame;
+use super::super::suspects::{self, Suspect};
+
+/// So many earlier faults are tested one by one, or named.
+const NEAR_MAX: usize = 2;
+
+/// A run with the same seed.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Trial {
+    /// The places of its faults.
+    pub faults: Vec<usize>,
+    /// From when on it has other random draws.
+    pub retimed_ns: Option<u64>,
+}
+
+/// What a trial shows of an anomaly.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Seen {
+    Nothing,
+    /// Its guarantee breaks at another moment.
+    Elsewhere,
+    /// It breaks at about the same time.
+    Like,
+    Same,
+}
+
+/// What the trials have shown. Faults are places in the run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(in super::super) struct Shown {
+    /// It is gone without any one of these.
+    pub needed: Vec<usize>,
+    /// Why that may be chance. There is then only one of them.
+    pub doubt: Option<Doubt>,
+    pub breaks_anyway: bool,
+    /// The number of earlier faults that were shown neither to be needed nor not to be, and the likeliest of them.
+    pub others: usize,
+    pub near: Vec<usize>,
+    /// Whether it is gone without them.
+    pub are_others_tested: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in super::super) enum Doubt {
+    /// With the fault and another timing, it is gone as well.
+    Timing,
+    /// No run was left to try that.
+    Untested,
+}
+
+/// Runs a trial; `None` if no run is left.
+type Runner<'a> = &'a mut dyn FnMut(&Trial) -> Option<Seen>;
+
+pub(super) fn blame(suspects: &[Suspect], run: Runner<'_>) -> Blame {
+    let Some(guess) = suspects::likeliest(suspects) else { return Blame::EarlierStart };
+    let Suspect { fault, likelihood, .. } = suspects[guess];
+    let is_likely = likelihood.has_effect && likelihood.is_near;
+    let untested = if is_likely { Blame::Suspected(fault) } else { Blame::Untested };
+    Search { suspects, run, least: Seen::Like }.blame(guess).unwrap_or(untested)
+}
+
+/// Its faults are indices of `suspects`.
+struct Search<'a> {
+    suspects: &'a [Suspect],
+    run: Runner<'a>,
+    /// What a trial must show to count as the anomaly.
+    least: Seen,
+}
+
+impl Search<'_> {
+    fn blame(&mut self, guess: usize) -> Option<Blame> {
+        let (calm, signs) = (self.seen(&[], None)?, self.suspects[guess].likelihood);
+        let breaks_anyway = calm == Seen::Elsewhere;
+        if calm >= Seen::Like || breaks_anyway && !(signs.is_near && signs.is_lossy) {
+            return Some(Blame::None { is_same: calm == Seen::Same });
+        }
+        let is_enough = self.suspects.len() > 1 && self.stays(&[guess])?;
+        let kept = if is_enough { vec![guess] } else { Vec::from_iter(0..=self.last(guess)?) };
+        let last = kept[kept.len() - 1];
+        let signs = self.suspects[last].likelihood;
+        let is_direct = !breaks_anyway && signs.is_near;
+        if is_direct && (signs.is_stop || signs.is_lossy) {
+            // Under another timing, such a fault hits other operations.
+            self.least = Seen::Elsewhere;
+        }
+        let kept = self.fewer(kept);
+        let has_shifted = |at| !kept.contains(&at) && self.suspects[at].likelihood.has_effect;
+        let is_sure = is_direct && signs.is_lossy && signs.is_aimed
+            || !breaks_anyway && (0..last).any(has_shifted);
+        let doubt = match is_sure.then_some(true).or_else(|| self.stays_retimed(&kept, last)) {
+            Some(true) => None,
+            _ if breaks_anyway => return Some(Blame::None { is_same: false }),
+            _ if !signs.has_effect => return Some(Blame::Untested),
+            Some(false) => Some(Doubt::Timing),
+            None => Some(Doubt::Untested),
+        };
+        Some(Blame::Tried(Shown { breaks_anyway, ..self.one_by_one(kept, doubt) }))
+    }
+
+    /// The fault with which the first ones are enough, while they are not without it.
+    fn last(&mut self, guess: usize) -> Option<usize> {
+        let (mut too_few, mut enough) = (0, self.suspects.len());
+        while too_few + 1 < enough {
+            let likely = [guess, guess + 1].into_iter().find(|it| too_few < *it && *it < enough);
+            let count = likely.unwrap_or(too_few.midpoint(enough));
+            match self.stays(&Vec::from_iter(0..count))? {
+                true => enough = count,
+                false => too_few = count,
+            }
+        }
+        Some(too_few)
+    }
+
+    /// A part of these faults that is enough, too. It has the last one.
+    fn fewer(&mut self, kept: Vec<usize>) -> Vec<usize> {
+        let (count, last) = (kept.len(), kept[kept.len() - 1]);
+        let near = self.near(&kept[..count - 1]).into_iter().chain([last]).collect();
+        let mut parts = [vec![last], near, kept[count / 2..].to_vec()].into_iter();
+        parts.find(|part| part.len() < count && self.stays(part) == Some(true)).unwrap_or(kept)
+    }
+
+    /// Tests the likeliest of these faults, which are enough. `doubt` concerns the last one.
+    fn one_by_one(&mut self, mut kept: Vec<usize>, doubt: Option<Doubt>) -> Shown {
+        let last = kept[kept.len() - 1];
+        let mut needed = vec![last];
+        let singles = if doubt.is_none() { self.near(&kept[..kept.len() - 1]) } else { Vec::new() };
+        for one in singles.into_iter().rev() {
+            let without = Vec::from_iter(kept.iter().copied().filter(|other| *other != one));
+            match self.stays(&without) {
+                Some(true) => kept = without,
+                Some(false) if self.stays_retimed(&kept, one) == Some(true) => {
+                    needed.insert(0, one)
+                }
+                _ => {}
+            }
+        }
+        let others = Vec::from_iter(kept.into_iter().filter(|one| !needed.contains(one)));
+        let is_enough = if others.is_empty() { Some(true) } else { self.stays(&needed) };
+        let others = if is_enough == Some(true) { Vec::new() } else { others };
+        Shown {
+            needed: self.places(&needed),
+            doubt,
+            breaks_anyway: false,
+            others: others.len(),
+            near: self.places(&self.near(&others)),
+            are_others_tested: is_enough.is_some(),
+        }
+    }
+
+    /// The likeliest of these faults, if they had an effect near the anomaly; in their order.
+    fn near(&self, faults: &[usize]) -> Vec<usize> {
+        let signs = |at: &usize| self.suspects[*at].likelihood;
+        let mut near = faults.to_vec();
+        near.retain(|at| signs(at).has_effect && signs(at).is_near);
+        near.sort_by_key(signs);
+        near.drain(..near.len().saturating_sub(NEAR_MAX));
+        near.sort_unstable();
+        near
+    }
+
+    fn stays(&mut self, faults: &[usize]) -> Option<bool> {
+        Some(self.seen(faults, None)? >= self.least)
+    }
+
+    /// The same with another timing right after one of them has acted.
+    fn stays_retimed(&mut self, faults: &[usize], after: usize) -> Option<bool> {
+        Some(self.seen(faults, Some(self.suspects[after].harm_ns + 1))? >= self.least)
+    }
+
+    fn seen(&mut self, faults: &[usize], retimed_ns: Option<u64>) -> Option<Seen> {
+        let trial = Trial { faults: self.places(faults), retimed_ns };
+        (self.run)(&trial)
+    }
+
+    fn places(&self, faults: &[usize]) -> Vec<usize> {
+        faults.iter().map(|at| self.suspects[*at].fault).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use proptest::prelude::*;
+
+    use super::super::super::suspects::Likelihood;
+    use super::*;
+
+    /// Fault number `n` acts at time `10 * n`. Returns the blame and the number of runs.
+    fn search(count: usize, guess: usize, shows: impl Fn(&Trial) -> bool) -> (Blame, usize) {
+        let suspect = |fault| Suspect {
+            fault,
+            harm_ns: 10 * fault as u64,
+            likelihood: Likelihood {
+                has_effect: true,
+                is_near: fault + 2 >= guess,
+                is_lossy: fault == guess,
+                ..Likelihood::default()
+            },
+        };
+        let mut tried = BTreeSet::new();
+        let blame = blame(&Vec::from_iter((0..count).map(suspect)), &mut |trial| {
+            tried.insert(trial.clone());
+            Some(if shows(trial) { Seen::Same } else { Seen::Nothing })
+        });
+        (blame, tried.len())
+    }
+
+    fn shown(blame: Blame) -> Shown {
+        if let Blame::Tried(shown) = blame { shown } else { panic!("{blame:?}") }
+    }
+
+    #[test]
+    fn a_right_guess_takes_two_runs() {
+        let (blame, runs) = search(15, 9, |trial| trial.faults.contains(&9));
+        let Shown { needed, doubt, others, .. } = shown(blame);
+        assert_eq!((needed, doubt, others, runs), (vec![9], None, 0, 2));
+        assert_eq!(search(15, 9, |_| true), (Blame::None { is_same: true }, 1));
+        assert_eq!(search(0, 0, |_| true), (Blame::EarlierStart, 0));
+    }
+
+    #[test]
+    fn an_anomaly_of_other_operations_counts_only_for_a_fault_that_stops_or_loses_data() {
+        let blame = |likelihood: Likelihood, retimed: Option<Seen>| {
+            let likelihood = Likelihood { has_effect: true, is_near: true, ..likelihood };
+            let only = [Suspect { fault: 0, harm_ns: 0, likelihood }];
+            blame(&only, &mut |trial| trial.retimed_ns.map_or(Some(Seen::Nothing), |_| retimed))
+        };
+        let doubt = |likelihood, retimed| shown(blame(likelihood, retimed)).doubt;
+        let (mild, elsewhere) = (Likelihood::default(), Some(Seen::Elsewhere));
+        assert_eq!(doubt(mild, elsewhere), Some(Doubt::Timing));
+        assert_eq!(doubt(Likelihood { is_stop: true, ..mild }, elsewhere), None);
+        assert_eq!(doubt(Likelihood { is_stop: true, ..mild }, None), Some(Doubt::Untested));
+        assert_eq!(doubt(Likelihood { is_lossy: true, is_aimed: true, ..mild }, None), None);
+    }
+
+    proptest! {
+        /// The program has a race that shows only if nothing changes up to some time, and needs some faults or none.
+        #[test]
+        fn a_fault_that_only_sets_the_timing_is_never_called_needed(
+            (count, guess, fragile, real) in (1usize..16).prop_flat_map(|count| {
+                (Just(count), 0..count, 0..=count, prop::collection::btree_set(0..count, 0..3))
+            }),
+        ) {
+            let (blame, _) = search(count, guess, |trial| {
+                let is_unchanged = (0..fragile).all(|at| trial.faults.contains(&at))
+                    && trial.retimed_ns.is_none_or(|ns| ns + 5 > 10 * fragile as u64);
+                is_unchanged && real.iter().all(|at| trial.faults.contains(at))
+            });
+            if fragile == 0 && real.is_empty() {
+                prop_assert_eq!(blame, Blame::None { is_same: true });
+                return Ok(());
+            }
+            let Shown { needed, doubt, others, .. } = shown(blame);
+            match real.last().filter(|last| **last >= fragile) {
+                Some(last) => prop_assert!(doubt.is_none() && needed.last() == Some(last)),
+                None => prop_assert_eq!(doubt, Some(Doubt::Timing)),
+            }
+            prop_assert!(doubt.is_some() || needed.iter().all(|one| real.contains(one)));
+            prop_assert!(others > 0 || real.iter().all(|one| needed.contains(one)));
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! The request for a run: what to run, and what to keep of it.
+
+use wrack_history::run::{Phases, Run};
+use wrack_scenario::{Expectation, Scenario};
+use wrack_sim::{Cluster, TraceLevel};
+
+use crate::Case;
+use crate::catalogue::DesignEntry;
+use crate::judge::JudgedRecord;
+use crate::record::Record;
+use crate::timing::overtime;
+
+/// A run to execute.
+#[derive(Clone, Copy)]
+pub struct RunRequest<'a> {
+    /// The scenario, with what its swarm drew.
+    pub scenario: &'a Scenario,
+    /// What is tested.
+    pub design: &'a DesignEntry,
+    /// The variant to run.
+    pub variant: &'a Expectation,
+    /// The seed.
+    pub seed: u64,
+    /// The part of the trace to keep.
+    pub trace: TraceLevel,
+    /// Whether to measure objectives and alerts for a broken variant, too.
+    pub observed: bool,
+    /// Measurements for the charts of a report, if needed.
+    pub sampling: Option<&'a Sampling>,
+    /// Whether to note the states of the cluster.
+    pub states: bool,
+    /// Whether to note the functions that the members of a system enter.
+    pub functions: bool,
+    /// Whether it is one of many runs, so that a system may continue from a snapshot.
+    pub is_one_of_many: bool,
+    /// Whether the run can stop as soon as it is not linearizable.
+    pub early: bool,
+    /// Whether the final reads wait for all timers of the design.
+    pub has_overtime: bool,
+}
+
+/// Measurements for the charts of a report.
+#[derive(Clone, Debug, Default)]
+pub struct Sampling {
+    /// The time windows in which the trace is kept; if empty, it is not kept.
+    pub windows: Vec<(u64, u64)>,
+    /// The interval between two samples of the clocks.
+    pub step_ns: u64,
+}
+
+impl<'a> RunRequest<'a> {
+    /// An ordinary run with this seed: it keeps no trace and continues to its end.
+    pub fn new(Case { scenario, design, variant }: Case<'a>, seed: u64) -> Self {
+        Self {
+            scenario,
+            design,
+            variant,
+            seed,
+            trace: TraceLevel::Hash,
+            observed: false,
+            sampling: None,
+            states: false,
+            functions: false,
+            is_one_of_many: false,
+            early: false,
+            has_overtime: false,
+        }
+    }
+
+    /// The request that repeats a run.
+    pub fn repeating(case: Case<'a>, run: &Run) -> Self {
+        Self { has_overtime: overtime::was_given(run), ..Self::new(case, run.seed) }
+    }
+
+    /// Executes the run, and does not judge it.
+    pub fn execute(&self) -> Record {
+        (self.design.execute)(self)
+    }
+
+    /// Executes the run, and judges its record.
+    pub fn execute_and_judge(&self) -> JudgedRecord {
+        (self.design.execute_and_judge)(self)
+    }
+
+    /// The workload of the scenario.
+    pub fn workload(&self) -> &'static wrack_workloads::Entry {
+        let name = &self.scenario.workload.name;
+        self.design.own.workload(name).expect("the reader knows the workload")
+    }
+
+    /// The cluster, as its nodes see it.
+    pub fn cluster(&self) -> Cluster {
+        let mut settings = self.scenario.parameters.clone();
+        settings.0.extend(self.variant.parameters.0.clone());
+        let variant = self.variant.variant.clone();
+        Cluster { names: self.scenario.nodes.clone(), settings, variant }
+    }
+}
+
+/// The end of each phase of a scenario. The run itself ends later.
+pub fn phases(scenario: &Scenario) -> Phases {
+    let heal_ns = scenario.phases.faults_ns;
+    let quiet_end_ns = heal_ns + scenario.phases.quiet_ns;
+    Phases { heal_ns, quiet_end_ns, end_ns: quiet_end_ns }
+}

@@ -1,0 +1,209 @@
+//! Draws the shape of a run on a running system, for `vary` of a swarm: its theme, its length and its load.
+//!
+//! Theme and length follow from the number of the seed. Any few seeds in a row therefore have all themes, and most of them are
+//! short: the lengths of a theme go 1, 2, 1, 4, 1, 2, 1, 8 …, so that each gets the same time (Luby, Sinclair and Zuckerman,
+//! "Optimal speedup of Las Vegas algorithms", 1993).
+
+use wrack_history::duration::{MILLISECOND, SECOND};
+use wrack_history::setting::Delay;
+use wrack_history::{Setting, Swarm};
+use wrack_nemesis::swarm::{Theme, stream};
+use wrack_scenario::system::PREPARE;
+use wrack_scenario::{Pace, Scenario, System};
+use wrack_sim::Stream;
+use wrack_workloads::generations::{WRITES_PER_KEY, writes_per_key};
+
+use super::vary::one_of;
+use crate::catalogue::DesignEntry;
+
+/// The longest run has the whole fault phase, and the shortest one with faults that phase halved this often.
+const HALVINGS: u32 = 4;
+/// Operations per second of a run that looks for races. Few systems are faster, so its clients are always busy.
+const FULL_SPEED: u64 = 2_000;
+const KILO: u64 = 1_000;
+
+/// What the number of a seed decides.
+#[derive(Clone, Copy)]
+pub(super) struct SeedTheme {
+    pub theme: Theme,
+    /// The number of cycles of themes before it.
+    pub cycles: u64,
+    /// How often the length of its run is doubled.
+    level: u32,
+}
+
+impl SeedTheme {
+    pub fn from_seed(seed: u64, cycle: &[Theme]) -> Self {
+        let (cycles, position) = (seed / cycle.len() as u64, seed % cycle.len() as u64);
+        // The position keeps neighbours from being long together.
+        let level = if cycles == 0 { 0 } else { (cycles + position).trailing_ones().min(HALVINGS) };
+        Self { theme: cycle[position as usize], cycles, level }
+    }
+
+    fn halvings(self) -> u32 {
+        let most = match self.theme {
+            Theme::Races => return HALVINGS + 1 - self.level.min(2),
+            Theme::InRecovery | Theme::ConnectionsBreak => HALVINGS,
+            Theme::AfterAnswer | Theme::AtPlaces(_) | Theme::Chance => HALVINGS - 1,
+            // Systems wait for seconds before they replace a leader.
+            _ => HALVINGS - 2,
+        };
+        most.saturating_sub(self.level)
+    }
+}
+
+/// The themes that the seeds of a scenario take in turn.
+pub(super) fn cycle(scenario: &Scenario, swarm: &Swarm) -> Vec<Theme> {
+    Theme::cycle(swarm, scenario.nodes.len(), objects(scenario).is_some())
+}
+
+/// The number of objects, if the operations are transactions.
+fn objects(scenario: &Scenario) -> Option<i64> {
+    scenario.workload.settings.integer("objects")
+}
+
+/// Changes a scenario for a turn, and returns the swarm that draws its other faults.
+pub(super) fn draw(
+    scenario: &mut Scenario,
+    (swarm, system): (&Swarm, &System),
+    entry: &DesignEntry,
+    (seed, seed_theme): (u64, SeedTheme),
+) -> Swarm {
+    let stream = &mut stream(seed, "course", 0);
+    if scenario.faults.is_empty() && scenario.operations.is_none() {
+        scenario.phases.faults_ns >>= seed_theme.halvings();
+        let is_racing = seed_theme.theme == Theme::Races;
+        let load = &mut LoadDraw { scenario, system, is_racing, stream };
+        load.clients(seed_theme);
+        load.latency();
+        load.keys(entry);
+    }
+    let (never, seldom) = (1_000_000, swarm.absent_per_million.max(850_000));
+    let absent_per_million = match seed_theme.theme {
+        Theme::Chance => swarm.absent_per_million,
+        Theme::Races => never,
+        _ => one_of(stream, [never, never, never, seldom]),
+    };
+    Swarm { absent_per_million, ..swarm.clone() }
+}
+
+struct LoadDraw<'a> {
+    scenario: &'a mut Scenario,
+    system: &'a System,
+    is_racing: bool,
+    stream: &'a mut Stream,
+}
+
+impl LoadDraw<'_> {
+    /// Their number, their rate and their mix. Clients wait for each answer, so a slow system gets fewer operations.
+    fn clients(&mut self, SeedTheme { theme, level, .. }: SeedTheme) {
+        let (workload, stream) = (&mut self.scenario.workload, &mut *self.stream);
+        let (usual, least) = (workload.clients, self.system.client.to.len() as u32);
+        workload.pace = Pace::Closed;
+        workload.clients = match self.is_racing {
+            true => one_of(stream, [usual, 2 * usual, 2 * usual]),
+            false => one_of(stream, [usual / 2, usual, usual]).max(least),
+        };
+        let operations = one_of(stream, [100, 200, 400]) * u64::from(2 + level) / 2;
+        let per_kilosecond = |count| count * KILO * SECOND / self.scenario.phases.faults_ns.max(1);
+        workload.rate_per_kilosecond = match theme {
+            Theme::Races => FULL_SPEED * KILO,
+            Theme::MemberLags | Theme::ConnectionsBreak => per_kilosecond(4 * operations),
+            _ => per_kilosecond(operations),
+        }
+        .max(20 * KILO);
+        for (function, weight) in &mut workload.mix {
+            let is_read = wrack_sequential::only_observes(function);
+            *weight *= one_of(stream, if is_read { [1, 1, 4] } else { [1, 2, 4] });
+        }
+    }
+
+    /// If some messages take much longer than others, operations overtake each other.
+    fn latency(&mut self) {
+        if self.stream.chance(if self.is_racing { 750_000 } else { 166_666 }) {
+            let sigma_milli = one_of(self.stream, [1_000, 1_000, 1_500]);
+            let delay = Delay::LogNormal { median_ns: MILLISECOND / 2, sigma_milli };
+            let links = &mut self.scenario.environment;
+            (links.client_latency, links.peer_latency) = (delay.clone(), delay);
+        }
+    }
+
+    /// How many keys or objects are in use at a time, and whether fresh ones keep replacing them.
+    fn keys(&mut self, entry: &DesignEntry) {
+        let workload = &self.scenario.workload;
+        let known = entry.own.workload(&workload.name).expect("the reader knows it");
+        let is_prepared = self.system.has(PREPARE);
+        // The setup may have made exactly the usual keys. A smoke test shows that others work only if they begin empty.
+        let has_any = self.system.client.own.is_empty()
+            && (is_prepared || (known.initial)(&workload.settings).is_nil());
+        let (in_use, per_read) = match (objects(self.scenario), workload.keys) {
+            (Some(usual), _) => {
+                let objects = self.transactions(usual);
+                (objects, objects)
+            }
+            (None, ..=1) => return,
+            (None, usual) => {
+                // On few keys, writes overlap, and then a lost one can pass for the earlier one.
+                let keys =
+                    one_of(self.stream, if self.is_racing { [1, 2, 2, 5] } else { [2, 5, 12, 12] });
+                self.scenario.workload.keys = if has_any { keys } else { keys.min(usual) };
+                (self.scenario.workload.keys.into(), 1)
+            }
+        };
+        if has_any && self.stream.chance(if self.is_racing { 750_000 } else { 333_333 }) {
+            // Each key costs its final reads through every member.
+            let total = if self.is_racing && !is_prepared { 256 * per_read * per_read } else { 24 };
+            self.retire_keys(total.div_ceil(in_use));
+        }
+    }
+
+    /// Most anomalies of isolation need several transactions that are open on the same objects. Returns the number of those.
+    fn transactions(&mut self, usual: i64) -> u64 {
+        let (objects, length) = match self.is_racing {
+            true => (one_of(self.stream, [2, 3, 4]), one_of(self.stream, [4, 6, 6])),
+            false => (one_of(self.stream, [2, 4, 8]), one_of(self.stream, [1, 3, 4, 6])),
+        };
+        let objects = objects.min(usual);
+        let drawn = [
+            ("objects", Setting::Integer(objects)),
+            ("length", Setting::Integer(length)),
+            ("writes", Setting::PerMillion(one_of(self.stream, [350_000, 350_000, 600_000]))),
+        ];
+        self.scenario.workload.settings.0.extend(drawn.map(|(name, value)| (name.into(), value)));
+        objects as u64
+    }
+
+    /// Lets the fault phase have at most this many generations of keys.
+    fn retire_keys(&mut self, generations: u64) {
+        let workload = &mut self.scenario.workload;
+        let operations = u128::from(workload.rate_per_kilosecond)
+            * u128::from(self.scenario.phases.faults_ns)
+            / u128::from(KILO * SECOND);
+        let mut asked = workload.clone();
+        asked.settings.0.insert(WRITES_PER_KEY.name.into(), Setting::Integer(1));
+        if let Some((writes, per_operations)) = writes_per_key(&asked) {
+            let each = (operations * writes).div_ceil(per_operations * u128::from(generations));
+            let each = (each as i64).max(one_of(self.stream, [2, 4, 6]));
+            workload.settings.0.insert(WRITES_PER_KEY.name.into(), Setting::Integer(each));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_length_of_a_theme_gets_the_same_time_in_cycles_of_any_size() {
+        for size in 1..=16 {
+            let cycle = vec![Theme::InRecovery; size];
+            let mut time = [0; HALVINGS as usize + 1];
+            for seed in (size..).step_by(size).take(32) {
+                let seed_theme = SeedTheme::from_seed(seed as u64, &cycle);
+                time[seed_theme.level as usize] += 16 >> seed_theme.halvings();
+            }
+            assert_eq!(time, [16, 16, 16, 16, 32]);
+            assert!((0..size as u64).all(|seed| SeedTheme::from_seed(seed, &cycle).level == 0));
+        }
+    }
+}
