@@ -39,7 +39,7 @@ struct Entered {
 /// What many runs have entered. The order in which they are added does not matter.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CoverageTally {
-    /// By the ids of their listings.
+    /// The measured programs, by the ids of their listings.
     pub programs: BTreeMap<u32, Program>,
     /// Reasons, each with the name of a program.
     unmeasured: BTreeSet<(String, String)>,
@@ -50,7 +50,7 @@ pub struct CoverageTally {
 pub struct Program {
     /// Where its copies are.
     pub paths: BTreeSet<String>,
-    /// Those by which members ran it.
+    /// The names by which members ran it.
     names: BTreeSet<String>,
     /// For each function of its listing, the number of runs that entered it.
     runs: Vec<u64>,

@@ -19,7 +19,7 @@ pub(super) struct Listed {
 }
 
 impl Listing {
-    /// That of the program at a path, if it is still the one with this id.
+    /// Lists the program at a path, if it is still the one with this id.
     #[cfg(feature = "symbols")]
     pub fn read(path: &str, id: u32) -> Option<Self> {
         // The files with its symbols can be in the same image.

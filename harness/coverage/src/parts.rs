@@ -29,9 +29,9 @@ pub struct Part {
 pub struct Parts {
     /// The files that are in use and have gaps. Those with much of both come first.
     pub partly_entered: Vec<Part>,
-    /// Those that runs have hardly entered, the largest first.
+    /// The packages that runs have hardly entered, the largest first.
     pub untested_packages: Vec<Part>,
-    /// The same for the files of the other packages.
+    /// The hardly entered files of the other packages.
     pub untested_files: Vec<Part>,
 }
 

@@ -66,13 +66,13 @@ impl<'a> Role<'a> {
 }
 
 impl<'a> Timeline<'a> {
-    /// With the facts and the trace that the run has kept.
+    /// The timeline of the facts and the trace that the run has kept.
     pub fn from_run(run: &'a Run) -> Self {
         static EMPTY: LazyLock<Trace> = LazyLock::new(Trace::default);
         Self::new(run, &run.facts, run.trace.as_ref().unwrap_or(&EMPTY))
     }
 
-    /// With those of its record.
+    /// The timeline of a run with the facts and the trace of its record.
     pub fn new(run: &'a Run, facts: &'a [FactRecord], trace: &'a Trace) -> Self {
         let changes_role =
             |one: &&FactRecord| matches!(one.fact, Fact::Role { .. } | Fact::Crashed);

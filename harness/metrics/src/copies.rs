@@ -25,7 +25,7 @@ pub(super) fn derived(fact: &Fact) -> Option<u64> {
     if let Fact::Derived { offset, .. } = fact { Some(*offset) } else { None }
 }
 
-/// The same for a read replica, too.
+/// The position that such a copy or a read replica has reached.
 pub(super) fn followed(fact: &Fact) -> Option<u64> {
     if let Fact::Replicated { position } = fact { Some(*position) } else { derived(fact) }
 }

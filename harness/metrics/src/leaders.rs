@@ -25,7 +25,7 @@ pub(super) struct Leaders {
     pub elected_ns: Vec<u64>,
     /// The spans of time without a leader.
     pub leaderless: Vec<(u64, u64)>,
-    /// Those with several.
+    /// The spans with several leaders.
     pub dual: Vec<(u64, u64)>,
 }
 

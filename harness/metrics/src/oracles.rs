@@ -134,7 +134,7 @@ impl Oracle<'_> {
         (1..=values.len()).find(|count| is_enough(*count)).map(|count| values[count - 1])
     }
 
-    /// The same for waits from a time to another, of which those without an end are the longest.
+    /// The quantile of waits from a time to another, of which those without an end are the longest.
     fn waited(&self, waits: impl IntoIterator<Item = (u64, Option<u64>)>) -> Option<u64> {
         let waits = Vec::from_iter(waits);
         let ended =

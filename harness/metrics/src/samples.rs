@@ -17,7 +17,7 @@ pub struct Samples {
     pub fold: Fold,
     /// Ascending times, each with a value. A sample of a share is 0 or a million.
     pub values: Vec<(u64, u64)>,
-    /// Those of them that are waits without an end.
+    /// The values that are waits without an end.
     unfinished: BTreeSet<(u64, u64)>,
 }
 

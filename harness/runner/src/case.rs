@@ -96,13 +96,13 @@ enum Purpose {
     Result,
     /// The objectives and alerts of a broken variant, too.
     Observation,
-    /// The same, as one of many that a search tries.
+    /// One of many runs that a search tries.
     Trial,
     /// Only whether it shows an anomaly.
     Finding,
     /// Also the functions that a system enters.
     Sweep,
-    /// Also those, and the states of the cluster.
+    /// Also those functions, and the states of the cluster.
     Search,
 }
 

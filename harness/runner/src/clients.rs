@@ -17,13 +17,13 @@ use crate::timing;
 /// The names of final readers begin with this.
 const READER: &str = "final-reader";
 
-/// Who takes part in a run.
+/// The clients of a run, with the names of all its nodes.
 pub struct ClientSet {
     /// Names of the nodes, followed by those of the clients.
     pub names: Vec<SmolStr>,
     /// The plan of each client.
     pub clients: Vec<ClientPlan>,
-    /// Those of the clients that make the final reads, as indices of `names`.
+    /// The clients that make the final reads, as indices of `names`.
     pub readers: Range<u16>,
     /// The longest time for which these reads wait for pending work.
     pub settles_within_ns: u64,

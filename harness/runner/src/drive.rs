@@ -185,7 +185,7 @@ impl RunState<'_> {
         Ok(())
     }
 
-    /// The same for clients that stop by themselves, which ends the quiet period.
+    /// Runs clients and faults until the clients stop by themselves, which ends the quiet period.
     fn load_until_recovered(&mut self) -> Result<(), EarlyEnd> {
         let Phases { heal_ns, quiet_end_ns, .. } = self.phases;
         self.advance(heal_ns + 1)?;

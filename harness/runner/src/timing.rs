@@ -19,7 +19,7 @@ use crate::request::{RunRequest, phases};
 
 /// The number of messages in a row, each with a sync, that an operation may need.
 const OPERATION_HOPS: u64 = 4;
-/// The same for work in the background: an election, a repair, or a poll and what it finds.
+/// The number of such messages for work in the background: an election, a repair, or a poll and what it finds.
 const REPAIR_HOPS: u64 = 10;
 /// From this typical time of a call between nodes on, with one sync, their usual timeouts expire.
 const SLOW_CALL_NS: u64 = 150 * MILLISECOND;
@@ -28,7 +28,7 @@ const DELAY_NS_MAX: u64 = 30 * SECOND;
 
 /// A run does not wait longer than this for pending work after the clients stop.
 pub const SETTLES_WITHIN_NS: u64 = 30 * SECOND;
-/// The same if latencies may exceed the timeouts inside of a design. Work without progress then
+/// The longest wait if latencies may exceed the timeouts inside of a design. Work without progress then
 /// proves no bug, so the run gives up before the engine considers it stuck.
 const SLOW_SETTLES_WITHIN_NS: u64 = 9 * SECOND;
 /// The least time between the quiet phase and the final reads.

@@ -111,7 +111,7 @@ pub struct Tally {
     simulated_ns: u64,
     /// The number of seeds that reached each situation, including situations that no seed reached.
     sometimes: BTreeMap<SmolStr, u64>,
-    /// The same for cells.
+    /// The number of seeds that reached each cell.
     cells: BTreeMap<SmolStr, u64>,
     /// Whether each kind of fault has had an effect.
     faults: BTreeMap<SmolStr, bool>,

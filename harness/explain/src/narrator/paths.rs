@@ -88,7 +88,7 @@ impl<'a> Timeline<'a> {
         numbers.map(|number| &self.paths.hops[number])
     }
 
-    /// Those between two nodes of the design.
+    /// The hops between two nodes of the design.
     pub(super) fn inner_path(
         &self,
         operation: &Operation,

@@ -103,7 +103,7 @@ impl Oracle<'_> {
         )
     }
 
-    /// The same for read replicas.
+    /// The waits of read replicas.
     fn replicas(&self) -> Vec<Vec<(u64, Option<u64>)>> {
         self.arrivals(
             &facts!(self, one @ Fact::Replicated { position } => (one.node, *position, one.ns)),

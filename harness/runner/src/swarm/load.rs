@@ -21,6 +21,12 @@ const HALVINGS: u32 = 4;
 /// Operations per second of a run that looks for races. Few systems are faster, so its clients are always busy.
 const FULL_SPEED: u64 = 2_000;
 const KILO: u64 = 1_000;
+/// The probability that latencies vary widely: in most runs, and in those that look for races.
+const WIDE_LATENCY_PER_MILLION: u32 = 166_666;
+const RACING_WIDE_LATENCY_PER_MILLION: u32 = 750_000;
+/// The probability that fresh keys keep replacing those in use: in most runs, and in those that look for races.
+const FRESH_KEYS_PER_MILLION: u32 = 333_333;
+const RACING_FRESH_KEYS_PER_MILLION: u32 = 750_000;
 
 /// What the number of a seed decides.
 #[derive(Clone, Copy)]
@@ -120,7 +126,9 @@ impl LoadDraw<'_> {
 
     /// If some messages take much longer than others, operations overtake each other.
     fn latency(&mut self) {
-        if self.stream.chance(if self.is_racing { 750_000 } else { 166_666 }) {
+        let per_million =
+            if self.is_racing { RACING_WIDE_LATENCY_PER_MILLION } else { WIDE_LATENCY_PER_MILLION };
+        if self.stream.chance(per_million) {
             let sigma_milli = one_of(self.stream, [1_000, 1_000, 1_500]);
             let delay = Delay::LogNormal { median_ns: MILLISECOND / 2, sigma_milli };
             let links = &mut self.scenario.environment;
@@ -150,7 +158,9 @@ impl LoadDraw<'_> {
                 (self.scenario.workload.keys.into(), 1)
             }
         };
-        if has_any && self.stream.chance(if self.is_racing { 750_000 } else { 333_333 }) {
+        let per_million =
+            if self.is_racing { RACING_FRESH_KEYS_PER_MILLION } else { FRESH_KEYS_PER_MILLION };
+        if has_any && self.stream.chance(per_million) {
             // Each key costs its final reads through every member.
             let total = if self.is_racing && !is_prepared { 256 * per_read * per_read } else { 24 };
             self.retire_keys(total.div_ceil(in_use));

@@ -16,6 +16,8 @@ use crate::catalogue::DesignEntry;
 
 /// The probability that a run changes a setting, in millionths.
 const CHANGED: u32 = 250_000;
+/// The probability that a varied run omits its final reads.
+const WITHOUT_FINAL_READS: u32 = 15 * PERCENT;
 const PERCENT: u32 = 10_000;
 
 /// Settings that leave more operations without an answer. Transfers keep theirs: many with an
@@ -62,7 +64,7 @@ const WORKLOAD: &[Draw] = &[
     }),
     ("operations", |to, s| to.workload.operations_max = Some(one_of(s, [150, 400]))),
     // Without final reads, most runs are inconclusive.
-    ("final_reads", |to, s| to.final_reads &= !s.chance(15 * PERCENT)),
+    ("final_reads", |to, s| to.final_reads &= !s.chance(WITHOUT_FINAL_READS)),
     ("rate", |to, s| {
         let thirds = to.workload.rate_per_kilosecond.saturating_mul(one_of(s, [1, 9]));
         to.workload.rate_per_kilosecond = thirds.div_ceil(3);

@@ -27,7 +27,7 @@ struct CallSiteTally {
 pub struct SweepCallSites(BTreeMap<String, CallSiteTally>);
 
 impl SweepCallSites {
-    /// Those in the facts of one run.
+    /// The call sites in the facts of one run.
     pub fn from_facts(facts: &[FactRecord]) -> Self {
         let mut places = BTreeMap::new();
         for fact in facts {

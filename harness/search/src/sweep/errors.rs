@@ -31,7 +31,7 @@ pub struct ErrorTally {
 pub struct SweepErrors(BTreeMap<String, ErrorTally>);
 
 impl SweepErrors {
-    /// Those of one run.
+    /// The errors of one run.
     pub fn from_run(run: &Run) -> Self {
         let seen = |group: Group| {
             let (title, count) = (group.errors.title.to_string(), group.errors.count);

@@ -22,7 +22,7 @@ pub struct Signature {
 type Kind = (SmolStr, Option<SmolStr>);
 
 impl Signature {
-    /// That of an anomaly of this run.
+    /// The signature of an anomaly of this run.
     pub fn from_anomaly(anomaly: &Anomaly, run: &Run) -> Self {
         let operations = anomaly.operations.iter().filter_map(|id| run.history.operation(*id));
         let mut functions = Vec::from_iter(operations.map(|one| one.function.as_str()));

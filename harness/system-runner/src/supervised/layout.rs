@@ -107,7 +107,7 @@ impl Layout {
         self.replace_paths(text, |path| path.display().to_string())
     }
 
-    /// The same for all texts in a value.
+    /// Applies [`Self::recognisable`] to all texts in a value.
     pub fn make_recognisable<T: Serialize + DeserializeOwned>(&self, value: &mut T) {
         let in_json = |path: &Path| {
             let quoted = serde_json::Value::from(path.to_string_lossy()).to_string();
@@ -136,7 +136,7 @@ pub(super) fn installed() -> Variables {
     inherited(|name| passed.contains(&name) && !["PATH", "TZ"].contains(&name))
 }
 
-/// Those of these variables of the user that programs may inherit.
+/// The wanted variables of the user that programs may inherit.
 pub(super) fn inherited(is_wanted: impl Fn(&str) -> bool) -> Variables {
     variables(|name| is_wanted(name) && !OF_SESSION.iter().any(|start| name.starts_with(start)))
 }

@@ -30,7 +30,7 @@ struct Pool {
     idle: Vec<(Start, Supervisor)>,
     /// The starts for which a snapshot has failed, and why.
     unfit: BTreeMap<Start, String>,
-    /// Those of the latest runs.
+    /// The scripts of the latest runs.
     scripts: VecDeque<(Start, Script)>,
     /// Whether a run had branches. These return to the starts of any earlier seeds.
     has_branches: bool,

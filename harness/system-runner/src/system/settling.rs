@@ -10,7 +10,7 @@ use wrack_runner::judge::promises;
 /// The bound without `settles_within`. Queues hand out the job of a dead worker again after a minute or a few.
 const IN_VIRTUAL_TIME_NS: u64 = 300 * SECOND;
 const IN_REAL_TIME_NS: u64 = 30 * SECOND;
-/// The same for a system that promises that each change is visible at once. Its verdict does not depend on the wait.
+/// The bound for a system that promises that each change is visible at once. Its verdict does not depend on the wait.
 const IF_LINEARIZABLE_NS: u64 = 10 * SECOND;
 
 /// The guarantees that a change breaks if it never arrives.

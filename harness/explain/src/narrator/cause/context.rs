@@ -50,7 +50,7 @@ pub(super) struct AnomalyContext<'a> {
     stops: Vec<Stop<'a>>,
     /// Its operations, in order of invocation.
     pub named: Vec<&'a Operation>,
-    /// Those of them that changed something, and the last of the others that has a result.
+    /// The named operations that changed something, and the last of the others that has a result.
     pub changes: Vec<&'a Operation>,
     pub read: Option<&'a Operation>,
 }

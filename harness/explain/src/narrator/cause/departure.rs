@@ -87,65 +87,101 @@ impl<'s> Comparison<'s> {
         let steps = &self.own[..self.own.partition_point(|step| step.ns() <= until_ns)];
         let wording =
             Wording { context, own: self.own, reference: self.reference, name: &self.name };
-        let all = std::iter::once(self.first).chain(self.paired.iter().copied());
-        let all =
-            all.filter(|one| one.step().ns() <= until_ns).chain(self.displaced(context, steps));
-        let tied = all
-            .filter_map(|one| Some((relevance(context, one.step(), one.actions().concat())?, one)));
-        let mut tied = Vec::from_iter(tied);
-        tied.sort_by_key(|(_, one)| one.step().ns());
-
-        let (first, is_clear) = (&self.first, wording.is_clear(&self.first));
-        let shape = |one: &Difference<'s>| {
-            (trigger_of(context, one.step()), one.decisions().map(kinds), wording.contrasted(one))
-        };
-        let first_shape = shape(first);
-        let alike = tied
-            .iter()
-            .filter(|(_, one)| shape(one) == first_shape && (is_clear || self.merges(one)));
-        // Once a value is wrong, so is every later merge into it.
-        let first_wrong = alike.clone().find(|(_, one)| self.merges(one)).map(|(_, one)| *one);
-        let is_seen = alike.clone().any(|(tie, _)| *tie == Relevance::Moment);
-        let mistaken = first_wrong
-            .filter(|_| !is_seen)
-            .or_else(|| closest(alike.copied()))
-            .map(|one| wording.instance(first, &self.first_merge(one)));
-        let repeated = || {
-            Some(wording.repetition(first, self.repetition(context, steps).filter(|_| is_clear)?))
-        };
+        let relevant = self.relevant_differences(context, steps, until_ns);
         let habit = self.habit(context, steps).map(|habit| wording.habit(habit));
         // Nodes that start differently do so after every crash, whatever that has to do with the anomaly.
-        let is_start = self.first_ns() == 0 && first.step().trigger.event.kind == TraceKind::Boot;
-        if let Some(step) = mistaken.or_else(repeated).filter(|_| !is_start || habit.is_none()) {
+        let is_start =
+            self.first_ns() == 0 && self.first.step().trigger.event.kind == TraceKind::Boot;
+        if (!is_start || habit.is_none())
+            && let Some(step) = self.faulty_step(&wording, steps, &relevant)
+        {
             return vec![format!("The faulty step: {step}")];
         }
 
-        let mut others = tied.iter().map(|(_, one)| one);
-        let telling = others.clone().find(|one| is_noted(one) || self.merges(one));
-        // A difference that shows in no action at first, such as a missing record, shows after the crash that the anomaly needs.
-        let crash = context.stops(0..=until_ns).find(|stop| stop.is_crash());
-        let shows = |one: &&Difference<'s>| {
-            crash.is_none_or(|crash| crash.ns <= one.step().ns())
-                && sends_otherwise(one)
-                && !one.is_shifted()
-        };
-        let telling = telling.or_else(|| others.find(shows).filter(|_| !is_clear));
-        let second = telling.map(|one| wording.difference(&self.first_merge(*one))).or(habit);
+        let is_clear = wording.is_clear(&self.first);
         let witness =
             context.witness().filter(|step| is_clear && step.ns() > self.first_ns() + SAME_STEP_NS);
-        let second = second.or_else(|| witness.map(|step| wording.step(step)));
-        let first = (is_clear || second.is_none() && wording.differing_label(first).is_some())
-            .then(|| {
-                format!(
-                    "The first difference from the {}: {}",
-                    self.name,
-                    wording.difference(first)
-                )
+        let later = self
+            .later_difference(&wording, &relevant, until_ns)
+            .or(habit)
+            .or_else(|| witness.map(|step| wording.step(step)));
+        let mut sentences = Vec::new();
+        if is_clear || later.is_none() && wording.differing_label(&self.first).is_some() {
+            let difference = wording.difference(&self.first);
+            sentences.push(format!("The first difference from the {}: {difference}", self.name));
+        }
+        sentences.extend(later.map(|step| format!("Leading up to the anomaly: {step}")));
+        sentences
+    }
+
+    /// The differences up to a time that have to do with the anomaly, in order of time.
+    fn relevant_differences(
+        &self,
+        context: &AnomalyContext<'_>,
+        steps: &'s [Step<'s>],
+        until_ns: u64,
+    ) -> Vec<(Relevance, Difference<'s>)> {
+        let mut relevant: Vec<_> = std::iter::once(self.first)
+            .chain(self.paired.iter().copied())
+            .filter(|one| one.step().ns() <= until_ns)
+            .chain(self.displaced(context, steps))
+            .filter_map(|one| Some((relevance(context, one.step(), one.actions().concat())?, one)))
+            .collect();
+        relevant.sort_by_key(|(_, one)| one.step().ns());
+        relevant
+    }
+
+    /// The most relevant step that repeats the mistake of the first difference, in words.
+    fn faulty_step(
+        &self,
+        wording: &Wording<'_>,
+        steps: &'s [Step<'s>],
+        relevant: &[(Relevance, Difference<'s>)],
+    ) -> Option<String> {
+        let context = wording.context;
+        let is_clear = wording.is_clear(&self.first);
+        let shape = |one: &Difference<'s>| {
+            (trigger_of(context, one.step()), one.decisions().map(kinds), wording.contrasted(one))
+        };
+        let first_shape = shape(&self.first);
+        let alike = relevant
+            .iter()
+            .filter(|(_, one)| shape(one) == first_shape && (is_clear || self.merges(one)));
+        // Once a value is wrong, so is every later merge into it.
+        let first_wrong = alike.clone().find(|(_, one)| self.merges(one));
+        let is_seen = alike.clone().any(|(relevance, _)| *relevance == Relevance::Moment);
+        let mistaken = match first_wrong {
+            Some((_, one)) if !is_seen => Some(*one),
+            _ => closest(alike.copied()),
+        };
+        match mistaken {
+            Some(one) => Some(wording.instance(&self.first, &self.first_merge(one))),
+            None if is_clear => {
+                Some(wording.repetition(&self.first, self.repetition(context, steps)?))
+            }
+            None => None,
+        }
+    }
+
+    /// A relevant difference that shows how the first one leads to the anomaly, in words.
+    fn later_difference(
+        &self,
+        wording: &Wording<'_>,
+        relevant: &[(Relevance, Difference<'s>)],
+        until_ns: u64,
+    ) -> Option<String> {
+        let mut differences = relevant.iter().map(|(_, one)| one);
+        let mut found = differences.clone().find(|one| is_noted(one) || self.merges(one));
+        if found.is_none() && !wording.is_clear(&self.first) {
+            // A difference that shows in no action at first, such as a missing record, shows after the crash that the anomaly needs.
+            let crash = wording.context.stops(0..=until_ns).find(|stop| stop.is_crash());
+            found = differences.find(|one| {
+                crash.is_none_or(|crash| crash.ns <= one.step().ns())
+                    && sends_otherwise(one)
+                    && !one.is_shifted()
             });
-        first
-            .into_iter()
-            .chain(second.map(|step| format!("Leading up to the anomaly: {step}")))
-            .collect()
+        }
+        Some(wording.difference(&self.first_merge(*found?)))
     }
 
     /// The steps in which a node gets an operation of the anomaly as in the first difference, each beside the step in

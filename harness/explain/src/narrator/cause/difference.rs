@@ -19,7 +19,7 @@ impl<'s> Difference<'s> {
         self.unmatched(|one, other| one.is_same(other))
     }
 
-    /// The same without actions that differ only in their content.
+    /// The unmatched actions, without those that differ only in their content.
     pub fn decisions(&self) -> [Vec<&'s Act<'s>>; 2] {
         self.unmatched(|one, other| {
             (&one.kind, one.event.peer) == (&other.kind, other.event.peer)

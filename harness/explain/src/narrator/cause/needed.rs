@@ -48,7 +48,7 @@ impl Blame {
         if let Self::NotRepeated { active } = self { active } else { self.needed() }
     }
 
-    /// Those that were shown to lead to the anomaly, or else the suspected one.
+    /// The faults that were shown to lead to the anomaly, or else the suspected one.
     pub fn needed(&self) -> &[usize] {
         match self {
             Self::Each { faults, .. } => faults,
@@ -168,7 +168,7 @@ impl<'a> Needed<'a> {
         self.with(|place| !(from..to).contains(&place))
     }
 
-    /// The same for the run with only the faults that stay.
+    /// The anomalies of the run with only the faults that stay.
     fn with(&mut self, stays: impl Fn(usize) -> bool) -> Option<&[Trail]> {
         let kept = Vec::from_iter((0..self.injected.len()).filter(|place| stays(*place)));
         if !self.shown.contains_key(&kept) {

@@ -14,7 +14,7 @@ pub(super) enum Relevance {
     Restart,
     /// It handles one of the operations.
     Operation,
-    /// The same, and a crash or pause that the anomaly needs soon stops its node.
+    /// It handles one of the operations, and a crash or pause that the anomaly needs soon stops its node.
     Interrupted,
     /// A checker saw the anomaly in it.
     Moment,

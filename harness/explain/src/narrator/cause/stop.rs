@@ -20,7 +20,7 @@ pub(super) struct Stop<'a> {
     pub node: NodeIndex,
     pub ns: u64,
     pub hit: Hit,
-    /// That of a design.
+    /// The failpoint of a design at which the node stopped.
     pub failpoint: Option<&'a str>,
     /// The fact with the stack of a member.
     stack: Option<&'a Fact>,
@@ -67,7 +67,7 @@ impl<'a> Stop<'a> {
         Some(Self { node, ns, hit, failpoint, stack: None, fault })
     }
 
-    /// The same for a member of a running system, and for the fault whose time fits best.
+    /// The stop of a member of a running system, with the fault whose time fits best.
     fn of_member(timeline: &Timeline<'a>, record: &'a FactRecord) -> Option<Self> {
         let FactRecord { node, ns, .. } = *record;
         let own = timeline.facts.iter().filter(|one| one.node == node);

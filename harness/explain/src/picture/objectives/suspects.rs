@@ -38,7 +38,7 @@ pub(super) fn ranked(run: &Run, objective: &Sampled) -> Vec<(usize, u64)> {
     all
 }
 
-/// By the place of the fault. Losses before the first fault belong to none.
+/// The cost of each fault, by its index. Losses before the first fault belong to none.
 fn costs(run: &Run, objective: &Sampled) -> Vec<u64> {
     let mut costs = vec![0; run.faults.len()];
     let (mut owner, mut last_ns) = (None, 0);

@@ -23,7 +23,7 @@ fn version(path: PathBuf) -> Version {
 
 pub(super) struct Supervisor {
     process: Child,
-    /// That of the start, and then later moments of one run. Only the last one serves runs.
+    /// The snapshots of the start, and then of later moments of one run. Only the last one serves runs.
     snapshots: Vec<Snapshot>,
     /// Whether one of a later moment has failed.
     has_failed: bool,
@@ -31,7 +31,7 @@ pub(super) struct Supervisor {
 
 struct Snapshot {
     restored: Restored,
-    /// That of the run which has taken it.
+    /// The script of the run that has taken it.
     script: Script,
     /// The files of this machine on which that run depended.
     files: Vec<Version>,

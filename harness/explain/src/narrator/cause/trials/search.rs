@@ -176,7 +176,7 @@ impl Search<'_> {
         Some(self.seen(faults, None)? >= self.least)
     }
 
-    /// The same with another timing right after one of them has acted.
+    /// Whether the anomaly stays with another timing right after one of the faults has acted.
     fn stays_retimed(&mut self, faults: &[usize], after: usize) -> Option<bool> {
         Some(self.seen(faults, Some(self.suspects[after].harm_ns + 1))? >= self.least)
     }
