@@ -59,6 +59,16 @@ fn the_life_of_a_run_names_functions_that_exist() {
 }
 
 #[test]
+fn the_architecture_page_names_files_that_exist() {
+    let page = std::fs::read_to_string(root().join("docs/internals/architecture.md")).unwrap();
+    let exists =
+        |path: &str| root().join(path).exists() || root().join("harness").join(path).exists();
+    let paths = page.split('`').filter(|text| text.contains("/src") && !text.contains(' '));
+    let missing: Vec<&str> = paths.filter(|path| !exists(path)).collect();
+    assert!(missing.is_empty(), "{missing:?}");
+}
+
+#[test]
 fn no_dependency_makes_json_depend_on_the_order_or_precision_of_others() {
     let words = ["tree", "--offline", "-e", "features,normal", "-i", "serde_json", "--workspace"];
     let output = Command::new(env!("CARGO")).args(words).current_dir(root()).output().unwrap();
