@@ -6,7 +6,9 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod clock;
+mod epoll;
 mod filter;
+mod kcmp;
 mod own;
 mod thread;
 mod watch;
@@ -18,10 +20,10 @@ use std::process::Command;
 use std::time::Duration;
 
 pub use clock::{Clock, Reading};
+pub use epoll::{EpollEntry, epoll_add_as};
 pub use filter::{Rule, Stops, Test};
-pub use own::{
-    are_copies, fork, is_entry, replace, signal_file, with_number, withhold_descriptors,
-};
+pub use kcmp::{KcmpResource, kcmp_epoll_tfd, kcmp_file};
+pub use own::{fork, signalfd, withhold_descriptors};
 pub use thread::{
     BREAKPOINTS, Expiry, NO_REGISTERS, ProcessorTime, Registers, Resume, Status, Tid, wait,
 };

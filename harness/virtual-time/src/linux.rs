@@ -88,7 +88,7 @@ fn repeat(
     };
     earlier_ns += machine.cost.total_ns();
     let before_ns = own_ns();
-    let snapshot = match Snapshot::take(&machine) {
+    let snapshot = match Snapshot::take(&mut machine) {
         Ok(snapshot) => snapshot,
         Err(why) => return deliver(refusal(why, earlier_ns)),
     };

@@ -17,7 +17,7 @@ mod write_survival;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::ops::Range;
-use std::os::fd::AsFd;
+use std::os::fd::{AsFd, OwnedFd};
 use std::path::PathBuf;
 
 use rustc_hash::FxHashMap;
@@ -157,6 +157,11 @@ impl Disk {
     /// Files are treated in the order of their inodes, and a restore keeps that only among those with a name.
     pub fn can_be_renumbered(&self) -> bool {
         self.state.journal.removed.is_empty()
+    }
+
+    /// The descriptors of mapped files, for snapshots.
+    pub fn descriptors_mut(&mut self) -> impl Iterator<Item = &mut OwnedFd> {
+        self.state.mapped.values_mut().map(Shadow::descriptor_mut)
     }
 
     pub fn renumber(&mut self, renumbered: &Renumbered) {

@@ -65,6 +65,8 @@ pub struct Machine {
     pub stage: Stage,
     /// The file systems that existed before the run.
     pub devices: BTreeSet<u64>,
+    /// The descriptors that were open before the run. Snapshots leave them alone.
+    pub earlier_descriptors: BTreeSet<RawFd>,
     /// The true time, in nanoseconds since the director started.
     pub now: u64,
     /// The true time at which the system had started, and the run began.
@@ -91,12 +93,14 @@ pub struct Machine {
 
 impl Machine {
     pub fn start(setup: &Setup, director: &mut Command) -> io::Result<Self> {
+        let earlier_descriptors = snapshot::open_descriptors()?;
         let readiness = epoll::create(epoll::CreateFlags::CLOEXEC)?;
         let resume_config = ResumeConfig::of_start(setup.seed);
         let mut machine = Self {
             setup: setup.clone(),
             stage: Stage::Starting,
             devices: devices_of_machine()?,
+            earlier_descriptors,
             now: 0,
             began_ns: None,
             scheduler: Scheduler::new(setup.seed, &[]),

@@ -166,7 +166,7 @@ pub struct Net {
     /// Contains the paths of the Unix sockets.
     folder: PathBuf,
     /// Accepts the sockets with which programs connect.
-    switchboard: UnixListener,
+    switchboard: OwnedFd,
     /// An `epoll` that reports the connections that programs have closed.
     closes: OwnedFd,
     /// When the run began, and what was sent since then; only if that is traced.
@@ -229,7 +229,7 @@ impl Net {
             seed: resume_config.seed,
             lingering: Lingering::default(),
             diagnosing: FxHashSet::default(),
-            switchboard: UnixListener::bind(folder.join(tcp::SWITCHBOARD))?,
+            switchboard: UnixListener::bind(folder.join(tcp::SWITCHBOARD))?.into(),
             folder,
             closes,
             trace: None,
@@ -253,6 +253,12 @@ impl Net {
     pub fn follow(&mut self, resume_config: &ResumeConfig) {
         (self.seed, self.trace) =
             (resume_config.seed, resume_config.is_traced.then(Default::default));
+    }
+
+    /// All descriptors of the network, for snapshots.
+    pub fn descriptors_mut(&mut self) -> impl Iterator<Item = &mut OwnedFd> {
+        let proxies = self.sockets.iter_mut().filter_map(|socket| socket.proxy.as_mut());
+        proxies.map(|proxy| proxy.descriptor_mut()).chain([&mut self.switchboard, &mut self.closes])
     }
 
     pub fn renumber(&mut self, renumbered: &Renumbered) {

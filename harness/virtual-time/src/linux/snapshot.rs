@@ -8,6 +8,7 @@ mod contents;
 mod descriptions;
 mod epolls;
 mod memory;
+mod model_descriptors;
 mod mounts;
 mod namespaces;
 mod process;
@@ -19,12 +20,11 @@ mod thread;
 mod trees;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::os::fd::RawFd;
 use std::process::Command;
 use std::time::Duration;
 use std::{fs, io};
 
-use rustix::process::{Pid, PidfdFlags, PidfdGetfdFlags, Signal, getpid, pidfd_getfd, pidfd_open};
+use rustix::process::{Pid, Signal, getpid};
 use wrack_tracee::Tid;
 
 use super::calls;
@@ -32,6 +32,8 @@ use super::life::{CLOCK_FILE, WRACK};
 use super::machine::Machine;
 use super::thread::State;
 use descriptions::{Descriptions, Id, Survey};
+use model_descriptors::ModelDescriptors;
+pub use model_descriptors::open_descriptors;
 use mounts::Mounts;
 use process::{Builder, Process};
 use remote_syscalls::RemoteSyscalls;
@@ -59,7 +61,7 @@ pub struct Snapshot {
     mounts: Mounts,
     descriptions: Descriptions,
     /// The supervisor's own descriptors.
-    own: Vec<(RawFd, Id)>,
+    own: ModelDescriptors,
     director: Process,
     clock: Id,
     /// [`LAST_ID`], and its value.
@@ -95,9 +97,9 @@ fn set_last_id(id: i32) -> io::Result<()> {
 
 impl Snapshot {
     /// Saves all programs, and ends them, also after an error.
-    pub fn take(machine: &Machine) -> io::Result<Self> {
+    pub fn take(machine: &mut Machine) -> io::Result<Self> {
         wrack_tracee::stop_ticks();
-        let snapshot = verify_rest(machine).and_then(|()| Self::of(machine));
+        let snapshot = verify_rest(machine).and_then(|()| Self::save(machine));
         for pid in machine.threads.processes.keys().filter_map(|pid| Pid::from_raw(pid.0)) {
             let _ = rustix::process::kill_process(pid, Signal::KILL);
         }
@@ -105,23 +107,12 @@ impl Snapshot {
         snapshot
     }
 
-    fn of(machine: &Machine) -> io::Result<Self> {
-        let numbers = numbers_in("/proc/self/fd")?;
-        // Those of processes are made anew, and that of the listing is closed by now.
-        let is_saved = |number: &RawFd| {
-            let link = fs::read_link(format!("/proc/self/fd/{number}"));
-            *number > 2 && link.is_ok_and(|link| !link.to_string_lossy().contains("pidfd"))
-        };
-        let numbers = Vec::from_iter(numbers.into_iter().filter(is_saved));
+    fn save(machine: &mut Machine) -> io::Result<Self> {
+        ModelDescriptors::verify_complete(machine)?;
         let last = text::number(&fs::read_to_string(LAST_ID)?, 10)? as i32;
         let mut survey = Survey::new()?;
         let director = Process::save_all(machine, &mut survey)?;
-        let handle = pidfd_open(getpid(), PidfdFlags::empty())?;
-        let mut own = Vec::new();
-        for number in numbers {
-            let copy = pidfd_getfd(&handle, number, PidfdGetfdFlags::empty())?;
-            own.push((number, survey.add(copy, &survey.supervisor.clone())?));
-        }
+        let own = ModelDescriptors::save(machine, &mut survey)?;
         let writable = |path| fs::File::options().read(true).write(true).open(path);
         let [clock, last_id] = [writable(CLOCK_FILE)?, writable(LAST_ID)?].map(Into::into);
         let (clock, last_id) = (survey.keep(clock)?, (survey.keep(last_id)?, last));
@@ -165,9 +156,7 @@ impl Snapshot {
             self.director.last_number().max(*numbers_in("/proc/self/fd")?.last().unwrap_or(&0));
         let opened = self.descriptions.open(above, &mut renumbered)?;
         self.mounts.renumber(&mut renumbered);
-        self.own
-            .iter()
-            .try_for_each(|(number, id)| wrack_tracee::replace(*number, opened.get(*id)))?;
+        self.own.restore(machine, &opened)?;
 
         set_last_id(machine.threads.director.0 - 1)?;
         let first = wrack_tracee::spawn(&mut Command::new(WRACK), &calls::filter(), opened.first)?;

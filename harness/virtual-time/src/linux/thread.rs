@@ -244,6 +244,14 @@ impl Threads {
         Ok(())
     }
 
+    /// All descriptors except the handles of processes, for snapshots.
+    pub fn descriptors_mut(&mut self) -> impl Iterator<Item = &mut OwnedFd> {
+        let watched = self.by_id.iter_mut().flatten().flat_map(|thread| &mut thread.wait.watched);
+        let perf_maps =
+            self.processes.values_mut().filter_map(|it| it.space.perf_map.descriptor_mut());
+        watched.chain(perf_maps).chain([&mut self.readiness])
+    }
+
     /// After a restore, other processes have the ids.
     pub fn renew_handles(&mut self) -> io::Result<()> {
         self.processes

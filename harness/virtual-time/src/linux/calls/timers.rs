@@ -70,6 +70,14 @@ impl Timer {
 }
 
 impl Timers {
+    /// The descriptors that stand for those of `timerfd_create`, for snapshots.
+    pub fn descriptors_mut(&mut self) -> impl Iterator<Item = &mut OwnedFd> {
+        self.0.iter_mut().filter_map(|timer| match &mut timer.action {
+            Action::Count(file) => Some(file),
+            Action::Nothing | Action::Signal(_) => None,
+        })
+    }
+
     pub fn next_ns(&self, hosts: &Hosts) -> u64 {
         self.0.iter().map(|timer| timer.due_ns(hosts)).min().unwrap_or(NEVER)
     }

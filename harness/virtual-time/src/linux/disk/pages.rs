@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
 use std::ops::Range;
-use std::os::fd::{AsFd, AsRawFd};
+use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 
 use rustix::fs::{SeekFrom, seek};
 
@@ -71,14 +71,19 @@ fn read_into(pieces: &mut Pieces, file: impl AsFd, bytes: Range<u64>) -> io::Res
 
 /// A copy of a file as it was last seen.
 pub struct Shadow {
-    file: File,
+    file: OwnedFd,
     pages: Pieces,
 }
 
 impl Shadow {
     pub fn of(file: impl AsFd) -> io::Result<Self> {
-        let mut shadow = Self { file: reopen(file)?, pages: Pieces::new() };
+        let mut shadow = Self { file: reopen(file)?.into(), pages: Pieces::new() };
         shadow.refresh(WHOLE).map(|_| shadow)
+    }
+
+    /// The descriptor of the file, for snapshots.
+    pub fn descriptor_mut(&mut self) -> &mut OwnedFd {
+        &mut self.file
     }
 
     /// Copies the pages with these bytes again, and returns the old copies of those that differ.

@@ -41,6 +41,11 @@ impl ReadinessProxy {
         Self { own, tokens: 0, is_full: false, hung_up: PollFlags::empty() }
     }
 
+    /// The supervisor's end, for snapshots.
+    pub fn descriptor_mut(&mut self) -> &mut OwnedFd {
+        &mut self.own
+    }
+
     /// Prepares the program's end, once it is connected.
     pub fn arm_error(file: &OwnedFd) -> Result<()> {
         // The kernel doubles it.

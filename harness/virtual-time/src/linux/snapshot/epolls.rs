@@ -6,8 +6,9 @@ use std::os::fd::{AsFd, BorrowedFd, RawFd};
 
 use rustix::buffer::spare_capacity;
 use rustix::event::Timespec;
-use rustix::event::epoll::{self, EventData, EventFlags};
+use rustix::event::epoll::{self, EventFlags};
 use syscalls::Sysno;
+use wrack_tracee::{EpollEntry, epoll_add_as};
 
 use super::descriptions::{Found, Id, Opened, Survey, info_of};
 use super::remote_syscalls::RemoteSyscalls;
@@ -33,7 +34,7 @@ pub struct Epoll {
     signals: Vec<(Interest, Id)>,
 }
 
-/// Each with the inode of its file.
+/// The entries of an `epoll`, each with the inode of its file.
 fn interests(epoll: BorrowedFd<'_>) -> io::Result<Vec<(Interest, u64)>> {
     let parse = |line: &str| {
         let number = text::number(line.split(' ').next().unwrap_or_default(), 10)? as RawFd;
@@ -79,7 +80,7 @@ impl Epoll {
                 idle.iter().filter(|(other, _)| other.number == interest.number).count() as i32;
             let is_it = |found: &Found| {
                 found.stat.st_ino == inode
-                    && wrack_tracee::is_entry(found.file.as_fd(), epoll, interest.number, nth)
+                    && wrack_tracee::kcmp_epoll_tfd(found.file.as_fd(), epoll, interest.number, nth)
             };
             match survey.all().find(|(_, found)| is_it(found)) {
                 Some((file, found)) if found.is("anon_inode:[signalfd]") => {
@@ -109,19 +110,17 @@ impl Epoll {
 
     /// A new entry has an event if its file is ready. Idle ones had reported that before, so they lose it again.
     pub fn fill(&self, epoll: BorrowedFd<'_>, opened: &Opened) -> io::Result<()> {
-        let add = |&(Interest { number, events, data }, file): &(Interest, Id)| {
+        let entry = |&(Interest { number, events, data }, file): &(Interest, Id)| {
             let mut events = EventFlags::from_bits_retain(events);
             // An entry that has had its one shot must have it again.
             if MODES.contains(events) {
                 events |= EventFlags::IN | EventFlags::OUT;
             }
-            let add =
-                |file: BorrowedFd<'_>| epoll::add(epoll, file, EventData::new_u64(data), events);
-            io::Result::Ok(wrack_tracee::with_number(number, opened.get(file), add)??)
+            EpollEntry { file: opened.get(file), number, events: events.bits(), data }
         };
-        self.idle.iter().try_for_each(add)?;
+        epoll_add_as(epoll, &Vec::from_iter(self.idle.iter().map(entry)))?;
         take_events(epoll, self.idle.len())?;
-        self.ready.iter().try_for_each(add)
+        epoll_add_as(epoll, &Vec::from_iter(self.ready.iter().map(entry)))
     }
 
     /// Lets a process add the entries for those of its signals that it `has` open. It has the `epoll` with this number.

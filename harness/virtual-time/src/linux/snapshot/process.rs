@@ -9,7 +9,7 @@ use std::{fs, io};
 
 use rustix::process::{PidfdGetfdFlags, pidfd_getfd};
 use syscalls::Sysno;
-use wrack_tracee::Tid;
+use wrack_tracee::{KcmpResource, Tid};
 
 use super::descriptions::{Holder, Id, Survey, handle};
 use super::memory::{Mapped, Memory};
@@ -160,12 +160,12 @@ impl Saver<'_> {
     ) -> io::Result<Process> {
         let Self { machine, survey, .. } = self;
         let (parent, is_director) = (self.parents[&pid], pid == machine.threads.director);
-        if !is_director && pid.shares_with(parent)?.contains(&true) {
+        if !is_director && shared_resources(pid, parent)?.contains(&true) {
             return refuse("it shares memory or descriptors with its parent");
         }
         let mut threads = Vec::new();
         for tid in machine.threads.matching(|thread| thread.pid == pid) {
-            if tid.shares_with(pid)?.contains(&false) {
+            if shared_resources(tid, pid)?.contains(&false) {
                 return refuse("a thread has descriptors or folders of its own");
             }
             threads.push(Thread::save(
@@ -208,4 +208,10 @@ fn last_id(process: &RemoteSyscalls<'_>) -> io::Result<u64> {
     let file = process.call(Sysno::open, &[process.lend(format!("{LAST_ID}\0").as_bytes())])?;
     let read: [u64; 2] = process.ask(Sysno::read, |room| [file, room, 16])?;
     text::number(String::from_utf8_lossy(&bytes_of(&read)).trim_end_matches('\0'), 10)
+}
+
+/// Whether two threads have the same memory, the same descriptors, and the same folders.
+fn shared_resources(one: Tid, other: Tid) -> io::Result<Vec<bool>> {
+    let resources = [KcmpResource::Vm, KcmpResource::Files, KcmpResource::Fs];
+    resources.into_iter().map(|resource| one.kcmp(other, resource)).collect()
 }

@@ -5,9 +5,10 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::Read;
+use std::os::fd::OwnedFd;
 use std::path::PathBuf;
 
+use rustix::io::{read, retry_on_intr};
 use syscalls::Sysno;
 use wrack_history::stack::Act;
 use wrack_tracee::Tid;
@@ -29,7 +30,7 @@ const IN_POOL: &str = "a thread of the pool does not know which JavaScript has a
 #[derive(Default)]
 pub struct PerfMap {
     /// `Some(None)` if it writes none.
-    file: Option<Option<File>>,
+    file: Option<Option<OwnedFd>>,
     /// The beginning of a line.
     unread: Vec<u8>,
     /// The end and the name of each piece of code, by its start.
@@ -37,19 +38,27 @@ pub struct PerfMap {
 }
 
 impl PerfMap {
+    /// The descriptor of the file, for snapshots.
+    pub fn descriptor_mut(&mut self) -> Option<&mut OwnedFd> {
+        self.file.as_mut()?.as_mut()
+    }
+
     /// V8 creates the file before it runs any code.
     fn exists(&mut self, tid: Tid) -> bool {
         let open = || {
             let own_id = Thread::first(tid).status().field("NStgid:").to_owned();
             let path = PathBuf::from(format!("/proc/{}/root/tmp/perf-{own_id}.map", tid.0));
-            path.is_file().then(|| File::open(path).ok())?
+            path.is_file().then(|| File::open(path).ok().map(OwnedFd::from))?
         };
         self.file.get_or_insert_with(open).is_some()
     }
 
     fn read_on(&mut self) {
-        let Some(Some(file)) = &mut self.file else { return };
-        let _ = file.read_to_end(&mut self.unread);
+        let Some(Some(file)) = &self.file else { return };
+        let mut buffer = [0; 8_192];
+        while let Ok(count @ 1..) = retry_on_intr(|| read(file, &mut buffer)) {
+            self.unread.extend_from_slice(&buffer[..count]);
+        }
         let Some(end) = self.unread.iter().rposition(|byte| *byte == b'\n') else { return };
         let lines: Vec<_> = self.unread.drain(..=end).collect();
         String::from_utf8_lossy(&lines).lines().for_each(|line| _ = self.add(line));

@@ -114,7 +114,7 @@ impl Description {
                 let counter = eventfd(0, kind | EventfdFlags::CLOEXEC)?;
                 write(&counter, &count.to_ne_bytes()).and(Ok(counter))?
             }
-            Source::Signals(set) => wrack_tracee::signal_file(*set)?,
+            Source::Signals(set) => wrack_tracee::signalfd(*set)?,
             Source::Epoll => epoll::create(epoll::CreateFlags::CLOEXEC)?,
             Source::Watches(watches) => {
                 let queue = inotify::init(inotify::CreateFlags::CLOEXEC)?;

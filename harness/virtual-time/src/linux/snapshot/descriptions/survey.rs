@@ -75,7 +75,7 @@ impl Survey {
     pub fn add(&mut self, file: OwnedFd, holder: &Holder) -> io::Result<Id> {
         let id = id_of(&fstat(&file)?);
         for (known, found) in self.all().filter(|(_, found)| id_of(&found.stat) == id) {
-            if wrack_tracee::are_copies([found.file.as_fd(), file.as_fd()])? {
+            if wrack_tracee::kcmp_file([found.file.as_fd(), file.as_fd()])? {
                 return Ok(known);
             }
         }
