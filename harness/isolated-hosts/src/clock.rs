@@ -13,6 +13,8 @@ use std::io;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 
+use crate::Mapping;
+
 const SECOND_NS: i64 = 1_000_000_000;
 
 /// `clock_gettime`: the system call, and then for a wall clock the sum of result and offset.
@@ -208,14 +210,8 @@ struct Memory {
 
 impl Memory {
     fn of(process: &str) -> io::Result<Self> {
-        let maps = fs::read_to_string(format!("/proc/{process}/maps"))?;
-        let line = maps.lines().find(|line| line.ends_with("[vdso]"));
-        let range = line.and_then(|line| {
-            let (start, end) = line.split(' ').next()?.split_once('-')?;
-            let address = |text| u64::from_str_radix(text, 16).ok();
-            Some(address(start)?..address(end)?)
-        });
-        let vdso = range.ok_or_else(|| io::Error::other("the process has no vDSO"))?;
+        let vdso = Mapping::all_of(process)?.into_iter().find(|mapping| mapping.path == "[vdso]");
+        let vdso = vdso.ok_or_else(|| io::Error::other("the process has no vDSO"))?.addresses;
         let file = File::options().read(true).write(true).open(format!("/proc/{process}/mem"))?;
         Ok(Self { file, vdso })
     }

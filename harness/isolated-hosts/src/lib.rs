@@ -83,6 +83,8 @@ mod overlay;
 mod port;
 #[cfg(target_os = "linux")]
 mod process;
+#[cfg(target_os = "linux")]
+mod procfs;
 mod program;
 #[cfg(target_os = "linux")]
 mod refusal;
@@ -126,8 +128,8 @@ pub use self::{
     contain::{begin, contain, deputy, is_inside},
     disk::Disk,
     hosts::Hosts,
-    mounts::unescaped,
     overlay::overlay,
     process::Process,
+    procfs::{maps::Mapping, mountinfo::MountInfo},
     user::behind_sudo,
 };

@@ -1,16 +1,16 @@
 //! Lists and makes the mounts of this thread's namespace.
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io;
 use std::os::fd::AsRawFd;
-use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use nix::libc;
 use nix::mount::{MsFlags, mount};
+
+use crate::MountInfo;
 
 /// The source of the mounts of [`Disk`](crate::Disk).
 pub(crate) const DISK: &str = "wrack-disk";
@@ -32,31 +32,16 @@ pub(crate) struct Mount {
 
 /// The uppermost mount at each path, without the disks of runs.
 pub(crate) fn list() -> io::Result<BTreeMap<PathBuf, Mount>> {
-    let text = fs::read("/proc/thread-self/mountinfo")?;
-    Ok(text.split(|byte| *byte == b'\n').filter_map(parse).collect())
+    Ok(by_path(MountInfo::all_of("thread-self")?))
 }
 
-/// Source: proc_pid_mountinfo(5).
-fn parse(line: &[u8]) -> Option<(PathBuf, Mount)> {
-    let mut fields = line.split(|byte| *byte == b' ');
-    let (path, options) = (fields.nth(4)?, str::from_utf8(fields.next()?).ok()?);
-    let mut fields = fields.skip_while(|field| *field != b"-").skip(1);
-    let (kind, source) = (String::from_utf8_lossy(fields.next()?).into_owned(), fields.next()?);
-    let set = OPTIONS.into_iter().filter(|(name, _)| options.split(',').any(|one| one == *name));
-    let flags = set.map(|(_, flag)| flag).collect();
-    (source != DISK.as_bytes()).then_some((unescaped(path)?, Mount { flags, kind }))
-}
-
-/// The path in a field of `mountinfo`, where a backslash and three octal digits stand for a byte.
-pub fn unescaped(field: &[u8]) -> Option<PathBuf> {
-    let mut parts = field.split(|byte| *byte == b'\\');
-    let mut path = parts.next()?.to_vec();
-    for part in parts {
-        let (digits, rest) = part.split_at_checked(3)?;
-        path.push(u8::from_str_radix(str::from_utf8(digits).ok()?, 8).ok()?);
-        path.extend(rest);
-    }
-    Some(OsString::from_vec(path).into())
+fn by_path(mounts: Vec<MountInfo>) -> BTreeMap<PathBuf, Mount> {
+    let entry = |info: MountInfo| {
+        let set = OPTIONS.into_iter().filter(|(name, _)| info.has_option(name));
+        let flags = set.map(|(_, flag)| flag).collect();
+        (info.mount_point, Mount { flags, kind: info.kind })
+    };
+    mounts.into_iter().filter(|info| info.source != Path::new(DISK)).map(entry).collect()
 }
 
 /// A file or folder that can be mounted elsewhere, also after its path has been covered.
@@ -120,13 +105,14 @@ fn at(path: &Path, error: impl Into<io::Error>) -> io::Error {
 
 #[cfg(test)]
 mod tests {
-    use super::{Mount, MsFlags, parse};
+    use super::{Mount, MountInfo, MsFlags, by_path};
 
     #[test]
-    fn a_line_has_a_path_with_escapes_and_optional_fields() {
-        let line = br"36 35 98:0 /a /mnt/two\040words ro,nodev,relatime master:1 - ext4 /dev/b rw";
+    fn the_list_has_the_uppermost_mounts_with_their_flags_and_no_disks() {
+        let text = b"35 1 0:8 / /mnt rw - tmpfs tmpfs rw\n\
+            36 35 98:0 / /mnt ro,nodev,relatime - ext4 /dev/b rw\n\
+            37 1 0:9 / /data rw - tmpfs wrack-disk rw\n";
         let mount = Mount { flags: MsFlags::MS_RDONLY | MsFlags::MS_NODEV, kind: "ext4".into() };
-        assert_eq!(parse(line), Some(("/mnt/two words".into(), mount)));
-        assert_eq!(parse(b"36 35 0:9 / /data rw - tmpfs wrack-disk rw"), None);
+        assert_eq!(by_path(MountInfo::parse_all(text)), [("/mnt".into(), mount)].into());
     }
 }

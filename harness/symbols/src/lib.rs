@@ -4,8 +4,8 @@
 //! Go's `.gopclntab`, from DWARF, from `.symtab` and from `.dynsym`, also in a separate debug file.
 //! A damaged table gives fewer answers, and no panic.
 //!
-//! An *address* is one of the file, as `objdump` shows it. A [`Mapping`] and [`Image::address_of`]
-//! lead there from an address of a process.
+//! An *address* is one of the file, as `objdump` shows it. [`Image::address_of`] leads there from
+//! a position in the file.
 
 mod debug_file;
 mod dwarf;
@@ -13,7 +13,6 @@ mod elf;
 mod go;
 mod image;
 mod lookup;
-mod mapping;
 mod names;
 mod own;
 mod table;
@@ -21,5 +20,4 @@ mod table;
 pub use elf::Section;
 pub use go::GoFrame;
 pub use image::{Frame, Function, Image, Source};
-pub use mapping::Mapping;
 pub use own::OwnCode;

@@ -3,13 +3,13 @@
 mod calls;
 mod cost;
 mod coverage;
+mod devices;
 mod disk;
 pub mod environment;
 mod host;
 mod life;
 mod machine;
 mod memory;
-mod mountinfo;
 mod net;
 pub mod processor;
 mod record;

@@ -13,8 +13,8 @@ use std::io;
 use std::ops::Range;
 
 use rustc_hash::FxHashMap;
+use wrack_isolated_hosts::Mapping;
 use wrack_sim::chance::Digest;
-use wrack_symbols::Mapping;
 use wrack_tracee::{Registers, Tid};
 
 use super::calls::{Container, Origin, bit};

@@ -11,10 +11,10 @@ use wrack_tracee::{
 };
 
 use super::calls::{Caller, note_program, with_arguments};
+use super::devices::devices_of_host;
 use super::host::Clock;
 use super::machine::Machine;
 use super::memory::Pointer;
-use super::mountinfo::devices_of_host;
 use super::spin::Spin;
 use super::thread::{State, Thread};
 use super::watchdog::Watchdog;

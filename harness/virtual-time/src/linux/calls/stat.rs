@@ -9,6 +9,7 @@ use rustc_hash::FxHashMap;
 use rustix::fs::{FileType, Stat, major, makedev, minor};
 use rustix::io::Result;
 use syscalls::Sysno;
+use wrack_isolated_hosts::MountInfo;
 use wrack_tracee::Tid;
 
 use super::arguments::Fd;
@@ -17,7 +18,6 @@ use super::times::{Time, Times, time_of};
 use super::{Caller, DONE, Outcome, Step, proc};
 use crate::linux::host::{Clock, EPOCH_NS};
 use crate::linux::memory::{bytes_of, word};
-use crate::linux::mountinfo::Mount;
 use crate::linux::snapshot::{FileId, Renumbered};
 
 /// The times and numbers that programs see of files.
@@ -60,9 +60,10 @@ impl OnlyId {
 
 impl FileStatus {
     pub fn new() -> io::Result<Self> {
-        let is_old =
-            |it: &Mount| ["/dev/shm", "/proc"].iter().all(|new| it.place != Path::new(new));
-        let old = Mount::all_of("self")?.into_iter().filter(is_old);
+        let is_old = |it: &MountInfo| {
+            ["/dev/shm", "/proc"].iter().all(|new| it.mount_point != Path::new(new))
+        };
+        let old = MountInfo::all_of("self")?.into_iter().filter(is_old);
         let created = rustix::fs::stat("/dev/shm")?;
         Ok(Self {
             start: (created.st_ctime as u64, created.st_ctime_nsec),

@@ -4,12 +4,13 @@ use std::fs;
 use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 
-use rustix::fs::{FileType, OFlags, Stat, fcntl_getfl, makedev};
+use rustix::fs::{FileType, OFlags, Stat, fcntl_getfl};
 use rustix::io::Result;
 use syscalls::Sysno;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fault::failpoints::SYNCED;
 use wrack_history::stack::Act;
+use wrack_isolated_hosts::Mapping;
 use wrack_tracee::Tid;
 
 use super::arguments::Fd;
@@ -174,34 +175,13 @@ fn descriptors_of(caller: &mut Caller<'_>, inode: u64) -> Vec<Descriptor> {
     found
 }
 
-/// A part of a file in the memory of a process.
-struct Mapping {
-    addresses: Range<u64>,
-    is_writable: bool,
-    offset: u64,
-    device: u64,
-    inode: u64,
-}
-
+/// The mappings of a process whose stores reach a file.
 fn shared_mappings(Tid(id): Tid) -> Vec<Mapping> {
-    let mapping = |line: &str| {
-        let mut fields = line.split_whitespace();
-        let (addresses, access) = (fields.next()?, fields.next().filter(|it| it.ends_with('s'))?);
-        let (offset, device, inode) = (fields.next()?, fields.next()?, fields.next()?);
-        let ((start, end), (major, minor)) = (addresses.split_once('-')?, device.split_once(':')?);
-        let hex = |digits| u64::from_str_radix(digits, 16).ok();
-        // Linux shows shared memory without a file under that name.
-        fields.next().filter(|path| *path != "/dev/zero")?;
-        Some(Mapping {
-            addresses: hex(start)?..hex(end)?,
-            is_writable: access.contains('w'),
-            offset: hex(offset)?,
-            device: makedev(hex(major)? as u32, hex(minor)? as u32),
-            inode: inode.parse().ok()?,
-        })
-    };
-    let maps = fs::read(format!("/proc/{id}/maps")).unwrap_or_default();
-    String::from_utf8_lossy(&maps).lines().filter_map(mapping).collect()
+    // Linux shows shared memory without a file as `/dev/zero (deleted)`.
+    let has_file = |it: &Mapping| !matches!(it.path.split(' ').next(), Some("" | "/dev/zero"));
+    let mut mappings = Mapping::all_of(id).unwrap_or_default();
+    mappings.retain(|mapping| mapping.is_shared && has_file(mapping));
+    mappings
 }
 
 /// Names the programs of a host whose stores its disk has not followed.

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::SmolStr;
 use wrack_history::fault::failpoints::FUNCTION;
-use wrack_symbols::{Function, Image, Mapping, OwnCode};
+use wrack_isolated_hosts::Mapping;
+use wrack_symbols::{Function, Image, OwnCode};
 use wrack_tracee::Tid;
 
 use super::INT3;

@@ -9,12 +9,12 @@ use std::path::Path;
 
 use rustix::fs::{MemfdFlags, Mode, OFlags, memfd_create, openat};
 use syscalls::Sysno;
-use wrack_symbols::Mapping;
+use wrack_isolated_hosts::Mapping;
 use wrack_tracee::{Clock, Tid};
 
 use super::descriptions::{Holder, Id, Opened, Survey, below_root, id_of, reopen};
 use super::remote_syscalls::RemoteSyscalls;
-use super::text::{self, Text};
+use super::text::Text;
 use super::{FileId, refuse};
 use crate::linux::memory::word;
 
@@ -39,7 +39,6 @@ pub struct Memory(Vec<Area>);
 
 struct Area {
     mapping: Mapping,
-    device: u64,
     /// The words after `VmFlags`.
     flags: String,
     backing: Backing,
@@ -91,7 +90,6 @@ impl Memory {
             let Some(mapping) = Mapping::parse(head).filter(|it| it.addresses.start < TOP) else {
                 continue;
             };
-            let device = text::device(head.split(' ').nth(3).unwrap_or_default())?;
             let backing = match &mapping {
                 it if it.addresses.start == Clock::ADDRESS => continue,
                 it if is_of_kernel(it) => Backing::Kernel,
@@ -105,7 +103,7 @@ impl Memory {
             };
             let pages = runs.into_iter().map(|run| Ok((run.start, process.read(run)?)));
             let pages = pages.collect::<io::Result<_>>()?;
-            let mut area = Area { mapping, device, flags: flags.into(), backing, pages };
+            let mut area = Area { mapping, flags: flags.into(), backing, pages };
             if matches!(backing, Backing::Nothing) && area.mapping.inode != 0 {
                 area.backing = Backing::File(mapped.file(&area, (&process, holder), survey)?);
             }
@@ -190,7 +188,7 @@ impl Mapped {
         survey: &mut Survey,
     ) -> io::Result<Id> {
         let Mapping { inode, path, is_shared, .. } = &area.mapping;
-        let (id, writes) = ((area.device, *inode), *is_shared && area.has("mw"));
+        let (id, writes) = ((area.mapping.device, *inode), *is_shared && area.has("mw"));
         let flags = if writes { OFlags::RDWR } else { OFlags::RDONLY };
         let is_nameless = path.ends_with(" (deleted)");
         let is_open = survey.all().find(|(_, found)| is_nameless && id_of(&found.stat) == id);
@@ -221,7 +219,7 @@ impl Mapped {
     /// Adds what a mapping shows to the copy of its file.
     fn copy(&mut self, area: &Area, process: &Reader) -> io::Result<()> {
         let Mapping { addresses, offset, inode, .. } = &area.mapping;
-        let (id, length) = ((area.device, *inode), addresses.end - addresses.start);
+        let (id, length) = ((area.mapping.device, *inode), addresses.end - addresses.start);
         if length > NAMELESS_MAX {
             return refuse("it has more than 1 GiB of shared memory");
         }

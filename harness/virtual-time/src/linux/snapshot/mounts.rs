@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{Mode, OFlags, Stat, fstat, openat, stat};
 use syscalls::Sysno;
+use wrack_isolated_hosts::MountInfo;
 use wrack_tracee::Tid;
 
 use super::descriptions::{Survey, handle, id_of};
@@ -16,32 +17,33 @@ use super::remote_syscalls::RemoteSyscalls;
 use super::trees::Tree;
 use super::{FileId, Renumbered, refuse};
 use crate::linux::machine::Machine;
-use crate::linux::mountinfo::Mount;
 
 const PROC: &str = "proc";
 const MEMORY: &str = "tmpfs";
 
 /// The root of a mount, unless another one covers it.
-fn root_of(mount: &Mount) -> Option<OwnedFd> {
+fn root_of(mount: &MountInfo) -> Option<OwnedFd> {
     let is_own = |it: Stat| it.st_dev == mount.device && it.st_mode & libc::S_IFMT == libc::S_IFDIR;
-    handle(&mount.place).ok().filter(|root| fstat(root).is_ok_and(is_own))
+    handle(&mount.mount_point).ok().filter(|root| fstat(root).is_ok_and(is_own))
 }
 
 /// Does something in a mount namespace, with its mounts.
-fn with_mounts<T>(namespace: BorrowedFd<'_>, work: impl FnOnce(Vec<Mount>) -> T) -> io::Result<T> {
+fn with_mounts<T>(
+    namespace: BorrowedFd<'_>,
+    work: impl FnOnce(Vec<MountInfo>) -> T,
+) -> io::Result<T> {
     let own = File::open("/proc/self")?;
     visit("mnt", namespace, || {
         let mut bytes = Vec::new();
         File::from(openat(own, "mountinfo", OFlags::CLOEXEC, Mode::empty())?)
             .read_to_end(&mut bytes)?;
-        let text = String::from_utf8_lossy(&bytes);
-        Ok(work(text.lines().filter_map(Mount::parse).collect()))
+        Ok(work(MountInfo::parse_all(&bytes)))
     })
 }
 
 pub struct Mounts {
     /// Each with the mounts of the run's own file systems in memory.
-    namespaces: Vec<(OwnedFd, Vec<Mount>)>,
+    namespaces: Vec<(OwnedFd, Vec<MountInfo>)>,
     trees: Vec<Tree>,
     /// All files of these.
     paths: BTreeMap<FileId, PathBuf>,
@@ -56,8 +58,9 @@ impl Mounts {
                 for (mount, root) in
                     mounts.iter().filter_map(|mount| Some((mount, root_of(mount)?)))
                 {
-                    let is_whole = mount.root == Path::new("/") && !mount.is_read_only;
-                    match ["upperdir=", "workdir="].map(|name| handle(mount.option(name)?).ok()) {
+                    let is_whole = mount.root == Path::new("/") && !mount.is_read_only();
+                    match ["upperdir", "workdir"].map(|name| handle(mount.path_option(name)?).ok())
+                    {
                         [Some(upper), Some(work)] if is_whole => {
                             _ = layers.insert(mount.device, [root, upper, work])
                         }
@@ -70,15 +73,15 @@ impl Mounts {
             namespaces.push((namespace.try_clone_to_owned()?, mounts));
         }
         let is_unknown =
-            |(it, _): &&(Mount, _)| it.kind == "overlay" && !layers.contains_key(&it.device);
-        if let Some((Mount { place, .. }, _)) = reached.iter().find(is_unknown) {
+            |(it, _): &&(MountInfo, _)| it.kind == "overlay" && !layers.contains_key(&it.device);
+        if let Some((MountInfo { mount_point, .. }, _)) = reached.iter().find(is_unknown) {
             return refuse(format!(
                 "Wrack does not find the changes of the overlay at {}",
-                place.display()
+                mount_point.display()
             ));
         }
         let (mut trees, mut foreign, mut taken) =
-            (Vec::new(), BTreeSet::new(), Vec::<Mount>::new());
+            (Vec::new(), BTreeSet::new(), Vec::<MountInfo>::new());
         for [overlay, upper, work] in layers.into_values() {
             let folders = [id_of(&fstat(&upper)?), id_of(&fstat(work)?)];
             if machine.devices.contains(&folders[0].0) {
@@ -88,7 +91,7 @@ impl Mounts {
             trees.push(Tree::save_layer(upper, overlay)?);
         }
         reached.retain(|(mount, _)| mount.kind == MEMORY);
-        reached.sort_by_key(|(mount, _)| (mount.root.iter().count(), mount.is_read_only));
+        reached.sort_by_key(|(mount, _)| (mount.root.iter().count(), mount.is_read_only()));
         for (mount, root) in reached {
             if !taken.iter().any(|it| it.device == mount.device && mount.root.starts_with(&it.root))
             {
@@ -118,7 +121,7 @@ impl Mounts {
             if let Some(changed) = saved.iter().find(|mount| !present.contains(mount)) {
                 return refuse(format!(
                     "a run has changed the mount at {}",
-                    changed.place.display()
+                    changed.mount_point.display()
                 ));
             }
         }
@@ -131,12 +134,12 @@ impl Mounts {
 }
 
 /// The mounts that show the processes of a host. They belong to one namespace of processes, which ends with its first one.
-pub struct Proc(Vec<Mount>);
+pub struct Proc(Vec<MountInfo>);
 
 impl Proc {
     pub fn of(Tid(first): Tid) -> io::Result<Self> {
         let device = stat(format!("/proc/{first}/root/proc"))?.st_dev;
-        let all = Mount::all_of(&first.to_string())?.into_iter();
+        let all = MountInfo::all_of(first)?.into_iter();
         Ok(Self(all.filter(|mount| mount.device == device && mount.kind == PROC).collect()))
     }
 
@@ -149,13 +152,16 @@ impl Proc {
             first.call(Sysno::mount, &[start, start + from.len() as u64, start, flags])
         };
         let usual = libc::MS_NOSUID | libc::MS_NODEV | libc::MS_NOEXEC;
-        let Some((Mount { place: top, .. }, parts)) = self.0.split_first() else { return Ok(()) };
+        let Some((MountInfo { mount_point: top, .. }, parts)) = self.0.split_first() else {
+            return Ok(());
+        };
         first.call(Sysno::umount2, &[first.lend(&c(top)), libc::MNT_DETACH as u64])?;
         mount(PROC.as_ref(), top, usual)?;
-        for Mount { place, is_read_only, .. } in parts {
-            let protection = if *is_read_only { libc::MS_RDONLY } else { 0 };
-            mount(place, place, libc::MS_BIND)?;
-            mount(place, place, libc::MS_BIND | libc::MS_REMOUNT | usual | protection)?;
+        for part in parts {
+            let mount_point = &part.mount_point;
+            let protection = if part.is_read_only() { libc::MS_RDONLY } else { 0 };
+            mount(mount_point, mount_point, libc::MS_BIND)?;
+            mount(mount_point, mount_point, libc::MS_BIND | libc::MS_REMOUNT | usual | protection)?;
         }
         Ok(())
     }

@@ -47,9 +47,3 @@ pub fn within(line: &str, name: &str) -> io::Result<u64> {
     let (_, rest) = line.split_once(&format!(" {name}")).unwrap_or_default();
     number(rest.split_whitespace().next().unwrap_or_default(), 16)
 }
-
-/// A device such as `00:1f`.
-pub fn device(word: &str) -> io::Result<u64> {
-    let (major, minor) = word.split_once(':').unwrap_or_default();
-    Ok(rustix::fs::makedev(number(major, 16)? as u32, number(minor, 16)? as u32))
-}

@@ -12,7 +12,8 @@ use std::collections::BTreeMap;
 use std::io;
 
 use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_symbols::{Image, Mapping};
+use wrack_isolated_hosts::Mapping;
+use wrack_symbols::Image;
 use wrack_tracee::{BREAKPOINTS, Status, Tid};
 
 use super::cycle::{Point, Stepper};

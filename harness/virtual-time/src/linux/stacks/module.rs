@@ -7,8 +7,9 @@ use framehop::x86_64::{CacheX86_64, UnwindRegsX86_64, UnwinderX86_64};
 use framehop::{ExplicitModuleSectionInfo, FrameAddress, Unwinder};
 use rustc_hash::FxHashMap;
 use wrack_history::SmolStr;
+use wrack_isolated_hosts::Mapping;
 use wrack_sim::chance::Digest;
-use wrack_symbols::{Image, Mapping, Section};
+use wrack_symbols::{Image, Section};
 use wrack_tracee::Tid;
 
 use super::origin::{self, Origin};

@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 
 use rustc_hash::{FxHashMap, FxHashSet};
-use wrack_symbols::Mapping;
+use wrack_isolated_hosts::Mapping;
 use wrack_tracee::Tid;
 
 use super::Site;

@@ -5,6 +5,7 @@ use std::path::Path;
 use rustix::fs::{major, makedev, minor, stat};
 use rustix::io::Errno;
 use wrack_history::duration::SECOND;
+use wrack_isolated_hosts::MountInfo;
 use wrack_sim::chance::Digest;
 
 use super::{Text, real_text};
@@ -88,10 +89,9 @@ struct Mount {
 }
 
 fn mounted(caller: &mut Caller<'_>) -> Vec<Mount> {
-    let real =
-        std::fs::read_to_string(format!("/proc/{}/mounts", caller.tid.0)).unwrap_or_default();
+    let real = MountInfo::all_of(caller.tid.0).unwrap_or_default();
     let outputs = Path::new(FOLDER).join("out");
-    let folders = real.lines().filter_map(|line| line.split(' ').nth(1));
+    let folders = real.iter().filter_map(|mount| mount.mount_point.to_str());
     let data = folders.rev().find(|folder| Path::new(folder).starts_with(&outputs));
     let mount = |(folder, kind): (&str, &'static str)| {
         let stat = stat(reached(caller.tid, Fd::default(), Path::new(folder))).ok()?;
