@@ -1,4 +1,4 @@
-//! Incidents: whole troubles of a cluster, drawn as one fault or two.
+//! Incidents: typical outages of a cluster, drawn as one fault or two.
 //!
 //! Faults at random times rarely combine to these: the node in charge is cut off together with
 //! clients that continue to use it, a node stops for long between two steps, the node in charge
@@ -11,15 +11,29 @@ use wrack_history::catalogue::defaults;
 use wrack_history::{Fault, ScheduledFault, Setting, SmolStr, Swarm, Target, When};
 use wrack_sim::Stream;
 
-use super::{Conditions, Kind, SHORTEST_NS, WITHIN_NS, between, failpoint, first_id, stream};
+use super::kind::KindSampler;
+use super::{
+    Conditions, SHORTEST_NS, WITHIN_NS, failpoint, first_id, log_uniform, probability, stream,
+};
 use crate::failpoint::POWER_FAILURE;
 
-/// The probability that a seed draws an incident, in millionths.
-const PER_MILLION: u32 = 500_000;
 /// How often nodes pass a failpoint, at most, before one of them stops there.
 const PASSES_MAX: u64 = 20;
 /// How often the node in charge fails.
-const FALLS: u32 = 4;
+const CRASHES: u32 = 4;
+
+/// What the first fault of an incident does.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Incident {
+    LeaderCutOff,
+    LongPause,
+    RepeatedCrashes,
+    FullRestart,
+}
+
+/// All incidents, which are equally likely.
+const INCIDENTS: [Incident; 4] =
+    [Incident::LeaderCutOff, Incident::LongPause, Incident::RepeatedCrashes, Incident::FullRestart];
 
 /// Draws the incident of a seed. It is empty if the seed has none, or if the swarm does not draw a
 /// fault like this.
@@ -41,15 +55,15 @@ fn second(
     let mut stream = stream(conditions.seed, "incident", 1);
     let role = conditions.design.roles.first()?;
     // The first time is the election at the start, which a branch has behind it.
-    if !stream.chance(PER_MILLION) || conditions.from_ns > 0 {
+    if !stream.chance(probability::SECOND_FAULT) || conditions.from_ns > 0 {
         return None;
     }
     let phase_ns = conditions.length_ns();
     match first.fault.kind.as_str() {
         "partition" => Some(successor(first, role)),
         "failpoint" if is_drawn(swarm, conditions, "crash", 1) => {
-            let when = passes_on(role, between(&mut stream, SHORTEST_NS, phase_ns / 8));
-            let lasts_ns = between(&mut stream, SHORTEST_NS, phase_ns / 8);
+            let when = passes_on(role, log_uniform(&mut stream, SHORTEST_NS, phase_ns / 8));
+            let lasts_ns = log_uniform(&mut stream, SHORTEST_NS, phase_ns / 8);
             let any = vec![("target", Setting::Target(Target::Count(1)))];
             Some(ordinary("crash", when, lasts_ns, any))
         }
@@ -86,22 +100,25 @@ pub(super) fn cut_off(
 
 fn first(swarm: &Swarm, conditions: &Conditions<'_>) -> Option<ScheduledFault> {
     let mut stream = stream(conditions.seed, "incident", 0);
-    let (design, phase_ns) = (conditions.design, conditions.length_ns());
-    if !stream.chance(PER_MILLION) || phase_ns < SHORTEST_NS {
+    let design = conditions.design;
+    let phase_ns = conditions.length_ns();
+    if !stream.chance(probability::INCIDENT) || phase_ns < SHORTEST_NS {
         return None;
     }
     let in_charge = match design.roles.first() {
         Some(role) => Target::Role(SmolStr::new_static(role)),
         None => Target::Count(1),
     };
-    let story = stream.below(4);
-    let long_ns = between(&mut stream, phase_ns / 8, phase_ns / 2);
+    let incident = INCIDENTS[stream.below(INCIDENTS.len() as u64) as usize];
+    let long_ns = log_uniform(&mut stream, phase_ns / 8, phase_ns / 2);
     let at_ns = stream.below(phase_ns - long_ns);
-    let (mut lasts_ns, mut every_ns, mut times) = (long_ns, None, 1);
+    let mut lasts_ns = long_ns;
+    let mut every_ns = None;
+    let mut times = 1;
     let name = |name: &'static str| Setting::Choice(SmolStr::new_static(name));
-    let (kind, settings) = match story {
-        0 => ("partition", cut_off(in_charge, conditions, &mut stream)),
-        1 => {
+    let (kind, settings) = match incident {
+        Incident::LeaderCutOff => ("partition", cut_off(in_charge, conditions, &mut stream)),
+        Incident::LongPause => {
             lasts_ns = phase_ns - at_ns;
             (
                 "failpoint",
@@ -113,20 +130,22 @@ fn first(swarm: &Swarm, conditions: &Conditions<'_>) -> Option<ScheduledFault> {
                 ],
             )
         }
-        2 => {
+        Incident::RepeatedCrashes => {
             let interval_ns =
-                between(&mut stream, phase_ns / 32, (phase_ns - at_ns) / u64::from(FALLS));
+                log_uniform(&mut stream, phase_ns / 32, (phase_ns - at_ns) / u64::from(CRASHES));
             lasts_ns = interval_ns / 8 * stream.between(1, 7);
-            (every_ns, times) = (Some(interval_ns), FALLS);
+            (every_ns, times) = (Some(interval_ns), CRASHES);
             ("crash", vec![("target", Setting::Target(in_charge))])
         }
         // The crash of a program leaves its data to the operating system.
-        _ if conditions.has_programs && is_drawn(swarm, conditions, POWER_FAILURE, 1) => {
+        Incident::FullRestart
+            if conditions.has_programs && is_drawn(swarm, conditions, POWER_FAILURE, 1) =>
+        {
             (POWER_FAILURE, vec![("target", Setting::Target(Target::All))])
         }
-        _ => ("crash", vec![("target", Setting::Target(Target::All))]),
+        Incident::FullRestart => ("crash", vec![("target", Setting::Target(Target::All))]),
     };
-    let affected = if story == 3 { conditions.nodes.len() } else { 1 };
+    let affected = if incident == Incident::FullRestart { conditions.nodes.len() } else { 1 };
     let when = When::At(conditions.from_ns + at_ns);
     is_drawn(swarm, conditions, kind, affected).then(|| ScheduledFault {
         every_ns,
@@ -139,7 +158,7 @@ fn first(swarm: &Swarm, conditions: &Conditions<'_>) -> Option<ScheduledFault> {
 fn is_drawn(swarm: &Swarm, conditions: &Conditions<'_>, kind: &str, nodes: usize) -> bool {
     let info = crate::find(kind).expect("the kind exists").info;
     swarm.faults.iter().any(|name| name == kind)
-        && Kind::new(info, swarm, conditions).nodes_max >= nodes
+        && KindSampler::new(info, swarm, conditions).nodes_max >= nodes
 }
 
 /// A fault that occurs once, with these settings and defaults for all others.

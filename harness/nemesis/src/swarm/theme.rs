@@ -1,7 +1,7 @@
 //! Themes: the incidents of running systems, which seeds take in turn.
 //!
 //! A run of real programs costs seconds, so a search has only tens of them, and chance would leave out whole kinds of
-//! trouble.
+//! incidents.
 
 mod script;
 
@@ -40,7 +40,7 @@ pub enum Theme {
     ConnectionsBreak,
 }
 
-/// Those that more bugs need stand twice.
+/// The order in which seeds take the themes. A theme that more bugs need occurs twice.
 const CYCLE: [Theme; 15] = [
     Theme::AfterAnswer,
     Theme::Races,
@@ -79,7 +79,7 @@ impl Theme {
         themes.flat_map(|theme| std::iter::repeat_n(theme, times(theme))).collect()
     }
 
-    /// Words for it.
+    /// The name of the theme in summaries.
     pub fn name(self) -> &'static str {
         match self {
             Self::AfterAnswer => "failures after an answer",
@@ -114,9 +114,9 @@ mod tests {
         ..DesignInfo::BLANK
     };
 
-    fn drawn(kinds: &[&str], theme: (Theme, u64)) -> Vec<ScheduledFault> {
+    fn drawn(kinds: &[&str], theme: Theme, turn: u64) -> Vec<ScheduledFault> {
         with_conditions(&SYSTEM, kinds, |swarm, conditions| {
-            draw(theme, swarm, &Conditions { seed: theme.1, ..conditions })
+            draw(theme, turn, swarm, &Conditions { seed: turn, ..conditions })
         })
     }
 
@@ -127,7 +127,7 @@ mod tests {
             let kinds = Vec::from_iter(kinds.map(|(_, kind)| *kind));
             let themes = with_conditions(&SYSTEM, &kinds, |swarm, _| Theme::cycle(swarm, 3, false));
             for (theme, turn) in themes.into_iter().flat_map(|it| (0..8).map(move |n| (it, n))) {
-                let faults = drawn(&kinds, (theme, turn));
+                let faults = drawn(&kinds, theme, turn);
                 assert!(!faults.is_empty() || matches!(theme, Theme::Chance | Theme::Races));
                 let ids = BTreeSet::from_iter(faults.iter().map(|one| one.id));
                 assert_eq!(ids.len(), faults.len());
@@ -145,7 +145,7 @@ mod tests {
 
     #[test]
     fn the_turns_of_a_theme_take_one_place_after_the_other() {
-        let faults = (0..3).flat_map(|turn| drawn(&KINDS, (Theme::AtPlaces(CRASH), turn)));
+        let faults = (0..3).flat_map(|turn| drawn(&KINDS, Theme::AtPlaces(CRASH), turn));
         let points = faults.map(|one| one.fault.settings.choice("point").unwrap());
         assert!(points.eq((0..24).map(|number| format!("known-place:{number}"))));
     }
