@@ -82,7 +82,7 @@ impl Process {
         })
     }
 
-    /// The same for a program with a root of its own.
+    /// Starts a program with a root of its own on a host.
     ///
     /// Errors: the program does not exist there, or something cannot be mounted.
     pub fn start_in(

@@ -53,7 +53,7 @@ pub(crate) struct Testbed {
     pub pauses: BTreeMap<FaultHandle, u64>,
     /// Disks that faults fill up, and for each the time up to which its milliseconds were counted.
     pub full: BTreeMap<(FaultHandle, usize), u64>,
-    /// The same for wrong clocks.
+    /// Wrong clocks, and for each the time up to which its milliseconds were counted.
     pub wrong: BTreeMap<(FaultHandle, usize), u64>,
     /// For each member, how far its wall clock is ahead.
     pub offsets_ns: Vec<i64>,

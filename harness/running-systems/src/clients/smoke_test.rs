@@ -28,7 +28,7 @@ pub(crate) const KEYS: [&str; 3] = ["wrack-ready", "wrack-ready-2", "wrack-ready
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 /// How long a system that has just started may give an error that the description does not explain, or lack a change.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// The same for an answer with a wrong shape, and for a key that is not the last one.
+/// The patience for an answer with a wrong shape, and for a key that is not the last one.
 const SHORT_PATIENCE: Duration = Duration::from_secs(1);
 /// The distance between the values that are written through different members.
 const SPREAD: i64 = 1_000;

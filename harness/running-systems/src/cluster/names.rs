@@ -28,7 +28,7 @@ impl Names {
         Ok(names)
     }
 
-    /// The same for files that exist.
+    /// Writes a table of hosts into the files that exist.
     pub fn rewrite(&mut self, mut table: String) -> io::Result<()> {
         let context = &self.context;
         for (member, address) in context.addresses.iter().enumerate() {

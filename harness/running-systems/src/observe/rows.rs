@@ -50,7 +50,7 @@ fn collect(json: &Json, rank: Rank, row: &mut Row, values: &mut Vec<(Rank, SmolS
     }
 }
 
-/// The same for the first line that a command has written. Words with a digit are values.
+/// The values in the first line that a command has written. Words with a digit are values.
 pub(crate) fn of_output(invariant: &str, output: &str) -> Row {
     let line = output.lines().next().unwrap_or_default();
     let words = line.split(|c: char| !c.is_alphanumeric() && !matches!(c, '-' | '_'));

@@ -80,7 +80,7 @@ pub enum Step {
     Return(i64),
     /// It waits for its timeout, its descriptors, or another thread.
     Wait,
-    /// The same, and it is tried again soon.
+    /// It waits, and is tried again soon, because nothing reports its readiness.
     Retry,
 }
 
@@ -262,7 +262,7 @@ impl Caller<'_> {
         Ok(until.map_or(NEVER, |Time { clock, ns }| ns.saturating_sub(self.read(clock))))
     }
 
-    /// The same for a timeout that is a duration.
+    /// The time that is left of a timeout that is a duration.
     fn time_left_of(&mut self, span_ns: impl FnOnce() -> Result<Option<u64>>) -> Result<u64> {
         self.time_left(|caller| Ok(span_ns()?.map(|ns| caller.after(ns))))
     }

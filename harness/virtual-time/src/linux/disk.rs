@@ -98,7 +98,7 @@ struct Volatile {
     journal: Journal,
     /// The files that programs can change through `mmap`.
     mapped: BTreeMap<Inode, Shadow>,
-    /// The same, with those that were removed.
+    /// All files that were mapped for writing, also removed ones.
     ever_mapped: BTreeSet<Inode>,
     /// When the pages that a failed sync has dropped leave the cache.
     evictions: BTreeMap<Inode, u64>,

@@ -89,8 +89,8 @@ impl Machine {
         trace
     }
 
-    /// The same without what earlier walks have learned about its process. That can have put other
-    /// code where they found some, and no call that stops shows it.
+    /// A thread's stack, without what earlier walks have learned about its process. That can have put
+    /// other code where they found some, and no call that stops shows it.
     fn trace_afresh(&mut self, tid: Tid) -> Trace {
         let pid = self.threads[tid].pid;
         self.threads.processes.entry(pid).and_modify(|process| process.space.forget());

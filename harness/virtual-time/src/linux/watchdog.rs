@@ -11,7 +11,7 @@ use super::machine::Machine;
 
 /// A run is given up if a thread computes for this many seconds, and cannot be preempted.
 pub const SPINS_AFTER: u64 = 10;
-/// The same if it waits in the kernel, where the supervisor does not expect it.
+/// A run is given up if a thread waits in the kernel for this many seconds.
 const STUCK_AFTER: u64 = 20;
 const TICKS_PER_SECOND: u64 = SECOND / TICK.as_nanos() as u64;
 

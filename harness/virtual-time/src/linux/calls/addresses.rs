@@ -31,7 +31,7 @@ pub fn read_address(at: Pointer, length: u32) -> Result<SocketAddr> {
     Ok(SocketAddr::new(ip.to_canonical(), u16::from_be_bytes([bytes[2], bytes[3]])))
 }
 
-/// The same, if a socket of this kind takes its family.
+/// Reads an address, if a socket of this kind takes its family.
 pub fn read_address_for(kind: Kind, at: Pointer, length: u32) -> Result<SocketAddr> {
     match family_at(at, length)? {
         libc::AF_INET6 if !kind.is_v6 => Err(Errno::AFNOSUPPORT),

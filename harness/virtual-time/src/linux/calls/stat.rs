@@ -126,8 +126,8 @@ impl FileStatus {
         (*self.devices.entry(device).or_insert(next), self.inode((device, inode)))
     }
 
-    /// The same, where all files of the machine have one device: the number of mounts that show
-    /// them differs between users.
+    /// The numbers of a file, where all files of the machine have one device: the number of mounts
+    /// that show them differs between users.
     pub fn numbers(&mut self, id: FileId, is_new: bool) -> FileId {
         if is_new { self.shown(id.0, id.1) } else { (makedev(0, 999), self.inode(id)) }
     }

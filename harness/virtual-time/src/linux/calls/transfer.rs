@@ -55,8 +55,8 @@ impl Transfer {
         !self.has(libc::MSG_DONTWAIT) && blocks(file)
     }
 
-    /// The same for a file of the kernel, which answers at once if the call is wrong for a pipe or
-    /// has nothing to do there. `other_end` is how the end is opened that cannot make the call.
+    /// Whether the call waits in a file of the kernel, which answers at once if the call is wrong for
+    /// a pipe or has nothing to do there. `other_end` is how the end is opened that cannot make the call.
     fn blocks_in(&self, file: &OwnedFd, stat: &Stat, other_end: OFlags) -> Result<bool> {
         let is_plain =
             matches!(self.number, Sysno::read | Sysno::readv | Sysno::write | Sysno::writev);

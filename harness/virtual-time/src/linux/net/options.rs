@@ -38,7 +38,7 @@ pub enum Shape {
     Flag,
     /// The default, the least and the greatest.
     Number(i32, i32, i32),
-    /// The same, where -1 stands for the default.
+    /// A byte with this default, for which -1 stands.
     Byte(i32),
     /// The size of a buffer, with the least one. The kernel doubles what a program asks for.
     Size(i32),

@@ -26,7 +26,7 @@ impl Text {
         self.lines().filter_map(move |line| Some(line.strip_prefix(start)?.trim()))
     }
 
-    /// The same for the first such line; empty if there is none.
+    /// What follows these words in the first line that begins with them; empty if there is none.
     pub fn get<'a>(&'a self, start: &'a str) -> &'a str {
         self.all(start).next().unwrap_or_default()
     }

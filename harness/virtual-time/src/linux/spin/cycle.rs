@@ -116,13 +116,13 @@ impl<'a> Stepper<'a> {
         (0..steps).find_map(|_| self.step().transpose()).transpose()
     }
 
-    /// The same, where it stays before an instruction that must not be stepped.
+    /// Advances the thread, which stays before an instruction that must not be stepped.
     pub fn leave_breakpoint(&mut self, steps: usize) -> io::Result<Option<Status>> {
         let step = |done| (done == 0 || self.can_step()).then(|| self.step().transpose());
         (0..steps).map_while(step).flatten().next().transpose()
     }
 
-    /// The same as [`Self::advance`], and adds the instructions to a path.
+    /// Advances the thread, and adds the instructions to a path.
     pub fn follow(&mut self, steps: usize, path: &mut Vec<Point>) -> io::Result<Option<Status>> {
         let step = |_| {
             path.push(Point { stack: self.registers.rsp, address: self.registers.rip });

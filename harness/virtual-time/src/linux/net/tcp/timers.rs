@@ -17,7 +17,7 @@ const TIMEOUT_MAX_NS: u64 = 120 * SECOND;
 /// `tcp_retries2`, and the time that so many retransmissions take from the shortest timeout.
 const RETRIES: u32 = 15;
 const RETRIES_NS: u64 = 924_600 * MILLISECOND;
-/// The same for the eight of `tcp_orphan_retries`.
+/// The time of the eight retransmissions of `tcp_orphan_retries`.
 const ORPHAN_RETRIES_NS: u64 = 102_200 * MILLISECOND;
 /// `tcp_synack_retries`.
 const ANSWER_RETRIES: u32 = 5;
