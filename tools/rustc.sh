@@ -13,7 +13,7 @@ case ${CARGO_PKG_NAME:-} in
     wrack-design-kit | wrack-designs | wrack-engines | wrack-history | wrack-nemesis) level=2 ;;
     wrack-runner | wrack-sequential | wrack-sim | wrack-workloads) level=2 ;;
     wrack-explain | wrack-history-check | wrack-metrics | wrack-search) level=2 ;;
-    wrack-coverage | wrack-system-runner) level=2 ;;
+    wrack-coverage | wrack-redaction | wrack-system-runner | wrack-wire) level=2 ;;
     wrack-symbols | wrack-tracee | wrack-virtual-time) level=2 ;;
     *) level=0 ;;
 esac

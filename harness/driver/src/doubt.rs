@@ -50,6 +50,26 @@ pub enum Doubt {
 }
 
 impl Doubt {
+    /// Changes the texts in it, for example to remove secrets.
+    pub fn change_texts(&mut self, change: impl Fn(&str) -> String) {
+        match self {
+            Self::Refused(refusal) => *refusal = refusal.clone().map(change),
+            Self::Pending(texts) | Self::Unmodelled(texts) => {
+                texts.iter_mut().for_each(|text| *text = change(text));
+            }
+            Self::TooLarge(text)
+            | Self::TooLong(text)
+            | Self::Unconverged(text)
+            | Self::Undrained(text)
+            | Self::Unsampled(text)
+            | Self::Unsupported(text)
+            | Self::Untested(text)
+            | Self::Mishap(text)
+            | Self::Stored(text) => *text = change(text),
+            Self::Stalled(_) => {}
+        }
+    }
+
     /// Whether the run leaves nothing to judge, or no memory for that.
     pub fn voids_the_run(&self) -> bool {
         matches!(self, Self::Refused(_) | Self::TooLarge(_))

@@ -12,6 +12,7 @@ use std::rc::Rc;
 
 use wrack_history::History;
 use wrack_history::picture::Mark;
+use wrack_redaction::Redactor;
 use wrack_sim::client::ClientPlan;
 use wrack_sim::engine::EVENTS_MAX;
 use wrack_sim::{Controller, Engine, EngineConfig, Node, NodeId, Observer, Recording, World};
@@ -125,13 +126,23 @@ pub struct Stopped {
     pub late_ns: u64,
     /// When the run ended.
     pub end_ns: u64,
+    /// Knows the secrets that clients have received. The other fields still contain them.
+    pub redactor: Redactor,
 }
 
 impl Stopped {
     /// A run in virtual time, without logs and doubts.
     pub fn new(recording: Recording, end_ns: u64) -> Self {
         let (logs, transfers, doubts) = Default::default();
-        Self { recording, logs, transfers, doubts, late_ns: 0, end_ns }
+        Self {
+            recording,
+            logs,
+            transfers,
+            doubts,
+            late_ns: 0,
+            end_ns,
+            redactor: Redactor::default(),
+        }
     }
 }
 

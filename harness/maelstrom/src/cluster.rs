@@ -115,9 +115,12 @@ impl Programs {
         let (folder, temporary) = room(folder).map_err(|error| error.to_string())?;
         let journal = match temporary {
             Some(_) => Journal::default(),
-            None => Journal::create(&folder).map_err(|error| error.to_string())?,
+            None => Journal::create(&folder, system.secrets.redactor().clone())
+                .map_err(|error| error.to_string())?,
         };
-        let hub = Rc::new(Hub::new(own, &config.names, servers, journal));
+        let mut hub = Hub::new(own, &config.names, servers, journal);
+        hub.redactor.merge(system.secrets.redactor());
+        let hub = Rc::new(hub);
         let links = Links::of(own, &config);
         let starter = Starter { system: system.clone(), folder, hub: Rc::clone(&hub) };
         // All programs start at the same time, although the simulator boots one after the other.

@@ -9,6 +9,7 @@ use serde_json::{Value as Json, json};
 use wrack_driver::Refusal;
 use wrack_history::picture::Mark;
 use wrack_history::{FactRecord, SmolStr, Value};
+use wrack_redaction::Redactor;
 use wrack_scenario::system::{Programs, Requests, Time};
 use wrack_sim::{NodeId, Reply, Request, Response};
 
@@ -61,6 +62,7 @@ pub(crate) struct Hub {
     /// Whether a program has sent a message to another one.
     pub is_connected: Cell<bool>,
     pub journal: Journal,
+    pub redactor: Redactor,
 }
 
 /// How far a program has got with its first messages.
@@ -122,6 +124,7 @@ impl Hub {
             peer_messages: Cell::default(),
             is_connected: Cell::default(),
             journal,
+            redactor: Redactor::default(),
         }
     }
 

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value as Json};
 use wrack_history::SmolStr;
+use wrack_redaction::Redactor;
 
 use crate::json::Fields;
 
@@ -101,10 +102,11 @@ pub(crate) fn message(src: &str, dest: &str, body: impl fmt::Display) -> Arc<str
 /// The largest number of characters of a line that a message of Wrack quotes.
 const QUOTED_MAX: usize = 200;
 
-/// A line in a message of Wrack.
-pub(crate) fn quoted(line: &str) -> String {
+/// A line in a message of Wrack, without its secrets.
+pub(crate) fn quoted(line: &str, redactor: &Redactor) -> String {
+    let line = redactor.mask(line);
     match line.char_indices().nth(QUOTED_MAX) {
         Some((end, _)) => format!("{}…", &line[..end]),
-        None => line.to_owned(),
+        None => line,
     }
 }

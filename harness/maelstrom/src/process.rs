@@ -18,7 +18,6 @@ use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, Signal};
-use wrack_scenario::Secrets;
 
 use crate::command::Command;
 use guard::Group;
@@ -47,7 +46,6 @@ pub(crate) struct Process {
     searched: usize,
     log: Log,
     /// Outside of the program, their placeholders stand for them.
-    secrets: Secrets,
     /// Whether the last read got everything that the program had written.
     is_drained: bool,
     is_paused: bool,
@@ -87,7 +85,6 @@ impl Process {
             line,
             searched,
             log,
-            secrets: command.secrets.clone(),
             is_drained: false,
             is_paused: false,
             has_ended: false,
@@ -96,7 +93,6 @@ impl Process {
 
     /// Adds a line to those that the program will read.
     pub fn tell(&mut self, line: &str) {
-        let line = if self.secrets.is_empty() { line } else { &self.secrets.reveal(line) };
         self.unsent.extend_from_slice(line.as_bytes());
         self.unsent.push(b'\n');
     }
@@ -126,7 +122,7 @@ impl Process {
             if let Some(length) = end.map(|more| self.searched + more) {
                 let text = String::from_utf8_lossy(&rest[..length]).into_owned();
                 (self.line, self.searched) = (self.line + length + 1, 0);
-                return Some(if self.secrets.is_empty() { text } else { self.secrets.mask(&text) });
+                return Some(text);
             }
             self.searched = rest.len();
             self.read.drain(..std::mem::take(&mut self.line));

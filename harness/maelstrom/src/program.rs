@@ -172,6 +172,7 @@ impl Program {
 
     /// Records a violation of the protocol.
     fn object(&mut self, rule: &'static str, message: String, cx: &mut Cx<'_, Self>) {
+        let message = self.hub.redactor.mask(&message);
         self.hub.object(self.id, &message);
         self.objections += 1;
         if self.objections == OBJECTIONS_MAX {
@@ -183,10 +184,14 @@ impl Program {
         cx.note(Fact::AssertionFailed { name: rule.into(), message: message.into() });
     }
 
+    fn quoted(&self, line: &str) -> String {
+        quoted(line, &self.hub.redactor)
+    }
+
     /// Records the first finding of a kind, with the line that shows it.
     fn remark(&self, what: &'static str, line: &str, cx: &Cx<'_, Self>) {
         self.hub.remarks.borrow_mut().entry(what).or_insert_with(|| {
-            let name = format!("{what}: {}", quoted(line)).into();
+            let name = format!("{what}: {}", self.quoted(line)).into();
             let fact = Fact::Custom { name, value: Value::Nil };
             FactRecord { ns: cx.now(), node: self.id.0, fact }
         });
@@ -205,7 +210,7 @@ impl Program {
         let envelope = match serde_json::from_str::<Envelope<'_>>(line) {
             Ok(envelope) => envelope,
             Err(error) => {
-                let line = quoted(line);
+                let line = self.quoted(line);
                 let why = format!("{line}: {error}; a program writes its log to standard error");
                 return self.object(MESSAGES, why, cx);
             }
@@ -216,12 +221,12 @@ impl Program {
         let src = envelope.src.as_deref().filter(|src| self.hub.find(src).is_some());
         let Some((src, dest)) = src.zip(envelope.dest.as_deref()) else {
             let why = "`src` is the name of the program, and `dest` that of the receiver";
-            return self.object(PLACES, format!("{}: {why}", quoted(line)), cx);
+            return self.object(PLACES, format!("{}: {why}", self.quoted(line)), cx);
         };
         match self.hub.find(dest) {
             Some(to) if self.hub.is_service(to) => {
                 if !envelope.fields().get("type").is_some_and(|kind| kind.get().starts_with('"')) {
-                    let why = format!("{}: a request to a service has a `type`", quoted(line));
+                    let why = format!("{}: a request to a service has a `type`", self.quoted(line));
                     return self.object(MESSAGES, why, cx);
                 }
                 self.hub.journal.add(cx.now(), line);
@@ -245,7 +250,7 @@ impl Program {
                 )));
             }
             None if !self.hub.is_wrack(dest) => {
-                self.object(PLACES, format!("{}: there is no {dest}", quoted(line)), cx);
+                self.object(PLACES, format!("{}: there is no {dest}", self.quoted(line)), cx);
             }
             client => self.reply(client, line, cx),
         }
@@ -261,7 +266,9 @@ impl Program {
         self.hub.journal.add(cx.now(), line);
         let body = &match Body::of(line) {
             Ok(body) => body,
-            Err(error) => return self.object(MESSAGES, format!("{}: {error}", quoted(line)), cx),
+            Err(error) => {
+                return self.object(MESSAGES, format!("{}: {error}", self.quoted(line)), cx);
+            }
         };
         let reaction = match client {
             Some(client) => self.hub.take((self.id, client), body, cx.now()),
@@ -286,7 +293,7 @@ impl Program {
                 let early = std::mem::take(&mut self.early);
                 early.iter().for_each(|line| self.tell(line, cx));
             }
-            Err(why) => self.object(REPLIES, format!("{}: {why}", quoted(line)), cx),
+            Err(why) => self.object(REPLIES, format!("{}: {why}", self.quoted(line)), cx),
         }
     }
 }

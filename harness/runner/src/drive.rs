@@ -65,7 +65,8 @@ pub fn drive(
     };
     let early_end = state.load().and_then(|()| state.end(readers, settles_within_ns)).err();
     let RunState { driver, unsettled, is_settled, phases, .. } = state;
-    let Stopped { recording, logs, transfers, mut doubts, late_ns, end_ns } = driver.stop();
+    let Stopped { recording, logs, transfers, mut doubts, late_ns, end_ns, redactor } =
+        driver.stop();
     let ended_early = matches!(early_end, Some(EarlyEnd::Anomaly));
     match early_end {
         Some(EarlyEnd::Doubt(Doubt::Refused(refusal))) => return refused(refusal),
@@ -79,6 +80,7 @@ pub fn drive(
         faults: taken_back(nemesis).finish(&recording.effects),
         recording,
         logs,
+        redactor,
         phases: Phases { end_ns, ..phases },
         clients: (names.len() - request.scenario.nodes.len()) as u32,
         names,

@@ -9,6 +9,7 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::picture::Mark;
 use wrack_history::run::Phases;
 use wrack_history::{FactRecord, History, Judgement, SmolStr, Trace};
+use wrack_redaction::Redactor;
 use wrack_scenario::Scenario;
 use wrack_sim::record::FaultEffect;
 use wrack_sim::{Recorder, Recording};
@@ -39,6 +40,8 @@ pub struct Record {
     pub is_settled: bool,
     /// Whether it stopped as soon as it was not linearizable.
     pub ended_early: bool,
+    /// Knows the secrets of a running system, also those that its clients have received.
+    pub redactor: Redactor,
     /// What the request asked to be measured.
     #[serde(skip)]
     pub samples: Samples,
@@ -67,6 +70,7 @@ impl Record {
             doubts: vec![refusal.into()],
             is_settled: false,
             ended_early: false,
+            redactor: Redactor::default(),
             samples: Samples::default(),
         }
     }

@@ -58,7 +58,7 @@ pub fn describe(
         title: scenario.title.clone(),
         story: scenario.story.clone(),
         hypothesis: scenario.hypothesis.clone(),
-        scenario_source: scenario.source.clone(),
+        scenario_source: scenario.source_for_results(),
         system_source: scenario.subject.iter().map(|one| one.system.source.as_str()).collect(),
         design: scenario.design.to_string(),
         variant: variant.variant.to_string(),

@@ -2,17 +2,19 @@
 
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, RwLockReadGuard};
 use std::time::{Duration, Instant, SystemTime};
 
 use wrack_history::SmolStr;
+use wrack_redaction::Redactor;
 use wrack_scenario::placeholder::{fill, restored};
 use wrack_scenario::system::is_near;
-use wrack_scenario::{Secrets, Subject, System};
+use wrack_scenario::{Subject, System};
 use wrack_sim::NodeId;
 
 use crate::Workload;
 use crate::clients::kept::Kept;
+use crate::cluster::log::UnmaskedLogs;
 use crate::cluster::net::{Hosting, loopback};
 
 /// The number of characters of a response that a message shows.
@@ -44,7 +46,8 @@ pub(crate) struct Inner {
     /// Milliseconds since 1970 at the start. They tell the keys and ids of this run from those of earlier ones.
     run: u64,
     /// The secrets of the description, and those that clients have received.
-    masks: Arc<RwLock<Secrets>>,
+    redactor: Arc<RwLock<Redactor>>,
+    pub logs: Arc<UnmaskedLogs>,
     /// When the run began, after all members were ready.
     pub began: Arc<OnceLock<Instant>>,
     kept: Arc<Mutex<Kept>>,
@@ -94,7 +97,8 @@ impl SystemContext {
             work: work_folder(&folder, now),
             folder,
             run: now.as_millis() as u64,
-            masks: Arc::new(RwLock::new(system.secrets.clone())),
+            redactor: Arc::new(RwLock::new(system.secrets.redactor().clone())),
+            logs: Arc::default(),
             began: Arc::default(),
             kept: Arc::default(),
         }))
@@ -225,18 +229,22 @@ impl SystemContext {
 
     /// Treats a text as a secret with this name from now on.
     pub fn hide(&self, secret: &str, name: &str) {
-        let mut masks = self.masks.write().unwrap_or_else(PoisonError::into_inner);
-        masks.hide(secret, &format!("{{{name}}}"));
+        let mut redactor = self.redactor.write().unwrap_or_else(PoisonError::into_inner);
+        redactor.hide(secret, &format!("{{{name}}}"));
     }
 
-    /// A text without secrets.
+    pub fn redactor(&self) -> RwLockReadGuard<'_, Redactor> {
+        self.redactor.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Masks a text that is about to be clipped or escaped, or that bypasses the record of the run.
     pub fn mask(&self, text: &str) -> String {
-        self.masks.read().unwrap_or_else(PoisonError::into_inner).mask(text)
+        self.redactor().mask(text)
     }
 
-    /// The beginning of a text that the system wrote, without secrets.
+    /// The beginning of a text that the system wrote. Checks read it, so it is not masked yet.
     pub fn shown(&self, text: &str) -> String {
-        self.mask(text).chars().take(SHOWN_MAX).collect()
+        self.redactor().beginning(text, SHOWN_MAX).into()
     }
 }
 

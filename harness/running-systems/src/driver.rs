@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 use wrack_driver::{Doubt, Driver, Pending, Refusal, Start, Stopped};
-use wrack_history::{Fact, FactRecord, History, Moment, Operation, SmolStr, Value};
+use wrack_history::{FactRecord, History, Moment, Operation, SmolStr, Value};
 use wrack_isolated_hosts::Health;
-use wrack_sim::{Controller, NodeId, Observer, Recorder, Recording, TraceLevel, Watched, World};
+use wrack_sim::{Controller, NodeId, Observer, Recorder, TraceLevel, Watched, World};
 use wrack_virtual_time::Request;
 
 use crate::clients::client::{Host, Running};
@@ -17,7 +17,6 @@ use crate::clients::protocol;
 use crate::clients::recovery::Recovery;
 use crate::clients::smoke_test::{Progress, SmokeOperation};
 use crate::cluster::{log, ready};
-use crate::context::SystemContext;
 use crate::faults::damage::Damages;
 use crate::observe::assertions::{self, Assertions};
 use crate::observe::damaged_reads::{self, Circumstances};
@@ -250,7 +249,7 @@ impl Driver for RunningSystem {
         let quiet_ns = shared.quieten().since_ns;
         shared.finish_reads();
         let unsampled = samplers.into_iter().filter_map(|sampler| joined(sampler).err());
-        testbed.doubts.extend(unsampled.map(|why| Doubt::Unsampled(context.mask(&why))));
+        testbed.doubts.extend(unsampled.map(Doubt::Unsampled));
         testbed.look_after();
         let providers = testbed.members.relays.values().flat_map(|relay| &relay.inner.provider);
         testbed.doubts.extend(providers.filter_map(|provider| provider.doubt()));
@@ -276,7 +275,7 @@ impl Driver for RunningSystem {
         recording.facts.extend(shared.tally().facts(end_ns));
         let note = net.note().map(|note| FactRecord { ns: end_ns, node: 0, fact: note.into() });
         recording.facts.extend(note);
-        mask(&mut recording, &context);
+        log::mask_received_secrets(&context);
         start.observer.facts(&recording.facts);
         let Health { lost, frames, stall_ns_max: late_ns, .. } = net.health();
         if lost > 0 {
@@ -286,7 +285,8 @@ impl Driver for RunningSystem {
         }
         Stopped {
             recording,
-            logs: log::lines(&context.folder, &context.names),
+            logs: context.logs.lines(&context.names),
+            redactor: context.redactor().clone(),
             transfers: net.tap(),
             doubts,
             late_ns,
@@ -316,25 +316,4 @@ fn prepend(history: &mut History, smoke_operations: Vec<SmokeOperation>) {
         Operation { process: process + nth, key, outcome, result, invoke, complete, ..blank }
     });
     history.operations.splice(..0, first);
-}
-
-/// Removes the secrets from all that the system has said.
-fn mask(recording: &mut Recording, context: &SystemContext) {
-    fn masked(value: &Value, context: &SystemContext) -> Value {
-        match value {
-            Value::Text(text) => context.mask(text).as_str().into(),
-            Value::List(values) => Value::list(values.iter().map(|value| masked(value, context))),
-            value => value.clone(),
-        }
-    }
-    for Operation { result, details, .. } in &mut recording.history.operations {
-        *result = masked(result, context);
-        let error = details.as_mut().and_then(|details| details.error.as_mut());
-        error.into_iter().for_each(|error| *error = context.mask(error).into());
-    }
-    for record in &mut recording.facts {
-        if let Fact::Custom { value, .. } = &mut record.fact {
-            *value = masked(value, context);
-        }
-    }
 }

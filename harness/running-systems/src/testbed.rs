@@ -215,6 +215,6 @@ impl Testbed {
 
     /// Records that something went wrong that no fault explains.
     pub fn mishap(&mut self, what: &str) {
-        self.doubts.insert(Doubt::Mishap(self.context.mask(what)));
+        self.doubts.insert(Doubt::Mishap(what.into()));
     }
 }

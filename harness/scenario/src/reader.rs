@@ -12,7 +12,7 @@ use crate::fields::Fields;
 use crate::findings::Findings;
 use crate::scenario::{Load, Scenario};
 use crate::scope::Scope;
-use crate::secret::{Redacted, Secrets, redact};
+use crate::secret::{Redacted, Secrets, copies, redact};
 use crate::sections::fault::Draft;
 use crate::sections::{
     alert, client, design, environment, fault, guarantee, heading, misses, phases, route, slo,
@@ -89,17 +89,27 @@ pub(crate) fn read_file<T>(
     text: &str,
     read: impl FnOnce(Fields) -> Option<T>,
 ) -> Result<File<T>, Diagnostics> {
-    let Redacted { text: source, secrets, mistakes } = redact(text);
+    let restored = copies::restore(path.as_ref(), text);
+    let Redacted { text: source, secrets, mistakes } = redact(restored.as_deref().unwrap_or(text));
     let findings = Findings::default();
     findings.report_all(mistakes);
     let (document, syntax) = syntax::parse(&source);
     let content = read(Fields::root(&findings, &document));
     let others = findings.of_others.take();
     let (meaning, defaults) = findings.into_parts();
-    let mistakes = syntax.join(meaning);
+    let mut mistakes = syntax.join(meaning);
     match content {
         Some(content) if mistakes.is_empty() => Ok(File { content, source, secrets, defaults }),
-        _ => Err(Diagnostics::new(path, &source, mistakes).behind(others)),
+        _ => {
+            let redactor = secrets.redactor();
+            for mistake in &mut mistakes {
+                for text in mistake.help.iter_mut().chain([&mut mistake.title, &mut mistake.label])
+                {
+                    *text = redactor.mask_known(text);
+                }
+            }
+            Err(Diagnostics::new(path, &redactor.mask_in_place(&source), mistakes).behind(others))
+        }
     }
 }
 

@@ -5,6 +5,7 @@
 //! judged, recorded, quoted and reported therefore never contains the secret, and a simulated run
 //! does not depend on it. The password of a URL counts as marked. Only a running system receives the [`Secrets`] themselves.
 
+pub(crate) mod copies;
 mod secrets;
 #[cfg(feature = "compose")]
 pub(crate) mod veil;
@@ -13,6 +14,7 @@ use std::collections::BTreeMap;
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
+use wrack_redaction::{is_searchable, is_word, url_passwords};
 
 use crate::diagnostic::Span;
 use crate::mistake::Mistake;
@@ -22,8 +24,6 @@ pub(crate) use secrets::Source;
 /// The key that marks a text.
 pub(crate) const KEY: &str = "secret";
 const PLACEHOLDER: &str = "secret-";
-/// Shorter secrets are not searched for in other texts, because they can appear there by chance.
-const SEARCHED_LENGTH_MIN: usize = 4;
 
 pub(crate) struct Redacted {
     pub text: String,
@@ -71,20 +71,15 @@ pub(crate) fn redact(text: &str) -> Redacted {
     let (text, mistakes) = names.mask_unmarked(out);
     // Mistakes have positions in the text as it is now.
     let text = if mistakes.is_empty() { names.mask_passwords(text) } else { text };
-    Redacted { text, secrets: names.secrets(), mistakes }
+    Redacted { secrets: names.secrets(&text), text, mistakes }
 }
 
 /// The positions of the passwords in the URLs of a text, unless they are placeholders.
 fn passwords(text: &str) -> impl Iterator<Item = Span> + '_ {
-    let password = |(at, mark): (usize, &str)| {
-        let start = at + mark.len();
-        let ends = |c: char| c.is_whitespace() || "/?#\"'".contains(c);
-        let (user, _) = text[start..].split(ends).next()?.rsplit_once('@')?;
-        let (name, password) = user.split_once(':')?;
-        let is_plain = !password.is_empty() && !password.contains(['{', '$', '\\']);
-        (is_plain && !is_placeholder(password)).then(|| start + name.len() + 1..start + user.len())
-    };
-    text.match_indices("://").filter_map(password)
+    url_passwords(text).filter(|span| {
+        let password = &text[span.clone()];
+        !password.contains(['{', '$', '\\']) && !is_placeholder(password)
+    })
 }
 
 /// The placeholder of each secret.
@@ -126,7 +121,7 @@ impl Placeholders {
         let mut names: Vec<_> = self.names.iter().collect();
         names.sort_by_key(|(secret, _)| std::cmp::Reverse(secret.len()));
         for (secret, name) in names {
-            if !is_searched(secret) {
+            if !is_searchable(secret) {
                 continue;
             }
             let mut from = 0;
@@ -151,28 +146,17 @@ impl Placeholders {
             let password = text[span.clone()].to_owned();
             let name = self.of(&password);
             text.replace_range(span, &name);
-            match is_searched(&password) && !is_word(&password) {
+            match is_searchable(&password) && !is_word(&password) {
                 true => text = text.replace(&password, &name),
                 false => self.words.push(name),
             }
         }
     }
 
-    fn secrets(&self) -> Secrets {
+    fn secrets(&self, source: &str) -> Secrets {
         let marked = self.names.iter().map(|(secret, name)| (name.clone(), secret.clone()));
-        Secrets::of(marked.collect(), &self.words)
+        Secrets::of(marked.collect(), &self.words, source)
     }
-}
-
-/// Whether the secret is long enough not to appear in other texts by chance.
-fn is_searched(secret: &str) -> bool {
-    secret.trim().chars().count() >= SEARCHED_LENGTH_MIN
-}
-
-/// Whether a text is a short word or number, as they occur anywhere.
-fn is_word(text: &str) -> bool {
-    let is_all = |is: fn(&u8) -> bool| text.bytes().all(|byte| is(&byte));
-    text.len() < 12 && (is_all(u8::is_ascii_lowercase) || is_all(u8::is_ascii_digit))
 }
 
 pub(crate) fn is_placeholder(text: &str) -> bool {

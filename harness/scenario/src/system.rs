@@ -11,6 +11,7 @@ mod provider;
 mod reach;
 mod services;
 mod start;
+mod url;
 mod variables;
 
 use std::collections::BTreeMap;
@@ -53,6 +54,7 @@ pub use reach::is_near;
 pub(crate) use services::{Service, Services, is_host_name};
 pub(crate) use start::ordered;
 pub use start::{RestartPolicy, Start, Step};
+pub use url::UrlParts;
 
 /// The value of `here` for the helpers of the built-in systems.
 pub const BUILT_IN: &str = "built-in";

@@ -7,7 +7,6 @@
 mod commands;
 mod coverage;
 mod director;
-mod labels;
 mod layout;
 pub(crate) mod power_failures;
 mod script;
@@ -80,10 +79,11 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
     record.recording.trace_hash = Digest::of(&(record.recording.trace_hash, &report.calls));
     record.note(witness::programs(&report, system));
     record.note(report.caveats.iter().map(|caveat| Observed::Note(caveat.into())));
-    if !report.segments.is_empty() {
-        record.recording.trace = trace::from_report(&report, &record.names, &system.secrets);
-        record.samples.transfers =
-            report.segments.iter().filter_map(transfer::from_segment).collect();
+    record.redactor.merge(system.secrets.redactor());
+    if report.segments.iter().any(|segment| !segment.is_before_run) {
+        record.recording.trace = trace::from_report(&report, &record.names, &record.redactor);
+        let of_run = report.segments.iter().filter(|segment| !segment.is_before_run);
+        record.samples.transfers = of_run.filter_map(transfer::from_segment).collect();
     }
     if request.states {
         record.samples.states = moments(&report, request.scenario.phases.faults_ns);

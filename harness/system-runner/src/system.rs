@@ -8,8 +8,8 @@ mod fit;
 pub(crate) mod images;
 mod log_errors;
 mod mentions;
-mod messages;
 mod observed;
+mod redact;
 mod refusals;
 mod settling;
 mod workload;
@@ -85,13 +85,15 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
             "the smoke test failed on fresh keys, so the run keeps its initial keys".into(),
         )]);
     }
+    record.redactor.merge(subject.system.secrets.redactor());
     if subject.system.programs.is_none() && !record.is_void() {
-        let facts = &mut record.recording.facts;
-        for fact in errors::from_logs(&subject.system, &record.logs, facts) {
+        for fact in errors::from_logs(&subject.system, &record) {
+            let facts = &mut record.recording.facts;
             facts.insert(facts.partition_point(|earlier| earlier.ns <= fact.ns), fact);
         }
         assertions::note_reached(request, &mut record);
     }
+    redact::redact(&mut record, &subject.system);
     record.note(images::facts(&subject.system));
     record.note(images::spared(&subject.system, request.scenario));
     record.note(watch.iter().flat_map(changes::Watch::notes));

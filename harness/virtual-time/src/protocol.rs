@@ -360,4 +360,6 @@ pub struct Segment {
     pub text: String,
     /// Its data, if it is a segment of TCP that has any.
     pub data: Option<crate::Data>,
+    /// Whether it precedes the run. It then has no true times, and only helps to decode later ones.
+    pub is_before_run: bool,
 }

@@ -35,7 +35,7 @@ impl Log {
         self.unread.read_until(b'\n', &mut self.line).ok()?;
         self.line.pop_if(|last| *last == b'\n')?;
         let line = std::mem::take(&mut self.line);
-        Some(self.masked(line.trim_ascii_end()))
+        Some(String::from_utf8_lossy(line.trim_ascii_end()).into())
     }
 
     /// Says what the last lines are.
@@ -55,10 +55,10 @@ impl Log {
 
 impl Drop for Log {
     fn drop(&mut self) {
-        if !self.secrets.is_empty()
-            && let Ok(log) = fs::read(&self.path)
-        {
-            let _ = fs::write(&self.path, self.masked(&log));
+        let log = fs::read(&self.path).unwrap_or_default();
+        let masked = self.masked(&log);
+        if masked != String::from_utf8_lossy(&log) {
+            let _ = fs::write(&self.path, masked);
         }
     }
 }

@@ -222,13 +222,6 @@ pub(crate) fn runtime() -> Runtime {
     runtime.expect("a single-threaded runtime needs only a few file descriptors")
 }
 
-/// The user with the password, and the host with the port, of a URL.
-fn authority(url: &str) -> (Option<&str>, &str) {
-    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
-    let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-    authority.rsplit_once('@').map_or((None, authority), |(user, host)| (Some(user), host))
-}
-
 #[cfg(test)]
 mod tests {
     use super::missing;

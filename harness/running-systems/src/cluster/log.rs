@@ -1,14 +1,17 @@
-//! The logs of the members. Each line has the time of the run at which the member wrote it, and no secrets.
+//! The logs of the members. Each line has the time of the run at which the member wrote it.
+//! The files have no secrets; checks read the true lines from memory.
 //!
 //! ```text
 //!      start  the log of n1 begins
 //!    2.311 s  n1 lost its connection to n2
 //! ```
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, PipeReader, PipeWriter, Read, Write};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, channel};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
 
@@ -46,8 +49,9 @@ impl Log {
         let (output, input) = io::pipe()?;
         let (copying, copied) = channel();
         let context = context.clone();
+        let name = name.to_owned();
         thread::spawn(move || {
-            let _ = copy(output, file, &context);
+            let _ = copy(output, file, &name, &context);
             let _ = copying.send(now_ns(&context));
         });
         Ok((Self { path, earlier_bytes, copied }, input))
@@ -77,14 +81,16 @@ impl Drop for Log {
     }
 }
 
-fn copy(output: PipeReader, mut log: File, context: &SystemContext) -> io::Result<()> {
+fn copy(output: PipeReader, mut log: File, name: &str, context: &SystemContext) -> io::Result<()> {
     let mut output = BufReader::new(output);
     let mut line = Vec::new();
     while output.by_ref().take(LINE_MAX).read_until(b'\n', &mut line)? > 0 {
         let ns = now_ns(context);
-        let text = context.mask(String::from_utf8_lossy(&line).trim_end());
+        let text = String::from_utf8_lossy(&line);
+        let text = text.trim_end();
+        context.logs.add(name, &timed(ns, text));
         // Without a reader, the member would stop at its next line, so this continues if the disk is full.
-        let _ = log.write_all(timed(ns, &text).as_bytes());
+        let _ = log.write_all(timed(ns, &context.mask(text)).as_bytes());
         line.clear();
     }
     Ok(())
@@ -118,26 +124,53 @@ fn split(line: &str) -> Option<(Option<u64>, &str)> {
     Some((Some((time * SECOND as f64) as u64), text))
 }
 
-/// The lines that the members with these names logged in a folder during the run, in their order.
-pub(crate) fn lines(folder: &Path, names: &[SmolStr]) -> Vec<Mark> {
-    let mut lines = Vec::new();
-    for (node, name) in names.iter().enumerate() {
-        let text = fs::read_to_string(folder.join(format!("{name}.log"))).unwrap_or_default();
-        let mark = |line: &str| {
-            let (ns, text) = split(line)?;
-            Some(Mark { ns: ns?, node: node as NodeIndex, text: text.into() })
-        };
-        lines.extend(text.lines().filter_map(mark));
+/// The true text of each log, by its name.
+#[derive(Default)]
+pub(crate) struct UnmaskedLogs(Mutex<BTreeMap<String, String>>);
+
+impl UnmaskedLogs {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, String>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
-    lines.sort_by_key(|line| line.ns);
-    lines
+
+    fn add(&self, name: &str, timed_lines: &str) {
+        self.lock().entry(name.into()).or_default().push_str(timed_lines);
+    }
+
+    /// The lines that the members with these names logged during the run, in their order.
+    pub fn lines(&self, names: &[SmolStr]) -> Vec<Mark> {
+        let logs = self.lock();
+        let mut lines = Vec::new();
+        for (node, name) in names.iter().enumerate() {
+            let mark = |line: &str| {
+                let (ns, text) = split(line)?;
+                Some(Mark { ns: ns?, node: node as NodeIndex, text: text.into() })
+            };
+            lines.extend(
+                logs.get(name.as_str()).map_or("", String::as_str).lines().filter_map(mark),
+            );
+        }
+        lines.sort_by_key(|line| line.ns);
+        lines
+    }
+}
+
+/// Masks the files again if clients have received secrets: a member can log one before it sends it.
+pub(crate) fn mask_received_secrets(context: &SystemContext) {
+    if *context.redactor() == *context.system.secrets.redactor() {
+        return;
+    }
+    for (name, log) in context.logs.lock().iter() {
+        let masked = String::from_iter(log.lines().map(|line| context.mask(line) + "\n"));
+        let _ = fs::write(context.folder.join(format!("{name}.log")), masked);
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use wrack_history::duration::MILLISECOND;
 
-    use super::{Mark, lines, split, with_lines};
+    use super::{Mark, UnmaskedLogs, split, with_lines};
 
     #[test]
     fn a_line_has_its_time() {
@@ -156,12 +189,10 @@ mod tests {
 
     #[test]
     fn the_lines_of_all_members_are_merged_by_time() {
-        let folder = tempfile::tempdir().unwrap();
-        let folder = folder.path();
-        let log = |name: &str, text: &str| std::fs::write(folder.join(name), text).unwrap();
-        log("n1.log", "     start  up\n   0.500 s  early\n   3.000 s  third\n");
-        log("n2.log", "   1.000 s  first\n   2.000 s  second\n");
-        let lines = lines(folder, &["n1".into(), "n2".into(), "n3".into()]);
+        let logs = UnmaskedLogs::default();
+        logs.add("n1", "     start  up\n   0.500 s  early\n   3.000 s  third\n");
+        logs.add("n2", "   1.000 s  first\n   2.000 s  second\n");
+        let lines = logs.lines(&["n1".into(), "n2".into(), "n3".into()]);
         let lines: Vec<_> = lines.iter().map(|line| (line.node, line.text.as_str())).collect();
         assert_eq!(lines, [(0, "early"), (1, "first"), (1, "second"), (0, "third")]);
     }

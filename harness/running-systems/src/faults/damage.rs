@@ -99,7 +99,7 @@ impl Testbed {
     fn note_damage(&mut self, fault: FaultHandle, member: usize, words: &str) {
         let ns = self.shared.now_ns();
         self.shared.lock().touch_span(fault, 1, (ns, ns));
-        self.note_at(ns, member, MemberEvent::Damaged(self.context.mask(words).into()).into());
+        self.note_at(ns, member, MemberEvent::Damaged(words.into()).into());
     }
 }
 

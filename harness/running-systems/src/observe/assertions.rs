@@ -115,7 +115,7 @@ impl Collector {
             if is_last {
                 let lost = self.outputs.values().find_map(Output::unread);
                 let why = |what| format!("a program's assertions could not all be read: {what}");
-                let doubts = lost.map(|what| Doubt::Mishap(self.context.mask(&why(what))));
+                let doubts = lost.map(|what| Doubt::Mishap(why(what)));
                 return Collected { facts, doubts: doubts.into_iter().collect() };
             }
         }

@@ -150,7 +150,7 @@ impl Readers {
         let now = self.round(false)?;
         let changes = || (now != before.round).then(|| "the answers still change".into());
         let why = self.disagreement(&now).or_else(changes);
-        why.map_or(Ok(()), |why| Err(Doubt::Unconverged(self.context.mask(&why))))
+        why.map_or(Ok(()), |why| Err(Doubt::Unconverged(why)))
     }
 
     /// Reads every key through every member, and records that.
@@ -196,7 +196,7 @@ impl Readers {
             let failure = answers.into_iter().find_map(Result::err);
             if began_ns > until_ns {
                 let why = failure.unwrap_or_else(|| "messages still arrive".into());
-                return Err(Doubt::Undrained(self.context.mask(&why)));
+                return Err(Doubt::Undrained(why.into()));
             }
             if is_empty || failure.is_some() {
                 let pause = Duration::from_nanos(settling::pause_ns(began_ns - since_ns));

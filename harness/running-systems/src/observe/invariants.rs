@@ -74,10 +74,15 @@ impl<'a> Sampler<'a> {
             Sample::Broken(found, member) => {
                 let late =
                     within_ns.map(|ns| format!(", {} after the clients had stopped", format(ns)));
-                let message = self.context.mask(&(found + &late.unwrap_or_default())).into();
+                let masked = self.context.mask(&found);
+                let message = format!("{masked}{}", late.unwrap_or_default()).into();
                 shared.note(member, Fact::AssertionFailed { name: name.clone(), message });
                 if let Some(mut row) = self.row {
-                    row.values.retain(|value| self.context.mask(value) == *value);
+                    // A trail shows the value that it follows.
+                    row.values.retain(|value| {
+                        let is_hidden = found.contains(&**value) && !masked.contains(&**value);
+                        !is_hidden && self.context.mask(value) == *value
+                    });
                     row.names.extend(self.columns);
                     shared.note(member, Monitored::Row(row).into());
                 }

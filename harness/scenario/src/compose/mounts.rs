@@ -235,8 +235,8 @@ impl<'a> Reader<'_, 'a> {
             ["name", "file", "environment", "content"].map(|key| table.get(key));
         table.finish();
         let hide = |text: &str| {
-            if section == "secrets" {
-                reading.secrets.borrow_mut().hide_unless_word(text.trim(), &format!("${name}"));
+            if section == "secrets" && !wrack_redaction::is_word(text.trim()) {
+                reading.secrets.borrow_mut().hide(text.trim(), &format!("${name}"));
             }
         };
         let text = match (file, variable, content) {

@@ -3,17 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde::{Deserialize, Serialize};
+use wrack_redaction::Redactor;
 
-use super::{is_searched, is_word, passwords};
-
-/// A text that is cut can contain the beginning or the end of a secret. From this length on, it is masked, too.
-const PART_MIN: usize = 12;
-/// Words in the names of variables that contain secrets.
-const OF_SECRETS: [&str; 4] = ["KEY", "PASS", "PW", "SECRET"];
-/// The same, also as the ends of longer words.
-const ENDS_OF_SECRETS: [&str; 4] = ["APIKEY", "PASSWD", "PASSWORD", "TOKEN"];
+use super::copies::{self, OMITTED, SECRETS_FROM};
 
 /// The secrets of the description of a running system.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,8 +17,10 @@ pub struct Secrets {
     sources: BTreeMap<String, Source>,
     /// The texts of these, once they are [fetched](Self::fetch).
     named: BTreeMap<String, String>,
-    /// The texts that show a secret, the longest first, each with what replaces it.
-    masks: Vec<(String, String)>,
+    /// Knows all of these, and the secrets that have no mark.
+    redactor: Redactor,
+    /// Whether the description is a copy that has not got its secrets back.
+    is_incomplete: bool,
 }
 
 /// Where the text of a secret with a name comes from.
@@ -44,12 +39,17 @@ impl fmt::Debug for Secrets {
 }
 
 impl Secrets {
-    /// The marked secrets of a file. Those with the placeholders `unsearched` are not masked.
-    pub(super) fn of(marked: BTreeMap<String, String>, unsearched: &[String]) -> Self {
+    /// The secrets of a file. The marked ones with the placeholders `unsearched` are not masked.
+    pub(super) fn of(
+        marked: BTreeMap<String, String>,
+        unsearched: &[String],
+        source: &str,
+    ) -> Self {
         let mut secrets = Self::default();
         let searched = marked.iter().filter(|(name, _)| !unsearched.contains(name));
         searched.for_each(|(name, secret)| secrets.hide(secret, name));
-        Self { marked, ..secrets }
+        secrets.redactor.merge(&copies::unmarked(source));
+        Self { marked, is_incomplete: source.contains(OMITTED), ..secrets }
     }
 
     pub(crate) fn name(&mut self, name: &str, source: Source) {
@@ -58,14 +58,20 @@ impl Secrets {
 
     /// These, with the names and the masks of others.
     pub(crate) fn with_names_of(mut self, other: &Self) -> Self {
-        self.add_masks(other.masks.iter().cloned());
+        self.redactor.merge(&other.redactor);
         Self { sources: other.sources.clone(), ..self }
     }
 
     /// Finds the texts of the secrets with names. `variable` reads the environment.
     ///
-    /// Errors: a variable is not set.
+    /// Errors: a variable is not set, or a copy lacks its secrets.
     pub fn fetch(&mut self, variable: impl Fn(&str) -> Option<String>) -> Result<(), String> {
+        if self.is_incomplete {
+            return Err(format!(
+                "this copy has `{OMITTED}` in place of a secret, and its original is missing or has \
+                 changed: restore that file, or give its path as `{SECRETS_FROM}` in `[system]`"
+            ));
+        }
         for (name, source) in self.sources.clone() {
             let text = match source {
                 Source::Marked(placeholder) => self.reveal_marked(&placeholder),
@@ -86,39 +92,14 @@ impl Secrets {
         self.named.get(name).map(String::as_str)
     }
 
-    /// Masks a further text from now on: whole, line by line, and as JSON and URLs write it.
+    /// Masks a further text from now on.
     pub fn hide(&mut self, secret: &str, replacement: &str) {
-        let json = serde_json::Value::from(secret.trim()).to_string();
-        let in_url = utf8_percent_encode(secret, NON_ALPHANUMERIC).to_string();
-        let encoded = [
-            json[1..json.len() - 1].to_owned(),
-            in_url.replace("%2D", "-").replace("%2E", ".").replace("%5F", "_").replace("%7E", "~"),
-            percent_decode_str(secret).decode_utf8_lossy().into_owned(),
-        ];
-        let forms = secret.lines().chain([secret]).chain(encoded.iter().map(String::as_str));
-        let forms = forms.filter(|form| is_searched(form));
-        self.add_masks(forms.map(|form| (form.trim().to_owned(), replacement.to_owned())));
+        self.redactor.hide(secret, replacement);
     }
 
-    fn add_masks(&mut self, masks: impl Iterator<Item = (String, String)>) {
-        self.masks.extend(masks);
-        self.masks.sort_by(|(one, _), (other, _)| other.len().cmp(&one.len()).then(one.cmp(other)));
-        self.masks.dedup_by(|(one, _), (other, _)| one == other);
-    }
-
-    /// Masks the passwords of the URLs in a variable, and all of it if its name suggests a secret.
+    /// Masks the secrets in a variable from now on.
     pub(crate) fn hide_variable(&mut self, name: &str, value: &str) {
-        let whole = suggests_secret(name).then_some(value);
-        for text in passwords(value).map(|span| &value[span]).chain(whole) {
-            self.hide_unless_word(text, &format!("${name}"));
-        }
-    }
-
-    /// A short word stays, because it has other meanings.
-    pub(crate) fn hide_unless_word(&mut self, secret: &str, replacement: &str) {
-        if !is_word(secret) {
-            self.hide(secret, replacement);
-        }
+        self.redactor.hide_variable(name, value);
     }
 
     /// Replaces all placeholders by their secrets, in a text that the system receives.
@@ -138,38 +119,13 @@ impl Secrets {
 
     /// Replaces secrets by their placeholders, in a text that the system wrote.
     pub fn mask(&self, text: &str) -> String {
-        let masks = self.masks.iter();
-        let whole =
-            masks.clone().fold(text.to_owned(), |text, (form, name)| text.replace(form, name));
-        masks.fold(whole, |text, (form, name)| without_parts(text, form, name))
+        self.redactor.mask(text)
     }
 
-    /// Whether there is nothing to mask.
-    pub fn is_empty(&self) -> bool {
-        self.masks.is_empty()
+    /// The redactor that knows these secrets.
+    pub fn redactor(&self) -> &Redactor {
+        &self.redactor
     }
-}
-
-/// Whether the name of a variable or of an option suggests that its value is a secret. `…_FILE` has only the path of one.
-pub(super) fn suggests_secret(name: &str) -> bool {
-    let name = name.to_uppercase();
-    let is_such = |word: &str| {
-        OF_SECRETS.contains(&word) || ENDS_OF_SECRETS.iter().any(|end| word.ends_with(end))
-    };
-    name.split(['_', '-', '.']).any(is_such) && !name.ends_with("_FILE")
-}
-
-/// Replaces the longest beginnings and ends of a secret, if they have at least [`PART_MIN`] bytes.
-fn without_parts(mut text: String, secret: &str, name: &str) -> String {
-    let cuts = (PART_MIN..secret.len()).rev();
-    let beginnings = cuts.clone().filter_map(|length| secret.get(..length));
-    let ends = cuts.filter_map(|length| secret.get(secret.len() - length..));
-    for parts in [beginnings.collect::<Vec<_>>(), ends.collect()] {
-        if parts.last().is_some_and(|shortest| text.contains(shortest)) {
-            text = parts.iter().fold(text, |text, part| text.replace(part, name));
-        }
-    }
-    text
 }
 
 #[cfg(test)]

@@ -1,9 +1,8 @@
 //! Hides the secrets of a file that has no marks for them, such as a compose file, before a message quotes it.
 
-use super::passwords;
-use super::secrets::suggests_secret;
+use wrack_redaction::{Redactor, is_secret_variable};
 
-/// The text with asterisks for the passwords of URLs, and for what follows a name that suggests a secret: the rest of its line,
+/// The text with asterisks for the secrets in it, and for what follows a name that suggests a secret: the rest of its line,
 /// or the block below it. Positions stay the same.
 pub(crate) fn veiled(text: &str) -> String {
     let (mut veiled, mut block) = (String::with_capacity(text.len()), None);
@@ -16,10 +15,7 @@ pub(crate) fn veiled(text: &str) -> String {
         block = block.or(hidden.starts_with(['|', '>']).then_some(indent));
         veiled.extend([shown, &"*".repeat(hidden.len()), end]);
     }
-    for span in Vec::from_iter(passwords(&veiled)) {
-        veiled.replace_range(span.clone(), &"*".repeat(span.len()));
-    }
-    veiled
+    Redactor::default().mask_in_place(&veiled)
 }
 
 /// Where the first secret of a line begins; its end if it has none.
@@ -27,7 +23,9 @@ fn secret_from(line: &str) -> usize {
     let is_in_name = |c: char| c.is_ascii_alphanumeric() || "_-.".contains(c);
     let value = |(at, _): (usize, &str)| {
         let name = line[..at].trim_end_matches(['"', '\'']).rsplit(|c| !is_in_name(c)).next()?;
-        suggests_secret(name).then(|| line.len() - line[at + 1..].trim_start().len())
+        // The key `secrets` has only names.
+        (is_secret_variable(name) && name != "secrets")
+            .then(|| line.len() - line[at + 1..].trim_start().len())
     };
     line.match_indices([':', '=']).find_map(value).unwrap_or(line.len())
 }

@@ -23,6 +23,7 @@ use crate::fields::{Fields, Item};
 use crate::mistake::Mistake;
 use crate::placeholder::{ENCODED, Piece, pieces};
 use crate::scope::Scope;
+use crate::secret::copies::SECRETS_FROM;
 use crate::secret::{Secrets, Source};
 use crate::sections::design::Design;
 use crate::suggestion::{position, suggest};
@@ -128,6 +129,8 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
     }
     let members = members(&mut fields);
     let here = fields.read("here", value::words).map(PathBuf::from);
+    // The reader of the file has used it already.
+    fields.read(SECRETS_FROM, value::words);
     let is_supervised =
         fields.read("time", |item| is_virtual(item, members.is_empty())).unwrap_or(false);
     let heading = System { here, ..heading };

@@ -25,7 +25,7 @@ pub const PROTOCOLS: [&str; 8] =
 
 /// The protocol of a URL. A URL without one is HTTP.
 pub fn protocol(url: &str) -> &str {
-    url.split_once("://").map_or("http", |(protocol, _)| protocol)
+    super::UrlParts::new(url).protocol
 }
 
 /// How clients send operations.

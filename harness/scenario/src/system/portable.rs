@@ -5,6 +5,15 @@ use std::path::{Component, Path, PathBuf};
 use toml::{Table, Value};
 
 use super::{BUILT_IN, System};
+use crate::Scenario;
+use crate::secret::copies::{SECRETS_FROM, lacks_secrets, omit};
+
+impl Scenario {
+    /// Its text as a result stores it: also without the unmarked secrets of its `[system]`.
+    pub fn source_for_results(&self) -> String {
+        if self.subject.is_some() { omit(&self.source) } else { self.source.clone() }
+    }
+}
 
 impl System {
     /// Whether a scenario that is written with it and read again is the same. Otherwise the file lacks its secrets, its
@@ -13,7 +22,7 @@ impl System {
         self.programs.is_some()
     }
 
-    /// The system with a `source` from which a result can repeat its run without the file.
+    /// The system with a `source` from which a result can repeat its run without the file, if that has no secrets.
     #[must_use]
     pub fn for_results(self) -> Self {
         let source = match self.programs {
@@ -21,7 +30,7 @@ impl System {
             None if self.is_supervised && !self.source.is_empty() => {
                 self.portable(&self.source, None)
             }
-            None => self.without_compose().unwrap_or_else(|| self.source.clone()),
+            None => omit(self.without_compose().as_ref().unwrap_or(&self.source)),
         };
         Self { source, ..self }
     }
@@ -65,6 +74,7 @@ impl System {
     /// If the system was not read from this text.
     pub(crate) fn portable(&self, source: &str, file: Option<&Path>) -> String {
         let relative = file.and_then(|file| path_between(file.parent()?, &self.here()));
+        let source = omit(source);
         let mut file: Table = source.parse().expect("it was read before");
         file.retain(|key, _| key == "system");
         let section = file["system"].as_table_mut().expect("it describes this system");
@@ -72,6 +82,11 @@ impl System {
         let here = if self.helpers.is_empty() { here } else { BUILT_IN.into() };
         let texts = [("name", self.name.to_string()), ("time", "virtual".into()), ("here", here)];
         section.extend(texts.map(|(key, text)| (key.to_owned(), Value::String(text))));
+        if lacks_secrets(&source) {
+            let original = path_between(&self.here(), &self.path).or_else(|| resolved(&self.path));
+            let original = original.unwrap_or_default().display().to_string();
+            section.entry(SECRETS_FROM).or_insert(original.into());
+        }
         if let Some(promises) = &self.promises {
             section.insert(
                 "promises".into(),

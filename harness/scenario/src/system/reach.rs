@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use percent_encoding::percent_decode_str;
 
-use super::System;
+use super::{System, UrlParts};
 use crate::placeholder::fill;
 
 impl System {
@@ -41,13 +41,12 @@ impl System {
 
 /// All hosts that a client may choose for a URL: those of a list, and those of the parameters `host` and `hostaddr`.
 fn hosts_of(url: &str) -> Vec<String> {
-    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
-    let (base, query) = rest.split_once('?').unwrap_or((rest, ""));
+    let UrlParts { protocol, address, rest, .. } = UrlParts::new(url);
+    let query = rest.split_once('?').map_or("", |(_, query)| query);
     let before_path = |text: &'_ str| text.split(['/', '#']).next().unwrap_or_default().to_owned();
-    let behind_user = |text: &'_ str| text.rsplit('@').next().unwrap_or_default().to_owned();
-    let mut lists = vec![behind_user(&before_path(base))];
+    let mut lists = vec![address.to_owned()];
     // PostgreSQL's client ends the user at the first `@` of the whole URL, and others end it before the path.
-    if super::protocol(url).starts_with("postgres") {
+    if protocol.starts_with("postgres") {
         let behind = rest.split_once('@').and_then(|(_, rest)| rest.split('?').next());
         lists.extend(behind.map(before_path));
         lists.retain(|list| !list.is_empty());
@@ -64,9 +63,7 @@ fn hosts_of(url: &str) -> Vec<String> {
 
 /// The host of a URL or an address, without its port.
 fn host_of(url: &str) -> &str {
-    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
-    let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-    let host = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
+    let host = UrlParts::new(url).address;
     if let Some((inside, _)) = host.strip_prefix('[').and_then(|host| host.split_once(']')) {
         return inside;
     }

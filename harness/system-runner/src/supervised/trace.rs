@@ -1,20 +1,24 @@
 //! The trace of a run in virtual time: what hosts sent to each other, their syncs, and what power failures took back.
 
 use wrack_history::{SmolStr, Trace, TraceEvent, TraceKind, TracedMessage};
-use wrack_scenario::Secrets;
-use wrack_virtual_time::{PowerFailure, Report, Segment};
-
-use super::labels::{Labelled, Labeller};
+use wrack_redaction::Redactor;
+use wrack_virtual_time::{Data, PowerFailure, Report, Segment};
+use wrack_wire::{Labelled, Labeller};
 
 /// A power failure has an event [`TraceKind::Crash`] for each change that it took back, the latest first. Its detail is
 /// the time of that change.
-pub(super) fn from_report(report: &Report, names: &[SmolStr], secrets: &Secrets) -> Trace {
+pub(super) fn from_report(report: &Report, names: &[SmolStr], redactor: &Redactor) -> Trace {
     let mut trace = Trace::default();
     let mut events = Vec::new();
-    let mut labeller = Labeller::new(&report.segments, secrets);
-    for (number, segment) in (1..).zip(&report.segments) {
+    let mut labeller = Labeller::new(report.segments.iter().filter_map(on_wire), redactor);
+    let mut label_of = |segment: &Segment| match on_wire(segment) {
+        Some(data) => labeller.label(&data),
+        None => labeller.by_port(segment.port, &segment.text),
+    };
+    let labelled = report.segments.iter().map(|segment| (segment, label_of(segment)));
+    let of_run = labelled.filter(|(segment, _)| !segment.is_before_run);
+    for (number, (segment, Labelled { label, text })) in (1..).zip(of_run) {
         let Segment { link: (from, to), sent_ns, arrives_ns, .. } = segment;
-        let Labelled { label, text } = labeller.label(segment);
         let words = format!("{} ⇒ {}: {text}", names[from.index()], names[to.index()]);
         let event = |kind, ns, (node, peer): (u16, u16)| {
             (TraceEvent { ns, detail: number, kind, node, peer }, words.as_str().into())
@@ -42,11 +46,23 @@ pub(super) fn from_report(report: &Report, names: &[SmolStr], secrets: &Secrets)
     for PowerFailure { ns, host, taken_back } in &report.power_failures {
         let event = of_disk(TraceKind::Crash, *ns, host.0);
         events.extend(taken_back.iter().filter_map(|(since_ns, what)| {
-            let words = format!("{} loses {}", names[host.index()], secrets.mask(what));
+            let words = format!("{} loses {}", names[host.index()], redactor.mask(what));
             Some((TraceEvent { detail: *since_ns, ..event? }, words.into()))
         }));
     }
     events.sort_by_key(|(event, _)| event.ns);
     (trace.events, trace.texts) = events.into_iter().unzip();
     trace
+}
+
+/// The data of a segment of TCP.
+fn on_wire(Segment { link, port, data, .. }: &Segment) -> Option<wrack_wire::Segment<'_>> {
+    let Data { ports: [from, to], number, bytes } = data.as_ref()?;
+    Some(wrack_wire::Segment {
+        from: (link.0, *from),
+        to: (link.1, *to),
+        is_request: to == port,
+        number: *number,
+        bytes,
+    })
 }

@@ -42,6 +42,7 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
         doubts: of_the_run.cloned().map(Doubt::Stored).collect(),
         is_settled: true,
         ended_early: false,
+        redactor: Default::default(),
         samples,
     };
     let is_withheld = |one: &&Judgement| one.verdict == Verdict::Unknown && one.examined.is_empty();

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use wrack_checkers::{Errors, Monitored};
 use wrack_history::picture::Mark;
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
-use wrack_plain_text::text::clip;
+use wrack_redaction::Redactor;
+use wrack_runner::Record;
 use wrack_scenario::System;
 use wrack_scenario::system::ANY_ERROR;
 
@@ -16,20 +17,27 @@ const GROUPS_MAX: usize = 30;
 const CHARS_MAX: usize = 300;
 
 /// A fact for each group of errors of each member, and a failed assertion for each forbidden text that occurs.
-/// `facts` has the errors of answers.
-pub(super) fn from_logs(system: &System, logs: &[Mark], facts: &[FactRecord]) -> Vec<FactRecord> {
+/// The record must not be redacted yet.
+pub(super) fn from_logs(system: &System, record: &Record) -> Vec<FactRecord> {
+    let Record { logs, redactor, .. } = record;
+    let facts = &record.recording.facts;
     let mut new = Vec::new();
     for node in 0..system.nodes.len() as NodeIndex {
         let found = log_errors::find(of_programs(logs).filter(|line| line.node == node));
         let record = |(ns, errors)| FactRecord { ns, node, fact: Monitored::Errors(errors).into() };
-        new.extend(limited(grouped(found)).into_iter().map(record));
+        new.extend(limited(grouped(found, redactor)).into_iter().map(record));
     }
     let errors = Monitored::all(facts).chain(Monitored::all(&new)).filter_map(|(record, found)| {
         let Monitored::Errors(Errors { title, .. }) = found else { return None };
         Some(Mark { ns: record.ns, node: record.node, text: title })
     });
     let errors = Vec::from_iter(errors);
-    new.extend(system.forbidden.iter().filter_map(|text| violation(text, &errors, logs)));
+    new.extend(
+        system
+            .forbidden
+            .iter()
+            .filter_map(|text| violation(&system.secrets.reveal(text), &errors, record)),
+    );
     new
 }
 
@@ -39,8 +47,8 @@ pub(super) fn of_programs(logs: &[Mark]) -> impl Iterator<Item = &Mark> {
 }
 
 /// The groups with the time of their first error.
-fn grouped(all: Vec<Found>) -> Vec<(u64, Errors)> {
-    let short = |line: &String| SmolStr::from(clip(line, CHARS_MAX));
+fn grouped(all: Vec<Found>, redactor: &Redactor) -> Vec<(u64, Errors)> {
+    let short = |line: &String| clipped(line, redactor);
     let mut groups = BTreeMap::new();
     for Found { ns, class, title, lines } in all {
         let first = || {
@@ -71,14 +79,21 @@ fn limited(mut groups: Vec<(u64, Errors)>) -> Vec<(u64, Errors)> {
 }
 
 /// The first occurrence of a forbidden text.
-fn violation(text: &str, errors: &[Mark], logs: &[Mark]) -> Option<FactRecord> {
+fn violation(text: &str, errors: &[Mark], record: &Record) -> Option<FactRecord> {
+    let Record { logs, redactor, .. } = record;
     let is_any = text == ANY_ERROR;
     let lines = errors.iter().chain(of_programs(logs).filter(|_| !is_any));
     let first = lines.filter(|line| is_any || line.text.contains(text)).min_by_key(|one| one.ns)?;
+    let text = redactor.mask(text);
     let name = if is_any { "no error occurs".into() } else { format!("{text} never occurs") };
-    let message = clip(first.text.trim(), CHARS_MAX).into();
+    let message = clipped(first.text.trim(), redactor);
     let fact = Fact::AssertionFailed { name: name.into(), message };
     Some(FactRecord { ns: first.ns, node: first.node, fact })
+}
+
+fn clipped(line: &str, redactor: &Redactor) -> SmolStr {
+    let beginning = redactor.beginning(line, CHARS_MAX);
+    if beginning == line { line.into() } else { format!("{beginning}…").into() }
 }
 
 #[cfg(test)]
@@ -94,7 +109,7 @@ mod tests {
             node: 0,
             text: text.into(),
         }));
-        let groups = limited(grouped(log_errors::find(&logs)));
+        let groups = limited(grouped(log_errors::find(&logs), &Redactor::default()));
         let counts = Vec::from_iter(groups.iter().map(|(ns, group)| (*ns, group.count)));
         assert_eq!((counts.len(), counts[0], counts[GROUPS_MAX]), (31, (52, 5), (29, 23)));
     }

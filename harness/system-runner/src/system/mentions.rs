@@ -16,9 +16,9 @@ use wrack_plain_text::trail::{self, SHOWN_MAX};
 use wrack_runner::Record;
 use wrack_runner::clients::final_sessions;
 use wrack_scenario::System;
+use wrack_wire::{Message, messages};
 
 use super::log_errors;
-use super::messages::{self, Message};
 
 const LOSSES_MAX: usize = 32;
 /// What happens within this time probably belongs together.
@@ -55,7 +55,7 @@ pub(crate) fn add_trails(system: &System, judgements: &[Judgement], record: &mut
             record.recording.facts.push(FactRecord { ns, node, fact });
         };
         for message @ Message { ns, from, to, start, body, .. } in messages.iter().copied() {
-            let text = excerpt(message, value, labels, |text| system.secrets.mask(text)).into();
+            let text = excerpt(&message.masked(&record.redactor, value), value, labels).into();
             let is_repeated = may_change(message) && !sent.insert((to, start, body));
             add(*ns, *from, Mention { to: *to, text, is_repeated, ..Mention::default() });
         }
@@ -124,7 +124,7 @@ fn error_at_end(messages: &[&Message], logs: &[Mark]) -> Option<Mark> {
 
 /// All messages and lines in order of time, but not those by which Wrack has looked at the system.
 fn candidates(system: &System, record: &Record) -> Vec<Message> {
-    let mut all = messages::of(&record.samples.transfers);
+    let mut all = messages(&record.samples.transfers);
     let first_client = system.nodes.len() as NodeIndex;
     if record.samples.transfers.is_empty() {
         let sent = |one: &Operation| Message {
@@ -266,25 +266,17 @@ fn may_change(Message { start, body, is_request, .. }: &Message) -> bool {
 }
 
 /// The first line, the header fields with the value, and the beginning of the body and its part with the value.
-fn excerpt(
-    message: &Message,
-    value: &str,
-    labels: &BTreeSet<String>,
-    mask: impl Fn(&str) -> String,
-) -> String {
-    let body = mask(&message.body);
-    let at = best_place(&body, value, labels).unwrap_or(0);
+fn excerpt(message: &Message, value: &str, labels: &BTreeSet<String>) -> String {
+    let body = &message.body;
+    let at = best_place(body, value, labels).unwrap_or(0);
     let from = body[..at].char_indices().nth_back(AROUND_CHARS).map_or(0, |(from, _)| from);
     let body = match from > AROUND_CHARS {
-        true => {
-            clip(&body, AROUND_CHARS / 2) + &clip(&body[from..], 2 * AROUND_CHARS + value.len())
-        }
-        false => clip(&body, at + 2 * AROUND_CHARS),
+        true => clip(body, AROUND_CHARS / 2) + &clip(&body[from..], 2 * AROUND_CHARS + value.len()),
+        false => clip(body, at + 2 * AROUND_CHARS),
     };
     let fields = message.fields.iter().filter(|field| places(field, value).next().is_some());
-    let fields = fields.map(|field| format!("[{}]", clip(&mask(field), 2 * AROUND_CHARS)));
-    let parts =
-        [clip(&mask(&message.start), 2 * AROUND_CHARS)].into_iter().chain(fields).chain([body]);
+    let fields = fields.map(|field| format!("[{}]", clip(field, 2 * AROUND_CHARS)));
+    let parts = [clip(&message.start, 2 * AROUND_CHARS)].into_iter().chain(fields).chain([body]);
     Vec::from_iter(parts.filter(|part| !part.is_empty())).join(" ")
 }
 

@@ -50,6 +50,8 @@ pub const SOCKETS: &str = "/dev/shm/wrack/sockets";
 const REFUSAL_NS: u64 = 20 * MICROSECOND;
 /// The number of bytes of a segment that a trace shows.
 const SHOWN_MAX: usize = 120;
+/// A datagram has only its text, which must not end within a secret that a trace would show.
+const DATAGRAM_SHOWN_MAX: usize = 1_024;
 
 /// The number of effects of each fault.
 pub type Touched = BTreeMap<FaultHandle, u64>;
@@ -169,7 +171,7 @@ pub struct Net {
     switchboard: OwnedFd,
     /// An `epoll` that reports the connections that programs have closed.
     closes: OwnedFd,
-    /// When the run began, and what was sent since then; only if that is traced.
+    /// When the run began, and what was sent since the system started; only if that is traced.
     trace: Option<(Option<u64>, Vec<Segment>)>,
 }
 
@@ -439,18 +441,23 @@ impl Net {
             let times: Vec<u64> = routed.deliveries.iter().map(|(ns, _)| *ns).collect();
             if times.is_empty() { DeliveryOutcome::Lost } else { DeliveryOutcome::Arrives(times) }
         });
-        if let (Some((Some(began_ns), segments)), Some(bytes)) = (&mut self.trace, bytes) {
+        if let (Some((began_ns, segments)), Some(bytes)) = (&mut self.trace, bytes) {
+            let is_before_run = began_ns.is_none();
+            let began_ns = began_ns.unwrap_or(now);
+            let data = packet.data();
+            let shown_max = if data.is_some() { SHOWN_MAX } else { DATAGRAM_SHOWN_MAX };
             let shown = |byte: &u8| if byte.is_ascii_graphic() { char::from(*byte) } else { ' ' };
-            let text: String = bytes.iter().take(SHOWN_MAX).map(shown).collect();
+            let text: String = bytes.iter().take(shown_max).map(shown).collect();
             let arrival =
                 if let DeliveryOutcome::Arrives(times) = &delivery { Some(times[0]) } else { None };
             segments.push(Segment {
                 link: (node_of(from), node_of(to)),
-                sent_ns: now - *began_ns,
-                arrives_ns: arrival.map(|ns| ns - *began_ns),
+                sent_ns: now - began_ns,
+                arrives_ns: arrival.map(|ns| ns - began_ns),
                 port,
                 text: text.split_whitespace().collect::<Vec<_>>().join(" "),
-                data: packet.data(),
+                data,
+                is_before_run,
             });
         }
         delivery

@@ -5,6 +5,8 @@ use std::path::Path;
 use crate::program::{BLIND, TWO_SERVICES, run, write};
 
 const CANARY: &str = "CANARY-7f3a";
+/// How every canary begins, so that a part of one is found, too.
+pub const CANARY_STEM: &str = "CANAR";
 
 /// Writes a scenario with a lost update. All its texts are secrets that contain the canary.
 fn scenario(folder: &Path) -> String {
@@ -45,7 +47,7 @@ fn with_secret_key(folder: &Path) -> String {
 }
 
 /// Asserts that no file below the folder contains the canary, and counts the files.
-fn search(folder: &Path, seen: &mut usize) {
+pub fn search(folder: &Path, seen: &mut usize) {
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
@@ -53,7 +55,7 @@ fn search(folder: &Path, seen: &mut usize) {
             continue;
         }
         let bytes = std::fs::read(&path).unwrap();
-        let found = bytes.windows(CANARY.len()).any(|window| window == CANARY.as_bytes());
+        let found = bytes.windows(CANARY_STEM.len()).any(|window| window == CANARY_STEM.as_bytes());
         assert!(!found, "{} contains the canary", path.display());
         *seen += 1;
     }

@@ -23,9 +23,9 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::runtime::Runtime;
 use tokio::time::timeout_at;
-use wrack_scenario::system::Call;
+use wrack_scenario::system::{Call, UrlParts};
 
-use super::{ErrorCategory, Protocol, RequestError, Sending, authority, runtime};
+use super::{ErrorCategory, Protocol, RequestError, Sending, runtime};
 use crate::clients::response::{Ending, HEADER, Response};
 use crate::clients::values::{Values, parsed};
 
@@ -48,10 +48,9 @@ pub(super) struct Http {
 
 impl Http {
     pub fn new(url: &str) -> Self {
-        let user = authority(url).0;
+        let UrlParts { protocol, user, address, path, .. } = UrlParts::new(url);
         let credentials = user.map(|user| percent_decode_str(user).collect::<Vec<u8>>());
-        let url = user.map_or(url.to_owned(), |user| url.replacen(&format!("{user}@"), "", 1));
-        let url = if url.contains("://") { url } else { format!("http://{url}") };
+        let url = format!("{protocol}://{address}{path}");
         let credentials = credentials.map(|text| BASE64_STANDARD.encode(text));
         Self { url, credentials, sender: None, runtime: runtime() }
     }
@@ -64,8 +63,9 @@ impl Http {
             // An earlier response has named the place, on the same server.
             _ if path.starts_with('{') => {
                 let place: Uri = values.plain(path).parse().map_err(|error| format!("{error}"))?;
-                let origin = self.url.splitn(4, '/').take(3).collect::<Vec<_>>().join("/");
-                origin + place.path_and_query().map_or("/", |path| path.as_str())
+                let UrlParts { protocol, address, .. } = UrlParts::new(&self.url);
+                format!("{protocol}://{address}")
+                    + place.path_and_query().map_or("/", |path| path.as_str())
             }
             _ => self.url.clone() + &values.in_url(path),
         };

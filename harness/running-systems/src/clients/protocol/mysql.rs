@@ -8,9 +8,10 @@ use mysql_async::{Conn, Error, Opts, OptsBuilder, Row, Value};
 use serde_json::Value as Json;
 use tokio::runtime::Runtime;
 use tokio::time::timeout_at;
+use wrack_scenario::system::UrlParts;
 
 use super::sql::{self, Dialect, Driver, Statement, Table};
-use super::{ErrorCategory, RequestError, authority, runtime};
+use super::{ErrorCategory, RequestError, runtime};
 use crate::clients::values::{parsed, text};
 
 /// The warning that a rollback has left the changes of a table without transactions.
@@ -35,7 +36,12 @@ impl MySql {
         let options = OptsBuilder::from_opts(options.map_err(|error| error.to_string())?);
         // The socket that a server names is on its host. A row that keeps its value counts as changed, as elsewhere.
         let options = options.prefer_socket(false).client_found_rows(true).into();
-        Ok(Self { options, host: authority(url).1.to_owned(), session: None, is_atomic: None })
+        Ok(Self {
+            options,
+            host: UrlParts::new(url).address.to_owned(),
+            session: None,
+            is_atomic: None,
+        })
     }
 
     /// The rows of a query that the description does not contain. Without them, the connection is closed.

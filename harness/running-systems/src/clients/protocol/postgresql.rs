@@ -16,9 +16,10 @@ use tokio::time::timeout_at;
 use tokio_postgres::error::Severity;
 use tokio_postgres::types::{Format, FromSql, IsNull, Kind, ToSql, Type, to_sql_checked};
 use tokio_postgres::{AsyncMessage, Client, Config, Error, NoTls, SimpleQueryMessage};
+use wrack_scenario::system::UrlParts;
 
 use super::sql::{self, Dialect, Driver, Statement, Table};
-use super::{ErrorCategory, RequestError, authority, runtime};
+use super::{ErrorCategory, RequestError, runtime};
 use crate::clients::values::{parsed, text};
 
 type Failure = Box<dyn StdError + Send + Sync>;
@@ -41,7 +42,7 @@ impl PostgreSql {
     /// Errors: the URL is wrong.
     pub fn new(url: &str) -> Result<Self, String> {
         let config = url.parse().map_err(|error: Error| told(&error))?;
-        Ok(Self { config, host: authority(url).1.to_owned(), session: None })
+        Ok(Self { config, host: UrlParts::new(url).address.to_owned(), session: None })
     }
 }
 

@@ -17,8 +17,9 @@ use std::time::{Duration, Instant};
 
 use redis::{Client, Cmd, Connection, ConnectionLike, ErrorKind, RedisError, Value};
 use serde_json::Value as Json;
+use wrack_scenario::system::UrlParts;
 
-use super::{ErrorCategory, Protocol, Remains, RequestError, Sending, authority};
+use super::{ErrorCategory, Protocol, Remains, RequestError, Sending};
 use crate::clients::response::Response;
 use crate::clients::values::{parsed, text};
 
@@ -85,7 +86,8 @@ impl Redis {
         if !sending.values.context.permits(host) {
             return Err(format!("the Sentinel names {host}, which needs --allow {host}"));
         }
-        let user = authority(&sentinel.url).0.map(|user| format!("{user}@")).unwrap_or_default();
+        let user =
+            UrlParts::new(&sentinel.url).user.map(|user| format!("{user}@")).unwrap_or_default();
         let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
         let url = format!("redis://{user}{host}:{}", text(&found[1]));
         if self.server.url == url && self.server.connection.is_some() {
@@ -198,7 +200,7 @@ impl Protocol for Redis {
             true => self.in_multi(command, sending),
             false => self.at_once(command, sending),
         };
-        let host = authority(&self.server.url).1.to_owned();
+        let host = UrlParts::new(&self.server.url).address.to_owned();
         sending.transcript.note("sent", || format!("{} to {host}", command.words.join(" ")));
         let is_skipped = reply.as_ref().is_ok_and(|reply| self.is_skipped(command, reply));
         match (command.verb.as_str(), &reply) {
@@ -246,7 +248,7 @@ impl Server {
             Ok(open)
         });
         let not_sent = |error: RedisError| {
-            let why = format!("{}: {error}", authority(&self.url).1);
+            let why = format!("{}: {error}", UrlParts::new(&self.url).address);
             match error.kind() == ErrorKind::AuthenticationFailed
                 || error.code() == Some("WRONGPASS")
             {

@@ -5,6 +5,7 @@ mod functions;
 mod kernel;
 mod power;
 mod search;
+mod secrets;
 mod snapshots;
 mod spins;
 mod stacks;

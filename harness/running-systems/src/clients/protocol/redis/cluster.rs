@@ -6,9 +6,10 @@
 //! Source: redis.io, "Redis cluster specification", section "Redirection and resharding".
 
 use serde_json::Value as Json;
+use wrack_scenario::system::UrlParts;
 
 use super::{Command, Redis, Server};
-use crate::clients::protocol::{ErrorCategory, RequestError, Sending, authority};
+use crate::clients::protocol::{ErrorCategory, RequestError, Sending};
 
 const MOVED: &str = "MOVED";
 /// Redirects one command, or one transaction, to the server that imports a slot.
@@ -44,7 +45,7 @@ impl Redis {
 
     /// `endpoint` is a host and a port. Without a host, it is on that of the present server.
     fn move_to(&mut self, endpoint: &str, sending: &Sending<'_>) -> Result<(), RequestError> {
-        let (user, present) = authority(&self.server.url);
+        let UrlParts { user, address: present, .. } = UrlParts::new(&self.server.url);
         let (host, port) = endpoint.rsplit_once(':').unwrap_or((endpoint, ""));
         let host = match host {
             "" => present.rsplit_once(':').map_or(present, |(host, _)| host).to_owned(),

@@ -5,6 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_driver::{End, Transfer};
 use wrack_history::NodeIndex;
 use wrack_history::duration::MILLISECOND;
+use wrack_redaction::{HIDDEN, Redactor, is_ordinary};
+
+use crate::decoder::{Decoded, Decoder, Segment};
+use crate::protocol::http::{self, HttpMessage};
+use crate::protocol::{content, readable};
 
 /// Segments of one message follow each other within this time.
 const TOGETHER_NS: u64 = 50 * MILLISECOND;
@@ -14,9 +19,13 @@ const OF_TRANSPORT: [&str; 6] =
     ["content-length", "date", "host", "keep-alive", "server", "user-agent"];
 
 /// What one end of a connection sent before the other end answered, or a line of a log.
+///
+/// It has the true text: show only what [`masked`](Self::masked) returns.
 #[derive(Debug, Default)]
-pub(super) struct Message {
+pub struct Message {
+    /// Nanoseconds since the run began.
     pub ns: u64,
+    /// The sender.
     pub from: NodeIndex,
     /// `None` for a line of a log.
     pub to: Option<NodeIndex>,
@@ -24,13 +33,57 @@ pub(super) struct Message {
     pub is_request: bool,
     /// The first line of a message of HTTP, without the version.
     pub start: String,
+    /// The header fields that an application has set.
     pub fields: Vec<String>,
+    /// The words of its body, or of all its bytes in other protocols than HTTP.
     pub body: String,
+    /// Whether its body can have a secret that no name announces.
+    pub is_confidential: bool,
+}
+
+impl Message {
+    /// The message without secrets. A confidential body keeps names, ordinary words and this value.
+    #[must_use]
+    pub fn masked(&self, redactor: &Redactor, value: &str) -> Self {
+        let mut body = match self.to {
+            Some(_) => redactor.mask_message(&self.body),
+            None => redactor.mask(&self.body),
+        };
+        if self.is_confidential {
+            body = only_ordinary(&body, value);
+        }
+        let fields = self.fields.iter().map(|field| redactor.mask(field)).collect();
+        Self { start: redactor.mask_message(&self.start), fields, body, ..*self }
+    }
+}
+
+fn only_ordinary(text: &str, value: &str) -> String {
+    let is_between = |c: char| " \"',:{}[]()".contains(c);
+    let mut shown = String::new();
+    let mut rest = text;
+    for piece in text.split_inclusive(is_between) {
+        let word = piece.trim_end_matches(is_between);
+        let is_name = rest[word.len()..].starts_with("\":");
+        let is_kept = is_name || value.contains(word) || is_ordinary(word);
+        shown.extend([if is_kept { word } else { HIDDEN }, &piece[word.len()..]]);
+        rest = &rest[piece.len()..];
+    }
+    shown
 }
 
 /// The messages in order of time.
-pub(super) fn of(transfers: &[Transfer]) -> Vec<Message> {
-    joined(transfers).iter().map(read).collect()
+pub fn messages(transfers: &[Transfer]) -> Vec<Message> {
+    let joined = joined(transfers);
+    let segments = Vec::from_iter(joined.iter().map(segment));
+    let mut decoder = Decoder::new(segments.iter().copied());
+    let timed = joined.iter().map(|transfer| transfer.ns).zip(&segments);
+    timed.map(|(ns, segment)| read(ns, segment, decoder.decode(segment))).collect()
+}
+
+fn segment(Transfer { from, to, number, bytes, .. }: &Transfer) -> Segment<'_> {
+    // The kernel gives the end that connects a higher port than servers usually have.
+    let is_request = http::parse(bytes).map_or(to.1 < from.1, |message| message.is_request);
+    Segment { from: *from, to: *to, is_request, number: *number, bytes }
 }
 
 fn connection(Transfer { from, to, .. }: &Transfer) -> [End; 2] {
@@ -59,58 +112,29 @@ fn joined(transfers: &[Transfer]) -> Vec<Transfer> {
     all
 }
 
-fn read(Transfer { ns, from, to, bytes, .. }: &Transfer) -> Message {
-    let unframed = without_frames(bytes);
-    let text = String::from_utf8_lossy(unframed.as_deref().unwrap_or(bytes));
-    // The kernel gives the end that connects a higher port than servers usually have.
+fn read(ns: u64, segment: &Segment<'_>, Decoded { reading, is_confidential }: Decoded) -> Message {
     let blank = Message {
-        ns: *ns,
-        from: from.0.0,
-        to: Some(to.0.0),
-        is_request: to.1 < from.1,
+        ns,
+        from: segment.from.0.0,
+        to: Some(segment.to.0.0),
+        is_request: segment.is_request,
+        is_confidential: is_confidential
+            || reading.is_some_and(|reading| reading.is_secret || reading.has_unnamed_values),
         ..Message::default()
     };
-    let (head, body) = text.split_once("\r\n\r\n").unwrap_or((&text, ""));
-    let (first, fields) = head.split_once("\r\n").unwrap_or((head, ""));
-    let (start, is_request) = match first.split_once("HTTP/1.") {
-        Some(("", status)) => (format!("status{}", status.get(1..).unwrap_or_default()), false),
-        Some((request, "0" | "1")) => (request.into(), true),
-        _ => return Message { body: readable(&without_lengths(&text)), ..blank },
+    let Some(HttpMessage { is_request, start, fields, body }) = http::parse(segment.bytes) else {
+        return Message { body: content(segment.bytes), ..blank };
     };
-    let is_kept = |field: &&str| {
+    let is_kept = |field: &&String| {
         let name = field.split(':').next().unwrap_or_default();
         !OF_TRANSPORT.iter().any(|other| other.eq_ignore_ascii_case(name))
     };
-    // The sizes of chunks would look like values.
-    let is_chunked = fields.to_lowercase().contains("transfer-encoding: chunked");
-    let chunks = is_chunked.then(|| String::from_iter(body.split("\r\n").skip(1).step_by(2)));
-    let body = chunks.as_deref().unwrap_or(body);
-    let fields = fields.lines().filter(is_kept).map(readable).collect();
-    Message { start: readable(&start), fields, body: readable(body), is_request, ..blank }
-}
-
-/// In the protocol of PostgreSQL, each message begins with a letter and four bytes of length. `None` for other bytes.
-fn without_frames(mut bytes: &[u8]) -> Option<Vec<u8>> {
-    let mut text = Vec::new();
-    while let Some((letter, rest)) = bytes.split_first() {
-        let length = u32::from_be_bytes(*rest.first_chunk()?) as usize;
-        text.extend([&[0, *letter, 0], rest.get(4..length)?].concat());
-        bytes = &rest[length..];
+    Message {
+        start: readable(&format!("{} {start}", if is_request { "" } else { "status" })),
+        fields: fields.iter().filter(is_kept).map(|field| readable(field)).collect(),
+        body: readable(&body.unwrap_or_default()),
+        ..blank
     }
-    Some(text)
-}
-
-/// In the protocol of Redis, each list and each text follows a line with its length.
-fn without_lengths(text: &str) -> String {
-    let is_length =
-        |line: &str| line.strip_prefix(['*', '$']).is_some_and(|it| it.parse::<u32>().is_ok());
-    Vec::from_iter(text.split("\r\n").filter(|line| !is_length(line))).join(" ")
-}
-
-/// The words of a text, without the bytes that binary protocols have between them.
-fn readable(text: &str) -> String {
-    let is_gap = |c: char| c.is_control() || c.is_whitespace() || c == char::REPLACEMENT_CHARACTER;
-    Vec::from_iter(text.split(is_gap).filter(|word| !word.is_empty())).join(" ")
 }
 
 #[cfg(test)]
@@ -145,7 +169,7 @@ mod tests {
             bytes: text.into(),
         });
         let told = |one: &Message| format!("{}|{}|{}", one.start, one.fields.concat(), one.body);
-        let all = Vec::from_iter(of(&transfers).iter().map(told));
+        let all = Vec::from_iter(messages(&transfers).iter().map(told));
         assert_eq!(
             all,
             [

@@ -35,6 +35,13 @@ fn answer(bytes: &[u8]) -> Option<Reading> {
     Some(Reading::new(label))
 }
 
+/// Removes the lines that give the length of a list or a text.
+pub(super) fn without_lengths(text: &str) -> String {
+    let is_length =
+        |line: &str| line.strip_prefix(['*', '$']).is_some_and(|it| it.parse::<u32>().is_ok());
+    Vec::from_iter(text.split("\r\n").filter(|line| !is_length(line))).join(" ")
+}
+
 fn list(values: &[String]) -> String {
     format!("[{}]", values.join(" "))
 }

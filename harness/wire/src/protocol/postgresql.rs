@@ -18,7 +18,7 @@ fn request(bytes: &[u8]) -> Option<Reading> {
         b'p' => return Some(Reading::secret("password")),
         b'Q' => string(0).filter(|query| !query.is_empty()).unwrap_or("(empty query)".into()),
         b'P' => string(1)?,
-        b'B' => format!("execute {}", string(1)?),
+        b'B' => return Some(Reading::new(format!("execute {}", string(1)?)).with_unnamed_values()),
         b'E' => "execute".into(),
         b'd' | b'c' | b'f' => "copy data".into(),
         b'X' => "terminate".into(),
@@ -26,6 +26,12 @@ fn request(bytes: &[u8]) -> Option<Reading> {
         b'C' => "close".into(),
         _ => "sync".into(),
     }))
+}
+
+/// The type and the body of each message; `None` for the bytes of another protocol.
+pub(super) fn content(bytes: &[u8]) -> Option<String> {
+    let words = |frame: &Frame<'_>| format!("{} {} ", text(&frame.header[..1]), text(frame.body));
+    Some(frames(bytes, 5, body_size)?.iter().map(words).collect())
 }
 
 /// The first message of a connection has no type.

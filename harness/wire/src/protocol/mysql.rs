@@ -13,7 +13,7 @@ fn request(bytes: &[u8]) -> Option<Reading> {
         (0, [0x03, 0, 1, query @ ..] | [0x03, query @ ..]) => Reading::new(statement(query)?),
         (0, [0x16, query @ ..]) => Reading::new(format!("prepare {}", statement(query)?)),
         (0, [0x02, name @ ..]) => Reading::new(format!("USE {}", statement(name)?)),
-        (0, [0x17, _, _, _, _, _, 1, 0, 0, 0, ..]) => Reading::new("execute"),
+        (0, [0x17, _, _, _, _, _, 1, 0, 0, 0, ..]) => Reading::new("execute").with_unnamed_values(),
         (0, [0x19, _, _, _, _]) => Reading::new("close"),
         (0, [0x0e]) => Reading::new("ping"),
         (0, [0x01]) => Reading::new("quit"),

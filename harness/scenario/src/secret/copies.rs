@@ -1,0 +1,212 @@
+//! The copies of `[system]` in results, shrunk scenarios and kept regressions.
+//!
+//! A copy has no secrets, marked or not. To repeat its run, it takes them from the original file.
+
+use std::cmp::Reverse;
+use std::fs;
+use std::path::Path;
+
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+use wrack_redaction::{HIDDEN, Redactor, recognise, secrets_of_variable};
+
+use super::{PLACEHOLDER, is_placeholder, redact};
+use crate::diagnostic::Span;
+
+/// The key of a copy that names the original file.
+pub(crate) const SECRETS_FROM: &str = "secrets_from";
+/// Stands for a secret that had no mark.
+pub(super) const OMITTED: &str = "secret-omitted";
+/// The tables whose keys are the names of variables.
+const OF_VARIABLES: [&str; 3] = ["args", "environment", "headers"];
+
+/// A string within `[system]`.
+struct Literal {
+    /// The keys and indexes that lead to it.
+    path: Vec<String>,
+    span: Span,
+    text: String,
+}
+
+impl Literal {
+    fn variable(&self) -> Option<&str> {
+        let (name, above) = self.path.split_last()?;
+        let table = above.iter().rfind(|key| key.parse::<usize>().is_err())?;
+        OF_VARIABLES.contains(&table.as_str()).then_some(name)
+    }
+
+    fn secrets(&self) -> Vec<&str> {
+        let mut secrets = match self.variable() {
+            Some(name) => secrets_of_variable(name, &self.text),
+            None => recognise(&self.text),
+        };
+        let is_reference = |text: &str| text.starts_with('$') || text.contains('{');
+        secrets.retain(|text| !is_reference(text) && !is_placeholder(text));
+        secrets
+    }
+}
+
+/// Knows the secrets that a file has without a mark.
+pub(super) fn unmarked(source: &str) -> Redactor {
+    let mut redactor = Redactor::default();
+    for literal in literals(source) {
+        let placeholder = literal.variable().map_or(HIDDEN.into(), |name| format!("${name}"));
+        literal.secrets().into_iter().for_each(|secret| redactor.hide(secret, &placeholder));
+    }
+    redactor
+}
+
+/// The text of a file without the unmarked secrets of its `[system]`.
+pub(crate) fn omit(source: &str) -> String {
+    let literals = literals(source);
+    let mut secrets = Vec::from_iter(literals.iter().flat_map(Literal::secrets));
+    // A password that is also the name of a kind must stay readable as that name.
+    secrets.retain(|secret| !literals.iter().flat_map(|it| &it.path).any(|key| key == secret));
+    secrets.sort_by_key(|secret| Reverse(secret.len()));
+    replace(source, &literals, |Literal { path, text, .. }| {
+        let omitted = secrets.iter().fold(text.clone(), |text, it| text.replace(it, OMITTED));
+        let finds_original = *path == ["here"] || *path == [SECRETS_FROM];
+        (omitted != *text && !finds_original).then(|| toml::Value::from(omitted).to_string())
+    })
+}
+
+/// Whether `[system]` has a placeholder for any secret.
+pub(crate) fn lacks_secrets(source: &str) -> bool {
+    literals(source).iter().any(|literal| between_placeholders(&literal.text).len() > 1)
+}
+
+/// A copy with the secrets of the file that `secrets_from` names, or else of the file at `path`. A
+/// string whose original has changed in more than its secrets stays as it is.
+pub(crate) fn restore(path: &Path, copy: &str) -> Option<String> {
+    if !lacks_secrets(copy) {
+        return None;
+    }
+    let own = literals(copy);
+    let key = |name: &str| own.iter().find(|it| it.path == [name]).map(|it| it.text.as_str());
+    let file = match key(SECRETS_FROM) {
+        Some(file) => path.parent()?.join(key("here").unwrap_or(".")).join(file),
+        None => path.to_owned(),
+    };
+    let source = file.is_file().then(|| fs::read_to_string(file))?.ok()?;
+    let originals = literals(&source);
+    let restored = replace(copy, &own, |literal| {
+        let original = originals.iter().find(|original| original.path == literal.path)?;
+        fills(&literal.text, &original.text).then(|| source[original.span.clone()].to_owned())
+    });
+    // A marked secret can occur by chance in what Wrack has added to the copy.
+    redact(&restored).mistakes.is_empty().then_some(restored)
+}
+
+/// Whether the original is the copy with any texts for its placeholders.
+fn fills(copy: &str, original: &str) -> bool {
+    let [first, middle @ .., last] = &between_placeholders(copy)[..] else { return false };
+    let Some(inner) = original.strip_prefix(first).and_then(|it| it.strip_suffix(last)) else {
+        return false;
+    };
+    middle.iter().try_fold(inner, |rest, part| Some(rest.split_once(part)?.1)).is_some()
+}
+
+fn between_placeholders(text: &str) -> Vec<&str> {
+    let mut parts = Vec::new();
+    let mut start = 0;
+    for (at, _) in text.match_indices(PLACEHOLDER) {
+        let digits = text[at + PLACEHOLDER.len()..].bytes().take_while(u8::is_ascii_digit).count();
+        let size = match digits {
+            0 if text[at..].starts_with(OMITTED) => OMITTED.len(),
+            0 => continue,
+            _ => PLACEHOLDER.len() + digits,
+        };
+        parts.push(&text[start..at]);
+        start = at + size;
+    }
+    parts.push(&text[start..]);
+    parts
+}
+
+/// The source with a new spelling for some of its literals.
+fn replace(source: &str, all: &[Literal], new: impl Fn(&Literal) -> Option<String>) -> String {
+    let mut text = source.to_owned();
+    for literal in all.iter().rev() {
+        if let Some(spelling) = new(literal) {
+            text.replace_range(literal.span.clone(), &spelling);
+        }
+    }
+    text
+}
+
+/// The strings within `[system]`, in the order of the file.
+fn literals(source: &str) -> Vec<Literal> {
+    let mut all = Vec::new();
+    if source.contains("system")
+        && let Some(system) = DeTable::parse_recoverable(source).0.get_ref().get("system")
+    {
+        collect(system, &[], &mut all);
+    }
+    all.sort_by_key(|literal| literal.span.start);
+    all
+}
+
+fn collect(value: &Spanned<DeValue<'_>>, path: &[String], all: &mut Vec<Literal>) {
+    let below = |key: String| [path, &[key]].concat();
+    match value.get_ref() {
+        DeValue::String(text) => {
+            all.push(Literal { path: path.into(), span: value.span(), text: text.to_string() });
+        }
+        DeValue::Table(table) => {
+            for (key, inner) in table.iter() {
+                collect(inner, &below(key.get_ref().to_string()), all);
+            }
+        }
+        DeValue::Array(array) => {
+            for (index, inner) in array.iter().enumerate() {
+                collect(inner, &below(index.to_string()), all);
+            }
+        }
+        _ => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{fs, omit, redact, restore};
+    use crate::read_system;
+    use crate::testing::catalogue;
+
+    const SYSTEM: &str = r#"[system]
+time = "virtual"
+command = 'serve --password MadeUp1 -pMadeUp2'
+environment = { MYSQL_PWD = "MadeUp2", A = { secret = "MadeUp3" }, DB_PASSWORD = "shop" }
+[system.client]
+url = "http://a:MadeUp4@{address}"
+headers = { Authorization = "Bearer MadeUp5" }
+read = { request = "GET /{key}?api_key=MadeUp6" }
+write = { request = "PUT /{key}?token={value}" }
+"#;
+
+    #[test]
+    fn a_copy_has_no_secret_and_gets_them_back() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("shop.toml");
+        fs::write(&path, SYSTEM).unwrap();
+        assert_eq!(restore(&path, &omit(&redact(SYSTEM).text)).unwrap(), SYSTEM);
+
+        let original = read_system(path.to_str().unwrap(), SYSTEM, &catalogue()).unwrap();
+        let copy = original.clone().for_results().source;
+        assert!(!copy.contains("MadeUp") && copy.contains("token={value}"), "{copy}");
+        let read = || read_system("the copy", &copy, &catalogue()).unwrap();
+        assert_eq!((read().kinds, read().client), (original.kinds, original.client));
+        assert_eq!(read().secrets, original.secrets);
+
+        fs::write(&path, SYSTEM.replace("serve", "other")).unwrap();
+        assert!(read().secrets.fetch(|_| None).unwrap_err().contains("secrets_from"));
+    }
+
+    #[test]
+    fn a_mistake_does_not_quote_an_unmarked_secret() {
+        for (right, wrong) in [("/{key}?", "/{kez}?"), ("\"shop\" }", "\"shop }"), ("2'", "2")] {
+            let wrong = read_system("a.toml", &SYSTEM.replace(right, wrong), &catalogue());
+            let message = wrong.unwrap_err().to_string();
+            assert!(!message.contains("MadeUp"), "{message}");
+        }
+    }
+}

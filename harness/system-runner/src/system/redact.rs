@@ -1,0 +1,109 @@
+//! Removes the secrets from the record of a run. Results, reports and exports are made of that.
+//!
+//! The checks that read texts come before this. Those that follow only compare values, and values
+//! that differ still do. So a stored history has the same verdict as the true one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use wrack_checkers::Monitored;
+use wrack_history::{Fact, History, SmolStr, Value};
+use wrack_redaction::Redactor;
+use wrack_runner::Record;
+use wrack_scenario::System;
+
+/// The bytes between hosts stay as they are; [`wrack_wire`] masks what it shows of them.
+pub(super) fn redact(record: &mut Record, system: &System) {
+    let Record { recording, logs, doubts, redactor, .. } = record;
+    let mut mask = |text: &SmolStr| SmolStr::from(redactor.mask(text));
+    redact_history(&mut recording.history, redactor);
+    for fact in recording.facts.iter_mut().map(|record| &mut record.fact) {
+        match fact {
+            Fact::AssertionFailed { message, .. } => *message = mask(message),
+            // Their names connect them with their failures.
+            _ if is_named_check(fact) => {}
+            Fact::Custom { value, .. } => *value = map_texts(value, &mut mask),
+            _ => {}
+        }
+    }
+    logs.iter_mut().for_each(|line| line.text = mask(&line.text));
+    doubts.iter_mut().for_each(|doubt| doubt.change_texts(|text| redactor.mask(text)));
+    if system.programs.is_some() {
+        recording.trace.texts.iter_mut().for_each(|text| *text = mask(text));
+    }
+}
+
+fn is_named_check(fact: &Fact) -> bool {
+    matches!(
+        Monitored::of(fact),
+        Some(Monitored::Assertion(_) | Monitored::Row(_) | Monitored::Sampled(_))
+    )
+}
+
+fn redact_history(history: &mut History, redactor: &Redactor) {
+    let mut aliases = Aliases::default();
+    // What clients write comes from the workload, and is no secret.
+    for operation in &history.operations {
+        aliases.get(&operation.key, str::to_owned);
+        map_texts(&operation.argument, &mut |text| aliases.get(text, str::to_owned));
+    }
+    for operation in &mut history.operations {
+        let mut alias = |text: &SmolStr| aliases.get(text, |text| redactor.mask(text));
+        operation.result = map_texts(&operation.result, &mut alias);
+        if let Some(error) = operation.details.as_mut().and_then(|it| it.error.as_mut()) {
+            *error = redactor.mask(error).into();
+        }
+    }
+}
+
+/// Gives each text an alias that no other text has: `token=***`, `token=*** #7`.
+#[derive(Default)]
+struct Aliases {
+    by_text: BTreeMap<SmolStr, SmolStr>,
+    taken: BTreeSet<SmolStr>,
+}
+
+impl Aliases {
+    fn get(&mut self, text: &SmolStr, mask: impl Fn(&str) -> String) -> SmolStr {
+        let new = || {
+            let mut alias = SmolStr::from(mask(text));
+            while !self.taken.insert(alias.clone()) {
+                alias = format!("{alias} #{}", self.taken.len()).into();
+            }
+            alias
+        };
+        self.by_text.entry(text.clone()).or_insert_with(new).clone()
+    }
+}
+
+fn map_texts(value: &Value, change: &mut dyn FnMut(&SmolStr) -> SmolStr) -> Value {
+    match value {
+        Value::Text(text) => Value::Text(change(text)),
+        // Long lists of numbers are shared, and not copied.
+        Value::List(values) if values.iter().any(|value| value.as_integer().is_none()) => {
+            Value::list(values.iter().map(|value| map_texts(value, change)))
+        }
+        other => other.clone(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::proptest;
+
+    use super::{Aliases, Redactor};
+
+    proptest! {
+        #[test]
+        fn aliases_are_equal_if_and_only_if_their_texts_are(
+            texts in vec(r"password=(Zq[1-3]|\*\*\*)( #[1-3])?", 1..12),
+        ) {
+            let mut aliases = Aliases::default();
+            let mut alias = |text: &String| aliases.get(&text.into(), |it| Redactor::default().mask(it));
+            for one in &texts {
+                assert!(!alias(one).contains("Zq"));
+                texts.iter().for_each(|other| assert_eq!(alias(one) == alias(other), one == other));
+            }
+        }
+    }
+}
