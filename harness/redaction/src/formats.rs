@@ -6,8 +6,18 @@ use crate::assignments::quoted_size;
 /// The beginning of a JSON Web Token, and of any other object of JSON in Base64.
 const JWT: &str = "eyJ";
 /// How the keys of AWS, Google, GitHub, GitLab, Stripe and Slack begin.
-const PREFIXES: [&str; 10] =
-    [JWT, "AKIA", "AIza", "ghp_", "github_pat_", "glpat-", "sk_live_", "sk_test_", "whsec_", "xoxb-"];
+const PREFIXES: [&str; 10] = [
+    JWT,
+    "AKIA",
+    "AIza",
+    "ghp_",
+    "github_pat_",
+    "glpat-",
+    "sk_live_",
+    "sk_test_",
+    "whsec_",
+    "xoxb-",
+];
 const KEY_BYTES_MIN: usize = 14;
 
 pub(crate) fn find(text: &str) -> Vec<Span> {
