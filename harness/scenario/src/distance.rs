@@ -55,7 +55,20 @@ impl Scenario {
         let mut own = TIMEOUTS.iter().filter(|(design, ..)| *design == self.design);
         let is_short =
             |name: &str| self.parameters.0.get(name).is_some_and(|one| self.factor(name, one) > 2);
-        own.find(|(_, name, _)| is_short(name)).map(|(_, name, _)| *name)
+        let short = own.find(|(_, name, _)| is_short(name)).map(|(_, name, _)| *name);
+        short.or(self.lease_can_end_before_renewal().then_some("lease"))
+    }
+
+    /// The owner of `single-writer` gets its lease after a round trip, and asks again within two fifths of it. The answer
+    /// must come before the guard begins.
+    fn lease_can_end_before_renewal(&self) -> bool {
+        let durations = ["lease", "guard"].map(|name| self.parameters.duration(name));
+        let ("single-writer", [Some(lease_ns), Some(guard_ns)]) = (self.design.as_str(), durations)
+        else {
+            return false;
+        };
+        let spare_ns = (lease_ns / 5 * 3).saturating_sub(guard_ns.min(lease_ns / 2));
+        spare_ns / 2 < self.round_trip_ns()
     }
 
     /// The defaults of the design on these links.

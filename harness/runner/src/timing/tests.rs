@@ -91,6 +91,14 @@ fn a_stated_timeout_stays_on_slow_links_and_is_named_if_it_is_too_short() {
     assert!(run.doubts.concat().contains("raise `election_timeout`"), "{:?}", run.doubts);
 }
 
+#[test]
+fn a_lease_that_cannot_be_renewed_in_time_is_named() {
+    let rest = "[client]\ntimeout = '3s'\n[phases]\nfaults = '1s'\nquiet = '20s'";
+    let run = check(&[OWNER, "lease = '1s'", FAR, rest], Verdict::Unknown);
+    assert!(run.doubts.concat().contains("raise `lease`"), "{:?}", run.doubts);
+    check(&[OWNER, "lease = '1500ms'\nguard = '250ms'", FAR, rest], Verdict::Valid);
+}
+
 /// With a storm of retries, three times the outage would have nine times the messages.
 #[test]
 fn no_design_sends_ever_more_messages_during_an_outage() {
