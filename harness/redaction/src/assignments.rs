@@ -6,7 +6,7 @@
 
 use crate::Span;
 use crate::names::{Secrecy, SecretName};
-use crate::values::{is_constant, is_ordinary, looks_generated};
+use crate::values::{is_constant, is_ordinary, is_word, looks_generated};
 
 const OPERATORS: [&str; 7] = ["=>", ":=", "==", "=", ":", "%3D", "%3d"];
 /// The schemes of `Authorization` whose credentials are one word.
@@ -65,11 +65,28 @@ pub(crate) fn value_of<'a>(text: &'a str, name: &SecretName<'a>) -> Option<Assig
 fn is_secret(name: &SecretName<'_>, value: &str) -> bool {
     let is_working_folder = matches!(name.name, "PWD" | "OLDPWD") && value.starts_with('/');
     match name.secrecy {
-        _ if is_constant(value) || is_working_folder => false,
+        _ if is_constant(value) || is_working_folder || is_prose(name) => false,
         Secrecy::Certain => true,
         // The fields of an object have names of their own.
         Secrecy::Possible if value.starts_with('{') || value.starts_with("[{") => false,
         Secrecy::Possible => !value.split([',', ' ']).all(is_ordinary),
+    }
+}
+
+/// Whether the colon after a name is that of a sentence: `cannot read secret: connection refused`.
+/// Words after `password:` can be a passphrase.
+fn is_prose(name: &SecretName<'_>) -> bool {
+    let Some(rest) = name.after.strip_prefix(": ") else { return false };
+    let is_plain = |word: &&str| {
+        word.starts_with(char::is_lowercase) && is_word(word) && !SCHEMES.contains(word)
+    };
+    match name.name {
+        "authorization" | "credentials" | "secret" => {
+            rest[..line_size(rest)].split(' ').take(2).filter(is_plain).count() == 2
+        }
+        "token" => ["unexpected ", "Unexpected "].iter().any(|word| name.before.ends_with(word)),
+        "PASS" => name.before.ends_with("--- "),
+        _ => false,
     }
 }
 

@@ -144,7 +144,9 @@ pub fn recognise(text: &str) -> Vec<&str> {
 
 /// The secrets that are [recognised](recognise) in a variable, and its value if its name suggests one.
 pub fn secrets_of_variable<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
-    let is_path = value.starts_with('/') && (value.contains('.') || name == "PWD");
+    let is_key_file =
+        [".crt", ".jks", ".json", ".key", ".p12", ".pem"].iter().any(|end| value.ends_with(end));
+    let is_path = is_key_file || value.starts_with('/') && (value.contains('.') || name == "PWD");
     let is_secret = match secrecy_of_variable(name) {
         _ if is_path || is_constant(value) || !is_searchable(value) => false,
         Some(Secrecy::Certain) => !is_word(value),

@@ -65,6 +65,8 @@ fn ordinary_text_stays() {
         "InvalidTokenError: Signature expired at auth::verify (src/password.rs:120:5)",
         "/etc/passwd: not found; http://auth:8080/login?author=J0hn&monkey=a1b2c3",
         "UPDATE locks SET token = token + 1, password = $2 WHERE key = 'k0'",
+        "cannot read secret: connection refused\nauthorization: denied for order 7",
+        "--- PASS: TestOrders (0.1s) Unexpected token: IDENTIFIER_EXPECTED",
         "user=a password= host=db value=eyJvcmRlciI6NzAwMH0=",
     ] {
         assert_eq!(mask(text), text);
@@ -78,6 +80,7 @@ fn a_value_is_hidden_whole() {
         ("Pwd={a;b=c};Uid=a", "Pwd=***;Uid=a"),
         ("password='it''s \\' it' a=1", "password='***' a=1"),
         (r#"{"password":123456,"secrets":{"a":["}"]}}"#, r#"{"password":"***","secrets":"***"}"#),
+        ("authorization: bearer rose", "authorization: bearer ***"),
         ("Cookie: a=b; c=d", "Cookie: ***"),
         ("\x1b[3mpassword\x1b[0m=shop a", "\x1b[3mpassword\x1b[0m=*** a"),
         ("got eyJhbGciOiJub25lIn0.e30.c2ln.", "got ***."),

@@ -16,7 +16,7 @@ use crate::diagnostic::Span;
 /// The key of a copy that names the original file.
 pub(crate) const SECRETS_FROM: &str = "secrets_from";
 /// Stands for a secret that had no mark.
-pub(super) const OMITTED: &str = "secret-omitted";
+const OMITTED: &str = "secret-omitted";
 /// The tables whose keys are the names of variables.
 const OF_VARIABLES: [&str; 3] = ["args", "environment", "headers"];
 
@@ -35,15 +35,39 @@ impl Literal {
         OF_VARIABLES.contains(&table.as_str()).then_some(name)
     }
 
+    fn is_below(&self, key: &str) -> bool {
+        self.path.iter().any(|above| above == key)
+    }
+
     fn secrets(&self) -> Vec<&str> {
         let mut secrets = match self.variable() {
             Some(name) => secrets_of_variable(name, &self.text),
+            None if self.is_below("forbidden") => Vec::new(),
             None => recognise(&self.text),
         };
+        secrets.retain(|text| !(self.is_below("files") && is_expression(text)));
         let is_reference = |text: &str| text.starts_with('$') || text.contains('{');
         secrets.retain(|text| !is_reference(text) && !is_placeholder(text));
         secrets
     }
+}
+
+/// Whether a value begins like a call or a lookup in source code: `os.environ.get(`.
+fn is_expression(value: &str) -> bool {
+    let rest = value.trim_start_matches(|c: char| c.is_ascii_alphabetic() || "._:".contains(c));
+    rest.len() < value.len() && rest.starts_with(['(', '['])
+}
+
+/// What to do about the first secret that a copy has not got back.
+pub(super) fn unrestored(source: &str) -> Option<String> {
+    let literals = literals(source);
+    let key = literals.iter().find(|it| it.text.contains(OMITTED))?.path.join(".");
+    let original = literals.iter().find(|it| it.path == [SECRETS_FROM]);
+    let original = original.map_or("its original", |it| &it.text);
+    Some(format!(
+        "`{key}` has `{OMITTED}` in place of a secret, and {original} is missing or has another text around it: \
+         make both texts agree, or give the path of the original as `{SECRETS_FROM}` in `[system]`"
+    ))
 }
 
 /// Knows the secrets that a file has without a mark.
@@ -198,7 +222,25 @@ write = { request = "PUT /{key}?token={value}" }
         assert_eq!(read().secrets, original.secrets);
 
         fs::write(&path, SYSTEM.replace("serve", "other")).unwrap();
-        assert!(read().secrets.fetch(|_| None).unwrap_err().contains("secrets_from"));
+        let why = read().secrets.fetch(|_| None).unwrap_err();
+        assert!(why.starts_with("`command` has") && why.contains("shop.toml"), "{why}");
+    }
+
+    #[test]
+    fn a_copy_without_an_original_can_run() {
+        let stored = read_system("an earlier result", SYSTEM, &catalogue()).unwrap();
+        let copy = stored.for_results().source;
+        assert!(copy.contains("MadeUp1") && !copy.contains("secrets_from"), "{copy}");
+    }
+
+    #[test]
+    fn code_paths_and_forbidden_texts_are_no_secrets() {
+        let source = r#"[system]
+environment = { TLS_KEY = "certs/server.key" }
+forbidden = ["invalid token: signature_mismatch"]
+files."a.py" = "password = os.environ['A']\nsession = requests.Session()"
+"#;
+        assert_eq!(omit(source), source);
     }
 
     #[test]

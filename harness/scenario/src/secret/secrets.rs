@@ -6,7 +6,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use wrack_redaction::Redactor;
 
-use super::copies::{self, OMITTED, SECRETS_FROM};
+use super::copies;
 
 /// The secrets of the description of a running system.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,8 +19,8 @@ pub struct Secrets {
     named: BTreeMap<String, String>,
     /// Knows all of these, and the secrets that have no mark.
     redactor: Redactor,
-    /// Whether the description is a copy that has not got its secrets back.
-    is_incomplete: bool,
+    /// The error of a copy that has not got its secrets back.
+    unrestored: Option<String>,
 }
 
 /// Where the text of a secret with a name comes from.
@@ -49,7 +49,7 @@ impl Secrets {
         let searched = marked.iter().filter(|(name, _)| !unsearched.contains(name));
         searched.for_each(|(name, secret)| secrets.hide(secret, name));
         secrets.redactor.merge(&copies::unmarked(source));
-        Self { marked, is_incomplete: source.contains(OMITTED), ..secrets }
+        Self { marked, unrestored: copies::unrestored(source), ..secrets }
     }
 
     pub(crate) fn name(&mut self, name: &str, source: Source) {
@@ -66,11 +66,8 @@ impl Secrets {
     ///
     /// Errors: a variable is not set, or a copy lacks its secrets.
     pub fn fetch(&mut self, variable: impl Fn(&str) -> Option<String>) -> Result<(), String> {
-        if self.is_incomplete {
-            return Err(format!(
-                "this copy has `{OMITTED}` in place of a secret, and its original is missing or has \
-                 changed: restore that file, or give its path as `{SECRETS_FROM}` in `[system]`"
-            ));
+        if let Some(why) = &self.unrestored {
+            return Err(why.clone());
         }
         for (name, source) in self.sources.clone() {
             let text = match source {

@@ -74,7 +74,9 @@ impl System {
     /// If the system was not read from this text.
     pub(crate) fn portable(&self, source: &str, file: Option<&Path>) -> String {
         let relative = file.and_then(|file| path_between(file.parent()?, &self.here()));
-        let source = omit(source);
+        // A result of an earlier release names no file from which a copy could get them back.
+        let has_original = self.path.is_file() || source.contains(SECRETS_FROM);
+        let source = if has_original { omit(source) } else { source.to_owned() };
         let mut file: Table = source.parse().expect("it was read before");
         file.retain(|key, _| key == "system");
         let section = file["system"].as_table_mut().expect("it describes this system");
@@ -82,7 +84,7 @@ impl System {
         let here = if self.helpers.is_empty() { here } else { BUILT_IN.into() };
         let texts = [("name", self.name.to_string()), ("time", "virtual".into()), ("here", here)];
         section.extend(texts.map(|(key, text)| (key.to_owned(), Value::String(text))));
-        if lacks_secrets(&source) {
+        if has_original && lacks_secrets(&source) {
             let original = path_between(&self.here(), &self.path).or_else(|| resolved(&self.path));
             let original = original.unwrap_or_default().display().to_string();
             section.entry(SECRETS_FROM).or_insert(original.into());
