@@ -34,10 +34,11 @@ impl Segment<'_> {
     pub(crate) fn server(&self) -> End {
         if self.is_request { self.to } else { self.from }
     }
+}
 
-    pub(crate) fn connection(&self) -> [End; 2] {
-        [self.from.min(self.to), self.from.max(self.to)]
-    }
+/// Identifies a connection in both of its directions.
+pub(crate) fn connection(from: End, to: End) -> [End; 2] {
+    [from.min(to), from.max(to)]
 }
 
 #[derive(Default)]
@@ -79,7 +80,7 @@ impl Decoder {
             }
             None => protocols.iter().find_map(|it| (it.answer)(segment.bytes)),
         };
-        let connection = segment.connection();
+        let connection = connection(segment.from, segment.to);
         if segment.is_request && reading.is_some() {
             self.confidential.remove(&connection);
         }

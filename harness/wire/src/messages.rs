@@ -7,7 +7,7 @@ use wrack_history::NodeIndex;
 use wrack_history::duration::MILLISECOND;
 use wrack_redaction::{HIDDEN, Redactor, is_ordinary};
 
-use crate::decoder::{Decoded, Decoder, Segment};
+use crate::decoder::{Decoded, Decoder, Segment, connection};
 use crate::protocol::http::{self, HttpMessage};
 use crate::protocol::{content, readable};
 
@@ -86,10 +86,6 @@ fn segment(Transfer { from, to, number, bytes, .. }: &Transfer) -> Segment<'_> {
     Segment { from: *from, to: *to, is_request, number: *number, bytes }
 }
 
-fn connection(Transfer { from, to, .. }: &Transfer) -> [End; 2] {
-    [*from.min(to), *from.max(to)]
-}
-
 /// A transfer for each message. What TCP has sent again counts once.
 fn joined(transfers: &[Transfer]) -> Vec<Transfer> {
     let (mut all, mut known) = (Vec::<Transfer>::new(), BTreeSet::new());
@@ -101,10 +97,11 @@ fn joined(transfers: &[Transfer]) -> Vec<Transfer> {
                 && next.ns <= open.ns + TOGETHER_NS
                 && open.bytes.len() < BYTES_MAX
         };
-        match last.get(&connection(next)).map(|place| &mut all[*place]).filter(goes_on) {
+        let connection = connection(next.from, next.to);
+        match last.get(&connection).map(|place| &mut all[*place]).filter(goes_on) {
             Some(open) => open.bytes.extend(&next.bytes),
             None => {
-                last.insert(connection(next), all.len());
+                last.insert(connection, all.len());
                 all.push(next.clone());
             }
         }
