@@ -189,7 +189,6 @@ pub(super) mod tests {
 
     use super::good_time;
 
-    /// Three slices of a second: all operations ok, half of them, none. In the fourth there are no operations.
     /// A read that ends in the moment in which it begins.
     pub fn read(id: u64, outcome: Outcome, ns: u64) -> Operation {
         let moment = Moment { index: id, ns };
@@ -208,6 +207,7 @@ pub(super) mod tests {
         }
     }
 
+    /// Three slices of a second: all operations ok, half of them, none. In the fourth there are no operations.
     #[test]
     fn slices_without_operations_do_not_count() {
         let mut run = Run::default();

@@ -1,11 +1,12 @@
 //! Reference designs with long timers, slow links and long outages.
 
 use wrack_history::duration::SECOND;
-use wrack_history::{Run, Setting, Target, Verdict};
+use wrack_history::served::{Demand, Pacing};
+use wrack_history::{FactRecord, Run, Setting, Target, Verdict};
 use wrack_scenario::{Remarks, Scenario, read, search, write};
 
 use crate::request::RunRequest;
-use crate::{Case, Catalogue};
+use crate::{Case, Catalogue, demand};
 
 const ORDERS: &str = "[workload]\nname = 'append-set'\n[design]\nname = 'outbox'\n";
 const OWNER: &str = "[workload]\nname = 'counter'\n[design]\nname = 'single-writer'\n";
@@ -97,6 +98,16 @@ fn a_lease_that_cannot_be_renewed_in_time_is_named() {
     let run = check(&[OWNER, "lease = '1s'", FAR, rest], Verdict::Unknown);
     assert!(run.doubts.concat().contains("raise `lease`"), "{:?}", run.doubts);
     check(&[OWNER, "lease = '1500ms'\nguard = '250ms'", FAR, rest], Verdict::Valid);
+}
+
+#[test]
+fn a_late_start_leaves_a_run_without_figures() {
+    let sections = [RAFT, SHORT];
+    let pacing = |run: &Run| demand::from_run(&scenario(&sections), run).pacing;
+    let mut run = check(&sections, Verdict::Valid);
+    assert_eq!(pacing(&run), Pacing::Open);
+    run.facts.push(FactRecord { ns: SECOND, node: 0, fact: Demand::late_start() });
+    assert_eq!(pacing(&run), Pacing::TooFast);
 }
 
 /// With a storm of retries, three times the outage would have nine times the messages.
