@@ -1,11 +1,11 @@
 """A store. After its first restart, some reads get the answers that its argument names."""
 
 import contextlib
-import dbm.dumb
 import json
 import os
 import socket
 import sys
+from pathlib import Path
 
 with open("starts", "a") as starts:
     STARTS = starts.tell()
@@ -42,23 +42,26 @@ def respond_oddly(client, kind):
         respond(client, 200, BODIES[kind])
 
 
-def serve(client, data):
+def serve(client):
     _, function, key, value = (client.recv(4096).decode().split(" ")[1] + "//").split("/")[:4]
+    file = Path(f"value-{key}")
     if function == "role":
         respond(client, 200, json.dumps({"leads": True, "term": 1 if STARTS else 4}))
     elif function in CHANGES:
-        data[key] = json.dumps(CHANGES[function](json.loads(data.get(key, "null")), int(value)))
-        data.sync()
+        old = json.loads(file.read_text()) if file.exists() else None
+        # A crash must not damage a value: the tests count the odd answers.
+        Path("new").write_text(json.dumps(CHANGES[function](old, int(value))))
+        Path("new").replace(file)
         respond(client, 200, "")
-    elif key not in data:
+    elif not file.exists():
         respond(client, 200 if function == "read-or-blank" else 404, "")
     elif ODD:
         respond_oddly(client, ODD.pop(0))
     else:
-        respond(client, 200, f'{{"value": {data[key].decode()}}}')
+        respond(client, 200, f'{{"value": {file.read_text()}}}')
 
 
-with socket.create_server(("", 8080)) as server, dbm.dumb.open("data") as stored:
+with socket.create_server(("", 8080)) as server:
     while True:
         with server.accept()[0] as connection, contextlib.suppress(IndexError, OSError):
-            serve(connection, stored)
+            serve(connection)

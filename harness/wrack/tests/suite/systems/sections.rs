@@ -53,11 +53,15 @@ fn check(kind: &Kind<'_>) {
         .replace("        with lock:", "        print(self.path, flush=True)\n        with lock:");
     let node = read("harness/wrack/tests/maelstrom/node.py")
         .replace("    reply = answer(", "    print(body, file=sys.stderr)\n    reply = answer(");
+    let system = format!("{HEAD}{SYSTEM}{MINIMUM}");
+    // On a busy machine, the store may have nothing to forget after 600 ms.
+    let late_crash = system.replace("600ms", "2600ms").replace("faults = \"1s", "faults = \"3s");
     for (name, text) in [
         ("design.toml", format!("{TWO_SERVICES}{BLIND}")),
         ("node.py", node),
         ("programs.toml", format!("{HEAD}{PROGRAMS}{MINIMUM}")),
-        ("system.toml", format!("{HEAD}{SYSTEM}{MINIMUM}")),
+        ("system.toml", system),
+        ("late-crash.toml", late_crash),
         ("store.py", store),
     ] {
         fs::write(folder.path().join(name), text).unwrap();
@@ -95,7 +99,7 @@ fn each_kind_of_run_tells_its_anomaly_in_the_same_sections() {
     };
     let programs = Kind { command: "run ./programs.toml -v", has_logs: true, ..design };
     let real_time = Kind {
-        command: "run ./system.toml -v",
+        command: "run ./late-crash.toml -v",
         faults: "It was not tested which faults the anomaly needs.",
         has_messages: false,
         has_logs: true,
