@@ -365,10 +365,10 @@ def shows_a_miss(browser, page, axe, artifacts):
             where, verdict = f"{words}, {view}", browser.text(".verdict")
             check(verdict.startswith("MISSED") and "availability" in verdict, f"{where}: the headline is {verdict}")
             check("partition" in browser.text(".cause"), f"{where}: no fault is named")
-            [bottom] = browser.each(".missed .course", "e.getBoundingClientRect().bottom")
+            [bottom] = browser.each(".missed .curve", "e.getBoundingClientRect().bottom")
             check(bottom <= size[1], f"{where}: the chart of the miss ends at {bottom}")
             check(browser.count(".objective line.by-limit") == browser.count(".objective") > 2, f"{where}: a limit is not drawn")
-        labels = browser.each(".course text", "e.getBoundingClientRect().toJSON()")
+        labels = browser.each(".curve text", "e.getBoundingClientRect().toJSON()")
         check(all(0 < box["left"] and box["right"] < size[0] and box["height"] >= 10 for box in labels),
               f"{words}: a label of a chart cannot be read")
         audit(browser, axe, f"missed, {words}")

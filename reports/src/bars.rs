@@ -83,15 +83,6 @@ pub(crate) fn operations<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<&'a Operati
     ids.into_iter().filter_map(|id| run.history.operation(id)).collect()
 }
 
-/// An operation in a few words. Anomalies refer to transactions by their numbers, such as `T7`.
-pub(crate) fn label(operation: &Operation, with_key: bool) -> String {
-    let words = text::operation(operation, with_key);
-    match words.strip_prefix("txn").filter(|_| operation.function == "txn") {
-        Some(steps) => format!("T{}{steps}", operation.id),
-        None => words,
-    }
-}
-
 /// Omits the middle of a longer list, because the last operation usually shows the anomaly.
 fn both_ends<T: Copy>(all: &[T], most: usize) -> Vec<T> {
     match all.len().checked_sub(most) {

@@ -8,6 +8,8 @@ mod timeline;
 
 use wrack_history::check::Check;
 use wrack_history::check::{Assumption, SESSIONS_ONLY};
+use wrack_history::event::LogLine;
+use wrack_history::fault_detail::FaultDetail;
 use wrack_history::gate::Unit;
 use wrack_history::picture::{
     Budget, Burn, Causes, Continued, Decisive, Mark, Meaning, Message, Metric, Series, SpaceTime,
@@ -48,7 +50,7 @@ fn hostile() -> Run {
     }
     for fault in &mut run.faults {
         fault.kind = HOSTILE.into();
-        fault.detail = HOSTILE.into();
+        fault.detail = FaultDetail::Stored(HOSTILE.into());
         fault.unit = HOSTILE.into();
         fault.nodes = vec![HOSTILE.into()];
     }
@@ -139,7 +141,9 @@ fn hostile_picture() -> Picture {
                 .into(),
             left_out: 2,
         }],
-        logs: vec![Mark { ns: 12_010_000_000, node: 60_000, text: HOSTILE.into() }],
+        logs: vec![LogLine::from_output(12_010_000_000, 60_000, HOSTILE)],
+        syncs: Vec::new(),
+        objectives: Vec::new(),
         why: vec![wrack_history::picture::Cause {
             anomalies: vec![0],
             text: HOSTILE.into(),
@@ -394,7 +398,8 @@ fn every_fault_and_promise_and_objective_is_in_both_reports() {
     for (position, fault) in run.faults.iter().enumerate() {
         assert!(page.contains(&format!("<b>F{}</b> {}", position + 1, fault.kind)));
         for report in [&plain, &text] {
-            assert!(report.contains(fault.detail.as_str()), "{}", fault.detail);
+            let detail = wrack_plain_text::fault::detail(fault);
+            assert!(report.contains(&detail), "{detail}");
         }
     }
     for report in [&plain, &text] {

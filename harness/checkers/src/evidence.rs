@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
 use rustc_hash::FxHashMap;
+use wrack_history::event::Event;
 use wrack_history::run::Phases;
 use wrack_history::{FactRecord, History, Moment, Operation, SmolStr, Value};
 use wrack_sequential::{OwnModel, Specification};
@@ -49,11 +50,13 @@ pub struct Derived<'a> {
     pub(crate) clients: u32,
     /// Whether the nodes are programs that record no effects.
     pub(crate) is_black_box: bool,
+    /// What Wrack observed of these programs.
+    pub(crate) events: &'a [Event],
     /// The history as it was recorded, if this one has the times of other clocks.
     recorded: Option<&'a History>,
 }
 
-impl Derived<'_> {
+impl<'a> Derived<'a> {
     /// For a run in which these sessions made the final reads, and no others.
     #[doc(hidden)]
     pub fn with_final_sessions(sessions: Range<u32>) -> Self {
@@ -70,6 +73,12 @@ impl Derived<'_> {
     #[doc(hidden)]
     pub fn of_black_box(self, is_black_box: bool) -> Self {
         Self { is_black_box, ..self }
+    }
+
+    /// The same, with what Wrack observed of these programs.
+    #[doc(hidden)]
+    pub fn with_events(self, events: &'a [Event]) -> Self {
+        Self { events, ..self }
     }
 }
 
@@ -97,7 +106,9 @@ impl<'a> Evidence<'a> {
 
     /// The same evidence with another history.
     pub(crate) fn with_history<'h>(&'h self, history: &'h History) -> Evidence<'h> {
-        let derived = Derived::default().of_black_box(self.derived.is_black_box);
+        let derived = Derived::default()
+            .of_black_box(self.derived.is_black_box)
+            .with_events(self.derived.events);
         let Self {
             facts, nodes, phases, model, own_models, initial, states_max, real_time, ..
         } = *self;

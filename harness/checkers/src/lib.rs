@@ -46,10 +46,6 @@ pub use evidence::{Derived, Evidence, STATES_MAX};
 pub use health::exits::EXIT;
 #[doc(hidden)]
 pub use health::liveness::judge_late_progress;
-pub use health::member_event::{Exit, MemberEvent, refusing};
-pub use health::monitored::{
-    Assertion, ErrorClass, Errors, Mention, Monitored, Row, Sampled, Settling,
-};
 pub use isolation::anomalies::ANOMALIES;
 pub use isolation::names::level_named;
 pub use isolation::{Levels, is_transactional, level_names, levels, levels_beside};

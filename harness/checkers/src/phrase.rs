@@ -9,6 +9,7 @@
 //! | read | `read(k0)` | `returned 1756 for k0` |
 //! | transaction | `T15` | `committed T15` |
 
+use wrack_history::function::Access;
 use wrack_history::value::short;
 use wrack_history::{Operation, SmolStr, Value};
 
@@ -37,8 +38,9 @@ pub fn binding(name: &str, value: &str) -> String {
 }
 
 /// Whether the operation returns the whole value of its key.
+#[inline]
 pub fn is_read(operation: &Operation) -> bool {
-    matches!(operation.function.as_str(), "read" | "read-bounded" | "read-cached")
+    Access::of(&operation.function) == Access::Read
 }
 
 /// The request without its key: `write(94)`, `cas(3, 7)`, `read`, `T15`.

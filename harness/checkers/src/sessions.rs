@@ -38,10 +38,10 @@ use wrack_history::{Anomaly, Judgement, Operation, Settings, Value, Verdict, dur
 
 use crate::Evidence;
 use crate::consistency::timing::Clocks;
+use crate::phrase::is_read;
 use crate::profile::{Needs, Profile};
 use crate::support::anomaly::{anomaly_of, named_key};
 use crate::support::changes::{Kind, Objects, Seen, Sight};
-use crate::support::register::is_read;
 use crate::support::tally::{KeepFirst, Tally, some_ids};
 use crate::support::versions::versions;
 use crate::support::words::{done_at, list, noun, of, sentence, told};

@@ -11,14 +11,15 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use wrack_history::History;
-use wrack_history::picture::Mark;
+use wrack_history::event::{Event, LogLine};
 use wrack_redaction::Redactor;
 use wrack_sim::client::ClientPlan;
 use wrack_sim::engine::EVENTS_MAX;
-use wrack_sim::{Controller, Engine, EngineConfig, Node, NodeId, Observer, Recording, World};
+use wrack_sim::{Controller, Engine, EngineConfig, Node, NodeId, Observer, TypedRecording, World};
 
-pub use doubt::{Doubt, Refusal};
+pub use doubt::Doubt;
 pub use transfer::{End, Transfer};
+pub use wrack_history::refusal::Refusal;
 
 /// What every driver starts from.
 pub struct Start {
@@ -115,9 +116,11 @@ pub enum Pending {
 /// What a driver has seen.
 pub struct Stopped {
     /// Operations, facts and messages.
-    pub recording: Recording,
+    pub recording: TypedRecording,
+    /// What Wrack observed of real programs.
+    pub events: Vec<Event>,
     /// The lines that members logged during the run, in order of time.
-    pub logs: Vec<Mark>,
+    pub logs: Vec<LogLine>,
     /// What hosts have sent to each other, if that was kept.
     pub transfers: Vec<Transfer>,
     /// Reasons why a valid verdict would be wrong.
@@ -132,13 +135,13 @@ pub struct Stopped {
 
 impl Stopped {
     /// A run in virtual time, without logs and doubts.
-    pub fn new(recording: Recording, end_ns: u64) -> Self {
-        let (logs, transfers, doubts) = Default::default();
+    pub fn new(recording: TypedRecording, end_ns: u64) -> Self {
         Self {
             recording,
-            logs,
-            transfers,
-            doubts,
+            events: Vec::new(),
+            logs: Vec::new(),
+            transfers: Vec::new(),
+            doubts: Vec::new(),
             late_ns: 0,
             end_ns,
             redactor: Redactor::default(),

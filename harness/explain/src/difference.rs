@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use wrack_history::SmolStr;
 use wrack_history::duration::seconds;
 use wrack_history::fault::ResolvedFault;
-use wrack_history::{Judgement, Operation, Run, Trace};
+use wrack_history::{Judgement, Operation, Run, TypedTrace};
 use wrack_plain_text::operation::sentence;
 use wrack_plain_text::text;
 use wrack_runner::determinism;
@@ -38,14 +39,17 @@ pub fn differences(a: &Run, b: &Run) -> Vec<String> {
     lines
 }
 
-/// The first event that differs, with the one before it; `None` if the traces are equal.
-pub fn first_event(a: &Trace, b: &Trace) -> Option<Vec<String>> {
-    let line = |trace: &Trace, index: usize| match index < trace.events.len() {
-        true => determinism::line(trace, index),
+/// The first event that differs, with the one before it; `None` if the traces are equal. Nodes have these names.
+pub fn first_event(a: &TypedTrace, b: &TypedTrace, names: &[SmolStr]) -> Option<Vec<String>> {
+    let line = |trace: &TypedTrace, index: usize| match index < trace.events.len() {
+        true => determinism::line(trace, index, names),
         false => "the trace has ended".into(),
     };
     let length = a.events.len().max(b.events.len());
-    let first = (0..length).find(|index| line(a, *index) != line(b, *index))?;
+    let differs = |at: &usize| {
+        a.events.get(*at) != b.events.get(*at) || a.contents.get(*at) != b.contents.get(*at)
+    };
+    let first = (0..length).find(differs)?;
     let mut lines = vec![format!("event {first} is the first that differs")];
     if first > 0 {
         lines.push(format!("  both: {}", line(a, first - 1)));
@@ -79,7 +83,8 @@ fn fault_words(fault: &ResolvedFault) -> String {
     let time = |ns: Option<u64>| ns.map_or_else(|| "never".into(), seconds);
     let (from, to) = (time(fault.injected_ns), time(fault.healed_ns));
     let ResolvedFault { kind, effect, unit, .. } = fault;
-    let detail = wrack_plain_text::fault::detail(fault);
+    // A result of an earlier release has only these words.
+    let detail = wrack_compat::faults::words(&fault.detail);
     format!("{kind} ({detail}) from {from} to {to}, {effect} {unit}")
 }
 
@@ -131,6 +136,7 @@ fn operations(a: &Run, b: &Run) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use wrack_history::typed_trace::EventContent;
     use wrack_history::{TraceEvent, TraceKind};
 
     use super::*;
@@ -147,13 +153,16 @@ mod tests {
     #[test]
     fn the_first_event_that_differs_is_shown_with_the_one_before() {
         let event = |ns| TraceEvent { ns, detail: 0, kind: TraceKind::Timer, node: 0, peer: 0 };
-        let trace = |times: &[u64]| Trace {
+        let trace = |times: &[u64]| TypedTrace {
             events: times.iter().map(|ns| event(*ns)).collect(),
-            texts: times.iter().map(|ns| format!("at {ns}").into()).collect(),
-            ..Trace::default()
+            contents: times
+                .iter()
+                .map(|ns| EventContent::Timer(format!("at {ns}").into()))
+                .collect(),
+            ..TypedTrace::default()
         };
-        assert_eq!(first_event(&trace(&[1, 2]), &trace(&[1, 2])), None);
-        let lines = first_event(&trace(&[1, 2, 3]), &trace(&[1, 2])).unwrap();
+        assert_eq!(first_event(&trace(&[1, 2]), &trace(&[1, 2]), &[]), None);
+        let lines = first_event(&trace(&[1, 2, 3]), &trace(&[1, 2]), &[]).unwrap();
         assert_eq!(lines[0], "event 2 is the first that differs");
         assert!(lines[1].contains("at 2") && lines[2].contains("at 3"));
         assert_eq!(lines[3], "  other: the trace has ended");

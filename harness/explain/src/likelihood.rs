@@ -119,12 +119,11 @@ impl Effort {
 /// The events up to the anomaly that can have made a difference: faults, what nodes reported about
 /// themselves, and the operations that contradict each other. Events of one instant are one event.
 fn events(run: &Run, anomaly: &Anomaly, end_ns: u64) -> Vec<Event> {
-    let faults = run.history.nemesis.iter().map(|event| {
-        let what = if event.injected { "begins" } else { "ends" };
-        (
-            event.at.ns,
-            format!("{} {what}: {}", event.name, fault::reworded(&event.name, &event.detail)),
-        )
+    let faults = run.faults.iter().flat_map(|one| {
+        let event = |ns: Option<u64>, what| {
+            Some((ns?, format!("{} {what}: {}", one.kind, fault::detail(one))))
+        };
+        event(one.injected_ns, "begins").into_iter().chain(event(one.healed_ns, "ends"))
     });
     let facts = run.facts.iter().filter(|record| is_turning(&record.fact));
     let facts = facts.map(|record| (record.ns, clause(record, run)));
@@ -189,7 +188,7 @@ fn is_turning(fact: &Fact) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Trace, TracedMessage};
+    use wrack_history::{TracedMessage, TypedTrace};
 
     use super::*;
 
@@ -204,7 +203,7 @@ mod tests {
             event(4, TraceKind::Timer, 0, 0),
         ];
         let messages = [(0, TracedMessage { kind: "Vote".into(), operations: Vec::new() })].into();
-        let trace = Some(Trace { events, messages, ..Trace::default() });
+        let trace = Some(TypedTrace { events, messages, ..TypedTrace::default() });
         let run = Run { nodes: vec!["n1".into(), "n2".into()], trace, ..Run::default() };
         let arrived = "n2 receives Vote from n1; a timer of n2 fires".to_owned();
         let synced = "n2 completes a disk sync".to_owned();

@@ -1,6 +1,6 @@
 //! Tells a run in words. It reads only the record and the anomalies, whatever was tested.
 //!
-//! A [`Timeline`] has the record as steps: operations, faults, messages, facts and log lines. All that is told is a
+//! A [`Timeline`] has the record as steps: operations, faults, messages, facts, events and log lines. All that is told is a
 //! selection from it:
 //!
 //! | module | tells |
@@ -22,9 +22,10 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
-use wrack_history::fact::{Observed, is_exclusive};
+use wrack_history::event::Event;
+use wrack_history::fact::is_exclusive;
 use wrack_history::{
-    Anomaly, Fact, FactRecord, NodeIndex, Operation, Run, SmolStr, Trace, TraceKind,
+    Anomaly, Fact, FactRecord, NodeIndex, Operation, Run, SmolStr, TraceKind, TypedTrace,
 };
 use wrack_plain_text::text;
 use wrack_runner::excerpt::SHOWN_MAX;
@@ -35,7 +36,7 @@ use paths::Paths;
 pub struct Timeline<'a> {
     run: &'a Run,
     facts: &'a [FactRecord],
-    pub(crate) trace: &'a Trace,
+    pub(crate) trace: &'a TypedTrace,
     /// The facts by which nodes took a role, or lost it by a crash.
     role_changes: Vec<&'a FactRecord>,
     /// The node whose message completed an operation, by time and client.
@@ -68,25 +69,22 @@ impl<'a> Role<'a> {
 impl<'a> Timeline<'a> {
     /// The timeline of the facts and the trace that the run has kept.
     pub fn from_run(run: &'a Run) -> Self {
-        static EMPTY: LazyLock<Trace> = LazyLock::new(Trace::default);
+        static EMPTY: LazyLock<TypedTrace> = LazyLock::new(TypedTrace::default);
         Self::new(run, &run.facts, run.trace.as_ref().unwrap_or(&EMPTY))
     }
 
     /// The timeline of a run with the facts and the trace of its record.
-    pub fn new(run: &'a Run, facts: &'a [FactRecord], trace: &'a Trace) -> Self {
+    pub fn new(run: &'a Run, facts: &'a [FactRecord], trace: &'a TypedTrace) -> Self {
         let changes_role =
             |one: &&FactRecord| matches!(one.fact, Fact::Role { .. } | Fact::Crashed);
-        let responder = |one: &FactRecord| match Observed::of(&one.fact)? {
-            Observed::Answer { operation } => Some((operation, one.node)),
-            _ => None,
-        };
+        let responder = |event: &Event| Some((event.answered()?, event.node));
         Self {
             run,
             facts,
             trace,
             role_changes: facts.iter().filter(changes_role).collect(),
             traced_responders: responders(trace),
-            observed_responders: facts.iter().filter_map(responder).collect(),
+            observed_responders: run.events.iter().filter_map(responder).collect(),
             paths: Paths::from_trace(trace),
         }
     }
@@ -130,7 +128,7 @@ impl<'a> Timeline<'a> {
     }
 }
 
-fn responders(trace: &Trace) -> BTreeMap<(u64, NodeIndex), NodeIndex> {
+fn responders(trace: &TypedTrace) -> BTreeMap<(u64, NodeIndex), NodeIndex> {
     let (mut last_delivery, mut responders) = (BTreeMap::new(), BTreeMap::new());
     for event in &trace.events {
         match event.kind {

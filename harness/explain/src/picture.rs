@@ -5,10 +5,10 @@
 //! bounded: the trace is only kept around anomalies, and the number of samples is fixed.
 
 mod counts;
-mod marks;
 mod objectives;
 mod series;
 mod staleness;
+mod syncs;
 
 use std::collections::BTreeSet;
 
@@ -31,8 +31,8 @@ pub fn draw(case: Case<'_>, run: &Run) -> Picture {
     let picture = has_second_run.then(|| of_second_run(run, case)).flatten();
     let picture = picture.unwrap_or_else(|| {
         let scenario = &swarm::draw(case.scenario, case.design, run.seed);
-        let series = objectives::to_series(run, Case { scenario, ..case }, &run.facts);
-        Picture { series, ..of_own_record(run, case) }
+        let objectives = objectives::charts(run, Case { scenario, ..case }, &run.facts);
+        Picture { objectives, ..of_own_record(run, case) }
     });
     Picture { logs: run.picture.logs.clone(), ..picture }
 }
@@ -72,10 +72,10 @@ fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
     let facts = &record.recording.facts;
     let mut series = series::from_facts(facts, run, step_ns);
     series.extend(staleness::to_series(run, case, facts, step_ns));
-    series.extend(objectives::to_series(run, case, facts));
     series.extend(series::of_samples(record.samples));
     Some(Picture {
         series,
+        objectives: objectives::charts(run, case, facts),
         metrics: wrack_metrics::others(run, facts),
         budget: alerting(scenario).and_then(|(alerting, declared)| {
             wrack_metrics::alerts::budget(&alerting, declared, run, step_ns)
@@ -100,7 +100,11 @@ pub fn from_trace(run: &Run) -> Option<Picture> {
 fn stories_and_messages(timeline: &Timeline<'_>, explained: &[&Anomaly]) -> Picture {
     let messages = explained.first().and_then(|first| messages::around(timeline, first));
     Picture {
-        space_time: messages.map(|messages| marks::with_syncs(messages, timeline.trace)),
+        syncs: messages
+            .iter()
+            .flat_map(|shown| syncs::within(&shown.windows, timeline.trace))
+            .collect(),
+        space_time: messages,
         stories: explained.iter().map(|anomaly| story::of_anomaly(timeline, anomaly)).collect(),
         ..Picture::default()
     }

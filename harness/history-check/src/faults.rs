@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use wrack_history::fault::ResolvedFault;
+use wrack_history::fault_detail::FaultDetail;
 use wrack_history::{History, Operation, Settings};
 
 const UNIT: &str = "operations that did not end ok";
@@ -21,7 +22,7 @@ pub(super) fn faults(history: &History, end_ns: u64) -> Vec<ResolvedFault> {
                 id: event.fault,
                 occurrence: event.occurrence,
                 kind: event.name.clone(),
-                detail: event.detail.clone(),
+                detail: FaultDetail::Stored(event.detail.clone()),
                 nodes: Vec::new(),
                 injected_ns: Some(event.at.ns),
                 healed_ns: None,

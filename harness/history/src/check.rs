@@ -92,9 +92,14 @@ pub struct Check {
 impl Check {
     /// Whether the file contains times. Otherwise times only express an order.
     pub fn has_times(&self) -> bool {
-        let made_up = |one: &Assumption| {
-            one.name == "times" && ["none", SESSIONS_ONLY].map(Into::into).contains(&one.value)
-        };
-        !self.assumed.iter().any(made_up)
+        has_times(&self.assumed)
     }
+}
+
+/// Whether a file about which this was assumed contains times.
+pub fn has_times(assumed: &[Assumption]) -> bool {
+    let made_up = |one: &Assumption| {
+        one.name == "times" && ["none", SESSIONS_ONLY].map(Into::into).contains(&one.value)
+    };
+    !assumed.iter().any(made_up)
 }

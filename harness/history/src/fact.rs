@@ -4,7 +4,6 @@
 //! during a run or from a recorded one. Facts refer to operations by the id that the harness
 //! assigns. A design carries this id but cannot read it.
 
-mod observed;
 mod reported;
 
 use serde::{Deserialize, Serialize};
@@ -12,8 +11,6 @@ use smol_str::SmolStr;
 
 use crate::NodeIndex;
 use crate::value::Value;
-#[doc(hidden)]
-pub use observed::Observed;
 pub use reported::{Incident, Reported};
 
 /// One fact, which holds from the time of its record.

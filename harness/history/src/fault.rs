@@ -7,10 +7,11 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
+use crate::fault_detail::FaultDetail;
 use crate::setting::Settings;
 
 /// The nodes or clients that a fault affects, resolved when it is injected.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Target {
     /// The node or client of this name.
@@ -120,8 +121,8 @@ pub struct ResolvedFault {
     pub occurrence: u32,
     /// Its name in the catalogue.
     pub kind: SmolStr,
-    /// The resolved target in a few words.
-    pub detail: SmolStr,
+    /// What it did, and to whom.
+    pub detail: FaultDetail,
     /// The names of the affected nodes and clients.
     pub nodes: Vec<SmolStr>,
     /// When it was injected, in virtual nanoseconds; absent if it never was.
@@ -137,7 +138,6 @@ pub struct ResolvedFault {
     /// First and last effect, in virtual nanoseconds.
     pub effect_span_ns: Option<(u64, u64)>,
     /// Its parameters. Each target is replaced by the names that it resolved to at the injection.
-    #[serde(default)]
     pub settings: Settings,
 }
 

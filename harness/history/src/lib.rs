@@ -2,6 +2,8 @@
 //!
 //! This crate is the bottom layer and depends on no simulator, checker or terminal. A history that
 //! was recorded elsewhere has the same type as one from the simulator.
+//!
+//! The types that `wrack::history` lists are released, and get no further field or variant. All others can grow.
 
 pub mod alert;
 pub mod catalogue;
@@ -9,31 +11,35 @@ pub mod certificate;
 pub mod check;
 pub mod codec;
 pub mod duration;
+pub mod event;
 pub mod fact;
 pub mod fault;
+pub mod fault_detail;
+pub mod function;
 pub mod gameday;
 pub mod gate;
 pub mod history;
 pub mod limit;
 pub mod load;
-#[doc(hidden)]
 pub mod metric;
+pub mod objective_chart;
 pub mod operation;
 pub mod picture;
+pub mod refusal;
+pub mod rewrite;
 pub mod run;
 pub mod seed;
-#[doc(hidden)]
 pub mod served;
 pub mod setting;
-#[doc(hidden)]
 pub mod shared;
 pub mod shell;
-#[doc(hidden)]
 pub mod stack;
 pub mod swarm;
+pub mod term;
 pub mod text;
 pub mod trace;
 pub mod truth;
+pub mod typed_trace;
 pub mod value;
 pub mod verdict;
 
@@ -49,6 +55,7 @@ pub use setting::{Setting, Settings};
 pub use swarm::Swarm;
 pub use trace::{Trace, TraceEvent, TraceKind, TracedMessage};
 pub use truth::Truth;
+pub use typed_trace::TypedTrace;
 pub use value::Value;
 pub use verdict::{Anomaly, Distribution, Judgement, Share, Verdict};
 

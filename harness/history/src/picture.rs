@@ -8,31 +8,34 @@ use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
 use crate::NodeIndex;
+use crate::event::LogLine;
 use crate::gate::Unit;
-use crate::trace::TracedMessage;
+use crate::objective_chart::{Blame, Curve, ObjectiveChart};
 
 /// Data for the charts and diagrams of a report.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
+///
+/// This type can grow. `wrack-compat` turns it into the `Picture` of the public API and into `picture.json`, and back.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Picture {
     /// Values over time.
     pub series: Vec<Series>,
+    /// The charts of the objectives, in the order of these.
+    pub objectives: Vec<ObjectiveChart>,
     /// Measured metrics without an objective.
     pub metrics: Vec<Metric>,
     /// The error budget, if the scenario has one or requires availability.
     pub budget: Option<Budget>,
     /// Messages around the first reported anomaly.
     pub space_time: Option<SpaceTime>,
+    /// The syncs within the windows of these messages, in order of time.
+    pub syncs: Vec<DiskSync>,
     /// The steps that led to the first reported anomalies.
     pub stories: Vec<Story>,
     /// What the members of a running system logged around the first reported anomaly, in order of time.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub logs: Vec<Mark>,
+    pub logs: Vec<LogLine>,
     /// When the anomaly became likely, if that was determined.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub causes: Option<Causes>,
     /// Why the anomalies happened, beginning with the first reported one.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub why: Vec<Cause>,
 }
 
@@ -113,12 +116,14 @@ impl Picture {
         *self == Self::default()
     }
 
-    /// Fills in the kinds of messages, which results of earlier versions contain only in texts.
-    pub fn complete(&mut self) {
-        let messages = self.space_time.iter_mut().flat_map(|space_time| &mut space_time.messages);
-        for message in messages.filter(|message| message.kind.is_empty()) {
-            message.kind = TracedMessage::in_text(&message.text).kind;
-        }
+    /// The metric of the objective with this index over time, if the picture has it.
+    pub fn curve(&self, objective: usize) -> Option<&Curve> {
+        self.objectives.get(objective)?.curve.as_ref()
+    }
+
+    /// Why that objective was missed, if the picture has the reason.
+    pub fn blame(&self, objective: usize) -> Option<Blame> {
+        self.objectives.get(objective)?.blame
     }
 }
 
@@ -247,6 +252,17 @@ pub struct Mark {
     pub text: SmolStr,
 }
 
+/// A sync of a disk has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DiskSync {
+    /// When.
+    pub ns: u64,
+    /// The node.
+    pub node: NodeIndex,
+    /// Whether it returned an error.
+    pub has_failed: bool,
+}
+
 /// The steps that led to an anomaly.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Story {
@@ -321,34 +337,4 @@ pub enum StepKind {
     Client,
     /// A node acted on one of the operations.
     Effect,
-}
-
-#[cfg(test)]
-mod tests {
-    use super::Picture;
-
-    #[test]
-    fn a_picture_of_an_earlier_version_gets_its_kinds_from_texts() {
-        let message = |text| {
-            format!(
-                r#"{{"from":0,"to":1,"sent_ns":5,"ended_ns":null,"lost":false,"text":"{text}"}}"#
-            )
-        };
-        let step = |text| format!(r#"{{"ns":5,"kind":"client","text":"{text}"}}"#);
-        let messages =
-            ["Peer(Append { term: 1 })", "Request(Request { tag: Tag(1) })", "7"].map(message);
-        let text = format!(
-            r#"{{"space_time":{{"windows":[],"messages":[{}],"marks":[],"left_out":0}},"stories":[{{"anomaly":0,"steps":[{}],"left_out":0}}]}}"#,
-            messages.join(","),
-            step("n1 crashes")
-        );
-        let mut picture: Picture = serde_json::from_str(&text).unwrap();
-        picture.complete();
-        let messages = picture.space_time.iter().flat_map(|space_time| &space_time.messages);
-        assert_eq!(
-            messages.map(|one| one.kind.as_str()).collect::<Vec<_>>(),
-            ["Append", "Request", "7"]
-        );
-        assert_eq!(picture.stories[0].steps[0].text, "n1 crashes");
-    }
 }

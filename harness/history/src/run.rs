@@ -6,13 +6,17 @@ use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
 use crate::alert::Alert;
+use crate::event::Event;
 use crate::fact::FactRecord;
 use crate::fault::ResolvedFault;
+use crate::function::Functions;
 use crate::gate::Measured;
 use crate::history::{Counts, History};
 use crate::picture::Picture;
+use crate::refusal::Refusal;
 use crate::seed::{Branch, Seed};
-use crate::trace::Trace;
+use crate::served::Demand;
+use crate::typed_trace::TypedTrace;
 use crate::verdict::{Anomaly, Judgement, Verdict};
 
 /// The version of `result.json`.
@@ -22,22 +26,16 @@ pub const EXTERNAL: &str = "external";
 /// The engine of results of running systems in virtual time.
 pub const VIRTUAL: &str = "virtual";
 
-/// The revision of results that were written before the field existed.
-fn first_revision() -> u32 {
-    1
-}
-
 /// One scenario with one seed, run and checked.
 ///
-/// Shape: `result.json` contains this without the history, which has its own file next to it.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+/// This type can grow. `wrack-compat` turns it into the `Run` of the public API and into `result.json`, and back.
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Run {
     /// Version of this format.
     pub format: u32,
     /// The version of Wrack that ran it.
     pub wrack_version: String,
     /// Revision of all code that influences a run: with another one, a seed can give another run.
-    #[serde(default = "first_revision")]
     pub revision: u32,
     /// The scenario's name: `raft/leader-isolated`.
     pub scenario: String,
@@ -54,7 +52,6 @@ pub struct Run {
     /// The content of the scenario file.
     pub scenario_source: String,
     /// The description of the running system, unless the scenario file contains it.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub system_source: String,
     /// The design's name.
     pub design: String,
@@ -63,12 +60,10 @@ pub struct Run {
     /// The seed, below 2^53.
     pub seed: u64,
     /// Moments from which other seeds determine the run.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub branches: Vec<Branch>,
     /// The engine's name.
     pub engine: String,
     /// Whether the engine can give another run for the same seed.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub not_deterministic: bool,
     /// `valid`, or the code of the anomaly that is expected.
     pub expected: String,
@@ -77,7 +72,6 @@ pub struct Run {
     /// The reasons for an unknown verdict, one line each.
     pub doubts: Vec<String>,
     /// What the scenario says and a running system cannot have, one line each.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<String>,
     /// Whether the run agrees with the expectation of the scenario for the variant.
     pub as_expected: bool,
@@ -90,7 +84,6 @@ pub struct Run {
     /// The service level objectives.
     pub slos: Vec<Slo>,
     /// The alerts that the run would have fired, if the scenario asks for them.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub alerts: Vec<Alert>,
     /// How the operations ended.
     pub counts: Counts,
@@ -104,27 +97,34 @@ pub struct Run {
     pub sometimes: BTreeMap<SmolStr, u64>,
     /// Facts that the report needs: roles, boots, crashes, pauses.
     pub facts: Vec<FactRecord>,
+    /// What Wrack observed of real programs.
+    pub events: Vec<Event>,
+    /// What the functions of the workload do.
+    pub functions: Functions,
+    /// The load that the workload asked for. Recorded histories and results before release 0.2 have none.
+    pub demand: Option<Demand>,
+    /// The names of the objectives that the scenario expects the run to miss.
+    pub expected_misses: Vec<String>,
+    /// Whether the run was given more time for its end.
+    pub had_overtime: bool,
+    /// Why the run did not begin, if it did not.
+    pub refusal: Option<Refusal>,
     /// Messages sent. Of a running system or a tokio service, only the requests of clients count.
     pub messages: u64,
     /// Messages between nodes, if the engine counts them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub peer_messages: Option<u64>,
     /// Number of records and cells written to disks.
-    #[serde(default)]
     pub writes: u64,
     /// A digest of all events of the engine, 16 hexadecimal digits.
     pub trace_hash: String,
     /// The command that replays the run.
     pub replay: String,
     /// The history, stored in its own file.
-    #[serde(skip)]
     pub history: History,
     /// Data for the charts of a report, stored in its own file.
-    #[serde(skip)]
     pub picture: Picture,
     /// The trace, if it was requested.
-    #[serde(skip)]
-    pub trace: Option<Trace>,
+    pub trace: Option<TypedTrace>,
 }
 
 impl Run {
@@ -141,6 +141,11 @@ impl Run {
     /// Whether the expected anomaly was found.
     pub fn found(&self) -> bool {
         self.anomalies().any(|anomaly| anomaly.code == self.expected)
+    }
+
+    /// Whether the scenario expects the run to miss this objective.
+    pub fn expects_miss(&self, slo: &Slo) -> bool {
+        self.expected_misses.contains(&slo.name)
     }
 
     /// The objective that is judged over all seeds of a group together, if the scenario has one.

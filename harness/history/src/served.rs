@@ -8,7 +8,7 @@ mod due;
 mod outage;
 mod recovery;
 
-pub use backlog::Backlog;
+pub use backlog::{Backlog, Unstarted};
 pub use demand::{Demand, Pacing, Patience};
 pub use due::{Due, Latencies, availability, due};
 pub use outage::{Outage, outages, time_without_service};

@@ -11,7 +11,7 @@ use crate::fault::Target;
 use crate::value::Value;
 
 /// One typed value of a parameter.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Setting {
     /// Nanoseconds.
@@ -37,7 +37,7 @@ pub enum Setting {
 }
 
 /// A distribution of durations. Draws use only integers.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Delay {
     /// Uniform from `min_ns` to `max_ns`, both included; constant if both are equal.
@@ -130,7 +130,7 @@ pub fn percent(per_million: u32) -> String {
 
 /// Parameters by name. A getter asserts the type, because the settings were validated against the
 /// [`ParameterInfo`](crate::catalogue::ParameterInfo) of the catalogue.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Settings(pub BTreeMap<SmolStr, Setting>);
 

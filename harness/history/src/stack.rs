@@ -1,11 +1,7 @@
 //! Where in its code a member stood, and the places that it passed. Only virtual time shows that.
-//!
-//! Results store both as [`Observed`](crate::fact::Observed) facts.
 
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
-
-use crate::Value;
 
 /// Identifies a *place*: a distinct stack at which a member does an [`Act`]. It is the same in every
 /// run of a program, and is written as eight hexadecimal digits.
@@ -88,11 +84,41 @@ pub struct Stack {
     pub call: SmolStr,
     /// The innermost one first.
     pub frames: Vec<Frame>,
-    /// Why names or frames are missing, and what gives them; empty if none are.
-    pub lack: SmolStr,
+    /// Why names or frames are missing, if any are.
+    pub missing: Option<MissingFrames>,
 }
 
-/// Where a member stood when a fault hit it. Its fact has the member and the time.
+/// Why a stack lacks frames, or their names.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum MissingFrames {
+    /// It is too deep.
+    TooDeep,
+    /// The callers are in code that was generated at run time.
+    GeneratedCode,
+    /// Wrack does not know this version of CPython.
+    UnknownPython,
+    /// Wrack does not know this version of the JVM.
+    UnknownJvm,
+    /// Node.js was started without the flags that make it name its functions.
+    NodeWithoutFlags,
+    /// It is a thread of the pool of Node.js.
+    NodePool,
+    /// A file of machine code has no symbols.
+    NoSymbols {
+        /// Its name.
+        file: SmolStr,
+    },
+    /// A file of machine code has no debug information.
+    NoLines {
+        /// Its name.
+        file: SmolStr,
+    },
+    /// A reason in a result of an earlier release, which has only its words.
+    Stored(SmolStr),
+}
+
+/// Where a member stood when a fault hit it. Its event has the member and the time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FaultBacktrace {
     /// What the fault did.
@@ -107,7 +133,7 @@ pub struct FaultBacktrace {
 }
 
 /// A place that the members of a run have passed.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Passed {
     /// The place.
     pub id: PlaceId,
@@ -115,74 +141,6 @@ pub struct Passed {
     pub act: Act,
     /// How often they did so since the run began.
     pub count: u64,
-    /// Words for its stack.
+    /// Its name for people: the innermost functions of its stack.
     pub words: SmolStr,
-}
-
-fn text(value: &Value) -> Option<SmolStr> {
-    if let Value::Text(text) = value { Some(text.clone()) } else { None }
-}
-
-fn number<T: TryFrom<i64>>(value: &Value) -> Option<T> {
-    value.as_integer()?.try_into().ok()
-}
-
-fn act_of(value: &Value) -> Option<Act> {
-    Act::ALL.into_iter().find(|act| *value == act.name().into())
-}
-
-impl Frame {
-    fn into_value(self) -> Value {
-        let [function, file, code] = [self.function, self.file, self.code].map(Value::Text);
-        Value::list([function, file, i64::from(self.line).into(), code, self.is_own.into()])
-    }
-
-    fn of(value: &Value) -> Option<Self> {
-        let [function, file, line, code, is_own, ..] = value.as_list()? else { return None };
-        let (function, file, code) = (text(function)?, text(file)?, text(code)?);
-        Some(Self { function, file, line: number(line)?, code, is_own: *is_own == true.into() })
-    }
-}
-
-impl FaultBacktrace {
-    pub(crate) fn into_value(self) -> Value {
-        let Stack { program, call, frames, lack } = self.stack;
-        let place =
-            self.place.map(|(id, act)| Value::pair(i64::from(id).into(), act.name().into()));
-        let passed = self.passed_ns.map(|ns| Value::from(ns.cast_signed()));
-        let [place, passed] = [place, passed].map(Option::unwrap_or_default);
-        let [program, call, lack] = [program, call, lack].map(Value::Text);
-        let frames = Value::list(frames.into_iter().map(Frame::into_value));
-        Value::list([self.hit.name().into(), place, passed, program, call, lack, frames])
-    }
-
-    pub(crate) fn of(value: &Value) -> Option<Self> {
-        let [hit, place, passed, program, call, lack, frames, ..] = value.as_list()? else {
-            return None;
-        };
-        let frames = frames.as_list()?.iter().map(Frame::of).collect::<Option<_>>()?;
-        Some(Self {
-            hit: Hit::ALL.into_iter().find(|one| *hit == one.name().into())?,
-            place: place.as_pair().and_then(|(id, act)| number(id).zip(act_of(act))),
-            passed_ns: number(passed),
-            stack: Stack { program: text(program)?, call: text(call)?, frames, lack: text(lack)? },
-        })
-    }
-}
-
-impl Passed {
-    pub(crate) fn into_value(self) -> Value {
-        let [id, count] = [self.id.into(), self.count.cast_signed()].map(Value::Integer);
-        Value::list([id, self.act.name().into(), count, Value::Text(self.words)])
-    }
-
-    pub(crate) fn of(value: &Value) -> Option<Self> {
-        let [id, act, count, words, ..] = value.as_list()? else { return None };
-        Some(Self {
-            id: number(id)?,
-            act: act_of(act)?,
-            count: number(count)?,
-            words: text(words)?,
-        })
-    }
 }

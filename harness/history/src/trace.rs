@@ -75,12 +75,7 @@ impl TracedMessage {
     /// Reads the `Debug` text of a message. That is the fallback for stored results, and for messages
     /// whose serialised form hides their kind or their tags.
     pub fn in_text(text: &str) -> Self {
-        let content = text.trim_start_matches("Peer(");
-        let end = content.find(|c: char| !c.is_alphanumeric() && c != '_');
-        let kind = end.filter(|end| *end > 0).map_or(content, |end| &content[..end]);
-        let tags = text.split("Tag(").skip(1);
-        let operations = tags.filter_map(|rest| rest.split_once(')')?.0.parse().ok()).collect();
-        Self { kind: kind.into(), operations }
+        crate::term::summary_of_debug(text)
     }
 }
 

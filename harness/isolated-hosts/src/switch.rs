@@ -28,7 +28,7 @@ const IDLE: Duration = Duration::from_millis(20);
 struct Shared {
     fabric: Mutex<Fabric>,
     /// Wakes the thread when a rule was removed or the switch must stop.
-    bell: EventFd,
+    wakeup: EventFd,
     ports: Vec<Port>,
     began: Instant,
 }
@@ -61,9 +61,9 @@ pub(crate) struct Switch {
 
 impl Switch {
     pub fn start(ports: Vec<Port>, fabric: Fabric) -> io::Result<Self> {
-        let bell = EventFd::from_flags(EfdFlags::EFD_CLOEXEC | EfdFlags::EFD_NONBLOCK)?;
+        let wakeup = EventFd::from_flags(EfdFlags::EFD_CLOEXEC | EfdFlags::EFD_NONBLOCK)?;
         let fabric = Mutex::new(fabric);
-        let shared = Arc::new(Shared { fabric, bell, ports, began: Instant::now() });
+        let shared = Arc::new(Shared { fabric, wakeup, ports, began: Instant::now() });
         let carried = Arc::clone(&shared);
         let thread = thread::Builder::new().name("wrack-switch".into());
         let thread = Some(thread.spawn(move || carry(&carried))?);
@@ -105,7 +105,7 @@ impl Switch {
     }
 
     fn ring(&self) {
-        self.shared.bell.write(1).expect("the thread reads it");
+        self.shared.wakeup.write(1).expect("the thread reads it");
     }
 }
 
@@ -126,7 +126,7 @@ fn carry(shared: &Shared) {
     let _ = set_timerslack(1);
     let waited_for = |fd| PollFd::new(fd, PollFlags::POLLIN);
     let ports = shared.ports.iter().map(|port| waited_for(port.as_fd()));
-    let mut waiting: Vec<_> = ports.chain([waited_for(shared.bell.as_fd())]).collect();
+    let mut waiting: Vec<_> = ports.chain([waited_for(shared.wakeup.as_fd())]).collect();
     let mut buffer = vec![0; FRAME_MAX];
     let mut awake_since = shared.now_ns();
     loop {
@@ -157,6 +157,6 @@ fn carry(shared: &Shared) {
             }
             shared.deliver(&mut fabric);
         }
-        let _ = shared.bell.read();
+        let _ = shared.wakeup.read();
     }
 }

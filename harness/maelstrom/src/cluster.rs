@@ -301,10 +301,9 @@ impl Driver for Programs {
 
     fn stop(self: Box<Self>) -> Stopped {
         let (hub, end_ns) = (&self.hub, self.engine.now_ns());
-        let mut recording = self.engine.finish();
-        // Remarks bypass the trace, so that a new kind of them leaves stored hashes as they are.
-        recording.facts.extend(hub.remarks.take().into_values());
-        recording.facts.sort_by_key(|record| record.ns);
+        let mut recording = self.engine.finish_typed();
+        let mut events = Vec::from_iter(hub.remarks.take().into_values());
+        events.sort_by_key(|event| event.ns);
         recording.peer_messages = Some(hub.peer_messages.get());
         // The trace has only the numbers of messages, and their contents must be equal, too.
         recording.trace_hash = Digest::mix([recording.trace_hash, hub.digest.get(), 0]);
@@ -312,7 +311,13 @@ impl Driver for Programs {
         let unserved = hub.unserved().into_iter().filter(|_| hub.dialect.like_maelstrom);
         let doubts = unserved.map(|kind| Doubt::Untested(format!("no `{kind}` request succeeded")));
         let (doubts, late_ns) = (doubts.collect(), self.late_ns_max);
-        Stopped { logs: hub.logs.take(), doubts, late_ns, ..Stopped::new(recording, end_ns) }
+        Stopped {
+            events,
+            logs: hub.logs.take(),
+            doubts,
+            late_ns,
+            ..Stopped::new(recording, end_ns)
+        }
     }
 }
 

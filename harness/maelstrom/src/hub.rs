@@ -7,8 +7,8 @@ use std::sync::Arc;
 use rustc_hash::FxHashMap;
 use serde_json::{Value as Json, json};
 use wrack_driver::Refusal;
-use wrack_history::picture::Mark;
-use wrack_history::{FactRecord, SmolStr, Value};
+use wrack_history::event::{Event, LogLine};
+use wrack_history::{SmolStr, Value};
 use wrack_redaction::Redactor;
 use wrack_scenario::system::{Programs, Requests, Time};
 use wrack_sim::{NodeId, Reply, Request, Response};
@@ -46,9 +46,9 @@ pub(crate) struct Hub {
     /// The first violation of the protocol by each program.
     objections: RefCell<BTreeMap<NodeId, String>>,
     /// The first finding of each kind that breaks no guarantee.
-    pub remarks: RefCell<BTreeMap<&'static str, FactRecord>>,
+    pub remarks: RefCell<BTreeMap<&'static str, Event>>,
     /// The lines that programs have logged.
-    pub logs: RefCell<Vec<Mark>>,
+    pub logs: RefCell<Vec<LogLine>>,
     /// Whether all programs were ready once.
     pub has_begun: Cell<bool>,
     /// Whether time is that of the machine.

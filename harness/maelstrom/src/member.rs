@@ -1,5 +1,6 @@
 //! A member of the simulated cluster.
 
+use wrack_history::typed_trace::MessageContent;
 use wrack_sim::node::MessageClass;
 use wrack_sim::{Client, Control, Cx, Node, NodeId, Wire};
 
@@ -65,6 +66,10 @@ impl Node for Member {
                 Route::Response => MessageClass::Response,
             },
         }
+    }
+
+    fn message_content(message: &Wire<Line>) -> MessageContent {
+        message.content(|line| MessageContent::Text(line.text.clone().into()))
     }
 
     fn timer_text(&self, code: u64) -> String {

@@ -6,8 +6,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use wrack_driver::Refusal;
-use wrack_history::picture::Mark;
-use wrack_history::{Fact, FactRecord, Value};
+use wrack_history::Fact;
+use wrack_history::event::{Event, EventKind, LogLine};
 use wrack_scenario::system::CONNECTED;
 use wrack_sim::chance::Digest;
 use wrack_sim::{Cx, Node, NodeId, Wire};
@@ -109,7 +109,7 @@ impl Program {
             }
             let Some(process) = &mut self.process else { return };
             while let Some(text) = process.logged() {
-                let line = Mark { ns: cx.now(), node: self.id.0, text: text.into() };
+                let line = LogLine::from_output(cx.now(), self.id.0, text);
                 self.hub.logs.borrow_mut().push(line);
             }
             if process.has_ended() {
@@ -191,9 +191,8 @@ impl Program {
     /// Records the first finding of a kind, with the line that shows it.
     fn remark(&self, what: &'static str, line: &str, cx: &Cx<'_, Self>) {
         self.hub.remarks.borrow_mut().entry(what).or_insert_with(|| {
-            let name = format!("{what}: {}", self.quoted(line)).into();
-            let fact = Fact::Custom { name, value: Value::Nil };
-            FactRecord { ns: cx.now(), node: self.id.0, fact }
+            let kind = EventKind::Remark(format!("{what}: {}", self.quoted(line)).into());
+            Event { ns: cx.now(), node: self.id.0, kind }
         });
     }
 

@@ -354,7 +354,7 @@ mod tests {
             id: 0,
             occurrence: 0,
             kind: "partition".into(),
-            detail: "".into(),
+            detail: wrack_history::fault_detail::FaultDetail::Stored("".into()),
             nodes: Vec::new(),
             injected_ns: Some(10 * SECOND),
             healed_ns: None,

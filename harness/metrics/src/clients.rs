@@ -9,9 +9,8 @@ use wrack_history::served::{self, Backlog, Demand, Due, Pacing, due, time_withou
 use wrack_history::{Operation, Run, Value};
 use wrack_plain_text::traffic::{too_fast, without_service};
 use wrack_scenario::Slices;
-use wrack_sequential::only_observes;
 
-use super::{Fold, Observed, Samples, Wait, is_write};
+use super::{Fold, Observed, Samples, Wait};
 
 /// The metrics that depend on when operations were due.
 const FROM_DUE: [&str; 4] = ["availability", "error-budget", "latency", "write-success"];
@@ -81,8 +80,11 @@ pub(super) fn write_success(run: &Run) -> Observed {
 /// The writes that no rule refused.
 pub(super) fn writes(run: &Run) -> impl Iterator<Item = Due<'_>> {
     let counts = |one: &Due<'_>| match one.operation {
-        Some(write) => is_write(write) && !(write.is_ok() && write.result == Value::Bool(false)),
-        None => !only_observes(&one.function),
+        Some(write) => {
+            let is_refused = write.is_ok() && write.result == Value::Bool(false);
+            !is_refused && !run.functions.only_reads(write)
+        }
+        None => !run.functions.access(&one.function).only_reads(),
     };
     due(run).filter(counts)
 }

@@ -9,9 +9,8 @@ use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_history::picture::Metric;
 use wrack_history::run::{Pooled, Slo};
 use wrack_history::served::due;
-use wrack_history::{FactRecord, Operation, Run, Value, Verdict};
+use wrack_history::{FactRecord, Operation, Run, Verdict};
 use wrack_scenario::{Bound, Objective, Scenario};
-use wrack_sequential::only_observes;
 
 pub use self::catalogue::ALL;
 pub use self::delays::Delay;
@@ -180,7 +179,7 @@ fn observe(objective: &Objective, run: &Run, sources: &MetricSources<'_>) -> Obs
         "recovery" => recovery::recovery(run, objective.quantile_per_million),
         "retry-amplification" => attempts(run),
         "service-time" => clients::service_time(run, objective.function.as_deref(), quantile),
-        "settling-time" => settling::longest(sources.facts, objective.bound),
+        "settling-time" => settling::longest(&run.events, objective.bound),
         "siblings" => siblings(run),
         "silent-drops" => silent_drops(run),
         "stale-hits" => stale_hits(sources.caches()),
@@ -218,16 +217,6 @@ fn pooled(objective: &Objective, observed: &Observed) -> Option<Pooled> {
             Some(Pooled { duplicates: *part, effects: *whole, at_most_per_million: most })
         }
         _ => None,
-    }
-}
-
-/// Whether the operation asks for a change. A transaction that only reads does not.
-fn is_write(operation: &Operation) -> bool {
-    let reads =
-        |access: &Value| matches!(access.as_list(), Some([Value::Text(kind), ..]) if kind == "r");
-    match operation.function.as_str() {
-        "txn" => !operation.argument.as_list().is_some_and(|all| all.iter().all(reads)),
-        function => !only_observes(function),
     }
 }
 
@@ -335,7 +324,7 @@ fn attempts_of(operation: &Operation) -> u64 {
 }
 
 fn writes(run: &Run) -> Observed {
-    let changes = |one: &&Operation| one.is_ok() && is_write(one);
+    let changes = |one: &&Operation| one.is_ok() && !run.functions.only_reads(one);
     let ok = run.history.operations.iter().filter(changes);
     match run.writes {
         0 => Observed::Nothing("no write to a disk was counted"),

@@ -6,7 +6,7 @@ use wrack_history::Run;
 use wrack_history::served::{longest_recovery, recoveries};
 use wrack_plain_text::text::counted;
 
-use super::{Observed, Wait, at_quantile, is_write};
+use super::{Observed, Wait, at_quantile};
 
 /// The time from each heal until clients are served, at a quantile.
 pub(super) fn recovery(run: &Run, quantile_per_million: u32) -> Observed {
@@ -33,7 +33,7 @@ pub(super) fn failover(run: &Run, quantile_per_million: u32) -> Observed {
 
 /// The start of each fault with that gap.
 pub(super) fn gaps(run: &Run) -> Vec<(u64, Wait)> {
-    let writes = run.history.operations.iter().filter(|one| is_write(one));
+    let writes = run.history.operations.iter().filter(|one| !run.functions.only_reads(one));
     let writes =
         Writes::new(writes.map(|one| (one.invoke.ns, one.is_ok().then_some(one.complete.ns))));
     let starts = || run.faults.iter().filter_map(|fault| fault.injected_ns);

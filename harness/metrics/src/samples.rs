@@ -1,8 +1,8 @@
-//! The samples of a metric with their times, and its course: the metric over the samples of each interval.
+//! The samples of a metric with their times, and its curve: the metric over the samples of each interval.
 
 use std::collections::BTreeSet;
 
-use wrack_plain_text::objective::{Course, Points, Shape};
+use wrack_history::objective_chart::{Curve, Points, Shape};
 
 use super::{Wait, at_quantile};
 
@@ -90,8 +90,8 @@ impl Samples {
         }
     }
 
-    /// The course over a run that ends at `end_ns`; it has no points without samples.
-    pub fn course(&self, end_ns: u64) -> Course {
+    /// The curve over a run that ends at `end_ns`; it has no points without samples.
+    pub fn curve(&self, end_ns: u64) -> Curve {
         let shape = match self.fold {
             Fold::Mean | Fold::Quantile(_) => Shape::Intervals,
             Fold::Faults(_) => Shape::Faults,
@@ -103,7 +103,7 @@ impl Samples {
             Shape::Faults => self.values.iter().map(|(ns, it)| (*ns, Some(signed(*it)))).collect(),
             _ => self.in_intervals(end_ns),
         };
-        Course { shape, points }
+        Curve { shape, points }
     }
 
     fn in_intervals(&self, end_ns: u64) -> Points {
@@ -140,14 +140,14 @@ mod tests {
 
     #[test]
     fn an_interval_without_samples_is_a_gap() {
-        let points = Samples::new(Fold::Mean, [(55, 0), (12, 4), (17, 8)]).course(300).points;
+        let points = Samples::new(Fold::Mean, [(55, 0), (12, 4), (17, 8)]).curve(300).points;
         assert_eq!(points, [(0, None), (10, Some(6)), (20, None), (50, Some(0)), (60, None)]);
-        assert_eq!(Samples::new(Fold::Level, []).course(300).points, []);
+        assert_eq!(Samples::new(Fold::Level, []).curve(300).points, []);
     }
 
     #[test]
     fn a_level_lasts_and_keeps_its_peak() {
-        let points = Samples::new(Fold::Level, [(12, 9), (13, 2), (35, 0)]).course(1_000).points;
+        let points = Samples::new(Fold::Level, [(12, 9), (13, 2), (35, 0)]).curve(1_000).points;
         assert_eq!(Vec::from_iter(points[..5].iter().filter_map(|(_, it)| *it)), [0, 9, 2, 2, 0]);
     }
 }

@@ -1,16 +1,15 @@
 //! The time that a running system needs for its work in the background, after its clients have stopped.
 
-use wrack_checkers::Monitored;
-use wrack_history::FactRecord;
+use wrack_history::event::{Event, EventKind};
 use wrack_scenario::Bound;
 
 use super::Observed;
 
 /// The longest of all waits. It is known to lie between two looks, so a bound between them is not judged.
-pub(super) fn longest(facts: &[FactRecord], bound: Bound) -> Observed {
-    let waits = Vec::from_iter(Monitored::all(facts).filter_map(|(_, found)| match found {
-        Monitored::Settling(settling) => Some(settling),
-        Monitored::Sampled(sampled) => sampled.settling,
+pub(super) fn longest(events: &[Event], bound: Bound) -> Observed {
+    let waits = Vec::from_iter(events.iter().filter_map(|event| match &event.kind {
+        EventKind::Settling(settling) => Some(*settling),
+        EventKind::Sampled(sampled) => sampled.settling,
         _ => None,
     }));
     if waits.is_empty() {
@@ -35,16 +34,16 @@ pub(super) fn longest(facts: &[FactRecord], bound: Bound) -> Observed {
 
 #[cfg(test)]
 mod tests {
-    use wrack_checkers::Settling;
+    use wrack_history::event::Settling;
 
     use super::*;
 
     #[test]
     fn a_bound_between_two_looks_is_neither_met_nor_missed() {
         let meets = |unfinished_ns, finished_ns| {
-            let fact = Monitored::Settling(Settling { unfinished_ns, finished_ns }).into();
-            let facts = [FactRecord { ns: 0, node: 0, fact }];
-            [4, 6, 8].map(Bound::AtMost).map(|bound| longest(&facts, bound).meets(bound))
+            let kind = EventKind::Settling(Settling { unfinished_ns, finished_ns });
+            let events = [Event { ns: 0, node: 0, kind }];
+            [4, 6, 8].map(Bound::AtMost).map(|bound| longest(&events, bound).meets(bound))
         };
         assert_eq!(meets(Some(5), Some(7)), [Some(false), None, Some(true)]);
         assert_eq!(meets(None, Some(7)), [None, None, Some(true)]);

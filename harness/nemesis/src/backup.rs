@@ -1,6 +1,7 @@
 //! A backup: the disk of a node is copied, for a later `restore`.
 
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
+use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{Settings, Target};
 
 use crate::context::{FaultContext, Injected, NoTarget};
@@ -35,7 +36,7 @@ impl FaultBehaviour for Backup {
     fn inject(&mut self, context: &mut FaultContext<'_>) -> Result<Injected, NoTarget> {
         let nodes = context.resolve_servers(&self.0)?;
         nodes.iter().for_each(|node| context.world.back_up(context.handle, *node));
-        Ok(Injected { detail: context.name(&nodes), nodes })
+        Ok(context.injected(NodeEffect::Plain, &nodes))
     }
 
     fn heal(&mut self, _: &mut FaultContext<'_>) {}

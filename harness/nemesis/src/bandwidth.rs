@@ -3,9 +3,10 @@
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
 use wrack_history::duration::SECOND;
+use wrack_history::fault_detail::LinkEffect;
 use wrack_sim::network::LinkAction;
 
-use crate::links::{self, DIRECTION, MESSAGES, OnLinks, TARGET, TOWARDS};
+use crate::links::{DIRECTION, MESSAGES, OnLinks, TARGET, TOWARDS};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -37,9 +38,9 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let [rate, queue] =
         ["rate", "queue"].map(|name| settings.integer(name).expect("it has a default"));
-    let what = format!("{rate} {} a second", links::noun(settings));
+    let effect = LinkEffect::Bandwidth { per_second: rate };
     let action = LinkAction::Limit { each_ns: SECOND / rate as u64, queue: queue as u32 };
-    Box::new(OnLinks::new(settings, action, what))
+    Box::new(OnLinks::new(settings, action, effect))
 }
 
 #[cfg(test)]

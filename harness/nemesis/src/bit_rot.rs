@@ -1,6 +1,7 @@
 //! Bit rot: records on a disk become corrupt.
 
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
+use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{Settings, SmolStr, Target};
 use wrack_sim::disk::Damage;
 
@@ -79,10 +80,8 @@ impl FaultBehaviour for BitRot {
                 context.world.damage_record(context.handle, *node, record as usize, damage);
             }
         }
-        let plural = if self.records == 1 { "" } else { "s" };
-        let (records, damage) = (self.records, &self.damage);
-        let detail = format!("{records} record{plural} of {}, {damage}", context.name(&nodes));
-        Ok(Injected { detail, nodes })
+        let effect = NodeEffect::BitRot { records: self.records, damage: self.damage.clone() };
+        Ok(context.injected(effect, &nodes))
     }
 
     fn heal(&mut self, _: &mut FaultContext<'_>) {}
@@ -100,7 +99,7 @@ mod tests {
         let result = run(&[rot]);
         assert_eq!(result.faults[0].effect, 3);
         assert_eq!(result.faults[0].unit, "records corrupted");
-        assert_eq!(result.faults[0].detail, "3 records of n2, flipped");
+        assert_eq!(result.words(0), "3 records of n2, flipped");
         assert_eq!(result.faults[0].nodes, ["n2"]);
     }
 
@@ -110,7 +109,7 @@ mod tests {
             let rot = fault("bit-rot").at(500).on("n2").with("records", Setting::Integer(3));
             let result = run(&[rot.with("damage", Setting::Choice(damage.into()))]);
             assert_eq!(result.faults[0].effect, 3);
-            assert_eq!(result.faults[0].detail, format!("3 records of n2, {damage}"));
+            assert_eq!(result.words(0), format!("3 records of n2, {damage}"));
         }
     }
 

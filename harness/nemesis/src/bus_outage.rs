@@ -2,6 +2,7 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
+use wrack_history::fault_detail::NodeEffect;
 
 use crate::controls::{OnControl, TARGET};
 use crate::{FaultBehaviour, FaultEntry};
@@ -38,5 +39,5 @@ backlog to process.",
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    Box::new(OnControl::new(CONTROL, settings, "no service by".into()))
+    Box::new(OnControl::new(CONTROL, settings, NodeEffect::BusOutage))
 }

@@ -2,6 +2,7 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
+use wrack_history::fault_detail::NodeEffect;
 
 use crate::controls::{OnControl, TARGET};
 use crate::{FaultBehaviour, FaultEntry};
@@ -36,9 +37,7 @@ equivocated counts towards what the design tolerates for the whole run.",
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    let what = match settings.choice("behaviour").as_deref() {
-        Some("mute") => "silence of".into(),
-        _ => "contradicting messages from".into(),
-    };
-    Box::new(OnControl::new(INFO.name, settings, what))
+    let effect =
+        NodeEffect::Byzantine { is_mute: settings.choice("behaviour").as_deref() == Some("mute") };
+    Box::new(OnControl::new(INFO.name, settings, effect))
 }

@@ -1,7 +1,8 @@
 //! A clock step: the wall clock of a node jumps.
 
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
-use wrack_history::{Setting, Settings, Target};
+use wrack_history::fault_detail::NodeEffect;
+use wrack_history::{Settings, Target};
 use wrack_sim::NodeId;
 use wrack_sim::world::ClockUse;
 
@@ -78,7 +79,7 @@ impl FaultBehaviour for ClockStep {
     fn inject(&mut self, context: &mut FaultContext<'_>) -> Result<Injected, NoTarget> {
         self.nodes = context.resolve(&self.target)?;
         self.step(context);
-        Ok(context.injected(&format!("{} at", Setting::Offset(self.offset_ns)), &self.nodes))
+        Ok(context.injected(NodeEffect::ClockStep { offset_ns: self.offset_ns }, &self.nodes))
     }
 
     fn period_ns(&self) -> Option<u64> {
@@ -120,7 +121,7 @@ mod tests {
         let reads = result.received_by(1, 200, 500).len() as u64;
         assert_eq!(result.faults[0].effect, reads);
         assert_eq!(result.faults[0].unit, "clock reads shifted");
-        assert_eq!(result.faults[0].detail, "-2s at n2");
+        assert_eq!(result.words(0), "-2s at n2");
     }
 
     #[test]

@@ -1,7 +1,8 @@
 //! Clock uncertainty: a wall clock is wrong, within the bound that it states or beyond it.
 
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
-use wrack_history::duration::{self, MILLISECOND};
+use wrack_history::duration::MILLISECOND;
+use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{Settings, Target};
 use wrack_sim::world::ClockUse;
 use wrack_sim::{Control, NodeId};
@@ -61,9 +62,7 @@ impl FaultBehaviour for Uncertainty {
             context.world.watch_clock(context.handle, node, ClockUse::Wall);
             self.offsets.push((node, offset_ns));
         }
-        let (error, names) = (duration::format(error_ns), context.name(&nodes));
-        let how = if is_stated { "as stated" } else { "more than stated" };
-        Ok(Injected { detail: format!("up to {error} wrong at {names}, {how}"), nodes })
+        Ok(context.injected(NodeEffect::ClockUncertainty { error_ns, is_stated }, &nodes))
     }
 
     fn heal(&mut self, context: &mut FaultContext<'_>) {

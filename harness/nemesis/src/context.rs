@@ -1,5 +1,6 @@
 //! What a fault acts on: the world, its targets, and a random stream.
 
+use wrack_history::fault_detail::{FaultDetail, MemberSet, NodeEffect};
 use wrack_history::{SmolStr, Target};
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
 use wrack_sim::{NodeId, Stream, World};
@@ -12,12 +13,12 @@ pub struct NoTarget {
 }
 
 /// The result of injecting a fault.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Injected {
     /// The affected nodes.
     pub nodes: Vec<NodeId>,
-    /// Short description of the effect: `n3 and client-1 from the others`.
-    pub detail: String,
+    /// What the fault does, and to whom.
+    pub detail: FaultDetail,
 }
 
 /// The context in which one occurrence of a fault acts.
@@ -146,27 +147,26 @@ impl FaultContext<'_> {
         self.world.add_rule(self.handle, rule)
     }
 
-    /// Joins the names of nodes: `n1, n2 and client-1`. Two and more clients are `all clients`, if there are no others.
-    pub fn name(&self, nodes: &[NodeId]) -> String {
-        let (names, clients) = (self.world.names(), self.clients());
-        let are_all = clients.len() > 1 && clients.iter().all(|client| nodes.contains(client));
-        const NAMED_MAX: usize = 30;
-        if nodes.iter().filter(|node| self.is_server(**node)).count() > NAMED_MAX {
-            return format!("{} members", nodes.len());
-        }
-        let named = nodes.iter().filter(|node| !are_all || self.is_server(**node));
-        let mut names: Vec<&str> = named.map(|node| names[node.index()].as_str()).collect();
-        names.extend(are_all.then_some("all clients"));
-        match names[..] {
-            [] => "no member".into(),
-            [one] => one.into(),
-            [ref others @ .., last] => format!("{} and {last}", others.join(", ")),
+    /// These nodes and clients by their names.
+    pub fn member_set(&self, nodes: &[NodeId]) -> MemberSet {
+        let (servers, clients): (Vec<_>, Vec<_>) =
+            nodes.iter().partition(|node| self.is_server(**node));
+        let all_clients = self.clients();
+        let names = |nodes: Vec<NodeId>| {
+            nodes.into_iter().map(|node| self.world.names()[node.index()].clone()).collect()
+        };
+        MemberSet {
+            has_all_clients: all_clients.len() > 1
+                && all_clients.iter().all(|one| clients.contains(one)),
+            servers: names(servers),
+            clients: names(clients),
         }
     }
 
-    /// Reports a fault at these members. Their names follow the words of `what`.
-    pub fn injected(&self, what: &str, nodes: &[NodeId]) -> Injected {
-        Injected { detail: format!("{what} {}", self.name(nodes)), nodes: nodes.to_vec() }
+    /// The result of an injection that has this effect on each of these nodes.
+    pub fn injected(&self, effect: NodeEffect, nodes: &[NodeId]) -> Injected {
+        let detail = FaultDetail::Nodes { effect, members: self.member_set(nodes) };
+        Injected { detail, nodes: nodes.to_vec() }
     }
 }
 

@@ -3,6 +3,7 @@
 use wrack_history::catalogue::{
     DefaultSetting, FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind,
 };
+use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{ScheduledFault, Setting, Settings, Target};
 use wrack_sim::{Control, NodeId};
 
@@ -25,7 +26,7 @@ pub(crate) fn described(entry: &ScheduledFault) -> &'static FaultEntry {
         let Some(Setting::Choice(name)) = settings.0.get(DESCRIBED) else {
             panic!("the reader of scenarios has checked the fault")
         };
-        Box::new(OnControl::new(name.to_string().leak(), settings, "at".into()))
+        Box::new(OnControl::new(name.to_string().leak(), settings, NodeEffect::Described))
     };
     let info = FaultInfo {
         name: entry.fault.kind.to_string().leak(),
@@ -47,14 +48,13 @@ pub(crate) struct OnControl {
     again_ns: Option<u64>,
     /// Whether the control goes to the clients in the target instead of its servers.
     is_for_clients: bool,
-    /// Description of the control, to which the names of the nodes are appended.
-    what: String,
+    effect: NodeEffect,
     nodes: Vec<NodeId>,
 }
 
 impl OnControl {
     /// Sends the control that the design calls `name`, once.
-    pub fn new(name: &'static str, settings: &Settings, what: String) -> Self {
+    pub fn new(name: &'static str, settings: &Settings, effect: NodeEffect) -> Self {
         let mut asked = settings.clone();
         asked.0.remove("target");
         Self {
@@ -62,7 +62,7 @@ impl OnControl {
             control: Control { name, settings: asked, is_over: false },
             again_ns: None,
             is_for_clients: false,
-            what,
+            effect,
             nodes: Vec::new(),
         }
     }
@@ -91,7 +91,7 @@ impl FaultBehaviour for OnControl {
         self.nodes = context.resolve(&self.target)?;
         self.nodes.retain(|node| context.is_server(*node) != self.is_for_clients);
         self.send(context);
-        Ok(context.injected(&self.what, &self.nodes))
+        Ok(context.injected(self.effect.clone(), &self.nodes))
     }
 
     fn period_ns(&self) -> Option<u64> {
@@ -123,7 +123,7 @@ mod tests {
         // The testbed reports an effect of three for each member.
         assert_eq!(result.faults[0].effect, 3 * members as u64);
         assert_eq!(result.faults[0].unit, unit);
-        assert_eq!(result.faults[0].detail, detail);
+        assert_eq!(result.words(0), detail);
     }
 
     #[test]

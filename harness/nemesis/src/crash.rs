@@ -1,6 +1,7 @@
 //! A crash: a node stops, loses its memory, and boots again.
 
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
+use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{Settings, Target};
 use wrack_sim::NodeId;
 use wrack_sim::world::TailChance;
@@ -88,7 +89,7 @@ impl Down {
             context.world.crash(context.handle, *node, tail);
         }
         self.0.clone_from(&nodes);
-        Injected { detail: context.name(&nodes), nodes }
+        context.injected(NodeEffect::Plain, &nodes)
     }
 
     /// Whether all of them stay down even when everything is healed.
@@ -153,7 +154,7 @@ mod tests {
         assert_eq!(result.faults[0].unit, "records and messages lost");
         assert_eq!(result.faults[0].nodes, ["n2"]);
         assert_eq!(result.recording.history.nemesis.len(), 2);
-        assert_eq!(result.recording.history.nemesis[0].detail, "n2");
+        assert_eq!(result.words(0), "n2");
     }
 
     #[test]

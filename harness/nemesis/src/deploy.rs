@@ -1,7 +1,8 @@
 //! A rolling deploy: nodes restart with a new version, one after the other.
 
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
-use wrack_history::duration::{self, MILLISECOND};
+use wrack_history::duration::MILLISECOND;
+use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{Settings, Target};
 use wrack_sim::world::TailChance;
 use wrack_sim::{Control, NodeId};
@@ -56,10 +57,8 @@ impl FaultBehaviour for Deploy {
     fn inject(&mut self, context: &mut FaultContext<'_>) -> Result<Injected, NoTarget> {
         self.nodes = context.resolve_servers(&self.target)?;
         self.turn(context);
-        let (names, gap) = (context.name(&self.nodes), duration::format(self.gap_ns));
-        let back = if self.rolls_back { ", then rolled back" } else { "" };
-        let detail = format!("a new version on {names}, one every {gap}{back}");
-        Ok(Injected { detail, nodes: self.nodes.clone() })
+        let effect = NodeEffect::Deploy { gap_ns: self.gap_ns, rolls_back: self.rolls_back };
+        Ok(context.injected(effect, &self.nodes))
     }
 
     fn period_ns(&self) -> Option<u64> {

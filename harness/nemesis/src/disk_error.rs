@@ -2,7 +2,7 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs};
-use wrack_history::setting::percent;
+use wrack_history::fault_detail::NodeEffect;
 use wrack_sim::world::DiskTrouble;
 
 use crate::disks::{OnDisks, SHARE, TARGET};
@@ -31,8 +31,8 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let share = settings.per_million("share").expect("`share` has a default");
-    let what = format!("{} of syncs fail at", percent(share));
-    Box::new(OnDisks::new(settings, DiskTrouble::Error, what))
+    let effect = NodeEffect::DiskError { share };
+    Box::new(OnDisks::new(settings, DiskTrouble::Error, effect))
 }
 
 #[cfg(test)]
@@ -51,6 +51,6 @@ mod tests {
         assert!((all.len() / 4..all.len() * 4 / 5).contains(&failed), "{failed}");
         // An error also fails the syncs in flight, and is counted once.
         assert!(result.faults[0].effect > 0 && result.faults[0].effect <= failed as u64);
-        assert_eq!(result.faults[0].detail, "50% of syncs fail at n2");
+        assert_eq!(result.words(0), "50% of syncs fail at n2");
     }
 }

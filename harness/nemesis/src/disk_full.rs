@@ -2,6 +2,7 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
+use wrack_history::fault_detail::NodeEffect;
 use wrack_sim::world::DiskTrouble;
 
 use crate::disks::{OnDisks, TARGET};
@@ -33,8 +34,8 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let spare_bytes = settings.integer("spare").expect("`spare` has a default") as usize;
-    let what = format!("{spare_bytes} bytes fit at");
-    Box::new(OnDisks::new(settings, DiskTrouble::Full { spare_bytes }, what))
+    let effect = NodeEffect::DiskFull { spare_bytes };
+    Box::new(OnDisks::new(settings, DiskTrouble::Full { spare_bytes }, effect))
 }
 
 #[cfg(test)]
@@ -55,6 +56,6 @@ mod tests {
         // A sync that fails right before the heal also fails the syncs in flight.
         let failed = result.syncs.iter().filter(|sync| !sync.ok).count() as u64;
         assert!((failed - 5..=failed).contains(&result.faults[0].effect));
-        assert_eq!(result.faults[0].detail, "20 bytes fit at n2");
+        assert_eq!(result.words(0), "20 bytes fit at n2");
     }
 }

@@ -57,6 +57,6 @@ mod tests {
         assert_eq!(result.times_of("crashed"), [400]);
         assert_eq!(result.times_of("booted").last(), Some(&500));
         assert!(result.faults[0].effect >= before as u64);
-        assert_eq!(result.faults[0].detail, "n2");
+        assert_eq!(result.words(0), "n2");
     }
 }

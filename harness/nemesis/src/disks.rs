@@ -1,6 +1,7 @@
 //! Faults that apply one [`DiskTrouble`] to the disks of some nodes.
 
 use wrack_history::catalogue::{ParameterInfo, ParameterKind};
+use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{Settings, Target};
 use wrack_sim::NodeId;
 use wrack_sim::world::{DiskFault, DiskTrouble};
@@ -19,19 +20,18 @@ pub(crate) struct OnDisks {
     target: Target,
     per_million: u32,
     trouble: DiskTrouble,
-    /// Description of the fault, to which the names of the nodes are appended.
-    what: String,
+    effect: NodeEffect,
     nodes: Vec<NodeId>,
 }
 
 impl OnDisks {
     /// Takes the nodes and the share of syncs from the settings.
-    pub fn new(settings: &Settings, trouble: DiskTrouble, what: String) -> Self {
+    pub fn new(settings: &Settings, trouble: DiskTrouble, effect: NodeEffect) -> Self {
         Self {
             target: settings.target("target").expect("`target` is required"),
             per_million: settings.per_million("share").unwrap_or(1_000_000),
             trouble,
-            what,
+            effect,
             nodes: Vec::new(),
         }
     }
@@ -48,7 +48,7 @@ impl FaultBehaviour for OnDisks {
             };
             context.world.add_disk_fault(context.handle, *node, fault);
         }
-        Ok(context.injected(&self.what, &self.nodes))
+        Ok(context.injected(self.effect.clone(), &self.nodes))
     }
 
     fn heal(&mut self, context: &mut FaultContext<'_>) {

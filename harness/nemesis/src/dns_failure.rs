@@ -2,6 +2,7 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs};
+use wrack_history::fault_detail::NodeEffect;
 
 use crate::controls::{OnControl, TARGET};
 use crate::{FaultBehaviour, FaultEntry};
@@ -27,5 +28,5 @@ addresses. Clients still find the target.",
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    Box::new(OnControl::new(CONTROL, settings, "no address for".into()))
+    Box::new(OnControl::new(CONTROL, settings, NodeEffect::DnsFailure))
 }

@@ -2,7 +2,7 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
-use wrack_history::setting::percent;
+use wrack_history::fault_detail::NodeEffect;
 
 use crate::controls::{OnControl, TARGET};
 use crate::{FaultBehaviour, FaultEntry};
@@ -34,6 +34,6 @@ healing, further requests succeed. Failed ones stay undone until the design send
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    let share = percent(settings.per_million("share").expect("`share` has a default"));
-    Box::new(OnControl::new(CONTROL, settings, format!("{share} of requests failed by")))
+    let share = settings.per_million("share").expect("`share` has a default");
+    Box::new(OnControl::new(CONTROL, settings, NodeEffect::DownstreamFailure { share }))
 }

@@ -1,6 +1,7 @@
 //! Drift: clocks run too fast or too slow.
 
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
+use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{Settings, Target};
 use wrack_sim::NodeId;
 use wrack_sim::world::ClockUse;
@@ -60,7 +61,7 @@ impl FaultBehaviour for Drift {
             context.world.set_drift(context.handle, *node, self.ppm);
             context.world.watch_clock(context.handle, *node, ClockUse::Any);
         }
-        Ok(context.injected(&format!("{:+} ppm at", self.ppm), &self.nodes))
+        Ok(context.injected(NodeEffect::Drift { ppm: self.ppm }, &self.nodes))
     }
 
     fn heal(&mut self, context: &mut FaultContext<'_>) {
@@ -92,7 +93,7 @@ mod tests {
         let beats = |from, to| result.beats(1, from, to);
         assert!((28..=31).contains(&beats(300, 500)) && (19..=21).contains(&beats(700, 900)));
         assert!(result.faults[0].effect > 60, "{}", result.faults[0].effect);
-        assert_eq!(result.faults[0].detail, "+500000 ppm at n2");
+        assert_eq!(result.words(0), "+500000 ppm at n2");
     }
 
     #[test]

@@ -3,10 +3,10 @@
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
 use wrack_history::duration::MILLISECOND;
-use wrack_history::setting::percent;
+use wrack_history::fault_detail::LinkEffect;
 use wrack_sim::network::LinkAction;
 
-use crate::links::{self, DIRECTION, MESSAGES, OnLinks, TARGET, TOWARDS};
+use crate::links::{DIRECTION, MESSAGES, OnLinks, TARGET, TOWARDS};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -48,14 +48,13 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let share = settings.per_million("share").expect("`share` has a default");
     let copies = settings.integer("copies").expect("`copies` has a default");
-    let noun = links::noun(settings);
-    let what = format!("{} of {noun} {} times", percent(share), copies + 1);
+    let effect = LinkEffect::Duplicate { share, copies: copies as u32 };
     let action = LinkAction::Duplicate {
         per_million: share,
         copies: copies as u32,
         delay: settings.delay("delay").expect("`delay` has a default"),
     };
-    Box::new(OnLinks::new(settings, action, what))
+    Box::new(OnLinks::new(settings, action, effect))
 }
 
 #[cfg(test)]
@@ -88,6 +87,6 @@ mod tests {
         }
         assert!(copies(401, 900).iter().all(|arrivals| arrivals.len() == 1));
         assert!(result.faults[0].effect > 50);
-        assert_eq!(result.faults[0].detail, "100% of messages 3 times on every link");
+        assert_eq!(result.words(0), "100% of messages 3 times on every link");
     }
 }

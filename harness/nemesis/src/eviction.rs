@@ -2,8 +2,8 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
-use wrack_history::duration::{self, SECOND};
-use wrack_history::setting::percent;
+use wrack_history::duration::SECOND;
+use wrack_history::fault_detail::NodeEffect;
 
 use crate::controls::{OnControl, TARGET};
 use crate::{FaultBehaviour, FaultEntry};
@@ -43,13 +43,8 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let share = settings.per_million("share").expect("`share` has a default");
     let period_ns = settings.duration("period").expect("`period` has a default");
-    let every = duration::format(period_ns);
-    let forgotten = format!("{} of keys forgotten every {every} by", percent(share));
-    let what = match settings.integer("keys") {
-        Some(keys) => format!("room for {keys} keys, and {forgotten}"),
-        None => forgotten,
-    };
-    Box::new(OnControl::new("evict", settings, what).every(period_ns))
+    let effect = NodeEffect::Eviction { share, period_ns, keys: settings.integer("keys") };
+    Box::new(OnControl::new("evict", settings, effect).every(period_ns))
 }
 
 #[cfg(test)]
@@ -67,7 +62,7 @@ mod tests {
         // The testbed reports three affected keys each time.
         assert_eq!(result.faults[0].effect, 9);
         assert_eq!(result.faults[0].unit, "keys evicted");
-        assert_eq!(result.faults[0].detail, "100% of keys forgotten every 100ms by n2");
+        assert_eq!(result.words(0), "100% of keys forgotten every 100ms by n2");
     }
 
     #[test]
@@ -75,7 +70,7 @@ mod tests {
         let none = fault("eviction").at(200).on("n2").with("share", Setting::PerMillion(0));
         let result = run(&[none.with("keys", Setting::Integer(10))]);
         let told = "room for 10 keys, and 0% of keys forgotten every 1s by n2";
-        assert_eq!(result.faults[0].detail, told);
+        assert_eq!(result.words(0), told);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
-use wrack_history::setting::percent;
+use wrack_history::fault_detail::NodeEffect;
 
 use crate::controls::{OnControl, TARGET};
 use crate::{FaultBehaviour, FaultEntry};
@@ -48,10 +48,7 @@ quota gets the status 429. `http-failure` has further failures.",
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    let timeout = percent(settings.per_million("timeout").expect("`timeout` has a default"));
-    let what = match settings.integer("quota") {
-        Some(quota) => format!("{timeout} of answers withheld and at most {quota} a second by"),
-        None => format!("{timeout} of answers withheld by"),
-    };
-    Box::new(OnControl::new(CONTROL, settings, what))
+    let timeout_share = settings.per_million("timeout").expect("`timeout` has a default");
+    let effect = NodeEffect::ExternalApi { timeout_share, quota: settings.integer("quota") };
+    Box::new(OnControl::new(CONTROL, settings, effect))
 }

@@ -1,8 +1,9 @@
 //! A trap at a failpoint: a node crashes or pauses in the middle of a callback.
 
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
-use wrack_history::duration::{self, MILLISECOND};
-use wrack_history::setting::percent;
+use wrack_history::duration::MILLISECOND;
+use wrack_history::fault_detail::{self, FaultDetail};
+use wrack_history::stack::Hit;
 use wrack_history::{Setting, Settings, SmolStr, Target};
 use wrack_sim::NodeId;
 use wrack_sim::world::{FailpointAction, Impact, Stopping, Trap};
@@ -144,19 +145,14 @@ impl Failpoint {
         }
     }
 
-    fn words(&self, place: &str) -> String {
-        let (what, down_ns) = match (&self.action, self.stopping) {
-            (FailpointAction::Crash { down_ns }, Stopping::Host) => ("power failure", *down_ns),
-            (FailpointAction::Crash { down_ns }, _) => ("crash", *down_ns),
-            (FailpointAction::Pause { pause_ns, .. }, Stopping::Thread) => ("stall", *pause_ns),
-            (FailpointAction::Pause { pause_ns, .. }, _) => ("pause", *pause_ns),
-        };
-        let chance = match self.per_million {
-            1_000_000 => String::new(),
-            share => format!(" with {}", percent(share)),
-        };
-        let (point, nth, down) = (&self.point, self.nth, duration::format(down_ns));
-        format!("{what} of {down} at {point} on {place}, from hit {nth}{chance}")
+    /// What happens to a node there, and for how long.
+    fn hit(&self) -> (Hit, u64) {
+        match (&self.action, self.stopping) {
+            (FailpointAction::Crash { down_ns }, Stopping::Host) => (Hit::PowerFailure, *down_ns),
+            (FailpointAction::Crash { down_ns }, _) => (Hit::Crash, *down_ns),
+            (FailpointAction::Pause { pause_ns, .. }, Stopping::Thread) => (Hit::Stall, *pause_ns),
+            (FailpointAction::Pause { pause_ns, .. }, _) => (Hit::Pause, *pause_ns),
+        }
     }
 }
 
@@ -169,17 +165,20 @@ impl FaultBehaviour for Failpoint {
         if let Some(point) = context.world.resolve_failpoint(&self.point) {
             self.point = point;
         }
-        let (traps, place) = match &target {
-            Some(nodes) => {
-                let traps = nodes.iter().map(|node| self.trap(context, Some(*node)));
-                (traps.collect(), context.name(nodes))
-            }
-            None => (vec![self.trap(context, None)], "any node".into()),
+        let traps = match &target {
+            Some(nodes) => nodes.iter().map(|node| self.trap(context, Some(*node))).collect(),
+            None => vec![self.trap(context, None)],
         };
-        let mut detail = self.words(&place);
-        if !along.is_empty() {
-            detail += &format!(", along with {}", context.name(&along));
-        }
+        let (action, down_ns) = self.hit();
+        let detail = FaultDetail::Failpoint(fault_detail::Failpoint {
+            point: self.point.clone(),
+            action,
+            down_ns,
+            target: target.as_ref().map(|nodes| context.member_set(nodes)),
+            nth: self.nth,
+            chance: self.per_million,
+            along: (!along.is_empty()).then(|| context.member_set(&along)),
+        });
         let impact = Impact { on: self.stopping, along };
         for trap in traps {
             context.world.set_trap_with(context.handle, trap, &impact);
@@ -221,7 +220,7 @@ mod tests {
         assert_eq!(result.faults[0].effect, 1);
         assert_eq!(result.faults[0].unit, "times triggered");
         let detail = "crash of 50ms at heard on n2, from hit 3";
-        assert_eq!(result.faults[0].detail, detail);
+        assert_eq!(result.words(0), detail);
     }
 
     #[test]

@@ -2,7 +2,8 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
-use wrack_history::duration::{self, SECOND};
+use wrack_history::duration::SECOND;
+use wrack_history::fault_detail::NodeEffect;
 
 use crate::controls::OnControl;
 use crate::{FaultBehaviour, FaultEntry};
@@ -31,6 +32,6 @@ fault needs a running system whose members Wrack starts.",
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    let grace = duration::format(settings.duration("grace").expect("`grace` has a default"));
-    Box::new(OnControl::new(CONTROL, settings, format!("SIGTERM, and SIGKILL after {grace}, for")))
+    let grace_ns = settings.duration("grace").expect("`grace` has a default");
+    Box::new(OnControl::new(CONTROL, settings, NodeEffect::GracefulStop { grace_ns }))
 }

@@ -3,10 +3,10 @@
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
 use wrack_history::duration::MILLISECOND;
-use wrack_history::setting::percent;
+use wrack_history::fault_detail::LinkEffect;
 use wrack_sim::network::LinkAction;
 
-use crate::links::{self, DIRECTION, MESSAGES, OnLinks};
+use crate::links::{DIRECTION, MESSAGES, OnLinks};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -45,11 +45,10 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let delay = settings.delay("delay").expect("`delay` has a default");
     let share = settings.per_million("share").expect("`share` has a default");
-    let noun = links::noun(settings);
-    let what = format!("{delay} more for {noun}, {} of them lost", percent(share));
+    let effect = LinkEffect::GreyLink { delay: delay.clone(), lost_share: share };
     let late = LinkAction::Delay { delay, per_million: 1_000_000 };
     let lost = LinkAction::Lose { per_million: share };
-    Box::new(OnLinks::new(settings, late, what).and(lost))
+    Box::new(OnLinks::new(settings, late, effect).and(lost))
 }
 
 #[cfg(test)]
@@ -78,7 +77,7 @@ mod tests {
         assert!(lost(0, 1) > 5 && lost(1, 0) > 5);
         assert!(lost(0, 2) < 3 && lost(2, 1) < 3);
         assert_eq!(
-            result.faults[0].detail,
+            result.words(0),
             "40ms more for messages, 50% of them lost on links between n1 and n2",
         );
         assert_eq!(result.faults[0].unit, "messages delayed or dropped");

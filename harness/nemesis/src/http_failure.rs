@@ -3,8 +3,9 @@
 use wrack_history::catalogue::{
     Contradiction, FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind,
 };
-use wrack_history::duration::{self, SECOND};
-use wrack_history::setting::percent;
+use wrack_history::duration::SECOND;
+use wrack_history::event::HttpAction;
+use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{Setting, Settings, Value};
 
 use crate::controls::{OnControl, TARGET};
@@ -89,17 +90,21 @@ pub fn request(settings: &Settings) -> &str {
     }
 }
 
+/// What a fault with these settings does to a request.
+fn action(settings: &Settings) -> HttpAction {
+    match settings.choice("action").as_deref() {
+        Some("lose") => HttpAction::Lose,
+        Some("delay") => HttpAction::Delay { ns: settings.duration("delay").unwrap_or(DELAY_NS) },
+        Some("duplicate") => HttpAction::Duplicate,
+        _ => HttpAction::Status(settings.integer("status").unwrap_or(STATUS) as u16),
+    }
+}
+
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    let share = percent(settings.per_million("share").expect("`share` has a default"));
-    let requests = Some(request(settings)).filter(|text| !text.is_empty()).unwrap_or("requests");
-    let (status, delay_ns) = (settings.integer("status"), settings.duration("delay"));
-    let what = match settings.choice("action").as_deref() {
-        Some("lose") => "executed without an answer".to_owned(),
-        Some("delay") => {
-            format!("answered {} late", duration::format(delay_ns.unwrap_or(DELAY_NS)))
-        }
-        Some("duplicate") => "executed twice".to_owned(),
-        _ => format!("answered with {}", status.unwrap_or(STATUS)),
+    let effect = NodeEffect::HttpFailure {
+        share: settings.per_million("share").expect("`share` has a default"),
+        request: Some(request(settings)).filter(|text| !text.is_empty()).map(Into::into),
+        action: action(settings),
     };
-    Box::new(OnControl::new(CONTROL, settings, format!("{share} of {requests} {what} by")))
+    Box::new(OnControl::new(CONTROL, settings, effect))
 }

@@ -3,10 +3,10 @@
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
 use wrack_history::duration::MILLISECOND;
-use wrack_history::setting::percent;
+use wrack_history::fault_detail::LinkEffect;
 use wrack_sim::network::LinkAction;
 
-use crate::links::{self, DIRECTION, MESSAGES, OnLinks, TARGET, TOWARDS};
+use crate::links::{DIRECTION, MESSAGES, OnLinks, TARGET, TOWARDS};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -47,9 +47,9 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let delay = settings.delay("delay").expect("`delay` has a default");
     let share = settings.per_million("share").expect("`share` has a default");
-    let what = format!("{delay} more for {} of {}", percent(share), links::noun(settings));
+    let effect = LinkEffect::Latency { share, delay: delay.clone() };
     let action = LinkAction::Delay { delay, per_million: share };
-    Box::new(OnLinks::new(settings, action, what))
+    Box::new(OnLinks::new(settings, action, effect))
 }
 
 #[cfg(test)]
@@ -70,7 +70,7 @@ mod tests {
         let late = result.heard.iter().filter(|heard| heard.took_ns() >= 41 * MS);
         assert_eq!(result.faults[0].effect, late.count() as u64);
         assert_eq!(result.faults[0].unit, "messages delayed");
-        assert_eq!(result.faults[0].detail, "40ms more for 100% of messages on every link");
+        assert_eq!(result.words(0), "40ms more for 100% of messages on every link");
     }
 
     #[test]

@@ -6,7 +6,8 @@
 //! nodes, links and disks are implemented in `wrack-sim`.
 //!
 //! # Adding a fault
-//! Write a file with an `ENTRY` in it, and add its two lines below, in alphabetical order.
+//! Write a file with an `ENTRY` in it, and add its two lines below, in alphabetical order. What it does is data: add
+//! a variant to [`wrack_history::fault_detail`], and the compiler asks for its words.
 
 mod backup;
 mod bandwidth;

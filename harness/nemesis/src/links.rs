@@ -1,7 +1,8 @@
 //! The links that a fault affects, and the faults that apply one rule to some links.
 
 use wrack_history::catalogue::{DefaultSetting, ParameterInfo, ParameterKind};
-use wrack_history::{Settings, SmolStr, Target};
+use wrack_history::fault_detail::{Direction, FaultDetail, LinkEffect, LinkSet, MessageFilter};
+use wrack_history::{Settings, Target};
 use wrack_sim::NodeId;
 use wrack_sim::network::{LinkAction, LinkRule, Messages, NodeSet, RuleId};
 
@@ -23,7 +24,7 @@ pub(crate) const TOWARDS: ParameterInfo = ParameterInfo::optional(
 
 pub(crate) const DIRECTION: ParameterInfo = ParameterInfo::choice(
     "direction",
-    Direction::NAMES,
+    DIRECTIONS,
     "both",
     "Messages to the target (`in`), from it (`out`), or `both`.",
 );
@@ -45,43 +46,25 @@ pub(crate) fn messages(settings: &Settings) -> Messages {
     }
 }
 
-/// Describes these messages in a sentence.
-pub(crate) fn noun(settings: &Settings) -> SmolStr {
-    match messages(settings) {
-        Messages::All => "messages".into(),
-        Messages::Requests => "requests".into(),
-        Messages::Responses => "responses".into(),
-        Messages::Peers => "messages between nodes".into(),
-        Messages::Kind(kind) => format!("{kind} messages").into(),
+/// The messages that a fault selects, as results store them.
+fn filter(messages: &Messages) -> MessageFilter {
+    match messages {
+        Messages::All => MessageFilter::All,
+        Messages::Requests => MessageFilter::Requests,
+        Messages::Responses => MessageFilter::Responses,
+        Messages::Peers => MessageFilter::Peers,
+        Messages::Kind(kind) => MessageFilter::Kind(kind.clone()),
     }
 }
 
-/// The direction of affected messages, seen from the target.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Direction {
-    Both,
-    In,
-    Out,
-}
+/// The values of the parameter `direction`.
+pub(crate) const DIRECTIONS: &[&str] = &["both", "in", "out"];
 
-impl Direction {
-    pub const NAMES: &[&str] = &["both", "in", "out"];
-
-    pub fn of(settings: &Settings) -> Self {
-        match settings.choice("direction").as_deref() {
-            Some("in") => Self::In,
-            Some("out") => Self::Out,
-            _ => Self::Both,
-        }
-    }
-
-    /// Whether a message in this direction is affected.
-    pub fn allows(self, into_target: bool, out_of_target: bool) -> bool {
-        match self {
-            Self::Both => into_target || out_of_target,
-            Self::In => into_target,
-            Self::Out => out_of_target,
-        }
+pub(crate) fn direction(settings: &Settings) -> Direction {
+    match settings.choice("direction").as_deref() {
+        Some("in") => Direction::In,
+        Some("out") => Direction::Out,
+        _ => Direction::Both,
     }
 }
 
@@ -133,21 +116,20 @@ pub(crate) struct OnLinks {
     direction: Direction,
     messages: Messages,
     actions: Vec<LinkAction>,
-    /// Description of the effect: `2% of messages lost`.
-    what: String,
+    effect: LinkEffect,
     rules: Vec<RuleId>,
 }
 
 impl OnLinks {
     /// Takes the links from the settings.
-    pub fn new(settings: &Settings, action: LinkAction, what: String) -> Self {
+    pub fn new(settings: &Settings, action: LinkAction, effect: LinkEffect) -> Self {
         Self {
             target: settings.target("target").expect("`target` has a default"),
             towards: settings.target("towards"),
-            direction: Direction::of(settings),
+            direction: direction(settings),
             messages: messages(settings),
             actions: vec![action],
-            what,
+            effect,
             rules: Vec::new(),
         }
     }
@@ -162,27 +144,6 @@ impl OnLinks {
     pub fn only(mut self, messages: Messages) -> Self {
         self.messages = messages;
         self
-    }
-
-    fn place(
-        &self,
-        target: &[NodeId],
-        others: Option<&[NodeId]>,
-        context: &FaultContext<'_>,
-    ) -> String {
-        let target = match self.target {
-            Target::All if others.is_none() && self.direction == Direction::Both => {
-                return "every link".into();
-            }
-            Target::All => "all nodes".into(),
-            _ => context.name(target),
-        };
-        let others = others.map_or("everybody".into(), |others| context.name(others));
-        match self.direction {
-            Direction::Both => format!("links between {target} and {others}"),
-            Direction::In => format!("links from {others} to {target}"),
-            Direction::Out => format!("links from {target} to {others}"),
-        }
     }
 }
 
@@ -201,8 +162,14 @@ impl FaultBehaviour for OnLinks {
         for action in &self.actions {
             self.rules.extend(links.add_rule(&self.messages, action, context));
         }
-        let place = self.place(&target, towards.as_deref(), context);
-        Ok(Injected { detail: format!("{} on {place}", self.what), nodes: target })
+        let links = LinkSet {
+            target: (self.target != Target::All).then(|| context.member_set(&target)),
+            towards: towards.map(|others| context.member_set(&others)),
+            direction: self.direction,
+        };
+        let messages = filter(&self.messages);
+        let detail = FaultDetail::Links { effect: self.effect.clone(), messages, links };
+        Ok(Injected { detail, nodes: target })
     }
 
     fn heal(&mut self, context: &mut FaultContext<'_>) {

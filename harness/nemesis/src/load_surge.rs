@@ -4,7 +4,7 @@ use wrack_history::Settings;
 use wrack_history::catalogue::{
     DefaultSetting, FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind,
 };
-use wrack_history::setting::percent;
+use wrack_history::fault_detail::NodeEffect;
 use wrack_sim::client::SURGE;
 
 use crate::controls::OnControl;
@@ -51,9 +51,7 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let multiplier = settings.integer("multiplier").expect("`multiplier` is required");
-    let what = match settings.per_million("hot").unwrap_or(0) {
-        0 => format!("{multiplier} times the load from"),
-        hot => format!("{multiplier} times the load, {} of it about one key, from", percent(hot)),
-    };
-    Box::new(OnControl::new(SURGE, settings, what).for_clients())
+    let effect =
+        NodeEffect::LoadSurge { multiplier, hot_share: settings.per_million("hot").unwrap_or(0) };
+    Box::new(OnControl::new(SURGE, settings, effect).for_clients())
 }

@@ -2,10 +2,10 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
-use wrack_history::setting::percent;
+use wrack_history::fault_detail::LinkEffect;
 use wrack_sim::network::LinkAction;
 
-use crate::links::{self, DIRECTION, MESSAGES, OnLinks, TARGET, TOWARDS};
+use crate::links::{DIRECTION, MESSAGES, OnLinks, TARGET, TOWARDS};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -40,9 +40,9 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let share = settings.per_million("share").expect("`share` has a default");
-    let what = format!("{} of {} lost", percent(share), links::noun(settings));
+    let effect = LinkEffect::Loss { share };
     let action = LinkAction::Lose { per_million: share };
-    Box::new(OnLinks::new(settings, action, what))
+    Box::new(OnLinks::new(settings, action, effect))
 }
 
 #[cfg(test)]
@@ -78,7 +78,7 @@ mod tests {
         let classes = result.received_between(0, 1_000, |heard| heard.class);
         assert!(!classes.contains(&MessageClass::Peer("invalidation")));
         assert!(classes.contains(&MessageClass::Peer("replication")));
-        assert_eq!(result.faults[0].detail, "100% of invalidation messages lost on every link");
+        assert_eq!(result.words(0), "100% of invalidation messages lost on every link");
     }
 
     #[test]
@@ -94,6 +94,6 @@ mod tests {
         assert!(classes(410, 600).contains(&response));
         let (first, last) = result.faults[0].effect_span_ns.unwrap();
         assert!(200 * MS <= first && last <= 400 * MS);
-        assert_eq!(result.faults[0].detail, "100% of responses lost on every link");
+        assert_eq!(result.words(0), "100% of responses lost on every link");
     }
 }

@@ -2,7 +2,7 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
-use wrack_history::setting::percent;
+use wrack_history::fault_detail::LinkEffect;
 use wrack_sim::network::{LinkAction, Messages};
 
 use crate::links::{DIRECTION, OnLinks, TARGET, TOWARDS};
@@ -42,15 +42,13 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let per_million = settings.per_million("share").expect("`share` has a default");
-    let share = percent(per_million);
-    let (what, action) = match settings.delay("delay") {
-        Some(delay) => (
-            format!("{share} of invalidations {delay} late"),
-            LinkAction::Delay { delay, per_million },
-        ),
-        None => (format!("{share} of invalidations lost"), LinkAction::Lose { per_million }),
+    let delay = settings.delay("delay");
+    let effect = LinkEffect::LostInvalidation { share: per_million, delay: delay.clone() };
+    let action = match delay {
+        Some(delay) => LinkAction::Delay { delay, per_million },
+        None => LinkAction::Lose { per_million },
     };
-    Box::new(OnLinks::new(settings, action, what).only(Messages::Kind(KIND.into())))
+    Box::new(OnLinks::new(settings, action, effect).only(Messages::Kind(KIND.into())))
 }
 
 #[cfg(test)]
@@ -74,6 +72,6 @@ mod tests {
         assert!(late_ones.clone().all(|heard| heard.class == invalidation));
         assert!(late_ones.count() > 0);
         assert_eq!(late.faults[0].unit, "invalidations lost or late");
-        assert_eq!(late.faults[0].detail, "100% of invalidations 40ms late on every link");
+        assert_eq!(late.words(0), "100% of invalidations 40ms late on every link");
     }
 }

@@ -2,6 +2,7 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs};
+use wrack_history::fault_detail::NodeEffect;
 use wrack_sim::world::DiskTrouble;
 
 use crate::disks::{OnDisks, SHARE, TARGET};
@@ -32,8 +33,7 @@ only confirmed.",
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    let what = "syncs do nothing at".into();
-    Box::new(OnDisks::new(settings, DiskTrouble::Lying, what))
+    Box::new(OnDisks::new(settings, DiskTrouble::Lying, NodeEffect::LyingDisk))
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs};
+use wrack_history::fault_detail::NodeEffect;
 
 use crate::controls::{OnControl, TARGET};
 use crate::{FaultBehaviour, FaultEntry};
@@ -25,6 +26,5 @@ again.",
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    let what = "no metrics from".into();
-    Box::new(OnControl::new(INFO.name, settings, what))
+    Box::new(OnControl::new(INFO.name, settings, NodeEffect::MetricDropout))
 }

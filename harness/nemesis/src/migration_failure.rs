@@ -2,7 +2,7 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
-use wrack_history::setting::percent;
+use wrack_history::fault_detail::NodeEffect;
 
 use crate::controls::{OnControl, TARGET};
 use crate::{FaultBehaviour, FaultEntry};
@@ -27,6 +27,6 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let share = settings.per_million("share").expect("`share` has a default");
-    let what = format!("{} of steps fail at", percent(share));
-    Box::new(OnControl::new(INFO.name, settings, what))
+    let effect = NodeEffect::MigrationFailure { share };
+    Box::new(OnControl::new(INFO.name, settings, effect))
 }

@@ -2,6 +2,7 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
+use wrack_history::fault_detail::FaultDetail;
 use wrack_sim::NodeId;
 use wrack_sim::network::{LinkAction, LinkRule, Messages, NodeSet, RuleId};
 
@@ -54,7 +55,7 @@ impl FaultBehaviour for Offline {
             let (id, messages, action) = (context.key, Messages::All, LinkAction::Cut);
             self.rules.push(context.add_rule(LinkRule { id, from, to, messages, action }));
         }
-        Ok(Injected { detail: format!("{} of {devices} devices", nodes.len()), nodes })
+        Ok(Injected { detail: FaultDetail::Offline { offline: nodes.len(), devices }, nodes })
     }
 
     fn heal(&mut self, context: &mut FaultContext<'_>) {

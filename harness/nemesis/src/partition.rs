@@ -5,11 +5,12 @@ mod sides;
 use wrack_history::catalogue::{
     Contradiction, FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind,
 };
-use wrack_history::{Settings, Target, duration};
+use wrack_history::fault_detail::{self, Direction, FaultDetail, PartitionMode};
+use wrack_history::{Settings, Target};
 use wrack_sim::network::{LinkAction, Messages, RuleId};
 
 use crate::context::{FaultContext, Injected, NoTarget};
-use crate::links::{self, Direction, Links, MESSAGES};
+use crate::links::{self, Links, MESSAGES};
 use crate::{FaultBehaviour, FaultEntry};
 
 use sides::Sides;
@@ -64,7 +65,7 @@ After healing, all further messages arrive.",
         ),
         ParameterInfo::choice(
             "direction",
-            Direction::NAMES,
+            links::DIRECTIONS,
             "both",
             "Stops messages to the target's side (`in`), from it (`out`), or `both`.",
         ),
@@ -142,13 +143,13 @@ fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
         shape: Shape::of(settings),
         target: settings.target("target"),
         groups: settings.groups("groups").unwrap_or_default(),
-        direction: Direction::of(settings),
+        direction: links::direction(settings),
         clients_with_target: clients.expect("it has a default") as usize,
-        action: match settings.choice("mode").as_deref() {
-            Some("hold") => LinkAction::Hold,
-            _ => LinkAction::Cut,
+        mode: match settings.choice("mode").as_deref() {
+            Some("hold") => PartitionMode::Hold,
+            Some(REFUSE) => PartitionMode::Refuse,
+            _ => PartitionMode::Drop,
         },
-        refuses: settings.choice("mode").as_deref() == Some(REFUSE),
         flap_ns: settings.duration("flap"),
         messages: links::messages(settings),
         links: Links::default(),
@@ -162,8 +163,7 @@ struct Partition {
     groups: Vec<Vec<Target>>,
     direction: Direction,
     clients_with_target: usize,
-    action: LinkAction,
-    refuses: bool,
+    mode: PartitionMode,
     flap_ns: Option<u64>,
     messages: Messages,
     links: Links,
@@ -191,22 +191,12 @@ impl Partition {
         Ok(sides.with_clients(self.clients_with_target, &context.clients()))
     }
 
-    /// Describes how messages are affected.
-    fn manner(&self) -> String {
-        let held = match self.action {
-            LinkAction::Hold => ", messages held",
-            _ if self.refuses => ", connections refused",
-            _ => "",
-        };
-        let flap = self.flap_ns.map(duration::format);
-        let flap = flap.map(|flap| format!(", on and off every {flap}"));
-        format!("{held}{}", flap.unwrap_or_default())
-    }
-
     /// Separates the sides.
     fn cut(&mut self, context: &mut FaultContext<'_>) {
-        self.rules = self.links.add_rule(&self.messages, &self.action, context);
-        if self.refuses {
+        let action =
+            if self.mode == PartitionMode::Hold { LinkAction::Hold } else { LinkAction::Cut };
+        self.rules = self.links.add_rule(&self.messages, &action, context);
+        if self.mode == PartitionMode::Refuse {
             self.rules.iter().for_each(|rule| context.world.refuse(*rule));
         }
     }
@@ -218,10 +208,13 @@ impl FaultBehaviour for Partition {
         let is_cut = |from, to| sides.cut(from, to, self.direction);
         self.links = Links::among(&context.members(), is_cut);
         self.cut(context);
-        Ok(Injected {
-            detail: format!("{}{}", sides.words(self.direction, context), self.manner()),
-            nodes: sides.cut_off(),
-        })
+        let detail = FaultDetail::Partition(fault_detail::Partition {
+            sides: sides.by_names(context),
+            direction: self.direction,
+            mode: self.mode,
+            flap_ns: self.flap_ns,
+        });
+        Ok(Injected { detail, nodes: sides.cut_off() })
     }
 
     fn period_ns(&self) -> Option<u64> {

@@ -1,6 +1,7 @@
 //! A pause: a node stops for a while without noticing.
 
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
+use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{Settings, Target};
 use wrack_sim::NodeId;
 
@@ -64,11 +65,7 @@ impl FaultBehaviour for Pause {
         for node in &self.nodes {
             context.world.pause(context.handle, *node, self.clock_stops);
         }
-        let clock = if self.clock_stops { ", clocks stopped" } else { "" };
-        Ok(Injected {
-            detail: format!("{}{clock}", context.name(&self.nodes)),
-            nodes: self.nodes.clone(),
-        })
+        Ok(context.injected(NodeEffect::Pause { clock_stops: self.clock_stops }, &self.nodes))
     }
 
     fn heal(&mut self, context: &mut FaultContext<'_>) {
@@ -106,7 +103,7 @@ mod tests {
         };
         assert_eq!(behind(0, 200), Some(0));
         assert_eq!(behind(301, 900), Some(100 * MS));
-        assert_eq!(result.faults[0].detail, "n2, clocks stopped");
+        assert_eq!(result.words(0), "n2, clocks stopped");
     }
 
     #[test]

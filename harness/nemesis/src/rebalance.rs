@@ -2,6 +2,7 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs};
+use wrack_history::fault_detail::NodeEffect;
 
 use crate::controls::{OnControl, TARGET};
 use crate::{FaultBehaviour, FaultEntry};
@@ -25,6 +26,5 @@ The fault needs a design with the control `rebalance`. Healing ends the pause.",
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    let what = "partitions revoked from".into();
-    Box::new(OnControl::new(INFO.name, settings, what))
+    Box::new(OnControl::new(INFO.name, settings, NodeEffect::Rebalance))
 }

@@ -2,7 +2,7 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
-use wrack_history::setting::percent;
+use wrack_history::fault_detail::NodeEffect;
 
 use crate::controls::{OnControl, TARGET};
 use crate::{FaultBehaviour, FaultEntry};
@@ -42,7 +42,7 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let count = settings.integer("count").expect("`count` is required");
-    let jitter = percent(settings.per_million("jitter").expect("`jitter` has a default"));
-    let what = format!("{count} at work with {jitter} of jitter on");
-    Box::new(OnControl::new(CONTROL, settings, what))
+    let jitter_share = settings.per_million("jitter").expect("`jitter` has a default");
+    let effect = NodeEffect::RelayScale { count, jitter_share };
+    Box::new(OnControl::new(CONTROL, settings, effect))
 }

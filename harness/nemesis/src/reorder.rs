@@ -2,11 +2,11 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
-use wrack_history::duration::{self, MILLISECOND};
-use wrack_history::setting::percent;
+use wrack_history::duration::MILLISECOND;
+use wrack_history::fault_detail::LinkEffect;
 use wrack_sim::network::LinkAction;
 
-use crate::links::{self, DIRECTION, MESSAGES, OnLinks, TARGET, TOWARDS};
+use crate::links::{DIRECTION, MESSAGES, OnLinks, TARGET, TOWARDS};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -42,11 +42,9 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let share = settings.per_million("share").expect("`share` has a default");
     let window_ns = settings.duration("window").expect("`window` has a default");
-    let window = duration::format(window_ns);
-    let noun = links::noun(settings);
-    let what = format!("{} of {noun} moved by up to {window}", percent(share));
+    let effect = LinkEffect::Reorder { share, window_ns };
     let action = LinkAction::Reorder { per_million: share, window_ns };
-    Box::new(OnLinks::new(settings, action, what))
+    Box::new(OnLinks::new(settings, action, effect))
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
 use wrack_history::duration::MILLISECOND;
-use wrack_history::setting::percent;
+use wrack_history::fault_detail::LinkEffect;
 use wrack_sim::network::{LinkAction, Messages};
 
 use crate::links::{DIRECTION, OnLinks, TARGET, TOWARDS};
@@ -45,9 +45,9 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let delay = settings.delay("delay").expect("`delay` has a default");
     let per_million = settings.per_million("share").expect("`share` has a default");
-    let what = format!("{delay} more for {} of changes", percent(per_million));
+    let effect = LinkEffect::ReplicaLag { share: per_million, delay: delay.clone() };
     let action = LinkAction::Delay { delay, per_million };
-    Box::new(OnLinks::new(settings, action, what).only(Messages::Kind(KIND.into())))
+    Box::new(OnLinks::new(settings, action, effect).only(Messages::Kind(KIND.into())))
 }
 
 #[cfg(test)]

@@ -2,7 +2,8 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
-use wrack_history::duration::{self, SECOND};
+use wrack_history::duration::SECOND;
+use wrack_history::fault_detail::NodeEffect;
 
 use crate::controls::{OnControl, TARGET};
 use crate::{FaultBehaviour, FaultEntry};
@@ -29,7 +30,7 @@ entries stay deleted.",
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    let retention = settings.duration("retention").expect("`retention` has a default");
-    let what = format!("a retention of {} at", duration::format(retention));
-    Box::new(OnControl::new(INFO.name, settings, what))
+    let retention_ns = settings.duration("retention").expect("`retention` has a default");
+    let effect = NodeEffect::RetentionCut { retention_ns };
+    Box::new(OnControl::new(INFO.name, settings, effect))
 }

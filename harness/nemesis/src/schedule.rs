@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::catalogue::Needs;
 use wrack_history::fault::ResolvedFault;
+use wrack_history::fault_detail::{FaultDetail, Obstacle};
 use wrack_history::{Fact, FactRecord, ScheduledFault, Setting, SmolStr, Target, When};
 use wrack_sim::record::FaultEffect;
 use wrack_sim::{Controller, NodeId, Watched, World};
@@ -139,7 +140,7 @@ impl Nemesis {
                 occurrence.source = source;
                 self.agenda.push(start_ns, Step::Inject, name);
             } else {
-                occurrence.give_up("it was due after the heal".into());
+                occurrence.give_up(Obstacle::AfterHeal);
             }
         }
     }
@@ -243,13 +244,13 @@ fn occurrences(entry: &ScheduledFault) -> impl Iterator<Item = (Name, Occurrence
     let known = crate::find(&entry.fault.kind).filter(|_| !is_described);
     let fault = known.unwrap_or_else(|| crate::controls::described(entry));
     let missed = match &entry.when {
-        When::At(_) => "the run ended before it was due".into(),
-        When::OnFact { fact, .. } => SmolStr::from(format!("{fact} did not occur often enough")),
+        When::At(_) => Obstacle::RunEnded,
+        When::OnFact { fact, .. } => Obstacle::NoTrigger { fact: fact.clone() },
     };
     (0..entry.times).map(move |number| {
         let name = Name { id: entry.id, occurrence: entry.occurrence + number };
         let mut occurrence = Occurrence::new(name, fault, &entry.fault.settings);
-        occurrence.detail = missed.clone();
+        occurrence.detail = FaultDetail::NotInjected(missed.clone());
         (name, occurrence)
     })
 }

@@ -3,6 +3,7 @@
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
 use wrack_history::duration::MILLISECOND;
+use wrack_history::fault_detail::NodeEffect;
 use wrack_sim::world::DiskTrouble;
 
 use crate::disks::{OnDisks, SHARE, TARGET};
@@ -38,8 +39,8 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let delay = settings.delay("delay").expect("`delay` has a default");
-    let what = format!("syncs {delay} slower at");
-    Box::new(OnDisks::new(settings, DiskTrouble::Slow(delay), what))
+    let effect = NodeEffect::SlowDisk { delay: delay.clone() };
+    Box::new(OnDisks::new(settings, DiskTrouble::Slow(delay), effect))
 }
 
 #[cfg(test)]
@@ -60,6 +61,6 @@ mod tests {
         assert!(took(0, 0, 900).iter().all(|ms| *ms < 2));
         let slow = result.syncs.iter().filter(|sync| sync.took_ns >= 31 * MS);
         assert_eq!(result.faults[0].effect, slow.count() as u64);
-        assert_eq!(result.faults[0].detail, "syncs 30ms slower at n2");
+        assert_eq!(result.words(0), "syncs 30ms slower at n2");
     }
 }

@@ -2,7 +2,8 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
-use wrack_history::duration::{self, MILLISECOND};
+use wrack_history::duration::MILLISECOND;
+use wrack_history::fault_detail::NodeEffect;
 
 use crate::controls::{OnControl, TARGET};
 use crate::{FaultBehaviour, FaultEntry};
@@ -35,10 +36,8 @@ and the backlog remains to be done.",
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    let delay = duration::format(settings.duration("delay").expect("`delay` has a default"));
-    let what = match settings.flag("stopped") {
-        Some(true) => "no work done by".into(),
-        _ => format!("{delay} more for each piece of work of"),
-    };
-    Box::new(OnControl::new(INFO.name, settings, what))
+    let delay_ns = settings.duration("delay").expect("`delay` has a default");
+    let is_stopped = settings.flag("stopped") == Some(true);
+    let effect = NodeEffect::SlowWorker { delay_ns: (!is_stopped).then_some(delay_ns) };
+    Box::new(OnControl::new(INFO.name, settings, effect))
 }

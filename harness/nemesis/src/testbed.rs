@@ -285,6 +285,11 @@ impl Testbed {
 }
 
 impl Outcome {
+    /// The words that a history has for the fault with this index.
+    pub fn words(&self, fault: usize) -> SmolStr {
+        wrack_compat::faults::words(&self.faults[fault].detail)
+    }
+
     /// Adds true times, which nodes do not know, from the recorded facts.
     fn add_true_times(&mut self) {
         for record in &self.recording.facts {

@@ -2,7 +2,8 @@
 
 use wrack_history::Settings;
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
-use wrack_history::duration::{self, SECOND};
+use wrack_history::duration::SECOND;
+use wrack_history::fault_detail::NodeEffect;
 
 use crate::controls::{OnControl, TARGET};
 use crate::{FaultBehaviour, FaultEntry};
@@ -38,8 +39,8 @@ The fault needs a design with the control `ttl`. Healing restores the old value.
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    let ttl = duration::format(settings.duration("ttl").expect("`ttl` has a default"));
+    let ttl_ns = settings.duration("ttl").expect("`ttl` has a default");
     let class = settings.choice("class").expect("`class` has a default");
-    let what = format!("{class} keys cached for {ttl} by");
-    Box::new(OnControl::new("ttl", settings, what))
+    let effect = NodeEffect::TtlChange { class, ttl_ns };
+    Box::new(OnControl::new("ttl", settings, effect))
 }

@@ -24,7 +24,7 @@ pub(crate) fn from_run(scenario: &Scenario, run: &Run) -> Demand {
         Pace::Open => Pacing::Open,
     };
     let clients = (0..scenario.workload.clients).map(patience).collect();
-    Demand { pacing, clients, from_ns: started_ns(scenario, run) }
+    Demand { pacing, clients, from_ns: started_ns(scenario, run), backlog: None }
 }
 
 /// The operations of the workload, without the final reads.

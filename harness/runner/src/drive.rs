@@ -11,8 +11,11 @@ use std::rc::Rc;
 
 use wrack_driver::{Doubt, Driver, Pending, Refusal, Start, Stopped};
 use wrack_history::duration::{MILLISECOND, SECOND};
+use wrack_history::fault::ResolvedFault;
 use wrack_history::run::Phases;
 use wrack_nemesis::Nemesis;
+use wrack_sim::TypedRecording;
+use wrack_sim::chance::Digest;
 use wrack_sim::{EngineConfig, NodeId, TraceLevel};
 
 use crate::budget::Budget;
@@ -65,7 +68,7 @@ pub fn drive(
     };
     let early_end = state.load().and_then(|()| state.end(readers, settles_within_ns)).err();
     let RunState { driver, unsettled, is_settled, phases, .. } = state;
-    let Stopped { recording, logs, transfers, mut doubts, late_ns, end_ns, redactor } =
+    let Stopped { mut recording, events, logs, transfers, mut doubts, late_ns, end_ns, redactor } =
         driver.stop();
     let ended_early = matches!(early_end, Some(EarlyEnd::Anomaly));
     match early_end {
@@ -76,9 +79,12 @@ pub fn drive(
     doubts.extend(unsettled);
     doubts.extend((late_ns > LATE_NS_MAX).then_some(Doubt::Stalled(late_ns)));
     let (watched, samples) = taken_back(watch).finish(&names);
+    let faults = taken_back(nemesis).finish(&recording.effects);
+    add_details(&mut recording, &faults);
     Record {
-        faults: taken_back(nemesis).finish(&recording.effects),
+        faults,
         recording,
+        events,
         logs,
         redactor,
         phases: Phases { end_ns, ..phases },
@@ -88,8 +94,19 @@ pub fn drive(
         doubts,
         is_settled,
         ended_early,
+        had_overtime: request.has_overtime,
+        demand: None,
         samples: Samples { transfers, ..samples },
     }
+}
+
+/// Adds what the faults did: its values to the hash, and its words to the history.
+fn add_details(recording: &mut TypedRecording, faults: &[ResolvedFault]) {
+    let injected = faults.iter().filter_map(|fault| Some((fault.injected_ns?, &fault.detail)));
+    // A sum does not depend on the order of the faults in the scenario.
+    let details = injected.map(|fault| Digest::of(&fault)).fold(0, u64::wrapping_add);
+    recording.trace_hash = Digest::of(&(recording.trace_hash, details));
+    wrack_compat::faults::add_words(&mut recording.history, faults);
 }
 
 /// What a driver starts from, and the two parts that it shares.

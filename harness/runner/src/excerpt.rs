@@ -1,8 +1,8 @@
 //! The part of a run that is kept around an anomaly: time windows, and the log lines nearest to them.
 
-use wrack_history::picture::Mark;
+use wrack_history::event::LogLine;
 use wrack_history::{Anomaly, Run};
-use wrack_plain_text::{marks, summary, trail};
+use wrack_plain_text::{summary, trail};
 
 /// The number of operations of an anomaly whose steps and messages are shown.
 pub const SHOWN_MAX: usize = 24;
@@ -57,7 +57,7 @@ pub fn joined(mut windows: Vec<(u64, u64)>) -> Vec<(u64, u64)> {
 }
 
 /// The log lines that are closest to the operations of the first anomaly, in their order.
-pub(crate) fn logs(run: &Run, lines: Vec<Mark>) -> Vec<Mark> {
+pub(crate) fn logs(run: &Run, lines: Vec<LogLine>) -> Vec<LogLine> {
     let Some(anomaly) = summary::first_anomaly(run).filter(|_| !lines.is_empty()) else {
         return Vec::new();
     };
@@ -69,10 +69,10 @@ pub(crate) fn logs(run: &Run, lines: Vec<Mark>) -> Vec<Mark> {
 }
 
 /// Notes on stalls have their own limit, so that they do not displace what the programs wrote.
-fn closest(mut lines: Vec<Mark>, windows: &[(u64, u64)]) -> Vec<Mark> {
+fn closest(mut lines: Vec<LogLine>, windows: &[(u64, u64)]) -> Vec<LogLine> {
     lines.sort_by_cached_key(|line| distance_ns(line.ns, windows));
     let (stalls, mut kept): (Vec<_>, Vec<_>) =
-        lines.into_iter().partition(|line| marks::stall_ns(&line.text).is_some());
+        lines.into_iter().partition(|line| line.stall().is_some());
     kept.truncate(LINES_MAX);
     kept.extend(stalls.into_iter().take(STALLS_MAX));
     kept.sort_by_key(|line| line.ns);
@@ -86,13 +86,23 @@ pub fn distance_ns(ns: u64, windows: &[(u64, u64)]) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use super::{LINES_MAX, Mark, STALLS_MAX, closest, joined};
+    use wrack_history::event::{LogEntry, Stall};
+
+    use super::{LINES_MAX, LogLine, STALLS_MAX, closest, joined};
 
     #[test]
     fn stalls_do_not_displace_the_lines_near_any_window() {
-        let line = |ns, text: &str| Mark { ns, node: 0, text: text.into() };
-        let mut lines = Vec::from_iter((0..2_000).map(|ns| line(ns, "of a program")));
-        lines.resize(3_000, line(1_999, "wrack: db stalls for 1ms between read and write"));
+        let mut lines =
+            Vec::from_iter((0..2_000).map(|ns| LogLine::from_output(ns, 0, "of a program")));
+        let stall = Stall {
+            program: "db".into(),
+            length_ns: 1,
+            previous_call: "read".into(),
+            next_call: "write".into(),
+            call_site: None,
+        };
+        lines
+            .resize(3_000, LogLine { ns: 1_999, node: 0, entry: LogEntry::Stall(Box::new(stall)) });
         let kept = closest(lines, &[(0, 0), (1_999, 1_999)]);
         assert_eq!(kept.len(), LINES_MAX + STALLS_MAX);
         assert_eq!([0, 299, 300].map(|place| kept[place].ns), [0, 299, 1_700]);

@@ -145,7 +145,8 @@ pub fn judge(
         real_time: true,
         derived: Derived::with_final_sessions(readers.clone())
             .with_clients(record.clients)
-            .of_black_box(request.design.abilities.is_black_box),
+            .of_black_box(request.design.abilities.is_black_box)
+            .with_events(&record.events),
     };
     let (of_model, of_all) = (evidence_of(&modelled), evidence_of(&record.recording.history));
     let spoiled = record.doubts.iter().find(|doubt| doubt.spoils_times()).map(Doubt::to_string);

@@ -5,14 +5,15 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use wrack_driver::{Doubt, Refusal};
+use wrack_history::event::{Event, EventKind, LogLine};
 use wrack_history::fault::ResolvedFault;
-use wrack_history::picture::Mark;
 use wrack_history::run::Phases;
-use wrack_history::{FactRecord, History, Judgement, SmolStr, Trace};
+use wrack_history::served::Demand;
+use wrack_history::{FactRecord, History, Judgement, SmolStr, TypedTrace};
 use wrack_redaction::Redactor;
 use wrack_scenario::Scenario;
 use wrack_sim::record::FaultEffect;
-use wrack_sim::{Recorder, Recording};
+use wrack_sim::{Recorder, TypedRecording};
 
 use crate::watch::Samples;
 
@@ -21,11 +22,13 @@ use crate::watch::Samples;
 pub struct Record {
     /// Operations, facts, and the messages that the request asked for.
     #[serde(with = "Recorded")]
-    pub recording: Recording,
+    pub recording: TypedRecording,
     /// The faults as they were injected.
     pub faults: Vec<ResolvedFault>,
+    /// What Wrack observed of real programs.
+    pub events: Vec<Event>,
     /// The lines that members logged, in order of time.
-    pub logs: Vec<Mark>,
+    pub logs: Vec<LogLine>,
     /// The end of each phase.
     pub phases: Phases,
     /// Names of nodes, followed by those of clients.
@@ -40,6 +43,10 @@ pub struct Record {
     pub is_settled: bool,
     /// Whether it stopped as soon as it was not linearizable.
     pub ended_early: bool,
+    /// Whether it was given more time for its end.
+    pub had_overtime: bool,
+    /// Its demand, if it is a stored run that is judged again.
+    pub demand: Option<Demand>,
     /// Knows the secrets of a running system, also those that its clients have received.
     pub redactor: Redactor,
     /// What the request asked to be measured.
@@ -60,8 +67,9 @@ impl Record {
             _ => 0,
         };
         Self {
-            recording: Recorder::default().finish(0),
+            recording: Recorder::default().finish_typed(0),
             faults: Vec::new(),
+            events: Vec::new(),
             logs: Vec::new(),
             phases: Phases { end_ns, ..Phases::default() },
             names: nodes.to_vec(),
@@ -70,6 +78,8 @@ impl Record {
             doubts: vec![refusal.into()],
             is_settled: false,
             ended_early: false,
+            had_overtime: false,
+            demand: None,
             redactor: Redactor::default(),
             samples: Samples::default(),
         }
@@ -80,23 +90,22 @@ impl Record {
         self.doubts.iter().any(Doubt::voids_the_run)
     }
 
-    /// Adds facts about the run as a whole.
-    pub fn note(&mut self, all: impl IntoIterator<Item = wrack_history::fact::Observed>) {
+    /// Adds events of the run as a whole.
+    pub fn note(&mut self, all: impl IntoIterator<Item = EventKind>) {
         let ns = self.phases.end_ns;
-        let facts = all.into_iter().map(|one| FactRecord { ns, node: 0, fact: one.into() });
-        self.recording.facts.extend(facts);
+        self.events.extend(all.into_iter().map(|kind| Event { ns, node: 0, kind }));
     }
 }
 
-/// A [`Recording`] on its way from another process.
+/// A [`TypedRecording`] on its way from another process.
 #[derive(Serialize, Deserialize)]
-#[serde(remote = "Recording")]
+#[serde(remote = "TypedRecording")]
 struct Recorded {
     #[serde(with = "json_lines")]
     history: History,
     facts: Vec<FactRecord>,
     sometimes: BTreeMap<SmolStr, u64>,
-    trace: Trace,
+    trace: TypedTrace,
     trace_hash: u64,
     messages: u64,
     peer_messages: Option<u64>,

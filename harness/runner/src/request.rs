@@ -8,7 +8,6 @@ use crate::Case;
 use crate::catalogue::DesignEntry;
 use crate::judge::JudgedRecord;
 use crate::record::Record;
-use crate::timing::overtime;
 
 /// A run to execute.
 #[derive(Clone, Copy)]
@@ -69,7 +68,7 @@ impl<'a> RunRequest<'a> {
 
     /// The request that repeats a run.
     pub fn repeating(case: Case<'a>, run: &Run) -> Self {
-        Self { has_overtime: overtime::was_given(run), ..Self::new(case, run.seed) }
+        Self { has_overtime: run.had_overtime, ..Self::new(case, run.seed) }
     }
 
     /// Executes the run, and does not judge it.

@@ -1,25 +1,16 @@
 //! Creates the result of a judged run: its verdict, its objectives, and whether it is as expected.
 
-use wrack_checkers::{MemberEvent, Monitored};
 use wrack_driver::{Doubt, Refusal};
 use wrack_engines::engines;
-use wrack_history::fact::Observed;
 use wrack_history::gameday::Standing;
 use wrack_history::run::{RESULT_FORMAT, Run, Slo};
-use wrack_history::served::Demand;
-use wrack_history::{Fact, FactRecord, Judgement, SmolStr, Value, Verdict, shell};
-use wrack_plain_text::expected_miss;
-use wrack_plain_text::fact::is_remark;
+use wrack_history::{Fact, FactRecord, Judgement, SmolStr, Verdict, shell};
 use wrack_sim::TraceLevel;
 
 use crate::judge::JudgedRecord;
 use crate::record::Record;
 use crate::request::RunRequest;
-use crate::timing::overtime;
-use crate::{demand, determinism, excerpt, vacuity};
-
-/// The custom fact by which a run that did not begin says why.
-const REFUSAL: &str = "wrack.refusal";
+use crate::{demand, determinism, excerpt, functions, vacuity};
 
 /// A line for each guarantee that is unknown.
 pub fn undecided_lines(judgements: &[Judgement]) -> impl Iterator<Item = String> {
@@ -36,7 +27,8 @@ pub fn describe(
     JudgedRecord { record, judgements }: JudgedRecord,
 ) -> Run {
     let RunRequest { scenario, design, variant, .. } = *request;
-    let (is_whole, refusal) = (!record.ended_early && !record.is_void(), refusal_fact(&record));
+    let is_whole = !record.ended_early && !record.is_void();
+    let refusal = refusal(&record);
     let Record { recording, mut faults, phases, names, clients, doubts, logs, .. } = record;
     vacuity::count_open_operations(&recording.history, &mut faults, phases.end_ns);
     // A stall concerns only the guarantees about time, which name it.
@@ -82,10 +74,15 @@ pub fn describe(
         writes: recording.writes,
         trace_hash: format!("{:016x}", recording.trace_hash),
         replay: replay_command(request),
+        functions: functions::declared(request, &recording.history),
         history: recording.history,
+        facts: recording.facts,
+        events: record.events,
+        demand: record.demand,
+        had_overtime: record.had_overtime,
+        refusal,
         ..Run::default()
     };
-    run.facts = recording.facts;
     // A costly run can bring a trace unasked. Its cause would otherwise need one more run.
     if request.trace > TraceLevel::Hash || !recording.trace.events.is_empty() {
         run.trace = Some(recording.trace);
@@ -95,11 +92,9 @@ pub fn describe(
         measure(request, &mut run);
     }
     if request.trace < TraceLevel::Texts {
-        let facts = std::mem::take(&mut run.facts).into_iter();
-        run.facts = facts.filter(|one| is_for_the_report(one) || is_remark(one, &run)).collect();
+        run.facts.retain(is_for_the_report);
         run.facts.shrink_to_fit();
     }
-    run.facts.extend(refusal);
     compare(&mut run, request);
     run
 }
@@ -107,9 +102,8 @@ pub fn describe(
 /// Adds the demand, the objectives and the alerts to a run that still has all its facts.
 fn measure(request: &RunRequest<'_>, run: &mut Run) {
     // A result that is judged again has its demand.
-    if Demand::pacing_of(run).is_none() {
-        let fact = demand::from_run(request.scenario, run).into();
-        run.facts.push(FactRecord { ns: run.phases.end_ns, node: 0, fact });
+    if run.demand.is_none() {
+        run.demand = Some(demand::from_run(request.scenario, run));
     }
     if request.variant.anomaly.is_some() && !request.observed {
         return;
@@ -148,8 +142,7 @@ fn compare(run: &mut Run, RunRequest { variant, design, .. }: &RunRequest<'_>) {
     run.as_expected = foreign.is_empty() && good && slos;
     run.foreign = foreign;
     let expected = run.slos.iter().filter(|slo| variant.misses.contains(&slo.name));
-    let facts = expected.map(|slo| expected_miss::fact(&slo.name));
-    run.facts.extend(facts.map(|fact| FactRecord { ns: run.phases.end_ns, node: 0, fact }));
+    run.expected_misses = expected.map(|slo| slo.name.clone()).collect();
 }
 
 /// Whether reports need this fact: it describes what happened to a node.
@@ -162,11 +155,7 @@ fn is_for_the_report(record: &FactRecord) -> bool {
             | Fact::Resumed
             | Fact::Role { .. }
             | Fact::AssertionFailed { .. }
-    ) || Observed::of(&record.fact).is_some()
-        || overtime::is_mark(&record.fact)
-        || MemberEvent::from_fact(&record.fact).is_some()
-        || Monitored::of(&record.fact).is_some()
-        || Demand::is_in(&record.fact)
+    )
 }
 
 /// The result of an objective in one run. Like an expected anomaly, an expected miss need not show in each run.
@@ -179,20 +168,9 @@ pub fn objective_standing(slo: &Slo, is_miss_expected: bool) -> Standing {
 }
 
 /// Why the run did not begin, if it did not.
-pub fn refusal(run: &Run) -> Option<Refusal> {
-    match &run.facts.last()?.fact {
-        Fact::Custom { name, value: Value::Text(json) } if name == REFUSAL => {
-            serde_json::from_str(json).ok()
-        }
+fn refusal(record: &Record) -> Option<Refusal> {
+    match (record.phases.end_ns, &record.doubts[..]) {
+        (0, [Doubt::Refused(refusal), ..]) => Some(refusal.clone()),
         _ => None,
     }
-}
-
-/// The fact that [`refusal`] reads. A `Run` has only the words of its doubts.
-fn refusal_fact(record: &Record) -> Option<FactRecord> {
-    let (0, [Doubt::Refused(refusal), ..]) = (record.phases.end_ns, &record.doubts[..]) else {
-        return None;
-    };
-    let value = Value::Text(serde_json::to_string(refusal).ok()?.into());
-    Some(FactRecord { ns: 0, node: 0, fact: Fact::Custom { name: REFUSAL.into(), value } })
 }

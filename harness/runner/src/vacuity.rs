@@ -102,7 +102,7 @@ fn too_weak(
     }
     let Some(injected) = fault.injected_ns else {
         let (kind, number) = (&fault.kind, fault.occurrence + 1);
-        return Some(format!("fault {kind} {number} was never injected: {}", fault.detail));
+        return Some(format!("fault {kind} {number} was never injected: {}", detail(fault)));
     };
     if fault.effect < entry.min_effect {
         let (effect, unit, least) = (fault.effect, &fault.unit, entry.min_effect);

@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 use wrack_driver::{Doubt, Driver, Pending, Refusal, Start, Stopped};
-use wrack_history::{FactRecord, History, Moment, Operation, SmolStr, Value};
+use wrack_history::event::Event;
+use wrack_history::{History, Moment, Operation, SmolStr, Value};
 use wrack_isolated_hosts::Health;
 use wrack_sim::{Controller, NodeId, Observer, Recorder, TraceLevel, Watched, World};
 use wrack_virtual_time::Request;
@@ -261,20 +262,22 @@ impl Driver for RunningSystem {
         drop(testbed);
         clients.into_iter().chain(watchers).for_each(joined);
         let end_ns = shared.now_ns();
-        let mut recording = std::mem::take(&mut *shared.lock()).finish(end_ns);
-        recording.facts.extend(shared.errors().facts().chain(asserted.facts));
+        let mut recording = std::mem::take(&mut *shared.lock()).finish_typed(end_ns);
+        recording.facts.extend(asserted.facts);
+        let mut events = std::mem::take(&mut *shared.events());
+        events.extend(shared.errors().events().chain(asserted.events));
         if recording.history.nemesis.is_empty() {
             doubts.extend(shared.errors().doubts());
         }
         recording.facts.sort_by_key(|record| record.ns);
-        recording.facts.extend(epochs::note(&recording.facts, &context.names));
+        events.sort_by_key(|event| event.ns);
+        events.extend(epochs::note(&recording.facts, &context.names));
         prepend(&mut recording.history, smoke_operations);
         let known =
             Circumstances { workload: &context.workload, smoke_results: &results, quiet_ns };
         damaged_reads::mark(&mut recording, &mut shared.tally(), &known);
-        recording.facts.extend(shared.tally().facts(end_ns));
-        let note = net.note().map(|note| FactRecord { ns: end_ns, node: 0, fact: note.into() });
-        recording.facts.extend(note);
+        events.extend(shared.tally().events(end_ns));
+        events.extend(net.note().map(|kind| Event { ns: end_ns, node: 0, kind }));
         log::mask_received_secrets(&context);
         start.observer.facts(&recording.facts);
         let Health { lost, frames, stall_ns_max: late_ns, .. } = net.health();
@@ -285,6 +288,7 @@ impl Driver for RunningSystem {
         }
         Stopped {
             recording,
+            events,
             logs: context.logs.lines(&context.names),
             redactor: context.redactor().clone(),
             transfers: net.tap(),

@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Instant;
 
+use wrack_history::event::{Event, EventKind};
 use wrack_history::{Fact, FactRecord, Moment};
 use wrack_sim::Recorder;
 use wrack_sim::client::{Operations, PlannedOperation};
@@ -15,6 +16,7 @@ use crate::observe::tally::Tally;
 pub(crate) struct Shared {
     pub began: Instant,
     recorder: Mutex<Recorder>,
+    events: Mutex<Vec<Event>>,
     tally: Mutex<Tally>,
     errors: Mutex<ServerErrors>,
     recovery: Mutex<Recovery>,
@@ -37,9 +39,18 @@ pub(crate) struct Quiet {
 impl Shared {
     /// Starts the clock of the run.
     pub fn new(recorder: Recorder) -> Self {
-        let (tally, errors, recovery, replanned, quiet, is_read, is_over) = Default::default();
-        let (began, recorder) = (Instant::now(), Mutex::new(recorder));
-        Self { began, recorder, tally, errors, recovery, replanned, quiet, is_read, is_over }
+        Self {
+            began: Instant::now(),
+            recorder: Mutex::new(recorder),
+            events: Mutex::default(),
+            tally: Mutex::default(),
+            errors: Mutex::default(),
+            recovery: Mutex::default(),
+            replanned: Mutex::default(),
+            quiet: OnceLock::new(),
+            is_read: AtomicBool::new(false),
+            is_over: AtomicBool::new(false),
+        }
     }
 
     /// Nanoseconds since the run began.
@@ -58,6 +69,20 @@ impl Shared {
     /// Records a fact of a member at the current time.
     pub fn note(&self, member: usize, fact: Fact) {
         self.record(|recorder, ns| recorder.fact(FactRecord { ns, node: member as u16, fact }));
+    }
+
+    /// Records an event of a member at the current time.
+    pub fn observe(&self, member: usize, kind: EventKind) {
+        self.observe_at(self.now_ns(), member, kind);
+    }
+
+    /// Records an event that can lie in the past.
+    pub fn observe_at(&self, ns: u64, member: usize, kind: EventKind) {
+        self.events().push(Event { ns, node: member as u16, kind });
+    }
+
+    pub fn events(&self) -> MutexGuard<'_, Vec<Event>> {
+        self.events.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn lock(&self) -> MutexGuard<'_, Recorder> {

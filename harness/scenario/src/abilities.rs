@@ -25,7 +25,7 @@ pub struct Abilities {
     /// Whether a command can run at some moment of a run, as with `replay --exec`.
     pub can_be_visited: bool,
     /// Whether each of its requests can be tried before a run.
-    pub has_rehearsal: bool,
+    pub has_smoke_test: bool,
     /// Whether it is made of processes: they report no facts, and they can fail to start.
     pub is_black_box: bool,
     /// Whether a run depends on the load of this machine, so that no other may run beside it.
@@ -94,7 +94,7 @@ impl Abilities {
         must_repeat: true,
         can_branch: true,
         can_be_visited: false,
-        has_rehearsal: false,
+        has_smoke_test: false,
         is_black_box: false,
         runs_alone: false,
         objectives_decide: true,
@@ -143,7 +143,7 @@ impl Abilities {
     };
 
     const SYSTEM_IN_REAL_TIME: Self = Self {
-        has_rehearsal: true,
+        has_smoke_test: true,
         objectives_decide: false,
         has_simulated_links: false,
         rests_ns: 0,
@@ -153,7 +153,7 @@ impl Abilities {
     };
     const SYSTEM_IN_VIRTUAL_TIME: Self = Self {
         can_be_visited: true,
-        has_rehearsal: true,
+        has_smoke_test: true,
         has_simulated_links: false,
         faults: Some(&[OF_PROCESSES, OF_FILES, OF_APPLICATIONS, OF_CALLS]),
         ..Self::PROGRAMS_WITH_TIMERS

@@ -29,7 +29,7 @@ use toml::de::DeValue;
 
 use crate::fields::Item;
 use crate::findings::Findings;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::system::{Services, is_host_name};
 use node::{Entry, Node, Place, Tag, Value, Wrong};
 pub use outline::{Outline, outline};
@@ -46,7 +46,7 @@ pub(crate) fn read(item: &Item, here: &Path, findings: &Findings) -> Option<Serv
     findings.report_all(own);
     for file in others {
         let title = format!("{} cannot be used", file.path());
-        findings.report(Mistake::new(item.span(), title, "its mistakes are above"));
+        findings.report(ParseError::new(item.span(), title, "its mistakes are above"));
         findings.of_others.borrow_mut().push(file);
     }
     services

@@ -7,7 +7,7 @@ use wrack_history::setting::Delay;
 
 use crate::fields::{Fields, Item, key_path};
 use crate::findings::Findings;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::value;
 
 const FORMS: &[&str] = &["exponential", "lognormal"];
@@ -31,16 +31,16 @@ pub(crate) fn delay<'a>(item: &'a Item<'a>, path: &str, findings: &'a Findings) 
     read.map_err(|mistake| findings.report(mistake.of_key(&key_path(path)))).ok()
 }
 
-fn range(text: &str, item: &Item) -> Result<Delay, Mistake> {
+fn range(text: &str, item: &Item) -> Result<Delay, ParseError> {
     let (min, max) = text.split_once("..").unwrap_or((text, text));
     let part = |part: &str| {
         let label = "expected a delay such as \"5ms\" or \"1ms..5ms\"";
-        duration::parse(part.trim()).map_err(|reason| Mistake::new(item.span(), reason, label))
+        duration::parse(part.trim()).map_err(|reason| ParseError::new(item.span(), reason, label))
     };
     let (min_ns, max_ns) = (part(min)?, part(max)?);
     if min_ns > max_ns {
         let title = format!("the shortest delay, {min}, is longer than the longest, {max}");
-        return Err(Mistake::new(item.span(), title, format!("write \"{max}..{min}\"")));
+        return Err(ParseError::new(item.span(), title, format!("write \"{max}..{min}\"")));
     }
     Ok(Delay::uniform(min_ns, max_ns))
 }

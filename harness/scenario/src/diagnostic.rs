@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use annotate_snippets::{AnnotationKind, Group, Level, Renderer, Snippet};
 
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 
 /// A range of bytes of the file.
 pub type Span = Range<usize>;
@@ -52,7 +52,7 @@ pub struct Related {
 
 impl Diagnostics {
     /// Finds the lines and columns of `mistakes`, and sorts them by position.
-    pub(crate) fn new(path: &str, source: &str, mut mistakes: Vec<Mistake>) -> Self {
+    pub(crate) fn new(path: &str, source: &str, mut mistakes: Vec<ParseError>) -> Self {
         mistakes.sort_by_key(|mistake| (mistake.span.start, mistake.span.end));
         Self {
             path: path.into(),
@@ -109,7 +109,7 @@ impl Diagnostics {
     }
 }
 
-fn locate(source: &str, mistake: Mistake) -> Diagnostic {
+fn locate(source: &str, mistake: ParseError) -> Diagnostic {
     let span = within(source, mistake.span);
     let before = &source[..span.start];
     let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);
@@ -137,10 +137,10 @@ fn within(source: &str, span: Span) -> Span {
 #[cfg(test)]
 mod tests {
     use super::Diagnostics;
-    use crate::mistake::Mistake;
+    use crate::parse_error::ParseError;
 
     fn check(source: &str, span: std::ops::Range<usize>, place: (usize, usize)) {
-        let mistake = Mistake::new(span, "title", "label");
+        let mistake = ParseError::new(span, "title", "label");
         let diagnostics = Diagnostics::new("a.toml", source, vec![mistake]);
         let first = &diagnostics.list()[0];
         assert_eq!((first.line, first.column), place);
@@ -156,7 +156,7 @@ mod tests {
 
     #[test]
     fn colour_is_optional() {
-        let mistake = Mistake::new(0..1, "title", "label");
+        let mistake = ParseError::new(0..1, "title", "label");
         let diagnostics = Diagnostics::new("a.toml", "a = 1", vec![mistake]);
         assert!(diagnostics.render(true).contains('\u{1b}'));
         assert!(!diagnostics.render(false).contains('\u{1b}'));

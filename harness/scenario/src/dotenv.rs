@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 
 use crate::interpolation::{Lookup, Unusable, interpolate, is_in_name};
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 
 pub(crate) type Variables = BTreeMap<String, String>;
 
@@ -30,11 +30,12 @@ pub(crate) struct Dotenv<'a> {
 
 impl Dotenv<'_> {
     /// Errors: the first mistake.
-    pub fn read(&mut self, text: &str) -> Result<(), Mistake> {
+    pub fn read(&mut self, text: &str) -> Result<(), ParseError> {
         let mut rest = text.trim_start();
         while let Some(line) = rest.lines().next() {
             let at = text.len() - rest.len();
-            let mistake = |why: Unusable| Mistake::new(at..at + line.len(), why.title, why.label);
+            let mistake =
+                |why: Unusable| ParseError::new(at..at + line.len(), why.title, why.label);
             rest = match line.starts_with('#') {
                 true => &rest[line.len()..],
                 false => self.assign(rest, line).map_err(mistake)?,

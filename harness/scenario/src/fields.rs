@@ -10,7 +10,7 @@ use wrack_history::SmolStr;
 
 use crate::diagnostic::Span;
 use crate::findings::Findings;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::sections;
 use crate::suggestion::{nearest, quoted};
 use crate::value;
@@ -73,7 +73,7 @@ impl<'a> Fields<'a> {
             let path = key_path(&self.path_of(key));
             let title = format!("missing section `[{path}]`");
             let label = format!("`[{path}]` is required");
-            let mistake = Mistake::new(self.span.clone(), title, label).of_absence();
+            let mistake = ParseError::new(self.span.clone(), title, label).of_absence();
             self.report(match path.as_str() {
                 "design" => mistake.help("or run the scenario on a system, with `--system FILE`"),
                 _ => mistake,
@@ -125,7 +125,7 @@ impl<'a> Fields<'a> {
     pub fn read<T>(
         &mut self,
         key: &'static str,
-        read: impl Fn(&'a Item<'a>) -> Result<T, Mistake>,
+        read: impl Fn(&'a Item<'a>) -> Result<T, ParseError>,
     ) -> Option<T> {
         let item = self.get(key)?;
         self.keep(key, read(item))
@@ -135,7 +135,7 @@ impl<'a> Fields<'a> {
     pub fn read_required<T>(
         &mut self,
         key: &'static str,
-        read: impl Fn(&'a Item<'a>) -> Result<T, Mistake>,
+        read: impl Fn(&'a Item<'a>) -> Result<T, ParseError>,
     ) -> Option<T> {
         let item = self.need(key)?;
         self.keep(key, read(item))
@@ -145,7 +145,7 @@ impl<'a> Fields<'a> {
     pub fn look_up<T>(
         &mut self,
         key: &'static str,
-        find: impl FnOnce(SmolStr, Span) -> Result<T, Mistake>,
+        find: impl FnOnce(SmolStr, Span) -> Result<T, ParseError>,
     ) -> Option<T> {
         let name = self.read_required(key, value::name)?;
         self.accept(find(name, self.place_of(key)))
@@ -154,7 +154,7 @@ impl<'a> Fields<'a> {
     /// Reports `key` if the table has it. `why` follows the key in the title.
     pub fn refuse(&mut self, key: &'static str, why: &str) {
         if let Some(item) = self.get(key) {
-            self.report(Mistake::new(item.span(), format!("`{key}` {why}"), "remove it"));
+            self.report(ParseError::new(item.span(), format!("`{key}` {why}"), "remove it"));
         }
     }
 
@@ -178,14 +178,14 @@ impl<'a> Fields<'a> {
             [] => {
                 let title = format!("`{}` needs one of {}", key_path(&self.path), quoted(keys));
                 self.report(
-                    Mistake::new(self.span.clone(), title, "none of them is set").of_absence(),
+                    ParseError::new(self.span.clone(), title, "none of them is set").of_absence(),
                 );
                 None
             }
             [one] => Some(one),
             [(first, _), (second, item), ..] => {
                 let title = format!("`{first}` and `{second}` cannot be combined");
-                self.report(Mistake::new(item.span(), title, "set only one of them"));
+                self.report(ParseError::new(item.span(), title, "set only one of them"));
                 None
             }
         }
@@ -202,17 +202,17 @@ impl<'a> Fields<'a> {
     }
 
     /// Adds a mistake to the findings.
-    pub fn report(&self, mistake: Mistake) {
+    pub fn report(&self, mistake: ParseError) {
         self.findings.report(mistake);
     }
 
     /// The value; or `None`, after reporting its mistake.
-    pub fn accept<T>(&self, result: Result<T, Mistake>) -> Option<T> {
+    pub fn accept<T>(&self, result: Result<T, ParseError>) -> Option<T> {
         result.map_err(|mistake| self.report(mistake)).ok()
     }
 
     /// The value; or `None`, after reporting its mistake with the key in front.
-    pub fn keep<T>(&self, key: &str, result: Result<T, Mistake>) -> Option<T> {
+    pub fn keep<T>(&self, key: &str, result: Result<T, ParseError>) -> Option<T> {
         self.accept(result.map_err(|mistake| mistake.of_key(&key_path(&self.path_of(key)))))
     }
 
@@ -225,7 +225,7 @@ impl<'a> Fields<'a> {
         let place = if place.is_empty() { String::new() } else { format!(" in `{place}`") };
         let (title, label) =
             (format!("missing key `{key}`{place}"), format!("`{key}` is required"));
-        let mistake = Mistake::new(self.span.clone(), title, label).of_absence();
+        let mistake = ParseError::new(self.span.clone(), title, label).of_absence();
         // Without a name or kind, the other keys of a table are not known, so none of them is reported.
         let others = self.table.into_iter().flatten().map(|(other, _)| &**other.get_ref());
         let unread: Vec<&str> = others.filter(|other| !self.known.contains(other)).collect();
@@ -280,13 +280,13 @@ fn misspelling(written: &str, meant: &str) -> String {
     format!("is `{written}` a misspelling of `{meant}`?")
 }
 
-fn unknown_key(key: &str, span: Span, path: &str, known: &[&str]) -> Mistake {
+fn unknown_key(key: &str, span: Span, path: &str, known: &[&str]) -> ParseError {
     let (place, here) = match key_path(path) {
         place if place.is_empty() => ("at the top level".into(), "at the top level".into()),
         place => (format!("in `{place}`"), format!("of `{place}`")),
     };
     let mistake =
-        Mistake::new(span, format!("unknown key `{key}` {place}"), format!("not a key {here}"));
+        ParseError::new(span, format!("unknown key `{key}` {place}"), format!("not a key {here}"));
     let mistake = match nearest(key, known) {
         Some(near) => mistake.help(format!("did you mean `{near}`?")),
         None => mistake,

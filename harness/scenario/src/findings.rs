@@ -3,12 +3,12 @@
 use std::cell::RefCell;
 
 use crate::diagnostic::Diagnostics;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 
 /// The mistakes and defaults that were found so far.
 #[derive(Default)]
 pub(crate) struct Findings {
-    mistakes: RefCell<Vec<Mistake>>,
+    mistakes: RefCell<Vec<ParseError>>,
     defaults: RefCell<Vec<(String, String)>>,
     /// The mistakes of the files that it names.
     pub of_others: RefCell<Vec<Diagnostics>>,
@@ -16,12 +16,12 @@ pub(crate) struct Findings {
 
 impl Findings {
     /// Adds a mistake.
-    pub fn report(&self, mistake: Mistake) {
+    pub fn report(&self, mistake: ParseError) {
         self.mistakes.borrow_mut().push(mistake);
     }
 
     /// Adds these mistakes.
-    pub fn report_all(&self, mistakes: impl IntoIterator<Item = Mistake>) {
+    pub fn report_all(&self, mistakes: impl IntoIterator<Item = ParseError>) {
         self.mistakes.borrow_mut().extend(mistakes);
     }
 
@@ -43,7 +43,7 @@ impl Findings {
     }
 
     /// The mistakes and the defaults, in the order in which they were found.
-    pub fn into_parts(self) -> (Vec<Mistake>, Vec<(String, String)>) {
+    pub fn into_parts(self) -> (Vec<ParseError>, Vec<(String, String)>) {
         (self.mistakes.into_inner(), self.defaults.into_inner())
     }
 }

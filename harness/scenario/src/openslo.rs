@@ -22,7 +22,7 @@ mod unused;
 
 use toml::de::DeTable;
 
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::scenario::Objective;
 use crate::writer;
 
@@ -39,7 +39,7 @@ pub fn read(
     text: &str,
     _: &wrack_history::Catalogue,
 ) -> Result<Vec<Objective>, crate::Diagnostics> {
-    let mistake = Mistake::new(0..0, "this build does not support OpenSLO files", "unsupported");
+    let mistake = ParseError::new(0..0, "this build does not support OpenSLO files", "unsupported");
     let why = wrack_history::built_without!("openslo");
     Err(crate::Diagnostics::new(path, text, vec![mistake.help(why)]))
 }
@@ -81,6 +81,6 @@ pub(crate) fn report_not_imported(root: &mut crate::fields::Fields) {
             Some(_) => "files are only imported by the `wrack` command and by tests",
             None => "expected the path of a file",
         };
-        root.report(Mistake::new(item.span(), title, label));
+        root.report(ParseError::new(item.span(), title, label));
     }
 }

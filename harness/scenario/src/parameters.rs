@@ -11,7 +11,7 @@ use wrack_history::setting::{Delay, Setting, Settings};
 
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::scope::Scope;
 use crate::target;
 use crate::value;
@@ -57,7 +57,7 @@ fn judge_together(fields: &Fields, infos: &[ParameterInfo], given: &mut Given) {
     let find = |info: &ParameterInfo| info.contradiction.and_then(|find| find(&given.settings));
     for Contradiction { parameter, reason } in infos.iter().filter_map(find).collect::<Vec<_>>() {
         let place = fields.place_of(parameter);
-        fields.report(Mistake::new(place, reason, "conflicts with the other settings"));
+        fields.report(ParseError::new(place, reason, "conflicts with the other settings"));
         given.sound = false;
     }
 }
@@ -102,7 +102,7 @@ pub(crate) fn setting<'a>(
     }
 }
 
-fn simple(kind: ParameterKind, item: &Item) -> Result<Setting, Mistake> {
+fn simple(kind: ParameterKind, item: &Item) -> Result<Setting, ParseError> {
     Ok(match kind {
         ParameterKind::Duration => Setting::Duration(value::duration(item)?),
         ParameterKind::Offset => Setting::Offset(value::offset(item)?),
@@ -150,7 +150,7 @@ impl Given {
     pub fn positive(&self, fields: &Fields, names: &[&'static str]) {
         for name in names {
             if let (Some(0), Some(span)) = (self.settings.duration(name), self.span(name)) {
-                let mistake = Mistake::new(span, "must be longer than zero", "is zero");
+                let mistake = ParseError::new(span, "must be longer than zero", "is zero");
                 fields.keep::<()>(name, Err(mistake));
             }
         }

@@ -12,8 +12,8 @@ use wrack_history::{SmolStr, gameday::Sign, metric, shell};
 
 use crate::diagnostic::Diagnostics;
 use crate::fields::{Fields, Item};
-use crate::mistake::Mistake;
 use crate::objective::{ERROR_BUDGET, metric_of};
+use crate::parse_error::ParseError;
 use crate::policy;
 use crate::reader::{File, read_file};
 use crate::scenario::{Expectation, Scenario};
@@ -155,7 +155,7 @@ pub fn read_playlist(
 fn limited(list: Vec<Fields<'_>>) -> impl Iterator<Item = Fields<'_>> {
     if let Some(one) = list.get(LIST_MAX) {
         let title = format!("this list has more than {LIST_MAX} entries");
-        one.report(Mistake::new(one.span.clone(), title, "the first one above the limit"));
+        one.report(ParseError::new(one.span.clone(), title, "the first one above the limit"));
     }
     list.into_iter().take(LIST_MAX)
 }
@@ -225,12 +225,12 @@ impl Reading<'_> {
     fn plan(&self, fields: &mut Fields) -> Option<Plan> {
         let scenario = fields.read_required("scenario", |item| {
             (self.open)(&value::words(item)?)
-                .map_err(|why| Mistake::new(item.span(), why, "cannot be run"))
+                .map_err(|why| ParseError::new(item.span(), why, "cannot be run"))
         });
         let seeds = fields.read("seeds", policy::seeds).unwrap_or(0..1);
         if seeds.end - seeds.start > SEEDS_MAX {
             let title = format!("a step runs at most {SEEDS_MAX} seeds");
-            let mistake = Mistake::new(fields.place_of("seeds"), title, "too many");
+            let mistake = ParseError::new(fields.place_of("seeds"), title, "too many");
             fields.report(mistake.help(shell::named("use `wrack sweep` to run more seeds")));
         }
         let variant = fields.get("variant");
@@ -257,7 +257,7 @@ impl Reading<'_> {
             && !matches!(sign, Sign::Alert(_))
         {
             let title = "`within` is only valid for an `alert`";
-            fields.report(Mistake::new(item.span(), title, "remove it"));
+            fields.report(ParseError::new(item.span(), title, "remove it"));
         }
         fields.finish();
         Some(Signal { sign: sign?, within_ns })
@@ -277,7 +277,7 @@ impl Reading<'_> {
         };
         if !possible && !steps.is_empty() {
             let title = "no step has the objective or alert of this condition";
-            fields.report(Mistake::new(fields.span.clone(), title, "can never match"));
+            fields.report(ParseError::new(fields.span.clone(), title, "can never match"));
         }
         fields.finish();
         Some(Stop { sign: sign?, because })
@@ -331,11 +331,11 @@ fn declared(scenario: &Scenario) -> Vec<String> {
     names
 }
 
-fn alerting(item: &Item, scenario: Option<&Scenario>) -> Result<(), Mistake> {
+fn alerting(item: &Item, scenario: Option<&Scenario>) -> Result<(), ParseError> {
     match scenario {
         Some(scenario) if scenario.alert.is_none() => {
             let title = format!("`{}` has no `[alert]` section", scenario.name);
-            let mistake = Mistake::new(item.span(), title, "can never fire");
+            let mistake = ParseError::new(item.span(), title, "can never fire");
             Err(mistake.help("add an `[alert]` section with an `objective` to the scenario"))
         }
         _ => Ok(()),

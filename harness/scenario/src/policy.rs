@@ -11,7 +11,7 @@ use wrack_history::{SmolStr, metric};
 use crate::diagnostic::{Diagnostics, Span};
 use crate::fields::{Fields, Item};
 use crate::findings::Findings;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::suggestion::find;
 use crate::{syntax, value};
 
@@ -150,7 +150,7 @@ fn distinct<T, K: PartialEq>(
         if let Some((key_of, one)) = read(&mut fields) {
             if let Some((_, first)) = keys.iter().find(|(known, _)| *known == key_of) {
                 let title = format!("duplicate `{key}` entry");
-                let mistake = Mistake::new(span.clone(), title, "repeated here");
+                let mistake = ParseError::new(span.clone(), title, "repeated here");
                 fields.report(mistake.related(first.clone(), "first entry"));
             }
             keys.push((key_of, span));
@@ -184,7 +184,7 @@ fn tolerance(fields: &mut Fields, metrics: &[&MetricInfo]) -> Option<(SmolStr, T
 }
 
 /// A value in the unit of a metric.
-fn amount(item: &Item, info: &MetricInfo) -> Result<u64, Mistake> {
+fn amount(item: &Item, info: &MetricInfo) -> Result<u64, ParseError> {
     match info.kind {
         ParameterKind::PerMillion => value::share(item).map(u64::from),
         ParameterKind::Integer { .. } => value::whole(item, 0, SEED_MAX).map(|count| count as u64),
@@ -193,18 +193,18 @@ fn amount(item: &Item, info: &MetricInfo) -> Result<u64, Mistake> {
 }
 
 /// `"0..20"`.
-pub(crate) fn seeds(item: &Item) -> Result<Range<u64>, Mistake> {
+pub(crate) fn seeds(item: &Item) -> Result<Range<u64>, ParseError> {
     let text = value::text(item)?;
     let number = |text: &str| text.parse().ok().filter(|seed| *seed <= SEED_MAX as u64);
     let range = text.split_once("..").and_then(|(first, end)| Some(number(first)?..number(end)?));
     range.filter(|range| !range.is_empty()).ok_or_else(|| {
         let title = format!("\"{text}\" is not a range of seeds");
-        Mistake::new(item.span(), title, "expected A..B with A < B, such as \"0..20\"")
+        ParseError::new(item.span(), title, "expected A..B with A < B, such as \"0..20\"")
     })
 }
 
 /// A number from 1, or `"all"`.
-fn count_or_all(item: &Item) -> Result<u64, Mistake> {
+fn count_or_all(item: &Item) -> Result<u64, ParseError> {
     match item.get_ref().as_str() {
         Some("all") => Ok(u64::MAX),
         Some(_) => Err(value::mismatch(item, "a whole number or \"all\"")),
@@ -213,7 +213,7 @@ fn count_or_all(item: &Item) -> Result<u64, Mistake> {
 }
 
 /// `2027-01-31`, a date of TOML.
-fn date(item: &Item) -> Result<Date, Mistake> {
+fn date(item: &Item) -> Result<Date, ParseError> {
     let date = match item.get_ref() {
         DeValue::Datetime(given) if given.time.is_none() => given.date,
         _ => None,

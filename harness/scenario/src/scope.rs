@@ -11,7 +11,7 @@ use wrack_history::fault::failpoints::FUNCTION;
 use wrack_history::{SmolStr, shell};
 
 use crate::diagnostic::Span;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::suggestion::{position, unknown};
 use crate::system::System;
 use crate::system::own::OwnOperation;
@@ -102,7 +102,7 @@ impl<'a> Scope<'a> {
     }
 
     /// Checks the name of a node.
-    pub fn node(&self, name: &str, span: Span) -> Result<(), Mistake> {
+    pub fn node(&self, name: &str, span: Span) -> Result<(), ParseError> {
         let Some(nodes) = &self.nodes else {
             return Ok(());
         };
@@ -113,13 +113,13 @@ impl<'a> Scope<'a> {
         let lacks = |resized: &&Resized| !resized.nodes.iter().any(|node| node == name);
         self.resized.iter().find(lacks).map_or(Ok(()), |resized| {
             let title = format!("variant `{}` has no node `{name}`", resized.variant);
-            let mistake = Mistake::new(span, title, "does not exist in that variant");
+            let mistake = ParseError::new(span, title, "does not exist in that variant");
             Err(mistake.related(resized.span.clone(), "this changes its nodes"))
         })
     }
 
     /// Checks the name of a node or client.
-    pub fn member(&self, name: &str, span: Span) -> Result<(), Mistake> {
+    pub fn member(&self, name: &str, span: Span) -> Result<(), ParseError> {
         match client_number(name) {
             Some(_) => self.client(name, span).map(drop),
             None => self.node(name, span),
@@ -127,7 +127,7 @@ impl<'a> Scope<'a> {
     }
 
     /// Checks the name of a client, and returns its index, from 0.
-    pub fn client(&self, name: &str, span: Span) -> Result<u32, Mistake> {
+    pub fn client(&self, name: &str, span: Span) -> Result<u32, ParseError> {
         let number = client_number(name);
         let clients = self.clients.unwrap_or(u32::MAX);
         if let Some(number) = number.filter(|number| (1..=clients).contains(number)) {
@@ -138,11 +138,11 @@ impl<'a> Scope<'a> {
             None => format!("`{name}` is not a client"),
         };
         let help = format!("the clients are `client-1` to `client-{clients}`");
-        Err(Mistake::new(span, title, "no such client").help(help))
+        Err(ParseError::new(span, title, "no such client").help(help))
     }
 
     /// Checks the name of a role.
-    pub fn role(&self, name: &str, span: Span) -> Result<(), Mistake> {
+    pub fn role(&self, name: &str, span: Span) -> Result<(), ParseError> {
         match self.design {
             Some(design) if !design.roles.contains(&name) => {
                 let what = format!("role of `{}`", design.name);
@@ -153,7 +153,7 @@ impl<'a> Scope<'a> {
     }
 
     /// Checks the name of a failpoint.
-    pub fn failpoint(&self, name: &str, span: Span) -> Result<(), Mistake> {
+    pub fn failpoint(&self, name: &str, span: Span) -> Result<(), ParseError> {
         let Some(design) = self.design else {
             return Ok(());
         };
@@ -173,23 +173,23 @@ impl<'a> Scope<'a> {
     }
 
     /// Checks that the file is for a running system, which this key needs.
-    pub fn running(&self, key: &str, span: Span) -> Result<(), Mistake> {
+    pub fn running(&self, key: &str, span: Span) -> Result<(), ParseError> {
         if self.system.as_ref().is_some_and(|system| system.programs.is_none()) {
             return Ok(());
         }
         let title = format!("`{key}` needs a running system with `[system.client]`");
-        Err(Mistake::new(span, title, "has no effect here").help("remove it, or add `--system`"))
+        Err(ParseError::new(span, title, "has no effect here").help("remove it, or add `--system`"))
     }
 
     /// Checks the name of a kind of messages.
-    pub fn messages(&self, name: &str, span: Span) -> Result<(), Mistake> {
+    pub fn messages(&self, name: &str, span: Span) -> Result<(), ParseError> {
         let Some(design) = self.design else { return Ok(()) };
         position("kind of messages", name, span, &[MESSAGES, &names(design.messages)].concat())
             .map(drop)
     }
 
     /// Checks whether the design has what a fault needs.
-    pub fn fault(&self, fault: &FaultInfo, span: Span) -> Result<(), Mistake> {
+    pub fn fault(&self, fault: &FaultInfo, span: Span) -> Result<(), ParseError> {
         let Some(design) = self.design else {
             return Ok(());
         };
@@ -210,7 +210,7 @@ impl<'a> Scope<'a> {
             [] => format!("`{}` has none of this type", design.name),
             _ => format!("`{}` has {}", design.name, known.join(", ")),
         };
-        Err(Mistake::new(span, title, "can never have an effect").help(help))
+        Err(ParseError::new(span, title, "can never have an effect").help(help))
     }
 
     fn engine(&self) -> Option<&'static EngineInfo> {
@@ -221,16 +221,16 @@ impl<'a> Scope<'a> {
     }
 
     /// Checks whether the engine supports the fault.
-    pub fn injected(&self, fault: &FaultInfo, span: Span) -> Result<(), Mistake> {
+    pub fn injected(&self, fault: &FaultInfo, span: Span) -> Result<(), ParseError> {
         if self.system.as_ref().is_some_and(|system| system.needs_virtual_time(fault.name)) {
             let title = format!("`{}` needs virtual time", fault.name);
-            let mistake = Mistake::new(span, title, "not possible in real time");
+            let mistake = ParseError::new(span, title, "not possible in real time");
             return Err(mistake.help("add `--time virtual`, or `time = \"virtual\"` to `[system]`"));
         }
         match self.engine() {
             Some(engine) if engine.faults_refused.contains(&fault.name) => {
                 let title = format!("`{}` cannot be injected on {}", fault.name, engine.name);
-                Err(Mistake::new(span, title, "not supported by this engine")
+                Err(ParseError::new(span, title, "not supported by this engine")
                     .help(shell::named(OTHER_ENGINE)))
             }
             _ => Ok(()),
@@ -238,7 +238,7 @@ impl<'a> Scope<'a> {
     }
 
     /// Checks whether the engine supports the design and this number of nodes.
-    pub fn node_count(&self, nodes: &[SmolStr], span: Span) -> Result<(), Mistake> {
+    pub fn node_count(&self, nodes: &[SmolStr], span: Span) -> Result<(), ParseError> {
         let (asked, engine) = (self.catalogue.engine, self.engine());
         if let (Some(asked), Some(engine), Some(design)) = (asked, engine, self.design)
             && asked.name != engine.name
@@ -246,21 +246,21 @@ impl<'a> Scope<'a> {
         {
             let title = format!("the service `{}` does not run on {}", design.name, asked.name);
             let help = format!("omit --engine, or use {}", engine.name);
-            return Err(Mistake::new(span, title, "needs its own engine").help(help));
+            return Err(ParseError::new(span, title, "needs its own engine").help(help));
         }
         let limit = engine.and_then(|engine| Some((engine, engine.nodes_max?)));
         match limit {
             Some((engine, most)) if nodes.len() > most as usize => {
                 let title = format!("{} nodes are too many for {}", nodes.len(), engine.name);
                 let label = format!("it supports at most {most}");
-                Err(Mistake::new(span, title, label).help(shell::named(OTHER_ENGINE)))
+                Err(ParseError::new(span, title, label).help(shell::named(OTHER_ENGINE)))
             }
             _ => Ok(()),
         }
     }
 
     /// Checks the name of a fact that triggers a fault.
-    pub fn fact(&self, name: &str, span: Span) -> Result<(), Mistake> {
+    pub fn fact(&self, name: &str, span: Span) -> Result<(), ParseError> {
         let Some(design) = self.design else {
             return Ok(());
         };
@@ -290,7 +290,7 @@ pub(crate) fn names(docs: &[NamedDoc]) -> Vec<&'static str> {
 }
 
 /// Adds how to write a role or a group, if the file uses its name like that of a node.
-fn hint_at_form(mistake: Mistake, name: &str, roles: &[&str]) -> Mistake {
+fn hint_at_form(mistake: ParseError, name: &str, roles: &[&str]) -> ParseError {
     match name {
         "minority" | "majority" | "all" | "clients" => {
             mistake.help(format!("for a group write {{ some = \"{name}\" }}"))

@@ -17,7 +17,7 @@ use toml::de::{DeTable, DeValue};
 use wrack_redaction::{is_searchable, is_word, url_passwords};
 
 use crate::diagnostic::Span;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 pub use secrets::Secrets;
 pub(crate) use secrets::Source;
 
@@ -29,7 +29,7 @@ pub(crate) struct Redacted {
     pub text: String,
     pub secrets: Secrets,
     /// Secrets that also appear unmarked elsewhere. They are replaced there, too.
-    pub mistakes: Vec<Mistake>,
+    pub mistakes: Vec<ParseError>,
 }
 
 /// Replaces every marked text with its placeholder.
@@ -115,7 +115,7 @@ impl Placeholders {
     }
 
     /// Replaces secrets that appear elsewhere, in a comment or another text, and reports them.
-    fn mask_unmarked(&self, mut text: String) -> (String, Vec<Mistake>) {
+    fn mask_unmarked(&self, mut text: String) -> (String, Vec<ParseError>) {
         let mut mistakes = Vec::new();
         // Longest first: one secret may be part of another.
         let mut names: Vec<_> = self.names.iter().collect();
@@ -131,8 +131,9 @@ impl Placeholders {
                 from = start + name.len();
                 let title = format!("the text marked as `{name}` also appears here unmarked");
                 let help = "remove it, or mark it as well: { secret = \"…\" }";
-                mistakes
-                    .push(Mistake::new(start..from, title, "would reveal the secret").help(help));
+                mistakes.push(
+                    ParseError::new(start..from, title, "would reveal the secret").help(help),
+                );
             }
         }
         (text, mistakes)

@@ -1,17 +1,17 @@
 //! "Did you mean": suggests the most similar name, and lists the names that exist.
 
 use crate::diagnostic::Span;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 
 /// The maximum number of names in a message.
 const LISTED_MAX: usize = 32;
 
 /// The mistake that `name` is not among `names`. `what` is the type of the name: `fault`, or with
 /// its owner ``role of `raft` ``.
-pub(crate) fn unknown(what: &str, name: &str, span: Span, names: &[&str]) -> Mistake {
+pub(crate) fn unknown(what: &str, name: &str, span: Span, names: &[&str]) -> ParseError {
     let (noun, of) = what.split_at(what.find(" of ").unwrap_or(what.len()));
     let title = format!("unknown {noun} `{name}`{of}");
-    suggest(Mistake::new(span, title, format!("no such {noun}")), name, names)
+    suggest(ParseError::new(span, title, format!("no such {noun}")), name, names)
 }
 
 /// The one of `all` that has this name. Errors: the name is [`unknown`].
@@ -20,7 +20,7 @@ pub(crate) fn find<T: Copy>(
     (name, span): (&str, Span),
     all: &[T],
     name_of: impl Fn(T) -> &'static str,
-) -> Result<T, Mistake> {
+) -> Result<T, ParseError> {
     let names: Vec<&str> = all.iter().map(|one| name_of(*one)).collect();
     position(what, name, span, &names).map(|position| all[position])
 }
@@ -31,12 +31,12 @@ pub(crate) fn position(
     name: &str,
     span: Span,
     names: &[&str],
-) -> Result<usize, Mistake> {
+) -> Result<usize, ParseError> {
     names.iter().position(|known| *known == name).ok_or_else(|| unknown(what, name, span, names))
 }
 
 /// Adds the most similar name, if one is similar enough, and the names that exist.
-pub(crate) fn suggest(mut mistake: Mistake, name: &str, names: &[&str]) -> Mistake {
+pub(crate) fn suggest(mut mistake: ParseError, name: &str, names: &[&str]) -> ParseError {
     if let Some(near) = nearest(name, names) {
         mistake = mistake.help(format!("did you mean `{near}`?"));
     }

@@ -8,11 +8,11 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue, Error};
 
 use crate::diagnostic::Span;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 
 /// The syntax errors of a file.
 pub(crate) struct Syntax {
-    mistakes: Vec<Mistake>,
+    mistakes: Vec<ParseError>,
     /// Lines and values that were not parsed correctly.
     broken: Vec<Span>,
 }
@@ -49,16 +49,16 @@ pub(crate) fn parse(text: &str) -> (Spanned<DeTable<'_>>, Syntax) {
 
 impl Syntax {
     /// Combines syntax errors with the mistakes in the parts that were parsed correctly.
-    pub fn join(mut self, meaning: Vec<Mistake>) -> Vec<Mistake> {
+    pub fn join(mut self, meaning: Vec<ParseError>) -> Vec<ParseError> {
         if self.mistakes.is_empty() {
             return meaning;
         }
-        let trusted = |mistake: &Mistake| {
+        let trusted = |mistake: &ParseError| {
             let (start, end) = (mistake.span.start, mistake.span.end);
             let mut broken = self.broken.iter();
             !broken.any(|broken| broken.start < end && start < broken.end)
         };
-        let is_located = |mistake: &Mistake| !mistake.absence && !mistake.span.is_empty();
+        let is_located = |mistake: &ParseError| !mistake.absence && !mistake.span.is_empty();
         let apart = meaning.into_iter().filter(|mistake| is_located(mistake) && trusted(mistake));
         self.mistakes.extend(apart);
         self.mistakes
@@ -69,18 +69,18 @@ fn place(error: &Error) -> Span {
     error.span().unwrap_or(0..0)
 }
 
-fn mistake(error: &Error, text: &str) -> Mistake {
+fn mistake(error: &Error, text: &str) -> ParseError {
     let (span, message) = (place(error), error.message());
     let (title, label) = message.split_once(", ").unwrap_or((message, "here"));
     let unquoted = title.contains("must be quoted");
     match text.get(span.clone()).map(str::trim) {
-        Some("") if unquoted => Mistake::new(span, "invalid TOML: missing value", "add a value"),
+        Some("") if unquoted => ParseError::new(span, "invalid TOML: missing value", "add a value"),
         Some(bare) if unquoted && !bare.contains(['"', '\\']) => {
             let help = format!("write \"{bare}\"");
-            Mistake::new(span, format!("invalid TOML: {title}"), "a string without quotes")
+            ParseError::new(span, format!("invalid TOML: {title}"), "a string without quotes")
                 .help(help)
         }
-        _ => Mistake::new(span, format!("invalid TOML: {title}"), label),
+        _ => ParseError::new(span, format!("invalid TOML: {title}"), label),
     }
 }
 
@@ -101,14 +101,14 @@ fn is_unclosed(error: &Error) -> bool {
 }
 
 /// The parser reports an unclosed value at the end of the file. The diagnostic points at its start.
-fn never_closed(error: &Error, value: &Span) -> Mistake {
+fn never_closed(error: &Error, value: &Span) -> ParseError {
     let what = match error.message() {
         message if message.starts_with("unclosed array") => "array",
         message if message.starts_with("unclosed") => "inline table",
         _ => "string",
     };
     let opening = value.start..value.start + if what == "string" { 3 } else { 1 };
-    Mistake::new(opening, format!("invalid TOML: the {what} is never closed"), "opened here")
+    ParseError::new(opening, format!("invalid TOML: the {what} is never closed"), "opened here")
 }
 
 /// The range of bytes of all lines that `span` touches.

@@ -27,7 +27,7 @@ use wrack_history::{Catalogue, SmolStr, shell};
 
 use crate::abilities::{Isolation, OF_PROCESSES};
 use crate::diagnostic::Diagnostics;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::reader::{File, read_file};
 use crate::secret::Secrets;
 use crate::sections;
@@ -419,7 +419,7 @@ pub fn read_system(path: &str, text: &str, catalogue: &Catalogue) -> Result<Syst
         let system = sections::system::read(&mut root, path, catalogue);
         if let Some(client) = root.get("client") {
             let mistake =
-                Mistake::new(client.span(), "`[client]` belongs in a scenario", "unknown here");
+                ParseError::new(client.span(), "`[client]` belongs in a scenario", "unknown here");
             root.report(mistake.help("describe how clients send operations in `[system.client]`"));
         }
         root.finish();

@@ -9,7 +9,7 @@ use wrack_history::{SmolStr, Target};
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item, key_path};
 use crate::findings::Findings;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::scope::Scope;
 use crate::value;
 
@@ -74,7 +74,7 @@ fn table(mut fields: Fields, scope: &Scope) -> Option<Target> {
     target
 }
 
-fn read_form(form: &str, item: &Item) -> Result<Target, Mistake> {
+fn read_form(form: &str, item: &Item) -> Result<Target, ParseError> {
     Ok(match form {
         "role" => Target::Role(value::name(item)?),
         "random" => Target::Random(value::name(item)?),
@@ -88,22 +88,22 @@ fn read_form(form: &str, item: &Item) -> Result<Target, Mistake> {
         _ if value::flag(item)? => Target::Source,
         _ => {
             let title = "`source = false` selects no node";
-            return Err(Mistake::new(item.span(), title, "write `true`"));
+            return Err(ParseError::new(item.span(), title, "write `true`"));
         }
     })
 }
 
-fn can_match(target: &Target, span: Span, scope: &Scope) -> Result<(), Mistake> {
+fn can_match(target: &Target, span: Span, scope: &Scope) -> Result<(), ParseError> {
     let nodes = scope.nodes.as_ref().map(|nodes| nodes.len() as u32);
     match (target, nodes) {
         (Target::Role(role) | Target::Random(role), _) => scope.role(role, span),
         (Target::Count(count), Some(nodes)) if *count > nodes => {
             let title = format!("there are fewer than {count} nodes");
-            Err(Mistake::new(span, title, format!("the design has {nodes}")))
+            Err(ParseError::new(span, title, format!("the design has {nodes}")))
         }
         (Target::Minority, Some(nodes)) if nodes < 3 => {
             let title = format!("a design with {nodes} nodes has no minority");
-            Err(Mistake::new(span, title, "can never match"))
+            Err(ParseError::new(span, title, "can never match"))
         }
         _ => Ok(()),
     }
@@ -133,7 +133,7 @@ fn list<'a>(item: &'a Item<'a>, path: &str, findings: &Findings) -> Option<&'a [
     let array = item.get_ref().as_array();
     let mistake = match array {
         Some(array) if !array.is_empty() => return Some(array),
-        Some(_) => Mistake::new(item.span(), "an empty group", "name at least one"),
+        Some(_) => ParseError::new(item.span(), "an empty group", "name at least one"),
         None => value::mismatch(item, "groups such as [[\"n1\", \"n2\"], [\"n3\"]]"),
     };
     findings.report(mistake.of_key(&key_path(path)));

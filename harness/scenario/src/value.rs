@@ -6,14 +6,14 @@ use wrack_history::{Catalogue, SmolStr, Value, duration};
 
 use crate::decimal;
 use crate::fields::Item;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::secret;
 use crate::suggestion::suggest;
 
 /// A value of the wrong type.
-pub(crate) fn mismatch(item: &Item, expected: &str) -> Mistake {
+pub(crate) fn mismatch(item: &Item, expected: &str) -> ParseError {
     let title = format!("expected {expected}, found {}", found(item.get_ref()));
-    Mistake::new(item.span(), title, format!("expected {expected}"))
+    ParseError::new(item.span(), title, format!("expected {expected}"))
 }
 
 fn found(value: &DeValue) -> &'static str {
@@ -37,7 +37,7 @@ fn digits<'a>(item: &'a Item) -> Option<&'a str> {
     }
 }
 
-pub(crate) fn text<'a>(item: &'a Item) -> Result<&'a str, Mistake> {
+pub(crate) fn text<'a>(item: &'a Item) -> Result<&'a str, ParseError> {
     item.get_ref().as_str().ok_or_else(|| mismatch(item, "a string"))
 }
 
@@ -48,15 +48,15 @@ pub(crate) fn unmarked<'a, 'b>(item: &'a Item<'b>) -> &'a Item<'b> {
 }
 
 /// A string that is not empty. It can be marked as a secret.
-pub(crate) fn words(item: &Item) -> Result<String, Mistake> {
+pub(crate) fn words(item: &Item) -> Result<String, ParseError> {
     let item = unmarked(item);
     match text(item)?.trim() {
-        "" => Err(Mistake::new(item.span(), "an empty string", "write some text here")),
+        "" => Err(ParseError::new(item.span(), "an empty string", "write some text here")),
         words => Ok(words.into()),
     }
 }
 
-pub(crate) fn name(item: &Item) -> Result<SmolStr, Mistake> {
+pub(crate) fn name(item: &Item) -> Result<SmolStr, ParseError> {
     text(item).map(SmolStr::from)
 }
 
@@ -65,7 +65,7 @@ pub(crate) fn guarantee(
     item: &Item,
     catalogue: &Catalogue,
     (what, others): (&str, &[&str]),
-) -> Result<SmolStr, Mistake> {
+) -> Result<SmolStr, ParseError> {
     let name = name(item)?;
     if others.contains(&name.as_str()) {
         return Ok(name);
@@ -84,17 +84,17 @@ pub(crate) fn guarantee(
 pub(crate) fn list<T>(
     item: &Item,
     expected: &str,
-    read: impl Fn(&Item) -> Result<T, Mistake>,
-) -> Result<Vec<T>, Mistake> {
+    read: impl Fn(&Item) -> Result<T, ParseError>,
+) -> Result<Vec<T>, ParseError> {
     item.get_ref().as_array().ok_or_else(|| mismatch(item, expected))?.iter().map(read).collect()
 }
 
-pub(crate) fn flag(item: &Item) -> Result<bool, Mistake> {
+pub(crate) fn flag(item: &Item) -> Result<bool, ParseError> {
     item.get_ref().as_bool().ok_or_else(|| mismatch(item, "`true` or `false`"))
 }
 
 /// A whole number from `min` to `max`, both included.
-pub(crate) fn whole(item: &Item, min: i64, max: i64) -> Result<i64, Mistake> {
+pub(crate) fn whole(item: &Item, min: i64, max: i64) -> Result<i64, ParseError> {
     let Some(integer) = item.get_ref().as_integer() else {
         let mistake = mismatch(item, "a whole number");
         return Err(match item.get_ref().as_str().map(str::parse::<i64>) {
@@ -108,12 +108,12 @@ pub(crate) fn whole(item: &Item, min: i64, max: i64) -> Result<i64, Mistake> {
             i64::MAX => format!("must be at least {min}"),
             _ => format!("must be from {min} to {max}"),
         };
-        Mistake::new(item.span(), format!("{integer} is out of bounds"), label)
+        ParseError::new(item.span(), format!("{integer} is out of bounds"), label)
     })
 }
 
 /// The argument of an operation. Whole numbers are at most `max`, with either sign.
-pub(crate) fn value(item: &Item, max: i64) -> Result<Value, Mistake> {
+pub(crate) fn value(item: &Item, max: i64) -> Result<Value, ParseError> {
     Ok(match item.get_ref() {
         DeValue::String(text) => Value::Text(text.as_ref().into()),
         DeValue::Boolean(truth) => Value::Bool(*truth),
@@ -125,12 +125,12 @@ pub(crate) fn value(item: &Item, max: i64) -> Result<Value, Mistake> {
     })
 }
 
-pub(crate) fn choice(item: &Item, names: &'static [&'static str]) -> Result<SmolStr, Mistake> {
+pub(crate) fn choice(item: &Item, names: &'static [&'static str]) -> Result<SmolStr, ParseError> {
     let given = text(item)?;
     let found = names.iter().find(|name| **name == given);
     found.map(|name| SmolStr::new_static(name)).ok_or_else(|| {
         let mistake =
-            Mistake::new(item.span(), format!("unknown value `{given}`"), "not a valid value");
+            ParseError::new(item.span(), format!("unknown value `{given}`"), "not a valid value");
         suggest(mistake, given, names)
     })
 }
@@ -141,7 +141,7 @@ fn spelled<T>(
     (what, example): (&str, &str),
     should_be: impl Fn(&str) -> String,
     parse: impl Fn(&str) -> Result<T, String>,
-) -> Result<T, Mistake> {
+) -> Result<T, ParseError> {
     let Some(text) = item.get_ref().as_str() else {
         let mistake = mismatch(item, &format!("{what} such as \"{example}\""));
         return Err(match digits(item) {
@@ -150,7 +150,7 @@ fn spelled<T>(
         });
     };
     parse(text).map_err(|reason| {
-        Mistake::new(item.span(), reason, format!("expected {what} such as \"{example}\""))
+        ParseError::new(item.span(), reason, format!("expected {what} such as \"{example}\""))
     })
 }
 
@@ -168,36 +168,37 @@ fn hundredths(number: &str) -> String {
 }
 
 /// `"150ms"`, in nanoseconds.
-pub(crate) fn duration(item: &Item) -> Result<u64, Mistake> {
+pub(crate) fn duration(item: &Item) -> Result<u64, ParseError> {
     spelled(item, ("a duration", "150ms"), seconds_or_less, duration::parse)
 }
 
 /// `"-2s"`, in nanoseconds.
-pub(crate) fn offset(item: &Item) -> Result<i64, Mistake> {
+pub(crate) fn offset(item: &Item) -> Result<i64, ParseError> {
     spelled(item, ("a signed duration", "-2s"), seconds_or_less, duration::parse_signed)
 }
 
 /// `"2%"`, in millionths.
-pub(crate) fn share(item: &Item) -> Result<u32, Mistake> {
+pub(crate) fn share(item: &Item) -> Result<u32, ParseError> {
     let should_be = |number: &str| format!("\"{}%\"", hundredths(number));
     spelled(item, ("a share", "2%"), should_be, decimal::share)
 }
 
 /// `"50/s"`, per 1,000 seconds.
-pub(crate) fn rate(item: &Item) -> Result<u64, Mistake> {
+pub(crate) fn rate(item: &Item) -> Result<u64, ParseError> {
     spelled(item, ("a rate", "50/s"), |number| format!("\"{number}/s\""), decimal::rate)
 }
 
 /// `"p99"`, in millionths.
-pub(crate) fn quantile(item: &Item) -> Result<u32, Mistake> {
+pub(crate) fn quantile(item: &Item) -> Result<u32, ParseError> {
     let should_be = |number: &str| format!("\"p{}\"", hundredths(number));
     spelled(item, ("a quantile", "p99"), should_be, decimal::quantile)
 }
 
 /// A positive number in thousandths, up to ten.
-pub(crate) fn milli(item: &Item) -> Result<u32, Mistake> {
+pub(crate) fn milli(item: &Item) -> Result<u32, ParseError> {
     let number = digits(item).ok_or_else(|| mismatch(item, "a number"))?;
-    decimal::milli(number).map_err(|reason| Mistake::new(item.span(), reason, "from 0.001 to 10"))
+    decimal::milli(number)
+        .map_err(|reason| ParseError::new(item.span(), reason, "from 0.001 to 10"))
 }
 
 #[cfg(test)]

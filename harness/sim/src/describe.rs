@@ -1,4 +1,6 @@
 //! What a message is about, from its serialised form: the name of its variant, and the tags in it.
+//!
+//! Every trace has this, so it is found without building a [`Term`](wrack_history::term::Term).
 
 use std::fmt::{self, Debug};
 
@@ -131,10 +133,6 @@ impl Serializer for &mut Walk {
 
     fn serialize_struct_variant(self, _: Name, _: u32, variant: Name, _: usize) -> Walked<Self> {
         Ok(self.enter(Some(variant)))
-    }
-
-    fn is_human_readable(&self) -> bool {
-        false
     }
 }
 

@@ -1,6 +1,7 @@
 //! A design: nodes that together provide guarantees, and the named variants that break them.
 
 use wrack_history::catalogue::DesignInfo;
+use wrack_history::typed_trace::MessageContent;
 use wrack_history::{Settings, SmolStr, TracedMessage};
 
 use crate::node::{Node, NodeId, Payload};
@@ -68,6 +69,12 @@ pub trait Design: 'static {
     /// The kind of a message between servers and the operations that it carries, for causes and diagrams.
     fn describe(message: &Self::Peer) -> TracedMessage {
         crate::describe::describe(message)
+    }
+
+    /// The content of a message between servers, for the trace.
+    #[doc(hidden)]
+    fn message_content(message: &Self::Peer) -> MessageContent {
+        MessageContent::from_value(message)
     }
 
     /// The servers that accept client requests.

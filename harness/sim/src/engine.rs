@@ -8,7 +8,7 @@ use wrack_history::{History, SmolStr};
 
 use crate::disk::Disk;
 use crate::node::{Node, NodeId, TimerCode};
-use crate::record::{Recording, TraceLevel};
+use crate::record::{Recording, TraceLevel, TypedRecording};
 use crate::world::{Controller, Observer, World};
 
 use budget::Budget;
@@ -167,8 +167,15 @@ impl<N: Node> Engine<N> {
 
     /// Ends the run and returns its recording. Operations that are still open end `info`.
     pub fn finish(self) -> Recording {
+        let State { record, now, names, .. } = self.0.state;
+        record.finish_typed(now).into_released(&names)
+    }
+
+    /// Like [`Engine::finish`], with the contents of events as data.
+    #[doc(hidden)]
+    pub fn finish_typed(self) -> TypedRecording {
         let State { record, now, .. } = self.0.state;
-        record.finish(now)
+        record.finish_typed(now)
     }
 
     /// Whether a fault pauses the node.

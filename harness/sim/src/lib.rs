@@ -35,6 +35,8 @@ pub use engine::{Engine, EngineConfig, LimitError};
 pub use flow::{Flow, FlowContext};
 pub use member::Member;
 pub use node::{Context, Control, Cx, MessageClass, Node, NodeId, Tag};
+#[doc(hidden)]
+pub use record::TypedRecording;
 pub use record::{Recorder, Recording, TraceLevel};
 pub use wire::{Idempotency, Reply, Request, Response, Wire};
 pub use world::{Controller, Observer, Watched, World};

@@ -1,6 +1,7 @@
 //! A member of a cluster: a server of the design, or a client that sends it requests.
 
 use wrack_history::TracedMessage;
+use wrack_history::typed_trace::MessageContent;
 
 use crate::client::Client;
 use crate::design::Design;
@@ -72,10 +73,11 @@ impl<D: Design> Node for Member<D> {
     }
 
     fn describe(message: &Wire<D::Peer>) -> TracedMessage {
-        match message {
-            Wire::Peer(message) => D::describe(message),
-            of_client => crate::describe::describe(of_client),
-        }
+        message.describe(D::describe)
+    }
+
+    fn message_content(message: &Wire<D::Peer>) -> MessageContent {
+        message.content(D::message_content)
     }
 
     fn timer_text(&self, code: u64) -> String {

@@ -15,6 +15,7 @@ use std::panic::Location;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use slab::Slab;
+use wrack_history::typed_trace::MessageContent;
 use wrack_history::{
     Fact, FactRecord, NodeIndex, Operation, Outcome, Settings, SmolStr, TracedMessage, Value,
 };
@@ -112,6 +113,12 @@ pub trait Node {
     /// The kind of a message and the operations that it carries, for the trace.
     fn describe(message: &Self::Message) -> TracedMessage {
         crate::describe::describe(message)
+    }
+
+    /// The content of a message, for the trace.
+    #[doc(hidden)]
+    fn message_content(message: &Self::Message) -> MessageContent {
+        MessageContent::from_value(message)
     }
 
     /// Describes a timer, for the trace.
@@ -410,6 +417,7 @@ pub struct Messages<M> {
     messages: Slab<Cell<M>>,
     class: fn(&M) -> MessageClass,
     describe: fn(&M) -> TracedMessage,
+    content: fn(&M) -> MessageContent,
 }
 
 impl<M> Messages<M> {
@@ -438,6 +446,7 @@ impl<M> Default for Messages<M> {
             messages: Slab::new(),
             class: |_| MessageClass::Peer(""),
             describe: |_| TracedMessage::default(),
+            content: |_| MessageContent::Text(SmolStr::default()),
         }
     }
 }
@@ -452,7 +461,7 @@ pub(crate) trait AnyMessages {
 
     fn class(&mut self, place: Place) -> MessageClass;
 
-    fn text(&mut self, place: Place) -> String;
+    fn content(&mut self, place: Place) -> MessageContent;
 
     fn describe(&mut self, place: Place) -> TracedMessage;
 
@@ -481,8 +490,8 @@ impl<M: Payload> AnyMessages for Messages<M> {
         (self.class)(self.get(place))
     }
 
-    fn text(&mut self, place: Place) -> String {
-        format!("{:?}", self.get(place))
+    fn content(&mut self, place: Place) -> MessageContent {
+        (self.content)(self.get(place))
     }
 
     fn describe(&mut self, place: Place) -> TracedMessage {
@@ -561,7 +570,12 @@ impl<Store: Default> Default for EffectsWith<Store> {
 impl<M> Effects<M> {
     /// The effects of nodes of this type, which classifies and describes their messages.
     pub(crate) fn of<N: Node<Message = M>>() -> Self {
-        let messages = Messages { messages: Slab::new(), class: N::class, describe: N::describe };
+        let messages = Messages {
+            messages: Slab::new(),
+            class: N::class,
+            describe: N::describe,
+            content: N::message_content,
+        };
         Self { messages, ..Self::default() }
     }
 

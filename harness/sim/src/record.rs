@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::hint::cold_path;
+use std::sync::Arc;
 
 use wrack_history::history::NemesisEvent;
+use wrack_history::typed_trace::{EventContent, Invocation, MessageContent};
 use wrack_history::{
     Fact, FactRecord, History, Moment, Operation, SmolStr, Trace, TraceEvent, TraceKind,
-    TracedMessage,
+    TracedMessage, TypedTrace,
 };
 
 use crate::chance::{Digest, finish};
@@ -57,6 +59,37 @@ pub struct Recording {
     pub effects: Vec<FaultEffect>,
 }
 
+/// A [`Recording`] whose trace has data in place of lines. Wrack itself uses only this one.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct TypedRecording {
+    pub history: History,
+    pub facts: Vec<FactRecord>,
+    pub sometimes: BTreeMap<SmolStr, u64>,
+    pub trace: TypedTrace,
+    pub trace_hash: u64,
+    pub messages: u64,
+    pub peer_messages: Option<u64>,
+    pub writes: u64,
+    pub effects: Vec<FaultEffect>,
+}
+
+impl TypedRecording {
+    pub(crate) fn into_released(self, names: &[SmolStr]) -> Recording {
+        Recording {
+            history: self.history,
+            facts: self.facts,
+            sometimes: self.sometimes,
+            trace: self.trace.into_released(names),
+            trace_hash: self.trace_hash,
+            messages: self.messages,
+            peer_messages: self.peer_messages,
+            writes: self.writes,
+            effects: self.effects,
+        }
+    }
+}
+
 /// Records a run, on any engine.
 ///
 /// Units: every `ns` is true time since the run began, and never earlier than the previous one.
@@ -68,7 +101,9 @@ pub struct Recorder {
     facts: Vec<FactRecord>,
     keep_all_facts: bool,
     sometimes: BTreeMap<SmolStr, u64>,
-    trace: Trace,
+    trace: TypedTrace,
+    /// The contents of the messages in the trace, by their numbers. All events of a message share it.
+    contents: BTreeMap<u64, Arc<MessageContent>>,
     level: TraceLevel,
     /// Time windows in which events are recorded; empty for the whole run.
     windows: Vec<(u64, u64)>,
@@ -88,6 +123,16 @@ pub struct Recorder {
 #[inline]
 pub fn traced(kind: TraceKind, ns: u64, (node, peer): (NodeId, NodeId), detail: u64) -> TraceEvent {
     TraceEvent { ns, detail, kind, node: node.0, peer: peer.0 }
+}
+
+/// What a fact adds to the hash. The message of a failed assertion is left out, because it is a sentence.
+#[doc(hidden)]
+#[inline]
+pub fn digest_of_fact(fact: &Fact) -> u64 {
+    match fact {
+        Fact::AssertionFailed { name, .. } => Digest::of(name),
+        other => Digest::of(other),
+    }
 }
 
 impl Recorder {
@@ -156,15 +201,47 @@ impl Recorder {
         }
     }
 
+    /// Like [`Recorder::invoke`], and adds the event of this client to the trace.
+    #[doc(hidden)]
+    #[inline]
+    pub fn invoke_traced(&mut self, client: NodeId, operation: Operation, ns: u64) {
+        let digest = Digest::of(&(operation.id, &operation.argument));
+        self.trace_content(traced(TraceKind::Invoke, ns, (client, client), digest), || {
+            EventContent::Invoke(Box::new(Invocation {
+                function: operation.function.clone(),
+                key: operation.key.clone(),
+                argument: operation.argument.clone(),
+            }))
+        });
+        self.invoke(operation, ns);
+    }
+
+    /// Like [`Recorder::complete`], and adds the event of this client to the trace.
+    #[doc(hidden)]
+    #[inline]
+    pub fn complete_traced(&mut self, client: NodeId, completed: Completed, ns: u64) {
+        let digest = Digest::of(&(completed.operation, &completed.result));
+        self.trace_content(traced(TraceKind::Complete, ns, (client, client), digest), || {
+            EventContent::Complete(completed.outcome, completed.result.clone())
+        });
+        self.complete(completed, ns);
+    }
+
     /// Number of operations that are currently open.
     pub fn open_operations(&self) -> u64 {
         self.open
     }
 
     /// Returns the recording. Operations that are still open end `info`.
-    pub fn finish(mut self, ns: u64) -> Recording {
+    pub fn finish(self, ns: u64) -> Recording {
+        self.finish_typed(ns).into_released(&[])
+    }
+
+    /// Like [`Recorder::finish`], with the contents of events as data.
+    #[doc(hidden)]
+    pub fn finish_typed(mut self, ns: u64) -> TypedRecording {
         self.close(ns);
-        Recording {
+        TypedRecording {
             history: self.history,
             facts: self.facts,
             sometimes: self.sometimes,
@@ -189,10 +266,9 @@ impl Recorder {
     /// Records an action of the nemesis.
     pub fn nemesis(&mut self, mut event: NemesisEvent, ns: u64) {
         event.at = self.moment(ns);
-        let detail = Digest::of(&event.detail);
-        self.trace(traced(TraceKind::Nemesis, ns, (NodeId(0), NodeId(0)), detail), || {
-            let what = if event.injected { "injects" } else { "heals" };
-            format!("nemesis {what} {}: {}", event.name, event.detail).into()
+        let digest = Digest::of(&(&event.name, event.injected));
+        self.trace_content(traced(TraceKind::Nemesis, ns, (NodeId(0), NodeId(0)), digest), || {
+            EventContent::Fault(Box::new(event.clone()))
         });
         self.history.nemesis.push(event);
     }
@@ -286,8 +362,15 @@ impl Recorder {
     /// Adds an event to the trace. `text` describes it, and is called only if that is kept.
     #[inline]
     pub fn trace(&mut self, event: TraceEvent, text: impl FnOnce() -> SmolStr) {
+        self.trace_content(event, || EventContent::Text(text()));
+    }
+
+    /// Like [`Recorder::trace`], with the content as data.
+    #[doc(hidden)]
+    #[inline]
+    pub fn trace_content(&mut self, event: TraceEvent, content: impl FnOnce() -> EventContent) {
         if self.digest(&event) {
-            self.keep(event, text);
+            self.keep(event, content);
         }
     }
 
@@ -308,19 +391,38 @@ impl Recorder {
         kept
     }
 
-    /// Keeps an event if it is within the recorded time windows, and returns whether it is.
+    /// Keeps an event if it is within the recorded time windows.
     #[cold]
     #[inline(never)]
-    pub(crate) fn keep(&mut self, event: TraceEvent, text: impl FnOnce() -> SmolStr) -> bool {
+    pub(crate) fn keep(&mut self, event: TraceEvent, content: impl FnOnce() -> EventContent) {
+        if self.keep_event(event) && self.level == TraceLevel::Texts {
+            self.trace.contents.push(content());
+        }
+    }
+
+    /// Keeps the event of a message if it is within the recorded time windows, and returns whether it is.
+    #[cold]
+    #[inline(never)]
+    pub(crate) fn keep_message(
+        &mut self,
+        event: TraceEvent,
+        content: impl FnOnce() -> MessageContent,
+    ) -> bool {
+        let is_kept = self.keep_event(event);
+        if is_kept && self.level == TraceLevel::Texts {
+            let shared = self.contents.entry(event.detail).or_insert_with(|| Arc::new(content()));
+            self.trace.contents.push(EventContent::Message(Arc::clone(shared)));
+        }
+        is_kept
+    }
+
+    fn keep_event(&mut self, event: TraceEvent) -> bool {
         let within = |(from, to): &(u64, u64)| (*from..=*to).contains(&event.ns);
-        if !self.windows.is_empty() && !self.windows.iter().any(within) {
-            return false;
+        let is_kept = self.windows.is_empty() || self.windows.iter().any(within);
+        if is_kept {
+            self.trace.events.push(event);
         }
-        if self.level == TraceLevel::Texts {
-            self.trace.texts.push(text());
-        }
-        self.trace.events.push(event);
-        true
+        is_kept
     }
 
     /// Keeps what the message of this number is about.
@@ -333,5 +435,35 @@ impl Recorder {
         if self.level >= TraceLevel::Events {
             self.trace.failpoints.push((ns, node.0, failpoint.into()));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn hash_of_fault(name: &str, detail: &str) -> u64 {
+        let event = NemesisEvent {
+            at: Moment::NEVER,
+            fault: 0,
+            occurrence: 0,
+            name: name.into(),
+            injected: true,
+            detail: detail.into(),
+        };
+        let mut recorder = Recorder::default();
+        recorder.nemesis(event, 5);
+        recorder.finish(9).trace_hash
+    }
+
+    #[test]
+    fn the_hash_covers_values_and_no_sentence() {
+        assert_eq!(hash_of_fault("crash", "n1"), hash_of_fault("crash", "the node n1"));
+        assert_ne!(hash_of_fault("crash", "n1"), hash_of_fault("pause", "n1"));
+        let failed = |name: &str, message: &str| {
+            digest_of_fact(&Fact::AssertionFailed { name: name.into(), message: message.into() })
+        };
+        assert_eq!(failed("panic", "at a.rs:1"), failed("panic", "at a.rs:2"));
+        assert_ne!(failed("panic", ""), failed("sorted", ""));
     }
 }

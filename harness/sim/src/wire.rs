@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use wrack_history::{SmolStr, Value};
+use wrack_history::term::Serialised;
+use wrack_history::typed_trace::MessageContent;
+use wrack_history::{SmolStr, TracedMessage, Value};
 
 use crate::disk::{self, DiskError};
 use crate::flow::FlowContext;
@@ -18,6 +20,29 @@ pub enum Wire<P> {
     Response(Response),
     /// A message between nodes.
     Peer(P),
+}
+
+impl<P> Wire<P> {
+    /// Its kind and its operations, for the trace. `of_peer` gives those of a message between nodes.
+    pub(crate) fn describe(&self, of_peer: fn(&P) -> TracedMessage) -> TracedMessage {
+        match self {
+            Self::Request(request) => {
+                TracedMessage { kind: "Request".into(), operations: vec![request.tag.operation()] }
+            }
+            Self::Response(_) => TracedMessage { kind: "Response".into(), operations: Vec::new() },
+            Self::Peer(message) => of_peer(message),
+        }
+    }
+
+    /// Its content, for the trace. `of_peer` gives that of a message between nodes.
+    #[doc(hidden)]
+    pub fn content(&self, of_peer: fn(&P) -> MessageContent) -> MessageContent {
+        match self {
+            Self::Request(request) => request.content(),
+            Self::Response(response) => response.content(),
+            Self::Peer(message) => of_peer(message),
+        }
+    }
 }
 
 /// One attempt at an operation.
@@ -43,6 +68,11 @@ pub struct Request {
 const ENCODED_BYTES: usize = 64;
 
 impl Request {
+    fn content(&self) -> MessageContent {
+        let term = Serialised::from_value(self).term.pack();
+        MessageContent::Request { number: self.number, function: self.function.clone(), term }
+    }
+
     /// Serialises the request, for designs that store or forward it.
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(ENCODED_BYTES);
@@ -93,6 +123,19 @@ pub struct Response {
     pub reply: Reply,
 }
 
+impl Response {
+    fn content(&self) -> MessageContent {
+        let is_ok = matches!(self.reply, Reply::Ok(_));
+        let reply = Serialised::from_value(&self.reply).term;
+        MessageContent::Response {
+            number: self.number,
+            kind: reply.name().into(),
+            is_ok,
+            reply: reply.pack(),
+        }
+    }
+}
+
 /// The result that a server reports.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Reply {
@@ -104,4 +147,31 @@ pub enum Reply {
     Redirect(Option<NodeId>),
     /// The outcome is unknown.
     Unknown(SmolStr),
+}
+
+#[cfg(test)]
+mod tests {
+    use wrack_history::term::{Shape, Term};
+
+    use super::*;
+
+    /// Terms know these three types by their names.
+    #[test]
+    fn a_term_recognises_requests_tags_and_nodes() {
+        let request = Request {
+            tag: Tag::of(7),
+            client: NodeId(3),
+            number: 1,
+            idempotency: None,
+            key: "k".into(),
+            function: "read".into(),
+            argument: Value::Nil,
+        };
+        for term in [request.content().term(), Term::from_debug(&format!("{request:?}"))] {
+            let Term::Compound(compound) = term else { panic!("{term}") };
+            assert_eq!(compound.shape, Shape::Request);
+            assert_eq!(compound.fields[0].value, Term::Operation(7));
+            assert_eq!(compound.fields[1].value, Term::Node(3));
+        }
+    }
 }

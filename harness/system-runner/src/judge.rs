@@ -28,6 +28,6 @@ pub(crate) fn execute_and_judge(request: &RunRequest<'_>) -> JudgedRecord {
 
 /// Adds to each anomaly how long the final reads waited, and which members answered.
 pub(crate) fn annotate_anomalies(request: &RunRequest<'_>, judged: &mut JudgedRecord) {
-    system::tell_wait(request, &judged.record.recording.facts, &mut judged.judgements);
+    system::tell_wait(request, &judged.record.events, &mut judged.judgements);
     system::name_members(&mut judged.record, &mut judged.judgements);
 }

@@ -8,6 +8,7 @@ mod commands;
 mod coverage;
 mod director;
 mod layout;
+mod logs;
 pub(crate) mod power_failures;
 mod script;
 mod search_path;
@@ -18,25 +19,22 @@ mod transfer;
 pub(crate) mod witness;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::io;
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use wrack_driver::{Doubt, Refusal};
-use wrack_history::duration::{SECOND, format};
-use wrack_history::fact::Observed;
-use wrack_history::picture::Mark;
-use wrack_history::{SmolStr, shell};
+use wrack_history::duration::SECOND;
+use wrack_history::event::EventKind;
+use wrack_history::shell;
 use wrack_runner::states::Moment;
 use wrack_runner::{Case, Record, RunRequest, swarm};
-use wrack_running_systems::{Visited, with_lines};
-use wrack_scenario::{Scenario, Secrets, Subject};
+use wrack_running_systems::Visited;
+use wrack_scenario::{Scenario, Subject};
 use wrack_sim::TraceLevel;
 use wrack_sim::chance::{Digest, finish};
-use wrack_virtual_time::{FOLDER, Loop, Report, ResumeConfig, Setup, Stall, UNAVAILABLE};
+use wrack_virtual_time::{FOLDER, Loop, Report, ResumeConfig, Setup, UNAVAILABLE};
 
 pub use director::begin;
 use director::{Input, Job, Ran, Task};
@@ -71,17 +69,15 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
         return instead;
     }
     // The history keeps the paths of the run, so that it is the same everywhere.
-    layout.make_recognisable(&mut record.doubts);
-    layout.make_recognisable(&mut record.logs);
-    layout.make_recognisable(&mut record.recording.facts);
+    layout.make_recognisable(&mut record);
     files.iter_mut().for_each(|(_, text)| *text = layout.recognisable(text));
     let Subject { system, missed, .. } = subject(request);
     record.recording.trace_hash = Digest::of(&(record.recording.trace_hash, &report.calls));
     record.note(witness::programs(&report, system));
-    record.note(report.caveats.iter().map(|caveat| Observed::Note(caveat.into())));
+    record.note(report.caveats.iter().map(|caveat| EventKind::Note(caveat.into())));
     record.redactor.merge(system.secrets.redactor());
     if report.segments.iter().any(|segment| !segment.is_before_run) {
-        record.recording.trace = trace::from_report(&report, &record.names, &record.redactor);
+        record.recording.trace = trace::from_report(&report, record.names.len(), &record.redactor);
         let of_run = report.segments.iter().filter(|segment| !segment.is_before_run);
         record.samples.transfers = of_run.filter_map(transfer::from_segment).collect();
     }
@@ -89,17 +85,15 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
         record.samples.states = moments(&report, request.scenario.phases.faults_ns);
     }
     record.doubts.extend(missed.iter().cloned().map(Doubt::Unsupported));
-    let mut stalls = stalls(&report, &system.secrets);
-    stalls.extend(power_failures::lines(&report, &system.secrets));
-    stalls.sort_by_key(|line| line.ns);
-    let lines =
-        [stacks::keep(&mut record, &report, &layout, &system.secrets), stalls.clone()].concat();
-    let saved = members_folder(request).map(|folder| save(&folder, &files, &lines, &record.names));
+    stacks::keep(&mut record, &report, &layout, &system.secrets);
+    let lines = logs::of_supervisor(&report, &system.secrets);
+    let added = logs::Added { events: &record.events, lines: &lines, hosts: &record.names };
+    let saved = members_folder(request).map(|folder| logs::save(&folder, &files, &added));
     if let Some(Err(error)) = saved {
         record.doubts.push(Doubt::Mishap(format!("the logs were not saved: {error}")));
     }
     let servers = request.scenario.nodes.len();
-    record.logs.extend(stalls.into_iter().filter(|line| usize::from(line.node) < servers));
+    record.logs.extend(lines.into_iter().filter(|line| usize::from(line.node) < servers));
     record.logs.sort_by_key(|line| line.ns);
     if !report.unmodelled.is_empty() {
         record.doubts.push(Doubt::Unmodelled(report.unmodelled.clone()));
@@ -169,8 +163,11 @@ fn perform<T: DeserializeOwned>(
     report.caveats.extend(loops.iter().map(|Loop { program, place, .. }| {
         format!("{program} spins in {place}; the run was restarted to preempt it there")
     }));
-    layout.make_recognisable(&mut report.inputs);
-    layout.make_recognisable(&mut report.unmodelled);
+    for input in &mut report.inputs {
+        input.path =
+            input.path.to_str().map_or(input.path.clone(), |it| layout.recognisable(it).into());
+    }
+    report.unmodelled.iter_mut().for_each(|gap| *gap = layout.recognisable(gap));
     let mut straces = std::mem::take(&mut report.straces);
     straces.iter_mut().for_each(|(_, text)| *text = layout.recognisable(text));
     if let Some(folder) = members_folder(request).filter(|_| matches!(task, Task::Run)) {
@@ -178,8 +175,13 @@ fn perform<T: DeserializeOwned>(
             .map_err(|error| format!("the log of system calls was not saved: {error}"))?;
         if !report.logs.is_empty() {
             report.logs.iter_mut().for_each(|(_, text)| *text = layout.recognisable(text));
-            save(&folder, &report.logs, &stalls(&report, &system.secrets), &scenario.nodes)
-                .map_err(|error| format!("the logs were not saved: {error}"))?;
+            let lines = &logs::of_supervisor(&report, &system.secrets);
+            logs::save(
+                &folder,
+                &report.logs,
+                &logs::Added { events: &[], lines, hosts: &scenario.nodes },
+            )
+            .map_err(|error| format!("the logs were not saved: {error}"))?;
         }
     }
     let output = report.output.take().ok_or_else(|| Refusal::GivenUp {
@@ -259,33 +261,4 @@ fn moments(report: &Report, faults_ns: u64) -> Vec<Moment> {
     let early = report.firsts.iter().filter(|(ns, _)| ns + BRANCH_NEEDS_NS < faults_ns);
     let first = BTreeMap::from_iter(early.rev().map(|(ns, id)| (*id, ns / 1_000)));
     first.into_iter().map(Moment::from).collect()
-}
-
-/// A line for each stall of a thread on a host.
-fn stalls(report: &Report, secrets: &Secrets) -> Vec<Mark> {
-    let line = |(position, Stall { call, previous, ns }): (usize, &Stall)| {
-        let [program, previous, next] =
-            [call.program, *previous, call.name].map(|name| &report.names[usize::from(name)]);
-        let (span, place) = (format(*ns), stacks::of_stall(report, position, secrets));
-        let text =
-            format!("wrack: {program} stalls for {span} between {previous} and {next}{place}");
-        let (ns, node) = (call.ns - report.span_ns.0, call.host.checked_sub(1)?);
-        Some(Mark { ns, node, text: text.into() })
-    };
-    report.stalls.iter().enumerate().filter_map(line).collect()
-}
-
-/// Writes the logs of the hosts, with their stalls.
-fn save(
-    folder: &Path,
-    files: &[(String, String)],
-    stalls: &[Mark],
-    hosts: &[SmolStr],
-) -> io::Result<()> {
-    fs::create_dir_all(folder)?;
-    files.iter().try_for_each(|(file, text)| {
-        let host = hosts.iter().position(|host| *file == format!("{host}.log"));
-        let stalls = stalls.iter().filter(|line| Some(usize::from(line.node)) == host);
-        fs::write(folder.join(file), with_lines(text, stalls))
-    })
 }

@@ -20,7 +20,7 @@ use wrack_checkers::EXIT;
 use wrack_driver::{Doubt, Driver, Refusal, Start};
 use wrack_history::Target;
 use wrack_history::duration::SECOND;
-use wrack_history::fact::Observed;
+use wrack_history::event::EventKind;
 use wrack_history::fault::ResolvedFault;
 use wrack_runner::clients::{ClientSet, client_plans, names_of};
 use wrack_runner::drive::{drive, prepare};
@@ -81,20 +81,17 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
     let SystemRecord { mut record, mut report } = execute(request);
     if let Some(scenario) = without_fresh_keys(request.scenario, &record) {
         SystemRecord { record, report } = execute(&RunRequest { scenario: &scenario, ..*request });
-        record.note([Observed::Note(
+        record.note([EventKind::Note(
             "the smoke test failed on fresh keys, so the run keeps its initial keys".into(),
         )]);
     }
     record.redactor.merge(subject.system.secrets.redactor());
     if subject.system.programs.is_none() && !record.is_void() {
-        for fact in errors::from_logs(&subject.system, &record) {
-            let facts = &mut record.recording.facts;
-            facts.insert(facts.partition_point(|earlier| earlier.ns <= fact.ns), fact);
-        }
+        errors::add_from_logs(&subject.system, &mut record);
         assertions::note_reached(request, &mut record);
     }
     redact::redact(&mut record, &subject.system);
-    record.note(images::facts(&subject.system));
+    record.note(images::events(&subject.system));
     record.note(images::spared(&subject.system, request.scenario));
     record.note(watch.iter().flat_map(changes::Watch::notes));
     SystemRecord { record, report }
@@ -130,7 +127,7 @@ pub(crate) fn execute_here(request: &RunRequest<'_>, earlier: EarlierStart) -> R
     for fault in &mut record.faults {
         name_effect(fault, system);
         if fault.kind == BIT_ROT {
-            observed::name_damage(fault, &record.recording.facts, &record.names);
+            observed::name_damage(fault, &record.events, &record.names);
         }
     }
     record

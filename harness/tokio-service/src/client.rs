@@ -5,10 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
-use wrack_history::TraceKind;
-use wrack_sim::chance::Digest;
 use wrack_sim::client::{Action, ClientPlan, Driver, Event};
-use wrack_sim::record::traced;
 use wrack_sim::{NodeId, Reply, Request, Response};
 
 use crate::Service;
@@ -67,21 +64,14 @@ impl ClientTask {
                 // These clients get no controls.
                 Action::Touch(_) => {}
                 Action::Invoke(operation) => {
-                    let detail = Digest::of(&(operation.id, &operation.argument));
                     let state = &mut *self.state.borrow_mut();
                     let at = state.at(now);
-                    let text =
-                        || format!("invokes {} {}", operation.function, operation.key).into();
-                    state.recorder.trace(traced(TraceKind::Invoke, at, (id, id), detail), text);
-                    state.recorder.invoke(operation, at);
+                    state.recorder.invoke_traced(id, operation, at);
                 }
                 Action::Complete(completed) => {
-                    let detail = Digest::of(&(completed.operation, &completed.result));
                     let state = &mut *self.state.borrow_mut();
                     let at = state.at(now);
-                    let text = || format!("completes {}", completed.result).into();
-                    state.recorder.trace(traced(TraceKind::Complete, at, (id, id), detail), text);
-                    state.recorder.complete(completed, at);
+                    state.recorder.complete_traced(id, completed, at);
                 }
             }
         }

@@ -90,7 +90,7 @@ impl Driver for OnTurmoil {
         drop(sim);
         let mut state = state.borrow_mut();
         let end_ns = state.at(now_ns);
-        let recording = std::mem::take(&mut state.recorder).finish(end_ns);
+        let recording = std::mem::take(&mut state.recorder).finish_typed(end_ns);
         start.observer.facts(&recording.facts);
         Stopped {
             doubts: state.doubts.iter().cloned().collect(),

@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
 use wrack_driver::Doubt;
+use wrack_history::typed_trace::EventContent;
 use wrack_history::{Fact, FactRecord, SmolStr, TraceKind};
-use wrack_sim::chance::Digest;
 use wrack_sim::network::{FaultHandle, LinkRule};
+use wrack_sim::record::digest_of_fact;
 use wrack_sim::record::traced;
 use wrack_sim::{NodeId, Recorder};
 
@@ -86,9 +87,9 @@ impl RunState {
 
     pub fn note(&mut self, ns: u64, node: NodeId, fact: Fact) {
         let ns = self.at(ns);
-        let digest = Digest::of(&fact);
-        let text = || format!("notes {fact:?}").into();
-        self.recorder.trace(traced(TraceKind::Note, ns, (node, node), digest), text);
+        let digest = digest_of_fact(&fact);
+        let content = || EventContent::Fact(Box::new(fact.clone()));
+        self.recorder.trace_content(traced(TraceKind::Note, ns, (node, node), digest), content);
         let record = FactRecord { ns, node: node.0, fact };
         self.fresh.push_back(record.clone());
         self.recorder.fact(record);

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use turmoil::Sim;
 use wrack_driver::Doubt;
 use wrack_history::history::NemesisEvent;
+use wrack_history::typed_trace::EventContent;
 use wrack_history::{Fact, SmolStr, TraceKind};
 use wrack_sim::network::{FaultHandle, LinkAction, LinkRule, Messages, RuleId};
 use wrack_sim::record::{FaultEffect, traced};
@@ -178,9 +179,9 @@ impl World for Hosts<'_, '_> {
             state.roles[node.index()] = None;
             state.note(now, node, Fact::Crashed);
             let now = state.at(now);
-            state
-                .recorder
-                .trace(traced(TraceKind::Crash, now, (node, node), 0), || "crashes".into());
+            state.recorder.trace_content(traced(TraceKind::Crash, now, (node, node), 0), || {
+                EventContent::Plain
+            });
             drop(state);
             let name = self.name(node);
             self.sim.crash(name);

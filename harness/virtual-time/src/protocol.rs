@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use wrack_history::SmolStr;
 use wrack_history::duration::MILLISECOND;
+use wrack_history::event::LostChange;
 use wrack_history::load::Environment;
 use wrack_history::setting::Delay;
 use wrack_history::stack::{Act, FaultBacktrace, PlaceId, Stack};
@@ -284,8 +285,8 @@ pub struct PowerFailure {
     pub ns: u64,
     /// The host.
     pub host: NodeId,
-    /// The changes that its disk has lost, the latest first: when in the run each began, and words for it.
-    pub taken_back: Vec<(u64, String)>,
+    /// The changes that its disk has lost, the latest first.
+    pub taken_back: Vec<LostChange>,
 }
 
 /// A thread was held back before a system call.

@@ -205,8 +205,46 @@ mod trial;
 
 /// Operations, facts, verdicts and runs, their codecs, and the readers of histories that other programs recorded.
 pub mod history {
-    pub use wrack_history::*;
+    // This list is the boundary of the public API: all other modules of `wrack_history` are internal.
+    pub use wrack_compat::released::{Picture, Run};
+    pub use wrack_history::{
+        Anomaly, Branch, Catalogue, Details, Distribution, Fact, FactRecord, Fault, History,
+        Judgement, Moment, NemesisEvent, NodeIndex, Operation, Outcome, ScheduledFault, Seed,
+        Setting, Settings, Share, SmolStr, Swarm, Target, Trace, TraceEvent, TraceKind,
+        TracedMessage, Truth, Value, Verdict, When, alert, catalogue, certificate, codec, duration,
+        fact, gameday, gate, history, limit, load, operation, seed, setting, shell, swarm, text,
+        trace, truth, value, verdict,
+    };
     pub use wrack_importers as import;
+
+    /// A history that was recorded elsewhere, and the result of checking it.
+    pub mod check {
+        pub use wrack_compat::released::Check;
+        pub use wrack_history::check::{Assumption, SESSIONS_ONLY};
+    }
+
+    /// Faults as data: what is injected, into which nodes, and when.
+    pub mod fault {
+        pub use wrack_compat::released::ResolvedFault;
+        pub use wrack_history::fault::{
+            Fault, NO_EFFECT, ScheduledFault, Target, When, failpoints,
+        };
+    }
+
+    /// The picture of a run: data for the charts and diagrams of a report.
+    pub mod picture {
+        pub use wrack_compat::released::Picture;
+        pub use wrack_history::picture::{
+            Budget, Burn, Cause, Causes, Continued, Decisive, Mark, Meaning, Message, Metric,
+            Series, SpaceTime, Step, StepKind, Story, series,
+        };
+    }
+
+    /// A run: the complete result of one scenario with one seed, as plain data.
+    pub mod run {
+        pub use wrack_compat::released::Run;
+        pub use wrack_history::run::{EXTERNAL, Phases, Pooled, RESULT_FORMAT, Slo, VIRTUAL};
+    }
 }
 
 /// The earlier name of [`kit`]. It lacks [`kit::Node`], so that all of it can be imported beside the trait [`Node`].

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
+use wrack_compat::stored;
 use wrack_history::alert::Alert;
 use wrack_history::history::Counts;
 use wrack_history::run::{RESULT_FORMAT, Slo};
@@ -95,14 +96,15 @@ pub fn folder_of(run: &Run) -> PathBuf {
 pub fn write(run: &mut Run, folder: &Path) -> Result<(), Failure> {
     let picture = folder.join("picture.json");
     if !run.picture.is_empty() {
-        write_file(&picture, |to| Ok(serde_json::to_writer(to, &run.picture)?))?;
+        write_file(&picture, |to| to.write_all(stored::picture_json(&run.picture).as_bytes()))?;
     } else if picture.exists() {
         std::fs::remove_file(&picture).map_err(|error| Failure::file(picture.display(), error))?;
     }
     write_file(&folder.join("history.jsonl"), |to| codec::write(&run.history, to))?;
     let html = wrack_reports::html(run);
     write_file(&folder.join("report.html"), |to| to.write_all(html.as_bytes()))?;
-    write_json(&folder.join("result.json"), run)
+    let json = stored::result_json(run);
+    write_file(&folder.join("result.json"), |to| to.write_all(json.as_bytes()))
 }
 
 /// Writes a JSON document.
@@ -119,12 +121,10 @@ fn picture(path: &Path) -> Result<Picture, Failure> {
         return Ok(Picture::default());
     }
     let text = crate::output::read_text(path)?;
-    let mut picture: Picture = serde_json::from_str(&text).map_err(|error| {
+    stored::read_picture(&text).map_err(|error| {
         let place = format!("{}:{}:{}", path.display(), error.line(), error.column());
         Failure::input(format!("{place}: this version of Wrack cannot read the picture: {error}"))
-    })?;
-    picture.complete();
-    Ok(picture)
+    })
 }
 
 /// The folder of a result. The path may also be that of the `result.json` in it.
@@ -140,7 +140,7 @@ pub fn read(path: &Path) -> Result<Run, Failure> {
     let folder = folder_at(path);
     let path = folder.join("result.json");
     let text = crate::output::read_text(&path)?;
-    let mut run: Run = serde_json::from_str(&text).map_err(|error| {
+    let mut run = stored::read_result(&text).map_err(|error| {
         let place = format!("{}:{}:{}", path.display(), error.line(), error.column());
         Failure::input(format!("{place}: this version of Wrack cannot read the result: {error}"))
     })?;

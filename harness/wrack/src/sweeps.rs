@@ -2,8 +2,8 @@
 //! first run of each finding is stored in full.
 
 mod comparison;
+mod coverage;
 pub mod findings;
-mod functions;
 mod plan;
 mod summary;
 
@@ -17,7 +17,7 @@ use wrack_search::sweep::{SweepRecord, Tally};
 use crate::exit::{Exit, Failure};
 use crate::output::read_text;
 use crate::results::write_json;
-pub use functions::keep_listings;
+pub use coverage::keep_listings;
 use plan::{FORMAT, PlannedGroup};
 pub use plan::{Plan, SeedOrder};
 pub use summary::{finish, write_report};

@@ -4,6 +4,8 @@ use std::io::Write as _;
 use std::ops::Range;
 use std::path::Path;
 
+use wrack_compat::messages::with_nil_as_released;
+use wrack_compat::released;
 use wrack_explain::picture;
 use wrack_history::gameday::Standing;
 use wrack_history::{Judgement, Run, Verdict, shell};
@@ -150,11 +152,11 @@ impl Trial {
     /// # Panics
     /// If the scenario cannot be read or lacks the variant.
     #[track_caller]
-    pub fn runs(&self) -> Vec<Run> {
+    pub fn runs(&self) -> Vec<released::Run> {
         let scenario = self.read().unwrap_or_else(|message| panic!("{message}"));
         let variant = self.find(&scenario).unwrap_or_else(|message| panic!("{message}"));
         let case = Case { scenario: &scenario, design: self.catalogue.of(&scenario), variant };
-        parallel::map(&self.seeds_of(&scenario), |seed| case.run(*seed))
+        parallel::map(&self.seeds_of(&scenario), |seed| case.run(*seed).into())
     }
 
     fn read(&self) -> Result<Scenario, String> {
@@ -284,14 +286,5 @@ impl Tally {
         );
         let links = Links { report: None, replay: Some(&replay) };
         Err(format!("{message}\n{}", with_nil_as_released(human::text(&run, &links))))
-    }
-}
-
-/// Turns the first `read k = nil` into `read nil of k`, which the tests of all who copied this crate's example look for.
-fn with_nil_as_released(text: String) -> String {
-    let Some((before, rest)) = text.split_once(" = nil") else { return text };
-    match before.rsplit_once(" read ") {
-        Some((start, key)) if !key.contains(' ') => format!("{start} read nil of {key}{rest}"),
-        _ => text,
     }
 }

@@ -7,6 +7,7 @@ use std::task::Poll;
 
 use wrack_history::catalogue::numbered_nodes;
 pub use wrack_history::catalogue::{DesignInfo, ParameterInfo, Tolerance, VariantInfo};
+pub use wrack_history::typed_trace::MessageContent;
 use wrack_history::{Setting, SmolStr};
 pub use wrack_history::{Settings, TracedMessage};
 pub use wrack_sim::{Cluster, Design, Flow, NodeId, Wire};
@@ -86,6 +87,10 @@ macro_rules! design {
 
                 fn describe(message: &$crate::Message) -> TracedMessage {
                     message.describe()
+                }
+
+                fn message_content(message: &$crate::Message) -> $crate::declare::MessageContent {
+                    message.traced_content()
                 }
 
                 fn entries(cluster: &Cluster) -> Vec<NodeId> {

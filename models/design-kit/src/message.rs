@@ -4,6 +4,8 @@ use std::fmt::{self, Debug};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use wrack_history::term::Term;
+use wrack_history::typed_trace::MessageContent;
 use wrack_history::{SmolStr, TracedMessage};
 use wrack_sim::describe::operations_in;
 
@@ -54,7 +56,24 @@ pub struct Message {
     inspect: Option<Inspect>,
 }
 
-type Inspect = fn(&[u8], &mut dyn FnMut(&dyn Debug, Vec<u64>));
+type Inspect = fn(&[u8], &mut dyn FnMut(&dyn Content));
+
+/// What a trace needs of a call or an answer, whatever its type is.
+trait Content: Debug {
+    fn operations(&self) -> Vec<u64>;
+
+    fn traced(&self) -> MessageContent;
+}
+
+impl<T: Serialize + Debug> Content for T {
+    fn operations(&self) -> Vec<u64> {
+        operations_in(self)
+    }
+
+    fn traced(&self) -> MessageContent {
+        MessageContent::from_value(self)
+    }
+}
 
 /// A call and its answer have the same random number.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,10 +92,7 @@ impl Message {
     ) -> Self {
         let bytes = postcard::to_extend(content, Vec::with_capacity(USUAL_BYTES))
             .expect("a message can be serialised");
-        let inspect: Inspect = |bytes, look| {
-            let content: T = decode(bytes);
-            look(&content, operations_in(&content));
-        };
+        let inspect: Inspect = |bytes, look| look(&decode::<T>(bytes));
         Self { kind: SmolStr::new_static(kind), purpose, bytes, inspect: Some(inspect) }
     }
 
@@ -92,13 +108,27 @@ impl Message {
     pub fn describe(&self) -> TracedMessage {
         let mut operations = Vec::new();
         if let Some(inspect) = self.inspect {
-            inspect(&self.bytes, &mut |_, carried| operations = carried);
+            inspect(&self.bytes, &mut |content| operations = content.operations());
         }
         let kind = match self.purpose {
             Purpose::Answer(_) => format!("an answer to {}", self.kind).into(),
             _ => self.kind.clone(),
         };
         TracedMessage { kind, operations }
+    }
+
+    /// The call, or what it returns, for the trace.
+    #[doc(hidden)]
+    pub fn traced_content(&self) -> MessageContent {
+        let mut traced = MessageContent::Text(self.kind.clone());
+        let Some(inspect) = self.inspect else { return traced };
+        inspect(&self.bytes, &mut |content| traced = content.traced());
+        if !self.is_answer() {
+            return traced;
+        }
+        // Only a value without content, such as `()`, is encoded as no bytes.
+        let result = (!self.bytes.is_empty()).then(|| traced.term());
+        MessageContent::Data(Term::answer(self.kind.clone(), result).pack())
     }
 }
 
@@ -110,7 +140,7 @@ impl Debug for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(inspect) = self.inspect else { return f.write_str(&self.kind) };
         let mut written = Ok(());
-        inspect(&self.bytes, &mut |content, _| {
+        inspect(&self.bytes, &mut |content| {
             written = match self.purpose {
                 Purpose::Answer(_) => write!(f, "{} returns {content:?}", self.kind),
                 _ => content.fmt(f),

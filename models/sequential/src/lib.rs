@@ -44,6 +44,7 @@ use std::fmt::Debug;
 use std::hash::Hash;
 
 use wrack_history::catalogue::ModelInfo;
+use wrack_history::function::{Access, is_read_step};
 use wrack_history::{Operation, Outcome, Value, shell};
 
 pub use own::{AnyModel, OwnModel};
@@ -329,29 +330,21 @@ pub fn may_change(operation: &Operation) -> bool {
 
 /// Whether a function never changes its object.
 pub fn only_observes(function: &str) -> bool {
-    matches!(function, "read" | "read-bounded" | "read-cached" | "contains" | "peek" | "poll")
+    Access::of(function).only_reads()
 }
 
 /// Whether a function returns the content of its object: a read, or a function that removes an
 /// element and returns it. A cas also reveals something, but clients invoke it for its change.
 pub fn observes(function: &str) -> bool {
-    only_observes(function)
-        || matches!(
-            function,
-            "dequeue" | "pop" | "delete-min" | "receive" | "generate" | "txn" | "range" | "watch"
-        )
+    Access::of(function).observes()
 }
 
 /// Whether the operation completed with ok and returned content of its object.
 pub fn is_ok_observation(operation: &Operation) -> bool {
-    let reads = |access: &Value| {
-        let kind = access.as_list().and_then(|access| access.first());
-        matches!(kind, Some(Value::Text(kind)) if kind == "read" || kind == "r")
-    };
     operation.is_ok()
         && match operation.function.as_str() {
             // A transaction that only writes returns no content.
-            "txn" => operation.result.as_list().is_some_and(|all| all.iter().any(reads)),
+            "txn" => operation.result.as_list().is_some_and(|all| all.iter().any(is_read_step)),
             function => observes(function),
         }
 }

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use wrack_checkers::{Assertion, Monitored, Sampled, Settling};
+use wrack_history::event::{Assertion, Event, EventKind, Sampled, Settling};
 use wrack_history::{Anomaly, Fact, FactRecord, Run, SmolStr};
 
-use crate::members::Event;
+use crate::members::Summary;
 use crate::{text, trail};
 
 /// A line for each invariant. One that broke has the messages and lines of logs that contain the values of its row.
-pub fn invariants(run: &Run) -> Vec<Event> {
-    let event = |(_, found)| {
-        let Monitored::Sampled(sampled) = found else { return None };
-        let Sampled { name, samples, unanswered, holds, settling } = sampled;
+pub fn invariants(run: &Run) -> Vec<Summary> {
+    let event = |event: &Event| {
+        let EventKind::Sampled(sampled) = &event.kind else { return None };
+        let Sampled { name, samples, unanswered, holds, settling } = sampled.clone();
         let samples = text::counted(samples, "samples");
         let mut words = match settling {
             Some(Settling { unfinished_ns: Some(_), finished_ns: Some(ns) }) => {
@@ -26,9 +26,9 @@ pub fn invariants(run: &Run) -> Vec<Event> {
             words += &format!("; {} more had no answer", text::count(unanswered));
         }
         let lines = trail::lines(run, &name);
-        Some(Event { words, lines })
+        Some(Summary { words, lines })
     };
-    let mut events = Vec::from_iter(Monitored::all(&run.facts).filter_map(event));
+    let mut events = Vec::from_iter(run.events.iter().filter_map(event));
     events.sort_by(|one, other| one.words.cmp(&other.words));
     events
 }
@@ -45,10 +45,9 @@ pub fn name<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a SmolStr> {
 /// The assertions of programs by their names, each as far as any program has reached it.
 fn assertions(run: &Run) -> BTreeMap<SmolStr, Assertion> {
     let mut all = BTreeMap::<SmolStr, Assertion>::new();
-    for (_, found) in Monitored::all(&run.facts) {
-        let Monitored::Assertion(one) = found else { continue };
-        let is_reached = one.is_reached;
-        all.entry(one.name.clone()).or_insert(one).is_reached |= is_reached;
+    for event in &run.events {
+        let EventKind::Assertion(one) = &event.kind else { continue };
+        all.entry(one.name.clone()).or_insert_with(|| one.clone()).is_reached |= one.is_reached;
     }
     all
 }

@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use wrack_checkers::{ErrorClass, Errors, Monitored};
+use wrack_history::event::{ErrorClass, Errors};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{NodeIndex, Run};
 
-use crate::members::Event;
+use crate::members::Summary;
 use crate::{cause, fault, text};
 
 /// Errors that are alike, on all members.
@@ -31,14 +31,14 @@ impl Group {
 
 /// All groups: first those that began before any fault, then by their sort and their size.
 pub fn groups(run: &Run) -> Vec<Group> {
-    let mut all = Vec::from_iter(Monitored::all(&run.facts));
+    let mut all =
+        Vec::from_iter(run.events.iter().filter_map(|event| Some((event, event.errors()?))));
     all.sort_by_key(|(record, _)| record.ns);
     let mut groups = BTreeMap::<_, Group>::new();
-    for (record, found) in all {
-        let Monitored::Errors(errors) = found else { continue };
+    for (record, errors) in all {
         let shape = Errors::shape(errors.class, &errors.title);
         let (count, last_ns, key) = (errors.count, errors.last_ns, (errors.class, shape.clone()));
-        let errors = Errors { count: 0, ..errors };
+        let errors = Errors { count: 0, ..errors.clone() };
         let first = Group { shape, errors, first_ns: record.ns, members: Vec::new() };
         let Group { errors, members, .. } = groups.entry(key).or_insert(first);
         (errors.count, errors.last_ns) = (errors.count + count, errors.last_ns.max(last_ns));
@@ -52,7 +52,7 @@ pub fn groups(run: &Run) -> Vec<Group> {
 }
 
 /// A sentence for each group, with the lines of its first error.
-pub fn events(run: &Run) -> Vec<Event> {
+pub fn events(run: &Run) -> Vec<Summary> {
     let event = |group: Group| {
         let origin = origin(run, &group, fault::in_time);
         let Errors { class, title, mut lines, count, last_ns } = group.errors;
@@ -60,7 +60,7 @@ pub fn events(run: &Run) -> Vec<Event> {
         let words =
             format!("{} {origin}{}: {title}", counted(count, class), last.unwrap_or_default());
         lines.iter_mut().for_each(|line| *line = line.replace('\t', "    ").into());
-        Event { words, lines }
+        Summary { words, lines }
     };
     groups(run).into_iter().map(event).collect()
 }

@@ -1,11 +1,9 @@
 //! Facts that nodes reported, as clauses: `n1 restarts`.
 
-use wrack_checkers::{MemberEvent, Monitored};
 use wrack_history::fact::{Reported, place};
-use wrack_history::served::Demand;
-use wrack_history::{Fact, FactRecord, Run, Value};
+use wrack_history::{Fact, FactRecord, Operation, Run, Value};
 
-use crate::{expected_miss, members, operation, text};
+use crate::{operation, text};
 
 /// A fact with its node.
 pub fn clause(record: &FactRecord, run: &Run) -> String {
@@ -18,31 +16,24 @@ pub fn is_change(fact: &Fact) -> bool {
         Fact::Crashed | Fact::Paused | Fact::Resumed | Fact::AssertionFailed { .. } => true,
         Fact::Booted { boot } => *boot > 0,
         Fact::Role { role, .. } => wrack_history::fact::is_exclusive(role),
-        _ => MemberEvent::from_fact(fact).is_some(),
+        _ => false,
     }
-}
-
-/// Whether a fact is a finding about a message of a program that breaks no guarantee. Only runs of programs count
-/// messages between nodes, and programs define no facts of their own.
-pub fn is_remark(record: &FactRecord, run: &Run) -> bool {
-    run.peer_messages.is_some()
-        && matches!(record.fact, Fact::Custom { .. })
-        && !Demand::is_in(&record.fact)
-        && Monitored::of(&record.fact).is_none()
-        && expected_miss::of(&record.fact).is_none()
 }
 
 /// A fact without its node: `restarts`.
 pub fn predicate(record: &FactRecord, run: &Run) -> String {
+    predicate_with(record, run, |one| operation::invocation(one, run))
+}
+
+/// Like [`predicate`], with other words for the operation that the fact is about.
+pub fn predicate_with(
+    record: &FactRecord,
+    run: &Run,
+    words: impl Fn(&Operation) -> String,
+) -> String {
     let node = |node: &u16| text::node(run, *node);
-    let name = |operation: &u64| {
-        let known = run.history.operations.iter().find(|one| one.id == *operation);
-        known
-            .map_or_else(|| format!("operation {operation}"), |one| operation::invocation(one, run))
-    };
-    if let Some(event) = MemberEvent::from_fact(&record.fact) {
-        return members::predicate(event);
-    }
+    let name =
+        |id: &u64| run.history.operation(*id).map_or_else(|| format!("operation {id}"), &words);
     match Reported::of(&record.fact) {
         Some(Reported::Created { resource, owner, by }) => {
             return format!("creates {resource} for {owner}, asked by {}", node(&by));
@@ -130,6 +121,12 @@ pub fn predicate(record: &FactRecord, run: &Run) -> String {
         },
         Fact::Sometimes { name } => format!("reaches {name}"),
     }
+}
+
+/// Whether a design defines the fact, so that its [`predicate`] is no clause, but its name and its value.
+pub fn is_foreign(fact: &Fact, run: &Run) -> bool {
+    let Fact::Custom { name, value } = fact else { return false };
+    Reported::of(fact).is_none() && members(name, value, run).is_none()
 }
 
 /// The names of the members of a group, which a node of Raft notes as a list of numbers.

@@ -3,14 +3,13 @@
 //! Lines are not wrapped or coloured; the caller does that.
 
 use wrack_history::alert::Alert;
+use wrack_history::event::EventKind;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{Anomaly, Judgement, Run, Verdict};
 
 use crate::headline::{self, Headline};
-use crate::members::{self, Event};
-use crate::{
-    asserted, cause, errors, fact, objective, running, story, summary, text, traffic, trail,
-};
+use crate::members::{self, Summary};
+use crate::{asserted, cause, errors, objective, running, story, summary, text, traffic, trail};
 
 const ANOMALIES_MAX: usize = 10;
 const ERRORS_MAX: usize = 5;
@@ -98,16 +97,20 @@ fn first_errors(run: &Run) -> impl Iterator<Item = String> {
     with_lines(events).chain(more)
 }
 
-fn with_lines(events: Vec<Event>) -> impl Iterator<Item = String> {
-    events.into_iter().flat_map(|Event { words, lines }| {
+fn with_lines(events: Vec<Summary>) -> impl Iterator<Item = String> {
+    events.into_iter().flat_map(|Summary { words, lines }| {
         std::iter::once(words).chain(lines.into_iter().map(|line| format!("  | {line}")))
     })
 }
 
 fn remarks(run: &Run) -> impl Iterator<Item = String> {
-    let remarks = run.facts.iter().filter(|record| fact::is_remark(record, run));
-    remarks.map(|record| {
-        format!("first at {}: {}", text::moment(record.ns), fact::clause(record, run))
+    run.events.iter().filter_map(|event| {
+        let EventKind::Remark(remark) = &event.kind else { return None };
+        Some(format!(
+            "first at {}: {} {remark}",
+            text::moment(event.ns),
+            text::node(run, event.node)
+        ))
     })
 }
 

@@ -4,13 +4,13 @@
 
 pub mod asserted;
 pub mod cause;
+pub mod disk;
 pub mod errors;
-pub mod expected_miss;
 pub mod fact;
 pub mod fault;
 pub mod headline;
 pub mod human;
-pub mod marks;
+pub mod log;
 pub mod members;
 pub mod objective;
 pub mod operation;

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use wrack_checkers::{Exit, MemberEvent, refusing};
+use wrack_history::event::{Event, EventKind, Exit, MemberEvent, refusing};
 use wrack_history::{Fact, NodeIndex, Run, SmolStr};
 
-use crate::text;
+use crate::{disk, text};
 
 /// The number of damaged places, of times of an exit, and of exits with all their lines that a member gets.
 const LISTED_MAX: usize = 5;
 
 /// Something that happened to a member, once or several times.
-pub struct Event {
+pub struct Summary {
     /// A sentence without its full stop.
     pub words: String,
     /// The last lines that the member logged before it.
@@ -26,16 +26,15 @@ struct Life {
     exits: Vec<(Vec<u64>, Exit)>,
     /// Why it is down for good.
     end: Option<MemberEvent>,
-    /// Whether it was started after its last exit.
-    is_restarted: bool,
+    last_exit_ns: u64,
 }
 
 /// The events of all members, member by member.
-pub fn events(run: &Run) -> Vec<Event> {
-    let (mut events, refusing) = (Vec::new(), refusing(&run.facts));
+pub fn events(run: &Run) -> Vec<Summary> {
+    let (mut events, refusing) = (Vec::new(), refusing(&run.events));
     for (member, life) in lives(run) {
         let name = text::node(run, member);
-        let end = match (life.end, life.is_restarted) {
+        let end = match (life.end, has_booted_since(run, member, life.last_exit_ns)) {
             (Some(_), _) if refusing.contains_key(&member) => "stays down, as it may after damage",
             (Some(MemberEvent::NotRestarted), _) => "stays down, because of `restart = \"no\"`",
             (Some(_), _) => "was given up",
@@ -46,8 +45,9 @@ pub fn events(run: &Run) -> Vec<Event> {
         let more =
             (more > 0).then(|| format!("has damage in {}", text::counted(more, "other places")));
         let damage = life.damage.into_iter().take(LISTED_MAX).chain(more);
-        events
-            .extend(damage.map(|words| Event { words: format!("{name} {words}"), lines: vec![] }));
+        events.extend(
+            damage.map(|words| Summary { words: format!("{name} {words}"), lines: vec![] }),
+        );
         let series = life.exits.len();
         for (number, (times_ns, Exit { status, mut lines, .. })) in (1..).zip(life.exits) {
             if (LISTED_MAX..series).contains(&number) {
@@ -58,7 +58,7 @@ pub fn events(run: &Run) -> Vec<Event> {
                 (text::list(&times), if number < series { "was restarted" } else { end });
             let silent = if lines.is_empty() { "; it logged nothing" } else { "" };
             let words = format!("{name} exited with {status} at {times}, and {end}{silent}");
-            events.push(Event { words, lines });
+            events.push(Summary { words, lines });
         }
     }
     events
@@ -66,40 +66,45 @@ pub fn events(run: &Run) -> Vec<Event> {
 
 fn lives(run: &Run) -> BTreeMap<NodeIndex, Life> {
     let mut lives = BTreeMap::<NodeIndex, Life>::new();
-    for record in &run.facts {
-        if let (Fact::Booted { .. }, Some(life)) = (&record.fact, lives.get_mut(&record.node)) {
-            life.is_restarted = true;
-        }
-        let Some(event) = MemberEvent::from_fact(&record.fact) else { continue };
+    for record in &run.events {
+        let Some(event) = record.member_event() else { continue };
         let life = lives.entry(record.node).or_default();
         match event {
-            MemberEvent::Damaged(words) => {
-                life.damage.push(format!("{words} ({})", text::moment(record.ns)))
+            MemberEvent::Damaged(damage) => {
+                life.damage.push(format!("{} ({})", disk::damage(damage), text::moment(record.ns)));
             }
             MemberEvent::Exited(exit) => {
-                let alike = life.exits.extract_if(.., |(_, other)| other.is_like(&exit)).next();
+                let alike = life.exits.extract_if(.., |(_, other)| other.is_like(exit)).next();
                 let mut times_ns = alike.map(|(times_ns, _)| times_ns).unwrap_or_default();
                 times_ns.push(record.ns);
-                life.exits.push((times_ns, exit));
-                life.is_restarted = false;
+                life.exits.push((times_ns, exit.clone()));
+                life.last_exit_ns = record.ns;
             }
-            end => life.end = Some(end),
+            end => life.end = Some(end.clone()),
         }
     }
     lives
 }
 
-/// An event without its member: `exits with code 1`.
-pub(crate) fn predicate(event: MemberEvent) -> String {
-    match event {
+fn has_booted_since(run: &Run, member: NodeIndex, ns: u64) -> bool {
+    let mut later = run.facts.iter().filter(|record| record.node == member && record.ns > ns);
+    later.any(|record| matches!(record.fact, Fact::Booted { .. }))
+}
+
+/// An event without its member: `exits with code 1`. `None` unless it is a step in the life of that member.
+pub fn predicate(event: &Event) -> Option<String> {
+    if let EventKind::Remark(remark) = &event.kind {
+        return Some(remark.to_string());
+    }
+    Some(match event.member_event()? {
         MemberEvent::Exited(Exit { status, reason, .. }) if reason.is_empty() => {
             format!("exits with {status}")
         }
         MemberEvent::Exited(Exit { status, reason, .. }) => {
             format!("exits with {status}: {reason}")
         }
-        MemberEvent::Damaged(words) => words.into(),
+        MemberEvent::Damaged(damage) => disk::damage(damage),
         MemberEvent::GivenUp => "is given up".into(),
         MemberEvent::NotRestarted => "stays down".into(),
-    }
+    })
 }

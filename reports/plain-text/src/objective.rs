@@ -1,19 +1,19 @@
 //! Objectives in words: their results, and the fault that cost most.
 
-mod stored;
+mod gaps;
 
+use wrack_history::objective_chart::Blame;
 use wrack_history::run::{EXTERNAL, Pooled, Slo};
 use wrack_history::{Run, Verdict};
 
-use crate::expected_miss::is_expected;
 use crate::{fault, summary, text};
-pub use stored::{Blame, Course, Points, Shape, gaps, with_gaps};
+pub use gaps::{gaps, with_gaps};
 
 /// The objectives with their places: unexpected misses, expected ones, unknown objectives, and those that are met.
 pub fn worst_first(run: &Run) -> Vec<(usize, &Slo)> {
     let mut all = Vec::from_iter(run.slos.iter().enumerate());
     all.sort_by_cached_key(|(_, slo)| match slo.met {
-        Some(false) => (0, is_expected(run, slo)),
+        Some(false) => (0, run.expects_miss(slo)),
         None => (1, slo.pooled.is_some()),
         Some(true) => (2, false),
     });
@@ -67,7 +67,7 @@ pub fn cause(run: &Run, place: usize) -> Option<String> {
         return Some("No fault is to blame: none was injected.".into());
     }
     let named = |at: usize| Some(format!("F{}, {}", at + 1, fault::in_time(run.faults.get(at)?)));
-    Some(match Blame::of(&run.picture, place)? {
+    Some(match run.picture.blame(place)? {
         Blame::NoFault => "No fault is to blame: this seed also misses it without faults.".into(),
         Blame::OutsideFaults => "It is also missed while no fault is active.".into(),
         Blame::Tested(at, met) => {
@@ -88,7 +88,7 @@ pub fn cause(run: &Run, place: usize) -> Option<String> {
 /// What the scenario expects of the objectives, and whether they decide the run.
 pub fn notes(run: &Run) -> Vec<String> {
     let subject = summary::subject(&run.variant);
-    let expected = run.slos.iter().filter(|slo| is_expected(run, slo));
+    let expected = run.slos.iter().filter(|slo| run.expects_miss(slo));
     let mut notes = Vec::from_iter(expected.map(|Slo { name, met, .. }| match met {
         Some(false) if run.as_expected => {
             format!("as expected: the scenario says that {subject} misses {name}")
@@ -101,7 +101,7 @@ pub fn notes(run: &Run) -> Vec<String> {
     }));
     if run.engine == EXTERNAL
         && run.as_expected
-        && unmet(run).any(|(_, slo)| !is_expected(run, slo))
+        && unmet(run).any(|(_, slo)| !run.expects_miss(slo))
     {
         notes.push("in real time, objectives also measure this machine, so they only warn".into());
     }

@@ -2,22 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use wrack_checkers::{Monitored, Settling};
 use wrack_history::Run;
-use wrack_history::fact::Observed;
+use wrack_history::event::{Event, EventKind, Settling};
 
 use crate::text;
-
-fn observed(run: &Run) -> impl Iterator<Item = (u16, Observed)> {
-    run.facts.iter().filter_map(|record| Some((record.node, Observed::of(&record.fact)?)))
-}
 
 /// For each member, how many operations of each function it answered with ok.
 pub fn answers(run: &Run) -> Vec<String> {
     let mut members = BTreeMap::<u16, Vec<String>>::new();
-    for (member, observed) in observed(run) {
-        if let Observed::Results { function, count } = observed {
-            members.entry(member).or_default().push(format!("{} {function}", text::count(count)));
+    for Event { node, kind, .. } in &run.events {
+        if let EventKind::Results { function, count } = kind {
+            members.entry(*node).or_default().push(format!("{} {function}", text::count(*count)));
         }
     }
     let line = |(member, counts): (u16, Vec<String>)| {
@@ -28,15 +23,15 @@ pub fn answers(run: &Run) -> Vec<String> {
 
 /// Sentences about the run as a whole, such as whether it repeats.
 pub fn notes(run: &Run) -> Vec<String> {
-    let note = |(_, observed)| match observed {
-        Observed::Note(note) => Some(note.to_string()),
+    let note = |event: &Event| match &event.kind {
+        EventKind::Note(note) => Some(note.to_string()),
         _ => None,
     };
-    let late = Monitored::all(&run.facts).filter_map(|(_, found)| match found {
-        Monitored::Settling(settling) => lateness(settling),
+    let late = run.events.iter().filter_map(|event| match event.kind {
+        EventKind::Settling(settling) => lateness(settling),
         _ => None,
     });
-    late.chain(observed(run).filter_map(note)).collect()
+    late.chain(run.events.iter().filter_map(note)).collect()
 }
 
 /// How long the final reads waited, if they had to.
@@ -50,11 +45,11 @@ fn lateness(Settling { unfinished_ns, finished_ns }: Settling) -> Option<String>
 
 /// The isolation levels from weak to strong, each with whether it holds.
 pub fn levels(run: &Run) -> Vec<String> {
-    let line = |(_, observed)| match observed {
-        Observed::Level { name, holds } => Some(level(&name, holds)),
+    let line = |event: &Event| match &event.kind {
+        EventKind::Level { name, holds } => Some(level(name, *holds)),
         _ => None,
     };
-    observed(run).filter_map(line).collect()
+    run.events.iter().filter_map(line).collect()
 }
 
 /// A line of a table of isolation levels.

@@ -1,22 +1,12 @@
 //! Words for where in its code a member stood.
 
-use wrack_history::fact::Observed;
-use wrack_history::stack::{FaultBacktrace, Frame, Stack};
-use wrack_history::{FactRecord, NodeIndex};
+use wrack_history::stack::{FaultBacktrace, Frame, MissingFrames, Stack};
 
 use crate::text::{clip, short_duration};
 
 /// A sentence names this many callers.
 const CALLERS_SHOWN: usize = 2;
 const NAME_CHARS_MAX: usize = 80;
-
-/// Where members stood when faults hit them: the time, the member and the stack.
-pub fn all(facts: &[FactRecord]) -> impl Iterator<Item = (u64, NodeIndex, FaultBacktrace)> {
-    facts.iter().filter_map(|record| match Observed::of(&record.fact)? {
-        Observed::Stack(stood) => Some((record.ns, record.node, stood)),
-        _ => None,
-    })
-}
 
 /// What follows "n1 lost power at 2.104 s": `in wal.(*WAL).sync (wal.go:803), called from
 /// wal.(*WAL).Save`, or `3.20 ms after its last send, in …`.
@@ -44,9 +34,9 @@ pub fn in_cause(hit: &FaultBacktrace) -> String {
     };
     let package = first.file.strip_suffix(file_name(&first.file)).unwrap_or_default();
     let outer = own.iter().find(|frame| !frame.file.is_empty() && !frame.file.starts_with(package));
-    let words = stood(hit);
-    let outer = outer.filter(|frame| !words.contains(&function(frame)));
-    words.clone() + &outer.map(|frame| under(frame)).unwrap_or_default()
+    let named = named_frames(&hit.stack);
+    let outer = outer.filter(|frame| named.iter().all(|other| function(other) != function(frame)));
+    stood(hit) + &outer.map(|frame| under(frame)).unwrap_or_default()
 }
 
 /// `power failure in … (place:1a2b3c4d)`, above the [`lines`] of the stack.
@@ -58,24 +48,32 @@ pub fn heading(hit: &FaultBacktrace) -> String {
 /// `in wal.(*WAL).sync (wal.go:803), called from wal.(*WAL).Save`: the innermost functions of the
 /// program's own code.
 pub fn words(stack: &Stack) -> String {
-    let mut own = Vec::from_iter(stack.frames.iter().filter(|frame| frame.is_own));
-    let wrappers = own.iter().take_while(|frame| is_wrapper(frame)).count();
-    own.drain(..wrappers.min(own.len().saturating_sub(1)));
-    let Some((first, callers)) = own.split_first() else {
+    let named = named_frames(stack);
+    let Some((first, callers)) = named.split_first() else {
         let call = if stack.call.is_empty() { "code" } else { &stack.call };
         return format!("in {call} of {}", name(&stack.program));
     };
-    let has_names = callers.iter().any(|frame| !frame.function.is_empty());
-    let callers = callers.iter().filter(|frame| !has_names || !frame.function.is_empty());
-    let mut names = Vec::from_iter([first].into_iter().chain(callers).map(|it| function(it)));
-    names.dedup();
-    let mut words = format!("in {}", names[0]);
+    let mut words = format!("in {}", function(first));
     let remark = first.function.is_empty().then(|| "no symbol".into());
     words.extend(source(first, file_name(&first.file)).or(remark).map(|it| format!(" ({it})")));
-    for (caller, link) in names[1..].iter().take(CALLERS_SHOWN).zip(["called from", "from"]) {
-        words += &format!(", {link} {caller}");
+    for (caller, link) in callers.iter().zip(["called from", "from"]) {
+        words += &format!(", {link} {}", function(caller));
     }
     words
+}
+
+/// The frames that the [`words`] name: the innermost one that is no wrapper, and its first callers.
+fn named_frames(stack: &Stack) -> Vec<&Frame> {
+    let mut own = Vec::from_iter(stack.frames.iter().filter(|frame| frame.is_own));
+    let wrappers = own.iter().take_while(|frame| is_wrapper(frame)).count();
+    own.drain(..wrappers.min(own.len().saturating_sub(1)));
+    let Some((first, callers)) = own.split_first() else { return own };
+    let has_names = callers.iter().any(|frame| !frame.function.is_empty());
+    let callers = callers.iter().filter(|frame| !has_names || !frame.function.is_empty());
+    let mut named = Vec::from_iter([first].into_iter().chain(callers).copied());
+    named.dedup_by_key(|frame| function(frame));
+    named.truncate(1 + CALLERS_SHOWN);
+    named
 }
 
 /// The [`words`], and the innermost frame that tells the stack from others with the same words:
@@ -107,8 +105,41 @@ pub fn lines(stack: &Stack) -> Vec<String> {
             (false, false) => format!("{} ({place})", frame.function),
         }
     };
-    let lack = (!stack.lack.is_empty()).then(|| format!("({})", stack.lack));
+    let lack = stack.missing.as_ref().map(|why| format!("({})", missing_with_remedy(why)));
     stack.frames.iter().map(line).chain(lack).map(|line| printable(&line)).collect()
+}
+
+/// Why a stack lacks frames or their names.
+pub fn missing(why: &MissingFrames) -> String {
+    match why {
+        MissingFrames::TooDeep => "the outer frames are left out".into(),
+        MissingFrames::GeneratedCode => {
+            "the callers are in code that has no file, which Wrack cannot follow".into()
+        }
+        MissingFrames::UnknownPython => {
+            "Wrack reads the frames of CPython 3.8 to 3.14, so these are only those of the interpreter".into()
+        }
+        MissingFrames::UnknownJvm => "Wrack cannot read the frames of this version of the JVM".into(),
+        MissingFrames::NodeWithoutFlags => "for the functions of JavaScript, start node with --perf-basic-prof \
+            --interpreted-frames-native-stack --no-turbo-inlining".into(),
+        MissingFrames::NodePool => {
+            "a thread of the pool does not know which JavaScript has asked for its work".into()
+        }
+        MissingFrames::NoSymbols { file } => format!("{file} lacks symbols"),
+        MissingFrames::NoLines { file } => format!("{file} lacks the lines of its code"),
+        MissingFrames::Stored(words) => words.to_string(),
+    }
+}
+
+/// Like [`missing`], with how to get the debug information that a file lacks.
+pub fn missing_with_remedy(why: &MissingFrames) -> String {
+    let remedy = match why {
+        MissingFrames::NoSymbols { .. } | MissingFrames::NoLines { .. } => {
+            ": install its debug package (on Debian, PACKAGE-dbgsym), or build it with -g and do not strip it"
+        }
+        _ => "",
+    };
+    missing(why) + remedy
 }
 
 /// Whether a function only passes its call on, by its name: `pg_fsync`, `fileutil.Fdatasync`, and
@@ -171,7 +202,7 @@ fn printable(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::Fact;
+
     use wrack_history::stack::{Act, Hit};
 
     use super::*;
@@ -185,7 +216,7 @@ mod tests {
             Frame { function: function.into(), file: file.into(), line, code: code.into(), is_own }
         };
         let frames = frames.iter().map(frame).collect();
-        Stack { program: "server".into(), call: "fsync".into(), frames, lack: "".into() }
+        Stack { program: "server".into(), call: "fsync".into(), frames, missing: None }
     }
 
     #[test]
@@ -247,9 +278,6 @@ mod tests {
             passed_ns: Some(3_200_000),
             stack: stack(&["write|||libc.so.6+0x10", "*reply|src/a.c|7|db+0x20"]),
         };
-        let fact = Fact::from(Observed::Stack(stored.clone()));
-        let read = Vec::from_iter(all(&[FactRecord { ns: 5, node: 1, fact }]));
-        assert_eq!(read, [(5, 1, stored.clone())]);
         assert_eq!(stood(&stored), "3.20 ms after its last send, in reply (a.c:7)");
         assert_eq!(lines(&stored.stack), ["write (libc.so.6+0x10)", "reply (src/a.c:7)"]);
     }

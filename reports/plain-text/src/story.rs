@@ -4,7 +4,7 @@ use wrack_history::Run;
 use wrack_history::duration::seconds;
 
 use crate::human::section;
-use crate::{cause, summary, text};
+use crate::{cause, log, summary, text};
 
 /// The number of messages, and of log lines. The report has more.
 const LAST_MAX: usize = 10;
@@ -30,8 +30,10 @@ pub(crate) fn sections(run: &Run) -> Vec<String> {
         let lost = if one.lost { " (lost)" } else { "" };
         (one.sent_ns, format!("{} → {}{lost}: {}", name(one.from), name(one.to), one.text))
     });
-    let logs =
-        picture.logs.iter().map(|line| (line.ns, format!("{}: {}", name(line.node), line.text)));
+    let logs = picture
+        .logs
+        .iter()
+        .map(|line| (line.ns, format!("{}: {}", name(line.node), log::line(&line.entry))));
     let (messages, logs) = (last(messages, until_ns), last(logs, until_ns));
     [section("story", steps), section("last messages", messages), section("last log lines", logs)]
         .concat()

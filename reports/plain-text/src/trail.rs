@@ -1,10 +1,10 @@
 //! The trail of a value through a running system: the messages and the lines of logs that contain it. Wrack follows the row
 //! that broke an invariant, an element that was lost, and a message that a queue has lost or doubled.
 
-use wrack_checkers::{Mention, Monitored};
-use wrack_history::{Anomaly, FactRecord, History, Operation, Run, SmolStr};
+use wrack_history::event::{Event, EventKind, Mention};
+use wrack_history::{Anomaly, History, Operation, Run, SmolStr};
 
-use crate::members::Event;
+use crate::members::Summary;
 use crate::{asserted, summary, text};
 
 /// The most messages and lines of a trail. A longer one has gaps.
@@ -29,38 +29,38 @@ pub fn subject(add: &Operation) -> SmolStr {
 }
 
 /// The trail of what an anomaly is about, in order of time.
-pub fn of<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<(&'a FactRecord, Mention)> {
+pub fn of<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<(&'a Event, &'a Mention)> {
     let change = || followed(&run.history, anomaly).map(subject);
     let subject = asserted::name(run, anomaly).cloned().or_else(change);
     subject.map(|subject| mentions(run, &subject)).unwrap_or_default()
 }
 
 /// The trail of the first lost element that has one.
-pub fn of_loss(run: &Run) -> Option<Event> {
+pub fn of_loss(run: &Run) -> Option<Summary> {
     summary::anomalies(run).into_iter().find_map(|anomaly| {
         let subject = subject(lost_add(&run.history, anomaly)?);
         let (words, lines) = (format!("{subject} was lost"), lines(run, &subject));
-        (!lines.is_empty()).then_some(Event { words, lines })
+        (!lines.is_empty()).then_some(Summary { words, lines })
     })
 }
 
 /// `1.020 s worker ⇒ provider: POST /charges {"order": 7}`, for each mention.
 pub(crate) fn lines(run: &Run, subject: &str) -> Vec<SmolStr> {
-    let line = |(record, Mention { to, text, is_repeated, .. }): (&FactRecord, Mention)| {
+    let line = |(record, Mention { to, text, is_repeated, .. }): (&Event, &Mention)| {
         let to = to.map_or("logged".into(), |to| format!("⇒ {}", text::node(run, to)));
-        let again = if is_repeated { ", again" } else { "" };
+        let again = if *is_repeated { ", again" } else { "" };
         let (at, from) = (text::moment(record.ns), text::node(run, record.node));
         format!("{at} {from} {to}{again}: {text}").into()
     };
     mentions(run, subject).into_iter().map(line).collect()
 }
 
-fn mentions<'a>(run: &'a Run, subject: &str) -> Vec<(&'a FactRecord, Mention)> {
-    let mention = |(record, found)| match found {
-        Monitored::Mention(mention) if mention.subject == subject => Some((record, mention)),
+fn mentions<'a>(run: &'a Run, subject: &str) -> Vec<(&'a Event, &'a Mention)> {
+    let mention = |event: &'a Event| match &event.kind {
+        EventKind::Mention(mention) if mention.subject == subject => Some((event, mention)),
         _ => None,
     };
-    let mut all: Vec<(&FactRecord, _)> = Monitored::all(&run.facts).filter_map(mention).collect();
+    let mut all = Vec::from_iter(run.events.iter().filter_map(mention));
     all.sort_by_key(|(record, _)| record.ns);
     all
 }

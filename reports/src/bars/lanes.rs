@@ -127,7 +127,7 @@ impl Place {
             Moment::NEVER => axis.right(),
             complete => axis.x(complete.ns).max(x + BAR_WIDTH_MIN),
         };
-        let label = text::clip(&super::label(operation, with_key), LABEL_CHARS_MAX);
+        let label = text::clip(&text::operation(operation, with_key), LABEL_CHARS_MAX);
         let width = text_width(&label) * LABEL_STRETCH;
         let label_x = x.min(axis.right() - width);
         let reach = if operation.is_info() { axis.right() } else { end };

@@ -37,7 +37,7 @@ pub fn table(run: &Run) -> Vec<u8> {
         .collect();
     named.sort_unstable();
     named.dedup();
-    let late = Backlog::of(run).unwrap_or_default().late;
+    let late = Backlog::of(run).cloned().unwrap_or_default().late;
     for operation in &run.history.operations {
         let first = named.partition_point(|(id, _)| *id < operation.id);
         let codes = named[first..].iter().take_while(|(id, _)| *id == operation.id);

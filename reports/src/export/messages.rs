@@ -7,8 +7,9 @@
 
 use std::collections::BTreeMap;
 
+use wrack_history::typed_trace::{EventContent, MessageContent};
 use wrack_history::{
-    NodeIndex, Operation, Run, SmolStr, Trace, TraceEvent, TraceKind, TracedMessage,
+    NodeIndex, Operation, Run, SmolStr, TraceEvent, TraceKind, TracedMessage, TypedTrace,
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,9 +36,9 @@ pub(crate) struct Message {
     pub cause: Cause,
     /// The operation that caused it, directly or through other messages, by its index in the history.
     pub operation: Option<usize>,
-    /// The content as debug text; empty if the trace has no texts.
+    /// The content as a text; empty if the trace has no contents.
     pub words: String,
-    /// The kind; empty if the trace has no texts.
+    /// The kind; empty if the trace does not have it.
     pub kind: SmolStr,
 }
 
@@ -82,7 +83,7 @@ struct TraceReader<'a> {
 }
 
 impl<'a> TraceReader<'a> {
-    fn over(trace: &Trace, run: &'a Run) -> Messages {
+    fn over(trace: &TypedTrace, run: &'a Run) -> Messages {
         let (messages, places) = Default::default();
         let (operations, nodes) = (&run.history.operations, run.nodes.len());
         let (causes, open) = (vec![Cause::Unknown; nodes], vec![BTreeMap::new(); nodes]);
@@ -91,14 +92,13 @@ impl<'a> TraceReader<'a> {
         let mut reader =
             Self { operations, messages, places, causes, open, invoked: 0, completing };
         for (place, event) in trace.events.iter().enumerate() {
-            let words = trace.texts.get(place).map_or("", |words| words.as_str());
-            let about = trace.message(event).cloned().or_else(|| TracedMessage::of(words));
-            reader.take(event, words, about.unwrap_or_default());
+            let content = trace.contents.get(place).and_then(EventContent::message);
+            reader.take(event, content, trace.message(event).cloned().unwrap_or_default());
         }
         reader.messages
     }
 
-    fn take(&mut self, event: &TraceEvent, words: &str, about: TracedMessage) {
+    fn take(&mut self, event: &TraceEvent, content: Option<&MessageContent>, about: TracedMessage) {
         let node = event.node as usize;
         match event.kind {
             TraceKind::Invoke => {
@@ -113,7 +113,7 @@ impl<'a> TraceReader<'a> {
                     self.messages.answers.insert(done, answer);
                 }
             }
-            TraceKind::Send => self.send(event, words, about),
+            TraceKind::Send => self.send(event, content, about),
             TraceKind::Deliver => {
                 self.causes[node] = Cause::Unknown;
                 if let Some(place) = self.places.get(&event.detail) {
@@ -137,7 +137,7 @@ impl<'a> TraceReader<'a> {
         }
     }
 
-    fn send(&mut self, event: &TraceEvent, words: &str, about: TracedMessage) {
+    fn send(&mut self, event: &TraceEvent, content: Option<&MessageContent>, about: TracedMessage) {
         let node = event.node as usize;
         let carried = about.operations.iter().find_map(|id| self.open[node].get(id).copied());
         let cause = match (self.causes[node], carried) {
@@ -159,7 +159,7 @@ impl<'a> TraceReader<'a> {
             lost_ns: None,
             cause,
             operation: carried.or(operation),
-            words: words.split_once(": ").map_or(words, |(_, words)| words).into(),
+            words: content.map(ToString::to_string).unwrap_or_default(),
             kind: about.kind,
         });
     }
@@ -167,7 +167,7 @@ impl<'a> TraceReader<'a> {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Operation, Outcome, Run, Trace, TraceEvent, TraceKind, Value};
+    use wrack_history::{Operation, Outcome, Run, TraceEvent, TraceKind, TypedTrace, Value};
 
     use super::{Cause, Messages, TracedMessage};
 
@@ -199,10 +199,10 @@ mod tests {
         let mut run = Run { nodes: vec!["n1".into(), "client-1".into()], ..Run::default() };
         run.history.operations = (0..operations).map(operation).collect();
         let retry = TracedMessage { kind: "Request".into(), operations: vec![0] };
-        run.trace = Some(Trace {
+        run.trace = Some(TypedTrace {
             events: events.to_vec(),
             messages: [(RETRY, retry)].into(),
-            ..Trace::default()
+            ..TypedTrace::default()
         });
         Messages::of(&run)
     }

@@ -74,7 +74,7 @@ impl<'a> Tracing<'a> {
             }
         }
         let prefix = u64::from_str_radix(&run.trace_hash, 16).unwrap_or(0) | 1;
-        let late = Backlog::of(run).unwrap_or_default().late;
+        let late = Backlog::of(run).cloned().unwrap_or_default().late;
         Self { run, messages, prefix, end_ns: super::ticks::end_of(run), anomalies, late }
     }
 
@@ -281,7 +281,7 @@ fn fault_events(fault: &ResolvedFault) -> impl Iterator<Item = Event> {
     times.into_iter().filter_map(|(ns, what)| {
         let words = vec![
             word("wrack.fault", &fault.kind),
-            word("wrack.detail", &fault.detail),
+            word("wrack.detail", &wrack_plain_text::fault::detail(fault)),
             word("wrack.effect", &text::effect(fault.effect, &fault.unit)),
         ];
         Some(event(ns?, &format!("{} {what}", fault.kind), words))

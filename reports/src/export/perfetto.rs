@@ -5,14 +5,14 @@ mod tracks;
 
 use std::collections::BTreeMap;
 
-use wrack_history::picture::{self, Mark};
-use wrack_history::{Moment, NodeIndex, Operation, Run, TraceKind};
-use wrack_plain_text::marks;
+use wrack_history::TypedTrace;
+use wrack_history::picture::{self};
+use wrack_history::{Moment, NodeIndex, Operation, Run};
 
 use super::messages::{Message, Messages};
 use crate::html::context::RunContext;
 use crate::html::timeline::events::{self, Event, Kind};
-use crate::{bars, headline, summary, text};
+use crate::{headline, summary, text};
 use tracks::{Slice, Tracks};
 
 /// The trace in Perfetto's own format, Protocol Buffers with track events.
@@ -76,7 +76,7 @@ fn operation(run: &Run, operation: &Operation) -> Slice {
     let slice = Slice {
         node: NodeIndex::try_from(servers + operation.client(run.clients) as usize).ok(),
         end_ns: Some(if is_open { run.phases.end_ns } else { operation.complete.ns }),
-        ..Slice::new("operation", bars::label(operation, true), operation.invoke.ns)
+        ..Slice::new("operation", crate::text::operation(operation, true), operation.invoke.ns)
     };
     slice
         .with("id", operation.id)
@@ -106,11 +106,7 @@ fn slice(run: &Run, event: &Event) -> Slice {
 }
 
 fn syncs(run: &Run) -> impl Iterator<Item = Event> {
-    let traced = run.trace.iter().flat_map(|trace| trace.events.iter().zip(&trace.texts));
-    traced.filter(|(event, _)| event.kind == TraceKind::Synced).map(|(event, words)| {
-        let mark = Mark { ns: event.ns, node: event.node, text: marks::of_sync(words).into() };
-        Event::of_mark(Kind::Sync, &mark)
-    })
+    run.trace.iter().flat_map(TypedTrace::syncs).map(|sync| events::sync(&sync))
 }
 
 fn event_of(message: &Message) -> Event {

@@ -1,6 +1,7 @@
 //! The events of a post-mortem, with the signals that monitoring would have shown.
 
 use wrack_history::{Fact, Run};
+use wrack_plain_text::members;
 
 use crate::html::context::RunContext;
 use crate::html::signals::{self, Signal};
@@ -70,8 +71,12 @@ fn faults(context: &RunContext<'_>, rows: &mut Vec<Event>) {
 }
 
 fn nodes(run: &Run, rows: &mut Vec<Event>) {
-    let facts = run.facts.iter();
-    for record in facts.filter(|one| fact::is_change(&one.fact) || fact::is_remark(one, run)) {
+    for event in &run.events {
+        let words =
+            members::predicate(event).map(|it| format!("{} {it}", text::node(run, event.node)));
+        rows.extend(words.map(|words| happened(event.ns, "node", "node", words)));
+    }
+    for record in run.facts.iter().filter(|one| fact::is_change(&one.fact)) {
         let is_silent = matches!(record.fact, Fact::Crashed | Fact::Paused);
         let seen = is_silent.then(|| format!("{} does not respond", text::node(run, record.node)));
         let event = happened(record.ns, "node", "node", fact::clause(record, run));

@@ -3,7 +3,6 @@
 use askama::Template;
 use wrack_history::check::Check;
 use wrack_history::{Run, Verdict};
-use wrack_plain_text::expected_miss::is_expected;
 use wrack_plain_text::objective;
 
 use super::context::RunContext;
@@ -102,7 +101,7 @@ fn mark(headline: Headline) -> Mark {
 /// `None` if the headline says it all.
 fn expectation(run: &Run) -> Option<Mark> {
     let is_miss_expected =
-        objective::leading_miss(run).is_some_and(|place| is_expected(run, &run.slos[place]));
+        objective::leading_miss(run).is_some_and(|place| run.expects_miss(&run.slos[place]));
     match run.as_expected {
         true if run.expected == "valid" && !is_miss_expected => None,
         true => Some(Mark::good("as expected")),

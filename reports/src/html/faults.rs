@@ -70,7 +70,7 @@ fn kind(fault: &ResolvedFault) -> String {
 
 /// The affected nodes; empty if the description already names them all.
 fn nodes(fault: &ResolvedFault) -> String {
-    if fault.nodes.iter().all(|name| fault.detail.contains(name.as_str())) {
+    if wrack_plain_text::fault::names_its_nodes(fault) {
         return String::new();
     }
     text::first_few(fault.nodes.iter().map(|name| text::label(name)), NODES_MAX).join(", ")

@@ -1,10 +1,10 @@
 //! Objectives with their figures, limits and charts, and the metrics that have none.
 
 use askama::Template;
+use wrack_history::objective_chart::Blame;
 use wrack_history::picture::Metric;
 use wrack_history::run::Slo;
-use wrack_plain_text::expected_miss::is_expected;
-use wrack_plain_text::objective::{self, Blame, Course};
+use wrack_plain_text::objective;
 
 use super::context::RunContext;
 use super::mark::Mark;
@@ -18,7 +18,7 @@ use crate::plot::table::Table;
 #[template(path = "objectives.html")]
 pub(crate) struct Objectives<'a> {
     cards: Vec<Card<'a>>,
-    has_courses: bool,
+    has_curves: bool,
 }
 
 struct Card<'a> {
@@ -41,18 +41,18 @@ impl<'a> Objectives<'a> {
     pub(crate) fn of(context: &RunContext<'a>) -> Option<Self> {
         let run = context.run;
         let cards = Vec::from_iter(objective::worst_first(run).into_iter().map(|(place, slo)| {
-            let course = Course::of(&run.picture, place);
+            let curve = run.picture.curve(place);
             Card {
                 slo,
                 mark: mark(context, slo),
                 margin: slo.met.and(margin::of_slo(slo)),
                 chart: chart(context, place),
                 cause: objective::cause(run, place),
-                table: course.zip(slo.measured).map(|(course, it)| table(&course, it.unit)),
+                table: curve.zip(slo.measured).map(|(curve, it)| table(curve, it.unit)),
             }
         }));
-        let has_courses = cards.iter().any(|card| card.table.is_some());
-        (!cards.is_empty()).then_some(Self { cards, has_courses })
+        let has_curves = cards.iter().any(|card| card.table.is_some());
+        (!cards.is_empty()).then_some(Self { cards, has_curves })
     }
 }
 
@@ -70,9 +70,9 @@ pub(crate) fn other_metrics(context: &RunContext<'_>) -> Option<Panel> {
 /// The chart of the objective at this place, as HTML; `None` if it has no figure.
 pub(super) fn chart(context: &RunContext<'_>, place: usize) -> Option<String> {
     let (slo, picture) = (&context.run.slos[place], &context.run.picture);
-    let blamed = Blame::of(picture, place).and_then(Blame::fault);
-    Some(match Course::of(picture, place) {
-        Some(course) => Plot::of(&context.canvas(), slo, &course, blamed)?.to_string(),
+    let blamed = picture.blame(place).and_then(Blame::fault);
+    Some(match picture.curve(place) {
+        Some(curve) => Plot::of(&context.canvas(), slo, curve, blamed)?.to_string(),
         None => Bar::of(slo)?.to_string(),
     })
 }
@@ -80,7 +80,7 @@ pub(super) fn chart(context: &RunContext<'_>, place: usize) -> Option<String> {
 fn mark(context: &RunContext<'_>, slo: &Slo) -> Mark {
     match slo.met {
         Some(true) => Mark::good("met"),
-        Some(false) if is_expected(context.run, slo) => Mark::bad("missed, as expected"),
+        Some(false) if context.run.expects_miss(slo) => Mark::bad("missed, as expected"),
         Some(false) => Mark::bad("missed"),
         None => Mark::doubt("unknown"),
     }

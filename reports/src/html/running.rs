@@ -2,7 +2,7 @@
 //! invariants and assertions, and who answered.
 
 use askama::Template;
-use wrack_plain_text::members::{self, Event};
+use wrack_plain_text::members::{self, Summary};
 use wrack_plain_text::{asserted, errors, running, trail};
 
 use super::context::RunContext;
@@ -36,7 +36,7 @@ pub(crate) fn left_out(context: &RunContext<'_>) -> Option<Panel> {
 #[template(path = "members.html")]
 struct Events {
     lead: &'static str,
-    events: Vec<Event>,
+    events: Vec<Summary>,
 }
 
 impl Events {
@@ -85,7 +85,7 @@ pub(crate) fn assertions(context: &RunContext<'_>) -> Option<Panel> {
     let lead = "The assertions that programs have declared or evaluated.";
     let lines = Vec::from_iter(asserted::lines(context.run, true).into_iter().map(Into::into));
     let words = text::counted(lines.len() as u64, "assertions") + ":";
-    let events = Vec::from_iter((!lines.is_empty()).then_some(Event { words, lines }));
+    let events = Vec::from_iter((!lines.is_empty()).then_some(Summary { words, lines }));
     Events { lead, events }.panel(context, ["assertions", "Assertions of the programs"])
 }
 

@@ -95,7 +95,7 @@ pub(crate) fn beyond_bounds(run: &Run, mut dropped: Vec<(&str, usize)>) -> Strin
     dropped.extend([
         ("faults", run.faults.len().saturating_sub(FAULTS_MAX)),
         ("anomalies", run.anomalies().skip(events::ANOMALIES_MAX).count()),
-        ("stacks", wrack_plain_text::stack::all(&run.facts).skip(logs::STACKS_MAX).count()),
+        ("stacks", logs::stacks(run).skip(logs::STACKS_MAX).count()),
     ]);
     dropped.retain(|(_, count)| *count > 0);
     let counts = dropped.iter().map(|(noun, count)| text::counted(*count as u64, noun));

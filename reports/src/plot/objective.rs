@@ -1,4 +1,4 @@
-//! The chart of an objective: its course with the limit and the faults, or a bar if it is only one number.
+//! The chart of an objective: its curve with the limit and the faults, or a bar if it is only one number.
 //!
 //! Positions are percentages, so the chart takes any width while its labels keep their size.
 
@@ -8,8 +8,8 @@ use std::fmt;
 
 use askama::Template;
 use wrack_history::gate::{Measured, Unit};
+use wrack_history::objective_chart::{Curve, Shape};
 use wrack_history::run::Slo;
-use wrack_plain_text::objective::{Course, Shape};
 
 use super::lines::written;
 use super::table::Table;
@@ -32,9 +32,9 @@ impl fmt::Display for Percent {
     }
 }
 
-/// A course over time.
+/// A curve over time.
 #[derive(Template)]
-#[template(path = "objective-course.html")]
+#[template(path = "objective-curve.html")]
 pub(crate) struct Plot<'a> {
     slo: &'a Slo,
     meaning: String,
@@ -64,20 +64,20 @@ impl<'a> Plot<'a> {
     pub(crate) fn of(
         canvas: &Canvas<'_>,
         slo: &'a Slo,
-        course: &Course,
+        curve: &Curve,
         blamed: Option<usize>,
     ) -> Option<Self> {
         let (Measured { unit, higher_is_better, .. }, limit) =
             (slo.measured?, margin::limit_of(slo)?);
         let end_ns = canvas.axis.end_ns;
-        let scale = Scale::over(steps(course, end_ns).map(|(.., value)| value), limit, unit);
+        let scale = Scale::over(steps(curve, end_ns).map(|(.., value)| value), limit, unit);
         let (x, y) = (|ns| share(ns, end_ns), |value| Percent(scale.depth(value) * 100.0));
         let (mut line, mut excess, mut dots) = (String::new(), String::new(), Vec::new());
         let mut drawn_ns = None;
-        for (from_ns, to_ns, value) in steps(course, end_ns) {
+        for (from_ns, to_ns, value) in steps(curve, end_ns) {
             let is_beyond = if higher_is_better { value < limit } else { value > limit };
             let (left, right, level) = (x(from_ns), x(to_ns), y(value));
-            if course.shape == Shape::Faults {
+            if curve.shape == Shape::Faults {
                 dots.push((left, level, is_beyond));
                 continue;
             }
@@ -88,7 +88,7 @@ impl<'a> Plot<'a> {
         let times = (0..=end_ns).step_by(round_step(end_ns, 5) as usize);
         Some(Self {
             slo,
-            meaning: meaning(course) + if scale.is_logarithmic { ", log scale" } else { "" },
+            meaning: meaning(curve) + if scale.is_logarithmic { ", log scale" } else { "" },
             limit: (y(limit), figure(limit, unit)),
             values: scale.ticks.iter().map(|tick| (y(*tick), figure(*tick, unit))).collect(),
             times: times.map(|ns| (x(ns), tick_label(ns))).collect(),
@@ -101,16 +101,16 @@ impl<'a> Plot<'a> {
 }
 
 /// Each value with the times from and until which it holds. A negative one counts as 0, as in its metric.
-fn steps(course: &Course, end_ns: u64) -> impl Iterator<Item = (u64, u64, u64)> {
-    let ends = course.points.iter().skip(1).map(|(ns, _)| *ns).chain([end_ns]);
-    let points = course.points.iter().zip(ends);
+fn steps(curve: &Curve, end_ns: u64) -> impl Iterator<Item = (u64, u64, u64)> {
+    let ends = curve.points.iter().skip(1).map(|(ns, _)| *ns).chain([end_ns]);
+    let points = curve.points.iter().zip(ends);
     points.filter_map(|((ns, value), to_ns)| Some((*ns, to_ns, (*value)?.max(0) as u64)))
 }
 
-fn meaning(course: &Course) -> String {
-    let width_ns = course.points.windows(2).map(|pair| pair[1].0 - pair[0].0).min();
+fn meaning(curve: &Curve) -> String {
+    let width_ns = curve.points.windows(2).map(|pair| pair[1].0 - pair[0].0).min();
     let interval = width_ns.map_or("interval".into(), tick_label);
-    match course.shape {
+    match curve.shape {
         Shape::Intervals => format!("in each {interval}"),
         Shape::Peaks => format!("highest in each {interval}"),
         Shape::Total => "so far".into(),
@@ -142,12 +142,12 @@ fn faults(canvas: &Canvas<'_>, blamed: Option<usize>) -> Vec<Fault> {
     faults
 }
 
-pub(crate) fn table(course: &Course, unit: Unit) -> Table {
+pub(crate) fn table(curve: &Curve, unit: Unit) -> Table {
     let row = |(ns, value): &(u64, Option<i64>)| {
         let value = value.map_or("no sample".into(), |value| figure(value.max(0) as u64, unit));
         vec![text::moment(*ns), value]
     };
-    Table::new(vec!["from", "value"], course.points.iter().map(row), ROWS_MAX)
+    Table::new(vec!["from", "value"], curve.points.iter().map(row), ROWS_MAX)
 }
 
 /// One number against its limit.

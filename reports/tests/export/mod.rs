@@ -10,7 +10,7 @@ use wrack_history::alert::Alert;
 use wrack_history::catalogue::{MetricInfo, ParameterKind};
 use wrack_history::duration::SECOND;
 use wrack_history::gate::{Measured, Unit};
-use wrack_history::{Catalogue, Fact, FactRecord, Run, Trace, TraceEvent, TraceKind};
+use wrack_history::{Catalogue, Fact, FactRecord, Run, TraceEvent, TraceKind, TypedTrace};
 use wrack_reports::{csv, grafana, openmetrics, openslo, otlp};
 use wrack_scenario::{Bound, Objective, Slices, read_openslo};
 
@@ -196,7 +196,7 @@ fn traced() -> Run {
         event(4, TraceKind::Deliver, client, 0, 11),
         event(4, TraceKind::Complete, client, client, 0),
     ];
-    run.trace = Some(Trace { events, ..Trace::default() });
+    run.trace = Some(TypedTrace { events, ..TypedTrace::default() });
     run
 }
 

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use wrack_history::{Moment, Run, Trace, TraceEvent, TraceKind, TracedMessage};
+use wrack_history::typed_trace::EventContent;
+use wrack_history::{Moment, Run, TraceEvent, TraceKind, TracedMessage, TypedTrace};
 
 use crate::sample;
 
@@ -92,11 +93,14 @@ fn a_message_has_a_flow_to_each_delivery() {
         (5, Drop, 1, 2),
     ];
     let message = |kind: &str| TracedMessage { kind: kind.into(), operations: Vec::new() };
-    let trace = Trace {
+    let content = |event: TraceEvent| {
+        if event.kind == Synced { EventContent::Sync(Ok(())) } else { EventContent::Plain }
+    };
+    let trace = TypedTrace {
         events: events.map(event).into(),
-        texts: vec!["".into(); events.len()],
+        contents: events.map(event).map(content).into(),
         messages: [(1, message("SET k0 7")), (2, message("OK"))].into(),
-        ..Trace::default()
+        ..TypedTrace::default()
     };
     let run = Run { nodes: vec!["a".into(), "b".into()], trace: Some(trace), ..Run::default() };
     let mut lines = slices(&run);

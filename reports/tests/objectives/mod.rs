@@ -1,11 +1,10 @@
 //! Objectives in the terminal and in the report.
 
+use wrack_history::Run;
 use wrack_history::duration::SECOND;
 use wrack_history::gate::{Measured, Unit};
+use wrack_history::objective_chart::{Blame, Curve, ObjectiveChart, Shape};
 use wrack_history::run::Slo;
-use wrack_history::{FactRecord, Run};
-use wrack_plain_text::expected_miss;
-use wrack_plain_text::objective::{Blame, Course, Shape};
 use wrack_reports::{Links, html, human_brief};
 
 use crate::sample;
@@ -26,11 +25,12 @@ pub fn with_lag(mut run: Run, met: Option<bool>) -> Run {
     run
 }
 
-/// Adds the course of that lag, with a gap, and blames the second fault.
+/// Adds the curve of that lag, with a gap, and blames the second fault.
 pub fn draw(run: &mut Run) {
     let points = vec![(0, Some(0)), (10 * SECOND, None), (20 * SECOND, Some(8 * SECOND as i64))];
-    run.picture.series.extend(Course { shape: Shape::Intervals, points }.stored(2, Unit::Ns));
-    run.picture.series.push(Blame::Tested(1, Some(true)).stored(2));
+    let curve = Some(Curve { shape: Shape::Intervals, points });
+    let chart = ObjectiveChart { curve, blame: Some(Blame::Tested(1, Some(true))) };
+    run.picture.objectives = vec![ObjectiveChart::default(), ObjectiveChart::default(), chart];
 }
 
 fn between<'a>(text: &'a str, from: &str, to: &str) -> &'a str {
@@ -62,7 +62,7 @@ fn the_headline_is_the_worst_of_guarantees_and_objectives() {
 }
 
 #[test]
-fn a_miss_has_a_bar_or_its_course_with_gaps_and_its_fault() {
+fn a_miss_has_a_bar_or_its_curve_with_gaps_and_its_fault() {
     let mut run = with_lag(sample::valid(99), Some(false));
     assert!(first_screen(&run).contains("class=\"by-limit\" x1=\"25%\""));
     draw(&mut run);
@@ -79,7 +79,7 @@ fn an_expected_miss_is_shown_like_an_expected_anomaly() {
         [(false, "the scenario says that the system misses"), (true, "did not show it")]
     {
         let mut run = with_lag(sample::valid(99), Some(met));
-        run.facts.push(FactRecord { ns: 0, node: 0, fact: expected_miss::fact("event-lag") });
+        run.expected_misses.push("event-lag".into());
         assert!(human_brief(&run, &Links::default()).contains(words));
         assert!(first_screen(&run).contains(words));
         assert_eq!(first_screen(&run).contains("</svg>as expected<"), !met);

@@ -236,7 +236,7 @@ fn faults() -> Vec<ResolvedFault> {
                 id,
                 occurrence: 0,
                 kind: kind.into(),
-                detail: detail.into(),
+                detail: wrack_history::fault_detail::FaultDetail::Stored(detail.into()),
                 nodes: nodes.iter().map(|name| (*name).into()).collect(),
                 injected_ns: Some(span.0),
                 healed_ns: Some(span.1),

@@ -1,11 +1,11 @@
 //! The first screen and the events of the timeline. tools/browser.py tests what the script makes of them.
 
+use wrack_history::Run;
 use wrack_history::duration::MILLISECOND;
-use wrack_history::fact::Observed;
-use wrack_history::picture::{Cause, Mark, SpaceTime};
+use wrack_history::event::{Event, EventKind, LogEntry, LogLine, Stall};
+use wrack_history::picture::{Cause, DiskSync, Mark, SpaceTime};
 use wrack_history::stack::{FaultBacktrace, Frame, Hit, Stack};
-use wrack_history::{FactRecord, Run};
-use wrack_plain_text::{fact, marks, stack};
+use wrack_plain_text::fact;
 use wrack_reports::html;
 
 use crate::sample;
@@ -63,10 +63,20 @@ fn a_system_is_not_called_reference_and_real_time_does_not_repeat() {
 #[test]
 fn a_stall_is_minor_unless_it_covers_part_of_an_operation_of_the_anomaly() {
     let mut run = sample::invalid(50);
-    let stall = |ms, span| mark(ms, &format!("wrack: db stalls for {span} between read and write"));
-    let of_program = mark(12_026, "the disk stalls for 2s now");
+    let stall = |ms, length_us: u64| {
+        let stall = Stall {
+            program: "db".into(),
+            length_ns: length_us * 1_000,
+            previous_call: "read".into(),
+            next_call: "write".into(),
+            call_site: None,
+        };
+        LogLine { ns: ms * MILLISECOND, node: 0, entry: LogEntry::Stall(Box::new(stall)) }
+    };
+    let of_program =
+        LogLine::from_output(12_026 * MILLISECOND, 0, "wrack: the disk stalls for 2s now");
     run.picture.logs =
-        vec![stall(3_000, "50ms"), stall(12_010, "20.5ms"), stall(12_025, "10us"), of_program];
+        vec![stall(3_000, 50_000), stall(12_010, 20_500), stall(12_025, 10), of_program];
     let page = html(&run);
     let minor = rows(&page, "stall").into_iter().map(|row| row.contains("class=\"minor\""));
     assert_eq!(Vec::from_iter(minor), [true, false, true]);
@@ -74,18 +84,17 @@ fn a_stall_is_minor_unless_it_covers_part_of_an_operation_of_the_anomaly() {
 }
 
 #[test]
-fn stacks_and_states_are_events_once_although_logs_and_marks_repeat_them() {
+fn stacks_and_states_are_events_once_although_marks_repeat_them() {
     let mut run = sample::invalid(50);
     let frames = vec![Frame { function: "save".into(), is_own: true, ..Frame::default() }];
     let stack = Stack { frames, ..Stack::default() };
     let stood = FaultBacktrace { hit: Hit::Crash, place: None, passed_ns: None, stack };
-    run.picture.logs =
-        vec![mark(0, &format!("wrack: {}", stack::heading(&stood))), mark(0, "wrack:     save")];
     let state = &run.facts[0];
     let state = Mark { ns: state.ns, node: state.node, text: fact::predicate(state, &run).into() };
-    let marks = vec![state, mark(1, marks::SYNCED), mark(2, "votes for n2")];
+    let marks = vec![state, mark(2, "votes for n2")];
     run.picture.space_time = Some(SpaceTime { marks, ..SpaceTime::default() });
-    run.facts.push(FactRecord { ns: 0, node: 0, fact: Observed::Stack(stood).into() });
+    run.picture.syncs.push(DiskSync { ns: 1, node: 0, has_failed: false });
+    run.events.push(Event { ns: 0, node: 0, kind: EventKind::Stack(stood) });
     let page = html(&run);
     assert_eq!(["stack", "log", "sync", "fact"].map(|kind| rows(&page, kind).len()), [1, 0, 1, 1]);
     assert!(rows(&page, "stack")[0].contains("<pre>save</pre>"));
@@ -94,7 +103,8 @@ fn stacks_and_states_are_events_once_although_logs_and_marks_repeat_them() {
 #[test]
 fn of_too_many_events_those_near_the_anomaly_remain_and_the_rest_is_counted() {
     let mut run = sample::invalid(50);
-    run.picture.logs = (10_001..=12_000).map(|ms| mark(ms, "a line")).collect();
+    run.picture.logs =
+        (10_001..=12_000).map(|ms| LogLine::from_output(ms * MILLISECOND, 0, "a line")).collect();
     let page = html(&run);
     assert!(rows(&page, "log")[0].contains("10.501 s"));
     assert!(unfolded(&page).contains("Omitted from this page: 500 log lines."));

@@ -10,7 +10,6 @@
 use std::collections::BTreeSet;
 
 use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::fact::Observed;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
 use crate::profile::{Needs, Profile};
@@ -49,7 +48,7 @@ struct Assertions {
 
 impl Invariant for Assertions {
     fn observe(&mut self, record: &FactRecord) {
-        self.facts += u64::from(Observed::of(&record.fact).is_none());
+        self.facts += 1;
         if let Fact::AssertionFailed { name, .. } = &record.fact
             && self.failed.len() < ANOMALIES_MAX
             && self.seen.insert((record.node, name.clone()))

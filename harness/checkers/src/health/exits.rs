@@ -16,9 +16,9 @@ use std::collections::BTreeMap;
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::duration::{SECOND, seconds};
+use wrack_history::event::{Exit, MemberEvent, refusing};
 use wrack_history::{Anomaly, Judgement, NemesisEvent, NodeIndex, Settings};
 
-use crate::health::member_event::{Exit, MemberEvent, refusing};
 use crate::profile::{Needs, Profile};
 use crate::support::tally::KeepFirst;
 use crate::support::words::{count, node};
@@ -65,17 +65,17 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         return doubted(judgement, "only the members of a running system can exit");
     }
     let (mut exits, mut down) = (BTreeMap::<NodeIndex, Exits>::new(), BTreeMap::new());
-    for record in evidence.facts {
-        match MemberEvent::from_fact(&record.fact) {
+    for record in evidence.derived.events {
+        match record.member_event() {
             Some(MemberEvent::Exited(exit)) => {
-                exits.entry(record.node).or_default().push((record.ns, exit));
+                exits.entry(record.node).or_default().push((record.ns, exit.clone()));
             }
             Some(event) if event.is_final() => _ = down.insert(record.node, event),
             _ => {}
         }
     }
     judgement.observed = Some(count(exits.values().map(Vec::len).sum(), "exit"));
-    let refusing = refusing(evidence.facts);
+    let refusing = refusing(evidence.derived.events);
     down.retain(|member, _| !refusing.contains_key(member));
     for (member, exits) in &exits {
         let (first_ns, first) = &exits[0];
@@ -126,15 +126,15 @@ fn last_fault<'a>(evidence: &Evidence<'a>, ns: u64) -> Option<&'a NemesisEvent> 
 #[cfg(test)]
 mod tests {
     use wrack_history::duration::MILLISECOND;
+    use wrack_history::event::{Damage, Event, EventKind, ExitStatus};
     use wrack_history::{History, Moment, NemesisEvent, Settings};
 
     use super::{Exit, GUARANTEE, MemberEvent};
-    use crate::support::story::facts;
     use crate::{Derived, Evidence};
 
     fn exit() -> MemberEvent {
         MemberEvent::Exited(Exit {
-            status: "code 1".into(),
+            status: ExitStatus::from_code(1),
             reason: "no way".into(),
             lines: Vec::new(),
         })
@@ -152,10 +152,14 @@ mod tests {
         };
         let mut history = History::default();
         history.nemesis.push(crash);
+        let events = events.map(|(ms, event)| Event {
+            ns: ms * MILLISECOND,
+            node: 0,
+            kind: EventKind::Member(event),
+        });
         let evidence = Evidence {
-            facts: &facts(events.map(|(ms, event)| (0, ms, event.into()))),
             nodes: &["n1".into()],
-            derived: Derived::default().of_black_box(true),
+            derived: Derived::default().of_black_box(true).with_events(&events),
             ..Evidence::of_history(&history, "register")
         };
         let anomalies = GUARANTEE.judge(&evidence, &Settings::default()).anomalies;
@@ -173,7 +177,7 @@ mod tests {
 
     #[test]
     fn a_member_may_stay_down_only_after_damage() {
-        let damage = || MemberEvent::Damaged("loses all its files".into());
+        let damage = || MemberEvent::Damaged(Damage::LostDisk);
         check([(1_000, damage()), (2_000, exit()), (2_000, MemberEvent::GivenUp)], &[]);
         check(
             [(2_000, exit()), (3_000, exit()), (3_000, MemberEvent::GivenUp)],

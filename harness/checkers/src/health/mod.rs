@@ -4,5 +4,3 @@ pub(crate) mod assertion;
 pub(crate) mod exits;
 pub(crate) mod goodput;
 pub(crate) mod liveness;
-pub(crate) mod member_event;
-pub(crate) mod monitored;

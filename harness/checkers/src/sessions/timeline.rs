@@ -6,7 +6,8 @@ use wrack_history::{Operation, Outcome, Value};
 use super::{Knows, OwedBy, Rule};
 use crate::Evidence;
 use crate::consistency::timing::Clocks;
-use crate::support::register::{found, is_plain, is_read, left};
+use crate::phrase::is_read;
+use crate::support::register::{found, is_plain, left};
 use crate::support::versions::{Version, Versioned, twice};
 
 /// A read or a write, and the version that it returned or created.

@@ -2,10 +2,7 @@
 
 use wrack_history::{Operation, Value};
 
-/// Whether the operation returns the value of its key, from whichever tier.
-pub(crate) fn is_read(operation: &Operation) -> bool {
-    matches!(operation.function.as_str(), "read" | "read-bounded" | "read-cached")
-}
+use crate::phrase::is_read;
 
 pub(crate) fn is_ok_read(operation: &Operation) -> bool {
     operation.is_ok() && is_read(operation)

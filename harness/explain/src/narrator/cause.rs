@@ -10,6 +10,7 @@
 
 mod blame;
 mod context;
+mod contrast;
 mod departure;
 mod difference;
 mod identity;
@@ -20,7 +21,6 @@ mod runs;
 mod steps;
 mod stop;
 pub mod suspects;
-mod term;
 mod trials;
 mod wording;
 
@@ -101,7 +101,7 @@ fn causes(
         let blame = blame(anomaly);
         let context = AnomalyContext::new(timeline, steps, anomaly, &blame);
         let (rule, explanation) = rules::explain(&context);
-        let followed = trail::of(run, anomaly).pop().map(|(_, mention)| mention.subject);
+        let followed = trail::of(run, anomaly).pop().map(|(_, mention)| &mention.subject);
         let key = (code, rule, blame.faults().to_vec(), followed);
         if let Some((_, cause)) = causes.iter_mut().find(|(other, _)| *other == key) {
             cause.anomalies.push(place);

@@ -5,13 +5,13 @@
 use std::collections::BTreeMap;
 
 use wrack_history::picture::{Mark, Message, SpaceTime};
+use wrack_history::typed_trace::MessageContent;
 use wrack_history::{Anomaly, FactRecord, Operation, TraceEvent, TraceKind};
 use wrack_plain_text::fact::predicate;
-use wrack_plain_text::{operation, text};
+use wrack_plain_text::{members, operation, text};
 use wrack_runner::excerpt::windows;
 
 use super::Timeline;
-use super::step::is_of_node;
 
 const MESSAGES_MAX: usize = 1_500;
 const MARKS_MAX: usize = 1_500;
@@ -26,10 +26,13 @@ pub(crate) fn around(timeline: &Timeline<'_>, anomaly: &Anomaly) -> Option<Space
     let windows = windows(run, anomaly);
     let within = |ns: u64| windows.iter().any(|(from, to)| (*from..=*to).contains(&ns));
     let mut sent = BTreeMap::<u64, Message>::new();
-    for (event, words) in trace.events.iter().zip(&trace.texts) {
+    for (event, content) in trace.with_contents() {
         match event.kind {
-            TraceKind::Send if within(event.ns) => {
-                sent.insert(event.detail, message(event, words, timeline));
+            TraceKind::Send
+                if within(event.ns)
+                    && let Some(content) = content.message() =>
+            {
+                sent.insert(event.detail, message(event, content, timeline));
             }
             TraceKind::Deliver | TraceKind::Drop => {
                 if let Some(message) = sent.get_mut(&event.detail) {
@@ -47,22 +50,23 @@ pub(crate) fn around(timeline: &Timeline<'_>, anomaly: &Anomaly) -> Option<Space
         node: record.node,
         text: text::clip(&predicate(record, run), TEXT_CHARS_MAX).into(),
     });
-    Some(SpaceTime { marks: marks.collect(), messages, windows, left_out })
+    let of_members = run.events.iter().filter(|event| within(event.ns)).filter_map(|event| {
+        let text = text::clip(&members::predicate(event)?, TEXT_CHARS_MAX).into();
+        Some(Mark { ns: event.ns, node: event.node, text })
+    });
+    let mut marks = Vec::from_iter(of_members.chain(marks));
+    marks.sort_by_key(|mark| mark.ns);
+    Some(SpaceTime { marks, messages, windows, left_out })
 }
 
 /// Whether a fact helps a reader of the diagram.
 fn is_mark(record: &FactRecord) -> bool {
     !matches!(record.fact.kind(), "appended" | "committed" | "applied" | "sometimes" | "durable")
-        && is_of_node(&record.fact)
 }
 
-fn message(event: &TraceEvent, words: &str, timeline: &Timeline<'_>) -> Message {
-    // The text of a sent message has the form `a ⇒ b: content`.
-    let content = words.split_once(": ").map_or(words, |(_, content)| content);
+fn message(event: &TraceEvent, content: &MessageContent, timeline: &Timeline<'_>) -> Message {
     // An operation can take several requests, with functions of their own.
-    let is_whole = |one: &&Operation| {
-        content.starts_with("Request(") && content.contains(&format!("{:?}", one.function))
-    };
+    let is_whole = |one: &&Operation| matches!(content, MessageContent::Request { function, .. } if *function == one.function);
     let asked = timeline.carried(event).find(is_whole);
     let asked = asked.map(|one| format!("Request {}", operation::request(one)));
     let traced = timeline.trace.message(event);
@@ -72,7 +76,7 @@ fn message(event: &TraceEvent, words: &str, timeline: &Timeline<'_>) -> Message 
         sent_ns: event.ns,
         ended_ns: None,
         lost: false,
-        text: text::clip(asked.as_deref().unwrap_or(content), TEXT_CHARS_MAX).into(),
+        text: text::clip(&asked.unwrap_or_else(|| content.to_string()), TEXT_CHARS_MAX).into(),
         kind: traced.map(|message| message.kind.clone()).unwrap_or_default(),
     }
 }

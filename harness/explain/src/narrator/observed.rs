@@ -1,7 +1,9 @@
 //! What the record of a running system shows. Its messages do not name operations, so only their times tie them to one.
 
 use wrack_history::duration::MILLISECOND;
-use wrack_history::{NodeIndex, Operation, TraceEvent, TraceKind};
+use wrack_history::event::LostChange;
+use wrack_history::typed_trace::EventContent;
+use wrack_history::{NodeIndex, Operation, TraceKind};
 
 use super::Timeline;
 use super::paths::Answer;
@@ -35,13 +37,14 @@ impl<'a> Timeline<'a> {
         })
     }
 
-    /// The changes that a member lost when it went down at this time: when each began, and words for it.
-    pub(super) fn taken_back(&self, node: NodeIndex, ns: u64) -> Vec<(u64, &'a str)> {
-        let (events, texts) = (&self.trace.events, &self.trace.texts);
-        let first = events.partition_point(|one| one.ns + NOTICED_NS < ns);
-        let near = events.iter().zip(texts).skip(first).take_while(|(one, _)| one.ns <= ns);
-        let is_loss = |one: &TraceEvent| (one.kind, one.node) == (TraceKind::Crash, node);
-        let losses = near.filter(|(one, _)| is_loss(one));
-        losses.filter_map(|(one, text)| Some((one.detail, text.split_once(" loses ")?.1))).collect()
+    /// The changes that a member lost when it went down at this time: the latest first.
+    pub(super) fn taken_back(&self, node: NodeIndex, ns: u64) -> Vec<&'a LostChange> {
+        let first = self.trace.events.partition_point(|one| one.ns + NOTICED_NS < ns);
+        let near = self.trace.with_contents().skip(first).take_while(|(one, _)| one.ns <= ns);
+        let lost = near.filter_map(|(event, content)| match content {
+            EventContent::LostChange(lost) if event.node == node => Some(&**lost),
+            _ => None,
+        });
+        lost.collect()
     }
 }

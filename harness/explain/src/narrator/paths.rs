@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use wrack_history::{FactRecord, NodeIndex, Operation, SmolStr, Trace, TraceEvent, TraceKind};
+use wrack_history::{FactRecord, NodeIndex, Operation, SmolStr, TraceEvent, TraceKind, TypedTrace};
 
 use super::Timeline;
 
@@ -44,7 +44,7 @@ pub(super) struct Answer {
 }
 
 impl<'a> Paths<'a> {
-    pub fn from_trace(trace: &'a Trace) -> Self {
+    pub fn from_trace(trace: &'a TypedTrace) -> Self {
         let mut this = Self::default();
         for event @ &TraceEvent { ns, detail, kind, node, peer } in &trace.events {
             if kind == TraceKind::Send {

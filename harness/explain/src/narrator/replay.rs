@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 
+use wrack_checkers::phrase;
 use wrack_history::duration::seconds;
 use wrack_history::fact::place;
 use wrack_history::{Anomaly, Fact, NodeIndex, Operation, Run, SmolStr};
@@ -87,6 +88,7 @@ pub fn steps(run: &Run, view: &View) -> Vec<String> {
             view.has_key(&operation.key)
         }
         What::Fact(record) => is_fact_shown(&record.fact, view, &keys),
+        What::Observed(_) => view.keys.is_empty(),
         What::Sent { .. } => false,
     };
     let led_to_it = view.of_nodes.iter().flat_map(|anomaly| story::leading_to(&timeline, anomaly));
@@ -140,7 +142,7 @@ struct Version {
 fn version(timeline: &Timeline<'_>, what: What<'_>) -> Option<Version> {
     let record = match what {
         What::Fact(record) => record,
-        What::Completed(read) if read.is_ok() && read.function == "read" => {
+        What::Completed(read) if read.is_ok() && phrase::is_read(read) => {
             let node = timeline.responder(read)?.node;
             return Some(Version { node, key: read.key.clone(), words: read.result.to_string() });
         }

@@ -2,16 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use wrack_checkers::Monitored;
-use wrack_history::fact::Observed;
+use wrack_history::event::{Event, LogLine};
 use wrack_history::fault::ResolvedFault;
-use wrack_history::picture::{self, Mark, Meaning, StepKind};
-use wrack_history::served::Demand;
+use wrack_history::picture::{self, Meaning, StepKind};
+use wrack_history::typed_trace::{self, EventContent};
 use wrack_history::{Fact, FactRecord, Moment, NodeIndex, Operation, TraceEvent, TraceKind};
-use wrack_plain_text::expected_miss;
 use wrack_plain_text::fact::{clause, is_change};
 use wrack_plain_text::fault::detail;
 use wrack_plain_text::operation::{invocation, process_invocation, result};
+use wrack_plain_text::{log, members};
 
 use super::{Role, Timeline};
 
@@ -37,6 +36,8 @@ pub(super) enum What<'a> {
         node: NodeIndex,
         is_again: bool,
     },
+    /// Wrack observes something of a real program.
+    Observed(&'a Event),
     Fact(&'a FactRecord),
     /// A node sends an operation to another node.
     Sent {
@@ -44,10 +45,10 @@ pub(super) enum What<'a> {
         kind: &'a str,
         operation: &'a Operation,
     },
-    Logged(&'a Mark),
+    Logged(&'a LogLine),
     Completed(&'a Operation),
-    /// An event of the trace, with its text.
-    Traced(&'a TraceEvent, &'a str),
+    /// An event of the trace, with its content.
+    Traced(&'a TraceEvent, &'a EventContent),
 }
 
 impl<'a> Timeline<'a> {
@@ -65,12 +66,18 @@ impl<'a> Timeline<'a> {
         let invoked = operations.clone().map(|one| step(one.invoke.ns, What::Invoked(one)));
         let completed = operations.filter(|one| one.complete != Moment::NEVER);
         let completed = completed.map(|one| step(one.complete.ns, What::Completed(one)));
-        let facts = self.facts.iter().filter(|one| is_of_node(&one.fact));
-        let facts = facts.map(|one| step(one.ns, What::Fact(one)));
+        let observed = run.events.iter().filter(|one| members::predicate(one).is_some());
+        let observed = observed.map(|one| step(one.ns, What::Observed(one)));
+        let facts = self.facts.iter().map(|one| step(one.ns, What::Fact(one)));
         let logged = run.picture.logs.iter().map(|line| step(line.ns, What::Logged(line)));
-        let traced = trace.events.iter().zip(&trace.texts);
-        let traced = traced.map(|(event, text)| step(event.ns, What::Traced(event, text)));
-        let all = faults.chain(invoked).chain(self.late()).chain(facts).chain(self.sent());
+        let traced = trace.with_contents();
+        let traced = traced.map(|(event, content)| step(event.ns, What::Traced(event, content)));
+        let all = faults
+            .chain(invoked)
+            .chain(self.late())
+            .chain(observed)
+            .chain(facts)
+            .chain(self.sent());
         let mut steps =
             Vec::from_iter(all.chain(logged).chain(completed).chain(traced).filter(is_wanted));
         steps.sort_by_key(|step| step.ns);
@@ -130,6 +137,10 @@ impl<'a> Timeline<'a> {
                 let (node, how) = (self.name(node), if is_again { "again" } else { "late" });
                 (StepKind::Client, format!("{} reaches {node} {how}", request(operation)))
             }
+            What::Observed(event) => {
+                let predicate = members::predicate(event).unwrap_or_default();
+                (StepKind::Node, format!("{} {predicate}", self.name(event.node)))
+            }
             What::Fact(record) if is_change(&record.fact) => {
                 (StepKind::Node, clause(record, self.run))
             }
@@ -139,15 +150,17 @@ impl<'a> Timeline<'a> {
                 let operation = invocation(operation, self.run);
                 (StepKind::Effect, format!("{from} sends {kind} to {to} ({operation})"))
             }
-            What::Logged(line) => {
-                (StepKind::Node, format!("{} logs: {}", self.name(line.node), line.text))
-            }
+            What::Logged(line) => (
+                StepKind::Node,
+                format!("{} logs: {}", self.name(line.node), log::line(&line.entry)),
+            ),
             What::Completed(operation) => {
                 let by =
                     self.responder(operation).map(|by| self.answered_by(by)).unwrap_or_default();
                 (StepKind::Client, format!("{}: {}{by}", request(operation), result(operation)))
             }
-            What::Traced(event, text) => {
+            What::Traced(event, content) => {
+                let text = typed_trace::line(event, content, &self.run.nodes);
                 let kind = format!("{:?}", event.kind).to_lowercase();
                 (StepKind::Effect, format!("  {kind}: {text}"))
             }
@@ -224,12 +237,4 @@ pub(super) struct Responder<'a> {
 pub(super) fn is_active(fault: &ResolvedFault, ns: u64) -> bool {
     fault.injected_ns.is_some_and(|from_ns| from_ns <= ns)
         && fault.healed_ns.is_none_or(|to_ns| ns <= to_ns)
-}
-
-/// Whether a fact tells of its node. Wrack also stores its findings about the whole run as facts.
-pub(super) fn is_of_node(fact: &Fact) -> bool {
-    !Demand::is_in(fact)
-        && Observed::of(fact).is_none()
-        && Monitored::of(fact).is_none()
-        && expected_miss::of(fact).is_none()
 }

@@ -110,6 +110,9 @@ impl<'a> Selection<'a> {
             | What::Late { operation, .. }
             | What::Completed(operation) => self.is_named(operation.id),
             What::Fact(record) => self.time.contains(&record.ns) && self.takes_fact(record),
+            What::Observed(event) => {
+                self.time.contains(&event.ns) && event.member_event().is_some()
+            }
             What::Sent { event, operation, .. } => {
                 self.is_named(operation.id)
                     && self.messages.len() < MESSAGES_MAX
@@ -147,7 +150,7 @@ impl<'a> Selection<'a> {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Moment, Outcome, Trace, TraceEvent, TraceKind, Value};
+    use wrack_history::{Moment, Outcome, TraceEvent, TraceKind, TypedTrace, Value};
 
     use super::*;
 
@@ -173,10 +176,10 @@ mod tests {
         let mut run = Run {
             nodes: vec!["payments".into(), "client-1".into()],
             clients: 1,
-            trace: Some(Trace {
+            trace: Some(TypedTrace {
                 events: vec![delivered(2_000_000, 1), delivered(3_001_000_000, 2)],
                 messages: [(1, request.clone()), (2, request)].into(),
-                ..Trace::default()
+                ..TypedTrace::default()
             }),
             ..Run::default()
         };

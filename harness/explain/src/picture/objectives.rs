@@ -1,11 +1,11 @@
-//! The course of each objective, and for a missed one the fault that cost most.
+//! The curve of each objective, and for a missed one the fault that cost most.
 
 mod suspects;
 #[cfg(test)]
 mod tests;
 mod trials;
 
-use wrack_history::picture::Series;
+use wrack_history::objective_chart::ObjectiveChart;
 use wrack_history::run::Slo;
 use wrack_history::{FactRecord, Run};
 use wrack_metrics::{Fold, MetricSources, Samples, alerts};
@@ -22,23 +22,22 @@ struct Sampled {
     samples: Option<Samples>,
 }
 
-/// The series of all objectives. The scenario of the case contains what its swarm drew.
-pub(super) fn to_series(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec<Series> {
-    let (mut series, mut trials) = (Vec::new(), Trials::new(case, run));
+/// The charts of all objectives. The scenario of the case contains what its swarm drew.
+pub(super) fn charts(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec<ObjectiveChart> {
+    let mut trials = Trials::new(case, run);
     let has_faults = run.faults.iter().any(|fault| fault.injected_ns.is_some());
-    for (place, one) in sampled(run, case, facts).iter().enumerate() {
-        if let Some((samples, measured)) = one.samples.as_ref().zip(one.slo.measured) {
-            series.extend(samples.course(run.phases.end_ns).stored(place, measured.unit));
-        }
-        if one.slo.met == Some(false) && has_faults {
-            let blame = match case.is_cheap_to_repeat() {
-                true => trials.blame(place, one),
-                false => suspects::blame(run, one),
-            };
-            series.extend(blame.map(|blame| blame.stored(place)));
-        }
-    }
-    series
+    let chart = |(index, one): (usize, &Sampled)| {
+        let samples = one.samples.as_ref().filter(|_| one.slo.measured.is_some());
+        let blame = if one.slo.met != Some(false) || !has_faults {
+            None
+        } else if case.is_cheap_to_repeat() {
+            trials.blame(index, one)
+        } else {
+            suspects::blame(run, one)
+        };
+        ObjectiveChart { curve: samples.map(|samples| samples.curve(run.phases.end_ns)), blame }
+    };
+    sampled(run, case, facts).iter().enumerate().map(chart).collect()
 }
 
 /// The objectives of a run: those of its scenario, and then the error budget.

@@ -26,14 +26,14 @@ pub(super) fn from_facts(facts: &[FactRecord], run: &Run, step_ns: u64) -> Vec<S
         // One line stands for the events of all copies.
         delays.iter_mut().filter(|_| metric != series::REPLICA_LAG).for_each(|one| one.node = None);
         for of_node in delays.chunk_by(|one, next| one.node == next.node).take(NODES_MAX) {
-            let points = sources.lags(metric, Fold::LARGEST, of_node).course(end_ns).points;
+            let points = sources.lags(metric, Fold::LARGEST, of_node).curve(end_ns).points;
             let both = with_gaps(metric, Unit::Ns, &points).into_iter();
             all.extend(both.map(|series| Series { node: of_node[0].node, ..series }));
         }
     }
     let mut backlogs = BACKLOGS.into_iter().map(|metric| sources.waiting(metric));
     if let Some(backlog) = backlogs.find(|one| !one.values.is_empty()) {
-        all.extend(with_gaps(series::BACKLOG, Unit::Count, &backlog.course(end_ns).points));
+        all.extend(with_gaps(series::BACKLOG, Unit::Count, &backlog.curve(end_ns).points));
     }
     let times = Vec::from_iter((1..=end_ns / step_ns).map(|sample| sample * step_ns));
     all.extend(counts::to_series(facts, run, &times));

@@ -17,16 +17,16 @@ pub(super) fn to_series(
     step_ns: u64,
 ) -> Vec<Series> {
     let of = |code| promised(code, run, case, facts);
-    let Some(course) = of("STALE").or_else(|| of("DELTA")) else { return Vec::new() };
+    let Some(curve) = of("STALE").or_else(|| of("DELTA")) else { return Vec::new() };
     let both = [
-        (series::STALENESS_OF_CONSUMER, course.of_consumer(step_ns)),
-        (series::STALENESS, course.reads),
+        (series::STALENESS_OF_CONSUMER, curve.of_consumer(step_ns)),
+        (series::STALENESS, curve.reads),
     ];
     let one = |(name, ages)| {
         with_gaps(
             name,
             Unit::Ns,
-            &Samples::new(Fold::LARGEST, ages).course(run.phases.end_ns).points,
+            &Samples::new(Fold::LARGEST, ages).curve(run.phases.end_ns).points,
         )
     };
     both.into_iter().flat_map(one).collect()
@@ -42,7 +42,7 @@ pub(super) fn samples(
     let tier = objective.function.as_deref();
     let whole = tier.is_none_or(|tier| tier == "read").then(|| promised("STALE", run, case, facts));
     let values = match (whole.flatten(), tier) {
-        (Some(course), _) => course.visibility?,
+        (Some(curve), _) => curve.visibility?,
         (None, Some(tier)) => {
             checked(run, case, facts, |all| wrack_checkers::tier_over_time(all, tier)).reads
         }

@@ -5,24 +5,28 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
-use super::demand::{number, parts, rows};
-use crate::{Run, Value};
+use crate::Run;
 
 /// The operations that did not start when they were due.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Backlog {
     /// When each operation was due that started later, by its id.
     pub late: BTreeMap<u64, u64>,
-    pub(super) unstarted: Vec<Unstarted>,
+    /// The operations that never started.
+    pub unstarted: Vec<Unstarted>,
 }
 
 /// An operation that never started. Of very many, a sample is stored.
-#[derive(Debug)]
-pub(super) struct Unstarted {
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Unstarted {
+    /// Its client.
     pub client: u32,
+    /// When it was due.
     pub due_ns: u64,
+    /// Its function.
     pub function: SmolStr,
     /// The number of operations that it stands for: itself, and the next ones of its client.
     pub count: u64,
@@ -30,18 +34,7 @@ pub(super) struct Unstarted {
 
 impl Backlog {
     /// `None` for a result of any other release.
-    pub fn of(run: &Run) -> Option<Self> {
-        let [_, _, late, unstarted] = parts(run)? else { return None };
-        let due = |row: &[Value]| Some((number(row.first()?)?, number(row.get(1)?)?));
-        let never = |row: &[Value]| match row {
-            [client, due, Value::Text(function), count] => Some(Unstarted {
-                client: number(client)?.try_into().ok()?,
-                due_ns: number(due)?,
-                function: function.clone(),
-                count: number(count)?,
-            }),
-            _ => None,
-        };
-        Some(Self { late: rows(late, due)?, unstarted: rows(unstarted, never)? })
+    pub fn of(run: &Run) -> Option<&Self> {
+        run.demand.as_ref()?.backlog.as_ref()
     }
 }

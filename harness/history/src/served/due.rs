@@ -45,7 +45,7 @@ pub struct Due<'a> {
 /// Without a [`Demand`], each operation of the history was due when it was invoked, and has no deadline.
 pub fn due(run: &Run) -> impl Iterator<Item = Due<'_>> {
     let terms = Terms {
-        demand: Demand::of(run),
+        demand: run.demand.as_ref(),
         backlog: Backlog::of(run),
         end_ns: run.phases.quiet_end_ns,
     };
@@ -56,7 +56,7 @@ pub fn due(run: &Run) -> impl Iterator<Item = Due<'_>> {
     });
     let unstarted: Vec<_> = unstarted.collect();
     let started = run.history.operations.iter().filter_map(move |one| {
-        let late = terms.backlog.as_ref().and_then(|backlog| backlog.late.get(&one.id));
+        let late = terms.backlog.and_then(|backlog| backlog.late.get(&one.id));
         let end = if one.complete == Moment::NEVER { one.invoke } else { one.complete };
         let span = (late.copied().unwrap_or(one.invoke.ns), end.ns);
         terms.judge(one.client(run.clients), &one.function, span, Some(one))
@@ -103,13 +103,13 @@ impl Latencies {
     }
 }
 
-struct Terms {
-    demand: Option<Demand>,
-    backlog: Option<Backlog>,
+struct Terms<'r> {
+    demand: Option<&'r Demand>,
+    backlog: Option<&'r Backlog>,
     end_ns: u64,
 }
 
-impl Terms {
+impl Terms<'_> {
     /// `None` if the client is no part of the workload.
     fn judge<'a>(
         &self,
@@ -121,7 +121,7 @@ impl Terms {
         let waited_ns = until_ns.saturating_sub(at_ns);
         let is_ok = operation.is_some_and(|one| one.is_ok() && one.complete != Moment::NEVER);
         let (mut is_served, mut is_counted, mut has_latency) = (is_ok, true, is_ok);
-        if let Some(Demand { pacing, clients, from_ns }) = &self.demand {
+        if let Some(Demand { pacing, clients, from_ns, .. }) = self.demand {
             let Patience { timeout_ns, deadline_ns } = *clients.get(client as usize)?;
             is_counted = at_ns >= *from_ns;
             has_latency = is_counted && (is_ok || waited_ns >= timeout_ns.min(SECOND));
@@ -152,11 +152,11 @@ mod tests {
     use super::*;
     use crate::Outcome::{Fail, Info, Ok};
     use crate::duration::MILLISECOND as MS;
+    use crate::served::Unstarted;
     use crate::served::testing::history;
-    use crate::{Fact, FactRecord, Value};
 
     /// A run of a second, with one client and a final reader.
-    fn run(demand: Option<Fact>) -> Run {
+    fn run(demand: Option<Demand>) -> Run {
         let mut run = Run { clients: 2, ..Run::default() };
         run.phases.quiet_end_ns = 1_000 * MS;
         run.history = history([
@@ -168,18 +168,18 @@ mod tests {
             (0, "past the end", 950, 1_050, Info),
             (1, "final read", 2_000, 2_500, Ok),
         ]);
-        run.facts.extend(demand.map(|fact| FactRecord { ns: 0, node: 0, fact }));
+        run.demand = demand;
         run
     }
 
     /// The client waits 50 ms for an attempt, and 100 ms in all.
-    fn demand(pacing: Pacing, from_ns: u64) -> Option<Fact> {
+    fn demand(pacing: Pacing, from_ns: u64) -> Option<Demand> {
         let clients = vec![Patience { timeout_ns: 50 * MS, deadline_ns: 100 * MS }];
-        Some(Demand { pacing, clients, from_ns }.into())
+        Some(Demand { pacing, clients, from_ns, backlog: None })
     }
 
     #[track_caller]
-    fn check(demand: Option<Fact>, served: (u64, u64), latencies_ms: &[u64]) {
+    fn check(demand: Option<Demand>, served: (u64, u64), latencies_ms: &[u64]) {
         let run = run(demand);
         assert_eq!(availability(due(&run)), served);
         let found = due(&run).filter_map(|one| Some(one.latency_ns? / MS));
@@ -204,10 +204,9 @@ mod tests {
 
     #[test]
     fn a_result_with_a_backlog_keeps_its_figures() {
-        let stored =
-            r#"["open", [[50000000, 100000000]], [[3, 250000000]], [[0, 600000000, "never", 3]]]"#;
-        let value: Value = serde_json::from_str(stored).unwrap();
-        let demand = Some(Fact::Custom { name: "wrack.demand".into(), value });
+        let never = Unstarted { client: 0, due_ns: 600 * MS, function: "never".into(), count: 3 };
+        let backlog = Some(Backlog { late: [(3, 250 * MS)].into(), unstarted: vec![never] });
+        let demand = demand(Pacing::Open, 0).map(|demand| Demand { backlog, ..demand });
         check(demand.clone(), (2, 8), &[5, 100, 55, 105, 100, 400]);
         let latencies = Latencies::of(due(&run(demand))).unwrap();
         assert_eq!([25, 62, 63].map(|percent| latencies.at(percent) / MS), [55, 105, 400]);

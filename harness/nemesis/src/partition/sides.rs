@@ -1,9 +1,9 @@
 //! The sides of a partition, which may overlap, or a ring.
 
+use wrack_history::fault_detail::{Direction, PartitionSides};
 use wrack_sim::NodeId;
 
 use crate::context::FaultContext;
-use crate::links::Direction;
 
 /// The sides of a partition. The first one is the target's. A member on two sides reaches both, and
 /// a member on none reaches all others.
@@ -103,38 +103,24 @@ impl Sides {
         sorted(without(placed.chain(self.ring.iter().copied()).collect(), main))
     }
 
-    /// Describes the partition.
-    pub fn words(&self, direction: Direction, context: &FaultContext<'_>) -> String {
-        let name = |nodes: &[NodeId]| context.name(nodes);
+    /// The sides with the names of their members.
+    pub fn by_names(&self, context: &FaultContext<'_>) -> PartitionSides {
+        let named = |nodes: &[NodeId]| context.member_set(nodes);
         if !self.ring.is_empty() {
-            return format!(
-                "ring {}: each node receives messages from a majority",
-                name(&self.ring)
-            );
+            return PartitionSides::Ring(named(&self.ring));
         }
         let [first, second] = &self.sides[..] else {
-            let sides = self.sides.iter().map(|side| name(side)).collect::<Vec<_>>();
-            return sides.join(" | ");
+            return PartitionSides::Groups(self.sides.iter().map(|side| named(side)).collect());
         };
-        let bridge = first.iter().copied().filter(|node| second.contains(node));
-        let bridge = bridge.collect::<Vec<_>>();
-        let rest = match &bridge[..] {
-            [] => String::new(),
-            _ => format!(", but for {} between them", name(&bridge)),
-        };
-        let (first, second) = (without(first.clone(), &bridge), without(second.clone(), &bridge));
-        let everybody = first.len() + second.len() + bridge.len() == context.members().len();
-        let others = match &bridge[..] {
-            [] if everybody => "the others".into(),
-            _ => name(&second),
-        };
-        let first = name(&first);
-        let one_way = match direction {
-            Direction::Both => String::new(),
-            Direction::In => format!(", stops only messages to {first}"),
-            Direction::Out => format!(", stops only messages from {first}"),
-        };
-        format!("{first} from {others}{rest}{one_way}")
+        let bridge = Vec::from_iter(first.iter().copied().filter(|node| second.contains(node)));
+        if bridge.is_empty() && first.len() + second.len() == context.members().len() {
+            return PartitionSides::Isolated(named(first));
+        }
+        PartitionSides::Two {
+            target: named(&without(first.clone(), &bridge)),
+            others: named(&without(second.clone(), &bridge)),
+            bridge: (!bridge.is_empty()).then(|| named(&bridge)),
+        }
     }
 
     fn is_placed(&self, node: NodeId) -> bool {

@@ -48,7 +48,7 @@ fn an_isolated_leader_keeps_one_client_on_its_side() {
     // The second server leads. The second client, which normally uses it, stays on its side.
     assert_eq!(separated_meanwhile(&result), between(&[1, 6], &[0, 2, 3, 4, 5]));
     assert_eq!(result.faults[0].nodes, ["n2", "client-2"]);
-    assert_eq!(result.faults[0].detail, "n2 and client-2 from the others");
+    assert_eq!(result.words(0), "n2 and client-2 from the others");
     let lost = result.recording.messages - result.heard.len() as u64;
     assert!((lost - 20..=lost).contains(&result.faults[0].effect), "{lost}");
     assert_eq!(result.faults[0].unit, "messages dropped or held");
@@ -72,7 +72,7 @@ fn a_bridge_reaches_both_halves() {
     assert!(cut.iter().all(|(to, from)| *to != 2 && *from != 2));
     let nodes_cut = cut.iter().filter(|(to, from)| *to < N && *from < N);
     assert_eq!(nodes_cut.count(), 2 * 2 * 2);
-    assert!(result.faults[0].detail.ends_with(", but for n3 between them"));
+    assert!(result.words(0).ends_with(", but for n3 between them"));
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn in_a_ring_each_node_receives_from_a_different_majority() {
     assert_eq!(majorities.len(), 5);
     assert!(majorities.iter().all(|majority| majority.len() == 3));
     assert!(cut.iter().all(|(to, from)| *to < N && *from < N));
-    assert!(result.faults[0].detail.starts_with("ring n"));
+    assert!(result.words(0).starts_with("ring n"));
 }
 
 #[test]
@@ -133,7 +133,7 @@ fn a_one_way_partition_lets_the_other_way_through() {
     let one_way = |direction: &str| {
         let isolate = partition("isolate").on("n1");
         let result = run(&[isolate.with("direction", Setting::Choice(direction.into()))]);
-        (separated_meanwhile(&result), result.faults[0].detail.clone())
+        (separated_meanwhile(&result), result.words(0))
     };
     let others = [1, 2, 3, 4, 5, 6];
     // Without requests there are no responses, so clients receive nothing from n1 in either case.
@@ -161,7 +161,7 @@ fn a_flapping_partition_alternates_and_is_off_in_the_end() {
     let cut = |from_ms, to_ms| !separated(&result, from_ms, to_ms).is_empty();
     assert!(!cut(20, 200) && cut(206, 300) && !cut(312, 400) && cut(406, 500));
     assert!(!cut(512, 600) && !cut(612, 800) && !cut(812, 1_000));
-    assert_eq!(result.faults[0].detail, "n1 from the others, on and off every 100ms");
+    assert_eq!(result.words(0), "n1 from the others, on and off every 100ms");
 }
 
 #[test]
@@ -173,7 +173,7 @@ fn held_messages_all_arrive_in_order_after_the_release() {
     assert!(sent < 40, "{sent} messages are lost");
     let link = result.heard.iter().filter(|heard| (heard.from.0, heard.to.0) == (1, 0));
     assert!(link.map(|heard| heard.number).is_sorted());
-    assert_eq!(result.faults[0].detail, "n1 from the others, messages held");
+    assert_eq!(result.words(0), "n1 from the others, messages held");
 }
 
 #[test]

@@ -1,8 +1,8 @@
 //! One occurrence of a fault, from its schedule to its heal.
 
 use wrack_history::catalogue::{FaultInfo, Lasting};
-use wrack_history::duration;
 use wrack_history::fault::ResolvedFault;
+use wrack_history::fault_detail::{FaultDetail, Obstacle};
 use wrack_history::{Moment, NemesisEvent, Setting, Settings, SmolStr, Target};
 use wrack_sim::chance::Purpose;
 use wrack_sim::network::FaultHandle;
@@ -52,7 +52,7 @@ pub(super) struct Occurrence {
     settings: Settings,
     nodes: Vec<SmolStr>,
     /// What the fault does; until the injection, the reason why it has not happened.
-    pub detail: SmolStr,
+    pub detail: FaultDetail,
     injected_ns: Option<u64>,
     healed_ns: Option<u64>,
 }
@@ -68,7 +68,7 @@ impl Occurrence {
             handle: None,
             settings: settings.clone(),
             nodes: Vec::new(),
-            detail: SmolStr::default(),
+            detail: FaultDetail::NotInjected(Obstacle::RunEnded),
             injected_ns: None,
             healed_ns: None,
         }
@@ -91,7 +91,8 @@ impl Occurrence {
         };
         match self.with_context(terms, world, inject) {
             Err(NoTarget { role }) => {
-                self.detail = role;
+                self.detail =
+                    FaultDetail::NotInjected(Obstacle::NoTarget { role, waited_ns: None });
                 false
             }
             Ok((injected, resolved)) => {
@@ -100,7 +101,7 @@ impl Occurrence {
                 self.settings.0.extend(self.behaviour.resolved().0);
                 let names = injected.nodes.iter().map(|node| names[node.index()].clone());
                 self.nodes = names.collect();
-                self.detail = injected.detail.into();
+                self.detail = injected.detail;
                 self.state = State::Active;
                 self.injected_ns = Some(world.now_ns());
                 world.record(self.event(true));
@@ -141,15 +142,17 @@ impl Occurrence {
     }
 
     /// Marks the occurrence as one that never happens.
-    pub fn give_up(&mut self, why: SmolStr) {
+    pub fn give_up(&mut self, obstacle: Obstacle) {
         self.state = State::Over;
-        self.detail = why;
+        self.detail = FaultDetail::NotInjected(obstacle);
     }
 
     /// Gives up because no node took the required role in time.
     pub fn time_out(&mut self, within_ns: u64) {
-        let within = duration::format(within_ns);
-        self.give_up(format!("no node was {} within {within}", self.detail).into());
+        self.state = State::Over;
+        if let FaultDetail::NotInjected(Obstacle::NoTarget { waited_ns, .. }) = &mut self.detail {
+            *waited_ns = Some(within_ns);
+        }
     }
 
     /// The final state of the occurrence.
@@ -179,7 +182,8 @@ impl Occurrence {
             occurrence: self.name.occurrence,
             name: self.info.name.into(),
             injected,
-            detail: self.detail.clone(),
+            // The runner adds the words when the run is over.
+            detail: SmolStr::default(),
         }
     }
 

@@ -55,7 +55,7 @@ fn everything_is_healed_at_the_heal_and_nothing_comes_after_it() {
     let healed = result.faults.iter().map(|fault| fault.healed_ns.map(|ns| ns / MS));
     assert!(healed.eq([Some(HEAL_MS), Some(HEAL_MS), None]));
     assert_eq!(result.faults[2].injected_ns, None);
-    assert_eq!(result.faults[2].detail, "it was due after the heal");
+    assert_eq!(result.words(2), "it was due after the heal");
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn a_fault_is_given_up_if_no_node_takes_the_role_in_time() {
     let testbed = Testbed::claiming(&[Claim { at_ms: 350, node: 2, role: "leader", epoch: 1 }]);
     let result = testbed.run(&[pause("n1").at(120).target(leader())]);
     assert_eq!(starts(&result.faults), [None]);
-    assert_eq!(result.faults[0].detail, "no node was leader within 100ms");
+    assert_eq!(result.words(0), "no node was leader within 100ms");
     assert_eq!(result.faults[0].effect, 0);
     assert!(result.recording.history.nemesis.is_empty());
 }
@@ -168,7 +168,7 @@ fn facts_of_the_first_boot_count_and_rare_facts_are_reported() {
     let result = run(&[booted, never]);
     assert_eq!(result.faults[0].nodes, ["n3"]);
     assert_eq!(starts(&result.faults), [Some(0), None]);
-    assert_eq!(result.faults[1].detail, "crashed did not occur often enough");
+    assert_eq!(result.words(1), "crashed did not occur often enough");
 }
 
 #[test]

@@ -79,7 +79,7 @@ impl Driver for Scripted {
     fn stop(self: Box<Self>) -> Stopped {
         Stopped {
             late_ns: self.late_ns,
-            ..Stopped::new(Recorder::default().finish(0), self.now_ns)
+            ..Stopped::new(Recorder::default().finish_typed(0), self.now_ns)
         }
     }
 }
@@ -129,7 +129,7 @@ fn a_run_that_cannot_go_on_is_not_settled_and_one_that_is_refused_is_void() {
     assert!(refused.is_void());
     let judged = crate::judge::JudgedRecord { record: refused, judgements: Vec::new() };
     let run = with_case(|case| crate::result::describe(&RunRequest::new(case, 0), judged));
-    assert_eq!((run.verdict, crate::refusal(&run)), (Verdict::Unknown, Some(refusal)));
+    assert_eq!((run.verdict, run.refusal), (Verdict::Unknown, Some(refusal)));
 }
 
 #[test]

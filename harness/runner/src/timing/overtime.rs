@@ -5,7 +5,7 @@
 use wrack_checkers::profile::End;
 use wrack_driver::Doubt;
 use wrack_history::duration::SECOND;
-use wrack_history::{Fact, FactRecord, Judgement, Run, Settings, SmolStr, Value, Verdict};
+use wrack_history::{Judgement, Settings, SmolStr, Verdict};
 
 use super::bounds::{CLEAN_UPS, clean_up_ns, is_about_time, is_stated, recovery_ns};
 use super::{backoff_ns, client_timeout_ns, final_reads_ns, repair_ns, timers};
@@ -13,8 +13,6 @@ use crate::judge::{JudgedRecord, add_doubts, judge, promises};
 use crate::record::Record;
 use crate::request::{RunRequest, phases};
 
-/// The custom fact of a run that has had overtime.
-const OVERTIME: &str = "wrack.overtime";
 /// The least time without progress that ends the overtime. It covers timers that are no parameters.
 const IDLE_NS_MIN: u64 = 5 * SECOND;
 /// Work that goes on for this many times the length of the load and the idle time may never end.
@@ -62,19 +60,7 @@ pub(crate) fn retry(
     if is_same && longer.is_settled == record.is_settled {
         return None;
     }
-    let fact = Fact::Custom { name: OVERTIME.into(), value: Value::Nil };
-    longer.recording.facts.push(FactRecord { ns: longer.phases.end_ns, node: 0, fact });
     Some(JudgedRecord { record: longer, judgements: again })
-}
-
-/// Whether the fact says that its run has had overtime.
-pub(crate) fn is_mark(fact: &Fact) -> bool {
-    matches!(fact, Fact::Custom { name, .. } if name == OVERTIME)
-}
-
-/// Whether a request needs overtime to repeat this run.
-pub(crate) fn was_given(run: &Run) -> bool {
-    run.facts.iter().rev().any(|record| is_mark(&record.fact))
 }
 
 fn may_help(request: &RunRequest<'_>, record: &Record, judgements: &[Judgement]) -> bool {

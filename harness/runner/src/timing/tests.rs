@@ -1,8 +1,9 @@
 //! Reference designs with long timers, slow links and long outages.
 
 use wrack_history::duration::SECOND;
-use wrack_history::served::{Demand, Pacing};
-use wrack_history::{FactRecord, Run, Setting, Target, Verdict};
+use wrack_history::event::{Event, EventKind};
+use wrack_history::served::Pacing;
+use wrack_history::{Run, Setting, Target, Verdict};
 use wrack_scenario::{Remarks, Scenario, read, search, write};
 
 use crate::request::RunRequest;
@@ -106,7 +107,7 @@ fn a_late_start_leaves_a_run_without_figures() {
     let pacing = |run: &Run| demand::from_run(&scenario(&sections), run).pacing;
     let mut run = check(&sections, Verdict::Valid);
     assert_eq!(pacing(&run), Pacing::Open);
-    run.facts.push(FactRecord { ns: SECOND, node: 0, fact: Demand::late_start() });
+    run.events.push(Event { ns: SECOND, node: 0, kind: EventKind::LateStart });
     assert_eq!(pacing(&run), Pacing::TooFast);
 }
 

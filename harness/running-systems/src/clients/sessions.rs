@@ -5,7 +5,7 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::Scope;
 use std::time::Duration;
 
-use wrack_history::served::Demand;
+use wrack_history::event::EventKind;
 use wrack_sim::{NodeId, Request};
 
 use crate::clients::client::{Host, Input};
@@ -60,7 +60,7 @@ impl<'scope, 'a> Sessions<'scope, 'a> {
 
     fn note_delay(&self, delay: Duration) {
         if delay > DELAY_MAX {
-            self.route.shared.note(0, Demand::late_start());
+            self.route.shared.observe(0, EventKind::LateStart);
         }
     }
 

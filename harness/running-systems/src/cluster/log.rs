@@ -16,8 +16,10 @@ use std::thread;
 use std::time::Duration;
 
 use wrack_history::duration::{SECOND, seconds};
-use wrack_history::picture::Mark;
+use wrack_history::event::{LogEntry, LogLine};
 use wrack_history::{NodeIndex, SmolStr};
+
+use wrack_plain_text::log;
 
 use crate::cluster::log_tail::LogTail;
 use crate::context::SystemContext;
@@ -43,7 +45,7 @@ pub(crate) struct Log {
 impl Log {
     /// Appends to the log with this name what is written into the returned pipe.
     pub fn open(name: &str, context: &SystemContext) -> io::Result<(Self, PipeWriter)> {
-        let path = context.folder.join(format!("{name}.log"));
+        let path = path(name, context);
         let file = File::options().create(true).append(true).open(&path)?;
         let earlier_bytes = file.metadata()?.len() as usize;
         let (output, input) = io::pipe()?;
@@ -81,19 +83,32 @@ impl Drop for Log {
     }
 }
 
-fn copy(output: PipeReader, mut log: File, name: &str, context: &SystemContext) -> io::Result<()> {
+fn copy(output: PipeReader, mut file: File, name: &str, context: &SystemContext) -> io::Result<()> {
     let mut output = BufReader::new(output);
     let mut line = Vec::new();
     while output.by_ref().take(LINE_MAX).read_until(b'\n', &mut line)? > 0 {
         let ns = now_ns(context);
         let text = String::from_utf8_lossy(&line);
         let text = text.trim_end();
-        context.logs.add(name, &timed(ns, text));
+        context.logs.add(name, ns, LogEntry::Output(text.into()));
         // Without a reader, the member would stop at its next line, so this continues if the disk is full.
-        let _ = log.write_all(timed(ns, &context.mask(text)).as_bytes());
+        let _ = file.write_all(timed(ns, &context.mask(text)).as_bytes());
         line.clear();
     }
     Ok(())
+}
+
+/// Adds a line of Wrack to the log with this name.
+pub(crate) fn note(name: &str, entry: LogEntry, context: &SystemContext) {
+    let ns = now_ns(context);
+    let line = timed(ns, &context.mask(&log::line(&entry)));
+    context.logs.add(name, ns, entry);
+    let file = File::options().append(true).open(path(name, context));
+    let _ = file.and_then(|mut file| file.write_all(line.as_bytes()));
+}
+
+fn path(name: &str, context: &SystemContext) -> PathBuf {
+    context.folder.join(format!("{name}.log"))
 }
 
 /// The time of the run, if it has begun.
@@ -106,8 +121,8 @@ fn timed(ns: Option<u64>, text: &str) -> String {
 }
 
 /// A log with further lines, each at its time of the run.
-pub fn with_lines<'a>(log: &str, further: impl Iterator<Item = &'a Mark>) -> String {
-    let further: String = further.map(|line| timed(Some(line.ns), &line.text)).collect();
+pub fn with_lines<'a>(log: &str, further: impl Iterator<Item = (u64, &'a str)>) -> String {
+    let further: String = further.map(|(ns, text)| timed(Some(ns), text)).collect();
     let mut lines: Vec<_> =
         log.split_inclusive('\n').chain(further.split_inclusive('\n')).collect();
     lines.sort_by_cached_key(|line| split(line)?.0);
@@ -124,31 +139,31 @@ fn split(line: &str) -> Option<(Option<u64>, &str)> {
     Some((Some((time * SECOND as f64) as u64), text))
 }
 
-/// The true text of each log, by its name.
+/// The lines of one log, each with its time of the run if that had begun.
+type Entries = Vec<(Option<u64>, LogEntry)>;
+
+/// The true lines of each log, by its name.
 #[derive(Default)]
-pub(crate) struct UnmaskedLogs(Mutex<BTreeMap<String, String>>);
+pub(crate) struct UnmaskedLogs(Mutex<BTreeMap<String, Entries>>);
 
 impl UnmaskedLogs {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, String>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Entries>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn add(&self, name: &str, timed_lines: &str) {
-        self.lock().entry(name.into()).or_default().push_str(timed_lines);
+    fn add(&self, name: &str, ns: Option<u64>, entry: LogEntry) {
+        self.lock().entry(name.into()).or_default().push((ns, entry));
     }
 
     /// The lines that the members with these names logged during the run, in their order.
-    pub fn lines(&self, names: &[SmolStr]) -> Vec<Mark> {
+    pub fn lines(&self, names: &[SmolStr]) -> Vec<LogLine> {
         let logs = self.lock();
         let mut lines = Vec::new();
-        for (node, name) in names.iter().enumerate() {
-            let mark = |line: &str| {
-                let (ns, text) = split(line)?;
-                Some(Mark { ns: ns?, node: node as NodeIndex, text: text.into() })
-            };
-            lines.extend(
-                logs.get(name.as_str()).map_or("", String::as_str).lines().filter_map(mark),
-            );
+        for (node, name) in (0..=NodeIndex::MAX).zip(names) {
+            let entries = logs.get(name.as_str()).into_iter().flatten();
+            lines.extend(entries.filter_map(|(ns, entry)| {
+                Some(LogLine { ns: (*ns)?, node, entry: entry.clone() })
+            }));
         }
         lines.sort_by_key(|line| line.ns);
         lines
@@ -160,9 +175,9 @@ pub(crate) fn mask_received_secrets(context: &SystemContext) {
     if *context.redactor() == *context.system.secrets.redactor() {
         return;
     }
-    for (name, log) in context.logs.lock().iter() {
-        let masked = String::from_iter(log.lines().map(|line| context.mask(line) + "\n"));
-        let _ = fs::write(context.folder.join(format!("{name}.log")), masked);
+    for (name, entries) in context.logs.lock().iter() {
+        let masked = entries.iter().map(|(ns, entry)| timed(*ns, &context.mask(&log::line(entry))));
+        let _ = fs::write(path(name, context), String::from_iter(masked));
     }
 }
 
@@ -170,7 +185,7 @@ pub(crate) fn mask_received_secrets(context: &SystemContext) {
 mod tests {
     use wrack_history::duration::MILLISECOND;
 
-    use super::{Mark, UnmaskedLogs, split, with_lines};
+    use super::{LogEntry, UnmaskedLogs, split, with_lines};
 
     #[test]
     fn a_line_has_its_time() {
@@ -182,18 +197,26 @@ mod tests {
     #[test]
     fn further_lines_stand_at_their_times() {
         let log = "     start  up\n   2.000 s  b\n   2.000 s  a\n  10.000 s  d\n";
-        let merged =
-            with_lines(log, [Mark { ns: 3_000 * MILLISECOND, node: 0, text: "c".into() }].iter());
+        let merged = with_lines(log, [(3_000 * MILLISECOND, "c")].into_iter());
         assert_eq!(merged, log.replace("a\n", "a\n   3.000 s  c\n"));
     }
 
     #[test]
     fn the_lines_of_all_members_are_merged_by_time() {
         let logs = UnmaskedLogs::default();
-        logs.add("n1", "     start  up\n   0.500 s  early\n   3.000 s  third\n");
-        logs.add("n2", "   1.000 s  first\n   2.000 s  second\n");
+        let written = [
+            ("n1", None, "up"),
+            ("n1", Some(500), "early"),
+            ("n1", Some(3_000), "third"),
+            ("n2", Some(1_000), "first"),
+            ("n2", Some(2_000), "second"),
+        ];
+        for (name, ns, text) in written {
+            logs.add(name, ns, LogEntry::Output(text.into()));
+        }
         let lines = logs.lines(&["n1".into(), "n2".into(), "n3".into()]);
-        let lines: Vec<_> = lines.iter().map(|line| (line.node, line.text.as_str())).collect();
+        let lines: Vec<_> =
+            lines.iter().map(|line| (line.node, line.output().unwrap().as_str())).collect();
         assert_eq!(lines, [(0, "early"), (1, "first"), (1, "second"), (0, "third")]);
     }
 }

@@ -2,8 +2,8 @@
 
 use std::process::ExitStatus;
 
-use wrack_checkers::Exit;
 use wrack_history::SmolStr;
+use wrack_history::event::{self, Exit};
 
 /// The number of last lines that are kept.
 const LINES: usize = 8;
@@ -24,7 +24,7 @@ pub(crate) struct LogTail {
 impl LogTail {
     pub fn exit(&self, status: ExitStatus) -> Exit {
         let reason = self.reason().map(|at| clipped(&self.lines[at])).unwrap_or_default();
-        Exit { status: told(status).into(), reason, lines: self.shown() }
+        Exit { status: exit_status(status), reason, lines: self.shown() }
     }
 
     /// The last few lines, after those of an earlier reason.
@@ -54,31 +54,28 @@ fn clipped(line: &str) -> SmolStr {
     line.chars().take(CHARS_MAX).collect()
 }
 
-/// `code 1`, or `signal SIGABRT`. Hosts and shells report a signal as the code 128 plus its number.
+/// Hosts and shells report a signal as the code 128 plus its number.
 #[cfg(unix)]
-fn told(status: ExitStatus) -> String {
+fn exit_status(status: ExitStatus) -> event::ExitStatus {
     use std::os::unix::process::ExitStatusExt;
-    let signal = |number| nix::sys::signal::Signal::try_from(number).ok();
-    match (status.code(), status.signal().and_then(signal)) {
-        (Some(code), _) if let Some(signal) = signal(code - 128) => {
-            format!("signal {signal} (code {code})")
-        }
-        (Some(code), _) => format!("code {code}"),
-        (None, Some(signal)) => format!("signal {signal}"),
-        (None, None) => status.to_string(),
-    }
+    let name = |number| Some(nix::sys::signal::Signal::try_from(number).ok()?.as_str().into());
+    let signal = match status.signal() {
+        Some(number) => name(number).or_else(|| Some(number.to_string().into())),
+        None => status.code().and_then(|code| name(code - 128)),
+    };
+    event::ExitStatus { code: status.code(), signal }
 }
 
 #[cfg(not(unix))]
-fn told(status: ExitStatus) -> String {
-    status.code().map_or(status.to_string(), |code| format!("code {code}"))
+fn exit_status(status: ExitStatus) -> event::ExitStatus {
+    event::ExitStatus { code: status.code(), signal: None }
 }
 
 #[cfg(all(test, unix))]
 mod tests {
     use std::os::unix::process::ExitStatusExt;
 
-    use super::{ExitStatus, LogTail, told};
+    use super::{ExitStatus, LogTail, exit_status};
 
     /// The lines are words here.
     fn check(log: &str, recent: usize, reason: &str, shown: &str) {
@@ -100,7 +97,8 @@ mod tests {
 
     #[test]
     fn a_signal_has_its_name() {
-        let all = [0, 3 << 8, 6, 134 << 8, 255 << 8].map(|raw| told(ExitStatus::from_raw(raw)));
+        let all = [0, 3 << 8, 6, 134 << 8, 255 << 8]
+            .map(|raw| exit_status(ExitStatus::from_raw(raw)).to_string());
         let expected =
             ["code 0", "code 3", "signal SIGABRT", "signal SIGABRT (code 134)", "code 255"];
         assert_eq!(all, expected);

@@ -11,8 +11,8 @@ use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
-use wrack_checkers::Exit;
 use wrack_history::SmolStr;
+use wrack_history::event::Exit;
 use wrack_isolated_hosts::Disk;
 use wrack_scenario::system::Kind;
 use wrack_sim::NodeId;

@@ -13,7 +13,7 @@ use std::{io, thread};
 
 use wrack_driver::Transfer;
 use wrack_history::SmolStr;
-use wrack_history::fact::Observed;
+use wrack_history::event::EventKind;
 use wrack_isolated_hosts::Health;
 use wrack_scenario::System;
 use wrack_sim::NodeId;
@@ -156,12 +156,12 @@ pub(crate) fn create(setup: &Setup) -> Result<Net, String> {
 
 impl dyn Hosting + '_ {
     /// What the result says about the hosts.
-    pub fn note(&self) -> Option<Observed> {
+    pub fn note(&self) -> Option<EventKind> {
         let folders: Vec<_> =
             self.read_only().iter().map(|one| one.display().to_string()).collect();
         let why = "this kernel allows no overlay there";
         let note = format!("members could not write to {}: {why}", folders.join(", "));
-        (!folders.is_empty()).then(|| Observed::Note(note.into()))
+        (!folders.is_empty()).then(|| EventKind::Note(note.into()))
     }
 
     /// Runs `work` on a host, in a new thread, so that the calling thread stays on its own host.

@@ -1,8 +1,8 @@
 //! Restarts members that exit by themselves, as the supervisor of a service would, and gives up those that keep exiting.
 
-use wrack_checkers::MemberEvent;
 use wrack_history::Fact;
 use wrack_history::duration::{MILLISECOND, SECOND};
+use wrack_history::event::{EventKind, MemberEvent};
 use wrack_sim::world::World;
 
 use crate::cluster::members::Ended;
@@ -131,7 +131,7 @@ impl Testbed {
                 // A program can close its output long before it exits.
                 let ns = ns.filter(|ns| (looked_ns..now_ns).contains(ns)).unwrap_or(now_ns);
                 self.note_failed_syncs(member, ns);
-                self.note_at(ns, member, MemberEvent::Exited(exit).into());
+                self.shared.observe_at(ns, member, EventKind::Member(MemberEvent::Exited(exit)));
                 self.note_at(ns, member, Fact::Crashed);
                 self.claims[member] = None;
                 self.plan_restart(member, ns, status.success());
@@ -156,7 +156,7 @@ impl Testbed {
             return;
         };
         self.restarts.members[member].stage = Stage::Down;
-        self.note_at(ns, member, event.into());
+        self.shared.observe_at(ns, member, EventKind::Member(event));
     }
 
     /// Whether the end of the run must wait, to see if a restarted member stays up.

@@ -9,6 +9,7 @@ use std::hash::{DefaultHasher, Hasher};
 use std::io::{self, BufReader, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
+use wrack_history::{SmolStr, event};
 use wrack_sim::chance::Stream;
 use wrack_sim::disk::Damage;
 
@@ -125,26 +126,30 @@ impl<'a> Sector<'a> {
         Some(stream.between(first as u64, last as u64) as usize)
     }
 
+    fn file_name(&self) -> SmolStr {
+        self.name.to_string_lossy().into()
+    }
+
     fn store(&mut self) -> io::Result<()> {
         self.file.seek(SeekFrom::Start(self.offset))?;
         self.file.write_all(&self.bytes)
     }
 }
 
-/// Damages files below a folder, and returns the words for each change.
+/// Damages files below a folder, and returns each change.
 pub(crate) fn rot(
     folder: &Path,
     Candidates { all, changed }: &Candidates<'_>,
     damages: &[Damage],
     stream: &mut Stream,
-) -> io::Result<Vec<String>> {
-    let mut told = Vec::new();
+) -> io::Result<Vec<event::Damage>> {
+    let mut done = Vec::new();
     for damage in damages {
         let is_of_run = stream.chance(CHANGED_PER_MILLION) && !changed.is_empty();
         let among = if is_of_run { changed } else { all };
         let Some(mut sector) = Sector::draw(folder, among, stream)? else { break };
         let Some(place) = sector.draw_place(stream) else { continue };
-        told.push(match damage {
+        done.push(match damage {
             Damage::Flipped(_) => flip(&mut sector, place, stream.below(8))?,
             Damage::Torn(_) => truncate(&sector, place)?,
             Damage::Overwritten { .. } => {
@@ -152,41 +157,46 @@ pub(crate) fn rot(
             }
         });
     }
-    Ok(told)
+    Ok(done)
 }
 
-fn flip(sector: &mut Sector<'_>, place: usize, bit: u64) -> io::Result<String> {
+fn flip(sector: &mut Sector<'_>, place: usize, bit: u64) -> io::Result<event::Damage> {
     sector.bytes[place] ^= 1 << bit;
     sector.store()?;
-    let (name, offset) = (sector.name.display(), sector.offset + place as u64);
-    Ok(format!("has bit {bit} flipped at offset {offset} of {name}"))
+    Ok(event::Damage::FlippedBit {
+        file: sector.file_name(),
+        offset: sector.offset + place as u64,
+        bit,
+    })
 }
 
-fn truncate(sector: &Sector<'_>, place: usize) -> io::Result<String> {
+fn truncate(sector: &Sector<'_>, place: usize) -> io::Result<event::Damage> {
     let (offset, length) = (sector.offset + place as u64, sector.file.metadata()?.len());
     sector.file.set_len(offset)?;
-    let (name, lost) = (sector.name.display(), length - offset);
-    Ok(format!("has {name} truncated at offset {offset}, which removes {lost} of {length} bytes"))
+    Ok(event::Damage::Truncated { file: sector.file_name(), offset, length })
 }
 
 /// Puts another sector in the place of this one, or zeros if that would change nothing.
-fn overwrite(sector: &mut Sector<'_>, source: Option<Sector<'_>>) -> io::Result<String> {
+fn overwrite(sector: &mut Sector<'_>, source: Option<Sector<'_>>) -> io::Result<event::Damage> {
     let length = sector.bytes.len();
     let source = source.filter(|source| !source.bytes.starts_with(&sector.bytes));
-    let by = source.as_ref().map_or("zeros".to_owned(), |Sector { name, offset, .. }| {
-        format!("those at offset {offset} of {}", name.display())
-    });
+    let damage = event::Damage::Overwritten {
+        file: sector.file_name(),
+        offset: sector.offset,
+        length: length as u64,
+        source: source.as_ref().map(|source| (source.file_name(), source.offset)),
+    };
     sector.bytes = source.map(|source| source.bytes).unwrap_or_default();
     sector.bytes.resize(length, 0);
     sector.store()?;
-    let (name, offset) = (sector.name.display(), sector.offset);
-    Ok(format!("has {length} bytes at offset {offset} of {name} replaced by {by}"))
+    Ok(damage)
 }
 
 #[cfg(all(test, unix))]
 mod tests {
     use std::fs;
 
+    use wrack_history::event::Damage as Done;
     use wrack_sim::chance::{Purpose, Stream};
 
     use super::{Damage, SECTOR, Sectors, rot};
@@ -194,8 +204,8 @@ mod tests {
     /// Where the run has written into the file `wal/log`, which has zeros around that.
     const DATA: std::ops::Range<usize> = 8 * SECTOR..8 * SECTOR + 100;
 
-    /// The words for the damage of a seed, and the file `wal/log` before and after it.
-    fn damaged(damage: Damage, seed: u64) -> (String, Vec<u8>, Vec<u8>) {
+    /// The damage of a seed, and the file `wal/log` before and after it.
+    fn damaged(damage: Damage, seed: u64) -> (Done, Vec<u8>, Vec<u8>) {
         let [folder, outside] = [(); 2].map(|()| tempfile::tempdir().unwrap());
         let (folder, precious) = (folder.path(), outside.path().join("precious"));
         fs::create_dir(folder.join("wal")).unwrap();
@@ -209,50 +219,59 @@ mod tests {
         log[DATA].fill(7);
         fs::write(folder.join("wal/log"), &log).unwrap();
         let stream = &mut Stream::new(seed, Purpose::Disk, 0, 0);
-        let told = rot(folder, &sectors().candidates(&at_first), &[damage], stream).unwrap();
+        let mut done = rot(folder, &sectors().candidates(&at_first), &[damage], stream).unwrap();
         for spared in [folder.join("settings"), precious] {
             assert_eq!(fs::read(spared).unwrap(), b"old");
         }
-        (told.concat(), log, fs::read(folder.join("wal/log")).unwrap())
+        (done.remove(0), log, fs::read(folder.join("wal/log")).unwrap())
     }
 
     /// Calls `verify` for the seeds whose damage hits the log, which most do.
-    fn check(damage: Damage, verify: fn(&str, &[u8], &[u8])) {
+    fn check(damage: Damage, verify: fn(&Done, &[u8], &[u8])) {
         let all = Vec::from_iter((0..40).map(|seed| damaged(damage, seed)));
         assert_eq!(all[0], damaged(damage, 0));
         let (hits, others): (Vec<_>, Vec<_>) = all.iter().partition(|(_, old, new)| old != new);
         assert!(hits.len() > 30 && !others.is_empty(), "{} hits", hits.len());
-        assert!(others.iter().all(|(told, ..)| told.contains(" catalogue")));
-        hits.iter().for_each(|(told, old, new)| verify(told, old, new));
+        assert!(
+            others.iter().all(|(done, ..)| format!("{done:?}").contains("file: \"catalogue\""))
+        );
+        hits.iter().for_each(|(done, old, new)| verify(done, old, new));
     }
 
     #[test]
     fn a_flip_changes_the_bit_that_it_names() {
-        check(Damage::Flipped(0), |told, old, new| {
+        check(Damage::Flipped(0), |done, old, new| {
             let differ = Vec::from_iter((0..old.len()).filter(|at| old[*at] != new[*at]));
             let [at] = differ[..] else { panic!("{differ:?}") };
             let bit = (old[at] ^ new[at]).ilog2();
-            assert_eq!(told, format!("has bit {bit} flipped at offset {at} of wal/log"));
+            assert_eq!(
+                *done,
+                Done::FlippedBit { file: "wal/log".into(), offset: at as u64, bit: bit.into() }
+            );
             assert!(DATA.contains(&at) && old[at] ^ new[at] == 1 << bit);
         });
     }
 
     #[test]
     fn a_truncation_removes_data() {
-        check(Damage::Torn(0), |told, old, new| {
+        check(Damage::Torn(0), |done, old, new| {
             assert!(old.starts_with(new) && DATA.contains(&new.len()));
-            assert!(told.starts_with(&format!("has wal/log truncated at offset {},", new.len())));
+            let (offset, length) = (new.len() as u64, old.len() as u64);
+            assert_eq!(*done, Done::Truncated { file: "wal/log".into(), offset, length });
         });
     }
 
     #[test]
     fn a_misdirected_write_replaces_one_sector() {
-        check(Damage::Overwritten { by: 0 }, |told, old, new| {
+        check(Damage::Overwritten { by: 0 }, |done, old, new| {
             let mut expected = vec![0; old.len()];
-            if !told.ends_with("zeros") {
+            let Done::Overwritten { file, offset: 4_096, length: 512, source } = done else {
+                panic!("{done:?}")
+            };
+            if source.is_some() {
                 expected[DATA][..3].copy_from_slice(b"old");
             }
-            assert!(told.starts_with("has 512 bytes at offset 4096 of wal/log") && new == expected);
+            assert!(file == "wal/log" && new == expected);
         });
     }
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use wrack_checkers::MemberEvent;
+use wrack_history::event::{self, EventKind, MemberEvent};
 use wrack_sim::NodeId;
 use wrack_sim::chance::{Digest, Purpose, Stream};
 use wrack_sim::disk::Damage;
@@ -24,8 +24,8 @@ pub(crate) struct Damages {
     at_first: Vec<Sectors>,
     /// The bit rot that the nemesis has asked for.
     due: BTreeMap<(FaultHandle, usize), Vec<Damage>>,
-    /// The faults that make syncs of a member lose data, each with the words for that until they are told.
-    of_syncs: BTreeMap<(FaultHandle, usize), Option<&'static str>>,
+    /// The faults that make syncs of a member lose data, each with its damage until that is recorded.
+    of_syncs: BTreeMap<(FaultHandle, usize), Option<event::Damage>>,
 }
 
 impl Damages {
@@ -40,12 +40,12 @@ impl Damages {
     }
 
     pub fn add_trouble(&mut self, fault: FaultHandle, node: NodeId, trouble: &DiskTrouble) {
-        let words = match trouble {
-            DiskTrouble::Error => "has a disk on which syncs have failed",
-            DiskTrouble::Lying => "has a disk on which syncs have made nothing durable",
+        let damage = match trouble {
+            DiskTrouble::Error => event::Damage::FailedSyncs,
+            DiskTrouble::Lying => event::Damage::FalseSyncs,
             DiskTrouble::Slow(_) | DiskTrouble::Full { .. } => return,
         };
-        self.of_syncs.insert((fault, node.index()), Some(words));
+        self.of_syncs.insert((fault, node.index()), Some(damage));
     }
 
     /// Whether the effects of a fault are syncs that have lost data.
@@ -64,14 +64,14 @@ impl Testbed {
             }
             let mut stream = Stream::new(self.seed, Purpose::Disk, Digest::of(&drawn(&damages)), 0);
             self.members.settle(member);
-            let told = self.members.sectors(member).and_then(|sectors| {
+            let done = self.members.sectors(member).and_then(|sectors| {
                 let (folder, at_first) =
                     (self.context.folder_of(member), &self.damages.at_first[member]);
                 rot(&folder, &sectors.candidates(at_first), &damages, &mut stream)
             });
             self.members.settle(member);
-            match told {
-                Ok(told) => told.iter().for_each(|words| self.note_damage(fault, member, words)),
+            match done {
+                Ok(done) => done.into_iter().for_each(|one| self.note_damage(fault, member, one)),
                 Err(error) => self.failed(member, "given bit rot", &error),
             }
             self.attend_exits();
@@ -81,7 +81,7 @@ impl Testbed {
     /// Empties the data folder of a member that is down.
     pub fn lose_disk(&mut self, fault: FaultHandle, member: usize) {
         match self.members.replace_disk(member) {
-            Ok(()) => self.note_damage(fault, member, "loses all its files"),
+            Ok(()) => self.note_damage(fault, member, event::Damage::LostDisk),
             Err(error) => self.failed(member, "given an empty disk", &error),
         }
     }
@@ -90,16 +90,16 @@ impl Testbed {
     pub fn note_failed_syncs(&mut self, member: usize, ns: u64) {
         let (net, all) = (&self.net, self.damages.of_syncs.iter_mut());
         let hits = all.filter(|((fault, of), _)| *of == member && net.touched(*fault) > 0);
-        for words in Vec::from_iter(hits.filter_map(|(_, words)| words.take())) {
-            self.note_at(ns, member, MemberEvent::Damaged(words.into()).into());
+        for damage in hits.filter_map(|(_, damage)| damage.take()) {
+            self.shared.observe_at(ns, member, EventKind::Member(MemberEvent::Damaged(damage)));
         }
     }
 
     /// The damage stays, so it counts even if no operation is open.
-    fn note_damage(&mut self, fault: FaultHandle, member: usize, words: &str) {
+    fn note_damage(&mut self, fault: FaultHandle, member: usize, damage: event::Damage) {
         let ns = self.shared.now_ns();
         self.shared.lock().touch_span(fault, 1, (ns, ns));
-        self.note_at(ns, member, MemberEvent::Damaged(words.into()).into());
+        self.shared.observe_at(ns, member, EventKind::Member(MemberEvent::Damaged(damage)));
     }
 }
 

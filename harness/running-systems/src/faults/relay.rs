@@ -15,9 +15,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::net::TcpListener;
+use wrack_history::event::{HttpFault, LogEntry};
 use wrack_sim::NodeId;
 
-use crate::cluster::log::Log;
+use crate::cluster::log::{self, Log};
 use crate::cluster::net::Net;
 use crate::cluster::provider::Provider;
 use crate::cluster::server::Server;
@@ -43,6 +44,7 @@ pub(crate) struct Inner {
     host: NodeId,
     address: String,
     output: PipeWriter,
+    context: SystemContext,
 }
 
 impl Relay {
@@ -58,6 +60,7 @@ impl Relay {
             host: NodeId(member as u16),
             address: context.addresses[member].clone(),
             output,
+            context: context.clone(),
         };
         Ok(Self { inner: Arc::new(inner), server: None, _log: log })
     }
@@ -85,7 +88,13 @@ impl Relay {
 }
 
 impl Inner {
-    /// Writes a line into the log of the member.
+    /// Notes in the log of the member that a fault has hit a request.
+    fn log_fault(&self, fault: HttpFault) {
+        let entry = LogEntry::HttpFault(Box::new(fault));
+        log::note(&self.context.names[self.host.index()], entry, &self.context);
+    }
+
+    /// Writes a line into the log of the member, as its program would.
     pub fn log(&self, line: &str) {
         let _ = (&self.output).write_all(format!("{line}\n").as_bytes());
     }

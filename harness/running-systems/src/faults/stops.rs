@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use wrack_history::duration::{format, seconds};
-use wrack_history::fact::Observed;
+use wrack_history::event::EventKind;
 use wrack_scenario::system::STOP_SIGNAL;
 use wrack_sim::NodeId;
 use wrack_sim::network::FaultHandle;
@@ -69,7 +69,7 @@ impl Testbed {
             None if now_ns < asked_ns + grace_ns => return false,
             None => format!("{name} was killed: it still ran {} after {asked}", format(grace_ns)),
         };
-        self.note(member, Observed::Note(note.into()).into());
+        self.shared.observe(member, EventKind::Note(note.into()));
         true
     }
 }

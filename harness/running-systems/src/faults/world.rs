@@ -67,7 +67,7 @@ impl Testbed {
             return relay.inner.faults.heal(fault);
         }
         // The handle would change when a shrinker removes other faults.
-        let key = Digest::of(&format!("{:?}", control.settings));
+        let key = Digest::of(&control.settings);
         let chance = Stream::new(self.seed, Purpose::Fault, key, member as u64);
         relay.inner.faults.inject(fault, control.settings, chance, self.shared.clone());
     }

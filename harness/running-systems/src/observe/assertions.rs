@@ -15,8 +15,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread::{self, JoinHandle};
 use std::{fs, io};
 
-use wrack_checkers::Monitored;
 use wrack_driver::Doubt;
+use wrack_history::event::{Event, EventKind};
 use wrack_history::{FactRecord, NodeIndex, SmolStr};
 use wrack_sim::NodeId;
 
@@ -64,6 +64,9 @@ pub(crate) struct Assertions {
 /// What programs have asserted.
 #[derive(Default)]
 pub(crate) struct Collected {
+    /// The assertions that were declared or evaluated.
+    pub events: Vec<Event>,
+    /// Those that failed.
     pub facts: Vec<FactRecord>,
     pub doubts: Vec<Doubt>,
 }
@@ -84,7 +87,7 @@ impl Assertions {
             Ok(()) => thread.join().expect("it does not panic"),
             Err(error) => {
                 let why = format!("the assertions of programs could not be collected: {error}");
-                Collected { facts: Vec::new(), doubts: vec![Doubt::Mishap(why)] }
+                Collected { doubts: vec![Doubt::Mishap(why)], ..Collected::default() }
             }
         }
     }
@@ -105,33 +108,37 @@ struct Collector {
 
 impl Collector {
     fn run(mut self, changes: &Changes) -> Collected {
-        let mut facts = Vec::new();
+        let mut collected = Collected::default();
         loop {
             let names = changes.next();
             let is_last = names.contains(END);
             for name in if is_last { changes.all() } else { names } {
-                self.read(name, &mut facts);
+                self.read(name, &mut collected);
             }
             if is_last {
                 let lost = self.outputs.values().find_map(Output::unread);
                 let why = |what| format!("a program's assertions could not all be read: {what}");
                 let doubts = lost.map(|what| Doubt::Mishap(why(what)));
-                return Collected { facts, doubts: doubts.into_iter().collect() };
+                return Collected { doubts: doubts.into_iter().collect(), ..collected };
             }
         }
     }
 
-    /// Adds the facts that are new in a file. Those from before the run have the time 0.
-    fn read(&mut self, name: String, facts: &mut Vec<FactRecord>) {
+    /// Adds what is new in a file. What is from before the run has the time 0.
+    fn read(&mut self, name: String, collected: &mut Collected) {
         let Some(Ok(node)) = name.split_once('.').map(|(host, _)| host.parse()) else { return };
         let ns = self.context.began.get().map_or(0, |began| began.elapsed().as_nanos() as u64);
         let (path, mask) =
             (folder(&self.context).join(&name), |text: &str| self.context.mask(text));
         for entry in self.outputs.entry(name).or_default().news(&path) {
             if self.known.insert((node, entry.message.clone(), [entry.hit, entry.condition])) {
-                let seen = Monitored::Assertion(entry.assertion(&mask)).into();
-                let new = [seen].into_iter().chain(entry.failure(&mask));
-                facts.extend(new.map(|fact| FactRecord { ns, node, fact }));
+                let kind = EventKind::Assertion(entry.assertion(&mask));
+                collected.events.push(Event { ns, node, kind });
+                collected.facts.extend(entry.failure(&mask).map(|fact| FactRecord {
+                    ns,
+                    node,
+                    fact,
+                }));
             }
         }
     }

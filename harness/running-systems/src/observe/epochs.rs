@@ -6,7 +6,8 @@
 use std::collections::BTreeMap;
 
 use wrack_history::duration::seconds;
-use wrack_history::fact::{Observed, is_exclusive};
+use wrack_history::event::{Event, EventKind};
+use wrack_history::fact::is_exclusive;
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
 
 pub(crate) const WENT_BACK: &str = "the leader's epoch went back";
@@ -20,7 +21,7 @@ struct LeaderClaim {
 }
 
 /// A note on the first epoch that goes back, among facts in the order of their times.
-pub(crate) fn note(facts: &[FactRecord], names: &[SmolStr]) -> Option<FactRecord> {
+pub(crate) fn note(facts: &[FactRecord], names: &[SmolStr]) -> Option<Event> {
     let (all, has_shards) = (claims(facts), has_shards(facts));
     let mut regressions = all.iter().enumerate().filter_map(|(place, claim)| {
         let earlier = all[..place].iter().filter(|one| !has_shards || one.member == claim.member);
@@ -36,7 +37,7 @@ pub(crate) fn note(facts: &[FactRecord], names: &[SmolStr]) -> Option<FactRecord
         more => format!(" {} times; first", more + 1),
     };
     let note = format!("{WENT_BACK}{times}: {}, and {}", told(before), told(after));
-    Some(FactRecord { ns: after.ns, node: after.member, fact: Observed::Note(note.into()).into() })
+    Some(Event { ns: after.ns, node: after.member, kind: EventKind::Note(note.into()) })
 }
 
 /// The claims to lead that are new for their process. The epoch 0 stands for none.
@@ -67,7 +68,7 @@ fn has_shards(facts: &[FactRecord]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::fact::Observed;
+    use wrack_history::event::EventKind;
     use wrack_history::{Fact, FactRecord};
 
     /// Each word is a second: `a+5` says that a leads with epoch 5, `a-5` that it follows, and `a!0` that it has restarted.
@@ -85,7 +86,7 @@ mod tests {
         let facts = Vec::from_iter((0..).zip(words.split(' ')).map(record));
         let note = super::note(&facts, &["a".into(), "b".into()]);
         let expected = expected.map(|end| format!("the leader's epoch went back: {end}"));
-        assert_eq!(note.map(|one| one.fact), expected.map(|it| Observed::Note(it.into()).into()));
+        assert_eq!(note.map(|one| one.kind), expected.map(|it| EventKind::Note(it.into())));
     }
 
     #[test]

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use wrack_checkers::Settling;
 use wrack_driver::Doubt;
 use wrack_history::duration::SECOND;
+use wrack_history::event::Settling;
 use wrack_history::{Moment, Operation, Outcome, SmolStr, Value};
 use wrack_sim::NodeId;
 use wrack_sim::node::Completed;

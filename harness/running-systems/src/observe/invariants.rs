@@ -7,8 +7,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::Value as Json;
-use wrack_checkers::{Monitored, Row, Sampled, Settling};
 use wrack_history::duration::format;
+use wrack_history::event::{EventKind, Row, Sampled, Settling};
 use wrack_history::{Fact, SmolStr};
 use wrack_scenario::system::{Call, Invariant};
 
@@ -68,7 +68,7 @@ impl<'a> Sampler<'a> {
             Some(within_ns) => self.until_it_holds(within_ns, shared, &mut sampled),
             None => self.throughout(shared, &mut sampled),
         };
-        shared.note(self.by, Monitored::Sampled(sampled).into());
+        shared.observe(self.by, EventKind::Sampled(sampled));
         match last {
             Sample::Holds => Ok(()),
             Sample::Broken(found, member) => {
@@ -84,7 +84,7 @@ impl<'a> Sampler<'a> {
                         !is_hidden && self.context.mask(value) == *value
                     });
                     row.names.extend(self.columns);
-                    shared.note(member, Monitored::Row(row).into());
+                    shared.observe(member, EventKind::Row(row));
                 }
                 Ok(())
             }

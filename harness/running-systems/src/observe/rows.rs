@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 
 use serde_json::Value as Json;
-use wrack_checkers::Row;
 use wrack_history::SmolStr;
+use wrack_history::event::Row;
 
 use crate::clients::values::text;
 

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use wrack_checkers::{ErrorClass, Errors, Monitored};
 use wrack_driver::Doubt;
-use wrack_history::{FactRecord, SmolStr};
+use wrack_history::SmolStr;
+use wrack_history::event::{ErrorClass, Errors, Event, EventKind};
 
 use crate::clients::ask::Answer;
 
@@ -74,11 +74,11 @@ impl ServerErrors {
         (group.count, group.last_ns) = (group.count + 1, ns);
     }
 
-    pub fn facts(&self) -> impl Iterator<Item = FactRecord> {
-        self.groups.iter().map(|((member, _), (ns, group))| FactRecord {
+    pub fn events(&self) -> impl Iterator<Item = Event> {
+        self.groups.iter().map(|((member, _), (ns, group))| Event {
             ns: *ns,
             node: *member as u16,
-            fact: Monitored::Errors(group.clone()).into(),
+            kind: EventKind::Errors(group.clone()),
         })
     }
 

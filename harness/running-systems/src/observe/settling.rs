@@ -3,9 +3,10 @@
 //! A queue may still hold an acknowledged change when the clients stop, and a replica may lag behind. So the readers look
 //! again and again, until no change is missing or the bound has passed, and then until all members agree.
 
-use wrack_checkers::{Derived, Evidence, Monitored, Settling, by_code};
+use wrack_checkers::{Derived, Evidence, by_code};
 use wrack_driver::Pending;
 use wrack_history::duration::MILLISECOND;
+use wrack_history::event::{EventKind, Settling};
 use wrack_history::{History, Moment, Operation, Outcome, Settings, SmolStr, Value, Verdict};
 
 use crate::Workload;
@@ -77,7 +78,7 @@ impl Wait {
 /// Records a wait, if any look had a result.
 pub(crate) fn record(settling: Settling, shared: &Shared) {
     if settling != Settling::default() {
-        shared.note(0, Monitored::Settling(settling).into());
+        shared.observe(0, EventKind::Settling(settling));
     }
 }
 

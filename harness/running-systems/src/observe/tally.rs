@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_driver::Doubt;
-use wrack_history::fact::Observed;
-use wrack_history::{FactRecord, SmolStr, Value};
+use wrack_history::event::{Event, EventKind};
+use wrack_history::{SmolStr, Value};
 
 use crate::clients::ask::{Answer, Question};
 use crate::observe::damaged_reads::Suspect;
@@ -72,15 +72,15 @@ impl Tally {
             .collect()
     }
 
-    /// All counts as facts at this time.
-    pub fn facts(&self, ns: u64) -> Vec<FactRecord> {
+    /// All counts as events at this time.
+    pub fn events(&self, ns: u64) -> Vec<Event> {
         let results = self.results.iter().map(|((member, function), count)| {
-            (*member, Observed::Results { function: function.clone(), count: *count })
+            (*member, EventKind::Results { function: function.clone(), count: *count })
         });
         let answered = self
             .answered
             .iter()
-            .map(|(operation, member)| (*member, Observed::Answer { operation: *operation }));
+            .map(|(operation, member)| (*member, EventKind::Answer { operation: *operation }));
         let unexplained = self.unexplained.first().into_iter().map(|(_, first)| {
             let count = self.unexplained.len();
             format!(
@@ -90,9 +90,8 @@ impl Tally {
         let repeated = Some(self.repeated).filter(|counts| *counts != [0, 0]).map(|[retries, late]| {
             format!("changes were sent again with the same id: {retries} as retries, {late} as late duplicates")
         });
-        let notes = unexplained.chain(repeated).map(|note| (0, Observed::Note(note.into())));
+        let notes = unexplained.chain(repeated).map(|note| (0, EventKind::Note(note.into())));
         let all = results.chain(answered).chain(notes);
-        all.map(|(member, observed)| FactRecord { ns, node: member as u16, fact: observed.into() })
-            .collect()
+        all.map(|(member, kind)| Event { ns, node: member as u16, kind }).collect()
     }
 }

@@ -14,8 +14,8 @@ use wrack_history::duration::seconds;
 
 use crate::checks::window::windows;
 use crate::findings::Findings;
-use crate::mistake::Mistake;
 use crate::parameters::is_aim;
+use crate::parse_error::ParseError;
 use crate::sections::fault::Draft;
 use crate::target::is_fixed;
 
@@ -56,7 +56,7 @@ fn first_overlap(on: &[(u64, u64)], taken: &Taken) -> Option<(u64, usize)> {
     })
 }
 
-fn mistake(draft: &Draft, other: &Draft, at_ns: u64) -> Mistake {
+fn mistake(draft: &Draft, other: &Draft, at_ns: u64) -> ParseError {
     let targets = draft.targets().map(ToString::to_string).collect::<Vec<_>>();
     let targets_text = match targets.is_empty() {
         true => String::new(),
@@ -64,7 +64,7 @@ fn mistake(draft: &Draft, other: &Draft, at_ns: u64) -> Mistake {
     };
     let kind = draft.info.name;
     let title = format!("two `{kind}` faults{targets_text} overlap at {}", seconds(at_ns));
-    Mistake::new(draft.place(), title, "contradicts an earlier fault")
+    ParseError::new(draft.place(), title, "contradicts an earlier fault")
         .related(other.place(), "active at the same time")
         .help("let the first fault end before the second starts, or give them different targets")
 }

@@ -10,7 +10,7 @@ use wrack_history::load::Workload;
 use wrack_history::{Settings, SmolStr, shell};
 
 use crate::diagnostic::Span;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::scenario::Scenario;
 use crate::scope::Scope;
 
@@ -51,7 +51,7 @@ pub(crate) fn judge(
     scope: &Scope,
     spans: &[Span],
     workload: Span,
-) -> Vec<Mistake> {
+) -> Vec<ParseError> {
     let pair = |(load, parameters): (_, &Settings)| {
         let objects = parameters.choice("objects").or(scenario.parameters.choice("objects"));
         Pair::of(scenario, scope, load, objects)
@@ -72,7 +72,9 @@ pub(crate) fn judge(
     if let Some((why, help)) = refusal(&misread).filter(|_| !scenario.beyond_model) {
         let title =
             format!("the workload `{}` does not fit the design: {why}", scenario.workload.name);
-        return vec![Mistake::new(workload, title, "its guarantees cannot be judged").help(help)];
+        return vec![
+            ParseError::new(workload, title, "its guarantees cannot be judged").help(help),
+        ];
     }
     let refused = scenario.guarantees.iter().zip(spans).filter_map(|(promise, span)| {
         let is_promised = scope.design?.guarantees.contains(&promise.code.as_str());
@@ -80,7 +82,7 @@ pub(crate) fn judge(
         let (why, help) = refusal.filter(|_| !(is_promised && scenario.beyond_model))?;
         let title =
             format!("`{}` cannot be judged: {why}", wrack_checkers::profile(&promise.code).name);
-        Some(Mistake::new(span.clone(), title, "no run could show it").help(shell::named(&help)))
+        Some(ParseError::new(span.clone(), title, "no run could show it").help(shell::named(&help)))
     });
     refused.collect()
 }

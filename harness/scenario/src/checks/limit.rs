@@ -7,7 +7,7 @@ use wrack_history::{Setting, Settings, Swarm};
 use crate::checks::tolerance::BEYOND_MODEL_HELP;
 use crate::diagnostic::Span;
 use crate::findings::Findings;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::scope::Scope;
 use crate::sections::client::{self, Client};
 use crate::sections::design::Design;
@@ -159,12 +159,12 @@ fn words(part: &Part, settings: &Settings) -> String {
 }
 
 /// The first condition that the file sets; `None` if all of them are defaults.
-fn beyond(design: &str, met: Vec<MetCondition>) -> Option<Mistake> {
+fn beyond(design: &str, met: Vec<MetCondition>) -> Option<ParseError> {
     let all = met.iter().map(|(words, _)| words.as_str()).collect::<Vec<_>>().join(" with ");
     let mut places = met.into_iter().filter_map(|(_, span)| span);
     let title = format!("`{design}` does not tolerate {all}");
     let mistake =
-        Mistake::new(places.next()?, title, "beyond its failure model").help(BEYOND_MODEL_HELP);
+        ParseError::new(places.next()?, title, "beyond its failure model").help(BEYOND_MODEL_HELP);
     Some(places.fold(mistake, |mistake, span| mistake.related(span, "in combination with this")))
 }
 

@@ -3,7 +3,7 @@
 use wrack_history::duration::SECOND;
 
 use crate::diagnostic::Span;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::scenario::Scenario;
 
 /// The longest run, in days of virtual time.
@@ -17,12 +17,12 @@ const FEWER: &str =
     "shorten the phases, or set a lower `rate`, `keys` or `operations` in `[workload]`";
 
 /// The mistake if a run of the scenario would exceed a limit. `span` is the place to report it.
-pub(crate) fn judge(scenario: &Scenario, span: Span) -> Option<Mistake> {
+pub(crate) fn judge(scenario: &Scenario, span: Span) -> Option<ParseError> {
     let length_ns = scenario.phases.faults_ns.saturating_add(scenario.phases.quiet_ns);
     if length_ns > DAYS_MAX * 24 * 3_600 * SECOND {
         let title = format!("the phases last longer than {DAYS_MAX} days");
         return Some(
-            Mistake::new(span, title, "too long").help("shorten them, and run more seeds"),
+            ParseError::new(span, title, "too long").help("shorten them, and run more seeds"),
         );
     }
     let (operations, gib) = (scenario.operations_expected(), scenario.budget.memory_gib);
@@ -30,12 +30,12 @@ pub(crate) fn judge(scenario: &Scenario, span: Span) -> Option<Mistake> {
         let title = format!("a run would have about {operations} operations");
         let label = format!("at most {} fit into {gib} GiB", gib * OPERATIONS_PER_GIB);
         let more = "or raise `memory_gib` and `events` in `[budget]`";
-        return Some(Mistake::new(span, title, label).help(FEWER).help(more));
+        return Some(ParseError::new(span, title, label).help(FEWER).help(more));
     }
     let each = scenario.operations_of(&scenario.workload) / u64::from(scenario.workload.clients);
     (each > OPERATIONS_PER_CLIENT_MAX).then(|| {
         let title = format!("each client would have about {each} operations");
         let label = format!("at most {OPERATIONS_PER_CLIENT_MAX} are possible");
-        Mistake::new(span, title, label).help(FEWER).help("or set more `clients`")
+        ParseError::new(span, title, label).help(FEWER).help("or set more `clients`")
     })
 }

@@ -10,7 +10,7 @@ use wrack_history::{SmolStr, Target};
 use crate::abilities::OF_FILES;
 use crate::checks::window::windows;
 use crate::findings::Findings;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::scope::Scope;
 use crate::sections::fault::Draft;
 use crate::target::extent;
@@ -95,14 +95,14 @@ impl Model<'_> {
         draft.scheduled.fault.settings.0.values().map(of_setting).max().unwrap_or(0)
     }
 
-    fn alone(&self, draft: &Draft) -> Option<Mistake> {
+    fn alone(&self, draft: &Draft) -> Option<ParseError> {
         let (design, fault) = (self.design.name, draft.info.name);
         if self.affects_only_clients(draft) {
             return None;
         }
         let Some(allowed) = self.allowed(counted_as(fault)) else {
             let title = format!("`{design}` does not tolerate `{fault}`");
-            let mistake = Mistake::new(draft.kind.clone(), title, "beyond its failure model");
+            let mistake = ParseError::new(draft.kind.clone(), title, "beyond its failure model");
             return Some(mistake.help(survives(self.design)).help(BEYOND_MODEL_HELP));
         };
         let (touched, nodes) = (self.touched(draft), self.among(draft).len());
@@ -110,7 +110,7 @@ impl Model<'_> {
             let title =
                 format!("`{fault}` on {touched} of {nodes} nodes exceeds the failure model");
             let label = format!("`{design}` tolerates it on {allowed} at once");
-            Mistake::new(draft.place(), title, label).help(BEYOND_MODEL_HELP)
+            ParseError::new(draft.place(), title, label).help(BEYOND_MODEL_HELP)
         })
     }
 
@@ -121,7 +121,7 @@ impl Model<'_> {
     }
 
     /// Overlapping faults of one kind that exceed the failure model together, each reported once.
-    fn together(&self, kind: &str, drafts: &[&Draft], faults_ns: u64) -> Vec<Mistake> {
+    fn together(&self, kind: &str, drafts: &[&Draft], faults_ns: u64) -> Vec<ParseError> {
         let allowed = self.allowed(kind).unwrap_or(usize::MAX);
         let touched: Vec<usize> = drafts.iter().map(|draft| self.touched(draft)).collect();
         let nodes = self.among(drafts[0]).len();
@@ -148,11 +148,11 @@ impl Model<'_> {
     }
 
     /// The errors of two uncertain times on one clock add up to more than either states.
-    fn on_one_clock(&self, draft: &Draft, other: &Draft) -> Option<Mistake> {
+    fn on_one_clock(&self, draft: &Draft, other: &Draft) -> Option<ParseError> {
         let are_apart = || Some(named(draft)?.is_disjoint(&named(other)?));
         (draft.info.name == "clock-uncertainty" && are_apart() != Some(true)).then(|| {
             let title = "two `clock-uncertainty` faults on one clock exceed the failure model";
-            Mistake::new(draft.place(), title, "their errors add up to more than either states")
+            ParseError::new(draft.place(), title, "their errors add up to more than either states")
                 .related(other.place(), "active at the same time")
                 .help("name different nodes, or let the first fault end before the second starts")
                 .help(BEYOND_MODEL_HELP)
@@ -161,7 +161,7 @@ impl Model<'_> {
 
     /// Too many nodes that equivocate in the whole run. Their messages outlast the fault, so that
     /// liars at different times can still vote on the same decision.
-    fn liars(&self, drafts: &[&Draft]) -> Option<Mistake> {
+    fn liars(&self, drafts: &[&Draft]) -> Option<ParseError> {
         let lies = |draft: &&Draft| {
             let behaviour = draft.scheduled.fault.settings.choice("behaviour");
             draft.info.name == "byzantine" && behaviour.as_deref() != Some("mute")
@@ -183,7 +183,7 @@ impl Model<'_> {
                 "`byzantine` on up to {count} of {nodes} nodes in one run exceeds the failure model"
             );
             let label = format!("`{}` tolerates {allowed} that equivocate", self.design.name);
-            let mistake = Mistake::new(last.place(), title, label)
+            let mistake = ParseError::new(last.place(), title, label)
                 .help("a lie outlasts its fault: name the same nodes each time")
                 .help(BEYOND_MODEL_HELP);
             earlier
@@ -198,14 +198,14 @@ impl Model<'_> {
         others: impl Iterator<Item = &'a Draft>,
         sum: usize,
         at_ns: u64,
-    ) -> Mistake {
+    ) -> ParseError {
         let (kind, nodes, at) = (draft.info.name, self.among(draft).len(), seconds(at_ns));
         let sum = sum.min(nodes);
         let title =
             format!("`{kind}` on up to {sum} of {nodes} nodes at {at} exceeds the failure model");
         let allowed = self.allowed(kind).unwrap_or(nodes);
         let label = format!("`{}` tolerates it on {allowed} at once", self.design.name);
-        let mistake = Mistake::new(draft.place(), title, label).help(BEYOND_MODEL_HELP);
+        let mistake = ParseError::new(draft.place(), title, label).help(BEYOND_MODEL_HELP);
         others.fold(mistake, |mistake, other| {
             mistake.related(other.place(), "active at the same time")
         })

@@ -3,7 +3,7 @@
 use wrack_history::duration::{MILLISECOND, SECOND, scaled};
 
 use crate::diagnostic::Span;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 
 #[derive(Clone)]
 pub(super) struct Node {
@@ -49,16 +49,16 @@ pub(super) struct Place {
 /// A mistake in one of the files.
 pub(super) struct Wrong {
     pub file: usize,
-    pub mistake: Box<Mistake>,
+    pub mistake: Box<ParseError>,
 }
 
 impl Place {
     pub fn wrong(&self, title: impl Into<String>, label: impl Into<String>) -> Wrong {
-        self.of(Mistake::new(self.span.clone(), title, label))
+        self.of(ParseError::new(self.span.clone(), title, label))
     }
 
     /// A mistake in the same file.
-    pub fn of(&self, mistake: Mistake) -> Wrong {
+    pub fn of(&self, mistake: ParseError) -> Wrong {
         Wrong { file: self.file, mistake: Box::new(mistake) }
     }
 

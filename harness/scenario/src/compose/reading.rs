@@ -11,7 +11,7 @@ use super::left_out::LeftOut;
 use super::node::{Node, Place, Wrong};
 use crate::diagnostic::Diagnostics;
 use crate::dotenv::{self, Dotenv, Variables};
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::secret::Secrets;
 use crate::secret::veil::veiled;
 
@@ -33,7 +33,7 @@ struct File {
     /// Without its secrets.
     text: String,
     context: Context,
-    mistakes: Vec<Mistake>,
+    mistakes: Vec<ParseError>,
 }
 
 #[derive(Default)]
@@ -71,12 +71,12 @@ impl Reading {
     }
 
     pub fn is_sound(&self) -> bool {
-        let is_borne = |mistake: &Mistake| self.bears_absence && mistake.absence;
+        let is_borne = |mistake: &ParseError| self.bears_absence && mistake.absence;
         self.files.borrow().iter().flat_map(|file| &file.mistakes).all(is_borne)
     }
 
     /// The mistakes of the description, and those of the other files.
-    pub fn mistakes(&self) -> (Vec<Mistake>, Vec<Diagnostics>) {
+    pub fn mistakes(&self) -> (Vec<ParseError>, Vec<Diagnostics>) {
         let files = self.files.borrow();
         let mut others = Vec::new();
         for File { path, text, mistakes, .. } in

@@ -9,7 +9,7 @@ use wrack_history::Catalogue;
 
 use super::reading::Reading;
 use crate::diagnostic::{Diagnostics, Span};
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::scenario::Objective;
 use crate::suggestion::unknown;
 
@@ -129,18 +129,18 @@ pub fn read(path: &str, text: &str, catalogue: &Catalogue) -> Result<Vec<Objecti
     match (mistakes.is_empty(), objectives.is_empty()) {
         (false, _) => Err(failed(mistakes)),
         (true, true) => {
-            let mistake = Mistake::new(0..0, "this file contains no SLO", "no objectives");
+            let mistake = ParseError::new(0..0, "this file contains no SLO", "no objectives");
             Err(failed(vec![mistake.help("write a document with `kind: SLO` and `objectives`")]))
         }
         (true, false) => Ok(objectives),
     }
 }
 
-fn version(document: &Document, text: &str) -> Option<Mistake> {
+fn version(document: &Document, text: &str) -> Option<ParseError> {
     let version = &document.api_version;
     (!["openslo/v1", V1ALPHA].contains(&version.value.as_str())).then(|| {
         let title = format!("unsupported version `{}`", version.value);
-        Mistake::new(
+        ParseError::new(
             span(text, &version.referenced),
             title,
             "expected `openslo/v1` or `openslo/v1alpha`",
@@ -148,14 +148,14 @@ fn version(document: &Document, text: &str) -> Option<Mistake> {
     })
 }
 
-fn kind(document: &Document, text: &str) -> Option<Mistake> {
+fn kind(document: &Document, text: &str) -> Option<ParseError> {
     let kind = &document.kind;
     let is_known = KINDS.contains(&kind.value.as_str());
     (!is_known).then(|| unknown("kind", &kind.value, span(text, &kind.referenced), KINDS))
 }
 
 /// The annotations that are meant for Wrack, and that it does not know.
-fn misspelt(document: &Document, text: &str) -> Vec<Mistake> {
+fn misspelt(document: &Document, text: &str) -> Vec<ParseError> {
     let annotations = document.metadata.annotations.iter();
     let own = annotations.filter(|(name, _)| name.to_lowercase().starts_with("wrack"));
     let mistake = |(name, value): (&String, &Spanned<String>)| {
@@ -167,12 +167,12 @@ fn misspelt(document: &Document, text: &str) -> Vec<Mistake> {
 }
 
 /// Converts an error of the YAML parser.
-fn not_readable(error: &serde_saphyr::Error, text: &str) -> Mistake {
+fn not_readable(error: &serde_saphyr::Error, text: &str) -> ParseError {
     let place = error.location().map_or(0..0, |location| span(text, &location));
     let message = error.without_snippet().to_string();
     let message = message.lines().next().unwrap_or_default().trim_start_matches("error: ");
     let message = message.split(" at line ").next().unwrap_or_default();
-    Mistake::new(place, format!("not an OpenSLO file: {message}"), "here")
+    ParseError::new(place, format!("not an OpenSLO file: {message}"), "here")
 }
 
 /// The range of bytes from this position to the end of the word.

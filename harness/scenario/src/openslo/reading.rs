@@ -8,7 +8,7 @@ use wrack_history::{Catalogue, duration};
 use super::documents::{Document, Spec, Target, V1ALPHA, Window, span};
 use super::indicator::{Indicator, Unclear};
 use crate::diagnostic::Span;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::scenario::{BY_DEADLINE, Bound, Objective, Slices};
 use crate::sections::slo::{P99, metric};
 use crate::suggestion::unknown;
@@ -29,7 +29,7 @@ pub(super) struct Reading<'a> {
 }
 
 impl Reading<'_> {
-    pub fn objective(&self, target: &Spanned<Target>) -> Result<Objective, Mistake> {
+    pub fn objective(&self, target: &Spanned<Target>) -> Result<Objective, ParseError> {
         let found = self.indicator(&target.value)?;
         let found = found.as_ref();
         let info = self.metric(&target.value, found)?;
@@ -78,7 +78,7 @@ impl Reading<'_> {
         &self,
         info: &MetricInfo,
         target: &Spanned<Target>,
-    ) -> Result<Option<Slices>, Mistake> {
+    ) -> Result<Option<Slices>, ParseError> {
         let Some(method) = &self.document.spec.budgeting_method else { return Ok(None) };
         let place = span(self.text, &method.referenced);
         let has_target = match method.value.as_str() {
@@ -92,7 +92,7 @@ impl Reading<'_> {
         };
         if info.name != "availability" {
             let title = format!("`{}` cannot be judged by slices of time", info.name);
-            return Err(Mistake::new(place, title, "use `Occurrences`"));
+            return Err(ParseError::new(place, title, "use `Occurrences`"));
         }
         let length_ns = self.slice_ns(target)?;
         let good_per_million = match &target.value.time_slice_target {
@@ -103,7 +103,7 @@ impl Reading<'_> {
         Ok(Some(Slices { length_ns, good_per_million }))
     }
 
-    fn slice_ns(&self, target: &Spanned<Target>) -> Result<u64, Mistake> {
+    fn slice_ns(&self, target: &Spanned<Target>) -> Result<u64, ParseError> {
         let window = target.value.time_slice_window.as_ref();
         // That version has no key for it.
         if window.is_none() && self.is_alpha() {
@@ -128,7 +128,7 @@ impl Reading<'_> {
         &self,
         info: &MetricInfo,
         target: &Spanned<Target>,
-    ) -> Result<Option<u64>, Mistake> {
+    ) -> Result<Option<u64>, ParseError> {
         if info.name != BY_DEADLINE {
             return Ok(None);
         }
@@ -143,7 +143,7 @@ impl Reading<'_> {
     }
 
     /// The indicator of the objective, or else that of its SLO.
-    fn indicator(&self, target: &Target) -> Result<Option<Found>, Mistake> {
+    fn indicator(&self, target: &Target) -> Result<Option<Found>, ParseError> {
         let spec = &self.document.spec;
         let (inline, reference) = match (&target.indicator, &target.indicator_ref) {
             (None, None) => (spec.indicator.as_deref(), &spec.indicator_ref),
@@ -172,7 +172,7 @@ impl Reading<'_> {
     }
 
     /// The SLI with this name. It may be in another file if an annotation names the metric.
-    fn sli(&self, name: &Spanned<String>) -> Result<Option<&Spec>, Mistake> {
+    fn sli(&self, name: &Spanned<String>) -> Result<Option<&Spec>, ParseError> {
         let all = self.documents.iter().filter(|one| one.kind.value == "SLI");
         let found = all.clone().find(|one| one.metadata.name.value == name.value);
         if found.is_some() || self.annotation("wrack-metric").is_some() {
@@ -188,7 +188,7 @@ impl Reading<'_> {
         &self,
         target: &Target,
         found: Option<&Found>,
-    ) -> Result<&'static MetricInfo, Mistake> {
+    ) -> Result<&'static MetricInfo, ParseError> {
         if let Some(said) = self.annotation("wrack-metric") {
             return metric(&said.value, span(self.text, &said.referenced), self.catalogue);
         }
@@ -209,12 +209,12 @@ impl Reading<'_> {
             "add `annotations: {{ wrack-metric: {likely} }}`, or another metric, to the `metadata` of the SLO; \
              without a bucket, a duration also needs the annotation `wrack-unit`, and a `value` in its objective"
         );
-        Err(Mistake::new(place, format!("`{}` does not name its metric", name.value), why)
+        Err(ParseError::new(place, format!("`{}` does not name its metric", name.value), why)
             .help(help))
     }
 
     /// The limit of a duration: that of the bucket, or the `value` of the objective.
-    fn limit_ns(&self, target: &Spanned<Target>, found: Option<&Found>) -> Result<u64, Mistake> {
+    fn limit_ns(&self, target: &Spanned<Target>, found: Option<&Found>) -> Result<u64, ParseError> {
         let is_named = self.annotation("wrack-metric").is_some();
         // In v1alpha every objective has a `value`, also where it means nothing.
         let is_stated = is_named && target.value.value.is_some() && !self.is_alpha();
@@ -226,7 +226,7 @@ impl Reading<'_> {
                 let default_ns = (is_named && bucket.is_none()).then_some(duration::SECOND);
                 let is_kept = indicator.is_ratio || !indicator.query.is_scaled();
                 indicator.query.unit_ns().or(default_ns).filter(|_| is_kept).ok_or_else(|| {
-                    Mistake::new(
+                    ParseError::new(
                         place.clone(),
                         "the unit of this indicator is not clear",
                         "its query",
@@ -242,7 +242,7 @@ impl Reading<'_> {
     }
 
     /// The target in millionths, if there is one.
-    fn share(&self, target: &Target) -> Result<Option<u32>, Mistake> {
+    fn share(&self, target: &Target) -> Result<Option<u32>, ParseError> {
         // OpenSLO allows only targets below 100 %.
         match self.annotation("wrack-target") {
             Some(all) if all.value == "100%" => return Ok(Some(1_000_000)),
@@ -261,7 +261,7 @@ impl Reading<'_> {
     }
 
     /// A share of `whole`, in millionths.
-    fn per_million(&self, given: &Spanned<f64>, whole: f64) -> Result<u32, Mistake> {
+    fn per_million(&self, given: &Spanned<f64>, whole: f64) -> Result<u32, ParseError> {
         let share = given.value / whole;
         let per_million = (share * 1e6).round();
         if !(0.0..=1.0).contains(&share) || (share * 1e6 - per_million).abs() > 1e-3 {
@@ -273,7 +273,7 @@ impl Reading<'_> {
     }
 
     /// The upper limit, multiplied by `scale`.
-    fn at_most(&self, target: &Spanned<Target>, scale: f64) -> Result<u64, Mistake> {
+    fn at_most(&self, target: &Spanned<Target>, scale: f64) -> Result<u64, ParseError> {
         let op = target.value.op.as_ref();
         if let Some(op) = op.filter(|op| !matches!(op.value.as_str(), "lte" | "lt")) {
             let title = format!("`op: {}` does not fit this metric: lower is better", op.value);
@@ -289,13 +289,13 @@ impl Reading<'_> {
     }
 
     /// The unit that an annotation gives the values.
-    fn unit_ns(&self) -> Result<Option<u64>, Mistake> {
+    fn unit_ns(&self) -> Result<Option<u64>, ParseError> {
         let Some(unit) = self.annotation("wrack-unit") else { return Ok(None) };
         let ns = duration::parse(&format!("1{}", unit.value));
         ns.map(Some).map_err(|reason| self.wrong(unit, reason, "such as `ms`"))
     }
 
-    fn lacks(&self, target: &Spanned<Target>, key: &str) -> Mistake {
+    fn lacks(&self, target: &Spanned<Target>, key: &str) -> ParseError {
         let title = format!("missing key `{key}` in an objective");
         self.wrong(target, title, format!("`{key}` is required"))
     }
@@ -305,8 +305,8 @@ impl Reading<'_> {
         value: &Spanned<T>,
         title: impl Into<String>,
         label: impl Into<String>,
-    ) -> Mistake {
-        Mistake::new(span(self.text, &value.referenced), title, label)
+    ) -> ParseError {
+        ParseError::new(span(self.text, &value.referenced), title, label)
     }
 }
 

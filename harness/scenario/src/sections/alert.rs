@@ -3,8 +3,8 @@
 use wrack_history::catalogue::{ParameterInfo, ParameterKind};
 
 use crate::fields::Fields;
-use crate::mistake::Mistake;
 use crate::parameters;
+use crate::parse_error::ParseError;
 use crate::scenario::Alerting;
 use crate::scope::Scope;
 
@@ -35,7 +35,7 @@ pub(crate) fn read(root: &mut Fields, scope: &Scope) -> Option<Alerting> {
     if given.settings.per_million("objective") == Some(1_000_000) {
         let title = "an objective of 100% leaves no error budget";
         let help = "if no operation may fail, use an `[[slo]]` of `availability` with `at_least = \"100%\"`";
-        fields.report(Mistake::new(place, title, "must be below 100%").help(help));
+        fields.report(ParseError::new(place, title, "must be below 100%").help(help));
     }
     fields.finish();
     Some(Alerting {

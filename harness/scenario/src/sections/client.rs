@@ -9,8 +9,8 @@ use wrack_history::load::{RetryKey, RetryPolicy};
 use crate::checks::limit::allows_one_attempt;
 use crate::diagnostic::Span;
 use crate::fields::Fields;
-use crate::mistake::Mistake;
 use crate::parameters::{self, Given};
+use crate::parse_error::ParseError;
 use crate::scenario::Patience;
 use crate::scope::Scope;
 
@@ -112,7 +112,7 @@ fn judge_backoff(fields: &Fields, given: &Given) {
     let Some(span) = max.or(first) else { return };
     if given.duration("backoff") > given.duration("backoff_max") {
         let title = "`backoff` is longer than `backoff_max`";
-        fields.report(Mistake::new(span, title, "the first wait would exceed the limit"));
+        fields.report(ParseError::new(span, title, "the first wait would exceed the limit"));
     }
 }
 

@@ -8,8 +8,8 @@ use wrack_history::{Settings, SmolStr};
 use crate::checks::limit;
 use crate::diagnostic::Span;
 use crate::fields::Fields;
-use crate::mistake::Mistake;
 use crate::parameters;
+use crate::parse_error::ParseError;
 use crate::scope::Scope;
 use crate::suggestion::find;
 
@@ -33,7 +33,7 @@ pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Design {
         let title = format!("a limit of `{name}` refers to `{what}`, which does not exist");
         let help = format!("its `tolerates` contains \"{limit}\"");
         fields.report(
-            Mistake::new(fields.place_of("name"), title, "an error in the design").help(help),
+            ParseError::new(fields.place_of("name"), title, "an error in the design").help(help),
         );
     }
     let given = parameters::read(&mut fields, design.parameters, scope);
@@ -47,11 +47,11 @@ pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Design {
     Design { name, parameters: given.settings, spans: given.spans }
 }
 
-fn named(name: &str, span: Span, catalogue: &Catalogue) -> Result<&'static DesignInfo, Mistake> {
+fn named(name: &str, span: Span, catalogue: &Catalogue) -> Result<&'static DesignInfo, ParseError> {
     find("design", (name, span.clone()), &catalogue.designs, |info| info.name).map_err(|unknown| {
         let title = format!("the design `{name}` is not in this program");
         match (catalogue.missing(name), catalogue.missing(ANY_OTHER)) {
-            (Some(why), _) => Mistake::new(span, title, "not included").help(why),
+            (Some(why), _) => ParseError::new(span, title, "not included").help(why),
             (None, Some(why)) => unknown.help(why),
             (None, None) => unknown,
         }

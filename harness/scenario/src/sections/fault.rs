@@ -7,8 +7,8 @@ use wrack_history::{Fault, ScheduledFault, Setting, Target, When};
 
 use crate::diagnostic::Span;
 use crate::fields::Fields;
-use crate::mistake::Mistake;
 use crate::parameters::{self, Given};
+use crate::parse_error::ParseError;
 use crate::scope::Scope;
 use crate::sections::{timing, trigger};
 use crate::suggestion::find;
@@ -91,7 +91,7 @@ fn judge_source(own: &Given, fields: &Fields) {
         if targets.contains(&&Target::Source) {
             let title =
                 "`source` is the node that reported a fact, but this fault starts at a fixed time";
-            let mistake = Mistake::new(span.clone(), title, "can never match");
+            let mistake = ParseError::new(span.clone(), title, "can never match");
             fields.report(mistake.help("start it with `on = { fact = … }` instead of `at`"));
         }
     }
@@ -120,7 +120,7 @@ fn judge_ids(drafts: &[Draft], root: &Fields) {
         let place = |draft: &Draft| draft.spans.get("id").unwrap_or(&draft.kind).clone();
         let title = format!("two faults have the id {}", draft.scheduled.id);
         root.report(
-            Mistake::new(place(draft), title, "the second one")
+            ParseError::new(place(draft), title, "the second one")
                 .related(place(first), "the first one")
                 .help("give every fault a different `id`, or omit it: the default is the position, from 0"),
         );

@@ -4,8 +4,8 @@ use wrack_history::Setting;
 
 use crate::diagnostic::Span;
 use crate::fields::Fields;
-use crate::mistake::Mistake;
 use crate::parameters;
+use crate::parse_error::ParseError;
 use crate::scenario::Promise;
 use crate::scope::Scope;
 use crate::value;
@@ -26,7 +26,7 @@ fn promise(mut fields: Fields, seen: &mut Vec<(String, Span)>, scope: &Scope) ->
     let info = scope.catalogue.guarantee(&code)?;
     if let Some((_, first)) = seen.iter().find(|(other, _)| *other == code) {
         let title = format!("duplicate guarantee `{code}`");
-        let mistake = Mistake::new(item.span(), title, "repeated here");
+        let mistake = ParseError::new(item.span(), title, "repeated here");
         fields.report(mistake.related(first.clone(), "first entry"));
     }
     seen.push((code.to_string(), item.span()));

@@ -3,7 +3,7 @@
 use wrack_history::Seed;
 
 use crate::fields::{Fields, Item};
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::policy::SEED_MAX;
 use crate::value;
 
@@ -32,10 +32,10 @@ pub(crate) fn read(root: &mut Fields) -> Heading {
 }
 
 /// `17`, or `"17@12.4s:903"` for a run that branches.
-fn seed(item: &Item) -> Result<Seed, Mistake> {
+fn seed(item: &Item) -> Result<Seed, ParseError> {
     match item.get_ref().as_str() {
         Some(text) => text.parse().map_err(|error: String| {
-            Mistake::new(item.span(), format!("{text:?} is not a seed"), error)
+            ParseError::new(item.span(), format!("{text:?} is not a seed"), error)
         }),
         None => value::whole(item, 0, SEED_MAX).map(|seed| Seed::from(seed as u64)),
     }

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use wrack_history::metric;
 
 use crate::fields::{Fields, Item};
-use crate::mistake::Mistake;
 use crate::objective::{self, metric_of};
+use crate::parse_error::ParseError;
 use crate::scenario::{Expectation, Objective};
 use crate::suggestion::unknown;
 use crate::value;
@@ -35,24 +35,24 @@ fn misses(
     item: &Item,
     variant: &Expectation,
     names: &[String],
-) -> Result<BTreeSet<String>, Mistake> {
+) -> Result<BTreeSet<String>, ParseError> {
     if variant.anomaly.is_some() {
         let title = "objectives are not judged if an anomaly is expected";
-        return Err(Mistake::new(item.span(), title, "only valid with `expect = \"valid\"`"));
+        return Err(ParseError::new(item.span(), title, "only valid with `expect = \"valid\"`"));
     }
     let expected = "a list of objectives, such as [\"availability\"]";
     Ok(value::list(item, expected, |one| named(one, names))?.into_iter().flatten().collect())
 }
 
 /// The objective of this name, or else all objectives of this metric.
-fn named(item: &Item, names: &[String]) -> Result<Vec<String>, Mistake> {
+fn named(item: &Item, names: &[String]) -> Result<Vec<String>, ParseError> {
     let word = metric::by_name(value::text(item)?);
     if names.contains(&word) {
         return Ok(vec![word]);
     }
     if names.is_empty() {
         let title = "the scenario has no objective";
-        return Err(Mistake::new(item.span(), title, "add an `[[slo]]` for it"));
+        return Err(ParseError::new(item.span(), title, "add an `[[slo]]` for it"));
     }
     let of_metric = Vec::from_iter(names.iter().filter(|name| metric_of(name) == word).cloned());
     if of_metric.is_empty() {

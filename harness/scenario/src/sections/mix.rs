@@ -5,7 +5,7 @@ use wrack_history::catalogue::{DesignInfo, WorkloadInfo};
 
 use crate::diagnostic::Span;
 use crate::fields::Fields;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::scope::Scope;
 use crate::suggestion::{position, quoted};
 use crate::value;
@@ -40,7 +40,7 @@ pub(crate) fn read(fields: &mut Fields, info: &WorkloadInfo, scope: &Scope) -> M
     }
     if sound && table.is_sound() && weights.iter().all(|weight| *weight == 0) {
         let title = "every weight of `workload.mix` is zero";
-        table.report(Mistake::new(table.span.clone(), title, "clients would run no operations"));
+        table.report(ParseError::new(table.span.clone(), title, "clients would run no operations"));
     }
     functions.into_iter().map(SmolStr::new).zip(weights).collect()
 }
@@ -57,7 +57,7 @@ fn default(fields: &Fields, info: &WorkloadInfo, scope: &Scope) -> Mix {
     let design = scope.design.filter(|_| scope.own_operations().next().is_none());
     if let Some((design, unserved)) = design.and_then(|d| Some((d, unserved(d, info)?))) {
         let title = format!("`{}` serves {} of `{}`", design.name, unserved.served, info.name);
-        let mistake = Mistake::new(fields.place_of("name"), title, unserved.label);
+        let mistake = ParseError::new(fields.place_of("name"), title, unserved.label);
         fields.report(help(mistake, design, scope));
     }
     mix
@@ -91,12 +91,12 @@ fn judge_served(table: &Fields, function: &str, span: Span, scope: &Scope) {
         return;
     };
     let title = format!("`{}` does not serve `{function}`", design.name);
-    table.report(help(Mistake::new(span, title, "would never get a response"), design, scope));
+    table.report(help(ParseError::new(span, title, "would never get a response"), design, scope));
 }
 
 /// Adds which functions the design serves, and the workloads that it serves in full. If there are
 /// none, adds those in which it serves more than `read`.
-fn help(mistake: Mistake, design: &DesignInfo, scope: &Scope) -> Mistake {
+fn help(mistake: ParseError, design: &DesignInfo, scope: &Scope) -> ParseError {
     let mistake = mistake.help(format!("`{}` serves {}", design.name, quoted(design.functions)));
     let served = |function: &&str| design.functions.contains(function);
     let names = |fits: &dyn Fn(&WorkloadInfo) -> bool| {

@@ -9,8 +9,8 @@ use wrack_history::{Setting, SmolStr, Value};
 
 use crate::diagnostic::Span;
 use crate::fields::Fields;
-use crate::mistake::Mistake;
 use crate::parameters;
+use crate::parse_error::ParseError;
 use crate::scope::Scope;
 use crate::suggestion::position;
 use crate::system::own;
@@ -122,14 +122,14 @@ fn transaction(micros: &Value) -> Value {
 }
 
 /// Checks that an operation is due before the end of the quiet period, when clients stop.
-fn in_time(at_ns: u64, span: Span, scope: &Scope) -> Result<u64, Mistake> {
+fn in_time(at_ns: u64, span: Span, scope: &Scope) -> Result<u64, ParseError> {
     let Some(end_ns) = scope.end_ns.filter(|end_ns| at_ns >= *end_ns) else {
         return Ok(at_ns);
     };
     let title = format!("the operation is due at {}, after the quiet period", format(at_ns));
     let label = format!("clients stop at {}", format(end_ns));
     let help = "`phases.faults` and `phases.quiet` set the length of the phases";
-    Err(Mistake::new(span, title, label).help(help))
+    Err(ParseError::new(span, title, label).help(help))
 }
 
 fn is_own(function: &str, scope: &Scope) -> bool {
@@ -142,11 +142,11 @@ fn judge_names(fields: &Fields, function: &str, given: &Value, scope: &Scope) {
     let is_lacking = |name: &str| own::names(given).all(|(other, _)| other != name);
     if let Some((name, _)) = drawn.iter().flat_map(own::names).find(|(name, _)| is_lacking(name)) {
         let title = format!("the `value` of this `{function}` lacks `{name}`");
-        fields.report(Mistake::new(fields.span.clone(), title, format!("add [\"{name}\", …]")));
+        fields.report(ParseError::new(fields.span.clone(), title, format!("add [\"{name}\", …]")));
     }
 }
 
-fn known_function(name: SmolStr, span: Span, scope: &Scope) -> Result<SmolStr, Mistake> {
+fn known_function(name: SmolStr, span: Span, scope: &Scope) -> Result<SmolStr, ParseError> {
     if let Some(info) = scope.workload.filter(|_| !is_own(&name, scope)) {
         position(&format!("function of `{}`", info.name), &name, span.clone(), info.functions)?;
     }
@@ -155,7 +155,7 @@ fn known_function(name: SmolStr, span: Span, scope: &Scope) -> Result<SmolStr, M
         return Ok(name);
     };
     let title = format!("`{}` does not serve `{name}`", design.name);
-    Err(Mistake::new(span, title, "would never get a response"))
+    Err(ParseError::new(span, title, "would never get a response"))
 }
 
 /// The type of `value` that a function takes.
@@ -227,11 +227,11 @@ fn judge_value(fields: &Fields, takes: Takes, function: &str, given: &parameters
     match value {
         Some(span) if takes == Takes::Nothing => {
             let title = format!("a `{function}` has no `value`");
-            fields.report(Mistake::new(span, title, "remove it"));
+            fields.report(ParseError::new(span, title, "remove it"));
         }
         Some(span) if !takes.fits(&value_of(given, "value")) => {
             let title = format!("invalid `value` for a `{function}`");
-            fields.report(Mistake::new(span, title, format!("expected {}", takes.example())));
+            fields.report(ParseError::new(span, title, format!("expected {}", takes.example())));
         }
         None if !matches!(takes, Takes::Nothing | Takes::NumberOrNothing | Takes::Names) => {
             fields.report_missing("value")
@@ -241,11 +241,11 @@ fn judge_value(fields: &Fields, takes: Takes, function: &str, given: &parameters
     match expected {
         Some(span) if function != "cas" => {
             let title = format!("a `{function}` has no `expected`");
-            fields.report(Mistake::new(span, title, "only a `cas` has it"));
+            fields.report(ParseError::new(span, title, "only a `cas` has it"));
         }
         Some(span) if !Takes::Number.fits(&value_of(given, "expected")) => {
             let label = format!("expected {}", Takes::Number.example());
-            fields.report(Mistake::new(span, "invalid `expected` for a `cas`", label));
+            fields.report(ParseError::new(span, "invalid `expected` for a `cas`", label));
         }
         _ => (),
     }
@@ -266,7 +266,7 @@ fn number(mut drafts: Vec<Draft>, root: &Fields, scope: &Scope) -> Vec<ExplicitO
             let title =
                 format!("the number {} is too large for {clients} clients", operation.number);
             let label = format!("at most {}", PLACES_MAX / clients);
-            root.report(Mistake::new(draft.span.clone(), title, label));
+            root.report(ParseError::new(draft.span.clone(), title, label));
         }
         let name = (operation.client, operation.number);
         if let Some(first) = numbered.insert(name, draft.span.clone()) {
@@ -276,7 +276,7 @@ fn number(mut drafts: Vec<Draft>, root: &Fields, scope: &Scope) -> Vec<ExplicitO
                 operation.number
             );
             root.report(
-                Mistake::new(draft.span.clone(), title, "the second one")
+                ParseError::new(draft.span.clone(), title, "the second one")
                     .related(first, "the first one")
                     .help("give every operation a different `number`, or omit it: the default is the position among those of the client"),
             );

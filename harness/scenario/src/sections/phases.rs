@@ -6,8 +6,8 @@ use wrack_history::duration::SECOND;
 
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
-use crate::mistake::Mistake;
 use crate::parameters;
+use crate::parse_error::ParseError;
 use crate::scenario::PhaseLengths;
 use crate::scope::Scope;
 use crate::value;
@@ -85,7 +85,7 @@ fn stays_down(item: &Item, fields: &Fields, scope: &Scope) -> Vec<SmolStr> {
         match scope.node(&name, item.span()) {
             Ok(()) if names.contains(&name) => {
                 let title = format!("`{name}` is listed twice");
-                fields.report(Mistake::new(item.span(), title, "repeated here"));
+                fields.report(ParseError::new(item.span(), title, "repeated here"));
             }
             Ok(()) => names.push(name),
             Err(mistake) => fields.report(mistake),
@@ -100,7 +100,7 @@ fn judge_majority(item: &Item, names: &[SmolStr], fields: &Fields, scope: &Scope
     if !scope.beyond_model && names.len() > nodes.saturating_sub(1) / 2 {
         let title = format!("{} of {nodes} nodes would stay down", names.len());
         fields.report(
-            Mistake::new(item.span(), title, "not a minority")
+            ParseError::new(item.span(), title, "not a minority")
                 .help("list fewer than half of the nodes, or set `beyond_model = true`"),
         );
     }

@@ -3,8 +3,8 @@
 use wrack_history::catalogue::{ParameterInfo, ParameterKind};
 
 use crate::fields::Fields;
-use crate::mistake::Mistake;
 use crate::parameters;
+use crate::parse_error::ParseError;
 use crate::scenario::Route;
 use crate::scope::Scope;
 use crate::target::is_fixed;
@@ -29,7 +29,7 @@ fn route(mut fields: Fields, scope: &Scope) -> Option<Route> {
         let end = settings.target(key)?;
         if !is_fixed(&end) {
             let title = "the ends of a route do not change";
-            let mistake = Mistake::new(fields.place_of(key), title, "not fixed");
+            let mistake = ParseError::new(fields.place_of(key), title, "not fixed");
             fields.report(mistake.help("name the nodes or clients: `[\"n1\", \"client-2\"]`"));
         }
         is_fixed(&end).then_some(end)

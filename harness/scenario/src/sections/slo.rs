@@ -5,7 +5,7 @@ use wrack_history::catalogue::{Catalogue, MetricInfo, ParameterKind};
 
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::scenario::{BY_DEADLINE, Bound, Objective, Slices};
 use crate::scope::Scope;
 use crate::suggestion::{position, unknown};
@@ -35,7 +35,7 @@ pub(crate) fn metric(
     name: &str,
     span: Span,
     catalogue: &Catalogue,
-) -> Result<&'static MetricInfo, Mistake> {
+) -> Result<&'static MetricInfo, ParseError> {
     let known: Vec<_> = catalogue.metrics.iter().map(|info| info.name).collect();
     catalogue.metric(name).ok_or_else(|| unknown("metric", name, span, &known))
 }
@@ -59,9 +59,9 @@ fn slices(fields: &mut Fields, info: &MetricInfo) -> Option<Option<Slices>> {
     Some(Some(Slices { length_ns, good_per_million }))
 }
 
-fn not_zero(item: &Item, ns: u64) -> Result<u64, Mistake> {
+fn not_zero(item: &Item, ns: u64) -> Result<u64, ParseError> {
     match ns {
-        0 => Err(Mistake::new(item.span(), "a slice needs a length", "such as `1m`")),
+        0 => Err(ParseError::new(item.span(), "a slice needs a length", "such as `1m`")),
         ns => Ok(ns),
     }
 }
@@ -84,13 +84,13 @@ fn bound(fields: &mut Fields, info: &MetricInfo) -> Option<Bound> {
     if key != wanted {
         let title = format!("`{key}` does not fit `{}`: {better} is better", info.name);
         let label = format!("use `{wanted}`");
-        fields.report(Mistake::new(item.span(), title, label));
+        fields.report(ParseError::new(item.span(), title, label));
         return None;
     }
     fields.keep(key, amount(item, info))
 }
 
-fn amount(item: &Item, info: &MetricInfo) -> Result<Bound, Mistake> {
+fn amount(item: &Item, info: &MetricInfo) -> Result<Bound, ParseError> {
     Ok(match (info.kind, info.higher_is_better) {
         (ParameterKind::PerMillion, true) => Bound::AtLeast(value::share(item)?),
         (ParameterKind::PerMillion, false) => Bound::AtMostShare(value::share(item)?),

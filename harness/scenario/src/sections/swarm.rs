@@ -7,8 +7,8 @@ use wrack_history::{ScheduledFault, Setting, Settings, SmolStr, Swarm};
 
 use crate::abilities::{OF_APPLICATIONS, OF_FILES};
 use crate::fields::{Fields, Item};
-use crate::mistake::Mistake;
 use crate::parameters;
+use crate::parse_error::ParseError;
 use crate::scenario::Load;
 use crate::scope::Scope;
 use crate::sections::client::{self, Client};
@@ -123,7 +123,7 @@ fn faults(fields: &mut Fields, fixed: &[ScheduledFault], scope: &Scope) -> Vec<S
         Some(_) if is_fixed(name) => {
             let title = format!("`{name}` is injected by a `[[fault]]` already");
             let label = "both together could exceed what the design tolerates";
-            Err(Mistake::new(item.span(), title, label).help("remove one of them"))
+            Err(ParseError::new(item.span(), title, label).help("remove one of them"))
         }
         Some(_) => {
             let title = format!("`{}` does not tolerate `{name}`", design.name);
@@ -132,7 +132,7 @@ fn faults(fields: &mut Fields, fixed: &[ScheduledFault], scope: &Scope) -> Vec<S
                 true => format!("if it does, add `tolerates = [\"{name}\"]` beside its `command`"),
                 false => format!("it can draw {}", quoted(&drawn)),
             };
-            Err(Mistake::new(item.span(), title, label).help(help))
+            Err(ParseError::new(item.span(), title, label).help(help))
         }
     };
     let mut named = |key| {

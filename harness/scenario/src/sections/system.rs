@@ -20,7 +20,7 @@ use wrack_history::duration::SECOND;
 
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::placeholder::{ENCODED, Piece, pieces};
 use crate::scope::Scope;
 use crate::secret::copies::SECRETS_FROM;
@@ -56,7 +56,7 @@ pub(crate) fn in_place(
 ) -> (Design, Option<Subject>) {
     if let Some(design) = root.get("design") {
         let title = "`design` and `system` exclude each other";
-        root.report(Mistake::new(design.span(), title, "give only one of them"));
+        root.report(ParseError::new(design.span(), title, "give only one of them"));
     }
     let Some(mut system) = read(root, path, scope.catalogue) else {
         return (Design::default(), None);
@@ -183,11 +183,11 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
 }
 
 /// Reads `time`.
-fn is_virtual(item: &Item, is_started: bool) -> Result<bool, Mistake> {
+fn is_virtual(item: &Item, is_started: bool) -> Result<bool, ParseError> {
     let is_virtual = value::choice(item, Time::NAMES)? == Time::Virtual.name();
     if is_virtual && !is_started {
         let title = "a system that runs already has no virtual time";
-        let mistake = Mistake::new(item.span(), title, "Wrack must start its members");
+        let mistake = ParseError::new(item.span(), title, "Wrack must start its members");
         return Err(mistake.help("replace `members` by `command`"));
     }
     Ok(is_virtual)
@@ -201,7 +201,7 @@ fn services(fields: &mut Fields, here: &Path) -> Option<Services> {
     #[cfg(not(feature = "compose"))]
     {
         let title = format!("cannot read the compose files in {}", here.display());
-        let mistake = Mistake::new(item.span(), title, "unsupported");
+        let mistake = ParseError::new(item.span(), title, "unsupported");
         fields.accept(Err(mistake.help(wrack_history::built_without!("systems"))))
     }
 }
@@ -224,7 +224,7 @@ fn names<'a: 'n, 'n>(fields: &mut Fields<'a>, services: &'n Services) -> Vec<&'n
         if !(is_free(name) || (is_like_service && is_host_name(name))) {
             let title = format!("`{name}` cannot be the name of a kind");
             let label = "needs lower-case letters and digits, and no name of another placeholder";
-            section.report(Mistake::new(span, title, label));
+            section.report(ParseError::new(span, title, label));
         }
         // A job has no address.
         let is_job =
@@ -258,14 +258,14 @@ fn secrets<'a: 'n, 'n>(
 }
 
 /// Errors: a placeholder cannot have this name, or one has it already.
-fn judge_new_name(name: &str, span: Span, taken: &[&str]) -> Result<(), Mistake> {
+fn judge_new_name(name: &str, span: Span, taken: &[&str]) -> Result<(), ParseError> {
     let is_name = pieces(&format!("{{{name}}}")) == [Piece::Name(name)] && !name.contains(':');
     let is_taken = OF_MEMBERS.iter().chain(&OF_OPERATIONS).chain(taken).any(|known| *known == name);
     let title = format!("`{name}` cannot be the name of a placeholder");
     match (is_name, is_taken) {
         (true, false) => Ok(()),
-        (true, true) => Err(Mistake::new(span, title, "another one has this name")),
-        (false, _) => Err(Mistake::new(span, title, "use lower-case letters, digits and `_`")),
+        (true, true) => Err(ParseError::new(span, title, "another one has this name")),
+        (false, _) => Err(ParseError::new(span, title, "use lower-case letters, digits and `_`")),
     }
 }
 
@@ -273,7 +273,8 @@ fn judge_new_name(name: &str, span: Span, taken: &[&str]) -> Result<(), Mistake>
 fn exclude(fields: &mut Fields, keys: &[&'static str], item: &Item, (why, label): (&str, &str)) {
     for key in keys {
         if let Some(other) = fields.get(key) {
-            let mistake = Mistake::new(other.span(), format!("`{key}` {why}"), "not allowed here");
+            let mistake =
+                ParseError::new(other.span(), format!("`{key}` {why}"), "not allowed here");
             fields.report(mistake.related(item.span(), label));
         }
     }
@@ -298,7 +299,7 @@ fn proxies(fields: &mut Fields, nodes: &[SmolStr], is_given: bool) -> Option<Vec
     let item = fields.get("proxies")?;
     if !is_given {
         let label = "only members that already run have proxies";
-        fields.report(Mistake::new(item.span(), "`proxies` needs `members`", label));
+        fields.report(ParseError::new(item.span(), "`proxies` needs `members`", label));
     }
     let known: Vec<&str> = nodes.iter().map(SmolStr::as_str).collect();
     let member = |item: &Item| position("member", &value::name(item)?, item.span(), &known);
@@ -326,7 +327,7 @@ fn faults(
         let may_replace = COMMANDED.contains(&name) || OF_APPLICATIONS.contains(&name);
         if !may_replace && (catalogue.fault(name).is_some() || name == UPGRADE) {
             let title = format!("commands cannot replace the fault `{name}`");
-            section.report(Mistake::new(span, title, "give your fault another name"));
+            section.report(ParseError::new(span, title, "give your fault another name"));
             continue;
         }
         let mut commands = Fields::of(item, section.path_of(name), section.findings);
@@ -342,17 +343,17 @@ fn faults(
 }
 
 /// A text whose placeholders are all known.
-fn filled(item: &Item, known: &[&str]) -> Result<String, Mistake> {
+fn filled(item: &Item, known: &[&str]) -> Result<String, ParseError> {
     let text = value::words(item)?;
     judge_names(&text, item, known)?;
     Ok(text)
 }
 
-fn judge_names(text: &str, item: &Item, known: &[&str]) -> Result<(), Mistake> {
+fn judge_names(text: &str, item: &Item, known: &[&str]) -> Result<(), ParseError> {
     pieces(text).into_iter().try_for_each(|piece| match piece {
         Piece::Name(name) if !known.contains(&name.trim_end_matches(ENCODED)) => {
             let title = format!("unknown placeholder `{{{name}}}`");
-            Err(suggest(Mistake::new(item.span(), title, "no such placeholder"), name, known))
+            Err(suggest(ParseError::new(item.span(), title, "no such placeholder"), name, known))
         }
         Piece::Each { template, .. } => judge_names(template, item, &OF_MEMBERS),
         _ => Ok(()),
@@ -375,12 +376,12 @@ fn texts_of(mut section: Fields, names: &[&str]) -> BTreeMap<String, String> {
 }
 
 /// `valid`, or the code of an anomaly.
-fn expected(item: &Item, catalogue: &Catalogue) -> Result<Option<SmolStr>, Mistake> {
+fn expected(item: &Item, catalogue: &Catalogue) -> Result<Option<SmolStr>, ParseError> {
     let code = value::guarantee(item, catalogue, ("anomaly", &["valid"]))?;
     Ok(Some(code).filter(|code| code != "valid"))
 }
 
-fn codes(item: &Item, catalogue: &Catalogue) -> Result<Vec<SmolStr>, Mistake> {
+fn codes(item: &Item, catalogue: &Catalogue) -> Result<Vec<SmolStr>, ParseError> {
     let code = |item: &Item| value::guarantee(item, catalogue, ("guarantee", &[]));
     value::list(item, "a list of guarantees", code)
 }

@@ -5,8 +5,8 @@ use wrack_history::duration::{SECOND, format};
 use wrack_history::{Fault, ScheduledFault, When};
 
 use crate::fields::Fields;
-use crate::mistake::Mistake;
 use crate::parameters::{self, Given};
+use crate::parse_error::ParseError;
 use crate::scope::Scope;
 
 /// The maximum number of occurrences of a fault.
@@ -90,7 +90,7 @@ fn judge_lasting(fields: &Fields, given: &Given, info: &FaultInfo) -> bool {
         (Lasting::Instant, None) => false,
         (Lasting::Instant, Some(span)) => {
             let title = format!("`{}` is instantaneous and has no `for`", info.name);
-            fields.report(Mistake::new(span, title, "remove it"));
+            fields.report(ParseError::new(span, title, "remove it"));
             false
         }
     }
@@ -102,7 +102,7 @@ fn as_often_as_fits(fields: &Fields, given: &Given, when: &When, scope: &Scope) 
     let When::At(at_ns) = when else {
         let title = "`every` needs `times` in a fault that waits for a fact";
         let label = "set the number of occurrences with `times`";
-        fields.report(Mistake::new(given.span("every")?, title, label));
+        fields.report(ParseError::new(given.span("every")?, title, label));
         return None;
     };
     let jitter = given.settings.duration("jitter").unwrap_or(0);
@@ -150,7 +150,7 @@ impl Timing<'_, '_> {
         if fault.times > 1 && fault.every_ns.is_none() {
             let title = "`times` needs `every`";
             let label = "set the interval with `every`";
-            self.fields.report(Mistake::new(self.fields.place_of("times"), title, label));
+            self.fields.report(ParseError::new(self.fields.place_of("times"), title, label));
         }
     }
 
@@ -163,7 +163,7 @@ impl Timing<'_, '_> {
         let Some(length) = fault.lasts_ns else {
             let title = "a fault that lasts until the end of the fault phase cannot repeat";
             let mistake =
-                Mistake::new(self.fields.place_of("every"), title, "would overlap itself");
+                ParseError::new(self.fields.place_of("every"), title, "would overlap itself");
             return self
                 .fields
                 .report(mistake.help("set the duration of each occurrence with `for`"));
@@ -181,7 +181,7 @@ impl Timing<'_, '_> {
             }
             _ => return,
         };
-        let mistake = Mistake::new(
+        let mistake = ParseError::new(
             self.fields.place_of("every"),
             title,
             "an occurrence would overlap the next",
@@ -207,7 +207,7 @@ impl Timing<'_, '_> {
         };
         let title = format!("{what}, after the fault phase");
         let label = format!("the fault phase ends at {}", format(faults_ns));
-        let mistake = Mistake::new(self.fields.place_of(key), title, label);
+        let mistake = ParseError::new(self.fields.place_of(key), title, label);
         self.fields.report(mistake.help("`phases.faults` sets the length of the fault phase"));
     }
 }

@@ -4,8 +4,8 @@ use wrack_history::catalogue::ParameterInfo;
 use wrack_history::{Target, When};
 
 use crate::fields::{Fields, Item};
-use crate::mistake::Mistake;
 use crate::parameters;
+use crate::parse_error::ParseError;
 use crate::scope::Scope;
 use crate::target;
 use crate::value;
@@ -52,7 +52,7 @@ fn by<'a>(item: &'a Item<'a>, fields: &Fields<'a>, scope: &Scope) -> Option<Targ
     if !is_node {
         let title = format!("`by` cannot be {target}");
         let label = "must be one node or { role = … }";
-        fields.report(Mistake::new(item.span(), title, label));
+        fields.report(ParseError::new(item.span(), title, label));
         return None;
     }
     Some(target)

@@ -8,9 +8,9 @@ use wrack_history::{Settings, SmolStr};
 
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
-use crate::mistake::Mistake;
 use crate::objective::ERROR_BUDGET;
 use crate::parameters;
+use crate::parse_error::ParseError;
 use crate::scenario::{Expectation, Follow};
 use crate::scope::{Resized, Scope};
 use crate::suggestion::{quoted, unknown};
@@ -83,13 +83,13 @@ fn variant<'a>(
     Some(expectation)
 }
 
-fn not_a_guarantee(metric: &str, span: Span) -> Mistake {
+fn not_a_guarantee(metric: &str, span: Span) -> ParseError {
     let help = format!("to expect a missed objective, add `misses = [\"{metric}\"]`");
-    Mistake::new(span, format!("`{metric}` is a metric, not a guarantee"), "should be \"valid\"")
+    ParseError::new(span, format!("`{metric}` is a metric, not a guarantee"), "should be \"valid\"")
         .help(help)
 }
 
-fn known(name: &str, span: Span, design: &DesignInfo) -> Result<&'static VariantInfo, Mistake> {
+fn known(name: &str, span: Span, design: &DesignInfo) -> Result<&'static VariantInfo, ParseError> {
     design.variant(name).ok_or_else(|| {
         let names = design.variants.iter().map(|variant| variant.name).collect::<Vec<_>>();
         unknown(&format!("variant of `{}`", design.name), name, span, &names)
@@ -129,12 +129,12 @@ fn judge_code(
     span: Span,
     info: Option<&VariantInfo>,
     scope: &Scope,
-) -> Result<(), Mistake> {
+) -> Result<(), ParseError> {
     match info {
         _ if scope.catalogue.guarantee(code).is_none() => Ok(()),
         Some(info) if !info.broken && !scope.beyond_model => {
             let title = format!("variant `{}` is not broken, but `{code}` is expected", info.name);
-            Err(Mistake::new(span, title, "should be \"valid\"").help(
+            Err(ParseError::new(span, title, "should be \"valid\"").help(
                 "only faults that the design does not tolerate can break its promises: \
                  if the scenario injects some, set `beyond_model = true` in `[phases]`",
             ))
@@ -144,7 +144,7 @@ fn judge_code(
 }
 
 /// Reports an anomaly that no checker of this scenario looks for.
-fn judge_promised(code: &str, span: Span, scope: &Scope) -> Result<(), Mistake> {
+fn judge_promised(code: &str, span: Span, scope: &Scope) -> Result<(), ParseError> {
     let Some(design) = scope.design else {
         return Ok(());
     };
@@ -159,7 +159,7 @@ fn judge_promised(code: &str, span: Span, scope: &Scope) -> Result<(), Mistake> 
     let promises = format!("`{}` promises {}", design.name, quoted(design.guarantees));
     let add =
         format!("to check it in this scenario, add a `[[guarantee]]` with `code = \"{code}\"`");
-    Err(Mistake::new(span, title, "can never be found").help(promises).help(add))
+    Err(ParseError::new(span, title, "can never be found").help(promises).help(add))
 }
 
 fn read_share(fields: &mut Fields, of_anomaly: bool) -> u32 {
@@ -173,7 +173,7 @@ fn read_share(fields: &mut Fields, of_anomaly: bool) -> u32 {
     if share == 0 {
         let title = "a share of 0% expects nothing";
         let help = "if no anomaly is expected, write `expect = \"valid\"` and remove `share`";
-        fields.report(Mistake::new(item.span(), title, "must be above 0%").help(help));
+        fields.report(ParseError::new(item.span(), title, "must be above 0%").help(help));
     }
     share
 }
@@ -190,7 +190,7 @@ fn follow(mut fields: Fields, expected: &str, scope: &Scope) -> Option<Follow> {
         let code = fields.accept(value::guarantee(item, scope.catalogue, ("anomaly", &[])))?;
         if code == expected {
             let title = format!("`{code}` is already the expected anomaly");
-            fields.report(Mistake::new(item.span(), title, "the same code as `expect`"));
+            fields.report(ParseError::new(item.span(), title, "the same code as `expect`"));
         }
         (code != expected).then_some(code)
     });
@@ -202,7 +202,7 @@ fn follow(mut fields: Fields, expected: &str, scope: &Scope) -> Option<Follow> {
 fn reject_follows(fields: &mut Fields, expect: &Span) {
     if let Some(item) = fields.get("follows") {
         let title = "`follows` has no effect if \"valid\" is expected";
-        let mistake = Mistake::new(item.span(), title, "only valid for an expected anomaly");
+        let mistake = ParseError::new(item.span(), title, "only valid for an expected anomaly");
         fields.report(mistake.related(expect.clone(), "set here"));
     }
 }

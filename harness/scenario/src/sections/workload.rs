@@ -9,8 +9,8 @@ use wrack_history::catalogue::{ParameterInfo, ParameterKind, WorkloadInfo};
 use wrack_history::load::{ExplicitOperation, KeyDistribution, Pace, Workload};
 
 use crate::fields::{Fields, Item};
-use crate::mistake::Mistake;
 use crate::parameters;
+use crate::parse_error::ParseError;
 use crate::scope::Scope;
 use crate::sections::{mix, operation};
 use crate::suggestion::{find, suggest};
@@ -82,7 +82,7 @@ pub(crate) fn generated(root: &mut Fields, scope: &mut Scope) -> Option<Workload
     if let Some(span) = common.span("sessions").filter(|_| is_closed && sessions > Some(1)) {
         let help =
             "at a closed pace a client waits for each operation: remove it, or add `clients`";
-        fields.report(Mistake::new(span, "`sessions` needs an open pace", help));
+        fields.report(ParseError::new(span, "`sessions` needs an open pace", help));
     }
     // The remaining keys depend on the workload.
     let info = info?;
@@ -162,12 +162,12 @@ fn distribution(fields: &mut Fields) -> KeyDistribution {
     read.unwrap_or(KeyDistribution::Uniform)
 }
 
-fn uniform(item: &Item) -> Result<KeyDistribution, Mistake> {
+fn uniform(item: &Item) -> Result<KeyDistribution, ParseError> {
     match item.get_ref().as_str() {
         Some("uniform") => Ok(KeyDistribution::Uniform),
         Some(other) => {
             let title = format!("unknown value `{other}`");
-            let mistake = Mistake::new(item.span(), title, "not a distribution of keys");
+            let mistake = ParseError::new(item.span(), title, "not a distribution of keys");
             Err(suggest(mistake, other, &["uniform"]).help("or write { zipf = 1.1 }"))
         }
         None => Err(value::mismatch(item, "\"uniform\" or { zipf = 1.1 }")),

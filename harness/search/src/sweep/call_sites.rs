@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use wrack_history::fact::Observed;
+use wrack_history::SmolStr;
+use wrack_history::event::{Event, EventKind};
 use wrack_history::stack::{Act, Hit, Passed};
-use wrack_history::{FactRecord, SmolStr};
+use wrack_plain_text::human;
 use wrack_plain_text::text::{count, counted, first_few};
-use wrack_plain_text::{human, stack};
 
 /// One call site, in one run or in several.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,16 +27,25 @@ struct CallSiteTally {
 pub struct SweepCallSites(BTreeMap<String, CallSiteTally>);
 
 impl SweepCallSites {
-    /// The call sites in the facts of one run.
-    pub fn from_facts(facts: &[FactRecord]) -> Self {
+    /// The call sites in the events of one run.
+    pub fn from_events(events: &[Event]) -> Self {
         let mut places = BTreeMap::new();
-        for fact in facts {
-            if let Some(Observed::Place(Passed { id, act, words, .. })) = Observed::of(&fact.fact) {
-                places
-                    .insert(id, CallSiteTally { act, code: words, runs: 1, hits: BTreeMap::new() });
+        for event in events {
+            if let EventKind::Place(Passed { id, act, words, .. }) = &event.kind {
+                places.insert(
+                    *id,
+                    CallSiteTally {
+                        act: *act,
+                        code: words.clone(),
+                        runs: 1,
+                        hits: BTreeMap::new(),
+                    },
+                );
             }
         }
-        for (_, _, stood) in stack::all(facts).filter(|(.., stood)| stood.passed_ns.is_none()) {
+        for stood in
+            events.iter().filter_map(Event::backtrace).filter(|one| one.passed_ns.is_none())
+        {
             if let Some(seen) = stood.place.and_then(|(id, _)| places.get_mut(&id)) {
                 *seen.hits.entry(stood.hit).or_default() += 1;
             }
@@ -130,14 +139,14 @@ mod tests {
 
     fn run(places: &[(u32, Act)], crash: Option<u64>) -> SweepCallSites {
         let passed = |(id, act): &(u32, Act)| {
-            Observed::Place(Passed { id: *id, act: *act, count: 9, words: "in f".into() })
+            EventKind::Place(Passed { id: *id, act: *act, count: 9, words: "in f".into() })
         };
         let (place, stack) = (Some(places[0]), Stack::default());
         let stood =
-            Observed::Stack(FaultBacktrace { hit: Hit::Crash, place, passed_ns: crash, stack });
-        let fact = |one: Observed| FactRecord { ns: 0, node: 0, fact: one.into() };
-        SweepCallSites::from_facts(&Vec::from_iter(
-            places.iter().map(passed).chain([stood]).map(fact),
+            EventKind::Stack(FaultBacktrace { hit: Hit::Crash, place, passed_ns: crash, stack });
+        let event = |kind| Event { ns: 0, node: 0, kind };
+        SweepCallSites::from_events(&Vec::from_iter(
+            places.iter().map(passed).chain([stood]).map(event),
         ))
     }
 

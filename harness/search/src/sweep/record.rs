@@ -118,7 +118,7 @@ impl SweepRecord {
             sometimes: run.sometimes.keys().cloned().collect(),
             unreached: asserted::unreached(run).collect(),
             errors: SweepErrors::from_run(run),
-            places: SweepCallSites::from_facts(&run.facts),
+            places: SweepCallSites::from_events(&run.events),
             cells: if swarm { swarm::cells(run) } else { BTreeSet::new() },
             faults: effects(run),
             states: Vec::new(),

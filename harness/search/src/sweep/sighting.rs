@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use wrack_checkers::{EXIT, Exit, MemberEvent};
+use wrack_checkers::EXIT;
 use wrack_explain::narrator::Timeline;
 use wrack_explain::narrator::cause::suspects::{self, Suspect};
+use wrack_history::event::{Event, Exit};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{Anomaly, Run, SmolStr};
 use wrack_plain_text::{asserted, summary, text};
@@ -176,15 +177,12 @@ fn is_in_one_place(one: &Anomaly, other: &Anomaly) -> bool {
 /// The kind of the member whose exit is this anomaly, and how it exited.
 fn exit(run: &Run, anomaly: &Anomaly) -> Option<SmolStr> {
     let node = *anomaly.nodes.first().filter(|_| anomaly.code == EXIT)?;
-    let mut own = run.facts.iter().filter(|one| one.node == node && Some(one.ns) == anomaly.at_ns);
-    let exit = own.find_map(|one| match MemberEvent::from_fact(&one.fact)? {
-        MemberEvent::Exited(exit) => Some(exit),
-        _ => None,
-    })?;
+    let mut own = run.events.iter().filter(|one| one.node == node && Some(one.ns) == anomaly.at_ns);
+    let exit = own.find_map(Event::exit)?;
     let name = text::node(run, node);
     let kind = name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '-');
     let member = if kind == "n" { "a member" } else { kind };
-    Some(text::clip(&format!("{member} exits with {}", ending(&exit)), NAME_CHARS_MAX).into())
+    Some(text::clip(&format!("{member} exits with {}", ending(exit)), NAME_CHARS_MAX).into())
 }
 
 /// The status and the error, without words that differ between runs: times, ids, paths and quoted values.
@@ -206,7 +204,11 @@ mod tests {
     #[test]
     fn exits_differ_by_their_errors_but_not_by_values_or_chance() {
         let check = |reason: &str, expected: &str| {
-            let exit = Exit { status: "code 1".into(), reason: reason.into(), lines: Vec::new() };
+            let exit = Exit {
+                status: wrack_history::event::ExitStatus::from_code(1),
+                reason: reason.into(),
+                lines: Vec::new(),
+            };
             assert_eq!(ending(&exit), expected);
         };
         check("12:01:07 panic: index 7 of /data/a is bad", "code 1, panic: index … of … is bad");

@@ -2,15 +2,15 @@
 
 use std::hint::cold_path;
 
+use wrack_history::TraceKind;
 use wrack_history::catalogue::SENT_UNSYNCED;
-use wrack_history::{Operation, Outcome, TraceKind};
 
 use super::NodeId;
 use super::state::{Flight, State, Sync, Timed, timer_due};
-use crate::chance::{Digest, NoisePurpose, delay_of, finish, scale};
+use crate::chance::{NoisePurpose, delay_of, finish, scale};
 use crate::disk::DiskError;
 use crate::network::{FaultHandle, Routed};
-use crate::node::{AnyEffects, Bytes, Completed, Effect, Place, Rest};
+use crate::node::{AnyEffects, Bytes, Effect, Place, Rest};
 use crate::queue::Due;
 use crate::record::traced;
 use crate::timers::Wanted;
@@ -132,51 +132,29 @@ impl State {
             Effect::Truncate(records) => member.disk.truncate(*records),
             Effect::Discard(records) => member.disk.discard(*records),
             Effect::Sync { tag } => self.sync(id, *tag),
-            Effect::Invoke(place) => self.invoke(id, effects.operations.take(*place)),
+            Effect::Invoke(place) => {
+                self.record.invoke_traced(id, effects.operations.take(*place), self.now);
+            }
             Effect::Touch(name, count) => {
                 let asked = member.controls.iter().filter(|(_, control)| control.name == *name);
                 for (fault, _) in asked {
                     self.record.touch(*fault, *count, self.now);
                 }
             }
-            Effect::Complete(place) => self.complete(id, effects.completions.take(*place)),
+            Effect::Complete(place) => {
+                self.record.complete_traced(id, effects.completions.take(*place), self.now);
+            }
         }
-    }
-
-    #[inline]
-    fn invoke(&mut self, id: NodeId, operation: Operation) {
-        let digest = Digest::of(&(operation.id, &operation.argument));
-        self.record.trace(traced(TraceKind::Invoke, self.now, (id, id), digest), || {
-            let Operation { function, key, argument, .. } = &operation;
-            format!("{} invokes {function} {key} {argument}", self.names[id.index()]).into()
-        });
-        self.record.invoke(operation, self.now);
-    }
-
-    fn complete(&mut self, id: NodeId, completed: Completed) {
-        let digest = Digest::of(&(completed.operation, &completed.result));
-        self.record.trace(traced(TraceKind::Complete, self.now, (id, id), digest), || {
-            let outcome = match completed.outcome {
-                Outcome::Ok => "ok",
-                Outcome::Fail => "fail",
-                Outcome::Info => "info",
-            };
-            let who = &self.names[id.index()];
-            format!("{who} completes {outcome} {}", completed.result).into()
-        });
-        self.record.complete(completed, self.now);
     }
 
     #[inline(never)]
     fn send(&mut self, (from, to): (NodeId, NodeId), place: Place, effects: &mut AnyEffects) {
         let number = self.record.send();
         let event = |now| traced(TraceKind::Send, now, (from, to), number);
-        if self.record.digest(&event(self.now)) {
-            let (from, to) = (&self.names[from.index()], &self.names[to.index()]);
-            let text = || format!("{from} ⇒ {to}: {}", effects.messages.text(place)).into();
-            if self.record.keep(event(self.now), text) {
-                self.record.describe(number, effects.messages.describe(place));
-            }
+        if self.record.digest(&event(self.now))
+            && self.record.keep_message(event(self.now), || effects.messages.content(place))
+        {
+            self.record.describe(number, effects.messages.describe(place));
         }
         self.dispatch(place, Flight { number, from, to, cause: self.cause });
         if self.network.calm(from, to) {

@@ -3,6 +3,7 @@
 use std::hint::cold_path;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
+use wrack_history::typed_trace::{EventContent, SyncError};
 use wrack_history::{Fact, TraceKind};
 
 use super::hold::Hold;
@@ -174,11 +175,8 @@ impl AnyDriver<'_> {
         let state = &mut self.state;
         let event = |now| traced(TraceKind::Deliver, now, (to, from), number);
         if state.record.digest(&event(state.now)) {
-            let (from, to) = (&state.names[from.index()], &state.names[to.index()]);
             let messages = &mut self.nodes.effects().messages;
-            state.record.keep(event(state.now), || {
-                format!("{from} → {to}: {}", messages.text(place)).into()
-            });
+            state.record.keep_message(event(state.now), || messages.content(place));
         }
         let cause = state.cause_at(to, cause);
         self.call((to, cause), |nodes, seen| nodes.on_message(seen, from, place));
@@ -214,10 +212,9 @@ impl AnyDriver<'_> {
                 let (timer, cause) = member.timers.fire(entry);
                 let event = |now| traced(TraceKind::Timer, now, (node, node), timer);
                 if state.record.digest(&event(state.now)) {
-                    let (name, nodes) = (&state.names[node.index()], &self.nodes);
-                    state.record.keep(event(state.now), || {
-                        format!("{name}: {}", nodes.timer_text(node, timer)).into()
-                    });
+                    let nodes = &self.nodes;
+                    let name = || EventContent::Timer(nodes.timer_text(node, timer).into());
+                    state.record.keep(event(state.now), name);
                 }
                 let cause = state.cause_at(node, cause);
                 self.call((node, cause), |nodes, seen| nodes.on_timer(seen, timer));
@@ -264,8 +261,9 @@ impl AnyDriver<'_> {
         let state = &mut self.state;
         let event = |now| traced(TraceKind::Synced, now, (node, node), tag);
         if state.record.digest(&event(state.now)) {
-            let name = &state.names[node.index()];
-            state.record.keep(event(state.now), || format!("{name}: sync {tag} {result:?}").into());
+            let error =
+                |error| if error == DiskError::Full { SyncError::Full } else { SyncError::Io };
+            state.record.keep(event(state.now), || EventContent::Sync(result.map_err(error)));
         }
         self.call((node, cause), |nodes, seen| nodes.on_synced(seen, tag, result));
     }

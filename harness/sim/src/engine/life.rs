@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use wrack_history::typed_trace::{ControlContent, EventContent};
 use wrack_history::{Fact, TraceKind};
 
 use super::NodeId;
@@ -31,7 +32,7 @@ impl AnyDriver<'_> {
         let key = (u64::from(id.0), u64::from(boots));
         member.stream = LazyStream::new(state.seed, Purpose::Node, key.0, key.1);
         let event = traced(TraceKind::Boot, state.now, (id, id), u64::from(boots));
-        state.record.trace(event, || format!("{} boots", state.names[id.index()]).into());
+        state.record.trace_content(event, || EventContent::Plain);
         self.note(id, Fact::Booted { boot: boots });
         // After a restart, a node continues the operations that it finds on its disk.
         let cause = if boots == 0 { Cause::ROUTINE } else { Cause::OPERATION };
@@ -55,10 +56,9 @@ impl AnyDriver<'_> {
             return;
         }
         let event = traced(TraceKind::Control, state.now, (id, id), u64::from(control.is_over));
-        state.record.trace(event, || {
-            let (name, settings) = (control.name, &control.settings);
-            let over = if control.is_over { " no longer" } else { "" };
-            format!("{} is{over} asked to {name} {settings:?}", state.names[id.index()]).into()
+        state.record.trace_content(event, || {
+            let Control { name, settings, is_over } = control.clone();
+            EventContent::Control(Box::new(ControlContent { name: name.into(), settings, is_over }))
         });
         self.call((id, Cause::ROUTINE), |nodes, seen| nodes.on_control(seen, &control));
     }
@@ -94,10 +94,7 @@ impl AnyDriver<'_> {
             }
         }
         let event = traced(TraceKind::Crash, state.now, (id, id), lost as u64);
-        state.record.trace(event, || {
-            let name = &state.names[id.index()];
-            format!("{name} crashes and loses {lost} unsynced records").into()
-        });
+        state.record.trace_content(event, || EventContent::Plain);
         self.note(id, Fact::Crashed);
         lost
     }
@@ -112,7 +109,7 @@ impl AnyDriver<'_> {
         let held = VecDeque::new();
         member.pause = Some(Box::new(Pause { holds: vec![hold], deferred, held }));
         let event = traced(TraceKind::Pause, state.now, (id, id), 0);
-        state.record.trace(event, || format!("{} is paused", state.names[id.index()]).into());
+        state.record.trace_content(event, || EventContent::Plain);
         self.note(id, Fact::Paused);
     }
 
@@ -126,7 +123,7 @@ impl AnyDriver<'_> {
         };
         member.life += 1;
         let event = traced(TraceKind::Resume, state.now, (id, id), 0);
-        state.record.trace(event, || format!("{} resumes", state.names[id.index()]).into());
+        state.record.trace_content(event, || EventContent::Plain);
         self.note(id, Fact::Resumed);
         if let Some(deferred) = pause.deferred.take() {
             let effects = self.nodes.effects();

@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use wrack_history::setting::Delay;
+use wrack_history::typed_trace::EventContent;
 use wrack_history::{Fact, FactRecord, SmolStr, TraceKind};
 
 use super::budget::Budget;
@@ -11,13 +12,13 @@ use super::under_way::UnderWay;
 use super::{EngineConfig, LimitError, NodeId};
 use crate::callbacks::Current;
 use crate::cause::Cause;
-use crate::chance::{Digest, Noise, NoisePurpose, Purpose};
+use crate::chance::{Noise, NoisePurpose, Purpose};
 use crate::clock::Clock;
 use crate::disk::{CrashTail, Disk, DiskError, SyncPoint};
 use crate::network::{FaultHandle, Network, RuleId};
 use crate::node::{AnyEffects, Control, LazyStream, Place, Rest};
 use crate::queue::{Due, Queue};
-use crate::record::{Recorder, traced};
+use crate::record::{Recorder, digest_of_fact, traced};
 use crate::short_queue::ShortQueue;
 use crate::timers::{TimerRef, Timers, Wanted};
 use crate::world::{ClockUse, DiskFault, TailChance, Trap, Watched};
@@ -274,9 +275,10 @@ impl State {
 
     pub fn drop_message(&mut self, place: Place, effects: &mut AnyEffects) {
         let Flight { from, to, number, .. } = self.flights[place as usize];
-        self.record.trace(traced(TraceKind::Drop, self.now, (from, to), number), || {
-            format!("lost: {}", effects.messages.text(place)).into()
-        });
+        let event = traced(TraceKind::Drop, self.now, (from, to), number);
+        if self.record.digest(&event) {
+            self.record.keep_message(event, || effects.messages.content(place));
+        }
         effects.messages.discard(place);
     }
 
@@ -289,11 +291,10 @@ impl State {
             self.members[node.index()].role = Some((role.clone(), *epoch));
         }
         self.under_way.see(&record.fact, self.now);
-        let digest = Digest::of(&record.fact);
+        let digest = digest_of_fact(&record.fact);
         let event = |now| traced(TraceKind::Note, now, (node, node), digest);
         if self.record.digest(&event(self.now)) {
-            let name = &self.names[node.index()];
-            self.record.keep(event(self.now), || format!("{name} notes {:?}", record.fact).into());
+            self.record.keep(event(self.now), || EventContent::Fact(Box::new(record.fact.clone())));
         }
         if self.watched.covers(&record.fact) {
             self.fresh_facts.push(record.clone());

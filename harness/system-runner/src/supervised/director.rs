@@ -142,7 +142,7 @@ fn new_plan() -> Option<Plan> {
 
 fn run(request: &RunRequest<'_>, earlier: EarlierStart, logs: &Path) -> Ran {
     // A running system says so itself, when its members are ready.
-    if !request.design.abilities.has_rehearsal {
+    if !request.design.abilities.has_smoke_test {
         ask::<()>(&Request::Begin);
     }
     let record = system::execute_here(request, earlier);

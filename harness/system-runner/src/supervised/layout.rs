@@ -3,13 +3,14 @@
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::{env, io};
 
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use wrack_history::rewrite::Rewrite;
 use wrack_isolated_hosts::{Alias, Surroundings};
+use wrack_runner::Record;
 use wrack_scenario::System;
 use wrack_virtual_time::{FOLDER, HERE, NO_CACHE, SNAPSHOT_MB, STRACE, WORKING};
 
@@ -104,29 +105,24 @@ impl Layout {
 
     /// A text of the run with the paths of this machine.
     pub fn recognisable(&self, text: &str) -> String {
-        self.replace_paths(text, |path| path.display().to_string())
-    }
-
-    /// Applies [`Self::recognisable`] to all texts in a value.
-    pub fn make_recognisable<T: Serialize + DeserializeOwned>(&self, value: &mut T) {
-        let in_json = |path: &Path| {
-            let quoted = serde_json::Value::from(path.to_string_lossy()).to_string();
-            quoted[1..quoted.len() - 1].to_owned()
-        };
-        let Ok(json) = serde_json::to_string(value) else { return };
-        if json.contains(FOLDER) {
-            let json = self.replace_paths(&json, in_json);
-            *value = serde_json::from_str(&json).expect("only texts have changed");
-        }
-    }
-
-    fn replace_paths(&self, text: &str, written: impl Fn(&Path) -> String) -> String {
         let levels = self.aliases.iter().flat_map(Alias::levels);
         levels.fold(text.to_owned(), |text, level| {
-            let (shown, real) = (written(level.shown), written(level.real));
+            let shown = level.shown.display().to_string();
+            let real = level.real.display().to_string();
             let folder = format!("{}/", real.trim_end_matches('/'));
             text.replace(&format!("{shown}/"), &folder).replace(&shown, &real)
         })
+    }
+
+    /// Applies [`Self::recognisable`] to all texts of a record but those of its history and its trace.
+    pub fn make_recognisable(&self, record: &mut Record) {
+        // Few texts have such a path.
+        let change =
+            |text: &str| if text.contains(FOLDER) { self.recognisable(text) } else { text.into() };
+        record.doubts.iter_mut().for_each(|doubt| doubt.change_texts(change));
+        record.recording.facts.iter_mut().for_each(|record| record.fact.rewrite(&change));
+        record.events.rewrite(&change);
+        record.logs.rewrite(&change);
     }
 }
 
@@ -156,9 +152,8 @@ mod tests {
     fn messages_get_the_paths_of_the_machine_back() {
         let alias = Alias { real: "/a \"b\"/c".into(), shown: "/dev/shm/wrack/here/_/_/_".into() };
         let layout = Layout { aliases: vec![alias], ..Layout::default() };
-        let mut texts = ["/_/_/_/s.py:3", "/_/_/_'", "/_/_/lib", "/_/opt"]
-            .map(|rest| format!("/dev/shm/wrack/here{rest}"));
-        layout.make_recognisable(&mut texts);
+        let texts = ["/_/_/_/s.py:3", "/_/_/_'", "/_/_/lib", "/_/opt"]
+            .map(|rest| layout.recognisable(&format!("/dev/shm/wrack/here{rest}")));
         assert_eq!(texts, ["/a \"b\"/c/s.py:3", "/a \"b\"/c'", "/a \"b\"/lib", "/opt"]);
     }
 }

@@ -1,11 +1,11 @@
 //! Says what power failures have taken back.
 
 use wrack_history::duration::seconds;
-use wrack_history::fact::Observed;
-use wrack_history::picture::Mark;
+use wrack_history::event::EventKind;
 use wrack_history::{Judgement, Verdict};
+use wrack_plain_text::disk;
 use wrack_runner::{Record, RunRequest};
-use wrack_scenario::{self as scenario, Scenario, Secrets};
+use wrack_scenario::{self as scenario, Scenario};
 use wrack_virtual_time::{DiskModel, PowerFailure, Report};
 
 use crate::system::subject;
@@ -13,26 +13,12 @@ use crate::system::subject;
 /// A result names this many failures, each with this many changes. The logs have more.
 const FAILURES_SHOWN: usize = 4;
 const CHANGES_SHOWN: usize = 3;
-const CHANGES_LOGGED: usize = 100;
 
 pub(super) fn model(scenario: &Scenario) -> DiskModel {
     match scenario.disk_model {
         scenario::DiskModel::Linux => DiskModel::Linux,
         scenario::DiskModel::Posix => DiskModel::Posix,
     }
-}
-
-/// Lines for the logs of the members.
-pub(super) fn lines(report: &Report, secrets: &Secrets) -> Vec<Mark> {
-    let of_failure = |PowerFailure { ns, host, taken_back }: &PowerFailure| {
-        let line = |(_, what): &(u64, String)| Mark {
-            ns: ns - report.span_ns.0,
-            node: host.0,
-            text: format!("wrack: the power failure loses {}", secrets.mask(what)).into(),
-        };
-        Vec::from_iter(taken_back.iter().take(CHANGES_LOGGED).map(line))
-    };
-    report.power_failures.iter().flat_map(of_failure).collect()
 }
 
 /// If a run is not valid, notes the model and the last losses before its first anomaly, if it has one.
@@ -61,11 +47,11 @@ pub(crate) fn explain(
             0 => None,
             count => Some(format!("{count} more, which members/{member}.log lists")),
         };
-        let shown = changes.iter().take(CHANGES_SHOWN).map(|(_, what)| what.clone()).chain(more);
+        let shown = changes.iter().take(CHANGES_SHOWN).map(disk::lost_change).chain(more);
         notes.extend(shown.map(|what| format!("{subject} lost {what}")));
     }
     let secrets = &subject(request).system.secrets;
-    record.note(notes.iter().map(|note| Observed::Note(secrets.mask(note).into())));
+    record.note(notes.iter().map(|note| EventKind::Note(secrets.mask(note).into())));
 }
 
 fn model_in_words(scenario: &Scenario, has_lost_nothing: bool) -> String {

@@ -1,14 +1,17 @@
 //! The trace of a run in virtual time: what hosts sent to each other, their syncs, and what power failures took back.
 
-use wrack_history::{SmolStr, Trace, TraceEvent, TraceKind, TracedMessage};
+use std::sync::Arc;
+
+use wrack_history::rewrite::Rewrite;
+use wrack_history::typed_trace::{EventContent, MessageContent};
+use wrack_history::{TraceEvent, TraceKind, TracedMessage, TypedTrace};
 use wrack_redaction::Redactor;
 use wrack_virtual_time::{Data, PowerFailure, Report, Segment};
 use wrack_wire::{Labelled, Labeller};
 
-/// A power failure has an event [`TraceKind::Crash`] for each change that it took back, the latest first. Its detail is
-/// the time of that change.
-pub(super) fn from_report(report: &Report, names: &[SmolStr], redactor: &Redactor) -> Trace {
-    let mut trace = Trace::default();
+/// A power failure has an event [`TraceKind::Crash`] for each change that it took back, the latest first.
+pub(super) fn from_report(report: &Report, hosts: usize, redactor: &Redactor) -> TypedTrace {
+    let mut trace = TypedTrace::default();
     let mut events = Vec::new();
     let mut labeller = Labeller::new(report.segments.iter().filter_map(on_wire), redactor);
     let mut label_of = |segment: &Segment| match on_wire(segment) {
@@ -19,9 +22,9 @@ pub(super) fn from_report(report: &Report, names: &[SmolStr], redactor: &Redacto
     let of_run = labelled.filter(|(segment, _)| !segment.is_before_run);
     for (number, (segment, Labelled { label, text })) in (1..).zip(of_run) {
         let Segment { link: (from, to), sent_ns, arrives_ns, .. } = segment;
-        let words = format!("{} ⇒ {}: {text}", names[from.index()], names[to.index()]);
+        let content = EventContent::Message(Arc::new(MessageContent::Text(text.into())));
         let event = |kind, ns, (node, peer): (u16, u16)| {
-            (TraceEvent { ns, detail: number, kind, node, peer }, words.as_str().into())
+            (TraceEvent { ns, detail: number, kind, node, peer }, content.clone())
         };
         events.push(event(TraceKind::Send, *sent_ns, (from.0, to.0)));
         events.push(match arrives_ns {
@@ -40,18 +43,19 @@ pub(super) fn from_report(report: &Report, names: &[SmolStr], redactor: &Redacto
         })
     };
     events.extend(report.syncs.iter().filter_map(|(ns, host)| {
-        let node = host.checked_sub(1)?;
-        Some((of_disk(TraceKind::Synced, *ns, node)?, names.get(usize::from(node))?.clone()))
+        let node = host.checked_sub(1).filter(|node| usize::from(*node) < hosts)?;
+        Some((of_disk(TraceKind::Synced, *ns, node)?, EventContent::Sync(Ok(()))))
     }));
     for PowerFailure { ns, host, taken_back } in &report.power_failures {
         let event = of_disk(TraceKind::Crash, *ns, host.0);
-        events.extend(taken_back.iter().filter_map(|(since_ns, what)| {
-            let words = format!("{} loses {}", names[host.index()], redactor.mask(what));
-            Some((TraceEvent { detail: *since_ns, ..event? }, words.into()))
+        events.extend(taken_back.iter().filter_map(|lost| {
+            let mut lost = Box::new(lost.clone());
+            lost.rewrite(&|text| redactor.mask(text));
+            Some((event?, EventContent::LostChange(lost)))
         }));
     }
     events.sort_by_key(|(event, _)| event.ns);
-    (trace.events, trace.texts) = events.into_iter().unzip();
+    (trace.events, trace.contents) = events.into_iter().unzip();
     trace
 }
 

@@ -9,8 +9,8 @@ use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
 
 use wrack_history::duration::seconds;
-use wrack_history::fact::Observed;
-use wrack_history::{FactRecord, Run, SmolStr};
+use wrack_history::event::{Event, EventKind};
+use wrack_history::{Run, SmolStr};
 use wrack_plain_text::text::count;
 use wrack_runner::{Record, RunRequest};
 use wrack_scenario::System;
@@ -22,7 +22,7 @@ use crate::system::{self, SystemRecord, images};
 
 /// The files that a run has executed, the programs of `PATH` with their names, and the variables that they inherited, with
 /// their hashes.
-pub(super) fn programs(report: &Report, system: &System) -> Vec<Observed> {
+pub(super) fn programs(report: &Report, system: &System) -> Vec<EventKind> {
     let files = report.inputs.iter().filter(|input| input.is_program);
     let files = files.map(|input| input.path.display().to_string());
     let with_image = system.kinds.iter().chain(&system.jobs).filter(|it| it.container.is_some());
@@ -32,7 +32,7 @@ pub(super) fn programs(report: &Report, system: &System) -> Vec<Observed> {
         report.calls.iter().filter(is_here).map(|call| usize::from(call.program)).collect();
     let names = executed.into_iter().map(|name| report.names[name].clone());
     let programs = files.chain(names).filter_map(|name| program(&name));
-    programs.chain(variables()).map(|(path, hash)| Observed::Program { path, hash }).collect()
+    programs.chain(variables()).map(|(path, hash)| EventKind::Program { path, hash }).collect()
 }
 
 /// A path or a name in `PATH`, with the hash that its file has now.
@@ -66,11 +66,11 @@ fn hash(content: impl Read) -> Option<SmolStr> {
 
 /// The programs, images and variables that are no longer those of a run.
 pub fn changed_programs(run: &Run, system: &System) -> BTreeSet<SmolStr> {
-    let stored = |record: &FactRecord| match Observed::of(&record.fact)? {
-        Observed::Program { path, hash } => Some((path, hash)),
+    let stored = |event: &Event| match &event.kind {
+        EventKind::Program { path, hash } => Some((path.clone(), hash.clone())),
         _ => None,
     };
-    let then: BTreeSet<_> = run.facts.iter().filter_map(stored).collect();
+    let then: BTreeSet<_> = run.events.iter().filter_map(stored).collect();
     if then.is_empty() {
         return BTreeSet::new();
     }
@@ -104,7 +104,7 @@ pub(crate) fn repeat(request: &RunRequest<'_>, report: &Report, first: &mut Reco
             format!("NOT deterministic: {}", doubts.join("; "))
         }
     };
-    first.note([Observed::Note(note.into())]);
+    first.note([EventKind::Note(note.into())]);
 }
 
 /// The first call that differs between two runs, and the likely source.

@@ -1,12 +1,12 @@
 //! Judges the stored history of a running system again. The run itself cannot be repeated.
 
 use wrack_driver::Doubt;
-use wrack_history::{Judgement, Run, Trace, Verdict};
+use wrack_history::{Judgement, Run, TypedTrace, Verdict};
 use wrack_runner::judge::{JudgedRecord, judge, promises};
 use wrack_runner::result::{describe, undecided_lines};
 use wrack_runner::watch::Watch;
 use wrack_runner::{Case, Record, RunRequest, swarm, vacuity};
-use wrack_sim::{Observer, Recording};
+use wrack_sim::{Observer, TypedRecording};
 
 /// Judges the history and the facts of a stored result, as if the system had just been run.
 ///
@@ -22,11 +22,11 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
     derived.extend(undecided_lines(&stored.judgements));
     let of_the_run = stored.doubts.iter().filter(|doubt| !derived.contains(doubt));
     let mut record = Record {
-        recording: Recording {
+        recording: TypedRecording {
             history: stored.history.clone(),
             facts: stored.facts.clone(),
             sometimes: stored.sometimes.clone(),
-            trace: Trace::default(),
+            trace: TypedTrace::default(),
             trace_hash: u64::from_str_radix(&stored.trace_hash, 16).unwrap_or_default(),
             messages: stored.messages,
             peer_messages: stored.peer_messages,
@@ -34,6 +34,7 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
             effects: Vec::new(),
         },
         faults: stored.faults.clone(),
+        events: stored.events.clone(),
         logs: stored.picture.logs.clone(),
         phases: stored.phases,
         names: stored.nodes.clone(),
@@ -42,6 +43,8 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
         doubts: of_the_run.cloned().map(Doubt::Stored).collect(),
         is_settled: true,
         ended_early: false,
+        had_overtime: stored.had_overtime,
+        demand: stored.demand.clone(),
         redactor: Default::default(),
         samples,
     };

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use wrack_checkers::{Evidence, Monitored, by_code};
+use wrack_checkers::{Evidence, by_code};
+use wrack_history::event::EventKind;
 use wrack_history::{Fact, Judgement, Settings, Verdict};
 use wrack_runner::states::Moment;
 use wrack_runner::{Record, RunRequest};
@@ -18,11 +19,11 @@ pub(crate) fn judge_assertions(system: &System, record: &Record, judgements: &mu
     }
     let facts = &record.recording.facts;
     let (mut samples, mut evaluated) = (0, BTreeSet::new());
-    for (_, found) in Monitored::all(facts) {
-        match found {
-            Monitored::Sampled(sampled) => samples += sampled.samples,
-            Monitored::Assertion(one) if !one.is_situation => {
-                evaluated.extend((one.is_reached || !one.is_required).then_some(one.name));
+    for event in &record.events {
+        match &event.kind {
+            EventKind::Sampled(sampled) => samples += sampled.samples,
+            EventKind::Assertion(one) if !one.is_situation => {
+                evaluated.extend((one.is_reached || !one.is_required).then_some(&one.name));
             }
             _ => {}
         }
@@ -59,13 +60,13 @@ pub(crate) fn judge_assertions(system: &System, record: &Record, judgements: &mu
 /// Notes the assertions that the run has reached, for sweeps. A search continues from the situations among them.
 pub(super) fn note_reached(request: &RunRequest<'_>, record: &mut Record) {
     let mut known = BTreeSet::new();
-    for (fact, found) in Monitored::all(&record.recording.facts) {
-        let Monitored::Assertion(one) = found else { continue };
+    for event in &record.events {
+        let EventKind::Assertion(one) = &event.kind else { continue };
         if one.is_reached && one.is_required {
             *record.recording.sometimes.entry(one.name.clone()).or_default() += 1;
             let state = Digest::of(&one.name) as u32;
             if request.states && one.is_situation && known.insert(state) {
-                record.samples.states.push(Moment { state, us: fact.ns / 1_000 });
+                record.samples.states.push(Moment { state, us: event.ns / 1_000 });
             }
         }
     }

@@ -5,7 +5,7 @@ use std::fs::{self, Metadata};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use wrack_history::fact::Observed;
+use wrack_history::event::EventKind;
 use wrack_scenario::Subject;
 
 /// No further folder is listed when this many files are known, so that a large project does not slow a run down.
@@ -103,7 +103,7 @@ impl Watch {
     }
 
     /// What the result says after the run.
-    pub fn notes(&self) -> impl Iterator<Item = Observed> {
+    pub fn notes(&self) -> impl Iterator<Item = EventKind> {
         let (changes, here) = (self.changes(), self.here.display());
         let (named, others) = changes.split_at(changes.len().min(NAMED_MAX));
         let others = (!others.is_empty()).then(|| format!(", and {} more", others.len()));
@@ -120,7 +120,10 @@ impl Watch {
             format!("the description's folder has too many files: changes {depth} or more folders below it may not be named")
         });
         let uncontained = (!self.is_contained).then(|| UNCONTAINED.to_owned());
-        [changed, unseen, uncontained].into_iter().flatten().map(|note| Observed::Note(note.into()))
+        [changed, unseen, uncontained]
+            .into_iter()
+            .flatten()
+            .map(|note| EventKind::Note(note.into()))
     }
 
     /// A folder that is new or gone stands for all that it contains.

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use wrack_checkers::{Errors, Monitored};
-use wrack_history::picture::Mark;
+use wrack_history::event::{Errors, Event, EventKind};
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
 use wrack_redaction::Redactor;
 use wrack_runner::Record;
@@ -16,34 +15,21 @@ use super::log_errors::{self, Found};
 const GROUPS_MAX: usize = 30;
 const CHARS_MAX: usize = 300;
 
-/// A fact for each group of errors of each member, and a failed assertion for each forbidden text that occurs.
+/// Adds an event for each group of errors of each member, and a failed assertion for each forbidden text that occurs.
 /// The record must not be redacted yet.
-pub(super) fn from_logs(system: &System, record: &Record) -> Vec<FactRecord> {
-    let Record { logs, redactor, .. } = record;
-    let facts = &record.recording.facts;
-    let mut new = Vec::new();
+pub(super) fn add_from_logs(system: &System, record: &mut Record) {
     for node in 0..system.nodes.len() as NodeIndex {
-        let found = log_errors::find(of_programs(logs).filter(|line| line.node == node));
-        let record = |(ns, errors)| FactRecord { ns, node, fact: Monitored::Errors(errors).into() };
-        new.extend(limited(grouped(found, redactor)).into_iter().map(record));
+        let found = log_errors::find(record.logs.iter().filter(|line| line.node == node));
+        for (ns, errors) in limited(grouped(found, &record.redactor)) {
+            let later = record.events.partition_point(|earlier| earlier.ns <= ns);
+            record.events.insert(later, Event { ns, node, kind: EventKind::Errors(errors) });
+        }
     }
-    let errors = Monitored::all(facts).chain(Monitored::all(&new)).filter_map(|(record, found)| {
-        let Monitored::Errors(Errors { title, .. }) = found else { return None };
-        Some(Mark { ns: record.ns, node: record.node, text: title })
-    });
-    let errors = Vec::from_iter(errors);
-    new.extend(
-        system
-            .forbidden
-            .iter()
-            .filter_map(|text| violation(&system.secrets.reveal(text), &errors, record)),
-    );
-    new
-}
-
-/// The lines that the programs have written. Wrack begins its own, such as those of stalls, with its name.
-pub(super) fn of_programs(logs: &[Mark]) -> impl Iterator<Item = &Mark> {
-    logs.iter().filter(|line| !line.text.starts_with("wrack: "))
+    for text in &system.forbidden {
+        let Some(fact) = violation(&system.secrets.reveal(text), record) else { continue };
+        let facts = &mut record.recording.facts;
+        facts.insert(facts.partition_point(|earlier| earlier.ns <= fact.ns), fact);
+    }
 }
 
 /// The groups with the time of their first error.
@@ -79,16 +65,19 @@ fn limited(mut groups: Vec<(u64, Errors)>) -> Vec<(u64, Errors)> {
 }
 
 /// The first occurrence of a forbidden text.
-fn violation(text: &str, errors: &[Mark], record: &Record) -> Option<FactRecord> {
-    let Record { logs, redactor, .. } = record;
+fn violation(text: &str, record: &Record) -> Option<FactRecord> {
+    let Record { events, logs, redactor, .. } = record;
     let is_any = text == ANY_ERROR;
-    let lines = errors.iter().chain(of_programs(logs).filter(|_| !is_any));
-    let first = lines.filter(|line| is_any || line.text.contains(text)).min_by_key(|one| one.ns)?;
+    let errors = events.iter().filter_map(|one| Some((one.ns, one.node, &one.errors()?.title)));
+    let lines = logs.iter().filter_map(|one| Some((one.ns, one.node, one.output()?)));
+    let all = errors.chain(lines.filter(|_| !is_any));
+    let found = all.filter(|(.., line)| is_any || line.contains(text));
+    let (ns, node, line) = found.min_by_key(|(ns, ..)| *ns)?;
     let text = redactor.mask(text);
     let name = if is_any { "no error occurs".into() } else { format!("{text} never occurs") };
-    let message = clipped(first.text.trim(), redactor);
+    let message = clipped(line.trim(), redactor);
     let fact = Fact::AssertionFailed { name: name.into(), message };
-    Some(FactRecord { ns: first.ns, node: first.node, fact })
+    Some(FactRecord { ns, node, fact })
 }
 
 fn clipped(line: &str, redactor: &Redactor) -> SmolStr {
@@ -98,17 +87,16 @@ fn clipped(line: &str, redactor: &Redactor) -> SmolStr {
 
 #[cfg(test)]
 mod tests {
+    use wrack_history::event::LogLine;
+
     use super::*;
 
     #[test]
     fn every_error_is_counted_however_many_groups_there_are() {
         let letters = ('a'..='z').flat_map(|one| ['x', 'y'].map(|two| format!("ERROR {one}{two}")));
         let texts = letters.chain((0..5).map(|order| format!("ERROR no order {order}")));
-        let logs = Vec::from_iter((0..).zip(texts).map(|(ns, text)| Mark {
-            ns,
-            node: 0,
-            text: text.into(),
-        }));
+        let logs =
+            Vec::from_iter((0..).zip(texts).map(|(ns, text)| LogLine::from_output(ns, 0, text)));
         let groups = limited(grouped(log_errors::find(&logs), &Redactor::default()));
         let counts = Vec::from_iter(groups.iter().map(|(ns, group)| (*ns, group.count)));
         assert_eq!((counts.len(), counts[0], counts[GROUPS_MAX]), (31, (52, 5), (29, 23)));

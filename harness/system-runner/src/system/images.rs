@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use wrack_history::SmolStr;
-use wrack_history::fact::Observed;
+use wrack_history::event::EventKind;
 use wrack_scenario::system::{Container, Mounted, OF_FILES};
 use wrack_scenario::{Scenario, System};
 
@@ -18,7 +18,7 @@ pub(crate) fn digests(system: &System) -> BTreeSet<(SmolStr, SmolStr)> {
 }
 
 /// The digests, and words for them.
-pub(super) fn facts(system: &System) -> Vec<Observed> {
+pub(super) fn events(system: &System) -> Vec<EventKind> {
     let named = |Container { source, image, .. }: &Container| {
         image.as_ref().map(|image| match image.pinned.as_str() {
             "" => format!("{source} has the id {}", image.digest),
@@ -26,12 +26,12 @@ pub(super) fn facts(system: &System) -> Vec<Observed> {
         })
     };
     let notes = BTreeSet::from_iter(system.containers().filter_map(named));
-    let digests = digests(system).into_iter().map(|(path, hash)| Observed::Program { path, hash });
-    digests.chain(notes.into_iter().map(|note| Observed::Note(note.into()))).collect()
+    let digests = digests(system).into_iter().map(|(path, hash)| EventKind::Program { path, hash });
+    digests.chain(notes.into_iter().map(|note| EventKind::Note(note.into()))).collect()
 }
 
 /// What the faults of disks cannot meet, if a scenario has any.
-pub(super) fn spared(system: &System, scenario: &Scenario) -> Option<Observed> {
+pub(super) fn spared(system: &System, scenario: &Scenario) -> Option<EventKind> {
     let is_of_disk = |kind: &str| {
         OF_FILES.contains(&kind) || [POWER_FAILURE, DISK_ERROR, DISK_FULL].contains(&kind)
     };
@@ -52,5 +52,5 @@ pub(super) fn spared(system: &System, scenario: &Scenario) -> Option<Observed> {
         spared.extend((!has_volume).then(|| format!("the files of {name} (no volume)")));
     }
     let spared = Vec::from_iter(spared).join(", ");
-    (!spared.is_empty()).then(|| Observed::Note(format!("faults of disks spare {spared}").into()))
+    (!spared.is_empty()).then(|| EventKind::Note(format!("faults of disks spare {spared}").into()))
 }

@@ -5,9 +5,8 @@
 
 use std::collections::VecDeque;
 
-use wrack_checkers::ErrorClass;
 use wrack_history::duration::MILLISECOND;
-use wrack_history::picture::Mark;
+use wrack_history::event::{ErrorClass, LogLine};
 
 /// Lines that belong together follow each other within this time.
 const TOGETHER_NS: u64 = 100 * MILLISECOND;
@@ -29,12 +28,13 @@ pub(super) struct Found {
     pub lines: Vec<String>,
 }
 
-/// The errors among the lines of one member, each once.
-pub(super) fn find<'a>(lines: impl IntoIterator<Item = &'a Mark>) -> Vec<Found> {
+/// The errors among the lines that the programs of one member wrote, each once.
+pub(super) fn find<'a>(lines: impl IntoIterator<Item = &'a LogLine>) -> Vec<Found> {
     let mut finder = Finder::default();
-    for line in lines.into_iter().filter(|line| !is_blank(&line.text)) {
+    for line in lines {
+        let Some(text) = line.output().filter(|text| !is_blank(text)) else { continue };
         finder.expire(line.ns);
-        finder.read(line);
+        finder.read(line.ns, text);
         finder.last_ns = line.ns;
     }
     finder.expire(u64::MAX);
@@ -61,9 +61,9 @@ impl Finder {
         }
     }
 
-    fn read(&mut self, Mark { ns, text, .. }: &Mark) {
+    fn read(&mut self, ns: u64, text: &str) {
         let is_indented = text.starts_with(char::is_whitespace) || text.starts_with("Caused by");
-        let new = |class| Found { ns: *ns, class, title: text.trim().into(), lines: Vec::new() };
+        let new = |class| Found { ns, class, title: text.trim().into(), lines: Vec::new() };
         if CHAINS.iter().any(|chain| text.starts_with(chain)) {
             self.found.pop_if(|_| std::mem::take(&mut self.is_open));
         } else if text.ends_with(TRACEBACK) && !is_indented {
@@ -206,15 +206,15 @@ impl Word<'_> {
 
 #[cfg(test)]
 mod tests {
-    use wrack_checkers::ErrorClass::{self, Exception, Fatal, Logged};
-    use wrack_history::picture::Mark;
+    use wrack_history::event::ErrorClass::{self, Exception, Fatal, Logged};
+    use wrack_history::event::LogLine;
 
     use super::find;
 
     /// Each error has its sort, the end of its title, and the number of its other lines.
     #[track_caller]
     fn check(log: &str, expected: &[(ErrorClass, &str, usize)]) {
-        let lines = log.lines().map(|text| Mark { ns: 0, node: 0, text: text.into() });
+        let lines = log.lines().map(|text| LogLine::from_output(0, 0, text));
         let found = find(&Vec::from_iter(lines));
         assert_eq!(found.len(), expected.len(), "{found:#?}");
         for (one, (class, end, lines)) in found.iter().zip(expected) {

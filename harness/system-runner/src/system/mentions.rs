@@ -6,11 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use wrack_checkers::{Mention, Monitored, Row};
 use wrack_history::duration::MILLISECOND;
-use wrack_history::fact::Observed;
-use wrack_history::picture::Mark;
-use wrack_history::{FactRecord, Judgement, NodeIndex, Operation, SmolStr};
+use wrack_history::event::{Event, EventKind, LogLine, Mention, Row};
+use wrack_history::{Judgement, NodeIndex, Operation, SmolStr};
 use wrack_plain_text::text::{self, clip, counted};
 use wrack_plain_text::trail::{self, SHOWN_MAX};
 use wrack_runner::Record;
@@ -42,7 +40,7 @@ struct Wanted {
     asked: NodeIndex,
 }
 
-/// Adds the mentions of each broken invariant, and of the first lost elements, to the facts.
+/// Adds the mentions of each broken invariant, and of the first lost elements, to the events.
 pub(crate) fn add_trails(system: &System, judgements: &[Judgement], record: &mut Record) {
     let all_wanted = [rows(system, record), losses(system, judgements, record)];
     let all_wanted = Vec::from_iter(all_wanted.into_iter().flatten());
@@ -51,38 +49,38 @@ pub(crate) fn add_trails(system: &System, judgements: &[Judgement], record: &mut
         let Some(Chosen { value, messages, left_out }) = choose(&all, wanted) else { continue };
         let mut sent = BTreeSet::new();
         let mut add = |ns, node, mention| {
-            let fact = Monitored::Mention(Mention { subject: subject.clone(), ..mention }).into();
-            record.recording.facts.push(FactRecord { ns, node, fact });
+            let kind = EventKind::Mention(Mention { subject: subject.clone(), ..mention });
+            record.events.push(Event { ns, node, kind });
         };
         for message @ Message { ns, from, to, start, body, .. } in messages.iter().copied() {
             let text = excerpt(&message.masked(&record.redactor, value), value, labels).into();
             let is_repeated = may_change(message) && !sent.insert((to, start, body));
             add(*ns, *from, Mention { to: *to, text, is_repeated, ..Mention::default() });
         }
-        if let Some(error) = error_at_end(&messages, &record.logs) {
-            let mention = Mention { text: error.text, is_error: true, ..Mention::default() };
-            add(error.ns, error.node, mention);
+        if let Some((node, error)) = error_at_end(&messages, &record.logs) {
+            let text = clip(&error.title, 2 * AROUND_CHARS).into();
+            add(error.ns, node, Mention { text, is_error: true, ..Mention::default() });
         }
         let more = counted(left_out as u64, "further messages");
         let note = || format!("not shown for \"{subject}\": {more} with {value}");
-        record.note((left_out > 0 && !wanted.needs_label).then(|| Observed::Note(note().into())));
+        record.note((left_out > 0 && !wanted.needs_label).then(|| EventKind::Note(note().into())));
     }
 }
 
 /// The first row of each broken invariant.
 fn rows(system: &System, record: &Record) -> Vec<Wanted> {
-    let wanted = |(fact, found): (&FactRecord, Monitored)| {
-        let Monitored::Row(row) = found else { return None };
+    let wanted = |event: &Event| {
+        let EventKind::Row(row) = &event.kind else { return None };
         Some(Wanted {
-            labels: labels(system, &row),
-            subject: row.invariant,
-            values: row.values,
+            labels: labels(system, row),
+            subject: row.invariant.clone(),
+            values: row.values.clone(),
             needs_label: false,
-            time: 0..=fact.ns,
-            asked: fact.node,
+            time: 0..=event.ns,
+            asked: event.node,
         })
     };
-    Monitored::all(&record.recording.facts).filter_map(wanted).collect()
+    record.events.iter().filter_map(wanted).collect()
 }
 
 /// The first element that each anomaly has lost or doubled. Its labels are its key, and the word before `{value}` in its
@@ -107,19 +105,18 @@ fn losses(system: &System, judgements: &[Judgement], record: &Record) -> Vec<Wan
     adds.into_values().take(LOSSES_MAX).map(wanted).collect()
 }
 
-/// The first error that a member logged right after it sent or got one of the last of these messages.
-fn error_at_end(messages: &[&Message], logs: &[Mark]) -> Option<Mark> {
+/// The first error that a member logged right after it sent or got one of the last of these messages, with that member.
+fn error_at_end(messages: &[&Message], logs: &[LogLine]) -> Option<(NodeIndex, log_errors::Found)> {
     let end_ns = messages.last()?.ns;
     let last = messages.iter().filter(|one| one.ns + NEAR_NS >= end_ns);
     let ends = last.flat_map(|one| one.to.map(|to| [(one.from, one.ns), (to, one.ns)])).flatten();
     let error = |(node, ns): (NodeIndex, u64)| {
-        let own = super::errors::of_programs(logs).filter(|line| line.node == node);
+        let own = logs.iter().filter(|line| line.node == node);
         let found = log_errors::find(own.filter(|line| (ns..ns + NEAR_NS).contains(&line.ns)));
-        let first = found.into_iter().next()?;
-        Some(Mark { ns: first.ns, node, text: clip(&first.title, 2 * AROUND_CHARS).into() })
+        Some((node, found.into_iter().next()?))
     };
     // Only the last message of a member counts.
-    BTreeMap::from_iter(ends).into_iter().filter_map(error).min_by_key(|error| error.ns)
+    BTreeMap::from_iter(ends).into_iter().filter_map(error).min_by_key(|(_, error)| error.ns)
 }
 
 /// All messages and lines in order of time, but not those by which Wrack has looked at the system.
@@ -138,11 +135,9 @@ fn candidates(system: &System, record: &Record) -> Vec<Message> {
     }
     let first_reader = first_client + final_sessions(record).start as NodeIndex;
     all.retain(|one| one.from.max(one.to.unwrap_or(0)) < first_reader);
-    all.extend(super::errors::of_programs(&record.logs).map(|Mark { ns, node, text }| Message {
-        ns: *ns,
-        from: *node,
-        body: text.trim().into(),
-        ..Message::default()
+    all.extend(record.logs.iter().filter_map(|line| {
+        let body = line.output()?.trim().into();
+        Some(Message { ns: line.ns, from: line.node, body, ..Message::default() })
     }));
     all.sort_by_key(|message| message.ns);
     all
@@ -151,8 +146,8 @@ fn candidates(system: &System, record: &Record) -> Vec<Message> {
 /// The member that answered an operation, or else that of its client.
 fn entry(system: &System, record: &Record, operation: &Operation) -> NodeIndex {
     let to = &system.client.to;
-    let answer = wrack_history::Fact::from(Observed::Answer { operation: operation.id });
-    let answered = record.recording.facts.iter().find(|one| to.len() > 1 && one.fact == answer);
+    let answered =
+        record.events.iter().find(|one| to.len() > 1 && one.answered() == Some(operation.id));
     answered.map_or(to[operation.client(record.clients) as usize % to.len()] as NodeIndex, |one| {
         one.node
     })

@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wrack_checkers::{Evidence, MemberEvent, phrase};
+use wrack_checkers::{Evidence, phrase};
 use wrack_driver::Doubt;
-use wrack_history::fact::Observed;
+use wrack_history::event::{Event, EventKind};
 use wrack_history::fault::ResolvedFault;
-use wrack_history::{FactRecord, History, Judgement, Operation, SmolStr, Verdict};
-use wrack_plain_text::text::first_few;
+use wrack_history::fault_detail::FaultDetail;
+use wrack_history::{History, Judgement, Operation, SmolStr, Verdict};
 use wrack_runner::Record;
 
-/// The number of operations of an anomaly for which its explanation names the member, and of places that a fault names.
+/// The number of operations of an anomaly for which its explanation names the member.
 const NAMED_MAX: usize = 3;
 
 /// Names the functions that clients invoked, and that the system never executed.
@@ -32,25 +32,19 @@ pub(super) fn never_executed(history: &History) -> Vec<Doubt> {
     functions.into_iter().filter(|(_, (is_executed, _))| !is_executed).map(doubt).collect()
 }
 
-/// Lets the description of bit rot say which files it has damaged, and where.
-pub(super) fn name_damage(fault: &mut ResolvedFault, facts: &[FactRecord], names: &[SmolStr]) {
+/// Lets the detail of bit rot say which files it has damaged, and where.
+pub(super) fn name_damage(fault: &mut ResolvedFault, events: &[Event], names: &[SmolStr]) {
     let Some((from_ns, to_ns)) = fault.effect_span_ns else { return };
-    let told = |record: &FactRecord| match (
-        &names[usize::from(record.node)],
-        MemberEvent::from_fact(&record.fact)?,
-    ) {
-        (name, MemberEvent::Damaged(words)) if fault.nodes.contains(name) => {
-            Some(format!("{name} {words}"))
-        }
-        _ => None,
+    let of_fault = |event: &Event| {
+        let name = &names[usize::from(event.node)];
+        let is_its = (from_ns..=to_ns).contains(&event.ns) && fault.nodes.contains(name);
+        Some((name.clone(), event.damage().filter(|_| is_its)?.clone()))
     };
-    let told =
-        facts.iter().filter(|record| (from_ns..=to_ns).contains(&record.ns)).filter_map(told);
-    fault.detail = first_few(told, NAMED_MAX).join("; ").into();
+    fault.detail = FaultDetail::DamagedFiles(events.iter().filter_map(of_fault).collect());
 }
 
 /// Whether each isolation level holds.
-pub(super) fn levels(history: &History, model: &str) -> Vec<Observed> {
+pub(super) fn levels(history: &History, model: &str) -> Vec<EventKind> {
     if !wrack_checkers::is_transactional(model) {
         return Vec::new();
     }
@@ -59,7 +53,7 @@ pub(super) fn levels(history: &History, model: &str) -> Vec<Observed> {
     let judgements = wrack_checkers::levels(&evidence, None).judgements;
     let level = |(name, code): (&str, &str)| {
         let verdict = judgements.iter().find(|judgement| judgement.code == code)?.verdict;
-        Some(Observed::Level {
+        Some(EventKind::Level {
             name: name.into(),
             holds: (verdict != Verdict::Unknown).then_some(verdict == Verdict::Valid),
         })
@@ -69,16 +63,15 @@ pub(super) fn levels(history: &History, model: &str) -> Vec<Observed> {
 
 /// Adds the members that answered to the explanations of anomalies. Forgets who answered other operations.
 pub(crate) fn name_members(record: &mut Record, judgements: &mut [Judgement]) {
-    let answer = |record: &FactRecord| match Observed::of(&record.fact)? {
-        Observed::Answer { operation } => Some((operation, usize::from(record.node))),
-        _ => None,
-    };
-    let (history, facts) = (&record.recording.history, &mut record.recording.facts);
+    let answer = |event: &Event| Some((event.answered()?, usize::from(event.node)));
+    let history = &record.recording.history;
     let anomalies = judgements.iter().flat_map(|judgement| &judgement.anomalies);
     let named: BTreeSet<u64> =
         anomalies.flat_map(|anomaly| anomaly.operations.iter().copied()).collect();
-    facts.retain(|record| answer(record).is_none_or(|(operation, _)| named.contains(&operation)));
-    let members: BTreeMap<u64, usize> = facts.iter().filter_map(answer).collect();
+    record
+        .events
+        .retain(|event| event.answered().is_none_or(|operation| named.contains(&operation)));
+    let members: BTreeMap<u64, usize> = record.events.iter().filter_map(answer).collect();
     let told = |id: &u64| {
         let (member, operation): (&SmolStr, _) =
             (&record.names[*members.get(id)?], history.operation(*id)?);

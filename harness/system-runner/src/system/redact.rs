@@ -5,7 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wrack_checkers::Monitored;
+use wrack_history::event::{Event, EventKind};
+use wrack_history::fault_detail::FaultDetail;
+use wrack_history::rewrite::Rewrite;
 use wrack_history::{Fact, History, SmolStr, Value};
 use wrack_redaction::Redactor;
 use wrack_runner::Record;
@@ -13,30 +15,30 @@ use wrack_scenario::System;
 
 /// The bytes between hosts stay as they are; [`wrack_wire`] masks what it shows of them.
 pub(super) fn redact(record: &mut Record, system: &System) {
-    let Record { recording, logs, doubts, redactor, .. } = record;
-    let mut mask = |text: &SmolStr| SmolStr::from(redactor.mask(text));
+    let Record { recording, events, faults, logs, doubts, redactor, .. } = record;
+    let mask = |text: &str| redactor.mask(text);
     redact_history(&mut recording.history, redactor);
-    for fact in recording.facts.iter_mut().map(|record| &mut record.fact) {
-        match fact {
-            Fact::AssertionFailed { message, .. } => *message = mask(message),
-            // Their names connect them with their failures.
-            _ if is_named_check(fact) => {}
-            Fact::Custom { value, .. } => *value = map_texts(value, &mut mask),
-            _ => {}
+    for record in &mut recording.facts {
+        if let Fact::AssertionFailed { message, .. } = &mut record.fact {
+            message.rewrite(&mask);
         }
     }
-    logs.iter_mut().for_each(|line| line.text = mask(&line.text));
-    doubts.iter_mut().for_each(|doubt| doubt.change_texts(|text| redactor.mask(text)));
+    events.iter_mut().filter(|event| !is_named_check(event)).for_each(|event| event.rewrite(&mask));
+    for fault in faults {
+        if let FaultDetail::DamagedFiles(damages) = &mut fault.detail {
+            damages.iter_mut().for_each(|(_, damage)| damage.rewrite(&mask));
+        }
+    }
+    logs.rewrite(&mask);
+    doubts.iter_mut().for_each(|doubt| doubt.change_texts(mask));
     if system.programs.is_some() {
-        recording.trace.texts.iter_mut().for_each(|text| *text = mask(text));
+        recording.trace.contents.rewrite(&mask);
     }
 }
 
-fn is_named_check(fact: &Fact) -> bool {
-    matches!(
-        Monitored::of(fact),
-        Some(Monitored::Assertion(_) | Monitored::Row(_) | Monitored::Sampled(_))
-    )
+/// These are masked when they are observed, and their names connect them with their failures.
+fn is_named_check(event: &Event) -> bool {
+    matches!(event.kind, EventKind::Assertion(_) | EventKind::Row(_) | EventKind::Sampled(_))
 }
 
 fn redact_history(history: &mut History, redactor: &Redactor) {

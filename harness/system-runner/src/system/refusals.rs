@@ -1,8 +1,9 @@
 //! Exits that are not the fault of a system: refusals to start after damage to a disk, and those that Wrack may have caused.
 
 use wrack_checkers::profile::End;
-use wrack_checkers::{EXIT, profile, refusing};
-use wrack_history::fact::Observed;
+use wrack_checkers::{EXIT, profile};
+use wrack_history::event::EventKind;
+use wrack_history::event::refusing;
 use wrack_history::{Anomaly, Judgement, Verdict};
 use wrack_plain_text::text::{list, name_of};
 use wrack_runner::Record;
@@ -33,7 +34,7 @@ fn withdraw(judgement: &mut Judgement, since_ns: u64, why: &str) {
 /// If half of the members of a kind refuse, no system can be expected to serve, so what needs service is not judged. If fewer
 /// refuse, it may or may not need them, so an outage is unknown.
 fn allow_refusals(system: &System, record: &mut Record, judgements: &mut Vec<Judgement>) {
-    let refusing = refusing(&record.recording.facts);
+    let refusing = refusing(&record.events);
     let Some(&since_ns) = refusing.values().min() else { return };
     let names = refusing.keys().map(|member| record.names[usize::from(*member)].to_string());
     let refusal = format!("{} refused to start after damage", list(&Vec::from_iter(names)));
@@ -56,7 +57,7 @@ fn allow_refusals(system: &System, record: &mut Record, judgements: &mut Vec<Jud
     if !waived.is_empty() {
         let note =
             format!("{refusal}, which is allowed; so these are not judged: {}", list(&waived));
-        record.note([Observed::Note(note.into())]);
+        record.note([EventKind::Note(note.into())]);
     }
 }
 

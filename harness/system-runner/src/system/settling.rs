@@ -1,8 +1,8 @@
 //! How long the final reads of a running system wait for acknowledged changes.
 
-use wrack_checkers::{Monitored, Settling};
+use wrack_history::Judgement;
 use wrack_history::duration::{SECOND, format};
-use wrack_history::{FactRecord, Judgement};
+use wrack_history::event::{Event, EventKind, Settling};
 use wrack_plain_text::text::short_duration;
 use wrack_runner::RunRequest;
 use wrack_runner::judge::promises;
@@ -33,14 +33,10 @@ pub(super) fn bound_ns(request: &RunRequest<'_>) -> Option<u64> {
 }
 
 /// Adds the time waited to the anomalies that a longer wait might have avoided.
-pub(crate) fn tell_wait(
-    request: &RunRequest<'_>,
-    facts: &[FactRecord],
-    judgements: &mut [Judgement],
-) {
-    let in_vain = Monitored::all(facts).find_map(|(record, found)| match found {
-        Monitored::Settling(Settling { unfinished_ns, finished_ns: None }) => {
-            Some((record.ns, unfinished_ns?))
+pub(crate) fn tell_wait(request: &RunRequest<'_>, events: &[Event], judgements: &mut [Judgement]) {
+    let in_vain = events.iter().find_map(|event| match event.kind {
+        EventKind::Settling(Settling { unfinished_ns, finished_ns: None }) => {
+            Some((event.ns, unfinished_ns?))
         }
         _ => None,
     });

@@ -18,6 +18,7 @@ mod walk;
 
 use std::collections::BTreeMap;
 
+use wrack_history::stack::MissingFrames;
 use wrack_history::stack::PlaceId;
 use wrack_tracee::Tid;
 
@@ -59,7 +60,7 @@ pub struct Trace {
     /// The innermost one first.
     sites: Vec<Site>,
     /// Why it lacks frames.
-    lack: Option<&'static str>,
+    missing: Option<MissingFrames>,
 }
 
 /// Where a function in progress stands.

@@ -71,8 +71,8 @@ pub(super) fn digests(run: Run) -> String {
     let mut history = Vec::new();
     codec::write(&run.history, &mut history).expect("writing to memory succeeds");
     // Only stored results have a picture.
-    let run = Run { picture: Picture::default(), ..run };
-    let result = serde_json::to_vec(&run).expect("a run is plain data");
+    let mut run = Run { picture: Picture::default(), ..run };
+    let result = wrack_compat::stored::result_json(&mut run).into_bytes();
     let report = wrack_reports::html(&run);
     format!(
         "{} {} trace {} history {:016x} result {:016x} report {:016x}\n",
@@ -141,7 +141,7 @@ pub(super) fn first_difference(case: Case<'_>, seed: u64) -> Result<String, Fail
 fn trace(case: Case<'_>, seed: u64) -> Vec<String> {
     let run = case.traced(seed, TraceLevel::Texts);
     let trace = run.trace.expect("the trace was requested");
-    (0..trace.events.len()).map(|index| determinism::line(&trace, index)).collect()
+    (0..trace.events.len()).map(|index| determinism::line(&trace, index, &run.nodes)).collect()
 }
 
 fn print_trace(

@@ -155,9 +155,11 @@ fn verify_repeatable(
     let scenario = &scenarios[0];
     let variant = &scenario.variants[0];
     let case = Case { scenario, design: designs.of(scenario), variant };
-    let again = || case.traced(options.seed, TraceLevel::Texts).trace;
-    let traces = again().zip(again());
-    let lines = traces.and_then(|(one, other)| first_event(&one, &other)).unwrap_or_default();
+    let again = || case.traced(options.seed, TraceLevel::Texts);
+    let first = again();
+    let traces = first.trace.zip(again().trace);
+    let lines = traces.and_then(|(one, other)| first_event(&one, &other, &first.nodes));
+    let lines = lines.unwrap_or_default();
     let why = match threads_max() {
         0 | 1 => "they use random numbers or the time".to_owned(),
         count => {

@@ -15,7 +15,7 @@ use wrack_scenario::Scenario;
 use wrack_search::group::{Group, GroupSummary};
 use wrack_search::sweep::errors::SweepErrors;
 
-use super::system::{Placement, rehearse};
+use super::system::{Placement, smoke_test};
 use super::work::{self, SharedCase, Terms, Work, unless_interrupted};
 use super::{files, with_engine};
 use crate::cli::{self, Format, Keep};
@@ -44,7 +44,7 @@ pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
     if options.rehearse {
         for case in cases {
             let seed = options.seeds_of(case.scenario).start;
-            print(work::wait_for(SharedCase::of(case).task(move |case| rehearse(case, seed)))??)?;
+            print(work::wait_for(SharedCase::of(case).task(move |case| smoke_test(case, seed)))??)?;
         }
         return Ok(Exit::AsExpected);
     }

@@ -16,7 +16,7 @@ use wrack_runner::{Case, Catalogue, Reached};
 use wrack_scenario::Scenario;
 use wrack_search::sweep::{GroupReport, SweepRecord, Tally};
 
-use super::system::{Placement, rehearse_for_sweep, snapshots};
+use super::system::{Placement, smoke_test_for_sweep, snapshots};
 use super::work::{
     self, Queue, Results, SharedCase, TIME_LIMIT_IF_COSTLY, Task, Terms, Work, signal,
 };
@@ -50,7 +50,7 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
         is_costly,
         ..Terms::default()
     });
-    rehearse_all(&cases, options.seeds.as_ref().map_or(0, |seeds| seeds.start), &mut work)?;
+    smoke_test_all(&cases, options.seeds.as_ref().map_or(0, |seeds| seeds.start), &mut work)?;
     let mut store = Store {
         log: Log::open(&options.out, &plan, options.resume)?,
         tallies: plan.tallies(),
@@ -112,10 +112,10 @@ fn time_limit(options: &cli::Sweep, is_costly: bool) -> Option<Duration> {
 }
 
 /// A system that does not start would fail in every seed, and slowly.
-fn rehearse_all(cases: &[Case<'_>], seed: u64, work: &mut Work) -> Result<(), Failure> {
-    for case in cases.iter().filter(|case| case.design.abilities.has_rehearsal) {
+fn smoke_test_all(cases: &[Case<'_>], seed: u64, work: &mut Work) -> Result<(), Failure> {
+    for case in cases.iter().filter(|case| case.design.abilities.has_smoke_test) {
         let mut queue = Queue::serial();
-        queue.push(SharedCase::of(*case).task(move |case| rehearse_for_sweep(case, seed)));
+        queue.push(SharedCase::of(*case).task(move |case| smoke_test_for_sweep(case, seed)));
         work.wait_for(&mut queue, |_| format!("smoke test of {}", case.scenario.name))?
             .transpose()?;
     }

@@ -39,7 +39,7 @@ pub use placement::Placement;
 ///
 /// Errors: the system did not start. If a member exited, the message contains its last log lines.
 pub fn started(run: Run) -> Result<Run, Failure> {
-    wrack_runner::refusal(&run).map_or(Ok(run), |refusal| Err(refusal.into()))
+    run.refusal.clone().map_or(Ok(run), |refusal| Err(refusal.into()))
 }
 
 /// These options as a command line has them, each after a space.
@@ -81,11 +81,11 @@ pub fn threads_max() -> usize {
     if_built!(wrack_system_runner::system::threads_max()).unwrap_or(0)
 }
 
-/// Starts the system of a case, and returns the exchanges of its rehearsal.
+/// Starts the system of a case, and returns the exchanges of its smoke test.
 ///
-/// Errors: the case has no rehearsal, its system does not start, or its description does not fit it.
-pub fn rehearse(case: Case<'_>, seed: u64) -> Result<String, Failure> {
-    if !case.design.abilities.has_rehearsal {
+/// Errors: the case has no smoke test, its system does not start, or its description does not fit it.
+pub fn smoke_test(case: Case<'_>, seed: u64) -> Result<String, Failure> {
+    if !case.design.abilities.has_smoke_test {
         let message = "--rehearse needs a running system with `[system.client]`: add --system";
         return Err(Failure::usage(message));
     }
@@ -95,7 +95,7 @@ pub fn rehearse(case: Case<'_>, seed: u64) -> Result<String, Failure> {
 /// Verifies that the system of a case starts, before a sweep that begins with this seed.
 ///
 /// Errors: it does not, or its description does not fit it.
-pub fn rehearse_for_sweep(case: Case<'_>, seed: u64) -> Result<(), Failure> {
+pub fn smoke_test_for_sweep(case: Case<'_>, seed: u64) -> Result<(), Failure> {
     if_built!(wrack_system_runner::system::smoke_test_for_sweep(case, seed).map_err(Failure::from)?)
 }
 

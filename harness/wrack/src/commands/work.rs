@@ -242,7 +242,7 @@ pub fn unless_interrupted<T>(result: Result<T, Failure>) -> Result<Option<T>, Fa
     }
 }
 
-/// Waits for one long task, such as a rehearsal, without a line of progress.
+/// Waits for one long task, such as a smoke test, without a line of progress.
 ///
 /// Errors: a signal has arrived.
 pub fn wait_for<Done: Send + 'static>(task: Task<Done>) -> Result<Done, Failure> {

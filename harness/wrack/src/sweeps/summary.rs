@@ -27,7 +27,7 @@ pub fn finish(
     json: bool,
     advice: &dyn Fn(&GroupReport) -> Option<String>,
 ) -> Result<Exit, Failure> {
-    let (functions, entered) = super::functions::finish(folder, &sweep::functions(tallies))?;
+    let (functions, entered) = super::coverage::finish(folder, &sweep::functions(tallies))?;
     let report = Report { functions, ..sweep::report(tallies) };
     write_json(&folder.join("summary.json"), &report)?;
     let sweep = report_data(folder, plan, &report);

@@ -93,9 +93,8 @@ fn a_result_and_a_sweep_tell_which_of_two_limits_is_expected_to_be_missed() {
     let path =
         write(&folder, "case.toml", scenario(&format!("misses = ['{strict}']"), &objectives));
     let stored = serde_json::to_string(&wrack::scenario(&path).runs()[0]).unwrap();
-    let run: wrack_history::Run = serde_json::from_str(&stored).unwrap();
-    let expected =
-        run.slos.iter().map(|slo| wrack_plain_text::expected_miss::is_expected(&run, slo));
+    let run = wrack_compat::stored::read_result(&stored).unwrap();
+    let expected = run.slos.iter().map(|slo| run.expects_miss(slo));
     assert_eq!((Vec::from_iter(expected), run.as_expected), (vec![false, true], true));
     let swept = run_in(&folder, &["sweep", &path, "--seeds", "0..2", "--out", "all"]);
     swept.exits(0).prints(strict).prints("missed as expected in 2 seeds");

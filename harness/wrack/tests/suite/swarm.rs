@@ -232,7 +232,7 @@ fn the_general_search_reaches_the_situations_of_a_design() {
             let search = wrack::scenario(format!("search/{}", design.name));
             let runs = search.seeds(first..first + 4).runs();
             let reaches =
-                |run: &wrack_history::Run, name| run.sometimes.get(name).is_some_and(|n| *n > 0);
+                |run: &wrack::history::Run, name| run.sometimes.get(name).is_some_and(|n| *n > 0);
             missing.retain(|name| !runs.iter().any(|run| reaches(run, *name)));
         }
         assert!(missing.is_empty(), "no seed of {} reaches {missing:?}", design.name);

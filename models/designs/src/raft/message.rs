@@ -62,14 +62,21 @@ impl Command {
     }
 }
 
+/// A trace shows the request, and disks and networks get its bytes.
 impl Serialize for Command {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if serializer.is_human_readable() {
+            return self.request.serialize(serializer);
+        }
         serializer.serialize_bytes(&self.encoded)
     }
 }
 
 impl<'de> Deserialize<'de> for Command {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        if deserializer.is_human_readable() {
+            return Arc::deserialize(deserializer).map(Self::new);
+        }
         let encoded = Vec::<u8>::deserialize(deserializer)?;
         let request = Request::decode(&encoded).map_err(D::Error::custom)?;
         Ok(Self { request: Arc::new(request), encoded })

@@ -54,7 +54,7 @@ pub(super) fn packed(run: &Run) -> String {
         for (column, number) in columns.iter_mut().zip(row) {
             push(column, number);
         }
-        let label = bars::label(operation, true);
+        let label = crate::text::operation(operation, true);
         head.details.push(details(operation, &label));
         head.labels.push(label);
     }

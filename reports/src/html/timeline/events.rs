@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use wrack_history::picture::{Mark, Message};
-use wrack_history::{Anomaly, Fact, FactRecord, Moment, NodeIndex, Run};
-use wrack_plain_text::marks;
+use wrack_history::picture::{DiskSync, Message};
+use wrack_history::{Anomaly, Fact, Moment, NodeIndex, Run};
+use wrack_plain_text::{disk, members};
 
 use super::logs;
 use crate::html::context::RunContext;
@@ -82,8 +82,8 @@ impl Event {
         Self { kind, ns, text: text::clip(text, TEXT_CHARS_MAX), ..Self::default() }
     }
 
-    pub(crate) fn of_mark(kind: Kind, mark: &Mark) -> Self {
-        Self { node: Some(mark.node), ..Self::new(kind, mark.ns, &mark.text) }
+    pub(crate) fn of_node(kind: Kind, ns: u64, node: NodeIndex, text: &str) -> Self {
+        Self { node: Some(node), ..Self::new(kind, ns, text) }
     }
 
     pub(crate) fn distance_ns(&self, ns: u64) -> u64 {
@@ -102,6 +102,7 @@ pub(crate) fn of(context: &RunContext<'_>) -> Vec<Event> {
     events.extend(anomalies.map(|one| anomaly(context, one)));
     events.extend(states(context));
     events.extend(facts(run));
+    events.extend(run.picture.syncs.iter().map(sync));
     events.extend(run.picture.space_time.iter().flat_map(|one| &one.messages).map(message));
     events.extend(logs::of(run));
     if context.timed {
@@ -161,24 +162,29 @@ fn states(context: &RunContext<'_>) -> Vec<Event> {
 
 /// What nodes reported, apart from their states. The result and its picture can have the same fact.
 fn facts(run: &Run) -> Vec<Event> {
-    let is_told = |one: &&FactRecord| {
-        is_state(&one.fact) || fact::is_change(&one.fact) || fact::is_remark(one, run)
-    };
-    let (mut events, mut told) = (Vec::new(), BTreeSet::new());
-    for record in run.facts.iter().filter(is_told) {
-        let text = fact::predicate(record, run).into();
-        let mark = Mark { ns: record.ns, node: record.node, text };
-        events.extend((!is_state(&record.fact)).then(|| Event::of_mark(Kind::Fact, &mark)));
-        told.insert((mark.ns, mark.node, mark.text));
+    let mut events = Vec::new();
+    let mut told = BTreeSet::new();
+    for event in &run.events {
+        let Some(text) = members::predicate(event) else { continue };
+        events.push(Event::of_node(Kind::Fact, event.ns, event.node, &text));
+        told.insert((event.ns, event.node, text));
+    }
+    for record in run.facts.iter().filter(|one| is_state(&one.fact) || fact::is_change(&one.fact)) {
+        let text = fact::predicate(record, run);
+        if !is_state(&record.fact) {
+            events.push(Event::of_node(Kind::Fact, record.ns, record.node, &text));
+        }
+        told.insert((record.ns, record.node, text));
     }
     let marks = run.picture.space_time.iter().flat_map(|one| &one.marks);
-    let marks = marks.filter(|mark| !told.contains(&(mark.ns, mark.node, mark.text.clone())));
-    events.extend(marks.map(|mark| match mark.text.as_str() {
-        marks::SYNCED => Event::of_mark(Kind::Sync, mark),
-        marks::SYNC_FAILED => Event { class: "failed", ..Event::of_mark(Kind::Sync, mark) },
-        _ => Event::of_mark(Kind::Fact, mark),
-    }));
+    let marks = marks.filter(|mark| !told.contains(&(mark.ns, mark.node, mark.text.to_string())));
+    events.extend(marks.map(|mark| Event::of_node(Kind::Fact, mark.ns, mark.node, &mark.text)));
     events
+}
+
+pub(crate) fn sync(&DiskSync { ns, node, has_failed }: &DiskSync) -> Event {
+    let class = if has_failed { "failed" } else { "" };
+    Event { class, ..Event::of_node(Kind::Sync, ns, node, disk::sync(has_failed)) }
 }
 
 fn is_state(fact: &Fact) -> bool {
@@ -204,16 +210,10 @@ pub(crate) fn message(message: &Message) -> Event {
     }
 }
 
-/// The text without the kind: `{ term: 2 }` of `Peer(Append { term: 2 })`.
-fn content(message: &Message) -> &str {
-    let Message { text, kind, .. } = message;
-    let is_wrapper = |name: &str| name.chars().all(|it| it.is_alphanumeric() || it == '(');
-    match text.split_once(&format!("{kind} ")) {
-        Some(("", rest)) => rest,
-        Some((outer, rest)) if is_wrapper(outer) && rest.starts_with('{') => {
-            rest.trim_end_matches(')')
-        }
-        _ if text == kind => "",
+/// The text without the kind, which the label shows: `{ term: 2 }` of `Append { term: 2 }`.
+fn content(Message { text, kind, .. }: &Message) -> &str {
+    match text.strip_prefix(kind.as_str()) {
+        Some(rest) if rest.is_empty() || rest.starts_with(' ') => rest.trim_start(),
         _ => text,
     }
 }

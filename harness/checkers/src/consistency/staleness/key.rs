@@ -4,7 +4,8 @@ use rustc_hash::FxHashMap;
 use wrack_history::{Moment, Operation, Outcome, Value};
 
 use crate::Evidence;
-use crate::support::register::{is_ok_read, is_read, is_refused, left};
+use crate::phrase::is_read;
+use crate::support::register::{is_ok_read, is_refused, left};
 
 /// A time in nanoseconds, and for equal times the number of its event, from 1.
 pub(super) type Point = (u64, u64);

@@ -68,16 +68,6 @@ impl From<String> for Sentence {
     }
 }
 
-/// Workloads declare only the names of their functions, so the names decide.
-pub fn only_reads(operation: &Operation) -> bool {
-    let is_read =
-        |step: &wrack_history::Value| step.as_list().and_then(<[_]>::first) == Some(&"r".into());
-    match operation.function.as_str() {
-        "txn" => operation.argument.as_list().unwrap_or_default().iter().all(is_read),
-        function => function.starts_with("read") || matches!(function, "contains" | "poll"),
-    }
-}
-
 impl<'a> AnomalyContext<'a> {
     pub fn new(
         timeline: &'a Timeline<'a>,
@@ -90,7 +80,7 @@ impl<'a> AnomalyContext<'a> {
         let mut named = Vec::from_iter(named(timeline.run, anomaly));
         named.sort_by_key(|one| one.invoke.index);
         let (reads, changes): (Vec<&Operation>, Vec<_>) =
-            named.iter().copied().partition(|one| only_reads(one));
+            named.iter().copied().partition(|one| timeline.run.functions.only_reads(one));
         let read = reads.into_iter().filter(|one| one.is_ok()).max_by_key(|one| one.complete.ns);
         let stops = Stop::all(timeline, needed);
         let at_ns = time_of(timeline.run, anomaly);
@@ -196,6 +186,11 @@ impl<'a> AnomalyContext<'a> {
         changes.filter(move |one| one.is_ok() && one.result != false.into() && !is_shown(one))
     }
 
+    /// Whether the operation asks for no change.
+    pub fn only_reads(&self, operation: &Operation) -> bool {
+        self.timeline.run.functions.only_reads(operation)
+    }
+
     pub fn has_effect(&self, operation: &Operation) -> bool {
         self.timeline.noted(operation).any(|noted| matches!(noted.fact, Fact::Effect { .. }))
     }
@@ -243,17 +238,16 @@ impl<'a> AnomalyContext<'a> {
             .filter(|role| !role.is_exclusive() && role.name != self.timeline.group(answer.node));
         let name = role
             .map_or_else(|| name.clone(), |role| format!("{name} ({})", text::label(role.name)));
-        let words =
-            match (operation.is_ok(), only_reads(operation) || operation.result == false.into()) {
-                (true, false) => format!("{name} acknowledged {what} at {at}{how}"),
-                (true, true) => {
-                    format!(
-                        "{name} {} at {at}{how}",
-                        operation::answer(operation, self.timeline.run)
-                    )
-                }
-                (false, _) => format!("{name} answered {what} at {at}{how}: {}", result(operation)),
-            };
+        let words = match (
+            operation.is_ok(),
+            self.only_reads(operation) || operation.result == false.into(),
+        ) {
+            (true, false) => format!("{name} acknowledged {what} at {at}{how}"),
+            (true, true) => {
+                format!("{name} {} at {at}{how}", operation::answer(operation, self.timeline.run))
+            }
+            (false, _) => format!("{name} answered {what} at {at}{how}: {}", result(operation)),
+        };
         Some((answer, words))
     }
 

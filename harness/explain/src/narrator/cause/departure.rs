@@ -5,11 +5,11 @@
 //! still have the same trigger in both runs. Most of their differences only follow from earlier ones, so a later step is told
 //! only if it bears on the anomaly and shows a decision.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fact::UpdateName;
-use wrack_history::{Run, TraceKind};
+use wrack_history::{Fact, Run, TraceKind};
 
 use super::context::AnomalyContext;
 use super::difference::Difference;
@@ -41,23 +41,16 @@ impl<'s> Comparison<'s> {
         reference: &'s [Step<'s>],
         reference_run: &'s Run,
     ) -> Option<Self> {
-        let trigger = |step: &'s Step<'s>| {
-            (
-                step.ns(),
-                step.node(),
-                step.trigger.event.peer,
-                &step.trigger.kind,
-                step.trigger.content,
-            )
+        let key = |step: &'s Step<'s>| (step.ns(), step.node(), &step.trigger.kind);
+        let mut unpaired: BTreeMap<_, Vec<&Step<'_>>> = BTreeMap::new();
+        reference.iter().for_each(|step| unpaired.entry(key(step)).or_default().push(step));
+        let mut counterpart = |step: &'s Step<'s>| {
+            let alike = unpaired.get_mut(&key(step))?;
+            let index = alike.iter().position(|other| other.trigger.is_same(&step.trigger))?;
+            Some(alike.remove(index))
         };
-        let mut unpaired: BTreeMap<_, VecDeque<_>> = BTreeMap::new();
-        reference
-            .iter()
-            .for_each(|step| unpaired.entry(trigger(step)).or_default().push_back(step));
-        let pairs = own.iter().map(|step| Difference {
-            own: Some(step),
-            reference: unpaired.get_mut(&trigger(step)).and_then(VecDeque::pop_front),
-        });
+        let pairs =
+            own.iter().map(|step| Difference { own: Some(step), reference: counterpart(step) });
         let mut paired: Vec<_> = pairs.filter(Difference::is_real).collect();
         let first_own = paired.first().copied();
         paired.retain(|one| one.reference.is_some());
@@ -287,7 +280,7 @@ impl<'s> Comparison<'s> {
                 .filter(|tie| *tie >= Relevance::Operation)?;
             let is_habit = |action: &&'s Act<'s>| {
                 let edge = (trigger_of(context, step), action.kind.as_str());
-                action.kind != "role"
+                !action.is_fact(|fact| matches!(fact, Fact::Role { .. }))
                     && !reference.contains_key(&edge)
                     && (own[&edge] >= HABIT_MIN || tie == Relevance::Moment)
             };

@@ -4,7 +4,6 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{Anomaly, Run};
 
-use super::context::only_reads;
 use crate::narrator::named;
 
 /// Anomalies without operations are the same if they are so close in time.
@@ -42,8 +41,9 @@ pub(super) struct Identity<'a> {
 
 impl<'a> Identity<'a> {
     pub fn from_anomaly(anomaly: &'a Anomaly, run: &Run) -> Self {
-        let change =
-            named(run, anomaly).filter(|one| !only_reads(one)).max_by_key(|one| one.invoke);
+        let change = named(run, anomaly)
+            .filter(|one| !run.functions.only_reads(one))
+            .max_by_key(|one| one.invoke);
         let last = named(run, anomaly).max_by_key(|one| one.invoke);
         let last = last.filter(|one| change.is_none() || one.invoke.ns < run.phases.quiet_end_ns);
         let marks = change.into_iter().chain(last).map(|one| one.id).collect();
@@ -93,7 +93,8 @@ impl<'a> Identity<'a> {
 
 /// The anomaly, with only the first of its changes if it lists several that were lost independently of each other.
 pub(super) fn first_harm(anomaly: &Anomaly, run: &Run) -> Anomaly {
-    let (reads, changes): (Vec<_>, Vec<_>) = named(run, anomaly).partition(|one| only_reads(one));
+    let (reads, changes): (Vec<_>, Vec<_>) =
+        named(run, anomaly).partition(|one| run.functions.only_reads(one));
     let is_list = anomaly.counterexample.is_none()
         && !reads.is_empty()
         && changes.iter().all(|one| one.function == "add");

@@ -12,7 +12,7 @@ mod repeated;
 mod served;
 mod trails;
 
-use super::context::{AnomalyContext, Sentence, only_reads};
+use super::context::{AnomalyContext, Sentence};
 
 #[derive(Default)]
 pub(super) struct Explanation {
@@ -67,7 +67,7 @@ pub(super) fn explain(context: &AnomalyContext<'_>) -> (Option<usize>, Explanati
 fn interrupted(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let last = &context.named[context.named.len().saturating_sub(2)..];
     let mut sentences = Vec::from_iter(last.iter().filter_map(|one| {
-        match only_reads(one) {
+        match context.only_reads(one) {
             true => context
                 .timeline
                 .origin(one)

@@ -1,23 +1,22 @@
 //! The runs that a cause is read from: the run itself with its messages, and the same seed on other variants.
 
-use wrack_history::Run;
+use wrack_history::{Run, TraceKind};
 use wrack_runner::{Case, RunRequest, Sampling};
 use wrack_scenario::Expectation;
-use wrack_sim::Recording;
-use wrack_sim::TraceLevel;
+use wrack_sim::{TraceLevel, TypedRecording};
 
-/// The memory for the texts of one run. A run that would need more has no steps.
+/// The memory for the trace of one run. A run that would need more has no steps.
 const BYTES_MAX: u64 = 300 << 20;
-/// What an event takes beside its text.
+/// What an event takes beside its message.
 const EVENT_BYTES: u64 = 250;
-/// The size of the texts is estimated from this many windows, which cover one part in `SAMPLED_ONE_IN` of the run.
+/// The size of the trace is estimated from this many windows, which cover one part in `SAMPLED_ONE_IN` of the run.
 const WINDOWS: u64 = 50;
 const SAMPLED_ONE_IN: u64 = 20;
 /// The number of variants with which a run is compared.
 const REFERENCES_MAX: usize = 3;
 
-/// The run with all its events, and with their texts if they fit into memory. `None` if it is not the same again.
-pub(super) fn again(case: Case<'_>, run: &Run) -> Option<Recording> {
+/// The run with all its events, and with their contents if they fit into memory. `None` if it is not the same again.
+pub(super) fn again(case: Case<'_>, run: &Run) -> Option<TypedRecording> {
     let execute = |trace, sampling| {
         RunRequest { trace, sampling, ..RunRequest::repeating(case, run) }.execute().recording
     };
@@ -25,14 +24,17 @@ pub(super) fn again(case: Case<'_>, run: &Run) -> Option<Recording> {
     let ends = (1..=WINDOWS).map(|number| number * every_ns);
     let windows = ends.map(|ns| (ns - every_ns / SAMPLED_ONE_IN, ns)).collect();
     let sampling = Sampling { windows, step_ns: end_ns };
-    let sample = execute(TraceLevel::Texts, Some(&sampling)).trace.texts;
-    let bytes: u64 = sample.into_iter().map(|text| text.len() as u64 + EVENT_BYTES).sum();
+    let sample = execute(TraceLevel::Texts, Some(&sampling)).trace;
+    // All events of a message share its content.
+    let sent = sample.with_contents().filter(|(event, _)| event.kind == TraceKind::Send);
+    let of_messages: usize = sent.filter_map(|(_, content)| Some(content.message()?.bytes())).sum();
+    let bytes = of_messages as u64 + sample.events.len() as u64 * EVENT_BYTES;
     let fits = bytes * SAMPLED_ONE_IN <= BYTES_MAX;
     let recording = execute(if fits { TraceLevel::Texts } else { TraceLevel::Events }, None);
     (format!("{:016x}", recording.trace_hash) == run.trace_hash).then_some(recording)
 }
 
-/// The runs of the seed on the design's other variants that are not broken, with their texts.
+/// The runs of the seed on the design's other variants that are not broken, with their contents.
 pub(super) fn references(case: Case<'_>, seed: u64) -> Vec<Run> {
     let variants = case.design.info.variants.iter();
     let sound = variants.filter(|one| !one.broken && one.name != case.variant.variant);

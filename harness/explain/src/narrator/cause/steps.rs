@@ -3,8 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::fact::UpdateName;
-use wrack_history::{Anomaly, Fact, FactRecord, NodeIndex, SmolStr, TraceEvent, TraceKind};
-use wrack_sim::chance::Digest;
+use wrack_history::term::{Serialised, Term};
+use wrack_history::typed_trace::{EventContent, MessageContent};
+use wrack_history::{
+    Anomaly, Fact, FactRecord, NodeIndex, SmolStr, TraceEvent, TraceKind, TracedMessage,
+};
 
 use crate::narrator::Timeline;
 
@@ -14,8 +17,7 @@ pub(super) const MERGED_AGAIN: &str = "merged again";
 /// An event of a node.
 pub(super) struct Act<'a> {
     pub event: &'a TraceEvent,
-    /// The `Debug` text of its message or fact.
-    pub content: &'a str,
+    pub content: &'a EventContent,
     /// What it has in common with like events: the kind of a message or a fact, the function of a request.
     pub kind: SmolStr,
     /// The operations that it carries, answers or is about.
@@ -34,9 +36,30 @@ pub(super) struct Step<'a> {
     pub actions: Vec<Act<'a>>,
 }
 
-impl Act<'_> {
+impl<'a> Act<'a> {
+    fn new(event: &'a TraceEvent, content: &'a EventContent, kind: impl Into<SmolStr>) -> Self {
+        let kind = kind.into();
+        Self { event, content, kind, operations: Vec::new(), fact: None }
+    }
+
+    /// Whether both have the same peer and content. The names of timers do not count: variants may name them differently.
     pub fn is_same(&self, other: &Act<'_>) -> bool {
-        (self.event.peer, self.content) == (other.event.peer, other.content)
+        let are_timers = [self, other].iter().all(|act| act.event.kind == TraceKind::Timer);
+        self.event.peer == other.event.peer && (are_timers || self.content == other.content)
+    }
+
+    /// Its message or its fact as a tree.
+    pub fn term(&self) -> Term {
+        match self.content {
+            EventContent::Message(message) => message.term(),
+            EventContent::Fact(fact) => Serialised::from_value(fact).term,
+            _ => Term::NIL,
+        }
+    }
+
+    /// Whether it is a fact for which this holds.
+    pub fn is_fact(&self, holds: impl Fn(&Fact) -> bool) -> bool {
+        self.fact.is_some_and(|record| holds(&record.fact))
     }
 
     /// Whether both do the same with the same operations, or are equal if they have none.
@@ -60,7 +83,7 @@ impl Act<'_> {
     }
 
     pub fn has_key_of(&self, anomaly: &Anomaly) -> bool {
-        anomaly.key.as_ref().is_some_and(|key| self.content.contains(&format!("{key:?}")))
+        anomaly.key.as_ref().is_some_and(|key| self.term().contains_text(key))
     }
 
     pub fn shares(&self, operations: &[u64]) -> bool {
@@ -78,23 +101,22 @@ impl Step<'_> {
     }
 }
 
-/// The steps in order of time. The timeline has all facts. Empty unless its trace has texts and messages.
+/// The steps in order of time. The timeline has all facts. Empty unless its trace has contents and messages.
 pub(super) fn from_timeline<'a>(timeline: &Timeline<'a>) -> Vec<Step<'a>> {
-    let Timeline { run, facts, trace, .. } = *timeline;
+    let Timeline { facts, trace, .. } = *timeline;
     if trace.messages.is_empty() {
         return Vec::new();
     }
-    let situation = |name: &'a SmolStr| (Digest::of(&Fact::Sometimes { name: name.clone() }), name);
     let mut reader = Reader {
         timeline,
         facts: facts.iter(),
-        situations: run.sometimes.keys().map(situation).collect(),
         requests: BTreeMap::new(),
         merged: BTreeSet::new(),
     };
     let (mut steps, mut roles) = (Vec::<Step<'a>>::new(), vec![""; timeline.servers().into()]);
-    for (event, text) in trace.events.iter().zip(&trace.texts) {
-        let Some(act) = reader.act(event, text).filter(|_| timeline.is_server(event.node)) else {
+    for (event, content) in trace.with_contents() {
+        let Some(act) = reader.act(event, content).filter(|_| timeline.is_server(event.node))
+        else {
             continue;
         };
         let role = &mut roles[usize::from(event.node)];
@@ -137,65 +159,61 @@ pub(super) fn before<'s, 'a>(
 struct Reader<'r, 'a> {
     timeline: &'r Timeline<'a>,
     facts: std::slice::Iter<'a, FactRecord>,
-    /// The name of each situation, by the digest that its events have.
-    situations: BTreeMap<u64, &'a SmolStr>,
     /// The operation of each request, by its client and its number, which the response repeats.
-    requests: BTreeMap<(NodeIndex, &'a str), u64>,
+    requests: BTreeMap<(NodeIndex, u64), u64>,
     /// The updates that each node has merged since it booted.
     merged: BTreeSet<(NodeIndex, UpdateName)>,
 }
 
 impl<'a> Reader<'_, 'a> {
     /// `None` for events that are not a node's own.
-    fn act(&mut self, event: &'a TraceEvent, text: &'a str) -> Option<Act<'a>> {
-        let plain = |content, kind: &str| {
-            Some(Act { event, content, kind: kind.into(), operations: Vec::new(), fact: None })
-        };
-        match event.kind {
-            TraceKind::Send | TraceKind::Deliver => self.message(event, text.split_once(": ")?.1),
-            TraceKind::Note => self.note(event, text.split_once(" notes ")?.1),
-            TraceKind::Timer => plain("", "timer"),
-            TraceKind::Synced if text.contains("Err(") => plain("failed", "failed sync"),
-            TraceKind::Synced => plain("", "sync"),
-            TraceKind::Boot => {
-                self.merged.retain(|(node, _)| *node != event.node);
-                plain("", "boot")
+    fn act(&mut self, event: &'a TraceEvent, content: &'a EventContent) -> Option<Act<'a>> {
+        let plain = |kind: &'static str| Some(Act::new(event, content, kind));
+        match (event.kind, content) {
+            (TraceKind::Send | TraceKind::Deliver, _) => self.message(event, content),
+            (_, EventContent::Fact(fact)) if let Fact::Sometimes { name } = &**fact => {
+                Some(Act::new(event, content, format!("{name:?}")))
             }
-            TraceKind::Resume => plain("", "resume"),
-            TraceKind::Control => plain(text.split_once(' ')?.1, "control"),
+            (TraceKind::Note, _) => self.note(event, content),
+            (TraceKind::Timer, _) => plain("timer"),
+            (_, EventContent::Sync(Err(_))) => plain("failed sync"),
+            (_, EventContent::Sync(Ok(()))) => plain("sync"),
+            (TraceKind::Boot, _) => {
+                self.merged.retain(|(node, _)| *node != event.node);
+                plain("boot")
+            }
+            (TraceKind::Resume, _) => plain("resume"),
+            (TraceKind::Control, _) => plain("control"),
             _ => None,
         }
     }
 
-    fn message(&mut self, event: &'a TraceEvent, content: &'a str) -> Option<Act<'a>> {
-        let message = self.timeline.trace.message(event)?;
-        let (mut kind, mut operations) = (message.kind.clone(), message.operations.clone());
-        let after = |label| content.split_once(label)?.1.split([',', '(']).next();
-        if content.starts_with("Request(") {
-            let operation = *operations.first()?;
-            if event.kind == TraceKind::Send {
-                self.requests.entry((event.node, after("number: ")?)).or_insert(operation);
+    fn message(&mut self, event: &'a TraceEvent, content: &'a EventContent) -> Option<Act<'a>> {
+        let TracedMessage { kind, operations } = self.timeline.trace.message(event)?;
+        let mut act =
+            Act { operations: operations.clone(), ..Act::new(event, content, kind.clone()) };
+        match content.message()? {
+            MessageContent::Request { number, .. } => {
+                let id = *operations.first()?;
+                if event.kind == TraceKind::Send {
+                    self.requests.entry((event.node, *number)).or_insert(id);
+                }
+                if let Some(operation) = self.timeline.run.history.operation(id) {
+                    act.kind = operation.function.clone();
+                }
             }
-            kind = self
-                .timeline
-                .run
-                .history
-                .operation(operation)
-                .map_or(kind, |one| one.function.clone());
-        } else if content.starts_with("Response(") {
-            operations.extend(self.requests.get(&(event.peer, after("number: ")?)));
-            kind = after("reply: ")?.into();
+            MessageContent::Response { number, kind, .. } => {
+                act.operations.extend(self.requests.get(&(event.peer, *number)));
+                act.kind = kind.clone();
+            }
+            MessageContent::Data(_) | MessageContent::Text(_) => {}
         }
-        Some(Act { event, content, kind, operations, fact: None })
+        Some(act)
     }
 
-    fn note(&mut self, event: &'a TraceEvent, content: &'a str) -> Option<Act<'a>> {
-        if let Some(name) = self.situations.get(&event.detail) {
-            let kind = format!("{name:?}").into();
-            return Some(Act { event, content, kind, operations: Vec::new(), fact: None });
-        }
+    fn note(&mut self, event: &'a TraceEvent, content: &'a EventContent) -> Option<Act<'a>> {
         let record = self.facts.next()?;
-        let (kind, operations) = match &record.fact {
+        let (kind, operations): (SmolStr, _) = match &record.fact {
             Fact::Booted { .. } | Fact::Crashed | Fact::Paused | Fact::Resumed => return None,
             Fact::Delivered { updates, .. } => {
                 let known = updates.iter().filter(|one| !self.merged.insert((event.node, **one)));
@@ -213,6 +231,6 @@ impl<'a> Reader<'_, 'a> {
             fact @ Fact::Custom { name, .. } => (name.clone(), Vec::from_iter(fact.operation())),
             fact => (fact.kind().into(), Vec::from_iter(fact.operation())),
         };
-        Some(Act { event, content, kind, operations, fact: Some(record) })
+        Some(Act { operations, fact: Some(record), ..Act::new(event, content, kind) })
     }
 }

@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-use wrack_checkers::MemberEvent;
+use wrack_history::event::Event;
 use wrack_history::fault::{ResolvedFault, failpoints};
 use wrack_history::stack::{FaultBacktrace, Hit};
-use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr, fact::Observed};
+use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
 use wrack_plain_text::stack;
 use wrack_plain_text::text::moment;
 
@@ -22,8 +22,8 @@ pub(super) struct Stop<'a> {
     pub hit: Hit,
     /// The failpoint of a design at which the node stopped.
     pub failpoint: Option<&'a str>,
-    /// The fact with the stack of a member.
-    stack: Option<&'a Fact>,
+    /// Where a member stood.
+    stack: Option<&'a FaultBacktrace>,
     /// The place of its fault.
     pub fault: usize,
 }
@@ -38,7 +38,13 @@ impl<'a> Stop<'a> {
                 .filter_map(|one| Self::from_fact(timeline, one, faults))
                 .collect();
         }
-        let stops = timeline.facts.iter().filter_map(|one| Self::of_member(timeline, one));
+        let of_facts =
+            timeline.facts.iter().filter_map(|one| Self::of_fact_of_member(timeline, one));
+        let is_stall = |one: &&Event| one.backtrace().is_some_and(|stood| stood.hit == Hit::Stall);
+        let stalls = timeline.run.events.iter().filter(is_stall);
+        let stalls =
+            stalls.filter_map(|one| Self::of_member(timeline, one.node, one.ns, &[Hit::Stall]));
+        let stops = of_facts.chain(stalls);
         let mut stops = Vec::from_iter(stops.filter(|stop| faults.contains(&stop.fault)));
         stops.sort_by_key(|stop| stop.ns);
         stops
@@ -67,33 +73,36 @@ impl<'a> Stop<'a> {
         Some(Self { node, ns, hit, failpoint, stack: None, fault })
     }
 
-    /// The stop of a member of a running system, with the fault whose time fits best.
-    fn of_member(timeline: &Timeline<'a>, record: &'a FactRecord) -> Option<Self> {
+    /// The stop that a fact of a member of a running system tells of. An exit is none.
+    fn of_fact_of_member(timeline: &Timeline<'a>, record: &FactRecord) -> Option<Self> {
         let FactRecord { node, ns, .. } = *record;
-        let own = timeline.facts.iter().filter(|one| one.node == node);
-        let is_exit = |one: &FactRecord| {
-            one.ns == ns
-                && matches!(MemberEvent::from_fact(&one.fact), Some(MemberEvent::Exited(_)))
-        };
-        let hits: &[Hit] = match &record.fact {
-            Fact::Crashed if !own.clone().any(is_exit) => &[Hit::Crash, Hit::PowerFailure],
+        let is_exit = |one: &Event| (one.node, one.ns) == (node, ns) && one.exit().is_some();
+        let hits: &[Hit] = match record.fact {
+            Fact::Crashed if !timeline.run.events.iter().any(is_exit) => {
+                &[Hit::Crash, Hit::PowerFailure]
+            }
             Fact::Paused => &[Hit::Pause],
-            other if stood(other)?.hit == Hit::Stall => &[Hit::Stall],
             _ => return None,
         };
-        let near = own.filter(|one| one.ns.abs_diff(ns) <= NOTICED_NS);
-        let stacks = near.filter(|one| stood(&one.fact).is_some_and(|it| hits.contains(&it.hit)));
-        let stack = stacks.min_by_key(|one| one.ns.abs_diff(ns));
-        let (hit_ns, stack) = (stack.map_or(ns, |one| one.ns), stack.map(|one| &one.fact));
-        let (name, seen) = (&timeline.run.nodes[usize::from(node)], stack.and_then(stood));
+        Self::of_member(timeline, node, ns, hits)
+    }
+
+    /// The stop of a member in one of these ways, with the fault whose time fits best.
+    fn of_member(timeline: &Timeline<'a>, node: NodeIndex, ns: u64, hits: &[Hit]) -> Option<Self> {
+        let events = timeline.run.events.iter();
+        let near = events.filter(|one| one.node == node && one.ns.abs_diff(ns) <= NOTICED_NS);
+        let stacks = near.filter(|one| one.backtrace().is_some_and(|it| hits.contains(&it.hit)));
+        let nearest = stacks.min_by_key(|one| one.ns.abs_diff(ns));
+        let hit_ns = nearest.map_or(ns, |one| one.ns);
+        let stack = nearest.and_then(Event::backtrace);
+        let name = &timeline.run.nodes[usize::from(node)];
         let fitting = timeline.run.faults.iter().enumerate().filter_map(|(at, fault)| {
             let hit = hit_of(fault).filter(|hit| hits.contains(hit))?;
             let along = fault.settings.target("along");
             let is_aimed = fault.nodes.is_empty() || fault.nodes.contains(name) || along.is_some();
             // Wrack can notice several failpoints at once.
-            let is_unlike = seen
-                .as_ref()
-                .map(|seen| (seen.hit != hit, fault.settings.choice("point") != point(seen)));
+            let is_unlike =
+                stack.map(|seen| (seen.hit != hit, fault.settings.choice("point") != point(seen)));
             Some((distance_ns(fault, ns).filter(|_| is_aimed)?, is_unlike, at, hit))
         });
         let (.., fault, hit) = fitting.min()?;
@@ -112,15 +121,14 @@ impl<'a> Stop<'a> {
 
     /// The failpoint of the place at which a member stood.
     pub fn point(self) -> Option<SmolStr> {
-        point(&stood(self.stack?)?)
+        point(self.stack?)
     }
 
     /// Why the line at which it stood is not known, without the remedy, which a note has.
     pub fn lack(self) -> Option<String> {
-        let stack = stood(self.stack?)?.stack;
+        let stack = &self.stack?.stack;
         let has_line = stack.frames.iter().any(|frame| frame.is_own && frame.line > 0);
-        let why = stack.lack.split(": ").next().filter(|why| !has_line && !why.is_empty());
-        why.map(Into::into)
+        stack.missing.as_ref().filter(|_| !has_line).map(stack::missing)
     }
 }
 
@@ -135,21 +143,15 @@ impl fmt::Display for Stop<'_> {
         };
         let point = self.failpoint.map(|name| format!(" at `{name}`")).unwrap_or_default();
         write!(to, "{verb}{point} at {}", moment(self.ns))?;
-        match self.stack.and_then(stood).map(|stood| stack::in_cause(&stood)) {
-            Some(place) if place.starts_with("in ") => write!(to, " {place}"),
-            Some(place) => write!(to, ", {place}"),
-            None => Ok(()),
-        }
+        let Some(stood) = self.stack else { return Ok(()) };
+        let has_moved_on = stood.passed_ns.is_some() && stood.place.is_some();
+        write!(to, "{} {}", if has_moved_on { "," } else { "" }, stack::in_cause(stood))
     }
 }
 
 fn point(stood: &FaultBacktrace) -> Option<SmolStr> {
     let (id, _) = stood.place.filter(|_| stood.passed_ns.is_none())?;
     Some(format!("{}{id:08x}", failpoints::PLACE).into())
-}
-
-fn stood(fact: &Fact) -> Option<FaultBacktrace> {
-    if let Observed::Stack(stood) = Observed::of(fact)? { Some(stood) } else { None }
 }
 
 /// How a fault stops the members of a running system, if it does.

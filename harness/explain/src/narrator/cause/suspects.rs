@@ -12,7 +12,6 @@ use wrack_history::stack::Hit;
 use wrack_history::{Anomaly, NodeIndex, Operation, Run};
 use wrack_plain_text::trail;
 
-use super::context::only_reads;
 use super::identity::first_harm;
 use super::stop::Stop;
 use crate::narrator::{Timeline, named, time_of};
@@ -71,7 +70,9 @@ pub fn find_all(timeline: &Timeline<'_>, anomaly: &Anomaly) -> Vec<Suspect> {
 /// The operations of an anomaly that change something; of several that were lost independently, only the first.
 pub fn changes<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<&'a Operation> {
     let is_outage = wrack_checkers::profile(&anomaly.code).is_liveness;
-    named(run, &first_harm(anomaly, run)).filter(|one| !is_outage && !only_reads(one)).collect()
+    named(run, &first_harm(anomaly, run))
+        .filter(|one| !is_outage && !run.functions.only_reads(one))
+        .collect()
 }
 
 /// The index of the most likely one.
@@ -96,7 +97,8 @@ impl Reach {
         let trail = trail::of(run, anomaly);
         let begins = changes.map(|one| one.invoke.ns).chain(trail.iter().map(|(one, _)| one.ns));
         // What is left undone is dated by its operation, and only the end of the run shows it.
-        let has_seen = |one: &Operation| is_outage || only_reads(one) || !one.result.is_nil();
+        let has_seen =
+            |one: &Operation| is_outage || run.functions.only_reads(one) || !one.result.is_nil();
         let is_undone = named.clone().next().is_some() && !named.clone().any(has_seen);
         let completed = named.clone().filter(|one| one.is_ok()).map(|one| one.complete.ns);
         let until_ns = completed.fold(time_of(run, anomaly), u64::max);

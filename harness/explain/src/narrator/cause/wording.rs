@@ -2,15 +2,15 @@
 
 mod acts;
 
-use wrack_history::TraceKind;
 use wrack_history::duration::{MILLISECOND, SECOND};
+use wrack_history::{SmolStr, TraceKind};
 
 use wrack_plain_text::text::moment;
 
 use super::context::AnomalyContext;
+use super::contrast::{Contrast, Part};
 use super::difference::Difference;
 use super::steps::{self, Act, Step};
-use super::term::Term;
 
 /// How much later the other run may do the same: with the same operation, and with a message that has none.
 const LATE_NS: u64 = SECOND;
@@ -18,7 +18,7 @@ const LATE_UNTAGGED_NS: u64 = 200 * MILLISECOND;
 /// A timer or a sync that the two runs have so close to each other is the same.
 const SHIFT_NS: u64 = 5 * MILLISECOND;
 
-/// Deeds of at most so many characters are told whole for both runs.
+/// Actions of at most so many characters are told whole for both runs.
 const SHORT: usize = 80;
 
 pub(super) struct Wording<'s> {
@@ -50,14 +50,12 @@ impl<'s> Wording<'s> {
         }
     }
 
-    /// The label of the part in which a step differs, if only its content does.
-    pub fn contrasted(&self, difference: &Difference<'_>) -> Option<String> {
+    /// The kind of the action in which a step differs, and the label of the part, if only its content does.
+    pub fn contrasted(&self, difference: &Difference<'_>) -> Option<(SmolStr, SmolStr)> {
         let [own, other] = difference.actions();
-        let (action, _, [part, _]) =
+        let (action, _, contrast) =
             self.contrast(&own, &other).filter(|_| !difference.is_decision())?;
-        let label =
-            part.split_once(": ").map(|(label, _)| label).filter(|label| !label.contains(' '));
-        Some(format!("{} {}", action.kind, label.unwrap_or_default()))
+        Some((action.kind.clone(), contrast.label))
     }
 
     /// A step, and what the reference does with its trigger.
@@ -90,11 +88,11 @@ impl<'s> Wording<'s> {
     }
 
     /// The label of the part in which a step differs, also if that is an identifier or a digest.
-    pub fn differing_label<'d>(&self, difference: &Difference<'d>) -> Option<&'d str> {
+    pub fn differing_label(&self, difference: &Difference<'_>) -> Option<SmolStr> {
         let [own, other] = difference.actions();
         let mut pairs = own.into_iter().zip(other);
         pairs.find_map(|(own, other)| {
-            Term::parse(own.content).label_of_difference(&Term::parse(other.content))
+            Part::whole(&own.term()).label_of_difference(Part::whole(&other.term())).map(Into::into)
         })
     }
 
@@ -151,7 +149,7 @@ impl<'s> Wording<'s> {
             return format!("at {at}, {name} of the {reference} {does}{later}");
         }
         let later = later.unwrap_or_default();
-        match (sequel(step, omitted, self.own), step.actions.is_empty()) {
+        match (actions_after_sync(step, omitted, self.own), step.actions.is_empty()) {
             (Some(actions), _) => {
                 let opening = self.opening(
                     difference.reference.filter(|one| one.ns() == step.ns()).unwrap_or(step),
@@ -178,12 +176,13 @@ impl<'s> Wording<'s> {
                 format!("a different value than the {reference} has after the same updates");
             return format!("{merges}. That gives {key} {result}");
         }
-        let Some((action, counterpart, [part, other_part])) = self.contrast(&own, &other) else {
+        let Some((action, counterpart, contrast)) = self.contrast(&own, &other) else {
             let label = self.differing_label(difference);
             let what =
                 label.map_or("different content".into(), |label| format!("a different `{label}`"));
             return format!("{}, with {what} than the {reference}", self.actions(own, self.own));
         };
+        let [part, other_part] = contrast.words;
         match [self.actions([action], self.own), self.actions([counterpart], self.reference)] {
             [did, does] if did != does && did.len() <= SHORT => {
                 format!("{did}. The {reference} instead {does}")
@@ -197,13 +196,13 @@ impl<'s> Wording<'s> {
         &self,
         own: &[&'d Act<'d>],
         other: &[&'d Act<'d>],
-    ) -> Option<(&'d Act<'d>, &'d Act<'d>, [String; 2])> {
+    ) -> Option<(&'d Act<'d>, &'d Act<'d>, Contrast)> {
         own.iter().find_map(|action| {
             let counterpart = other
                 .iter()
                 .find(|one| (&one.kind, one.event.peer) == (&action.kind, action.event.peer))?;
-            let parts = Term::parse(action.content)
-                .contrast(&Term::parse(counterpart.content), self.context.timeline.run)?;
+            let parts = Part::whole(&action.term())
+                .contrast(Part::whole(&counterpart.term()), self.context.timeline.run)?;
             Some((*action, *counterpart, parts))
         })
     }
@@ -230,7 +229,7 @@ impl<'s> Wording<'s> {
 
 /// What a node does after a sync, in the place of the actions that it left out: with their operations, or else in answer to
 /// its trigger. `None` if that is just those actions.
-fn sequel<'s>(
+fn actions_after_sync<'s>(
     step: &Step<'_>,
     omitted: &[&Act<'_>],
     steps: &'s [Step<'s>],

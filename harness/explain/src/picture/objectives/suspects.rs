@@ -7,8 +7,8 @@ use std::cmp::Reverse;
 
 use wrack_history::Run;
 use wrack_history::duration::{MILLISECOND, SECOND};
+use wrack_history::objective_chart::Blame;
 use wrack_metrics::{Fold, Samples};
-use wrack_plain_text::objective::Blame;
 
 use super::Sampled;
 

@@ -1,8 +1,8 @@
-//! Courses and blame in runs whose scenarios give the answer.
+//! Curves and blame in runs whose scenarios give the answer.
 
 use wrack_history::Run;
 use wrack_history::duration::SECOND;
-use wrack_plain_text::objective::{Blame, Course};
+use wrack_history::objective_chart::Blame;
 use wrack_runner::{Case, Catalogue};
 
 use super::{suspects, trials};
@@ -42,7 +42,7 @@ fn on<T>(sections: &[&str], look: impl Fn(Case<'_>, Run) -> T) -> T {
 fn blames(sections: &[&str]) -> [Blame; 2] {
     on(sections, |case, run| {
         let untested = suspects::blame(&run, &trials::repeated(case, 0)[0]);
-        [Blame::of(&run.picture, 0), untested].map(|blame| blame.expect(&run.slos[0].observed))
+        [run.picture.blame(0), untested].map(|blame| blame.expect(&run.slos[0].observed))
     })
 }
 
@@ -81,7 +81,7 @@ fn no_fault_is_blamed_for_a_miss_that_needs_none() {
 #[test]
 fn the_lag_of_an_event_in_an_outage_is_the_rest_of_that_outage() {
     on(&[OUTBOX, LAG, "[[slo]]\nmetric = 'peak-backlog'\nat_most = 9\n", &cut(4, 12)], |_, run| {
-        let points = |place| Course::of(&run.picture, place).unwrap().points;
+        let points = |place| run.picture.curve(place).unwrap().points.clone();
         for (ns, lag) in points(0).into_iter().filter(|(ns, _)| (4..12).contains(&(ns / SECOND))) {
             assert!(
                 (ns + lag.unwrap() as u64).abs_diff(12 * SECOND) < 2 * SECOND,

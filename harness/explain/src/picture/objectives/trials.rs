@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 
 use wrack_history::Run;
+use wrack_history::objective_chart::Blame;
 use wrack_metrics::Fold;
-use wrack_plain_text::objective::Blame;
 use wrack_runner::{Case, RunRequest, result};
 use wrack_scenario::Scenario;
 

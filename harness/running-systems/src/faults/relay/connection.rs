@@ -12,6 +12,7 @@ use super::Inner;
 use super::faults::Action;
 use super::request::{self, Head};
 use crate::cluster::provider;
+use wrack_history::event::HttpFault;
 
 /// The bytes that are under way between a relay and its provider.
 const PIPE_BYTES: usize = 64 << 10;
@@ -86,7 +87,11 @@ impl Connection {
     /// Carries requests and answers until one side closes the connection.
     pub async fn carry(mut self) -> io::Result<()> {
         while let Some(Hit { head, bytes, action }) = self.pass().await? {
-            self.relay.log(&format!("wrack: {} {} {action}", head.method, head.path));
+            self.relay.log_fault(HttpFault {
+                method: head.method.as_str().into(),
+                path: head.path.as_str().into(),
+                action: action.kind(),
+            });
             if head.is_expecting {
                 self.caller.to.write_all(b"HTTP/1.1 100 Continue\r\n\r\n").await?;
             }

@@ -1,13 +1,13 @@
 //! The active faults of a relay, which decide what happens to each request.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::watch;
 use wrack_history::Settings;
-use wrack_history::duration::{SECOND, format};
+use wrack_history::duration::SECOND;
+use wrack_history::event::HttpAction;
 use wrack_nemesis::http_failure;
 use wrack_scenario::system::matches;
 use wrack_sim::Stream;
@@ -96,15 +96,14 @@ impl Active {
     }
 }
 
-impl fmt::Display for Action {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Action {
+    /// What a log says of it.
+    pub fn kind(&self) -> HttpAction {
         match self {
-            Self::Status(status) => write!(f, "is not executed, and gets {status}"),
-            Self::Lose(_) => f.write_str("loses its answer"),
-            Self::Delay(delay) => {
-                write!(f, "gets its answer {} late", format(delay.as_nanos() as u64))
-            }
-            Self::Duplicate => f.write_str("is delivered twice"),
+            Self::Status(status) => HttpAction::Status(*status),
+            Self::Lose(_) => HttpAction::Lose,
+            Self::Delay(delay) => HttpAction::Delay { ns: delay.as_nanos() as u64 },
+            Self::Duplicate => HttpAction::Duplicate,
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 use serde_json::Value as Json;
-use wrack_checkers::Assertion;
+use wrack_history::event::Assertion;
 use wrack_history::{Fact, SmolStr};
 
 /// The number of characters of details that an anomaly shows.

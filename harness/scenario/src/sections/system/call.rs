@@ -7,7 +7,7 @@ use wrack_history::SmolStr;
 
 use super::{filled, judge_names};
 use crate::fields::{Fields, Item};
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::secret::is_placeholder;
 use crate::suggestion::position;
 use crate::system::{Call, Condition, PROTOCOLS, protocol};
@@ -27,7 +27,7 @@ pub(super) fn inherited(fields: &mut Fields, outer: &Call, names: &[&str]) -> Ca
     for (name, span, item) in headers.entries() {
         if !name.chars().all(|c| c.is_ascii_alphanumeric() || "!#$%&'*+-.^_`|~".contains(c)) {
             let title = format!("`{name}` cannot be the name of a header field");
-            headers.report(Mistake::new(span, title, "use letters, digits and `-`"));
+            headers.report(ParseError::new(span, title, "use letters, digits and `-`"));
         }
         let text = headers.keep(name, filled(item, names));
         call.headers.extend(text.map(|text| (name.to_ascii_lowercase(), text)));
@@ -89,63 +89,63 @@ fn kept(fields: &mut Fields) -> BTreeMap<String, String> {
 }
 
 /// A text that is sent. Braces around a known name in another spelling would be sent as they are.
-fn sent(item: &Item, names: &[&str]) -> Result<String, Mistake> {
+fn sent(item: &Item, names: &[&str]) -> Result<String, ParseError> {
     let text = filled(item, names)?;
     let insides = text.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
     for inside in insides {
         let name = inside.trim().to_ascii_lowercase().replace('-', "_");
         if name != inside && names.contains(&name.as_str()) {
             let title = format!("unknown placeholder `{{{inside}}}`");
-            let mistake = Mistake::new(item.span(), title, "no such placeholder");
+            let mistake = ParseError::new(item.span(), title, "no such placeholder");
             return Err(mistake.help(format!("did you mean `{{{name}}}`?")));
         }
     }
     Ok(text)
 }
 
-fn judge_http(call: &Call, item: &Item) -> Result<(), Mistake> {
+fn judge_http(call: &Call, item: &Item) -> Result<(), ParseError> {
     let (method, path) = call.request.split_once(' ').unwrap_or_default();
     let is_method = !method.is_empty() && method.chars().all(|c| c.is_ascii_uppercase());
     if !is_method || path.contains(' ') {
-        let mistake = Mistake::new(item.span(), "not a request", "expected a method and a path");
+        let mistake = ParseError::new(item.span(), "not a request", "expected a method and a path");
         return Err(mistake.help("such as \"GET /kv/{key}\""));
     }
     if call.url.is_empty() && path.starts_with('/') {
-        let mistake = Mistake::new(item.span(), "the request has no `url`", "only a path");
+        let mistake = ParseError::new(item.span(), "the request has no `url`", "only a path");
         return Err(mistake.help("add one, such as `url = \"http://{address}:8080\"`"));
     }
     match call.url.is_empty() || path.starts_with(['/', '{']) {
         true => Ok(()),
-        false => Err(Mistake::new(item.span(), "a path begins with `/`", "follows the `url`")),
+        false => Err(ParseError::new(item.span(), "a path begins with `/`", "follows the `url`")),
     }
 }
 
 /// A URL with a protocol that clients can use.
-fn url(item: &Item, names: &[&str]) -> Result<String, Mistake> {
+fn url(item: &Item, names: &[&str]) -> Result<String, ParseError> {
     let url = filled(item, names)?;
     position("protocol", protocol(&url), item.span(), &PROTOCOLS)?;
     Ok(url)
 }
 
 /// One path, or the two paths of pairs. The empty path leads to the whole response.
-fn paths(item: &Item) -> Result<Vec<String>, Mistake> {
+fn paths(item: &Item) -> Result<Vec<String>, ParseError> {
     let path = |item: &Item| value::text(item).map(|path| path.trim().to_owned());
     match item.get_ref().as_array() {
         None => Ok(vec![path(item)?]),
         Some(items) if items.len() == 2 => items.iter().map(path).collect(),
-        Some(_) => Err(Mistake::new(item.span(), "expected one path or two", "pairs have two")),
+        Some(_) => Err(ParseError::new(item.span(), "expected one path or two", "pairs have two")),
     }
 }
 
 /// One of these numbers, or the error code of a database.
-fn code(item: &Item, numbers: RangeInclusive<i64>) -> Result<SmolStr, Mistake> {
+fn code(item: &Item, numbers: RangeInclusive<i64>) -> Result<SmolStr, ParseError> {
     match item.get_ref().as_str() {
         Some(code) => Ok(code.into()),
         None => Ok(value::whole(item, *numbers.start(), *numbers.end())?.to_string().into()),
     }
 }
 
-pub(super) fn codes(item: &Item) -> Result<Vec<SmolStr>, Mistake> {
+pub(super) fn codes(item: &Item) -> Result<Vec<SmolStr>, ParseError> {
     let code = |item: &Item| code(item, STATUSES_AND_EXIT_CODES);
     value::list(item, "a list of statuses or error codes", code)
 }

@@ -2,7 +2,7 @@
 
 use super::{exclude, filled, texts_of};
 use crate::fields::{Fields, Item};
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::system::{Build, Container, ImageSource, Mount, Mounted, STOP_SIGNALS};
 use crate::value;
 
@@ -27,7 +27,7 @@ pub(super) fn read(
             for key in &KEYS[2..] {
                 if let Some(item) = fields.get(key) {
                     let title = format!("`{key}` needs an image");
-                    fields.report(Mistake::new(item.span(), title, "add `image` or `build`"));
+                    fields.report(ParseError::new(item.span(), title, "add `image` or `build`"));
                 }
             }
             return None;
@@ -76,10 +76,11 @@ fn build<'a>(outer: &Fields<'a>, item: &'a Item<'a>) -> Build {
 fn mounts(
     item: &Item,
     parse: fn(&str) -> Result<Mount, &'static str>,
-) -> Result<Vec<Mount>, Mistake> {
+) -> Result<Vec<Mount>, ParseError> {
     value::list(item, "a list of paths", |item| {
         let text = filled(item, &["here"])?;
-        parse(&text).map_err(|why| Mistake::new(item.span(), format!("cannot mount `{text}`"), why))
+        parse(&text)
+            .map_err(|why| ParseError::new(item.span(), format!("cannot mount `{text}`"), why))
     })
 }
 

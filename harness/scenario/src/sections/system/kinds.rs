@@ -5,7 +5,7 @@ use wrack_history::SmolStr;
 use super::{KIND_KEYS, NODES, container, exclude, filled, provider, texts_of};
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::scope::client_number;
 use crate::suggestion::{nearest, position, quoted};
 use crate::system::{Kind, NODES_MAX, ON_REQUEST, Service, Start, UPGRADE, ordered};
@@ -83,7 +83,7 @@ fn over(Service { kind, .. }: &Service, shared: &Kind) -> Kind {
 }
 
 /// Errors: a kind beside these services is none of them, and has no program either.
-fn judge_own(name: &str, span: &Span, item: &Item, services: &[&str]) -> Result<(), Mistake> {
+fn judge_own(name: &str, span: &Span, item: &Item, services: &[&str]) -> Result<(), ParseError> {
     let has = |key: &&str| item.get_ref().get(*key).is_some();
     let has_program = ["command", "setup", "image", "build", "provides"].iter().any(has);
     if has_program || services.is_empty() || services.contains(&name) {
@@ -91,9 +91,9 @@ fn judge_own(name: &str, span: &Span, item: &Item, services: &[&str]) -> Result<
     }
     let title = format!("`{name}` is no service that runs, and has no `command`");
     let mistake =
-        Mistake::new(span.clone(), title, format!("the services are {}", quoted(services)));
+        ParseError::new(span.clone(), title, format!("the services are {}", quoted(services)));
     let near = nearest(name, services).map(|near| format!("did you mean `{near}`?"));
-    Err(near.into_iter().fold(mistake, Mistake::help))
+    Err(near.into_iter().fold(mistake, ParseError::help))
 }
 
 impl Kinds {
@@ -124,7 +124,7 @@ impl Kinds {
     }
 
     /// Errors: a member with an image would have the name of another member, a job or a client.
-    fn judge_names(&self, span: Span) -> Result<(), Mistake> {
+    fn judge_names(&self, span: Span) -> Result<(), ParseError> {
         let jobs = self.jobs.iter().map(|job| job.name.clone());
         let all = Vec::from_iter(self.of_members.iter().flat_map(names_of).chain(jobs));
         let is_taken = |name: &SmolStr| {
@@ -134,22 +134,21 @@ impl Kinds {
         contained.flat_map(names_of).find(is_taken).map_or(Ok(()), |name| {
             let title = format!("two hosts would be called `{name}`");
             let label = "several members of a kind are numbered, and so are clients";
-            Err(Mistake::new(span, title, label).help("rename one of them"))
+            Err(ParseError::new(span, title, label).help("rename one of them"))
         })
     }
 
-    fn judge(&self, span: Span) -> Result<(), Mistake> {
+    fn judge(&self, span: Span) -> Result<(), ParseError> {
         let (_, waiting) = ordered(&self.of_members, &self.jobs);
         let waiting = Vec::from_iter(waiting.iter().map(|step| step.kind().name.as_str()));
         if !waiting.is_empty() {
             let title = format!("{} can never start", quoted(&waiting));
-            return Err(
-                Mistake::new(span, title, "`after` leads in a circle").help("remove one `after`")
-            );
+            return Err(ParseError::new(span, title, "`after` leads in a circle")
+                .help("remove one `after`"));
         }
         match self.of_members.iter().all(|kind| kind.provider.is_some()) {
             true => {
-                Err(Mistake::new(span, "the system has no members", "add a kind with `command`"))
+                Err(ParseError::new(span, "the system has no members", "add a kind with `command`"))
             }
             false => Ok(()),
         }
@@ -226,7 +225,7 @@ fn ready(fields: &mut Fields, names: &[&str]) -> Option<String> {
     fields.read("ready", |item| filled(item, names))
 }
 
-fn after(item: &Item, known: &[&str]) -> Result<Vec<SmolStr>, Mistake> {
+fn after(item: &Item, known: &[&str]) -> Result<Vec<SmolStr>, ParseError> {
     let kind = |item: &Item| {
         let name = value::name(item)?;
         position("kind", &name, item.span(), known).map(|_| name)
@@ -240,12 +239,12 @@ pub(super) fn one_or_more<'a, 'b>(item: &'a Item<'b>) -> &'a [Item<'b>] {
 }
 
 /// A command, or `no`. The other policies of systemd and Docker would be taken for commands.
-fn restart(item: &Item, names: &[&str]) -> Result<String, Mistake> {
+fn restart(item: &Item, names: &[&str]) -> Result<String, ParseError> {
     const POLICIES: [&str; 5] = ["always", "never", "on-failure", "unless-stopped", "yes"];
     let text = filled(item, names)?;
     if POLICIES.contains(&text.as_str()) {
         let title = format!("`{text}` is not a command");
-        let mistake = Mistake::new(item.span(), title, "needs a command, or \"no\"");
+        let mistake = ParseError::new(item.span(), title, "needs a command, or \"no\"");
         return Err(
             mistake.help("without `restart`, a member that exits is restarted with `command`")
         );
@@ -253,7 +252,7 @@ fn restart(item: &Item, names: &[&str]) -> Result<String, Mistake> {
     Ok(text)
 }
 
-fn ports(item: &Item) -> Result<Vec<u16>, Mistake> {
+fn ports(item: &Item) -> Result<Vec<u16>, ParseError> {
     value::list(item, "a list of ports", |item| Ok(value::whole(item, 1, 65_535)? as u16))
 }
 

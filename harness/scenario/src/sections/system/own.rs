@@ -3,7 +3,7 @@
 use super::judge_new_name;
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::suggestion::{nearest, unknown};
 use crate::system::own::{Draw, OwnOperation};
 use crate::system::{ACKNOWLEDGE, LEADER, LOGIN, PREPARE, TRANSACTION};
@@ -28,7 +28,7 @@ impl Named<'_> {
     /// Whether it is an own operation. `known` are the other keys and functions, and `given` those that the file has.
     ///
     /// Errors: it looks like a misspelling of one that the file lacks, or cannot have this name.
-    pub fn is_own(&self, known: &[&str], given: &[&str]) -> Result<bool, Mistake> {
+    pub fn is_own(&self, known: &[&str], given: &[&str]) -> Result<bool, ParseError> {
         let Self { name, span, is_marked } = self;
         if !is_marked && known.contains(name) {
             return Ok(false);
@@ -36,7 +36,7 @@ impl Named<'_> {
         let is_word = |c: char| c.is_alphanumeric() || "-_".contains(c);
         if RESERVED.contains(name) || name.is_empty() || !name.chars().all(is_word) {
             let title = format!("`{name}` cannot be the name of an own operation");
-            return Err(Mistake::new(span.clone(), title, "choose another word"));
+            return Err(ParseError::new(span.clone(), title, "choose another word"));
         }
         let lacking = Vec::from_iter(known.iter().copied().filter(|one| !given.contains(one)));
         match nearest(name, &lacking).filter(|near| !is_marked && is_slip(name, near)) {
@@ -69,7 +69,7 @@ pub(super) fn read<'a>(fields: &mut Fields<'a>, names: &mut Vec<&'a str>) -> Own
     own
 }
 
-fn draw(item: &Item) -> Result<Draw, Mistake> {
+fn draw(item: &Item) -> Result<Draw, ParseError> {
     let range = |text: &str| {
         let bound = |text: &str| {
             text.trim().parse().ok().filter(|bound| (-VALUE_MAX..=VALUE_MAX).contains(bound))
@@ -82,7 +82,7 @@ fn draw(item: &Item) -> Result<Draw, Mistake> {
     }
     if item.get_ref().as_array().is_none_or(|items| items.is_empty()) {
         let mistake =
-            Mistake::new(item.span(), "nothing to draw from", "expected a range or a list");
+            ParseError::new(item.span(), "nothing to draw from", "expected a range or a list");
         return Err(
             mistake.help(r#"such as "1..5", which includes both ends, or ["apple", "pear"]"#)
         );

@@ -6,7 +6,7 @@ use toml::de::DeValue;
 
 use super::{NODES, filled, texts_of};
 use crate::fields::Fields;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::suggestion::unknown;
 use crate::system::{
     Access, Carrier, Kind, NODES_MAX, Programs, Requests, System, TOPOLOGIES, Time,
@@ -107,7 +107,7 @@ pub(super) fn fit_workload(programs: &mut Programs, root: &mut Fields) {
         Some(requests) => {
             let title =
                 format!("the workload for {} is `{}`", requests.name(), requests.workload());
-            Err(Mistake::new(name.span(), title, "does not fit to `system.requests`"))
+            Err(ParseError::new(name.span(), title, "does not fit to `system.requests`"))
         }
         None => Requests::of_workload(text).ok_or_else(|| {
             let title = format!("Maelstrom's protocol has no requests for `{text}`");
@@ -115,7 +115,7 @@ pub(super) fn fit_workload(programs: &mut Programs, root: &mut Fields) {
             // Several requests can have the same workload.
             let known: BTreeSet<String> = Requests::NAMES.iter().filter_map(workload).collect();
             let known = Vec::from_iter(known);
-            Mistake::new(name.span(), title, "another workload is needed")
+            ParseError::new(name.span(), title, "another workload is needed")
                 .help(format!("choose one of {}", known.join(", ")))
         }),
     };

@@ -2,7 +2,7 @@
 
 use super::{KIND_KEYS, exclude, judge_names};
 use crate::fields::{Fields, Item};
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::system::{Kind, Provider, Start};
 use crate::value;
 
@@ -15,7 +15,7 @@ pub(super) fn read(fields: &mut Fields, item: &Item, kind: Kind) -> Option<Kind>
     for (pattern, span, item) in section.entries() {
         let is_word = |word: &str| word.starts_with(['/', '*']) || word == word.to_uppercase();
         if !pattern.split_whitespace().all(is_word) || pattern.contains('?') {
-            let mistake = Mistake::new(span, "not a request", "expected a method and a path");
+            let mistake = ParseError::new(span, "not a request", "expected a method and a path");
             section.report(mistake.help("such as \"POST /v1/charges\", without a query"));
         }
         let body =
@@ -30,10 +30,10 @@ pub(super) fn read(fields: &mut Fields, item: &Item, kind: Kind) -> Option<Kind>
     Some(Kind { name: kind.name, members: 0..1, ports, provider, start, ..Kind::default() })
 }
 
-fn server(item: &Item) -> Result<Provider, Mistake> {
+fn server(item: &Item) -> Result<Provider, ParseError> {
     let url = value::words(item)?;
     let mistake =
-        |title: &str| Mistake::new(item.span(), title, "such as \"http://api.example.com\"");
+        |title: &str| ParseError::new(item.span(), title, "such as \"http://api.example.com\"");
     if url.starts_with("https://") {
         let help = "give the application this URL with `http://`, for example in `environment`";
         return Err(mistake("a provider has no TLS").help(help));

@@ -4,7 +4,7 @@ use wrack_history::duration::SECOND;
 
 use super::call;
 use crate::fields::Fields;
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::system::{Call, Invariant, Leader};
 use crate::value;
 
@@ -32,7 +32,7 @@ pub(super) fn invariants(fields: &mut Fields, client: &Call, names: &[&str]) -> 
         let equals = fields.get("equals").and_then(|item| {
             if condition.is_some() {
                 let title = "`equals` cannot be combined with `is` or `at_least`";
-                fields.report(Mistake::new(item.span(), title, "set only one of them"));
+                fields.report(ParseError::new(item.span(), title, "set only one of them"));
             }
             let mut second = Fields::of(item, fields.path_of("equals"), fields.findings);
             let call = query(&mut second, client, names);

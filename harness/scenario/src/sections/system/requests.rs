@@ -9,7 +9,7 @@ use super::kinds::one_or_more;
 use super::own::{self, Named};
 use super::{call, filled};
 use crate::fields::{Fields, Item};
-use crate::mistake::Mistake;
+use crate::parse_error::ParseError;
 use crate::suggestion::{position, unknown};
 use crate::system::own::OwnOperation;
 use crate::system::{
@@ -75,7 +75,7 @@ pub(super) fn client(
 }
 
 /// The members of one kind, or of several.
-fn members(item: &Item, kinds: &[Kind]) -> Result<Vec<usize>, Mistake> {
+fn members(item: &Item, kinds: &[Kind]) -> Result<Vec<usize>, ParseError> {
     // The only kind of a system has no name.
     let known = Vec::from_iter(kinds.iter().map(|kind| &*kind.name).filter(|it| !it.is_empty()));
     let mut members = BTreeSet::new();
@@ -85,7 +85,7 @@ fn members(item: &Item, kinds: &[Kind]) -> Result<Vec<usize>, Mistake> {
     }
 
     match members.is_empty() {
-        true => Err(Mistake::new(item.span(), "an empty list", "name at least one kind")),
+        true => Err(ParseError::new(item.span(), "an empty list", "name at least one kind")),
         false => Ok(members.into_iter().collect()),
     }
 }
@@ -204,7 +204,11 @@ fn steps(fields: &mut Fields, outer: &Call, names: &[&str]) -> Vec<Call> {
     };
     let tables = item.get_ref().as_array().map_or(&[][..], |tables| tables);
     if item.get_ref().as_array().is_some() && tables.is_empty() {
-        fields.report(Mistake::new(item.span(), "`steps` is empty", "write at least one request"));
+        fields.report(ParseError::new(
+            item.span(),
+            "`steps` is empty",
+            "write at least one request",
+        ));
     }
     let mut calls = Vec::new();
     for (mut step, table) in fields.list("steps").into_iter().zip(tables) {

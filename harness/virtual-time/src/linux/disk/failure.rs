@@ -3,28 +3,26 @@
 use std::io;
 use std::path::Path;
 
-use wrack_history::duration::seconds;
+use wrack_history::SmolStr;
+use wrack_history::event::{DiskChange, FileLength, LossReason, LostChange};
 use wrack_sim::world::TailChance;
 
 use super::contents::Lost;
 use super::names::{Entry, NameChange, Verb};
-use super::syncs::{SyncOutcome, Syncs};
+use super::syncs::Syncs;
 use super::tree::{Paths, Remains, Tree};
 use super::write_survival::WriteSurvival;
 use super::{Disk, Inode, Moment, Mount, Volatile};
 use crate::DiskModel;
 
-/// Words for a change that was taken back.
-struct LostChange {
-    at: Moment,
-    text: String,
-}
+/// A change that was taken back, with the tick at which it was made.
+type TimedLoss = (u64, LostChange);
 
 impl Disk {
-    /// Returns the time of each change that it has taken back and words for it, the latest first.
+    /// Returns the changes that it has taken back, the latest first.
     ///
     /// Errors: why the files are not as a power failure leaves them.
-    pub fn cut_power(&mut self, tail: TailChance, now: u64) -> io::Result<Vec<(u64, String)>> {
+    pub fn cut_power(&mut self, tail: TailChance, now: u64) -> io::Result<Vec<LostChange>> {
         self.cut_ns = Some(now);
         self.set_time(now);
         self.observe_all();
@@ -53,8 +51,8 @@ impl Disk {
         }
         self.syncs.attempts.clear();
         self.syncs.failures.clear();
-        losses.sort_by_key(|one| std::cmp::Reverse(one.at.tick));
-        let losses = losses.into_iter().map(|one| (one.at.ns, one.text));
+        losses.sort_by_key(|(tick, _)| std::cmp::Reverse(*tick));
+        let losses = losses.into_iter().map(|(_, lost)| lost);
         self.tracking_error.take().map_or(Ok(losses.collect()), Err)
     }
 }
@@ -97,44 +95,38 @@ impl LossDescriber<'_> {
         self.paths.get(&inode)?.strip_prefix(self.root).ok().filter(|path| !Tree::is_aside(path))
     }
 
-    fn entry(&self, entry: &Entry) -> String {
-        self.path(entry.folder).unwrap_or(Path::new("")).join(&entry.name).display().to_string()
+    fn entry(&self, entry: &Entry) -> SmolStr {
+        self.path(entry.folder).unwrap_or(Path::new("")).join(&entry.name).to_string_lossy().into()
     }
 
     /// The name of a file, unless its creation is among these lost changes.
-    fn name_of(&self, inode: Inode, lost: &[(Moment, NameChange)]) -> Option<String> {
+    fn name_of(&self, inode: Inode, lost: &[(Moment, NameChange)]) -> Option<SmolStr> {
         let mut entries =
             lost.iter().flat_map(|(_, one)| one.entries.iter().map(|e| (one.verb, e)));
         match entries.find(|(_, entry)| [entry.before, entry.after].contains(&Some(inode))) {
             Some((Verb::Creation, _)) => None,
             Some((_, entry)) if entry.before == Some(inode) => Some(self.entry(entry)),
-            _ => Some(self.path(inode)?.display().to_string()),
+            _ => Some(self.path(inode)?.to_string_lossy().into()),
         }
     }
 
     /// What became of a sync of a file or folder that began after a change.
-    fn attempt(&self, inode: Inode, at: Moment) -> Option<&'static str> {
+    fn attempt(&self, inode: Inode, at: Moment) -> Option<LossReason> {
         let (_, outcome) = self.syncs.attempts.get(&inode).filter(|(tick, _)| *tick > at.tick)?;
-        Some(match outcome {
-            SyncOutcome::Honest => "had not finished",
-            SyncOutcome::Lying => "was falsely confirmed",
-            SyncOutcome::Failing => "failed",
-        })
+        Some(LossReason::Sync(*outcome))
     }
 
-    fn of_names(&self, at: Moment, NameChange { verb, entries, .. }: &NameChange) -> LostChange {
-        let names = Vec::from_iter(entries.iter().map(|entry| self.entry(entry))).join(" to ");
-        let what = match verb {
-            Verb::Creation => "creation of",
-            Verb::Link => "link",
-            Verb::Removal => "removal of",
-            Verb::Rename => "rename of",
+    fn of_names(&self, at: Moment, NameChange { verb, entries, .. }: &NameChange) -> TimedLoss {
+        let change = match verb {
+            Verb::Creation => DiskChange::Creation,
+            Verb::Link => DiskChange::Link,
+            Verb::Removal => DiskChange::Removal,
+            Verb::Rename => DiskChange::Rename,
         };
-        let why = match entries.iter().find_map(|entry| self.attempt(entry.folder, at)) {
-            Some(attempt) => format!("the sync of its folder {attempt}"),
-            None => "its folder was never synced".into(),
-        };
-        LostChange { at, text: format!("the {what} {names} at {}: {why}", seconds(at.ns)) }
+        let files = entries.iter().map(|entry| self.entry(entry)).collect();
+        let attempt = entries.iter().find_map(|entry| self.attempt(entry.folder, at));
+        let reason = attempt.unwrap_or(LossReason::NoSync);
+        (at.tick, LostChange { ns: at.ns, change, files, reason })
     }
 
     fn of_contents(
@@ -143,32 +135,24 @@ impl LossDescriber<'_> {
         name: &str,
         lost: &Lost,
         was_dropped: bool,
-    ) -> Vec<LostChange> {
-        let tell = |at: Moment, what: String| {
-            let why = match (self.syncs.failures.get(&inode), self.attempt(inode, at)) {
-                (Some(failure), _) if was_dropped && failure.tick > at.tick => {
-                    format!("a sync failed at {} and marked the pages clean", seconds(failure.ns))
+    ) -> Vec<TimedLoss> {
+        let loss = |at: Option<Moment>, change| {
+            let at = at?;
+            let reason = match self.syncs.failures.get(&inode) {
+                Some(failure) if was_dropped && failure.tick > at.tick => {
+                    LossReason::DroppedPages { ns: failure.ns }
                 }
-                (_, Some(attempt)) => format!("the sync of the file {attempt}"),
-                _ => "no sync that began afterwards covered it".into(),
+                _ => self.attempt(inode, at).unwrap_or(LossReason::NoSync),
             };
-            LostChange { at, text: format!("{what}: {why}") }
+            Some((at.tick, LostChange { ns: at.ns, change, files: vec![name.into()], reason }))
         };
-        let length = match lost.lengths {
-            [before, after] if before == after => String::new(),
-            [before, after] => format!(" (its length is {after}, not {before})"),
-        };
-        let written = |at: Moment| {
-            let (bytes, since) = (lost.bytes, seconds(at.ns));
-            tell(at, format!("{bytes} bytes written to {name} since {since}{length}"))
-        };
-        let cut = |at: Moment| {
-            tell(at, format!("the truncation or extension of {name} at {}{length}", seconds(at.ns)))
-        };
-        let stored = |at| tell(at, format!("a store into {name} through mmap"));
-        [lost.write.map(written), lost.cut.map(cut), lost.store.map(stored)]
-            .into_iter()
-            .flatten()
-            .collect()
+        let [before, after] = lost.lengths;
+        let length = FileLength { before, after };
+        let losses = [
+            loss(lost.write, DiskChange::Write { bytes: lost.bytes, length }),
+            loss(lost.cut, DiskChange::Resize(length)),
+            loss(lost.store, DiskChange::Store),
+        ];
+        losses.into_iter().flatten().collect()
     }
 }

@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use rustix::io::{Errno, Result};
 use wrack_history::duration::MILLISECOND;
+use wrack_history::event::SyncOutcome;
 use wrack_history::setting::Delay;
 use wrack_sim::network::FaultHandle;
 use wrack_sim::world::{DiskFault, DiskTrouble};
@@ -34,15 +35,6 @@ pub struct Sync {
     tick: u64,
     /// Each with the tick up to which it commits the journal.
     scopes: Vec<(Scope, u64)>,
-}
-
-/// What the faults of a disk make of a sync.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum SyncOutcome {
-    Honest,
-    /// It succeeds, and makes nothing durable.
-    Lying,
-    Failing,
 }
 
 /// A descriptor of a process, and its file.

@@ -11,8 +11,8 @@ use super::Site;
 use super::module::Pointers;
 use super::walk::Walk;
 pub use structs::Jvm;
+use wrack_history::stack::MissingFrames;
 
-const UNKNOWN: &str = "Wrack cannot read the frames of this version of the JVM";
 /// Below the frame pointer, an interpreted frame has the stack pointer of its caller, its method,
 /// and the address of its bytecode.
 const CALLER_SP: u64 = 8;
@@ -51,7 +51,7 @@ impl Walk<'_> {
             Some(blob)
         });
         let Some((jvm, blob)) = jvm.zip(blob) else {
-            self.trace.lack = Some(UNKNOWN);
+            self.trace.missing = Some(MissingFrames::UnknownJvm);
             return None;
         };
         match blob {

@@ -1,6 +1,7 @@
 //! Gives the frames of traces their functions, files and lines.
 
 use rustc_hash::FxHashMap;
+use wrack_history::stack::MissingFrames;
 use wrack_history::stack::{Frame, Stack};
 
 use super::module::{Module, Modules};
@@ -63,9 +64,9 @@ impl<'a> Names<'a> {
         let least = if has_own { Origin::Own } else { Origin::Library };
         let marked = |(frame, origin)| Frame { is_own: origin >= least, ..frame };
         let frames: Vec<_> = frames.into_iter().map(marked).collect();
-        let lack = trace.lack.map(String::from).or_else(|| lack_of(&frames)).unwrap_or_default();
+        let missing = trace.missing.clone().or_else(|| missing_symbols(&frames));
         let program = self.programs.get(usize::from(trace.program)).map_or("", String::as_str);
-        Stack { program: program.into(), call: call.into(), frames, lack: lack.into() }
+        Stack { program: program.into(), call: call.into(), frames, missing }
     }
 
     fn frames(&mut self, site: Site) -> &[(Frame, Origin)] {
@@ -96,15 +97,14 @@ fn frames_of_code(module: &Module, address: u64) -> Vec<(Frame, Origin)> {
 }
 
 /// What the program's own machine code lacks.
-fn lack_of(frames: &[Frame]) -> Option<String> {
+fn missing_symbols(frames: &[Frame]) -> Option<MissingFrames> {
     let own = || frames.iter().filter(|frame| frame.is_own && !frame.code.is_empty());
-    let (frame, what) = match own().find(|frame| frame.function.is_empty()) {
-        Some(frame) => (frame, "symbols"),
-        None => (own().next().filter(|frame| frame.file.is_empty())?, "the lines of its code"),
-    };
-    let (file, _) = frame.code.rsplit_once('+')?;
-    Some(format!(
-        "{file} lacks {what}: install its debug package (on Debian, PACKAGE-dbgsym), or build it \
-         with -g and do not strip it"
-    ))
+    let file_of = |frame: &Frame| Some(frame.code.rsplit_once('+')?.0.into());
+    match own().find(|frame| frame.function.is_empty()) {
+        Some(frame) => Some(MissingFrames::NoSymbols { file: file_of(frame)? }),
+        None => {
+            let frame = own().next().filter(|frame| frame.file.is_empty())?;
+            Some(MissingFrames::NoLines { file: file_of(frame)? })
+        }
+    }
 }

@@ -11,6 +11,7 @@ use std::path::PathBuf;
 use rustix::io::{read, retry_on_intr};
 use syscalls::Sysno;
 use wrack_history::stack::Act;
+use wrack_history::stack::MissingFrames;
 use wrack_tracee::Tid;
 
 use super::module::{Kind, Modules, Pointers};
@@ -21,10 +22,6 @@ use super::{Site, Trace};
 use crate::linux::machine::Machine;
 use crate::linux::memory::Pointer;
 use crate::linux::thread::Thread;
-
-const WITHOUT_FLAGS: &str = "for the functions of JavaScript, start node with --perf-basic-prof \
-    --interpreted-frames-native-stack --no-turbo-inlining";
-const IN_POOL: &str = "a thread of the pool does not know which JavaScript has asked for its work";
 
 /// What a process has written to its file so far.
 #[derive(Default)]
@@ -134,7 +131,11 @@ impl Machine {
         let process = self.threads.processes.get_mut(&pid);
         let has_names = process.is_some_and(|process| process.space.perf_map.exists(tid));
         let is_in_pool = tid != pid && act != Act::Send;
-        trace.lack = if is_in_pool { Some(IN_POOL) } else { (!has_names).then_some(WITHOUT_FLAGS) };
+        trace.missing = if is_in_pool {
+            Some(MissingFrames::NodePool)
+        } else {
+            (!has_names).then_some(MissingFrames::NodeWithoutFlags)
+        };
         let name = path.as_ref().and_then(|path| path.file_name()).filter(|_| act != Act::Send);
         if let Some(name) = name {
             let function = format!("the {} of {}", act.name(), pattern(&name.to_string_lossy()));

@@ -1,6 +1,7 @@
 //! Follows a stack from the innermost function outwards, through machine code and runtimes.
 
 use framehop::FrameAddress;
+use wrack_history::stack::MissingFrames;
 use wrack_tracee::{Registers, Tid};
 
 use super::module::{Kind, Modules, Pointers};
@@ -11,11 +12,6 @@ use super::{Site, Trace};
 
 /// A walk ends after this many frames.
 pub const FRAMES_MAX: usize = 128;
-
-const TOO_DEEP: &str = "the outer frames are left out";
-const GENERATED: &str = "the callers are in code that has no file, which Wrack cannot follow";
-const OTHER_PYTHON: &str =
-    "Wrack reads the frames of CPython 3.8 to 3.14, so these are only those of the interpreter";
 
 /// A walk of the stack of one thread.
 pub struct Walk<'a> {
@@ -47,7 +43,7 @@ impl Walk<'_> {
     }
 
     pub fn note_depth(&mut self) {
-        self.trace.lack.get_or_insert(TOO_DEEP);
+        self.trace.missing.get_or_insert(MissingFrames::TooDeep);
     }
 
     fn leave_file(&mut self, file: Loaded, own: Pointers, follows_call: bool) -> Option<Pointers> {
@@ -74,7 +70,7 @@ impl Walk<'_> {
         match python {
             Some(_) if self.trace.sites.iter().any(is_in_it) => {}
             Some(python) => _ = python.walk(self, file.bias, thread),
-            None => self.trace.lack = Some(OTHER_PYTHON),
+            None => self.trace.missing = Some(MissingFrames::UnknownPython),
         }
         self.has_scripts()
     }
@@ -86,7 +82,7 @@ impl Walk<'_> {
         if self.has_jvm() {
             return self.leave_java(own);
         }
-        self.trace.lack = Some(GENERATED);
+        self.trace.missing = Some(MissingFrames::GeneratedCode);
         None
     }
 

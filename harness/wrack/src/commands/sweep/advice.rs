@@ -22,10 +22,10 @@ pub fn advice(case: Case<'_>, group: &GroupReport) -> String {
     let clients: BTreeSet<u32> = loads().map(|workload| workload.clients).collect();
     let clients: Vec<String> = clients.iter().map(u32::to_string).collect();
     let parameters = swarm.parameters.iter().map(|(name, _)| name.as_str());
-    let faults = list("the faults", swarm.faults.iter().map(|kind| kind.as_str()));
+    let faults = list("faults", swarm.faults.iter().map(|kind| kind.as_str()));
     let themes = themes(scenario);
     let mut text = if themes.is_empty() {
-        let parameters = list("the parameters", parameters);
+        let parameters = list("parameters", parameters);
         let (workloads, clients) = (named(workloads), clients.join(", "));
         format!("  tried: {workloads} with {clients} clients; {faults}; {parameters}\n")
     } else {
@@ -92,8 +92,8 @@ fn hints(design: &DesignInfo, drawn: BTreeSet<&str>) -> Vec<String> {
 fn list<'a>(what: &str, names: impl IntoIterator<Item = &'a str>) -> String {
     let names: Vec<&str> = names.into_iter().collect();
     match names.is_empty() {
-        true => what.replacen("the", "no", 1),
-        false => format!("{what} {}", named(names)),
+        true => format!("no {what}"),
+        false => format!("the {what} {}", named(names)),
     }
 }
 

@@ -7,8 +7,8 @@ use std::task::Poll;
 use std::time::Duration;
 
 use wrack_explain::picture;
-use wrack_history::fact::Observed;
-use wrack_history::{Anomaly, FactRecord, Run, Seed};
+use wrack_history::event::{Event, EventKind};
+use wrack_history::{Anomaly, Run, Seed};
 use wrack_plain_text::human::document;
 use wrack_plain_text::{cause, text};
 use wrack_runner::Case;
@@ -209,7 +209,6 @@ fn run_into(out: &std::path::Path, case: Case<'_>, seed: u64) -> Run {
 }
 
 fn with_note(mut run: Run, note: &str) -> Run {
-    let fact = Observed::Note(note.into()).into();
-    run.facts.push(FactRecord { ns: run.phases.end_ns, node: 0, fact });
+    run.events.push(Event { ns: run.phases.end_ns, node: 0, kind: EventKind::Note(note.into()) });
     run
 }

@@ -99,7 +99,7 @@ pub fn together<T: Sync>(all: &[T], check: impl Fn(&T) + Sync) {
 }
 
 #[test]
-fn the_rehearsal_names_the_key_that_is_wrong() {
+fn the_smoke_test_names_the_key_that_is_wrong() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

@@ -6,7 +6,7 @@ use wrack_plain_text::text::{self, moment};
 
 use super::{Explanation, explanation, plain};
 use crate::narrator::Role;
-use crate::narrator::cause::context::{AnomalyContext, Sentence, only_reads};
+use crate::narrator::cause::context::{AnomalyContext, Sentence};
 use crate::narrator::paths::Answer;
 use crate::narrator::step::is_active;
 
@@ -101,7 +101,7 @@ fn knowledge(
         return Some(format!("The change reached {name} only at {}", moment(ns)));
     }
     let is_older = |other: &&Operation| {
-        other.key == change.key && other.precedes(change) && !only_reads(other)
+        other.key == change.key && other.precedes(change) && !context.only_reads(other)
     };
     let is_late = |at_ns: &u64| {
         (ns..=read_ns).contains(at_ns) && arrivals(change).all(|own_ns| own_ns < *at_ns)

@@ -1,8 +1,9 @@
 //! What the faults that an anomaly needs did to the members of a running system.
 
-use wrack_checkers::{ErrorClass, MemberEvent, Monitored};
+use wrack_history::NodeIndex;
+use wrack_history::event::{ErrorClass, Event, LostChange};
 use wrack_history::fault::ResolvedFault;
-use wrack_history::{FactRecord, NodeIndex};
+use wrack_plain_text::disk;
 use wrack_plain_text::text::{clip, moment};
 
 use super::Explanation;
@@ -17,7 +18,7 @@ pub struct FaultHit<'a> {
     pub stop: Stop<'a>,
     others: Vec<NodeIndex>,
     /// What that member lost. The likeliest to have held a change of the anomaly is first.
-    pub taken_back: Vec<(u64, &'a str)>,
+    pub taken_back: Vec<&'a LostChange>,
 }
 
 /// For each needed fault, its stops that most likely did the harm; in order of time.
@@ -30,8 +31,9 @@ pub fn hits<'a>(context: &AnomalyContext<'a>) -> Vec<FaultHit<'a>> {
             context.changes.iter().map(|one| one.complete.ns).filter(|ns| *ns <= stop.ns);
         let answered_ns = answered.max().unwrap_or(stop.ns);
         let is_key = |word: &str| context.anomaly.key.as_deref() == Some(word);
-        let has_key = |what: &str| what.split(|c: char| !c.is_alphanumeric()).any(is_key);
-        taken_back.sort_by_key(|(ns, what)| (*ns > answered_ns, !has_key(what)));
+        let has_key = |file: &str| file.split(|c: char| !c.is_alphanumeric()).any(is_key);
+        taken_back
+            .sort_by_key(|lost| (lost.ns > answered_ns, !lost.files.iter().any(|it| has_key(it))));
         Some(FaultHit { stop, others, taken_back })
     };
     let mut all = Vec::from_iter(context.needed().filter_map(hit));
@@ -48,7 +50,8 @@ impl FaultHit<'_> {
             words +=
                 &format!(". The same happened to {}", context.names(self.others.iter().copied()));
         }
-        if let [(_, what), more @ ..] = &self.taken_back[..] {
+        if let [lost, more @ ..] = &self.taken_back[..] {
+            let what = disk::lost_change(lost);
             let (name, more) = (context.name(self.stop.node), more.len());
             let among = (more > 0).then(|| format!("{} changes, among them ", more + 1));
             words += &format!(". The disk of {name} lost {}{what}", among.unwrap_or_default());
@@ -69,11 +72,10 @@ impl FaultHit<'_> {
 /// The first error that is the first of its kind in the log of a member, among those up to the anomaly that are wanted.
 pub fn first_error(
     context: &AnomalyContext<'_>,
-    is_wanted: impl Fn(&FactRecord) -> bool,
+    is_wanted: impl Fn(&Event) -> bool,
 ) -> Option<(u64, Sentence)> {
-    let errors = Monitored::all(context.timeline.facts).filter_map(|(record, found)| match found {
-        Monitored::Errors(errors) if errors.class != ErrorClass::Status => Some((record, errors)),
-        _ => None,
+    let errors = context.timeline.run.events.iter().filter_map(|event| {
+        Some((event, event.errors().filter(|errors| errors.class != ErrorClass::Status)?))
     });
     let wanted = errors.filter(|(record, _)| record.ns <= context.at_ns && is_wanted(record));
     let (record, errors) = wanted.min_by_key(|(record, errors)| (errors.class, record.ns))?;
@@ -86,10 +88,8 @@ pub fn first_error(
 pub fn damages(context: &AnomalyContext<'_>) -> Vec<(u64, Sentence)> {
     let of_fault = |(_, fault): (_, &ResolvedFault)| {
         let (from_ns, to_ns) = fault.effect_span_ns.filter(|_| fault.kind != "power-failure")?;
-        context.timeline.facts.iter().rev().find_map(|one| {
-            let MemberEvent::Damaged(words) = MemberEvent::from_fact(&one.fact)? else {
-                return None;
-            };
+        context.timeline.run.events.iter().rev().find_map(|one| {
+            let words = disk::damage(one.damage()?);
             let name = context.name(one.node);
             let is_its = (from_ns..=to_ns.min(context.at_ns)).contains(&one.ns)
                 && fault.nodes.iter().any(|node| *node == name);

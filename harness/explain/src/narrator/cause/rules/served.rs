@@ -9,7 +9,7 @@ use wrack_plain_text::text::{self, moment};
 
 use super::members::{self, FaultHit};
 use super::{Explanation, trails};
-use crate::narrator::cause::context::{AnomalyContext, Sentence, only_reads};
+use crate::narrator::cause::context::{AnomalyContext, Sentence};
 
 /// Tells the operations, the stops that the anomaly needs and what followed them, in order of time.
 pub fn operations(context: &AnomalyContext<'_>) -> Option<Explanation> {
@@ -43,7 +43,7 @@ fn with_hits(
                 && told.iter().all(|other| !(ns + 1..=hit.stop.ns).contains(&ends_ns(other)))
         };
         let next = hits.iter().position(is_next).map(|at| hits.remove(at));
-        let has_lost = |hit: &FaultHit<'_>| !hit.taken_back.is_empty() && !only_reads(one);
+        let has_lost = |hit: &FaultHit<'_>| !hit.taken_back.is_empty() && !context.only_reads(one);
         let synced = by.filter(|_| next.as_ref().is_some_and(has_lost));
         let words = words + &synced.map(|by| outcome::sync(context, by)).unwrap_or_default();
         steps.push(match next {
@@ -83,7 +83,8 @@ fn outage(context: &AnomalyContext<'_>) -> Option<(u64, Sentence)> {
 fn out_of_touch(context: &AnomalyContext<'_>, told: &[&Operation]) -> Option<String> {
     let (timeline, &[change, read]) = (context.timeline, told) else { return None };
     let (writer, reader) = (timeline.served(change)?, timeline.served(read)?);
-    (change.precedes(read) && only_reads(read) && !only_reads(change)).then_some(())?;
+    (change.precedes(read) && context.only_reads(read) && !context.only_reads(change))
+        .then_some(())?;
     let last = timeline.heard(reader.node, 0..=reader.sent_ns).rfind(|one| one.peer == writer.node);
     let last_ns = last.map(|one| one.ns).filter(|ns| *ns < writer.asked_ns)?;
     let [reader, writer] = [reader.node, writer.node].map(|node| context.name(node));
@@ -92,7 +93,8 @@ fn out_of_touch(context: &AnomalyContext<'_>, told: &[&Operation]) -> Option<Str
 
 /// The changes and transactions that succeeded and were open at the same time.
 fn overlaps(context: &AnomalyContext<'_>, told: &[&Operation]) -> Option<String> {
-    let counts = |one: &&Operation| one.is_ok() && (one.function == "txn" || !only_reads(one));
+    let counts =
+        |one: &&Operation| one.is_ok() && (one.function == "txn" || !context.only_reads(one));
     let all = Vec::from_iter(told.iter().copied().filter(counts).filter(|_| !is_outage(context)));
     let pairs = (0..all.len()).flat_map(|late| (0..late).map(move |early| [early, late]));
     let overlap = |[one, other]: [&Operation; 2]| {

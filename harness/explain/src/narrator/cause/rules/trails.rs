@@ -1,7 +1,7 @@
 //! The rules for a running system that follow a value through its messages and logs.
 
-use wrack_checkers::Mention;
-use wrack_history::{Fact, FactRecord, NodeIndex};
+use wrack_history::event::{Event, Mention};
+use wrack_history::{Fact, NodeIndex};
 use wrack_plain_text::text::{list, moment};
 use wrack_plain_text::trail;
 
@@ -44,7 +44,7 @@ pub fn last_trace(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let trace =
         format!("The last trace of {subject} is what {}", describe_mention(context, sent, last));
     // After a crash, another process has logged it.
-    let is_own = |error: &FactRecord| {
+    let is_own = |error: &Event| {
         crash(context, error.node, sent.ns).is_none_or(|crash_ns| error.ns <= crash_ns)
     };
     let error = trail.iter().find(|(record, one)| one.is_error && is_own(record));
@@ -87,7 +87,7 @@ fn is_inside(context: &AnomalyContext<'_>, one: &Mention) -> bool {
 }
 
 /// `web sent to db at 1.000 s: …`
-fn describe_mention(context: &AnomalyContext<'_>, record: &FactRecord, one: &Mention) -> String {
+fn describe_mention(context: &AnomalyContext<'_>, record: &Event, one: &Mention) -> String {
     let verb = one.to.map_or("logged".into(), |to| format!("sent to {}", context.name(to)));
     let (from, at) = (context.name(record.node), moment(record.ns));
     format!("{from} {verb} at {at}: {}", one.text.trim_end_matches('.'))

@@ -1,14 +1,16 @@
 //! The trigger and the actions of a step in words.
 
 use wrack_checkers::phrase;
+use wrack_history::term::Term;
+use wrack_history::typed_trace::{EventContent, MessageContent};
 use wrack_history::{Fact, FactRecord, Operation, TraceKind};
-use wrack_plain_text::fact::predicate;
-use wrack_plain_text::operation::{invocation, request};
+use wrack_plain_text::fact::{is_foreign, predicate, predicate_with};
+use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{self, moment};
 
 use super::Wording;
+use crate::narrator::cause::contrast::Part;
 use crate::narrator::cause::steps::{self, Act, MERGED_AGAIN, Step};
-use crate::narrator::cause::term::Term;
 
 /// The number of actions of one step that are told.
 const ACTIONS_MAX: usize = 3;
@@ -20,7 +22,7 @@ impl<'s> Wording<'s> {
         let received = |step: &Step<'_>| self.message(&step.trigger) + &self.oddity(step);
         let trigger = match step.trigger.event.kind {
             TraceKind::Deliver => format!("receives {}", received(step)),
-            TraceKind::Synced if !step.trigger.content.is_empty() => {
+            TraceKind::Synced if matches!(step.trigger.content, EventContent::Sync(Err(_))) => {
                 "fails to sync its disk".into()
             }
             TraceKind::Synced => match self.stored(step, self.own) {
@@ -30,8 +32,9 @@ impl<'s> Wording<'s> {
             TraceKind::Boot if step.trigger.event.detail == 0 => "starts".into(),
             TraceKind::Boot => "restarts".into(),
             TraceKind::Resume => "resumes".into(),
-            TraceKind::Control => {
-                text::label(step.trigger.content.split(" Settings").next().unwrap_or_default())
+            _ if let EventContent::Control(control) = step.trigger.content => {
+                let over = if control.is_over { " no longer" } else { "" };
+                format!("is{over} asked to {}", text::label(&control.name))
             }
             _ => "handles a timer".into(),
         };
@@ -57,7 +60,7 @@ impl<'s> Wording<'s> {
         text::list(&[vec![self.opening(step)], self.clauses(actions, self.own)].concat())
     }
 
-    /// Deeds of the run with these steps.
+    /// Actions of the run with these steps.
     pub(super) fn actions<'d>(
         &self,
         actions: impl IntoIterator<Item = &'d Act<'d>>,
@@ -77,7 +80,10 @@ impl<'s> Wording<'s> {
         places.sort_by_cached_key(|at| (!actions[*at].is_situation(), !self.is_tied(actions[*at])));
         let mut told: Vec<usize> = Vec::new();
         // The answer tells as much.
-        let is_implied = |at: usize| actions[at].kind == "acknowledged" && actions.len() > 1;
+        let is_implied = |at: usize| {
+            actions[at].is_fact(|fact| matches!(fact, Fact::Acknowledged { .. }))
+                && actions.len() > 1
+        };
         for at in places.into_iter().filter(|at| !is_implied(*at)) {
             if told.len() < ACTIONS_MAX
                 && told.iter().all(|one| actions[*one].kind != actions[at].kind)
@@ -153,8 +159,8 @@ impl<'s> Wording<'s> {
             (Fact::Effect { .. }, Some(one)) => format!("executes {}", request(one)),
             (Fact::CacheRead { hit: true, .. }, _) => "has a cache hit".into(),
             (Fact::CacheRead { hit: false, .. }, _) => "has a cache miss".into(),
-            (_, Some(one)) => predicate(record, run).replace(&invocation(one, run), &request(one)),
-            (Fact::Custom { name, .. }, _) if predicate(record, run).starts_with(name.as_str()) => {
+            (_, Some(_)) => predicate_with(record, run, request),
+            (fact, _) if is_foreign(fact, run) => {
                 format!("reports `{}`", predicate(record, run))
             }
             _ => predicate(record, run),
@@ -173,22 +179,35 @@ impl<'s> Wording<'s> {
     }
 
     fn sending(&self, action: &Act<'_>, all: &[&Act<'_>]) -> String {
-        let reply =
-            action.content.strip_prefix("Response(").and_then(|rest| rest.split_once("reply: "));
-        if let Some((_, reply)) = reply {
-            return replying(
-                self.operation(action),
-                &Term::parse(reply).brief(self.context.timeline.run),
-            );
+        if let Some(MessageContent::Response { is_ok, reply, .. }) = action.content.message() {
+            return self.replying(action, *is_ok, &reply.unpack());
         }
         let receivers =
             all.iter().filter(|one| one.content == action.content).map(|one| one.event.peer);
         format!("sends {} to {}", self.content(action), self.context.names(receivers))
     }
 
+    /// A reply to a client: `acknowledges write(7) on k0`, `returns 7 for k0`.
+    fn replying(&self, action: &Act<'_>, is_ok: bool, reply: &Term) -> String {
+        let brief = |term| Part::whole(term).brief(self.context.timeline.run);
+        let operation = self.operation(action);
+        let what = operation.map_or("a request".into(), request);
+        let Some(result) = reply.fields().first().filter(|_| is_ok).map(|field| &field.value)
+        else {
+            return format!("replies `{}` to {what}", brief(reply));
+        };
+        match operation {
+            Some(one) if phrase::is_read(one) => {
+                format!("returns {}{}", brief(result), phrase::place("for", &one.key))
+            }
+            _ if *result == Term::NIL => format!("acknowledges {what}"),
+            _ => format!("returns {} for {what}", brief(result)),
+        }
+    }
+
     /// A message in brief, with an operation that it carries if that is not part of it.
     fn content(&self, act: &Act<'_>) -> String {
-        let brief = Term::parse(act.content).brief(self.context.timeline.run);
+        let brief = Part::whole(&act.term()).brief(self.context.timeline.run);
         match self.operation(act).map(request).filter(|carried| !brief.contains(carried)) {
             Some(carried) => format!("`{brief}` for {carried}"),
             None => format!("`{brief}`"),
@@ -202,21 +221,5 @@ impl<'s> Wording<'s> {
         operations.min_by_key(|one| {
             (!anomaly.operations.contains(&one.id), anomaly.key.as_ref() != Some(&one.key))
         })
-    }
-}
-
-/// A reply to a client: `acknowledges write(7) on k0`, `returns 7 for k0`.
-fn replying(operation: Option<&Operation>, reply: &str) -> String {
-    let what = operation.map_or("a request".into(), request);
-    let Some(result) = reply.strip_prefix("Ok(").and_then(|rest| rest.strip_suffix(')')) else {
-        return format!("replies `{reply}` to {what}");
-    };
-    let result = if result == "Nil" { "nil" } else { result };
-    match operation {
-        Some(one) if phrase::is_read(one) => {
-            format!("returns {result}{}", phrase::place("for", &one.key))
-        }
-        _ if result == "nil" => format!("acknowledges {what}"),
-        _ => format!("returns {result} for {what}"),
     }
 }

@@ -40,7 +40,7 @@ fn compare(folder: &TempDir, system: &str, told: &str) {
     assert_eq!(with.0, without.0, "{system}");
 }
 
-/// The rehearsal and both seeds.
+/// The smoke test and both seeds.
 const SHARED: &str = "3 runs continued from 1 snapshot";
 
 #[test]

@@ -5,7 +5,7 @@ use wrack_history::{Operation, Outcome, Value};
 use super::super::members::FaultHit;
 use super::outcome::attempts;
 use super::{first_fault_ns, is_outage};
-use crate::narrator::cause::context::{AnomalyContext, only_reads};
+use crate::narrator::cause::context::AnomalyContext;
 
 /// The number of operations of the anomaly that are told.
 const TOLD_MAX: usize = 3;
@@ -35,19 +35,20 @@ pub fn operations<'s>(
 /// The first change that the first of these operations has shown, and the last one no longer does.
 fn vanished<'s>(context: &'s AnomalyContext<'_>, told: &[&Operation]) -> Option<&'s Operation> {
     let [early, .., late] = told else { return None };
-    let is_gone =
-        |one: &&Operation| (shows(early, one), shows(late, one)) == (Some(true), Some(false));
+    let is_gone = |one: &&Operation| {
+        (shows(context, early, one), shows(context, late, one)) == (Some(true), Some(false))
+    };
     let all = context.timeline.run.history.operations.iter();
     all.filter(|one| early.precedes(late) && one.outcome != Outcome::Fail).find(is_gone)
 }
 
 /// Whether the result of an operation has the value of a change; `None` if it did not read its key.
-fn shows(read: &Operation, change: &Operation) -> Option<bool> {
+fn shows(context: &AnomalyContext<'_>, read: &Operation, change: &Operation) -> Option<bool> {
     let has =
         |seen: &Value, value| seen == value || seen.as_list().is_some_and(|it| it.contains(value));
     if change.function != "txn" {
         let is_plain = matches!(change.function.as_str(), "add" | "write");
-        let is_its = is_plain && read.is_ok() && only_reads(read) && read.key == change.key;
+        let is_its = is_plain && read.is_ok() && context.only_reads(read) && read.key == change.key;
         return is_its.then(|| has(&read.result, &change.argument));
     }
     let of_write = |(key, value)| {
@@ -69,8 +70,9 @@ fn steps(transaction: &Value, are_reads: bool) -> impl Iterator<Item = (&Value, 
 fn troubled<'s>(context: &'s AnomalyContext<'_>, hits: &[FaultHit<'_>]) -> Option<&'s Operation> {
     let read = context.named.first().filter(|_| context.changes.is_empty())?;
     let all = context.timeline.run.history.operations.iter();
-    let mut changes =
-        all.filter(|one| one.key == read.key && !only_reads(one) && one.invoke < read.complete);
+    let mut changes = all.filter(|one| {
+        one.key == read.key && !context.only_reads(one) && one.invoke < read.complete
+    });
     if let Some(hit) = hits.iter().rfind(|hit| !hit.taken_back.is_empty()) {
         return changes.rfind(|one| one.invoke.ns <= hit.stop.ns);
     }
@@ -81,11 +83,12 @@ fn troubled<'s>(context: &'s AnomalyContext<'_>, hits: &[FaultHit<'_>]) -> Optio
 /// If no fault is needed, and only one change is told: the last one of its key that succeeded while that was open.
 fn rival<'s>(context: &'s AnomalyContext<'_>, told: &[&Operation]) -> Option<&'s Operation> {
     let is_calm = context.is_tested && context.needed().next().is_none();
-    let changes = Vec::from_iter(told.iter().filter(|one| !only_reads(one)));
+    let changes = Vec::from_iter(told.iter().filter(|one| !context.only_reads(one)));
     let [change] = changes[..] else { return None };
     let is_rival = |other: &&Operation| {
         let is_open = !other.precedes(change) && !change.precedes(other);
-        let has_changed = other.is_ok() && !only_reads(other) && other.result != false.into();
+        let has_changed =
+            other.is_ok() && !context.only_reads(other) && other.result != false.into();
         other.id != change.id && other.key == change.key && has_changed && is_open
     };
     let all = context.timeline.run.history.operations.iter().filter(is_rival);

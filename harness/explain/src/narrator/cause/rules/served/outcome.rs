@@ -6,7 +6,7 @@ use wrack_history::{Operation, TraceKind};
 use wrack_plain_text::operation::{answer, result, whole};
 use wrack_plain_text::text::moment;
 
-use crate::narrator::cause::context::{AnomalyContext, only_reads};
+use crate::narrator::cause::context::AnomalyContext;
 use crate::narrator::paths::Answer;
 
 /// `n1 acknowledged write(94) on k3 at 2.103 s`, with the members that it heard from meanwhile.
@@ -29,7 +29,7 @@ pub fn describe(context: &AnomalyContext<'_>, one: &Operation) -> String {
         None => answer(one, context.timeline.run),
     };
     let again = match attempts(one) {
-        2.. if !only_reads(one) => format!(", in attempt {} of its client", attempts(one)),
+        2.. if !context.only_reads(one) => format!(", in attempt {} of its client", attempts(one)),
         _ => String::new(),
     };
     format!("{name} {did} at {at}{}{again}", messages(context, by))

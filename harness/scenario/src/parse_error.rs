@@ -4,7 +4,7 @@ use crate::diagnostic::Span;
 
 /// Something wrong in the file.
 #[derive(Clone, Debug)]
-pub(crate) struct Mistake {
+pub(crate) struct ParseError {
     /// The wrong text, as a range of bytes.
     pub span: Span,
     /// What is wrong, in one line.
@@ -20,7 +20,7 @@ pub(crate) struct Mistake {
     pub absence: bool,
 }
 
-impl Mistake {
+impl ParseError {
     pub fn new(span: Span, title: impl Into<String>, label: impl Into<String>) -> Self {
         Self {
             span,

@@ -1,0 +1,120 @@
+//! `result.json` and `picture.json`, format 1.
+//!
+//! Each file has the released keys, for scripts and for earlier releases. The key `typed` has the same data without loss,
+//! and Wrack reads it in their place. A file of an earlier release lacks that key.
+
+use serde::{Deserialize, Serialize};
+use wrack_history::event::{Event, LogLine};
+use wrack_history::fault_detail::FaultDetail;
+use wrack_history::function::Functions;
+use wrack_history::objective_chart::ObjectiveChart;
+use wrack_history::picture::DiskSync;
+use wrack_history::refusal::Refusal;
+use wrack_history::served::Demand;
+use wrack_history::{Picture, Run};
+
+use crate::released;
+
+/// The content of a file.
+#[derive(Serialize)]
+struct Stored<R, T> {
+    #[serde(flatten)]
+    released: R,
+    typed: T,
+}
+
+/// The key `typed` of a file, if it has one.
+#[derive(Deserialize)]
+struct TypedKey<T> {
+    typed: Option<T>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct TypedResult {
+    /// In the order of the key `faults`.
+    faults: Vec<FaultDetail>,
+    events: Vec<Event>,
+    functions: Functions,
+    demand: Option<Demand>,
+    expected_misses: Vec<String>,
+    had_overtime: bool,
+    refusal: Option<Refusal>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct TypedPicture {
+    logs: Vec<LogLine>,
+    syncs: Vec<DiskSync>,
+    objectives: Vec<ObjectiveChart>,
+}
+
+/// The content of `result.json`. The run is the same afterwards; its history, picture and trace are not copied.
+pub fn result_json(run: &mut Run) -> String {
+    let history = std::mem::take(&mut run.history);
+    let picture = std::mem::take(&mut run.picture);
+    let trace = run.trace.take();
+    let bare = run.clone();
+    *run = Run { history, picture, trace, ..std::mem::take(run) };
+    let typed = TypedResult {
+        faults: bare.faults.iter().map(|fault| fault.detail.clone()).collect(),
+        events: bare.events.clone(),
+        functions: bare.functions.clone(),
+        demand: bare.demand.clone(),
+        expected_misses: bare.expected_misses.clone(),
+        had_overtime: bare.had_overtime,
+        refusal: bare.refusal.clone(),
+    };
+    let stored = Stored { released: released::Run::from(bare), typed };
+    serde_json::to_string_pretty(&stored).expect("a run is plain data") + "\n"
+}
+
+/// Reads `result.json`. The run has no history and no picture yet.
+///
+/// Errors: where the text is no result.
+pub fn read_result(text: &str) -> serde_json::Result<Run> {
+    let mut run = Run::from(serde_json::from_str::<released::Run>(text)?);
+    let Some(typed) = readable::<TypedResult>(text) else { return Ok(run) };
+    if typed.faults.len() == run.faults.len() {
+        for (fault, detail) in run.faults.iter_mut().zip(typed.faults) {
+            fault.detail = detail;
+        }
+    }
+    Ok(Run {
+        events: typed.events,
+        functions: typed.functions,
+        demand: typed.demand,
+        expected_misses: typed.expected_misses,
+        had_overtime: typed.had_overtime,
+        refusal: typed.refusal,
+        ..run
+    })
+}
+
+/// The content of `picture.json`.
+pub fn picture_json(picture: &Picture) -> String {
+    let typed = TypedPicture {
+        logs: picture.logs.clone(),
+        syncs: picture.syncs.clone(),
+        objectives: picture.objectives.clone(),
+    };
+    let stored = Stored { released: released::Picture::from(picture.clone()), typed };
+    serde_json::to_string(&stored).expect("a picture is plain data")
+}
+
+/// Reads `picture.json`.
+///
+/// Errors: where the text is no picture.
+pub fn read_picture(text: &str) -> serde_json::Result<Picture> {
+    let picture = Picture::from(serde_json::from_str::<released::Picture>(text)?);
+    Ok(match readable(text) {
+        Some(TypedPicture { logs, syncs, objectives }) => {
+            Picture { logs, syncs, objectives, ..picture }
+        }
+        None => picture,
+    })
+}
+
+/// The key `typed`. A later release may have variants that this one lacks; then the released keys tell the same in words.
+fn readable<'a, T: Deserialize<'a>>(text: &'a str) -> Option<T> {
+    serde_json::from_str::<TypedKey<T>>(text).ok()?.typed
+}

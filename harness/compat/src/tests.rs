@@ -1,0 +1,153 @@
+use serde_json::{Value as Json, json};
+use wrack_history::event::{
+    Damage, DiskChange, Event, EventKind, ExitStatus, LogEntry, LogLine, LossReason, LostChange,
+    MemberEvent,
+};
+use wrack_history::fault::ResolvedFault;
+use wrack_history::fault_detail::{FaultDetail, MemberSet, NodeEffect};
+use wrack_history::function::Access;
+use wrack_history::picture::{DiskSync, Mark, SpaceTime};
+use wrack_history::refusal::Refusal;
+use wrack_history::{Fact, FactRecord, Picture, Run, Settings};
+
+use crate::released;
+use crate::stored::{picture_json, read_picture, read_result, result_json};
+
+/// Each custom fact that a release has stored, as it did.
+fn released_facts() -> Vec<FactRecord> {
+    let frames = json!([["save", "db.c", 7, "db+0x20", true]]);
+    let all = [
+        ("exited", json!(["signal SIGABRT (code 134)", "panic", ["up", "panic"]])),
+        ("damaged", json!("loses all its files")),
+        ("given-up", Json::Null),
+        ("not-restarted", Json::Null),
+        ("stack", json!(["power failure", [9, "removal"], 40, "db", "unlink", "why", frames])),
+        ("place", json!([9, "truncation", 3, "in save (db.c:7)"])),
+        ("answer", json!(4)),
+        ("results", json!(["read", 12])),
+        ("level", json!(["serializable", null])),
+        ("program", json!(["/usr/bin/db", "0123"])),
+        ("settling", json!([5, null])),
+        ("errors", json!(["exception", "KeyError", ["line"], 2, 90])),
+        ("sampled", json!(["paid", 8, 1, false, [null, 6]])),
+        ("row", json!(["paid", ["7"], ["id"]])),
+        ("mention", json!(["paid", 1, "POST /charges", true, false])),
+        ("assertion", json!(["sorted", "db.c:9", false, true, true])),
+        ("late-start", Json::Null),
+        ("note", json!("deterministic")),
+        ("overtime", Json::Null),
+        ("demand", json!(["open", [[50, 100]], [[3, 250]], [[0, 600, "never", 3]]])),
+        ("expected-miss", json!("availability")),
+        ("refusal", json!(r#"{"Unfit":"why"}"#)),
+    ];
+    let record = |(name, value)| {
+        let fact = json!({"custom": {"name": format!("wrack.{name}"), "value": value}});
+        serde_json::from_value(json!({"ns": 0, "node": 0, "fact": fact})).unwrap()
+    };
+    all.into_iter().map(record).collect()
+}
+
+#[test]
+fn each_released_fact_is_read_as_data_and_written_as_it_was() {
+    let stored = released::Run { facts: released_facts(), ..released::Run::default() };
+    let run = read_result(&serde_json::to_string(&stored).unwrap()).unwrap();
+    assert_eq!((run.facts.len(), run.events.len()), (0, 18));
+    let status = ExitStatus { code: Some(134), signal: Some("SIGABRT".into()) };
+    assert_eq!(run.events[0].exit().unwrap().status, status);
+    assert_eq!(run.events[4].backtrace().unwrap().stack.frames[0].line, 7);
+    assert_eq!(run.demand.as_ref().unwrap().backlog.as_ref().unwrap().late, [(3, 250)].into());
+    assert_eq!(run.refusal, Some(Refusal::Unfit("why".into())));
+    assert_eq!(released::Run::from(run), stored);
+}
+
+#[test]
+fn facts_of_designs_stay_facts() {
+    let custom = |name: &str| Fact::Custom { name: name.into(), value: 2.into() };
+    let facts = [custom("members"), custom("wrack.purged"), custom("wrack.exited"), Fact::Crashed];
+    let facts = Vec::from(facts.map(|fact| FactRecord { ns: 0, node: 0, fact }));
+    let run = Run::from(released::Run { facts: facts.clone(), ..released::Run::default() });
+    assert_eq!((run.facts, run.events), (facts, Vec::new()));
+}
+
+fn run() -> Run {
+    let members = MemberSet { servers: vec!["n2".into()], ..MemberSet::default() };
+    let fault = ResolvedFault {
+        id: 0,
+        occurrence: 0,
+        kind: "disk-full".into(),
+        detail: FaultDetail::Nodes { effect: NodeEffect::DiskFull { spare_bytes: 20 }, members },
+        nodes: vec!["n2".into()],
+        injected_ns: Some(1),
+        healed_ns: None,
+        effect: 1,
+        unit: "syncs".into(),
+        operations_open: 1,
+        effect_span_ns: None,
+        settings: Settings::default(),
+    };
+    let damage = Damage::FlippedBit { file: "wal".into(), offset: 9, bit: 3 };
+    let damaged = Event { ns: 2, node: 1, kind: EventKind::Member(MemberEvent::Damaged(damage)) };
+    let mut run = Run { faults: vec![fault], events: vec![damaged], ..Run::default() };
+    run.functions.own.insert("stock".into(), Access::Inspect);
+    run
+}
+
+#[test]
+fn a_result_is_read_as_it_was_and_has_the_released_keys() {
+    let mut stored = run();
+    let text = result_json(&mut stored);
+    assert_eq!((read_result(&text).unwrap(), stored), (run(), run()));
+    let json: Json = serde_json::from_str(&text).unwrap();
+    assert_eq!(json["faults"][0]["detail"], "20 bytes fit at n2");
+    assert_eq!(json["facts"][0]["fact"]["custom"]["value"], "has bit 3 flipped at offset 9 of wal");
+}
+
+#[test]
+fn typed_data_of_a_later_release_gives_way_to_the_released_keys() {
+    let text = result_json(&mut run()).replace("flipped_bit", "melted");
+    let run = read_result(&text).unwrap();
+    assert_eq!(run.faults[0].detail, FaultDetail::Stored("20 bytes fit at n2".into()));
+    assert!(matches!(run.events[0].damage(), Some(Damage::Stored(_))));
+}
+
+#[test]
+fn a_program_whose_line_looks_like_one_of_wrack_stays_its_author() {
+    let lost = LostChange {
+        ns: 1,
+        change: DiskChange::Creation,
+        files: vec!["wal".into()],
+        reason: LossReason::NoSync,
+    };
+    let picture = Picture {
+        logs: vec![
+            LogLine::from_output(1, 0, "wrack: db stalls for 1s between read and write"),
+            LogLine { ns: 2, node: 0, entry: LogEntry::LostChange(Box::new(lost)) },
+        ],
+        space_time: Some(SpaceTime::default()),
+        syncs: vec![DiskSync { ns: 3, node: 0, has_failed: true }],
+        ..Picture::default()
+    };
+    assert_eq!(read_picture(&picture_json(&picture)).unwrap(), picture);
+}
+
+#[test]
+fn a_released_picture_gives_its_stalls_and_syncs() {
+    let mark = |text: &str| Mark { ns: 5, node: 1, text: text.into() };
+    let stored = released::Picture {
+        logs: vec![
+            mark("wrack: db stalls for 1.5ms between read and write, in a (b.c:1), called from d"),
+            mark("wrack: the power failure loses something"),
+            mark("up"),
+        ],
+        space_time: Some(SpaceTime {
+            marks: vec![mark("syncs its disk"), mark("votes for n2")],
+            ..SpaceTime::default()
+        }),
+        ..released::Picture::default()
+    };
+    let picture = read_picture(&serde_json::to_string(&stored).unwrap()).unwrap();
+    assert_eq!(picture.logs[0].stall().unwrap().length_ns, 1_500_000);
+    assert_eq!(Vec::from_iter(picture.logs.iter().filter_map(LogLine::output)), ["up"]);
+    assert_eq!(picture.syncs, [DiskSync { ns: 5, node: 1, has_failed: false }]);
+    assert_eq!(released::Picture::from(picture), stored);
+}

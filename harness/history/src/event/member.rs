@@ -1,0 +1,92 @@
+//! What happens to a member of a running system, beside faults.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use smol_str::SmolStr;
+
+use super::{Damage, Event};
+use crate::NodeIndex;
+
+/// An event in the life of a member.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum MemberEvent {
+    /// Its process ended, although no fault killed it.
+    Exited(Exit),
+    /// Its disk no longer has what it wrote.
+    Damaged(Damage),
+    /// It kept exiting after the heal, and is not started again.
+    GivenUp,
+    /// It has exited, and its description forbids a restart.
+    NotRestarted,
+}
+
+/// How a process ended.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Exit {
+    /// Its code or signal.
+    pub status: ExitStatus,
+    /// The line of its log that most likely tells why; empty if it wrote none.
+    pub reason: SmolStr,
+    /// The last lines of its log.
+    pub lines: Vec<SmolStr>,
+}
+
+/// The status of a process that has ended. It has both parts if a shell has reported a signal as a code.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExitStatus {
+    /// Its exit code.
+    pub code: Option<i32>,
+    /// The name of the signal that ended it: `SIGABRT`.
+    pub signal: Option<SmolStr>,
+}
+
+impl MemberEvent {
+    /// Whether the member is down from now on.
+    pub fn is_final(&self) -> bool {
+        matches!(self, Self::GivenUp | Self::NotRestarted)
+    }
+}
+
+impl Exit {
+    /// Whether both have the same status and reason, apart from numbers such as times and ids.
+    pub fn is_like(&self, other: &Self) -> bool {
+        let words = |exit: &Self| exit.reason.replace(|c: char| c.is_ascii_digit(), "");
+        self.status == other.status && words(self) == words(other)
+    }
+}
+
+impl ExitStatus {
+    /// The status of a process that has exited with this code.
+    pub fn from_code(code: i32) -> Self {
+        Self { code: Some(code), signal: None }
+    }
+}
+
+/// `code 1`, or `signal SIGABRT`.
+impl fmt::Display for ExitStatus {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (&self.signal, self.code) {
+            (Some(signal), Some(code)) => write!(to, "signal {signal} (code {code})"),
+            (Some(signal), None) => write!(to, "signal {signal}"),
+            (None, Some(code)) => write!(to, "code {code}"),
+            (None, None) => to.write_str("an unknown status"),
+        }
+    }
+}
+
+/// The members that stay down after damage to their disks, as they may. Each has the time of its first damage.
+pub fn refusing(events: &[Event]) -> BTreeMap<NodeIndex, u64> {
+    let mut damaged = BTreeMap::new();
+    let mut refusing = BTreeMap::new();
+    for event in events {
+        match event.member_event() {
+            Some(MemberEvent::Damaged(_)) => _ = damaged.entry(event.node).or_insert(event.ns),
+            Some(end) if end.is_final() => refusing.extend(damaged.get_key_value(&event.node)),
+            _ => {}
+        }
+    }
+    refusing
+}

@@ -1,0 +1,62 @@
+//! What a picture knows of an objective: its curve over time, and the fault that cost most.
+
+use serde::{Deserialize, Serialize};
+
+/// The chart of one objective.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ObjectiveChart {
+    /// `None` if the metric is only one number.
+    pub curve: Option<Curve>,
+    /// `None` if the objective was not missed, or the reason is not known.
+    pub blame: Option<Blame>,
+}
+
+/// Ascending times, each with the value from then on; `None` begins a gap.
+pub type Points = Vec<(u64, Option<i64>)>;
+
+/// The metric of an objective over time, in the unit of its figure.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Curve {
+    /// What a point means.
+    pub shape: Shape,
+    /// The values.
+    pub points: Points,
+}
+
+/// What the points of a curve mean.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Shape {
+    /// The metric over the samples of one interval.
+    Intervals,
+    /// The highest level of one interval.
+    Peaks,
+    /// The metric from the start of the run.
+    Total,
+    /// The value of one fault.
+    Faults,
+}
+
+/// Why an objective was missed. A fault is an index among the faults of the run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Blame {
+    /// The same seed misses it without faults, too.
+    NoFault,
+    /// The run was not repeated. It misses the objective while no fault is active, too.
+    OutsideFaults,
+    /// Repetitions show that this fault cost most, and whether the objective is met without it.
+    Tested(usize, Option<bool>),
+    /// The run was not repeated. Most bad samples followed this fault.
+    Suspected(usize),
+}
+
+impl Blame {
+    /// The fault that it names.
+    pub fn fault(self) -> Option<usize> {
+        match self {
+            Self::Tested(fault, _) | Self::Suspected(fault) => Some(fault),
+            Self::NoFault | Self::OutsideFaults => None,
+        }
+    }
+}

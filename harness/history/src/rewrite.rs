@@ -1,0 +1,207 @@
+//! Changes the texts of real programs inside typed data: to hide secrets, and to give files the paths that users know.
+//!
+//! Each implementation names all fields of its type, so that the compiler asks about a new one.
+
+use std::sync::Arc;
+
+use smol_str::SmolStr;
+
+use crate::event::{
+    Assertion, Damage, Errors, Event, EventKind, Exit, HttpFault, LogEntry, LogLine, LostChange,
+    MemberEvent, Mention, Row, Sampled, Stall,
+};
+use crate::stack::{FaultBacktrace, Frame, MissingFrames, Passed, Stack};
+use crate::term::Term;
+use crate::typed_trace::{EventContent, MessageContent};
+use crate::{Fact, Value};
+
+/// Returns what a text becomes.
+pub type Change<'a> = &'a dyn Fn(&str) -> String;
+
+/// Data with texts that come from programs or their files.
+pub trait Rewrite {
+    /// Changes each such text.
+    fn rewrite(&mut self, change: Change<'_>);
+}
+
+/// Rewrites each of these fields.
+macro_rules! rewrite {
+    ($change:ident: $($field:ident),+) => {{ $($field.rewrite($change);)+ }};
+}
+
+impl Rewrite for SmolStr {
+    fn rewrite(&mut self, change: Change<'_>) {
+        *self = change(self).into();
+    }
+}
+
+impl<T: Rewrite> Rewrite for Vec<T> {
+    fn rewrite(&mut self, change: Change<'_>) {
+        self.iter_mut().for_each(|item| item.rewrite(change));
+    }
+}
+
+impl<T: Rewrite> Rewrite for Option<T> {
+    fn rewrite(&mut self, change: Change<'_>) {
+        self.iter_mut().for_each(|item| item.rewrite(change));
+    }
+}
+
+impl Rewrite for Event {
+    fn rewrite(&mut self, change: Change<'_>) {
+        match &mut self.kind {
+            EventKind::Member(MemberEvent::Exited(Exit { status: _, reason, lines })) => {
+                rewrite!(change: reason, lines);
+            }
+            EventKind::Member(MemberEvent::Damaged(damage)) => damage.rewrite(change),
+            EventKind::Stack(backtrace) => backtrace.rewrite(change),
+            EventKind::Place(Passed { id: _, act: _, count: _, words }) => words.rewrite(change),
+            EventKind::Program { path, hash: _ } => path.rewrite(change),
+            EventKind::Errors(Errors { class: _, title, lines, count: _, last_ns: _ }) => {
+                rewrite!(change: title, lines);
+            }
+            EventKind::Sampled(Sampled {
+                name,
+                samples: _,
+                unanswered: _,
+                holds: _,
+                settling: _,
+            }) => {
+                name.rewrite(change);
+            }
+            EventKind::Row(Row { invariant, values, names }) => {
+                rewrite!(change: invariant, values, names);
+            }
+            EventKind::Mention(Mention { subject, to: _, text, is_repeated: _, is_error: _ }) => {
+                rewrite!(change: subject, text);
+            }
+            EventKind::Assertion(assertion) => {
+                let Assertion { name, place, is_situation: _, is_required: _, is_reached: _ } =
+                    assertion;
+                rewrite!(change: name, place);
+            }
+            EventKind::Remark(text) | EventKind::Note(text) => text.rewrite(change),
+            EventKind::Member(MemberEvent::GivenUp | MemberEvent::NotRestarted)
+            | EventKind::Answer { operation: _ }
+            | EventKind::Results { function: _, count: _ }
+            | EventKind::Level { name: _, holds: _ }
+            | EventKind::Settling(_)
+            | EventKind::LateStart => {}
+        }
+    }
+}
+
+impl Rewrite for Damage {
+    fn rewrite(&mut self, change: Change<'_>) {
+        match self {
+            Self::FlippedBit { file, offset: _, bit: _ }
+            | Self::Truncated { file, offset: _, length: _ } => file.rewrite(change),
+            Self::Overwritten { file, offset: _, length: _, source } => {
+                file.rewrite(change);
+                source.iter_mut().for_each(|(file, _)| file.rewrite(change));
+            }
+            Self::Stored(words) => words.rewrite(change),
+            Self::LostDisk | Self::FailedSyncs | Self::FalseSyncs => {}
+        }
+    }
+}
+
+impl Rewrite for LostChange {
+    fn rewrite(&mut self, change: Change<'_>) {
+        let Self { ns: _, change: _, files, reason: _ } = self;
+        files.rewrite(change);
+    }
+}
+
+impl Rewrite for FaultBacktrace {
+    fn rewrite(&mut self, change: Change<'_>) {
+        let Self { hit: _, place: _, passed_ns: _, stack } = self;
+        let Stack { program, call: _, frames, missing } = stack;
+        program.rewrite(change);
+        for Frame { function, file, line: _, code, is_own: _ } in frames {
+            rewrite!(change: function, file, code);
+        }
+        if let Some(MissingFrames::NoSymbols { file } | MissingFrames::NoLines { file }) = missing {
+            file.rewrite(change);
+        }
+    }
+}
+
+impl Rewrite for LogLine {
+    fn rewrite(&mut self, change: Change<'_>) {
+        match &mut self.entry {
+            LogEntry::Output(text) | LogEntry::Stored(text) => text.rewrite(change),
+            LogEntry::Stall(stall) => {
+                let Stall { program, length_ns: _, previous_call: _, next_call: _, call_site } =
+                    &mut **stall;
+                rewrite!(change: program, call_site);
+            }
+            LogEntry::LostChange(lost) => lost.rewrite(change),
+            LogEntry::HttpFault(fault) => {
+                let HttpFault { method, path, action: _ } = &mut **fault;
+                rewrite!(change: method, path);
+            }
+        }
+    }
+}
+
+/// Of the facts of real programs, only a failed assertion has their texts.
+impl Rewrite for Fact {
+    fn rewrite(&mut self, change: Change<'_>) {
+        if let Self::AssertionFailed { name, message } = self {
+            rewrite!(change: name, message);
+        }
+    }
+}
+
+impl Rewrite for Value {
+    fn rewrite(&mut self, change: Change<'_>) {
+        match self {
+            Self::Text(text) => text.rewrite(change),
+            Self::List(values) => {
+                Arc::make_mut(values).iter_mut().for_each(|value| value.rewrite(change));
+            }
+            Self::Nil | Self::Bool(_) | Self::Integer(_) => {}
+        }
+    }
+}
+
+impl Rewrite for Term {
+    fn rewrite(&mut self, change: Change<'_>) {
+        match self {
+            Self::Text(text) => text.rewrite(change),
+            Self::Compound(compound) => {
+                compound.fields.iter_mut().for_each(|field| field.value.rewrite(change));
+            }
+            Self::Integer(_) | Self::Name(_) | Self::Operation(_) | Self::Node(_) => {}
+        }
+    }
+}
+
+impl Rewrite for EventContent {
+    fn rewrite(&mut self, change: Change<'_>) {
+        match self {
+            Self::Message(message) => match Arc::make_mut(message) {
+                MessageContent::Request { term, .. }
+                | MessageContent::Response { reply: term, .. }
+                | MessageContent::Data(term) => {
+                    let mut unpacked = term.unpack();
+                    unpacked.rewrite(change);
+                    *term = unpacked.pack();
+                }
+                MessageContent::Text(text) => text.rewrite(change),
+            },
+            Self::Fact(fact) => fact.rewrite(change),
+            Self::Complete(_, result) => result.rewrite(change),
+            Self::LostChange(lost) => lost.rewrite(change),
+            Self::Text(text) => text.rewrite(change),
+            // These come from the scenario.
+            Self::Plain
+            | Self::Timer(_)
+            | Self::Sync(_)
+            | Self::Control(_)
+            | Self::Invoke(_)
+            | Self::Fault(_) => {}
+        }
+    }
+}

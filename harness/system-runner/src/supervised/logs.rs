@@ -1,0 +1,83 @@
+//! Adds what the supervisor did to the logs of members: stalls, losses by power failures, and the stacks that faults hit.
+
+use std::path::Path;
+use std::{fs, io};
+
+use wrack_history::event::{Event, LogEntry, LogLine, Stall};
+use wrack_history::rewrite::Rewrite;
+use wrack_history::{NodeIndex, SmolStr};
+use wrack_plain_text::{log, stack};
+use wrack_running_systems::with_lines;
+use wrack_scenario::Secrets;
+use wrack_virtual_time::Report;
+
+/// The number of lost changes that a log has for one power failure.
+const CHANGES_MAX: usize = 100;
+
+/// What is added to the files.
+pub(super) struct Added<'a> {
+    /// Of these, the stacks.
+    pub events: &'a [Event],
+    pub lines: &'a [LogLine],
+    pub hosts: &'a [SmolStr],
+}
+
+/// The stalls and the lost changes, in order of time.
+pub(super) fn of_supervisor(report: &Report, secrets: &Secrets) -> Vec<LogLine> {
+    let mut lines =
+        Vec::from_iter((0..report.stalls.len()).filter_map(|index| stall(report, index)));
+    for failure in &report.power_failures {
+        lines.extend(failure.taken_back.iter().take(CHANGES_MAX).map(|lost| LogLine {
+            ns: failure.ns.saturating_sub(report.span_ns.0),
+            node: failure.host.0,
+            entry: LogEntry::LostChange(Box::new(lost.clone())),
+        }));
+    }
+    lines.rewrite(&|text| secrets.mask(text));
+    lines.sort_by_key(|line| line.ns);
+    lines
+}
+
+/// `None` if the thread is on no host.
+fn stall(report: &Report, index: usize) -> Option<LogLine> {
+    let wrack_virtual_time::Stall { call, previous, ns } = report.stalls[index];
+    let name = |position: u16| SmolStr::from(&report.names[usize::from(position)]);
+    let stack = report.stacks.stalls.get(index).filter(|stack| !stack.frames.is_empty());
+    let stall = Stall {
+        program: name(call.program),
+        length_ns: ns,
+        previous_call: name(previous),
+        next_call: name(call.name),
+        call_site: stack.map(|stack| stack::words(stack).into()),
+    };
+    Some(LogLine {
+        ns: call.ns - report.span_ns.0,
+        node: call.host.checked_sub(1)?,
+        entry: LogEntry::Stall(Box::new(stall)),
+    })
+}
+
+/// Writes the files, each given by its name and its text.
+pub(super) fn save(folder: &Path, files: &[(String, String)], added: &Added<'_>) -> io::Result<()> {
+    fs::create_dir_all(folder)?;
+    files.iter().try_for_each(|(file, text)| {
+        let host = added.hosts.iter().position(|host| *file == format!("{host}.log"));
+        let further = host.map(|host| added.of_host(host as NodeIndex)).unwrap_or_default();
+        let further = further.iter().map(|(ns, line)| (*ns, line.as_str()));
+        fs::write(folder.join(file), with_lines(text, further))
+    })
+}
+
+impl Added<'_> {
+    /// The lines for one host, each with its time.
+    fn of_host(&self, host: NodeIndex) -> Vec<(u64, String)> {
+        let mut texts = Vec::new();
+        for event in self.events.iter().filter(|event| event.node == host) {
+            let lines = event.backtrace().into_iter().flat_map(log::backtrace);
+            texts.extend(lines.map(|line| (event.ns, line)));
+        }
+        let lines = self.lines.iter().filter(|line| line.node == host);
+        texts.extend(lines.map(|line| (line.ns, log::line(&line.entry))));
+        texts
+    }
+}
