@@ -30,12 +30,16 @@ const OPERATION_BYTES: u64 = 160;
 /// The memory that runs may take in this process.
 ///
 /// A list that grows needs three times its size in addresses for a moment, and checkers need about
-/// as much memory again as the run.
+/// as much memory again as the run. Under a tight limit, the code of the program and the reserves
+/// of the allocators have most of the addresses already.
 static ROOM: LazyLock<u64> = LazyLock::new(|| {
     let limit = |name| number_in("/proc/self/limits", name).map(|bytes| bytes / 4);
+    let mapped = number_in("/proc/self/status", "VmSize:").unwrap_or(0) << 10;
+    let unmapped = number_in("/proc/self/limits", "Max address space")
+        .map(|bytes| bytes.saturating_sub(mapped) / 2);
     let container = number_in("/sys/fs/cgroup/memory.max", "").map(|bytes| bytes / 2);
     let machine = number_in("/proc/meminfo", "MemTotal:").map(|kib| (kib << 10) / 2);
-    let limits = [limit("Max address space"), limit("Max data size"), container, machine];
+    let limits = [limit("Max address space"), unmapped, limit("Max data size"), container, machine];
     limits.into_iter().flatten().min().unwrap_or(u64::MAX)
 });
 
