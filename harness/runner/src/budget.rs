@@ -16,8 +16,8 @@ use crate::{parallel, timing};
 const TOO_LARGE: &str = "the run needs more memory than";
 const REMEDY: &str = "shorten the phases, or lower `rate` or `keys`";
 
-/// The number of messages before the first measurement. Most runs end sooner.
-const MESSAGES_FIRST: u64 = 10_000;
+/// The number of messages before the first measurement. Short runs end sooner.
+const MESSAGES_FIRST: u64 = 4_000;
 /// The number of messages between two measurements, which cost about a hundred events each.
 const MESSAGES_EACH: u64 = 2_000;
 /// The number of operations between two chances to measure. One read can return a large set.
