@@ -11,6 +11,7 @@
 //! | `convert` | Wrack's own types as the released ones, and back |
 //! | `facts` | events, and the data of a whole run, as custom facts |
 //! | [`faults`] | the words for faults that histories have |
+//! | `objectives` | charts of objectives that were stored as series |
 //! | `picture` | log lines and syncs as marks |
 //! | [`messages`] | words that the tests of users look for |
 
@@ -18,6 +19,7 @@ mod convert;
 mod facts;
 pub mod faults;
 pub mod messages;
+mod objectives;
 mod picture;
 pub mod released;
 pub mod stored;

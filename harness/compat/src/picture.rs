@@ -5,7 +5,7 @@ use wrack_history::picture::{DiskSync, Mark, Message};
 use wrack_history::{Picture, duration};
 use wrack_plain_text::log;
 
-use crate::released;
+use crate::{objectives, released};
 
 const SYNCED: &str = "syncs its disk";
 const SYNC_FAILED: &str = "fails to sync its disk";
@@ -44,7 +44,7 @@ impl From<released::Picture> for Picture {
         Self {
             logs: picture.logs.into_iter().map(line_of_mark).collect(),
             syncs,
-            objectives: Vec::new(),
+            objectives: objectives::take_charts(&mut picture.series),
             space_time: picture.space_time,
             series: picture.series,
             metrics: picture.metrics,
