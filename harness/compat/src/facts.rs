@@ -6,6 +6,7 @@ mod field;
 
 use wrack_history::event::{Event, EventKind, MemberEvent};
 use wrack_history::{Fact, FactRecord, Run, SmolStr, Value};
+use wrack_plain_text::order::{self, Entry};
 
 use field::Field;
 
@@ -13,11 +14,13 @@ const PREFIX: &str = "wrack.";
 
 /// The facts of a run, with its events between them, and the data of the whole run at their end.
 pub(crate) fn to_released(run: &Run) -> Vec<FactRecord> {
-    let of_event =
-        |Event { ns, node, kind }: &Event| FactRecord { ns: *ns, node: *node, fact: fact(kind) };
-    let mut facts = Vec::from_iter(run.events.iter().map(of_event));
-    facts.extend(run.facts.iter().cloned());
-    facts.sort_by_key(|record| record.ns);
+    let record = |entry| match entry {
+        Entry::Fact(record) => record.clone(),
+        Entry::Event(event) => {
+            FactRecord { ns: event.ns, node: event.node, fact: fact(&event.kind) }
+        }
+    };
+    let mut facts = Vec::from_iter(order::merge(&run.facts, &run.events).into_iter().map(record));
     let at_end = |fact| FactRecord { ns: run.phases.end_ns, node: 0, fact };
     facts.extend(run.had_overtime.then(|| at_end(custom("overtime", Value::Nil))));
     facts.extend(run.demand.iter().map(|demand| at_end(custom("demand", demand.write()))));

@@ -14,6 +14,7 @@ pub mod log;
 pub mod members;
 pub mod objective;
 pub mod operation;
+pub mod order;
 pub mod running;
 pub mod stack;
 mod story;

@@ -2,6 +2,7 @@
 
 use wrack_history::{Fact, Run};
 use wrack_plain_text::members;
+use wrack_plain_text::order::{self, Entry};
 
 use crate::html::context::RunContext;
 use crate::html::signals::{self, Signal};
@@ -71,16 +72,22 @@ fn faults(context: &RunContext<'_>, rows: &mut Vec<Event>) {
 }
 
 fn nodes(run: &Run, rows: &mut Vec<Event>) {
-    for event in &run.events {
-        let words =
-            members::predicate(event).map(|it| format!("{} {it}", text::node(run, event.node)));
-        rows.extend(words.map(|words| happened(event.ns, "node", "node", words)));
-    }
-    for record in run.facts.iter().filter(|one| fact::is_change(&one.fact)) {
-        let is_silent = matches!(record.fact, Fact::Crashed | Fact::Paused);
-        let seen = is_silent.then(|| format!("{} does not respond", text::node(run, record.node)));
-        let event = happened(record.ns, "node", "node", fact::clause(record, run));
-        rows.push(Event { seen: seen.unwrap_or_default(), ..event });
+    let changes = run.facts.iter().filter(|one| fact::is_change(&one.fact));
+    for entry in order::merge(changes, &run.events) {
+        match entry {
+            Entry::Event(event) => {
+                let Some(predicate) = members::predicate(event) else { continue };
+                let words = format!("{} {predicate}", text::node(run, event.node));
+                rows.push(happened(event.ns, "node", "node", words));
+            }
+            Entry::Fact(record) => {
+                let is_silent = matches!(record.fact, Fact::Crashed | Fact::Paused);
+                let seen =
+                    is_silent.then(|| format!("{} does not respond", text::node(run, record.node)));
+                let event = happened(record.ns, "node", "node", fact::clause(record, run));
+                rows.push(Event { seen: seen.unwrap_or_default(), ..event });
+            }
+        }
     }
 }
 

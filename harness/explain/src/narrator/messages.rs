@@ -8,6 +8,7 @@ use wrack_history::picture::{Mark, Message, SpaceTime};
 use wrack_history::typed_trace::MessageContent;
 use wrack_history::{Anomaly, FactRecord, Operation, TraceEvent, TraceKind};
 use wrack_plain_text::fact::predicate;
+use wrack_plain_text::order::{self, Entry};
 use wrack_plain_text::{members, operation, text};
 use wrack_runner::excerpt::windows;
 
@@ -44,18 +45,17 @@ pub(crate) fn around(timeline: &Timeline<'_>, anomaly: &Anomaly) -> Option<Space
         }
     }
     let (messages, left_out) = kept(sent.into_values().collect(), timeline);
-    let marks = facts.iter().filter(|record| within(record.ns) && is_mark(record));
-    let marks = marks.take(MARKS_MAX).map(|record| Mark {
-        ns: record.ns,
-        node: record.node,
-        text: text::clip(&predicate(record, run), TEXT_CHARS_MAX).into(),
-    });
-    let of_members = run.events.iter().filter(|event| within(event.ns)).filter_map(|event| {
-        let text = text::clip(&members::predicate(event)?, TEXT_CHARS_MAX).into();
-        Some(Mark { ns: event.ns, node: event.node, text })
-    });
-    let mut marks = Vec::from_iter(of_members.chain(marks));
-    marks.sort_by_key(|mark| mark.ns);
+    let facts = facts.iter().filter(|record| within(record.ns) && is_mark(record));
+    let events = run.events.iter().filter(|event| within(event.ns));
+    let mark = |entry| {
+        let (ns, node, words) = match entry {
+            Entry::Fact(record) => (record.ns, record.node, predicate(record, run)),
+            Entry::Event(event) => (event.ns, event.node, members::predicate(event)?),
+        };
+        Some(Mark { ns, node, text: text::clip(&words, TEXT_CHARS_MAX).into() })
+    };
+    let entries = order::merge(facts.take(MARKS_MAX), events);
+    let marks = entries.into_iter().filter_map(mark).collect();
     Some(SpaceTime { marks, messages, windows, left_out })
 }
 

@@ -10,6 +10,7 @@ use wrack_history::{Fact, FactRecord, Moment, NodeIndex, Operation, TraceEvent, 
 use wrack_plain_text::fact::{clause, is_change};
 use wrack_plain_text::fault::detail;
 use wrack_plain_text::operation::{invocation, process_invocation, result};
+use wrack_plain_text::order::{self, Entry};
 use wrack_plain_text::{log, members};
 
 use super::{Role, Timeline};
@@ -67,17 +68,14 @@ impl<'a> Timeline<'a> {
         let completed = operations.filter(|one| one.complete != Moment::NEVER);
         let completed = completed.map(|one| step(one.complete.ns, What::Completed(one)));
         let observed = run.events.iter().filter(|one| members::predicate(one).is_some());
-        let observed = observed.map(|one| step(one.ns, What::Observed(one)));
-        let facts = self.facts.iter().map(|one| step(one.ns, What::Fact(one)));
+        let of_nodes = order::merge(self.facts, observed).into_iter().map(|entry| match entry {
+            Entry::Fact(one) => step(one.ns, What::Fact(one)),
+            Entry::Event(one) => step(one.ns, What::Observed(one)),
+        });
         let logged = run.picture.logs.iter().map(|line| step(line.ns, What::Logged(line)));
         let traced = trace.with_contents();
         let traced = traced.map(|(event, content)| step(event.ns, What::Traced(event, content)));
-        let all = faults
-            .chain(invoked)
-            .chain(self.late())
-            .chain(observed)
-            .chain(facts)
-            .chain(self.sent());
+        let all = faults.chain(invoked).chain(self.late()).chain(of_nodes).chain(self.sent());
         let mut steps =
             Vec::from_iter(all.chain(logged).chain(completed).chain(traced).filter(is_wanted));
         steps.sort_by_key(|step| step.ns);

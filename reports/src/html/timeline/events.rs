@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use wrack_history::picture::{DiskSync, Message};
 use wrack_history::{Anomaly, Fact, Moment, NodeIndex, Run};
+use wrack_plain_text::order::{self, Entry};
 use wrack_plain_text::{disk, members};
 
 use super::logs;
@@ -164,17 +165,19 @@ fn states(context: &RunContext<'_>) -> Vec<Event> {
 fn facts(run: &Run) -> Vec<Event> {
     let mut events = Vec::new();
     let mut told = BTreeSet::new();
-    for event in &run.events {
-        let Some(text) = members::predicate(event) else { continue };
-        events.push(Event::of_node(Kind::Fact, event.ns, event.node, &text));
-        told.insert((event.ns, event.node, text));
-    }
-    for record in run.facts.iter().filter(|one| is_state(&one.fact) || fact::is_change(&one.fact)) {
-        let text = fact::predicate(record, run);
-        if !is_state(&record.fact) {
-            events.push(Event::of_node(Kind::Fact, record.ns, record.node, &text));
+    let facts = run.facts.iter().filter(|one| is_state(&one.fact) || fact::is_change(&one.fact));
+    for entry in order::merge(facts, &run.events) {
+        let (ns, node, text) = match entry {
+            Entry::Fact(record) => (record.ns, record.node, fact::predicate(record, run)),
+            Entry::Event(event) => {
+                let Some(text) = members::predicate(event) else { continue };
+                (event.ns, event.node, text)
+            }
+        };
+        if !matches!(entry, Entry::Fact(record) if is_state(&record.fact)) {
+            events.push(Event::of_node(Kind::Fact, ns, node, &text));
         }
-        told.insert((record.ns, record.node, text));
+        told.insert((ns, node, text));
     }
     let marks = run.picture.space_time.iter().flat_map(|one| &one.marks);
     let marks = marks.filter(|mark| !told.contains(&(mark.ns, mark.node, mark.text.to_string())));

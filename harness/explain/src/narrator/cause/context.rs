@@ -207,7 +207,7 @@ impl<'a> AnomalyContext<'a> {
     }
 
     /// The last crash of a node within a time.
-    pub fn last_restart(&self, node: NodeIndex, time: RangeInclusive<u64>) -> Option<Sentence> {
+    pub fn last_crash(&self, node: NodeIndex, time: RangeInclusive<u64>) -> Option<Sentence> {
         let crash = self.crashes(node, time).next_back()?;
         Some(crash.within(format!("{} had {crash}", self.name(node))))
     }

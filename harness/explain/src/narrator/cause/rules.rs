@@ -66,15 +66,16 @@ pub(super) fn explain(context: &AnomalyContext<'_>) -> (Option<usize>, Explanati
 /// The stops that the last operations met.
 fn interrupted(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let last = &context.named[context.named.len().saturating_sub(2)..];
-    let mut sentences = Vec::from_iter(last.iter().filter_map(|one| {
-        match context.only_reads(one) {
-            true => context
-                .timeline
-                .origin(one)
-                .and_then(|by| context.last_restart(by.node, 0..=by.sent_ns)),
-            false => context.interrupted(one),
-        }
-    }));
+    let mut sentences =
+        Vec::from_iter(last.iter().filter_map(|one| {
+            match context.only_reads(one) {
+                true => context
+                    .timeline
+                    .origin(one)
+                    .and_then(|by| context.last_crash(by.node, 0..=by.sent_ns)),
+                false => context.interrupted(one),
+            }
+        }));
     sentences.dedup_by(|one, other| one.words == other.words);
     Some(Explanation { sentences, explains: false })
 }

@@ -66,7 +66,7 @@ pub fn outdated_answer(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let sources = [reader.node].into_iter().chain(timeline.consulted(&reader)).chain([writer.node]);
     let restart = sources
         .into_iter()
-        .find_map(|node| context.last_restart(node, writer.sent_ns..=reader.sent_ns));
+        .find_map(|node| context.last_crash(node, writer.sent_ns..=reader.sent_ns));
     let takeover = timeline
         .takeovers(writer.sent_ns..=reader.sent_ns)
         .find(|role| role.node == reader.node && role.node != writer.node);

@@ -22,7 +22,7 @@ pub fn executed_twice(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let [first_at, second_at] = [first.ns, second.ns].map(moment);
     let twice = format!("{name} executed {what} at {first_at}, and {again} at {second_at}");
     let fork = first_fork(context, operation, second);
-    let forgot = context.last_restart(second.node, first.ns..=second.ns);
+    let forgot = context.last_crash(second.node, first.ns..=second.ns);
     let forgot = forgot.filter(|_| fork.is_none_or(|fork| fork.subject() != second.node));
     explanation([plain(twice), fork.map(|fork| fork.sentence(context)), forgot])
 }
