@@ -36,6 +36,8 @@ class Crate:
         self.write = Signatures(self.paths)
         own = {id_: place for id_, place in self.paths.items() if place["crate_id"] == 0}
         self.ids = {(*place["path"], place["kind"]): id_ for id_, place in own.items()}
+        # The traits that other crates implement for a type of this one, by the id of the type.
+        self.traits_from_outside: dict[str, set[str]] = {}
 
     def items(self, ids: list[int | None]) -> list[Item]:
         """The items that are public and not hidden."""
@@ -63,7 +65,7 @@ class Item:
         yield path, self.description()
         for member in self.members():
             yield from member.lines(path + member.step())
-        traits = set()
+        traits = set(self.crate.traits_from_outside.get(str(self.json["id"]), ()))
         for block in self.crate.items(
             self.inner["impls"] if self.kind in ("struct", "enum") else []
         ):
@@ -147,6 +149,20 @@ class Crates:
 
     def __init__(self, documents: dict[str, Json]) -> None:
         self.crates = {name: Crate(document) for name, document in documents.items()}
+        for crate in self.crates.values():
+            self.add_traits_for_other_crates(crate)
+
+    def add_traits_for_other_crates(self, crate: Crate) -> None:
+        """Lists `impl From<Own> for Other` with `Other`, whose crate does not know of it."""
+        for item in crate.index.values():
+            block = item["inner"].get("impl")
+            if not block or not block["trait"] or block["blanket_impl"]:
+                continue
+            place = crate.paths.get(str(block["for"].get("resolved_path", {}).get("id")))
+            if place and place["crate_id"] != 0 and (owner := self.crates.get(place["path"][0])):
+                id_ = owner.ids.get((*place["path"], place["kind"]), "")
+                traits = owner.traits_from_outside.setdefault(id_, set())
+                traits.add(crate.write.path(block["trait"]))
 
     def listing(self, roots: list[str]) -> Listing:
         """All items that users of these crates can name, each described at its shortest path."""

@@ -10,7 +10,7 @@ use wrack_plain_text::order::{self, Entry};
 
 use field::Field;
 
-const PREFIX: &str = "wrack.";
+pub(crate) const PREFIX: &str = "wrack.";
 
 /// The facts of a run, with its events between them, and the data of the whole run at their end.
 pub(crate) fn to_released(run: &Run) -> Vec<FactRecord> {
@@ -63,7 +63,7 @@ fn custom(name: &str, value: Value) -> Fact {
     Fact::Custom { name: format!("{PREFIX}{name}").into(), value }
 }
 
-fn fact(kind: &EventKind) -> Fact {
+pub(crate) fn fact(kind: &EventKind) -> Fact {
     let (name, value) = match kind {
         EventKind::Member(MemberEvent::Exited(exit)) => ("exited", exit.write()),
         EventKind::Member(MemberEvent::Damaged(damage)) => ("damaged", damage.write()),
@@ -92,7 +92,7 @@ fn fact(kind: &EventKind) -> Fact {
     custom(name, value)
 }
 
-fn event_kind(name: &str, value: &Value) -> Option<EventKind> {
+pub(crate) fn event_kind(name: &str, value: &Value) -> Option<EventKind> {
     Some(match name {
         "exited" => EventKind::Member(MemberEvent::Exited(Field::read(value)?)),
         "damaged" => EventKind::Member(MemberEvent::Damaged(Field::read(value)?)),

@@ -10,6 +10,7 @@
 //! | [`stored`] | `result.json` and `picture.json`: the released keys, and the typed ones beside them |
 //! | `convert` | Wrack's own types as the released ones, and back |
 //! | `facts` | events, and the data of a whole run, as custom facts |
+//! | [`observed`] | the released enum for some of those facts |
 //! | [`faults`] | the words for faults that histories have |
 //! | `objectives` | charts of objectives that were stored as series |
 //! | `picture` | log lines and syncs as marks |
@@ -20,6 +21,7 @@ mod facts;
 pub mod faults;
 pub mod messages;
 mod objectives;
+pub mod observed;
 mod picture;
 pub mod released;
 pub mod stored;

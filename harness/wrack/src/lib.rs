@@ -212,8 +212,8 @@ pub mod history {
         Judgement, Moment, NemesisEvent, NodeIndex, Operation, Outcome, ScheduledFault, Seed,
         Setting, Settings, Share, SmolStr, Swarm, Target, Trace, TraceEvent, TraceKind,
         TracedMessage, Truth, Value, Verdict, When, alert, catalogue, certificate, codec, duration,
-        fact, gameday, gate, history, limit, load, operation, seed, setting, shell, swarm, text,
-        trace, truth, value, verdict,
+        gameday, gate, history, limit, load, operation, seed, setting, shell, swarm, text, trace,
+        truth, value, verdict,
     };
     pub use wrack_importers as import;
 
@@ -221,6 +221,13 @@ pub mod history {
     pub mod check {
         pub use wrack_compat::released::Check;
         pub use wrack_history::check::{Assumption, SESSIONS_ONLY};
+    }
+
+    /// What nodes report about themselves.
+    pub mod fact {
+        #[doc(hidden)]
+        pub use wrack_compat::observed::Observed;
+        pub use wrack_history::fact::*;
     }
 
     /// Faults as data: what is injected, into which nodes, and when.
