@@ -64,6 +64,7 @@ impl From<released::Run> for Run {
             functions: Functions::default(),
             demand: None,
             expected_misses: Vec::new(),
+            overrides: Vec::new(),
             had_overtime: false,
             refusal: None,
             faults: released.faults.into_iter().map(Into::into).collect(),

@@ -37,6 +37,8 @@ struct TypedResult {
     functions: Functions,
     demand: Option<Demand>,
     expected_misses: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    set: Vec<String>,
     had_overtime: bool,
     refusal: Option<Refusal>,
 }
@@ -61,6 +63,7 @@ pub fn result_json(run: &mut Run) -> String {
         functions: bare.functions.clone(),
         demand: bare.demand.clone(),
         expected_misses: bare.expected_misses.clone(),
+        set: bare.overrides.clone(),
         had_overtime: bare.had_overtime,
         refusal: bare.refusal.clone(),
     };
@@ -84,6 +87,7 @@ pub fn read_result(text: &str) -> serde_json::Result<Run> {
         functions: typed.functions,
         demand: typed.demand,
         expected_misses: typed.expected_misses,
+        overrides: typed.set,
         had_overtime: typed.had_overtime,
         refusal: typed.refusal,
         ..run

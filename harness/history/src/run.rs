@@ -51,6 +51,8 @@ pub struct Run {
     pub hypothesis: String,
     /// The content of the scenario file.
     pub scenario_source: String,
+    /// The settings from the command line, which that text ends with: `design.lease=5s`.
+    pub overrides: Vec<String>,
     /// The description of the running system, unless the scenario file contains it.
     pub system_source: String,
     /// The design's name.

@@ -33,6 +33,7 @@ mod convergence;
 mod copies;
 mod counts;
 mod delays;
+pub mod figures;
 mod leaders;
 mod observed;
 #[cfg(test)]
@@ -67,14 +68,7 @@ pub fn others(run: &Run, facts: &[FactRecord]) -> Vec<Metric> {
     let others = ALL
         .iter()
         .filter(|info| !is_judged(info.name) && !clients::is_unknown(info.name, run))
-        .map(|info| Objective {
-            metric: info.name.into(),
-            function: None,
-            deadline_ns: None,
-            quantile_per_million: 990_000,
-            bound: Bound::AtMostCount(0),
-            slices: None,
-        });
+        .map(|info| figures::without_limit(info.name, 990_000));
     others
         .filter_map(|objective| {
             let observed = observe(&objective, run, &sources);

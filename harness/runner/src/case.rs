@@ -1,6 +1,7 @@
 //! A case: a variant of a scenario, with its design.
 
 use wrack_coverage::FunctionCoverage;
+use wrack_history::figure::Figure;
 use wrack_history::{Run, Seed};
 use wrack_scenario::{Expectation, Scenario};
 use wrack_sim::TraceLevel;
@@ -8,7 +9,7 @@ use wrack_sim::TraceLevel;
 use crate::catalogue::DesignEntry;
 use crate::judge::promises;
 use crate::request::RunRequest;
-use crate::result::{describe, replay_command};
+use crate::result::{command, describe_with_figures};
 use crate::states::Moment;
 use crate::watch::Samples;
 use crate::{early, swarm};
@@ -24,13 +25,15 @@ pub struct Case<'a> {
     pub variant: &'a Expectation,
 }
 
-/// What a run has reached. It guides a search, and says what a sweep has not tested.
+/// What a sweep needs of a run beside its result.
 #[derive(Debug, Default)]
 pub struct Reached {
     /// The states of the cluster.
     pub states: Vec<Moment>,
     /// The functions of a system in virtual time.
     pub functions: FunctionCoverage,
+    /// The figures of its objectives and of the usual metrics.
+    pub figures: Vec<Figure>,
 }
 
 impl Case<'_> {
@@ -79,10 +82,19 @@ impl Case<'_> {
         run_case(self, seed, TraceLevel::Hash, Purpose::Sweep)
     }
 
+    /// Like [`until_found`](Self::until_found), with the figures of a run that is complete.
+    pub fn swept_until_found(self, seed: u64) -> (Run, Reached) {
+        run_case(self, seed, TraceLevel::Hash, Purpose::EarlySweep)
+    }
+
+    /// Like [`swept`](Self::swept), and also measures the objectives of a broken variant.
+    pub fn compared(self, seed: u64) -> (Run, Reached) {
+        run_case(self, seed, TraceLevel::Hash, Purpose::Comparison)
+    }
+
     /// The command that runs it with a seed.
     pub fn command(self, seed: &Seed) -> String {
-        let scenario = Scenario { branches: seed.branches.clone(), ..self.scenario.clone() };
-        replay_command(&RunRequest::new(Case { scenario: &scenario, ..self }, seed.first))
+        command(self, Some(seed))
     }
 
     /// Whether a run of it can be repeated exactly, and at little cost.
@@ -100,9 +112,13 @@ enum Purpose {
     Trial,
     /// Only whether it shows an anomaly.
     Finding,
-    /// Also the functions that a system enters.
+    /// The same, and otherwise its figures.
+    EarlySweep,
+    /// Also its figures, and the functions that a system enters.
     Sweep,
-    /// Also those functions, and the states of the cluster.
+    /// Also those, and the objectives of a broken variant.
+    Comparison,
+    /// All that a sweep needs, and the states of the cluster.
     Search,
 }
 
@@ -112,19 +128,25 @@ fn run_case(case: Case<'_>, seed: u64, trace: TraceLevel, purpose: Purpose) -> (
     let looked_for = case.variant.anomaly.as_ref().is_none_or(|code| code == early::CODE);
     let is_promised =
         || promises(scenario, case.design).iter().any(|(code, _)| code == early::CODE);
+    let is_swept = matches!(purpose, Purpose::Sweep | Purpose::Comparison | Purpose::Search);
     let request = RunRequest {
         trace,
-        observed: purpose == Purpose::Observation,
+        observed: matches!(purpose, Purpose::Observation | Purpose::Comparison),
         states: purpose == Purpose::Search,
-        functions: matches!(purpose, Purpose::Sweep | Purpose::Search),
+        functions: is_swept,
+        figures: is_swept || purpose == Purpose::EarlySweep,
         is_one_of_many: !matches!(purpose, Purpose::Result | Purpose::Observation),
-        early: purpose == Purpose::Finding && looked_for && is_promised(),
+        early: matches!(purpose, Purpose::Finding | Purpose::EarlySweep)
+            && looked_for
+            && is_promised(),
         ..RunRequest::new(Case { scenario, ..case }, seed)
     };
     let mut judged = request.execute_and_judge();
     if judged.record.ended_early && !judged.record.is_void() && !judged.is_invalid() {
-        return run_case(case, seed, trace, Purpose::Result);
+        let whole = if request.figures { Purpose::Sweep } else { Purpose::Result };
+        return run_case(case, seed, trace, whole);
     }
     let Samples { states, functions, .. } = std::mem::take(&mut judged.record.samples);
-    (describe(&request, judged), Reached { states, functions })
+    let (run, figures) = describe_with_figures(&request, judged);
+    (run, Reached { states, functions, figures })
 }

@@ -30,6 +30,8 @@ pub struct RunRequest<'a> {
     pub states: bool,
     /// Whether to note the functions that the members of a system enter.
     pub functions: bool,
+    /// Whether to measure the figures that a sweep keeps.
+    pub figures: bool,
     /// Whether it is one of many runs, so that a system may continue from a snapshot.
     pub is_one_of_many: bool,
     /// Whether the run can stop as soon as it is not linearizable.
@@ -60,6 +62,7 @@ impl<'a> RunRequest<'a> {
             sampling: None,
             states: false,
             functions: false,
+            figures: false,
             is_one_of_many: false,
             early: false,
             has_overtime: false,

@@ -2,15 +2,16 @@
 
 use wrack_driver::{Doubt, Refusal};
 use wrack_engines::engines;
+use wrack_history::figure::Figure;
 use wrack_history::gameday::Standing;
 use wrack_history::run::{RESULT_FORMAT, Run, Slo};
-use wrack_history::{Fact, FactRecord, Judgement, SmolStr, Verdict, shell};
+use wrack_history::{Fact, FactRecord, Judgement, Seed, SmolStr, Verdict, shell};
 use wrack_sim::TraceLevel;
 
 use crate::judge::JudgedRecord;
 use crate::record::Record;
 use crate::request::RunRequest;
-use crate::{demand, determinism, excerpt, functions, vacuity};
+use crate::{Case, demand, determinism, excerpt, functions, vacuity};
 
 /// A line for each guarantee that is unknown.
 pub fn undecided_lines(judgements: &[Judgement]) -> impl Iterator<Item = String> {
@@ -22,10 +23,15 @@ pub fn undecided_lines(judgements: &[Judgement]) -> impl Iterator<Item = String>
 }
 
 /// Creates the result of a run from its record.
-pub fn describe(
+pub fn describe(request: &RunRequest<'_>, judged: JudgedRecord) -> Run {
+    describe_with_figures(request, judged).0
+}
+
+/// Also returns its figures, if the request asks for them.
+pub(crate) fn describe_with_figures(
     request: &RunRequest<'_>,
     JudgedRecord { record, judgements }: JudgedRecord,
-) -> Run {
+) -> (Run, Vec<Figure>) {
     let RunRequest { scenario, design, variant, .. } = *request;
     let is_whole = !record.ended_early && !record.is_void();
     let refusal = refusal(&record);
@@ -51,6 +57,7 @@ pub fn describe(
         story: scenario.story.clone(),
         hypothesis: scenario.hypothesis.clone(),
         scenario_source: scenario.source_for_results(),
+        overrides: scenario.overrides.iter().map(ToString::to_string).collect(),
         system_source: scenario.subject.iter().map(|one| one.system.source.as_str()).collect(),
         design: scenario.design.to_string(),
         variant: variant.variant.to_string(),
@@ -73,7 +80,10 @@ pub fn describe(
         peer_messages: recording.peer_messages,
         writes: recording.writes,
         trace_hash: format!("{:016x}", recording.trace_hash),
-        replay: replay_command(request),
+        replay: command(
+            Case { scenario, design, variant },
+            Some(&scenario.whole_seed(request.seed)),
+        ),
         functions: functions::declared(request, &recording.history),
         history: recording.history,
         facts: recording.facts,
@@ -91,12 +101,16 @@ pub fn describe(
     if is_whole {
         measure(request, &mut run);
     }
+    let figures = match is_whole && request.figures {
+        true => wrack_metrics::figures::of_run(scenario, design.info, &run),
+        false => Vec::new(),
+    };
     if request.trace < TraceLevel::Texts {
         run.facts.retain(is_for_the_report);
         run.facts.shrink_to_fit();
     }
     compare(&mut run, request);
-    run
+    (run, figures)
 }
 
 /// Adds the demand, the objectives and the alerts to a run that still has all its facts.
@@ -114,16 +128,17 @@ fn measure(request: &RunRequest<'_>, run: &mut Run) {
     run.alerts = alerts;
 }
 
-pub(crate) fn replay_command(
-    RunRequest { scenario, design, variant, seed, .. }: &RunRequest<'_>,
-) -> String {
-    let engine = engines::flag(design.engine);
-    let (program, path) = (shell::program(), shell::word(&scenario.path));
-    let seed = scenario.whole_seed(*seed);
-    if let Some(subject) = &scenario.subject {
-        return format!("{program} run {path}{} --seed {seed}", subject.flags());
+/// The command that runs a case, with a seed or ready to take one at its end.
+pub fn command(Case { scenario, design, variant }: Case<'_>, seed: Option<&Seed>) -> String {
+    let run =
+        format!("{} run {}{}", shell::program(), shell::word(&scenario.path), scenario.flags());
+    let seed = seed.map(|seed| format!(" --seed {seed}")).unwrap_or_default();
+    match &scenario.subject {
+        Some(subject) => format!("{run}{}{seed}", subject.flags()),
+        None => {
+            format!("{run} --variant {}{seed}{}", variant.variant, engines::flag(design.engine))
+        }
     }
-    format!("{program} run {path} --variant {} --seed {seed}{engine}", variant.variant)
 }
 
 fn compare(run: &mut Run, RunRequest { variant, design, .. }: &RunRequest<'_>) {

@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use annotate_snippets::{AnnotationKind, Group, Level, Renderer, Snippet};
 
+use crate::overrides::appended_overrides;
 use crate::parse_error::ParseError;
 
 /// A range of bytes of the file.
@@ -67,6 +68,12 @@ impl Diagnostics {
         Self { others, ..self }
     }
 
+    /// These, each with one more line of help.
+    pub(crate) fn with_help(mut self, help: &str) -> Self {
+        self.list.iter_mut().for_each(|one| one.help.push(help.into()));
+        self
+    }
+
     /// The path of the file, as the caller gave it.
     pub fn path(&self) -> &str {
         &self.path
@@ -96,16 +103,31 @@ impl Diagnostics {
     }
 
     fn report<'a>(&'a self, diagnostic: &'a Diagnostic) -> Group<'a> {
-        let primary = AnnotationKind::Primary.span(diagnostic.span.clone());
-        let context = diagnostic.related.iter().map(|related| {
-            AnnotationKind::Context.span(related.span.clone()).label(related.label.as_str())
+        let related =
+            diagnostic.related.iter().map(|it| (AnnotationKind::Context, &it.span, &it.label));
+        let places = [(AnnotationKind::Primary, &diagnostic.span, &diagnostic.label)];
+        let places = Vec::from_iter(places.into_iter().chain(related));
+        let chunks = places.chunk_by(|one, next| self.part_at(one.1) == self.part_at(next.1));
+        let snippets = chunks.map(|places| {
+            let (path, part) = self.part_at(places[0].1);
+            let inside = |at: usize| at.min(part.end) - part.start;
+            let marks = places.iter().map(|&(kind, span, label)| {
+                kind.span(inside(span.start)..inside(span.end)).label(label.as_str())
+            });
+            Snippet::source(&self.text[part.clone()]).path(path).annotations(marks)
         });
-        let snippet = Snippet::source(self.text.as_str())
-            .path(self.path.as_str())
-            .annotation(primary.label(diagnostic.label.as_str()))
-            .annotations(context);
         let help = diagnostic.help.iter().map(|help| Level::HELP.message(help.as_str()));
-        Level::ERROR.primary_title(diagnostic.title.as_str()).element(snippet).elements(help)
+        Level::ERROR.primary_title(diagnostic.title.as_str()).elements(snippets).elements(help)
+    }
+
+    /// The name and the range of the text that contains a span: the file, or one `--set` behind it.
+    fn part_at(&self, span: &Span) -> (String, Span) {
+        let file_end = self.text.len() - appended_overrides(&self.text).len();
+        if span.start <= file_end {
+            return (self.path.clone(), 0..file_end);
+        }
+        let line_start = self.text[..span.start].rfind('\n').map_or(0, |newline| newline + 1);
+        (format!("{} (--set)", self.path), line_start..self.text.len())
     }
 }
 

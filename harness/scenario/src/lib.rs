@@ -27,6 +27,7 @@ mod findings;
 mod interpolation;
 mod objective;
 mod openslo;
+mod overrides;
 mod parameters;
 mod parse_error;
 pub mod placeholder;
@@ -59,14 +60,17 @@ pub use delay::typical_ns;
 pub use diagnostic::{Diagnostic, Diagnostics, Related, Span};
 pub use objective::metric_of;
 pub use openslo::{import as bring_in_openslo, read as read_openslo, unused as unused_in_openslo};
+pub use overrides::{
+    ALTERNATIVE, Axis, Override, appended_overrides, axes_in, overrides_of_system, with_overrides,
+};
 pub use playlist::{
     Check, PLAYLIST_SCHEMA, Plan, Playlist, Role, Signal, Step, Stop, is_playlist, read_playlist,
 };
 pub use policy::{Allowance, Date, POLICY_SCHEMA, Policy, Tolerance, read_policy};
 pub use reader::{Given, design_of, read, read_for};
 pub use scenario::{
-    Alerting, Bound, DiskModel, Expectation, Follow, Load, Minimum, Objective, Patience,
-    PhaseLengths, Promise, Route, Scenario, Slices,
+    Alerting, Alternative, Bound, DiskModel, Expectation, Follow, Load, Minimum, Objective,
+    Patience, PhaseLengths, Promise, Route, Scenario, Slices,
 };
 pub use schema::{schema, system_schema};
 pub use search::{SEARCH, search, search_of_system, settings_to_draw};

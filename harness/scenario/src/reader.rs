@@ -10,13 +10,14 @@ use crate::checks::limit::{Declared, DeclaredLoad};
 use crate::diagnostic::Diagnostics;
 use crate::fields::Fields;
 use crate::findings::Findings;
+use crate::overrides::{self, Override, with_overrides};
 use crate::scenario::{Load, Scenario};
 use crate::scope::Scope;
 use crate::secret::{Redacted, Secrets, copies, redact};
 use crate::sections::fault::Draft;
 use crate::sections::{
-    alert, client, design, environment, fault, guarantee, heading, misses, phases, route, slo,
-    swarm, system, variants, workload,
+    alert, client, comparison, design, environment, fault, guarantee, heading, misses, phases,
+    route, slo, swarm, system, variants, workload,
 };
 use crate::system::{System, Time};
 use crate::{openslo, syntax};
@@ -25,7 +26,7 @@ use crate::{openslo, syntax};
 ///
 /// Errors: all mistakes of the file. Checks that depend on a wrong value are skipped.
 pub fn read(path: &str, text: &str, catalogue: &Catalogue) -> Result<Scenario, Diagnostics> {
-    read_with(path, text, catalogue, Given::default())
+    read_for(path, text, catalogue, Given::default())
 }
 
 /// What a command line or a result says about the system of a scenario.
@@ -47,25 +48,41 @@ pub fn read_for(
     catalogue: &Catalogue,
     given: Given<'_>,
 ) -> Result<Scenario, Diagnostics> {
-    let alone = read_with(path, text, catalogue, Given { system: None, ..given });
-    alone.or_else(|mistakes| match given.system {
-        Some(_) => read_with(path, text, catalogue, given),
-        None => Err(mistakes),
-    })
+    let scenario = read_chosen(path, text, catalogue, given)?;
+    // Overrides and a given system need to fit only the alternative that runs.
+    if scenario.overrides.is_empty() && given.system.is_none() {
+        for alternative in &scenario.alternatives {
+            let text = with_overrides(text, &[Override::alternative(&alternative.name)]);
+            let help = format!("this concerns the alternative `{}`", alternative.name);
+            read_chosen(path, &text, catalogue, given).map_err(|all| all.with_help(&help))?;
+        }
+    }
+    Ok(scenario)
 }
 
-fn read_with(
+/// Reads a scenario without checking the alternatives that it does not choose.
+fn read_chosen(
     path: &str,
     text: &str,
     catalogue: &Catalogue,
     given: Given<'_>,
 ) -> Result<Scenario, Diagnostics> {
-    let read = |root: Fields| sections(root, Scope::new(catalogue), path, given);
-    let File { content: mut scenario, source, secrets, defaults } = read_file(path, text, read)?;
+    let read_with = |system| {
+        let read =
+            |root: Fields| sections(root, Scope::new(catalogue), path, Given { system, ..given });
+        read_overridden(path, text, given.system.is_some(), read)
+    };
+    let File { content: mut scenario, source, secrets, defaults } = match read_with(None) {
+        Err(_) if given.system.is_some() => read_with(given.system)?,
+        alone => alone?,
+    };
     if let Some(subject) = scenario.subject.as_mut().and_then(Arc::get_mut) {
         subject.system.secrets = secrets.with_names_of(&subject.system.secrets);
     }
     scenario.defaults = defaults;
+    if source.contains("[[set]]") {
+        scenario.overrides = overrides::listed(&copies::omit(&source));
+    }
     scenario.stretch_defaults();
     let hash = blake3::hash(source.as_bytes()).to_hex()[..16].into();
     Ok(Scenario { name: name_of(path), path: path.into(), hash, source, ..scenario })
@@ -89,11 +106,36 @@ pub(crate) fn read_file<T>(
     text: &str,
     read: impl FnOnce(Fields) -> Option<T>,
 ) -> Result<File<T>, Diagnostics> {
+    read_changed(path, text, |_, _| (), read)
+}
+
+/// Like [`read_file`], after the [overrides](overrides::apply::all) of the file.
+pub(crate) fn read_overridden<T>(
+    path: &str,
+    text: &str,
+    is_system_given: bool,
+    read: impl FnOnce(Fields) -> Option<T>,
+) -> Result<File<T>, Diagnostics> {
+    read_changed(
+        path,
+        text,
+        |root, findings| overrides::apply::all(root, is_system_given, findings),
+        read,
+    )
+}
+
+fn read_changed<T>(
+    path: &str,
+    text: &str,
+    change: impl FnOnce(&mut DeTable<'_>, &Findings),
+    read: impl FnOnce(Fields) -> Option<T>,
+) -> Result<File<T>, Diagnostics> {
     let restored = copies::restore(path.as_ref(), text);
     let Redacted { text: source, secrets, mistakes } = redact(restored.as_deref().unwrap_or(text));
     let findings = Findings::default();
     findings.report_all(mistakes);
-    let (document, syntax) = syntax::parse(&source);
+    let (mut document, syntax) = syntax::parse(&source);
+    change(document.get_mut(), &findings);
     let content = read(Fields::root(&findings, &document));
     let others = findings.of_others.take();
     let (meaning, defaults) = findings.into_parts();
@@ -158,6 +200,8 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
     let slos = slo::read(&mut root, &scope);
     let alert = alert::read(&mut root, &scope);
     misses::read(&mut root, &mut variants, &slos);
+    let chosen_variant = variants::choose(&mut root, &mut variants, &scope);
+    let alternatives = comparison::read(&mut root);
     openslo::report_not_imported(&mut root);
     let minimum = environment::read_minimum(&mut root, &scope);
     let budget = environment::read_budget(&mut root, &scope);
@@ -189,6 +233,9 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
         parameters: design.parameters,
         nodes: scope.nodes.clone().unwrap_or_default(),
         variants,
+        chosen_variant,
+        alternatives,
+        overrides: Vec::new(),
         environment,
         disk_model,
         routes,

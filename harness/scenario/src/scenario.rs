@@ -9,9 +9,10 @@ use serde::{Deserialize, Serialize};
 use wrack_history::duration::SECOND;
 use wrack_history::load::{Environment, ExplicitOperation, RetryPolicy, Workload};
 use wrack_history::setting::Delay;
-use wrack_history::{Branch, ScheduledFault, Seed, Settings, SmolStr, Swarm, Target};
+use wrack_history::{Branch, ScheduledFault, Seed, Settings, SmolStr, Swarm, Target, shell};
 
 use crate::delay::typical_ns;
+use crate::overrides::Override;
 use crate::system::{Subject, System};
 
 /// The content of a scenario file, with every default filled in.
@@ -57,6 +58,13 @@ pub struct Scenario {
     pub nodes: Vec<SmolStr>,
     /// The expected result of each variant, in the order of the file.
     pub variants: Vec<Expectation>,
+    /// The variant that runs in the place of `reference`. It is then the only one.
+    pub chosen_variant: Option<SmolStr>,
+    /// The alternatives of the file, in its order.
+    pub alternatives: Vec<Alternative>,
+    /// The settings from the command line, without secrets. They are applied.
+    #[serde(skip)]
+    pub overrides: Vec<Override>,
     /// How links and disks behave without faults.
     pub environment: Environment,
     /// What a power failure can take back in a running system.
@@ -112,6 +120,15 @@ pub struct Scenario {
     pub defaults: Vec<(String, String)>,
 }
 
+/// A named set of changes to a scenario. [`Override::alternative`] chooses it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Alternative {
+    /// Its name.
+    pub name: String,
+    /// Its title, or else its name.
+    pub title: String,
+}
+
 /// The rules of a power failure in virtual time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DiskModel {
@@ -126,6 +143,19 @@ impl Scenario {
     /// The system in the place of its design.
     pub fn system(&self) -> Option<&System> {
         self.subject.as_ref().map(|subject| &subject.system)
+    }
+
+    /// The name of the variant to run if a command asks for this one.
+    pub fn variant_for<'a>(&'a self, asked: &'a str) -> &'a str {
+        self.chosen_variant.as_deref().filter(|_| asked == "reference").unwrap_or(asked)
+    }
+
+    /// Its overrides as a command line has them, each after a space.
+    pub fn flags(&self) -> String {
+        let flag = |one: &Override| {
+            format!(" --set {}={}", shell::word(one.key()), shell::word(one.value()))
+        };
+        self.overrides.iter().map(flag).collect()
     }
 
     /// The seeds to run if a command requests `asked`: the pinned one, if there is one.

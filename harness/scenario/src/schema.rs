@@ -24,7 +24,7 @@ pub fn schema(catalogue: &Catalogue) -> Value {
     let variants = catalogue.designs.iter().map(|design| builder.variants_of(design)).collect();
     let mut root = builder.root();
     root["title"] = json!("Wrack scenario");
-    for (name, section) in sections {
+    for (name, section) in sections.into_iter().chain(comparisons()) {
         root["properties"][name] = section;
     }
     let required = root["required"].as_array_mut().expect("the title is required");
@@ -35,6 +35,18 @@ pub fn schema(catalogue: &Catalogue) -> Value {
     root["dependentSchemas"]["design"] = functions_of_workloads(catalogue);
     fill_in_names(&mut root["$defs"], catalogue);
     root
+}
+
+/// The keys that change other keys. Only the reader checks their settings.
+fn comparisons() -> [(&'static str, Value); 5] {
+    [
+        ("alternative", "string", "The alternative to run."),
+        ("alternatives", "object", "Named sets of changes to this file, which a sweep compares."),
+        ("compare", "object", "One or two keys, each with a list of values that a sweep compares."),
+        ("set", "array", "Settings from the command line, in the copy that a result contains."),
+        ("variant", "string", "The variant to run in the place of `reference`."),
+    ]
+    .map(|(key, kind, doc)| (key, json!({ "type": kind, "description": doc })))
 }
 
 /// Only a system has operations of its own, so a design is called with the functions of its workload.

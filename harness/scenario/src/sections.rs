@@ -2,6 +2,7 @@
 
 pub(crate) mod alert;
 pub(crate) mod client;
+pub(crate) mod comparison;
 pub(crate) mod design;
 pub(crate) mod environment;
 pub(crate) mod fault;

@@ -28,7 +28,7 @@ use wrack_history::{Catalogue, SmolStr, shell};
 use crate::abilities::{Isolation, OF_PROCESSES};
 use crate::diagnostic::Diagnostics;
 use crate::parse_error::ParseError;
-use crate::reader::{File, read_file};
+use crate::reader::{File, read_overridden};
 use crate::secret::Secrets;
 use crate::sections;
 
@@ -415,16 +415,22 @@ impl System {
 ///
 /// Errors: all mistakes in the file, each with its position.
 pub fn read_system(path: &str, text: &str, catalogue: &Catalogue) -> Result<System, Diagnostics> {
-    let File { content: system, source, secrets, .. } = read_file(path, text, |mut root| {
-        let system = sections::system::read(&mut root, path, catalogue);
-        if let Some(client) = root.get("client") {
-            let mistake =
-                ParseError::new(client.span(), "`[client]` belongs in a scenario", "unknown here");
-            root.report(mistake.help("describe how clients send operations in `[system.client]`"));
-        }
-        root.finish();
-        system
-    })?;
+    let File { content: system, source, secrets, .. } =
+        read_overridden(path, text, false, |mut root| {
+            let system = sections::system::read(&mut root, path, catalogue);
+            if let Some(client) = root.get("client") {
+                let mistake = ParseError::new(
+                    client.span(),
+                    "`[client]` belongs in a scenario",
+                    "unknown here",
+                );
+                root.report(
+                    mistake.help("describe how clients send operations in `[system.client]`"),
+                );
+            }
+            root.finish();
+            system
+        })?;
     Ok(System { secrets: secrets.with_names_of(&system.secrets), source, ..system })
 }
 

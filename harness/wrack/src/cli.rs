@@ -2,6 +2,7 @@
 
 mod level;
 mod maelstrom;
+mod overrides;
 mod overview;
 
 use std::num::NonZeroUsize;
@@ -19,6 +20,7 @@ use wrack_runner::engines;
 use wrack_scenario::{Date, Scenario};
 
 pub use maelstrom::{Concurrency, LatencyDist, Maelstrom, MaelstromTest, Nemesis, TimeKind};
+pub use overrides::Overrides;
 
 /// Tests whether distributed systems keep their consistency guarantees under faults.
 #[derive(Debug, Parser)]
@@ -240,6 +242,8 @@ pub enum ExportKind {
 pub struct Run {
     #[command(flatten)]
     pub scenarios: Scenarios,
+    #[command(flatten)]
+    pub set: Overrides,
     /// Seed; by default the seed in the scenario file, or 0
     #[arg(long, value_name = "N", conflicts_with = "seeds")]
     pub seed: Option<Seed>,
@@ -509,6 +513,8 @@ pub struct Sweep {
     #[command(flatten)]
     pub scenarios: Scenarios,
     #[command(flatten)]
+    pub set: Overrides,
+    #[command(flatten)]
     pub running: Running,
     /// Range of seeds; B is excluded. By default 0..1000, or unlimited with a time limit
     #[arg(long, value_name = "A..B", value_parser = seeds)]
@@ -591,6 +597,8 @@ pub struct Matrix {
 pub struct Gate {
     #[command(flatten)]
     pub scenarios: Scenarios,
+    #[command(flatten)]
+    pub set: Overrides,
     /// Policy: seeds, minimums, known anomalies and tolerances of metrics
     ///
     /// A file. If there is no file named `gate`, that name stands for the built-in policy: 20 seeds, and at least 1000
@@ -774,6 +782,8 @@ pub enum TableFormat {
 pub struct VerifyDeterminism {
     #[command(flatten)]
     pub scenarios: Scenarios,
+    #[command(flatten)]
+    pub set: Overrides,
     /// Seed; by default the seed in the scenario file, or 0
     #[arg(long, value_name = "N")]
     pub seed: Option<Seed>,

@@ -26,6 +26,8 @@ pub struct Summary {
 pub struct RunSummary {
     scenario: String,
     variant: String,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    set: Vec<String>,
     seed: Seed,
     engine: String,
     verdict: Verdict,
@@ -57,6 +59,7 @@ impl RunSummary {
         Self {
             scenario: run.scenario.clone(),
             variant: run.variant.clone(),
+            set: run.overrides.clone(),
             seed: run.whole_seed(),
             engine: run.engine.clone(),
             verdict: run.verdict,

@@ -192,7 +192,10 @@ impl Trial {
     }
 
     fn find<'a>(&self, scenario: &'a Scenario) -> Result<&'a Expectation, String> {
-        let found = scenario.variants.iter().find(|variant| variant.variant == self.variant);
+        let found = scenario
+            .variants
+            .iter()
+            .find(|variant| variant.variant == scenario.variant_for(&self.variant));
         found.ok_or_else(|| {
             let names: Vec<_> = scenario.variants.iter().map(|v| v.variant.as_str()).collect();
             let (path, variant, names) = (&self.path, &self.variant, names.join(", "));

@@ -65,6 +65,7 @@ fn report(run: &Run, links: &Links<'_>, is_verbose: bool) -> String {
             run.judgements.iter().filter(is_of_staleness).map(promise),
         ));
     }
+    lines.extend(section("set", run.overrides.iter().cloned()));
     lines.extend(section("operations", traffic::lines(run)));
     lines.extend(section("other anomalies", anomalies(run)));
     lines.extend(section("trail", with_lines(trail::of_loss(run).into_iter().collect())));

@@ -62,6 +62,7 @@ fn identity(run: &Run) -> Vec<(&'static str, String)> {
     let servers = (run.nodes.len() as u64).saturating_sub(clients);
     let subject = if is_of_system(run) { "System" } else { "Design" };
     let mut identity = vec![(subject, text::label(&run.design)), ("Engine", engine(run))];
+    identity.extend(run.overrides.iter().map(|setting| ("Set", text::paragraph(setting))));
     if !run.nodes.is_empty() {
         let (asking, readers) = summary::clients(run);
         let mut cluster =

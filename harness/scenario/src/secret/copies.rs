@@ -12,6 +12,7 @@ use wrack_redaction::{HIDDEN, Redactor, recognise, secrets_of_variable};
 
 use super::{PLACEHOLDER, is_placeholder, redact};
 use crate::diagnostic::Span;
+use crate::overrides::SET;
 
 /// The key of a copy that names the original file.
 pub(crate) const SECRETS_FROM: &str = "secrets_from";
@@ -30,7 +31,9 @@ struct Literal {
 
 impl Literal {
     fn variable(&self) -> Option<&str> {
-        let (name, above) = self.path.split_last()?;
+        // In `[compare]`, a variable has a list of values.
+        let end = self.path.len() - usize::from(self.path.first()? == "compare");
+        let (name, above) = self.path[..end].split_last()?;
         let table = above.iter().rfind(|key| key.parse::<usize>().is_err())?;
         OF_VARIABLES.contains(&table.as_str()).then_some(name)
     }
@@ -158,12 +161,21 @@ fn replace(source: &str, all: &[Literal], new: impl Fn(&Literal) -> Option<Strin
     text
 }
 
-/// The strings within `[system]`, in the order of the file.
+/// The strings within `[system]` and within the settings for it, in the order of the file.
 fn literals(source: &str) -> Vec<Literal> {
     let mut all = Vec::new();
-    if source.contains("system")
-        && let Some(system) = DeTable::parse_recoverable(source).0.get_ref().get("system")
-    {
+    if !source.contains("system") {
+        return all;
+    }
+    let (document, _) = DeTable::parse_recoverable(source);
+    for key in ["alternatives", "compare", SET] {
+        document.get_ref().get(key).into_iter().for_each(|it| collect(it, &[key.into()], &mut all));
+    }
+    for Literal { path, .. } in &mut all {
+        *path = path.iter().flat_map(|key| key.split('.')).map(Into::into).collect();
+    }
+    all.retain(|literal| literal.is_below("system"));
+    if let Some(system) = document.get_ref().get("system") {
         collect(system, &[], &mut all);
     }
     all.sort_by_key(|literal| literal.span.start);

@@ -6,12 +6,13 @@ use toml::{Table, Value};
 
 use super::{BUILT_IN, System};
 use crate::Scenario;
+use crate::overrides::applied;
 use crate::secret::copies::{SECRETS_FROM, lacks_secrets, omit};
 
 impl Scenario {
     /// Its text as a result stores it: also without the unmarked secrets of its `[system]`.
     pub fn source_for_results(&self) -> String {
-        if self.subject.is_some() { omit(&self.source) } else { self.source.clone() }
+        omit(&self.source)
     }
 }
 
@@ -37,7 +38,7 @@ impl System {
 
     /// The `source` with a kind for each service, if it names compose files. That is enough to judge a history again.
     fn without_compose(&self) -> Option<String> {
-        let mut file: Table = self.source.parse().ok()?;
+        let mut file = applied(&self.source)?;
         let section = file.get_mut("system")?.as_table_mut()?;
         section.remove("compose")?;
         let described = section.remove("kinds");
@@ -77,7 +78,7 @@ impl System {
         // A result of an earlier release names no file from which a copy could get them back.
         let has_original = self.path.is_file() || source.contains(SECRETS_FROM);
         let source = if has_original { omit(source) } else { source.to_owned() };
-        let mut file: Table = source.parse().expect("it was read before");
+        let mut file = applied(&source).expect("it was read before");
         file.retain(|key, _| key == "system");
         let section = file["system"].as_table_mut().expect("it describes this system");
         let here = relative.map_or_else(|| self.absolute_here(), |path| path.display().to_string());

@@ -12,7 +12,7 @@ use wrack_history::catalogue::EngineInfo;
 use wrack_history::picture::Picture;
 use wrack_history::{Run, codec, shell};
 use wrack_runner::{Case, Catalogue, determinism, parallel};
-use wrack_scenario::Scenario;
+use wrack_scenario::{Given, Override, Scenario};
 use wrack_sim::TraceLevel;
 
 use super::system::with_programs;
@@ -27,7 +27,9 @@ pub fn verify(designs: &Catalogue, options: &VerifyDeterminism) -> Result<Exit, 
     super::limit_jobs(options.jobs)?;
     require_deterministic(options.on.engine)?;
     let designs = &with_engine(designs, options.on.engine)?;
-    let mut scenarios = files::scenarios(&options.scenarios.paths, &designs.names())?;
+    let (names, overrides) = (designs.names(), options.set.single()?);
+    let sources = files::find_some(&options.scenarios.paths, &names)?;
+    let mut scenarios = files::read_for(sources, &names, Given::default(), &overrides)?;
     if options.print.is_some() {
         // The gate repeats runs of processes by itself.
         scenarios
@@ -91,7 +93,8 @@ fn compare(
     options: &VerifyDeterminism,
 ) -> Result<Exit, Failure> {
     let named = options.seed.as_ref().map(|seed| format!("--seed={seed}"));
-    let words: Vec<String> = named.into_iter().chain(["--print=0".into()]).collect();
+    let mut words = flags_of(&options.set.single()?);
+    words.extend(named.into_iter().chain(["--print=0".into()]));
     let there = second_process(&options.scenarios.paths, &words, options.on.engine)?;
     let mut exit = Exit::AsExpected;
     // A missing line of the second process counts as a difference.
@@ -116,7 +119,8 @@ pub(super) fn first_difference(case: Case<'_>, seed: u64) -> Result<String, Fail
     let Case { scenario, design, variant } = case;
     let paths = [PathBuf::from(&scenario.path)];
     let whole = scenario.whole_seed(seed);
-    let words = [format!("--seed={whole}"), format!("--trace={}", variant.variant)];
+    let mut words = flags_of(&scenario.overrides);
+    words.extend([format!("--seed={whole}"), format!("--trace={}", variant.variant)]);
     let there = second_process(&paths, &words, design.engine)?;
     let here = work::wait_for(SharedCase::of(case).task(move |case| trace(case, seed)))?;
     let there: Vec<&str> = there.lines().collect();
@@ -153,6 +157,11 @@ fn print_trace(
     let case = case.ok_or_else(|| Failure::usage(format!("unknown variant \"{variant}\"")))?;
     print(trace(*case, seed_of(case.scenario, options)).join("\n") + "\n")
         .map(|()| Exit::AsExpected)
+}
+
+/// The arguments that give the second process these settings.
+pub(super) fn flags_of(overrides: &[Override]) -> Vec<String> {
+    overrides.iter().map(|one| format!("--set={one}")).collect()
 }
 
 /// Runs `verify-determinism` in a second process with other settings, and returns what it printed. The options in

@@ -1,11 +1,15 @@
 //! Finds and reads scenario files.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 
 use wrack_history::{Catalogue as Names, shell};
 use wrack_runner::Catalogue;
-use wrack_scenario::{Given, Scenario, bring_in_openslo, design_of, is_playlist, read_openslo};
+use wrack_scenario::{
+    Given, Override, Scenario, bring_in_openslo, design_of, is_playlist, read_openslo,
+    with_overrides,
+};
 use wrack_search::outdated;
 
 use super::system::{compose, is_repeated};
@@ -80,6 +84,14 @@ fn print_used(word: &Path, found: &[Source]) {
 /// Prints to standard error, unless an outer program has printed the same.
 fn remark(text: std::fmt::Arguments<'_>) {
     if !is_repeated() {
+        print_once(text);
+    }
+}
+
+/// Prints a line to standard error, unless it was printed before: a comparison reads its file for each point.
+pub fn print_once(text: std::fmt::Arguments<'_>) {
+    static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    if PRINTED.lock().expect("inserting does not panic").insert(text.to_string()) {
         anstream::eprintln!("{text}");
     }
 }
@@ -94,20 +106,21 @@ pub fn text(source: &Source) -> Result<String, Failure> {
 /// Errors: a file has errors, which are printed for all files first. Or two scenarios have the same name, so that their
 /// results would be written to the same folder.
 pub fn read(sources: Vec<Source>, catalogue: &Names) -> Result<Vec<Scenario>, Failure> {
-    read_for(sources, catalogue, Given::default())
+    read_for(sources, catalogue, Given::default(), &[])
 }
 
-/// Reads scenario files that will be run on the given system, or in the given time.
+/// Reads scenario files that will be run on the given system, or in the given time, with these settings.
 pub fn read_for(
     sources: Vec<Source>,
     catalogue: &Names,
     given: Given<'_>,
+    overrides: &[Override],
 ) -> Result<Vec<Scenario>, Failure> {
     let (mut scenarios, mut errors) = (Vec::new(), 0);
     let mut skipped = Vec::new();
     let several = sources.len() > 1;
     for source in sources {
-        let text = scenario_text(&source, catalogue)?;
+        let text = with_overrides(&scenario_text(&source, catalogue)?, overrides);
         let design = design_of(&text).unwrap_or_default();
         // A program that was built without some designs still contains their scenarios.
         if several && source.is_built_in() && catalogue.design(&design).is_none() {

@@ -35,8 +35,12 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     require_deterministic(options.on.engine)?;
     let designs = &with_engine(designs, options.on.engine)?;
     let paths = &options.scenarios.paths;
-    let placement = Placement::new(designs, &options.running, paths, &options.out)?;
-    let scenarios = placement.scenarios(files::find_all(paths, &designs.names())?, designs)?;
+    let mut placement = Placement::new(designs, &options.running, paths, &options.out)?;
+    let scenarios = placement.scenarios(
+        files::find_all(paths, &designs.names())?,
+        &options.set.single()?,
+        designs,
+    )?;
     let (designs, mut scenarios) = placement.place(designs, scenarios)?;
     scenarios.sort_by_key(|scenario| !scenario.name.starts_with(REGRESSIONS));
     let seeds = options.seeds.clone().unwrap_or(policy.seeds.clone());
@@ -180,7 +184,8 @@ fn verify_determinism(
     }
     let twice = groups.iter().map(|one| one.digests.len()).max().unwrap_or(0);
     for (index, seed) in seeds.clone().take(twice).enumerate() {
-        let words = [format!("--print={seed}")];
+        let mut words = determinism::flags_of(&options.set.single()?);
+        words.push(format!("--print={seed}"));
         let second =
             determinism::second_process(&options.scenarios.paths, &words, options.on.engine)?;
         let second: BTreeSet<&str> = second.lines().collect();
@@ -196,9 +201,10 @@ fn verify_determinism(
                 determinism::first_difference(*case, *seed)?
             );
             let replay = format!(
-                "{} verify-determinism {} --seed {seed}{}",
+                "{} verify-determinism {}{} --seed {seed}{}",
                 shell::program(),
                 shell::word(&scenario.path),
+                scenario.flags(),
                 engines::flag(options.on.engine)
             );
             tally.differs(*seed, format!("{} {text}", variant.variant), replay);

@@ -108,6 +108,7 @@ fn run_options(options: &MaelstromTest, path: &Path) -> cli::Run {
     // A path that begins with `./` or `/` is never taken as a name.
     let path = if path.is_absolute() { path.to_owned() } else { Path::new(".").join(path) };
     cli::Run {
+        set: cli::Overrides::default(),
         scenarios: cli::Scenarios { paths: vec![path] },
         seed: Some(options.seed.into()),
         seeds: None,

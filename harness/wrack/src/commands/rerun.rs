@@ -8,7 +8,7 @@ use wrack_plain_text::{summary, text};
 use wrack_runner::catalogue::DesignEntry;
 use wrack_runner::{Case, Catalogue, determinism, engines, swarm};
 use wrack_scenario::system::Time;
-use wrack_scenario::{Abilities, Expectation, Given, Scenario, System};
+use wrack_scenario::{Abilities, Expectation, Given, Scenario, System, appended_overrides};
 use wrack_search::shrink::{Goal, NoStory};
 
 use super::system::{again, changed_programs, system_of};
@@ -67,7 +67,7 @@ impl Rerun {
         let designs = with_engine(designs, engine)?;
         let path = Path::new(&result.scenario_path);
         let source = match current_file && path.is_file() {
-            true => files::scenario_text(&Source::File(path.into()), &designs.names())?,
+            true => current_text(&result, &designs)?,
             false => result.scenario_source.clone(),
         };
         let scenario = scenario_of(&result, &source, &designs)?;
@@ -159,6 +159,14 @@ pub fn can_only_be_judged(result: &Run) -> bool {
     Abilities::of_engine(&result.engine).is_some_and(|it| it.is_black_box && !it.repeats)
 }
 
+/// The text that the scenario file of a result has now, with the settings of the result's command line.
+fn current_text(result: &Run, designs: &Catalogue) -> Result<String, Failure> {
+    let file = Source::File(result.scenario_path.as_str().into());
+    let text = files::scenario_text(&file, &designs.names())?;
+    let settings = appended_overrides(&result.scenario_source);
+    Ok(if text.ends_with(settings) { text } else { text + settings })
+}
+
 /// Whether the scenario file exists and differs from the copy in the result.
 fn has_changed(path: &Path, result: &Run, designs: &Catalogue) -> bool {
     let (names, system) = (designs.names(), system_of(result, designs).ok().flatten());
@@ -171,7 +179,7 @@ fn has_changed(path: &Path, result: &Run, designs: &Catalogue) -> bool {
         )
         .ok()
     };
-    let now = || files::scenario_text(&Source::File(path.into()), &names).ok().and_then(read);
+    let now = || current_text(result, designs).ok().and_then(read);
     path.is_file() && now().is_none_or(|now| now.hash != result.scenario_hash)
 }
 

@@ -31,8 +31,9 @@ pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
     super::limit_jobs(options.jobs)?;
     let designs = &with_engine(designs, options.on.engine)?;
     let paths = &options.scenarios.paths;
-    let placement = Placement::new(designs, &options.running, paths, &options.out)?;
-    let mut scenarios = placement.scenarios(placement.sources(paths, designs)?, designs)?;
+    let mut placement = Placement::new(designs, &options.running, paths, &options.out)?;
+    let mut scenarios =
+        placement.scenarios(placement.sources(paths, designs)?, &options.set.single()?, designs)?;
     for scenario in &mut scenarios {
         scenario.start_with(options.seed.as_ref());
     }
@@ -103,7 +104,8 @@ pub(super) fn cases<'a>(
     for scenario in scenarios {
         let known = scenario.variants.iter();
         let before = cases.len();
-        let selected = known.filter(|variant| wanted == "all" || variant.variant == wanted);
+        let selected = known
+            .filter(|variant| wanted == "all" || variant.variant == scenario.variant_for(wanted));
         let is_placed = designs.get(&scenario.design).is_some_and(|one| one.abilities.is_black_box);
         if scenario.system().is_some() && !is_placed {
             let message =

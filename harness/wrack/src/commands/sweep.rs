@@ -130,9 +130,10 @@ fn scenarios(
     options: &cli::Sweep,
 ) -> Result<(Catalogue, Vec<Scenario>), Failure> {
     let paths = &options.scenarios.paths;
-    let placement = Placement::new(designs, &options.running, paths, Path::new(""))?;
+    let mut placement = Placement::new(designs, &options.running, paths, Path::new(""))?;
     let sources = placement.sources(paths, designs)?;
-    let (designs, scenarios) = placement.place(designs, placement.scenarios(sources, designs)?)?;
+    let scenarios = placement.scenarios(sources, &options.set.single()?, designs)?;
+    let (designs, scenarios) = placement.place(designs, scenarios)?;
     let is_in_real_time = |scenario: &&Scenario| designs.of(scenario).abilities.runs_alone;
     match scenarios.iter().find(is_in_real_time) {
         Some(scenario) => Err(Failure::usage(format!(
@@ -190,7 +191,7 @@ impl<'a> Schedule<'a> {
         self.shared[group].task(move |case| {
             let scenario = case.scenario.branched(&seed);
             let case = Case { scenario: &scenario, ..case };
-            let (run, Reached { states, functions }) = match () {
+            let (run, Reached { states, functions, .. }) = match () {
                 () if stop_early => (case.until_found(seed.first), Reached::default()),
                 () if guided => case.explore(seed.first),
                 () => case.swept(seed.first),

@@ -5,7 +5,7 @@ use std::path::Path;
 use wrack_history::Run;
 use wrack_runner::Catalogue;
 use wrack_scenario::system::BUILT_IN;
-use wrack_scenario::{System, read_system};
+use wrack_scenario::{Override, System, read_system, with_overrides};
 
 use super::compose;
 use crate::exit::Failure;
@@ -19,11 +19,14 @@ pub fn all(designs: &Catalogue) -> Vec<System> {
     SYSTEMS.iter().map(|one| read(one).expect("a test reads all of them")).collect()
 }
 
-/// Reads a file, or else the built-in system of this name.
-pub fn read(path: &Path, designs: &Catalogue) -> Result<System, Failure> {
+/// Reads a file, or else the built-in system of this name, with these settings.
+pub fn read(path: &Path, overrides: &[Override], designs: &Catalogue) -> Result<System, Failure> {
     let built_in = SYSTEMS.iter().find(|(name, _)| path == Path::new(name));
     if let Some((name, text)) = built_in.filter(|_| !path.is_file()) {
-        return Ok(System { helpers: HELPERS, ..parse(name, text, designs)? });
+        return Ok(System {
+            helpers: HELPERS,
+            ..parse(name, &with_overrides(text, overrides), designs)?
+        });
     }
     if compose::is_compose(path) {
         return Err(compose::alone(path));
@@ -33,7 +36,7 @@ pub fn read(path: &Path, designs: &Catalogue) -> Result<System, Failure> {
         let message = format!("{}; built-in systems are {}", failure.message, names.join(", "));
         Failure { message, ..failure }
     })?;
-    parse(&path.display().to_string(), &text, designs)
+    parse(&path.display().to_string(), &with_overrides(&text, overrides), designs)
 }
 
 /// The system whose description the result contains, unless that is a part of its scenario.

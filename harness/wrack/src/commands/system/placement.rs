@@ -5,7 +5,10 @@ use std::path::{Path, PathBuf};
 
 use wrack_runner::Catalogue;
 use wrack_scenario::system::Time;
-use wrack_scenario::{Given, Isolation, SEARCH, Scenario, Subject, System, search_of_system};
+use wrack_scenario::{
+    Given, Isolation, Override, SEARCH, Scenario, Subject, System, overrides_of_system,
+    search_of_system, with_overrides,
+};
 
 use super::{description, fitted, is_repeated, with_systems};
 use crate::cli;
@@ -17,6 +20,7 @@ use crate::source::{self, Source};
 ///
 /// If Wrack starts members on isolated hosts, the program starts itself again on an isolated network, and ends with the
 /// exit code of that inner program.
+#[derive(Clone)]
 pub struct Placement<'a> {
     /// The system that the command line names.
     subject: Option<Subject>,
@@ -39,7 +43,7 @@ impl<'a> Placement<'a> {
     ) -> Result<Self, Failure> {
         let mut placement = Self { subject: None, running, paths, out };
         if let Some(path) = &running.system {
-            let subject = placement.subject_of(description::read(path, designs)?)?;
+            let subject = placement.subject_of(description::read(path, &[], designs)?)?;
             if isolates_command(&subject) {
                 isolate(running.system.as_slice())?;
             }
@@ -74,13 +78,49 @@ impl<'a> Placement<'a> {
         }
     }
 
-    /// Reads scenario files. With a system on the command line, they need no design.
+    /// Reads scenario files with these settings. With a system on the command line, they need no design, and the system
+    /// gets the settings that are meant for it.
     pub fn scenarios(
-        &self,
-        sources: Vec<Source>,
+        &mut self,
+        mut sources: Vec<Source>,
+        overrides: &[Override],
         designs: &Catalogue,
     ) -> Result<Vec<Scenario>, Failure> {
-        files::read_for(sources, &designs.names(), self.given())
+        self.override_system(&mut sources, overrides, designs)?;
+        files::read_for(sources, &designs.names(), self.given(), overrides)
+    }
+
+    /// Reads the system of the command line again if it has other settings, and then also renews its general search.
+    ///
+    /// Errors: the settings are wrong, or the alternatives of two scenarios change the system in different ways.
+    fn override_system(
+        &mut self,
+        sources: &mut [Source],
+        overrides: &[Override],
+        designs: &Catalogue,
+    ) -> Result<(), Failure> {
+        let (Some(file), Some(system)) = (&self.running.system, self.system()) else {
+            return Ok(());
+        };
+        let search = Path::new(SEARCH).join(system.name.as_str());
+        let mut of_each = Vec::new();
+        for source in &*sources {
+            of_each.push(overrides_of_system(&with_overrides(&files::text(source)?, overrides)));
+        }
+        of_each.dedup();
+        if of_each.len() > 1 {
+            let message = "the scenarios change the system in different ways: run them separately";
+            return Err(Failure::usage(message));
+        }
+        let Some(own) = of_each.pop().filter(|own| !own.is_empty()) else { return Ok(()) };
+        let subject = self.subject_of(description::read(file, &own, designs)?)?;
+        if let [Source::Search { path, text }] = sources
+            && *path == search
+        {
+            *text = search_of_system(&subject.system, &designs.names());
+        }
+        self.subject = Some(subject);
+        Ok(())
     }
 
     /// Replaces the designs of scenarios by the system that the command line or the scenario names.
@@ -104,7 +144,7 @@ impl<'a> Placement<'a> {
             isolate(if self.subject.is_some() { &[] } else { self.paths })?;
         }
         let left_out: BTreeSet<_> = subjects().flat_map(|subject| &subject.left_out).collect();
-        left_out.iter().for_each(|what| anstream::eprintln!("left out: {what}"));
+        left_out.iter().for_each(|what| files::print_once(format_args!("left out: {what}")));
         Ok((with_systems(designs, &fitted), fitted))
     }
 

@@ -1,0 +1,127 @@
+//! Settings that replace those of a file: `--set`, and the alternative that it chooses.
+//!
+//! The caller appends each `--set` to the text of the file, as a section `[[set]]`. The text that is hashed, stored in
+//! a result and run again is therefore complete. The reader [applies](apply) these sections to the parsed file before it reads
+//! anything else. Values keep their positions, so all checks of a file hold for them, and point at them.
+//!
+//! The sweep of a file with alternatives is a comparison. So a released built-in scenario gets no alternatives: a new file does.
+
+pub(crate) mod apply;
+mod axis;
+pub(crate) mod change;
+#[cfg(test)]
+mod tests;
+
+use std::fmt;
+
+use serde::Deserialize;
+use toml::de::{DeTable, ValueDeserializer};
+use toml::{Table, Value};
+
+pub use axis::{Axis, axes_in};
+use change::Change;
+
+use crate::fields::Item;
+use crate::findings::Findings;
+
+/// The key of the sections that the command line appends.
+pub(crate) const SET: &str = "set";
+/// The line above the first of them.
+const HEADING: &str = "\n# From the command line:\n";
+/// The key that chooses an alternative.
+pub const ALTERNATIVE: &str = "alternative";
+/// The name of the file as it is written, among its alternatives.
+pub(crate) const BASE: &str = "base";
+
+/// A value for one key of a scenario. `Display` is the argument of `--set`: `design.lease=5s`.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Override {
+    path: Vec<String>,
+    value: Value,
+}
+
+impl Override {
+    /// Chooses the alternative of this name.
+    pub fn alternative(name: &str) -> Self {
+        Self { path: vec![ALTERNATIVE.into()], value: name.into() }
+    }
+
+    fn of(change: &Change<'_>) -> Option<Self> {
+        Some(Self { path: change.names(), value: owned(&change.value)? })
+    }
+
+    /// The dotted key: `fault.0.for`.
+    pub fn key(&self) -> String {
+        let part = |name: &String| match is_bare(name) {
+            true => name.clone(),
+            false => Value::from(name.as_str()).to_string(),
+        };
+        Vec::from_iter(self.path.iter().map(part)).join(".")
+    }
+
+    /// The value as `--set` reads it. A text has quotes only if it needs them.
+    pub fn value(&self) -> String {
+        let is_read_back = |text: &&str| {
+            axis::values(&self.path, text).is_ok_and(|read| read == [self.value.clone()])
+        };
+        match self.value.as_str() {
+            Some(text) if text.contains(char::is_control) => {
+                serde_json::to_string(text).expect("a text is plain data")
+            }
+            text => text.filter(is_read_back).map_or_else(|| self.value.to_string(), Into::into),
+        }
+    }
+
+    /// The section of the file that it belongs to: `design`.
+    pub fn section(&self) -> &str {
+        &self.path[0]
+    }
+}
+
+impl fmt::Display for Override {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}={}", self.key(), self.value())
+    }
+}
+
+/// The text of a scenario or a system with these settings. Of two for the same key, the later one holds.
+pub fn with_overrides(text: &str, overrides: &[Override]) -> String {
+    let sections = overrides.iter().map(|it| format!("[[{SET}]]\n{} = {}\n", it.key(), it.value));
+    let heading = if overrides.is_empty() { "" } else { HEADING };
+    format!("{text}{heading}{}", String::from_iter(sections))
+}
+
+/// The end of a text that [`with_overrides`] has appended.
+pub fn appended_overrides(text: &str) -> &str {
+    text.rfind(HEADING).map_or("", |start| &text[start..])
+}
+
+/// What a scenario's text changes in `[system]`, also by its chosen alternative. A system in a file of its own needs these.
+pub fn overrides_of_system(text: &str) -> Vec<Override> {
+    let (document, _) = DeTable::parse_recoverable(text);
+    let changes = change::all(document.get_ref(), &Findings::default());
+    changes.iter().filter(|one| one.section() == "system").filter_map(Override::of).collect()
+}
+
+/// The settings in the sections `[[set]]` of a text.
+pub(crate) fn listed(text: &str) -> Vec<Override> {
+    let (document, _) = DeTable::parse_recoverable(text);
+    let changes = change::of_command_line(document.get_ref(), &Findings::default());
+    changes.iter().filter_map(Override::of).collect()
+}
+
+/// The content of a file after its changes; `None` if it is no TOML.
+pub(crate) fn applied(text: &str) -> Option<Table> {
+    let mut document = DeTable::parse(text).ok()?;
+    apply::all(document.get_mut(), false, &Findings::default());
+    Table::deserialize(toml::de::Deserializer::from(document)).ok()
+}
+
+fn owned(item: &Item<'_>) -> Option<Value> {
+    Value::deserialize(ValueDeserializer::from(item.clone())).ok()
+}
+
+/// Whether TOML takes this key without quotes.
+fn is_bare(name: &str) -> bool {
+    !name.is_empty() && name.chars().all(|it| it.is_ascii_alphanumeric() || "-_".contains(it))
+}
