@@ -1,14 +1,18 @@
 //! The data of a sweep report: results of scenarios and variants over many seeds.
 
+pub(crate) mod comparison;
+pub(crate) mod figures;
 pub(crate) mod human;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use wrack_history::comparison::Comparison;
+use wrack_history::figure::MetricSummary;
 use wrack_history::gameday::Standing;
 use wrack_history::{Seed, SmolStr};
 
-use crate::text;
+use crate::{plain, text};
 
 /// A sweep: scenarios and variants over many seeds.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -17,6 +21,8 @@ pub struct Sweep {
     pub seeds: Range<u64>,
     /// Every scenario and variant, in the order of the sweep.
     pub groups: Vec<SweepGroup>,
+    /// The comparison whose points the groups are.
+    pub comparison: Option<Comparison>,
     /// The distinct findings, the most urgent first.
     pub findings: Vec<SweepFinding>,
     /// What has changed since the baseline, if there is one, in the order of the statuses.
@@ -26,6 +32,14 @@ pub struct Sweep {
     /// How much of each program of a system the runs entered: a heading, and rows about the rest. A row has
     /// the name of a part, its entered functions, the size of the others, and the largest of those.
     pub functions: Vec<(String, Vec<[String; 4]>)>,
+}
+
+impl Sweep {
+    /// The address of a stored run's report, if the page can link to it.
+    pub(crate) fn link(&self, example: &SweepExample) -> Option<String> {
+        self.is_beside_results
+            .then(|| format!("./{}/report.html", plain::url_path(&example.result)))
+    }
 }
 
 /// One scenario with one variant.
@@ -61,6 +75,8 @@ pub struct SweepGroup {
     pub reasons: Vec<String>,
     /// Its objectives.
     pub objectives: Vec<SweepObjective>,
+    /// The distributions of its figures.
+    pub metrics: Vec<MetricSummary>,
     /// A line for each group of errors of a running system.
     pub errors: Vec<String>,
     /// A line with the numbers of its places, and one for each.

@@ -17,10 +17,12 @@ use std::fmt;
 use serde::Deserialize;
 use toml::de::{DeTable, ValueDeserializer};
 use toml::{Table, Value};
+use wrack_history::shell;
 
 pub use axis::{Axis, axes_in};
 use change::Change;
 
+use crate::Scenario;
 use crate::fields::Item;
 use crate::findings::Findings;
 
@@ -81,6 +83,41 @@ impl Override {
 impl fmt::Display for Override {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}={}", self.key(), self.value())
+    }
+}
+
+impl Scenario {
+    /// Its overrides as a command line has them, each after a space.
+    pub fn flags(&self) -> String {
+        let flag = |one: &Override| {
+            format!(" --set {}={}", shell::word(one.key()), shell::word(one.value()))
+        };
+        self.overrides.iter().map(flag).collect()
+    }
+
+    /// A line for each override over which another setting takes precedence.
+    pub fn outranked_overrides(&self) -> Vec<String> {
+        const OTHER_LOADS: &str =
+            "does not hold in seeds that draw another load: set `swarm.load=[]`";
+        let has_own_timeout =
+            self.system().is_some_and(|system| system.client.timeout_ns.is_some());
+        let is_of_a_load =
+            |name: &String| self.loads.iter().any(|it| it.parameters.0.contains_key(name.as_str()));
+        let line = |one: &Override| {
+            let why = match one.section() {
+                "client" if has_own_timeout && one.key() == "client.timeout" => {
+                    "has no effect: set `system.client.timeout`"
+                }
+                "client" | "workload" if !self.loads.is_empty() => OTHER_LOADS,
+                "design" if one.path.last().is_some_and(is_of_a_load) => OTHER_LOADS,
+                "client" | "workload" | "network" | "disk" if self.vary_per_million > 0 => {
+                    "does not hold in every seed: set `swarm.vary=0%`"
+                }
+                _ => return None,
+            };
+            Some(format!("`{}` {why}", one.key()))
+        };
+        self.overrides.iter().filter_map(line).collect()
     }
 }
 

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use wrack_history::duration::SECOND;
 use wrack_history::load::{Environment, ExplicitOperation, RetryPolicy, Workload};
 use wrack_history::setting::Delay;
-use wrack_history::{Branch, ScheduledFault, Seed, Settings, SmolStr, Swarm, Target, shell};
+use wrack_history::{Branch, ScheduledFault, Seed, Settings, SmolStr, Swarm, Target};
 
 use crate::delay::typical_ns;
 use crate::overrides::Override;
@@ -148,14 +148,6 @@ impl Scenario {
     /// The name of the variant to run if a command asks for this one.
     pub fn variant_for<'a>(&'a self, asked: &'a str) -> &'a str {
         self.chosen_variant.as_deref().filter(|_| asked == "reference").unwrap_or(asked)
-    }
-
-    /// Its overrides as a command line has them, each after a space.
-    pub fn flags(&self) -> String {
-        let flag = |one: &Override| {
-            format!(" --set {}={}", shell::word(one.key()), shell::word(one.value()))
-        };
-        self.overrides.iter().map(flag).collect()
     }
 
     /// The seeds to run if a command requests `asked`: the pinned one, if there is one.

@@ -211,15 +211,7 @@ impl Group {
         let mut worst = Standing::AsExpected;
         for slo in &run.slos {
             let is_miss_expected = self.misses.contains(&slo.name);
-            let index = self
-                .objectives
-                .iter()
-                .position(|one| one.name() == slo.name)
-                .unwrap_or_else(|| {
-                    self.objectives.push(objective::Tally::new(&run.seed, slo, is_miss_expected));
-                    self.objectives.len() - 1
-                });
-            self.objectives[index].add(&run.seed, slo);
+            objective::add(&mut self.objectives, (&run.seed, slo), is_miss_expected);
             worst = worst.max(objective_standing(slo, is_miss_expected));
         }
         self.pooled = self.objectives.iter().find_map(|one| one.pooled);
@@ -274,6 +266,11 @@ impl Group {
     /// Whether the required share of the seeds that must be valid has a verdict.
     pub fn has_enough_verdicts(&self) -> bool {
         self.quota().is_reached_by(self.seeds - self.unknown.count)
+    }
+
+    /// Whether a valid variant's `share` leaves room for this number of inconclusive seeds.
+    pub(crate) fn permits_unknown(&self, count: u64) -> bool {
+        count == 0 || self.expected == "valid" && self.quota().is_reached_by(self.seeds - count)
     }
 
     /// What falls short of the expected result, besides unexpected anomalies, one line each.

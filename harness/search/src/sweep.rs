@@ -5,7 +5,9 @@
 //! can therefore be resumed, and shards can be merged.
 
 pub mod call_sites;
+pub mod comparison;
 pub mod errors;
+mod figures;
 mod findings;
 mod kinds;
 mod record;
@@ -15,6 +17,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use wrack_coverage::{CoverageTally, Summary};
+use wrack_history::comparison::Comparison;
+use wrack_history::figure::MetricSummary;
 use wrack_history::gameday::Standing;
 use wrack_history::{Seed, SmolStr};
 use wrack_runner::swarm::{self, Coverage};
@@ -22,6 +26,8 @@ use wrack_runner::swarm::{self, Coverage};
 use crate::group::{Group, GroupSummary};
 use crate::sweep::call_sites::SweepCallSites;
 use crate::sweep::errors::SweepErrors;
+use comparison::Verdicts;
+use figures::Figures;
 pub use findings::{Finding, Sightings};
 use kinds::Kinds;
 pub use kinds::Signature;
@@ -46,6 +52,8 @@ pub struct GroupReport {
     pub at_most: Option<f64>,
     /// The simulated time, in virtual nanoseconds.
     pub simulated_ns: u64,
+    /// The distribution of each objective and of the usual metrics.
+    pub metrics: Vec<MetricSummary>,
     /// The distinct findings.
     pub findings: Vec<Finding>,
     /// The kinds of faults that had an effect in no seed.
@@ -93,10 +101,13 @@ pub struct Report {
     pub groups: Vec<GroupReport>,
     /// Every broken guarantee and assertion, in order of groups.
     pub signatures: Vec<SignatureReport>,
+    /// The comparison whose points the groups are. Only the plan of a sweep knows it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub comparison: Option<Comparison>,
     /// How much of the code of a system the runs entered. Only the files of a sweep have the names for that.
     #[serde(skip_serializing_if = "Summary::is_empty")]
     pub functions: Summary,
-    /// The worst result of all groups.
+    /// The worst result of all groups, or the result of the comparison.
     #[serde(skip)]
     pub standing: Standing,
 }
@@ -125,6 +136,10 @@ pub struct Tally {
     absent: u64,
     kinds: Kinds,
     sightings: Sightings,
+    figures: Figures,
+    verdicts: Verdicts,
+    /// The command of a run, without its seed.
+    command: Option<String>,
 }
 
 impl Tally {
@@ -151,12 +166,28 @@ impl Tally {
             guided: false,
             absent: 0,
             kinds: Kinds::default(),
+            figures: Figures::default(),
+            verdicts: Verdicts::default(),
+            command: None,
         }
     }
 
     /// Sets whether a guide chose the seeds.
     pub fn guided(self, guided: bool) -> Self {
         Self { guided, ..self }
+    }
+
+    /// Sets the command of a run, without its seed.
+    pub fn run_by(self, command: Option<String>) -> Self {
+        Self { command, ..self }
+    }
+
+    fn command(&self, seed: &Seed) -> Option<String> {
+        Some(format!("{} --seed {seed}", self.command.as_ref()?))
+    }
+
+    fn metrics(&self) -> Vec<MetricSummary> {
+        self.figures.summaries(|seed| self.command(seed))
     }
 
     /// Adds a record.
@@ -167,6 +198,8 @@ impl Tally {
             Standing::NotAsExpected => self.failures.push(record.seed.clone()),
         }
         self.simulated_ns += record.simulated_ns;
+        self.figures.add(record);
+        self.verdicts.add(record);
         self.functions.add(&record.functions);
         for name in &record.sometimes {
             *self.sometimes.entry(name.clone()).or_default() += 1;
@@ -272,6 +305,7 @@ pub fn report(tallies: &[Tally]) -> Report {
         let as_expected = standing == Standing::AsExpected;
         let ineffective = tally.faults.iter().filter(|(_, had_effect)| !**had_effect);
         GroupReport {
+            metrics: tally.metrics(),
             findings: tally.sightings.findings(),
             ineffective: ineffective.map(|(kind, _)| kind.clone()).collect(),
             summary: GroupSummary { as_expected, ..GroupSummary::from(group) },
@@ -304,6 +338,7 @@ pub fn report(tallies: &[Tally]) -> Report {
     Report {
         groups: groups.collect(),
         signatures: signatures.collect(),
+        comparison: None,
         functions: Summary::default(),
         standing: tallies.iter().map(Tally::standing).max().unwrap_or(Standing::Unknown),
     }
@@ -316,93 +351,4 @@ pub fn at_most(seeds: u64) -> f64 {
 }
 
 #[cfg(test)]
-mod tests {
-    use wrack_coverage::FunctionCoverage;
-    use wrack_history::Verdict;
-
-    use super::*;
-
-    fn record(seed: u64, verdict: Verdict) -> SweepRecord {
-        let invalid = verdict == Verdict::Invalid;
-        let signature = Signature { code: "LIN".into(), shape: "write read".into() };
-        SweepRecord {
-            group: 0,
-            seed: seed.into(),
-            verdict,
-            as_expected: !invalid,
-            found: false,
-            signatures: invalid.then_some(signature).into_iter().collect(),
-            sightings: Vec::new(),
-            faults: BTreeMap::new(),
-            foreign: if invalid { vec!["LIN".into()] } else { Vec::new() },
-            doubts: Vec::new(),
-            slos: Vec::new(),
-            missed: None,
-            pooled: None,
-            sometimes: seed.is_multiple_of(2).then_some("even".into()).into_iter().collect(),
-            unreached: BTreeSet::new(),
-            errors: SweepErrors::default(),
-            places: SweepCallSites::default(),
-            cells: BTreeSet::new(),
-            states: Vec::new(),
-            functions: FunctionCoverage::default(),
-            simulated_ns: 10,
-            trace_hash: "0".into(),
-        }
-    }
-
-    fn tally(records: &[SweepRecord]) -> Report {
-        let group = Group::new("a/b", "reference", "valid", 1_000_000);
-        let mut tally = Tally::new(group, BTreeSet::new(), Coverage::default());
-        records.iter().for_each(|record| tally.add(record));
-        report(&[tally])
-    }
-
-    #[test]
-    fn the_order_of_records_determines_only_the_examples() {
-        let mut records: Vec<SweepRecord> =
-            (0..10).map(|seed| record(seed, Verdict::Valid)).collect();
-        records[3] = record(3, Verdict::Invalid);
-        records[7] = record(7, Verdict::Invalid);
-        records[8] = record(8, Verdict::Unknown);
-        let there = tally(&records);
-        records.reverse();
-        let mut back = tally(&records);
-        assert_eq!(back.signatures[0].example, "a/b/reference/7");
-        back.signatures[0].example.clone_from(&there.signatures[0].example);
-        let json = |report: &Report| serde_json::to_string(report).unwrap();
-        assert_eq!(json(&there), json(&back));
-        let group = &there.groups[0];
-        assert_eq!((group.summary.seeds, group.summary.found, group.at_most), (10, 7, None));
-        let seeds = |seeds: &[u64]| seeds.iter().copied().map(Seed::from).collect::<Vec<_>>();
-        assert_eq!((&group.failures, &group.unknown), (&seeds(&[3, 7]), &seeds(&[8])));
-        assert_eq!(group.sometimes["even"], 5);
-        assert_eq!(there.signatures[0].seeds, seeds(&[3, 7]));
-        assert_eq!(there.signatures[0].example, "a/b/reference/3");
-        assert_eq!(there.standing, Standing::NotAsExpected);
-    }
-
-    #[test]
-    fn a_group_with_missing_seeds_is_unknown() {
-        let mut tally =
-            Tally::new(Group::new("a/b", "weak", "LIN", 0), BTreeSet::new(), Coverage::default());
-        tally.add(&record(0, Verdict::Valid));
-        assert_eq!(tally.compare_with(1), 0);
-        assert_eq!(report(&[tally.clone()]).standing, Standing::AsExpected);
-        assert_eq!(tally.compare_with(10), 9);
-        let report = report(&[tally]);
-        assert_eq!(report.standing, Standing::Unknown);
-        assert!(!report.groups[0].summary.as_expected);
-        assert_eq!(report.groups[0].missing, ["9 of 10 seeds did not run"]);
-    }
-
-    #[test]
-    fn seeds_without_a_failure_limit_the_share_of_failing_seeds() {
-        let report =
-            tally(&(0..10_000).map(|seed| record(seed, Verdict::Valid)).collect::<Vec<_>>());
-        let at_most = report.groups[0].at_most.unwrap();
-        assert!((0.000_29..0.000_31).contains(&at_most), "{at_most}");
-        assert_eq!(report.standing, Standing::AsExpected);
-        assert!(tally(&[]).standing == Standing::Unknown);
-    }
-}
+mod tests;

@@ -52,7 +52,7 @@ pub enum Command {
         #[arg(long, value_enum, default_value_t)]
         format: Format,
     },
-    /// Run many seeds on all cores, and summarise their results
+    /// Run many seeds on all cores, and summarise or compare their results
     ///
     /// Each run is stored when it ends, so `--resume` continues an interrupted sweep. The first run of each kind of
     /// failure is stored in full.
@@ -516,7 +516,7 @@ pub struct Sweep {
     pub set: Overrides,
     #[command(flatten)]
     pub running: Running,
-    /// Range of seeds; B is excluded. By default 0..1000, or unlimited with a time limit
+    /// Range of seeds; B is excluded. By default 0..1000, 0..30 for a comparison, or unlimited with a time limit
     #[arg(long, value_name = "A..B", value_parser = seeds)]
     pub seeds: Option<Range<u64>>,
     /// Time limit, in real time: 10m. That is the default for systems in virtual time, unless --seeds is given

@@ -1,7 +1,7 @@
-//! Sweeps on disk: `sweep.json` contains the plan, `runs.jsonl` one line per run, and `summary.json` the results. The
-//! first run of each finding is stored in full.
+//! Sweeps on disk: `sweep.json` contains the plan, `runs.jsonl` one line per run, and `summary.json` and `figures.csv` the
+//! results. The first run of each finding is stored in full.
 
-mod comparison;
+mod changes;
 mod coverage;
 pub mod findings;
 mod plan;
@@ -47,7 +47,7 @@ impl Log {
                     shell::program()
                 )));
             }
-            if read_plan(folder)? != *plan {
+            if !read_plan(folder)?.has_runs_of(plan) {
                 return Err(Failure::usage(format!(
                     "{shown} contains a sweep of other scenarios, seeds or options, or of another version of Wrack: \
                      choose another --out"
@@ -132,7 +132,10 @@ fn read_plan(folder: &Path) -> Result<Plan, Failure> {
         Failure::input(format!("{place}: this version of Wrack cannot read the sweep: {error}"))
     })?;
     match plan.format {
-        FORMAT => Ok(plan),
+        FORMAT if plan.grid.iter().all(|grid| grid.has_points(plan.groups.len())) => Ok(plan),
+        FORMAT => {
+            Err(Failure::input(format!("{}: the grid does not fit the groups", path.display())))
+        }
         other => Err(Failure::input(format!(
             "{}: format {other} is unknown: this version reads format {FORMAT}",
             path.display()
@@ -177,7 +180,7 @@ pub fn union(folders: &[PathBuf]) -> Result<(Plan, Vec<SweepRecord>), Failure> {
     let mut records: Vec<SweepRecord> = Vec::new();
     for folder in folders {
         let plan = read_plan(folder)?.of_all_shards();
-        if whole.as_ref().is_some_and(|whole| *whole != plan) {
+        if whole.as_ref().is_some_and(|whole| !whole.has_runs_of(&plan)) {
             return Err(Failure::input(format!(
                 "{}: this sweep has another version of Wrack, other scenarios, seeds or options than {}",
                 folder.display(),

@@ -12,6 +12,7 @@ const STYLE: &str = concat!(
     include_str!("../../templates/objectives.css"),
     include_str!("../../templates/timeline.css"),
     include_str!("../../templates/sweep.css"),
+    include_str!("../../templates/comparison.css"),
 );
 /// The files share one scope. The last one starts the page.
 const SCRIPT: &str = concat!(

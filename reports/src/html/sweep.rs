@@ -1,5 +1,7 @@
 //! The page of a sweep: its findings, what has changed, and what it never reached. The rest is folded.
 
+mod comparison;
+mod figures;
 mod findings;
 mod objectives;
 mod unreached;
@@ -98,25 +100,30 @@ struct Functions {
 /// Shape and policy: as `html`, with links to the reports of stored results. Bounds: a map has at most 250 cells a row. At most 40
 /// seeds are listed for each finding, and at most 300 rows of coverage for each group. Omitted entries are counted.
 pub fn page(sweep: &Sweep) -> String {
-    let head = head(sweep);
+    let head = sweep.comparison.as_ref().map_or_else(|| head(sweep), comparison::head);
     let title = format!("{}: sweep, {}", head.mark.word, head.seeds);
-    let open = [
-        Some(Panel::new("verdict", "", Audience::Executive, head)),
+    let mut panels = vec![Panel::new("verdict", "", Audience::Executive, head)];
+    panels.extend(match &sweep.comparison {
+        Some(compared) => comparison::panels(sweep, compared),
+        None => main_panels(sweep),
+    });
+    let folded = [errors(sweep), super::stacks::of_sweep(sweep), coverage(sweep), functions(sweep)];
+    panels.extend(folded.into_iter().flatten().map(Panel::folded));
+    frame::page(&title, "sweep", vec![Group::apart(panels)])
+}
+
+/// Those of a sweep that compares nothing.
+fn main_panels(sweep: &Sweep) -> Vec<Panel> {
+    let panels = [
         findings::panel(sweep),
         objectives::panel(sweep),
         findings::changes(sweep),
+        figures::panel(sweep),
         Some(unreached::panel(sweep)),
+        Some(groups(sweep).folded()),
+        Some(Panel::new("seed-map", "Seed map", Audience::OnCall, map(sweep)).folded()),
     ];
-    let folded = [
-        Some(groups(sweep)),
-        Some(Panel::new("seed-map", "Seed map", Audience::OnCall, map(sweep))),
-        errors(sweep),
-        super::stacks::of_sweep(sweep),
-        coverage(sweep),
-        functions(sweep),
-    ];
-    let panels = open.into_iter().flatten().chain(folded.into_iter().flatten().map(Panel::folded));
-    frame::page(&title, "sweep", vec![Group::apart(panels.collect())])
+    panels.into_iter().flatten().collect()
 }
 
 fn seeds_of(sweep: &Sweep) -> String {

@@ -2,7 +2,7 @@
 //!
 //! Positions are percentages, so the chart takes any width while its labels keep their size.
 
-mod scale;
+pub(crate) mod scale;
 
 use std::fmt;
 

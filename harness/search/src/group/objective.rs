@@ -21,7 +21,7 @@ use super::{Quota, Seeds};
 
 /// Collects one objective over seeds, in any order.
 #[derive(Clone, Debug)]
-pub(super) struct Tally {
+pub(crate) struct Tally {
     is_miss_expected: bool,
     met: u64,
     missed: Seeds,
@@ -58,9 +58,18 @@ pub struct ObjectiveSummary {
     pub reason: Option<String>,
 }
 
+/// Adds an objective of a seed to the tally of its name.
+pub(crate) fn add(all: &mut Vec<Tally>, (seed, slo): (&Seed, &Slo), is_miss_expected: bool) {
+    let index = all.iter().position(|one| one.name() == slo.name).unwrap_or_else(|| {
+        all.push(Tally::new(seed, slo, is_miss_expected));
+        all.len() - 1
+    });
+    all[index].add(seed, slo);
+}
+
 impl Tally {
     /// An empty tally of the objective that this seed has.
-    pub fn new(seed: &Seed, slo: &Slo, is_miss_expected: bool) -> Self {
+    fn new(seed: &Seed, slo: &Slo, is_miss_expected: bool) -> Self {
         let (met, missed, unknown, pooled) = Default::default();
         Self { is_miss_expected, met, missed, unknown, pooled, worst: (seed.clone(), slo.clone()) }
     }
@@ -69,7 +78,22 @@ impl Tally {
         &self.worst.1.name
     }
 
-    pub fn add(&mut self, seed: &Seed, slo: &Slo) {
+    pub fn limit(&self) -> Option<u64> {
+        self.worst.1.limit
+    }
+
+    /// Why it could not be judged, if that happened.
+    pub fn doubt(&self) -> Option<String> {
+        let first = || Some(self.unknown.first.as_ref()?.1.clone());
+        self.pooled.map(|pooled| pooled.to_string()).or_else(first)
+    }
+
+    /// The summary, if all of these seeds are to meet it.
+    pub fn over(&self, seeds: u64) -> ObjectiveSummary {
+        self.summary(Quota { seeds, per_million: 1_000_000 })
+    }
+
+    fn add(&mut self, seed: &Seed, slo: &Slo) {
         match slo.met {
             Some(true) => self.met += 1,
             Some(false) => self.missed.add(seed, &slo.observed),
@@ -82,7 +106,7 @@ impl Tally {
     }
 
     /// The result with its reason, unless it is as expected.
-    pub fn shortfall(&self, quota: Quota) -> Option<(Standing, String)> {
+    pub(super) fn shortfall(&self, quota: Quota) -> Option<(Standing, String)> {
         let Slo { name, objective, .. } = &self.worst.1;
         if let Some((seed, observed)) =
             self.missed.first.as_ref().filter(|_| !self.is_miss_expected)
@@ -158,7 +182,7 @@ impl Tally {
         Some((Standing::Unknown, reason))
     }
 
-    pub fn summary(&self, quota: Quota) -> ObjectiveSummary {
+    pub(super) fn summary(&self, quota: Quota) -> ObjectiveSummary {
         let ((seed, slo), (standing, reason)) = (&self.worst, self.shortfall(quota).unzip());
         let summary = ObjectiveSummary {
             name: slo.name.clone(),

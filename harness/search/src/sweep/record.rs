@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use wrack_coverage::FunctionCoverage;
+use wrack_history::figure::Figure;
 use wrack_history::run::{Pooled, Slo};
 use wrack_history::{Run, Seed, SmolStr, Verdict};
 use wrack_plain_text::asserted;
@@ -45,6 +46,12 @@ pub struct SweepRecord {
     /// Its objectives. Records of earlier versions have only `missed` and `pooled`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub slos: Vec<Slo>,
+    /// The figures of its objectives and of the usual metrics. Records of earlier versions have none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub figures: Vec<Figure>,
+    /// The verdict on each guarantee, by its code. Records of earlier versions have none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub guarantees: BTreeMap<SmolStr, Verdict>,
     /// The first objective that it missed, with its value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub missed: Option<String>,
@@ -93,6 +100,15 @@ fn effects(run: &Run) -> BTreeMap<SmolStr, bool> {
     effects
 }
 
+fn guarantees(run: &Run) -> BTreeMap<SmolStr, Verdict> {
+    let mut verdicts = BTreeMap::new();
+    for judgement in &run.judgements {
+        let worst = verdicts.entry(judgement.code.clone()).or_insert(judgement.verdict);
+        *worst = judgement.verdict.max(*worst);
+    }
+    verdicts
+}
+
 impl SweepRecord {
     /// The record of a run in the group of this index; `swarm`: whether the scenario has one.
     pub fn new(group: u32, run: &Run, swarm: bool) -> Self {
@@ -111,6 +127,8 @@ impl SweepRecord {
             foreign: run.foreign.clone(),
             doubts: run.doubts.clone(),
             slos: run.slos.clone(),
+            figures: Vec::new(),
+            guarantees: guarantees(run),
             missed: missed.map(|slo| {
                 format!("{} is {}, and must be {}", slo.name, slo.observed, slo.objective)
             }),

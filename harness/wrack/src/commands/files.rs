@@ -7,7 +7,7 @@ use std::sync::Mutex;
 use wrack_history::{Catalogue as Names, shell};
 use wrack_runner::Catalogue;
 use wrack_scenario::{
-    Given, Override, Scenario, bring_in_openslo, design_of, is_playlist, read_openslo,
+    ALTERNATIVE, Given, Override, Scenario, bring_in_openslo, design_of, is_playlist, read_openslo,
     with_overrides,
 };
 use wrack_search::outdated;
@@ -142,13 +142,16 @@ pub fn read_for(
         }
     }
     skipped.iter().for_each(|one| remark(format_args!("skipped: {one}")));
+    // Values can be secrets, but the name of an alternative is none.
+    let chosen = overrides.iter().find(|one| one.section() == ALTERNATIVE);
+    let with = chosen.map(|one| format!(" with {one}")).unwrap_or_default();
     match errors {
         0 if scenarios.is_empty() && !skipped.is_empty() => {
             Err(Failure::input("all scenarios were skipped: nothing was run"))
         }
         0 => distinct(scenarios),
-        1 => Err(Failure::input("1 error in the scenario: nothing was run")),
-        count => Err(Failure::input(format!("{count} errors in scenarios: nothing was run"))),
+        1 => Err(Failure::input(format!("1 error in the scenario{with}: nothing was run"))),
+        count => Err(Failure::input(format!("{count} errors in scenarios{with}: nothing was run"))),
     }
 }
 

@@ -3,6 +3,7 @@
 mod advice;
 mod examples;
 mod findings;
+mod grid;
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -13,7 +14,6 @@ use wrack_history::{Run, Seed};
 use wrack_plain_text::text::counted;
 use wrack_runner::swarm::is_general;
 use wrack_runner::{Case, Catalogue, Reached};
-use wrack_scenario::Scenario;
 use wrack_search::sweep::{GroupReport, SweepRecord, Tally};
 
 use super::system::{Placement, smoke_test_for_sweep, snapshots};
@@ -26,21 +26,24 @@ use crate::exit::{Exit, Failure};
 use crate::output::print;
 use crate::sweeps::{self, Log, Plan, SeedOrder};
 use examples::Examples;
+use grid::{Placed, Settings};
 
 /// Runs all seeds of all groups that are not stored yet, and prints the summary.
 pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure> {
     limit_jobs(options.jobs)?;
     let designs = &with_engine(designs, options.on.engine)?;
-    let (designs, mut scenarios) = scenarios(designs, options)?;
-    files::renew(&mut scenarios, &designs);
-    let cases = run::cases(&designs, &scenarios, &options.variant)?;
+    let (settings, placed) = scenarios(designs, options)?;
+    let mut cases = Vec::new();
+    for (designs, scenarios) in &placed {
+        cases.extend(run::cases(designs, scenarios, &options.variant)?);
+    }
     files::print_fixed_seeds(cases.iter().map(|case| case.scenario));
     if options.guided {
         verify_guided(&cases)?;
     }
     let is_costly = cases.iter().any(|case| case.design.abilities.is_costly);
     let time_limit = time_limit(options, is_costly);
-    let plan = Plan::new(&cases, options, time_limit);
+    let plan = Plan::new(&cases, settings.grid(&cases), options, time_limit);
     let mut work = Work::begin(Terms {
         runs: plan.runs(),
         time_limit,
@@ -61,8 +64,8 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     work.resume(store.tallies.iter().map(Tally::seeds).sum());
     store.keep_all(work.tasks("no result yet", schedule))?;
     let Store { mut tallies, mut examples, .. } = store;
-    for (case, tally) in cases.iter().zip(&tallies).filter(|_| !work.is_over()) {
-        examples.add_smallest(*case, tally);
+    for group in (0..cases.len()).filter(|group| !plan.may_break(*group) && !work.is_over()) {
+        examples.add_smallest(cases[group], &tallies[group]);
     }
     let is_found = examples.ends_the_sweep();
     examples.finish(&mut work)?;
@@ -82,7 +85,9 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     for (case, tally) in cases.iter().zip(&tallies) {
         // A finding has its own command.
         let is_untold = case.design.abilities.is_black_box && tally.sightings().is_empty();
-        if let Some(seed) = tally.first_failure().filter(|_| is_untold && !json) {
+        if let Some(seed) =
+            tally.first_failure().filter(|_| is_untold && !json && plan.grid.is_none())
+        {
             print(format!("run it: {}\n", case.command(seed)))?;
         }
     }
@@ -128,20 +133,20 @@ fn smoke_test_all(cases: &[Case<'_>], seed: u64, work: &mut Work) -> Result<(), 
 fn scenarios(
     designs: &Catalogue,
     options: &cli::Sweep,
-) -> Result<(Catalogue, Vec<Scenario>), Failure> {
+) -> Result<(Settings, Vec<Placed>), Failure> {
     let paths = &options.scenarios.paths;
-    let mut placement = Placement::new(designs, &options.running, paths, Path::new(""))?;
+    let placement = Placement::new(designs, &options.running, paths, Path::new(""))?;
     let sources = placement.sources(paths, designs)?;
-    let scenarios = placement.scenarios(sources, &options.set.single()?, designs)?;
-    let (designs, scenarios) = placement.place(designs, scenarios)?;
-    let is_in_real_time = |scenario: &&Scenario| designs.of(scenario).abilities.runs_alone;
-    match scenarios.iter().find(is_in_real_time) {
-        Some(scenario) => Err(Failure::usage(format!(
-            "{}: a sweep of a running system needs --time virtual",
-            scenario.path
-        ))),
-        None => Ok((designs, scenarios)),
+    let settings = Settings::new(options, &sources)?;
+    let mut placed = settings.read(&placement, &sources, designs)?;
+    for (designs, scenarios) in &mut placed {
+        if let Some(scenario) = scenarios.iter().find(|one| designs.of(one).abilities.runs_alone) {
+            let message = "a sweep of a running system needs --time virtual";
+            return Err(Failure::usage(format!("{}: {message}", scenario.path)));
+        }
+        files::renew(scenarios, designs);
     }
+    Ok((settings, placed))
 }
 
 /// Checks that every scenario has a swarm, which draws the faults of branches.
@@ -160,6 +165,7 @@ fn verify_guided(cases: &[Case<'_>]) -> Result<(), Failure> {
 /// The runs of a sweep, in their order.
 struct Schedule<'a> {
     options: &'a cli::Sweep,
+    plan: &'a Plan,
     /// These three have one entry for each group.
     cases: &'a [Case<'a>],
     shared: Vec<SharedCase>,
@@ -178,27 +184,35 @@ struct Swept {
 }
 
 impl<'a> Schedule<'a> {
-    fn new(cases: &'a [Case<'a>], plan: &Plan, options: &'a cli::Sweep, is_limited: bool) -> Self {
+    fn new(
+        cases: &'a [Case<'a>],
+        plan: &'a Plan,
+        options: &'a cli::Sweep,
+        is_limited: bool,
+    ) -> Self {
         let order =
             |(group, case): (_, &Case<'_>)| plan.order(group, case.scenario.phases.faults_ns);
         let orders = cases.iter().enumerate().map(order).collect();
         let shared = cases.iter().copied().map(SharedCase::of).collect();
-        Self { options, cases, shared, orders, turns: (0..cases.len()).collect(), is_limited }
+        Self { options, plan, cases, shared, orders, turns: (0..cases.len()).collect(), is_limited }
     }
 
     fn task(&self, group: usize, seed: Seed) -> Task<Swept> {
         let cli::Sweep { stop_early, guided, .. } = *self.options;
+        let is_compared = self.plan.grid.is_some();
         self.shared[group].task(move |case| {
             let scenario = case.scenario.branched(&seed);
             let case = Case { scenario: &scenario, ..case };
-            let (run, Reached { states, functions, .. }) = match () {
-                () if stop_early => (case.until_found(seed.first), Reached::default()),
+            let (run, Reached { states, functions, figures }) = match () {
+                () if stop_early => case.swept_until_found(seed.first),
+                () if is_compared => case.compared(seed.first),
                 () if guided => case.explore(seed.first),
                 () => case.swept(seed.first),
             };
             let record = SweepRecord {
                 states,
                 functions,
+                figures,
                 ..SweepRecord::new(group as u32, &run, scenario.swarm.is_some())
             };
             Swept { run: (!record.signatures.is_empty()).then(|| Box::new(run)), record }
@@ -263,7 +277,8 @@ impl Store<'_> {
         let group = record.group as usize;
         let known = self.tallies[group].sightings();
         if let Some(run) = run.filter(|_| record.sightings.iter().any(|one| known.is_new(one))) {
-            self.examples.add((runs.tasks.cases[group], *run), known, runs.work)?;
+            let may_break = runs.tasks.plan.may_break(group);
+            self.examples.add((runs.tasks.cases[group], *run), known, may_break, runs.work)?;
         }
         self.log.add(&record)?;
         self.log.flush()?;

@@ -9,13 +9,17 @@ use wrack_reports::{SweepExample, SweepFinding};
 use wrack_search::group::GroupSummary;
 use wrack_search::sweep::{Finding, GroupReport, Report, Sighting};
 
+use super::Plan;
 use crate::results;
 
 /// Unexpected findings come first, and then the most frequent.
-pub fn all(folder: &Path, report: &Report) -> Vec<SweepFinding> {
+pub fn all(folder: &Path, report: &Report, plan: &Plan) -> Vec<SweepFinding> {
     let mut all = Vec::new();
-    for group in &report.groups {
-        all.extend(group.findings.iter().map(|finding| told(folder, group, finding)));
+    for (index, group) in report.groups.iter().enumerate() {
+        all.extend(group.findings.iter().map(|finding| SweepFinding {
+            expected: finding.expected || plan.may_break(index),
+            ..told(folder, group, finding)
+        }));
     }
     all.sort_by_key(|finding| (finding.expected, Reverse(finding.seeds.len())));
     all

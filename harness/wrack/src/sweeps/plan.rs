@@ -7,15 +7,19 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use wrack_history::seed::SEED_END;
 use wrack_history::{Seed, SmolStr};
-use wrack_runner::Case;
 use wrack_runner::swarm::Coverage;
+use wrack_runner::{Case, result};
 use wrack_search::group::Group;
 use wrack_search::guide::Guide;
+use wrack_search::sweep::comparison::Grid;
 use wrack_search::sweep::{SweepRecord, Tally};
 
 use crate::cli;
 
 pub(super) const FORMAT: u32 = 1;
+const SEEDS: u64 = 1_000;
+/// Enough to show a difference in the largest grid.
+const SEEDS_OF_COMPARISON: u64 = 30;
 
 /// The runs of a sweep, and the options that influence them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,6 +38,12 @@ pub struct Plan {
     /// Whether earlier runs influence which seeds come next.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     guided: bool,
+    /// What the sweep compares.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub grid: Option<Grid>,
+    /// For each group, the command of a run without its seed. Plans of earlier versions have none.
+    #[serde(default)]
+    commands: Vec<String>,
 }
 
 /// The part of the seeds that one of several processes runs. In JSON: `[number, count]`.
@@ -80,7 +90,12 @@ pub struct PlannedGroup {
 }
 
 impl Plan {
-    pub fn new(cases: &[Case<'_>], options: &cli::Sweep, time_limit: Option<Duration>) -> Self {
+    pub fn new(
+        cases: &[Case<'_>],
+        grid: Option<Grid>,
+        options: &cli::Sweep,
+        time_limit: Option<Duration>,
+    ) -> Self {
         let group = |Case { scenario, design, variant }: &Case<'_>| PlannedGroup {
             coverage: Coverage::new(scenario, design.info),
             scenario: scenario.name.clone(),
@@ -92,6 +107,7 @@ impl Plan {
             share_per_million: variant.share_per_million,
             follows: variant.consequences(),
         };
+        let usual = if grid.is_some() { SEEDS_OF_COMPARISON } else { SEEDS };
         // With a time limit and without a range of seeds, the number of runs is unlimited.
         let endless = time_limit.is_some().then_some(0..SEED_END);
         Self {
@@ -99,11 +115,18 @@ impl Plan {
             wrack_version: env!("CARGO_PKG_VERSION").into(),
             engine: options.on.engine.name.into(),
             groups: cases.iter().map(group).collect(),
-            seeds: options.seeds.clone().or(endless).unwrap_or(0..1_000),
+            seeds: options.seeds.clone().or(endless).unwrap_or(0..usual),
             shard: options.shard.map(Shard::from),
             stop_early: options.stop_early,
             guided: options.guided,
+            grid,
+            commands: cases.iter().map(|case| result::command(*case, None)).collect(),
         }
+    }
+
+    /// Whether both plan the same runs. Their commands can differ, because they contain the paths of a machine.
+    pub(super) fn has_runs_of(&self, other: &Self) -> bool {
+        *self == Self { commands: self.commands.clone(), ..other.clone() }
     }
 
     /// The plan of the sweep that this shard is a part of.
@@ -114,6 +137,11 @@ impl Plan {
     /// Whether a seed is run and judged in the same way in both.
     pub(super) fn runs_like(&self, other: &Self) -> bool {
         (&self.engine, self.stop_early) == (&other.engine, other.stop_early)
+    }
+
+    /// Whether the group is a point of a comparison at which any anomaly is an answer, and no bug.
+    pub fn may_break(&self, group: usize) -> bool {
+        self.grid.as_ref().is_some_and(|grid| grid.points[group].may_break)
     }
 
     pub(super) fn is_guided(&self) -> bool {
@@ -166,7 +194,7 @@ impl Plan {
 
     /// An empty tally for each group.
     pub fn tallies(&self) -> Vec<Tally> {
-        let tally = |group: &PlannedGroup| {
+        let tally = |(index, group): (usize, &PlannedGroup)| {
             let PlannedGroup { scenario, variant, expected, share_per_million, .. } = group;
             let mut codes = group.follows.clone();
             codes.insert(expected.as_str().into());
@@ -174,10 +202,11 @@ impl Plan {
             let mut runs = Group::new(scenario, variant, expected, required);
             runs.misses.clone_from(&group.misses);
             Tally::new(runs, codes, group.coverage.clone())
+                .run_by(self.commands.get(index).cloned())
                 // Chosen seeds, like the single seed of a scenario file, do not represent the share of all seeds.
                 .guided(self.guided || group.seed.is_some())
         };
-        self.groups.iter().map(tally).collect()
+        self.groups.iter().enumerate().map(tally).collect()
     }
 }
 

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use wrack_coverage::Summary;
 use wrack_history::SmolStr;
+use wrack_history::comparison::Comparison;
 use wrack_history::gameday::Standing;
 use wrack_plain_text::text::counted;
 use wrack_reports::{Sweep, SweepGroup, SweepObjective};
@@ -13,10 +14,13 @@ use wrack_search::group::GroupSummary;
 use wrack_search::group::objective::ObjectiveSummary;
 use wrack_search::sweep::{self, GroupReport, Report, Tally};
 
-use super::{Plan, Stored, comparison, findings, keep_listings};
+use super::{Plan, Stored, changes, findings, keep_listings};
 use crate::exit::{Exit, Failure, objectives, shortfalls};
 use crate::output::{print, write_file};
 use crate::results::write_json;
+
+/// With more groups, the terminal shows only the figures of objectives.
+const WHOLE_TABLES_MAX: usize = 3;
 
 /// Writes the summary and the report, and prints the summary. `advice` replaces the coverage of a group, if it returns
 /// something.
@@ -28,13 +32,20 @@ pub fn finish(
     advice: &dyn Fn(&GroupReport) -> Option<String>,
 ) -> Result<Exit, Failure> {
     let (functions, entered) = super::coverage::finish(folder, &sweep::functions(tallies))?;
-    let report = Report { functions, ..sweep::report(tallies) };
+    let report = report(plan, tallies, functions);
     write_json(&folder.join("summary.json"), &report)?;
     let sweep = report_data(folder, plan, &report);
-    write_page(&folder.join("report.html"), &sweep)?;
-    let text = match json {
-        true => serde_json::to_string_pretty(&report).expect("a report is plain data") + "\n",
-        false => wrack_reports::sweep_findings(&sweep, folder) + &human(&report, advice) + &entered,
+    let (page, table) = (folder.join("report.html"), folder.join("figures.csv"));
+    write_page(&page, &sweep)?;
+    write_file(&table, |to| to.write_all(&wrack_reports::sweep_csv(&sweep)))?;
+    let text = match &report.comparison {
+        _ if json => serde_json::to_string_pretty(&report).expect("a report is plain data") + "\n",
+        Some(comparison) => {
+            let files =
+                format!("all points and their runs: {}, {}\n", page.display(), table.display());
+            compared(sweep, comparison, folder) + &files
+        }
+        None => wrack_reports::sweep_findings(&sweep, folder) + &human(&report, advice) + &entered,
     };
     print(text)?;
     Ok(report.standing.into())
@@ -50,12 +61,25 @@ pub fn write_report(
     let entered = sweep::functions(tallies);
     let functions = Summary::new(&entered, &keep_listings(&[], folder, &entered)?);
     let sweep = Sweep {
-        changes: baseline.map(|baseline| comparison::changes(stored, baseline)),
+        changes: baseline.map(|baseline| changes::changes(stored, baseline)),
         is_beside_results: path.parent() == Some(folder),
-        ..report_data(folder, plan, &Report { functions, ..sweep::report(tallies) })
+        ..report_data(folder, plan, &report(plan, tallies, functions))
     };
     write_page(path, &sweep)?;
     print(wrack_reports::sweep_findings(&sweep, folder))
+}
+
+fn report(plan: &Plan, tallies: &[Tally], functions: Summary) -> Report {
+    let report = sweep::report(tallies);
+    let comparison = plan.grid.as_ref().map(|grid| grid.compare(tallies));
+    let standing = comparison.as_ref().map_or(report.standing, |comparison| comparison.standing);
+    Report { functions, comparison, standing, ..report }
+}
+
+/// The findings of a comparison that are bugs, and its answer.
+fn compared(mut sweep: Sweep, comparison: &Comparison, folder: &Path) -> String {
+    sweep.findings.retain(|finding| !finding.expected);
+    wrack_reports::sweep_findings(&sweep, folder) + &wrack_reports::comparison_human(comparison)
 }
 
 fn write_page(path: &Path, sweep: &Sweep) -> Result<(), Failure> {
@@ -67,7 +91,8 @@ fn report_data(folder: &Path, plan: &Plan, report: &Report) -> Sweep {
         seeds: plan.seeds.clone(),
         functions: report.functions.tables(),
         groups: report.groups.iter().map(group_data).collect(),
-        findings: findings::all(folder, report),
+        findings: findings::all(folder, report, plan),
+        comparison: report.comparison.clone(),
         changes: None,
         is_beside_results: true,
     }
@@ -93,6 +118,7 @@ fn group_data(group: &GroupReport) -> SweepGroup {
         unreached_cells: never(cells).filter(had_effect).collect(),
         reasons: [&summary.reasons[..], &group.missing].concat(),
         objectives: summary.objectives.iter().map(objective_data).collect(),
+        metrics: group.metrics.clone(),
         errors: group.errors.lines(),
         places: group.places.lines(),
     }
@@ -139,6 +165,9 @@ fn human(report: &Report, advice: &dyn Fn(&GroupReport) -> Option<String>) -> St
         }
         text += &shortfalls(&group.summary);
         text += &objectives(&group.summary);
+        let is_whole = report.groups.len() <= WHOLE_TABLES_MAX;
+        let metrics = group.metrics.iter().filter(|metric| is_whole || metric.objective.is_some());
+        text += &wrack_reports::figures_human(&Vec::from_iter(metrics), *seeds);
         for missing in &group.missing {
             text += &format!("  {missing}\n");
         }

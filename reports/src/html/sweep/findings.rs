@@ -6,7 +6,7 @@ use wrack_history::{Seed, shell};
 use crate::html::mark::Mark;
 use crate::html::panel::{Audience, Panel};
 use crate::sweep::{Sweep, SweepChange, SweepExample, SweepFinding, SweepStatus};
-use crate::{plain, text};
+use crate::text;
 
 /// Further findings are folded.
 const OPEN_MAX: usize = 4;
@@ -30,11 +30,6 @@ impl Findings<'_> {
             0 => listed(shown),
             more => format!("{} and {} more", listed(shown), text::count(more)),
         }
-    }
-
-    fn link(&self, example: &SweepExample) -> Option<String> {
-        let link = || format!("./{}/report.html", plain::url_path(&example.result));
-        self.sweep.is_beside_results.then(link)
     }
 
     fn replay(&self, example: &SweepExample) -> String {

@@ -9,13 +9,13 @@ const LINEAR_FACTOR_MAX: u64 = 20;
 const STEPS_MAX: u64 = 3;
 
 /// Ascending round values at equal distances, at least two. The first and the last are the ends of the axis.
-pub(super) struct Scale {
-    pub(super) ticks: Vec<u64>,
-    pub(super) is_logarithmic: bool,
+pub(crate) struct Scale {
+    pub(crate) ticks: Vec<u64>,
+    pub(crate) is_logarithmic: bool,
 }
 
 impl Scale {
-    pub(super) fn over(values: impl Iterator<Item = u64>, limit: u64, unit: Unit) -> Self {
+    pub(crate) fn over(values: impl Iterator<Item = u64>, limit: u64, unit: Unit) -> Self {
         let (low, high) =
             values.fold((limit, limit), |(low, high), it| (low.min(it), high.max(it)));
         match unit {
@@ -46,7 +46,7 @@ impl Scale {
     }
 
     /// The distance of a value from the top, from 0 to 1.
-    pub(super) fn depth(&self, value: u64) -> f64 {
+    pub(crate) fn depth(&self, value: u64) -> f64 {
         let (low, high) = (self.ticks[0], self.ticks[self.ticks.len() - 1]);
         let place = |it: u64| if self.is_logarithmic { (it as f64).log10() } else { it as f64 };
         (place(high) - place(value.clamp(low, high))) / (place(high) - place(low))

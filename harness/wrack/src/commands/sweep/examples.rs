@@ -57,15 +57,16 @@ impl<'a> Examples<'a> {
         Self { options, explained: Queue::serial(), awaited: VecDeque::new(), has_found: false }
     }
 
-    /// Takes a run with anomalies that are new beside the `known` ones.
+    /// Takes a run with anomalies that are new beside the `known` ones. With `may_break`, all are expected.
     pub fn add(
         &mut self,
         (case, mut run): (Case<'_>, Run),
         known: &Sightings,
+        may_break: bool,
         work: &mut Work,
     ) -> Result<(), Failure> {
         let mut new = new_anomalies(&run, known);
-        new.retain(|anomaly| run.foreign.contains(&anomaly.code));
+        new.retain(|anomaly| !may_break && run.foreign.contains(&anomaly.code));
         let announced = new.first().copied().cloned();
         let awaited = Awaited { announced, ..Awaited::new(case, &run.whole_seed()) };
         if !new.is_empty() {

@@ -145,6 +145,9 @@ impl<'a> Placement<'a> {
         }
         let left_out: BTreeSet<_> = subjects().flat_map(|subject| &subject.left_out).collect();
         left_out.iter().for_each(|what| files::print_once(format_args!("left out: {what}")));
+        for line in fitted.iter().flat_map(Scenario::outranked_overrides) {
+            files::print_once(format_args!("warning: {line}"));
+        }
         Ok((with_systems(designs, &fitted), fitted))
     }
 

@@ -1,0 +1,209 @@
+//! Compares the groups of a sweep that are one scenario with several settings.
+
+mod ranking;
+mod sign_test;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use wrack_history::comparison::{Boundary, ComparedKey, Comparison, GuaranteeCounts, Point};
+use wrack_history::figure::MetricSummary;
+use wrack_history::gameday::Standing;
+use wrack_history::{Seed, SmolStr, Verdict};
+use wrack_plain_text::text::counted;
+use wrack_sim::chance::Digest;
+
+use super::{SweepRecord, Tally};
+
+/// What a sweep compares. Its points are the groups of the sweep, in their order.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Grid {
+    /// The title of the scenario.
+    pub title: String,
+    /// One or two.
+    pub axes: Vec<ComparedKey>,
+    /// Each combination of their values. The last axis changes fastest.
+    pub points: Vec<GridPoint>,
+    /// What makes the points less comparable, one line each.
+    pub notes: Vec<String>,
+}
+
+/// One combination of values.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GridPoint {
+    /// Its value on each axis.
+    pub values: Vec<String>,
+    /// The title of its alternative.
+    pub title: Option<String>,
+    /// Whether an anomaly is no bug, because the variant is broken or the faults exceed the design's model.
+    pub may_break: bool,
+}
+
+/// What a comparison needs of the runs of a group, beside their figures.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Verdicts {
+    guarantees: BTreeMap<SmolStr, GuaranteeCounts>,
+    /// The number of unknown runs, and the first of them with its reason.
+    unknown: u64,
+    first_unknown: Option<(Seed, String)>,
+    /// A digest of all runs that does not depend on their order.
+    digest: u64,
+}
+
+impl Verdicts {
+    pub fn add(&mut self, record: &SweepRecord) {
+        let SweepRecord { seed, trace_hash, .. } = record;
+        for (code, verdict) in &record.guarantees {
+            let counts = self.guarantees.entry(code.clone()).or_default();
+            match verdict {
+                Verdict::Invalid => {
+                    counts.broken += 1;
+                    counts.first_broken = counts.first_broken.iter().chain([seed]).min().cloned();
+                }
+                Verdict::Valid if record.verdict != Verdict::Unknown => counts.kept += 1,
+                _ => counts.unknown += 1,
+            }
+        }
+        if record.verdict == Verdict::Unknown {
+            let this = (seed.clone(), record.doubts.first().cloned().unwrap_or_default());
+            self.unknown += 1;
+            self.first_unknown = self.first_unknown.take().into_iter().chain([this]).min();
+        }
+        self.digest = self.digest.wrapping_add(Digest::of(&(seed.first, trace_hash)));
+    }
+}
+
+impl Grid {
+    /// Whether it has a point for each combination, and this number of them.
+    pub fn has_points(&self, count: usize) -> bool {
+        let is_whole =
+            |axis: &ComparedKey| axis.magnitudes.iter().all(|all| all.len() == axis.values.len());
+        (1..=2).contains(&self.axes.len())
+            && self.axes.iter().all(is_whole)
+            && self.points.iter().all(|point| point.values.len() == self.axes.len())
+            && [self.points.len(), self.axes.iter().map(|axis| axis.values.len()).product()]
+                == [count.max(1); 2]
+    }
+
+    /// Compares the tallies of its points.
+    pub fn compare(&self, tallies: &[Tally]) -> Comparison {
+        let planned = self.points.iter().enumerate();
+        let points = Vec::from_iter(
+            planned.map(|(index, one)| point(one, &tallies[index], &tallies[..index])),
+        );
+        let (rankings, seeds_needed) = ranking::all(&points, tallies);
+        Comparison {
+            title: self.title.clone(),
+            axes: self.axes.clone(),
+            boundaries: self.boundaries(&points),
+            standing: self.standing(&points, tallies),
+            notes: self.notes.clone(),
+            points,
+            rankings,
+            seeds_needed,
+        }
+    }
+
+    /// That some points miss objectives is the answer, and no failure. A bug is one.
+    fn standing(&self, points: &[Point], tallies: &[Tally]) -> Standing {
+        let has_bug = |(point, tally): (&GridPoint, &Tally)| {
+            !point.may_break && !tally.group.foreign.is_empty()
+        };
+        let any = |result| points.iter().any(|point| point.meets_everything == result);
+        if self.points.iter().zip(tallies).any(has_bug) {
+            Standing::NotAsExpected
+        } else if any(None) || tallies.iter().any(|tally| tally.absent > 0) {
+            Standing::Unknown
+        } else if any(Some(true)) {
+            Standing::AsExpected
+        } else {
+            Standing::NotAsExpected
+        }
+    }
+
+    /// For each guarantee, those along the last axis that has any.
+    fn boundaries(&self, points: &[Point]) -> Vec<Boundary> {
+        let codes = BTreeSet::from_iter(points.iter().flat_map(|point| point.guarantees.keys()));
+        let of_guarantee = |code| {
+            let ordered =
+                (0..self.axes.len()).rev().filter(|axis| self.axes[*axis].magnitudes.is_some());
+            ordered
+                .map(|axis| self.boundaries_along(axis, code, points))
+                .find(|all| !all.is_empty())
+        };
+        codes.into_iter().filter_map(of_guarantee).flatten().collect()
+    }
+
+    fn boundaries_along(&self, axis: usize, code: &SmolStr, points: &[Point]) -> Vec<Boundary> {
+        let stride: usize = self.axes[axis + 1..].iter().map(|later| later.values.len()).product();
+        let has_lower =
+            |index: &usize| !(index / stride).is_multiple_of(self.axes[axis].values.len());
+        let neighbours = (0..points.len())
+            .filter(has_lower)
+            .flat_map(|it| [(it - stride, it), (it, it - stride)]);
+        let boundary = |(kept, broken): (usize, usize)| {
+            let (one, other) =
+                (points[kept].guarantees.get(code)?, points[broken].guarantees.get(code)?);
+            (one.kept > 0 && one.broken == 0 && other.broken > 0).then(|| Boundary {
+                guarantee: code.clone(),
+                axis,
+                kept,
+                broken,
+            })
+        };
+        neighbours.filter_map(boundary).collect()
+    }
+}
+
+fn point(planned: &GridPoint, tally: &Tally, earlier: &[Tally]) -> Point {
+    let (metrics, Verdicts { guarantees, digest, .. }) = (tally.metrics(), &tally.verdicts);
+    let broken = guarantees.values().filter_map(|counts| counts.first_broken.as_ref()).min();
+    let missed = metrics.iter().find(|one| one.objective.as_ref().is_some_and(|it| it.missed > 0));
+    let failing = broken.or(missed.map(|metric| &metric.worst_seed));
+    let unknown = tally.verdicts.first_unknown.as_ref().map(|(seed, _)| seed);
+    let shown = failing.or(unknown).or(metrics.first().map(|metric| &metric.worst_seed));
+    let doubts = doubts(tally, &metrics);
+    Point {
+        scenario: tally.group.scenario.clone(),
+        values: planned.values.clone(),
+        title: planned.title.clone(),
+        seeds: tally.seeds(),
+        meets_everything: if failing.is_some() {
+            Some(false)
+        } else {
+            doubts.is_empty().then_some(true)
+        },
+        doubts,
+        guarantees: guarantees.clone(),
+        same_runs_as: earlier.iter().position(|it| it.seeds() > 0 && it.verdicts.digest == *digest),
+        command: shown.and_then(|seed| tally.command(seed)),
+        metrics,
+    }
+}
+
+/// Why a point without a failure may still not meet everything. The `share` of a valid variant permits unknown seeds.
+fn doubts(tally: &Tally, metrics: &[MetricSummary]) -> Vec<String> {
+    if tally.seeds() == 0 {
+        return vec!["no seed ran".into()];
+    }
+    let mut doubts = tally.missing();
+    let Verdicts { unknown, first_unknown, .. } = &tally.verdicts;
+    if let Some((seed, why)) =
+        first_unknown.as_ref().filter(|_| !tally.group.permits_unknown(*unknown))
+    {
+        doubts.push(format!(
+            "no verdict in {}, first in seed {seed}: {why}",
+            counted(*unknown, "seeds")
+        ));
+    }
+    for MetricSummary { name, objective, .. } in metrics {
+        if let Some(objective) =
+            objective.as_ref().filter(|it| !tally.group.permits_unknown(it.unknown))
+        {
+            let why = tally.figures.doubt(name).map(|why| format!(": {why}")).unwrap_or_default();
+            doubts
+                .push(format!("{} cannot judge {name}{why}", counted(objective.unknown, "seeds")));
+        }
+    }
+    doubts
+}
