@@ -1,4 +1,3 @@
-
 use wrack_coverage::FunctionCoverage;
 use wrack_history::Verdict;
 

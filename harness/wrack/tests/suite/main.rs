@@ -3,6 +3,7 @@
 mod causes;
 mod check;
 mod cli;
+mod comparisons;
 mod conformance;
 mod embedded;
 mod engines;

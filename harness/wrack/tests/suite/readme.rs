@@ -81,6 +81,7 @@ fn follow(page: &str, least: usize) {
 #[test]
 fn every_command_of_the_manual_runs_and_prints_what_it_shows() {
     follow(&page("README.md"), 1);
+    follow(&page("docs/comparisons.md"), 3);
     follow(&page("docs/judge-a-history.md"), 3);
     follow(&page("docs/game-days.md"), 3);
 }

@@ -6,6 +6,8 @@
 #[cfg(target_arch = "x86_64")]
 mod applications;
 #[cfg(target_arch = "x86_64")]
+mod compared;
+#[cfg(target_arch = "x86_64")]
 mod damaged;
 mod described;
 #[cfg(target_arch = "x86_64")]

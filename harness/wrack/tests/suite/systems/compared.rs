@@ -1,0 +1,68 @@
+//! `--set` reaches a system in a file of its own, and a sweep compares its settings.
+
+use std::fs;
+
+use super::needs::{Need, lacks};
+use crate::program::{read_json, run_in, write, write_scenario};
+
+/// A register that waits for `DELAY_MS` before each answer.
+const SYSTEM: &str = r#"
+[system]
+nodes = 1
+time = "virtual"
+command = "/usr/bin/python3 {here}/store.py {address}"
+environment = { DELAY_MS = "0" }
+[system.client]
+url = "http://{address}:8080"
+read = { request = "GET /{key}" }
+write = { request = "PUT /{key}/{value}" }
+"#;
+
+const STORE: &str = r#"
+import os, socket, sys, time
+server, values = socket.create_server((sys.argv[1], 8080)), {}
+while True:
+    with server.accept()[0] as client:
+        if words := client.recv(4096).split():
+            _, key, *value = words[1].split(b"/")
+            values.update(zip([key], value))
+            time.sleep(int(os.environ["DELAY_MS"]) / 1000)
+            client.sendall(b"HTTP/1.0 200 OK\r\n\r\n" + values.get(key, b"null"))
+"#;
+
+const SCENARIO: &str = "workload = { name = 'register', rate = '10/s', clients = 1 }
+phases = { faults = '10s', quiet = '2s' }
+minimum = { overlapping_pairs = 0 }
+slo = [{ metric = 'latency', quantile = 'p50', at_most = '40ms' }]
+alternatives.slow.system.environment.DELAY_MS = '50'
+";
+
+#[test]
+fn a_sweep_compares_the_settings_of_a_system_and_a_result_keeps_them() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    write(&folder, "store.toml", SYSTEM);
+    write(&folder, "store.py", STORE);
+    write_scenario(&folder, "case.toml", SCENARIO);
+    let run = |command: &str| run_in(&folder, &Vec::from_iter(command.split(' ')));
+    let secret = "--set system.environment.DB_PASSWORD=hunter2-of-today";
+    let sweep = run(&format!("sweep case.toml --system store.toml --seeds 0..2 {secret}"));
+    sweep.exits(0).prints("1 of 2 points meets everything: alternative = base");
+    let points =
+        read_json(folder.path().join("wrack-sweep/summary.json"))["comparison"]["points"].take();
+    let [base, slow] = [0, 1].map(|point| {
+        points[point]["metrics"][0]["distribution"]["median"]["number"].as_u64().unwrap()
+    });
+    assert!((slow - base).abs_diff(50_000_000) < 2_000_000, "{base} and {slow}");
+    for file in ["sweep.json", "summary.json", "figures.csv", "report.html"] {
+        let text = fs::read_to_string(folder.path().join("wrack-sweep").join(file)).unwrap();
+        assert!(!text.contains("hunter2") && !sweep.out.contains("hunter2"), "{file}");
+    }
+    run("run case.toml --system store.toml --set system.environment.DELAY_MS=60").exits(1);
+    run("replay wrack-out/case/reference/0").prints("MISSED");
+    run("run case.toml --system store.toml --set design.nodes=5")
+        .exits(65)
+        .eprints("has no effect");
+}
