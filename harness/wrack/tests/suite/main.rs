@@ -35,6 +35,7 @@ mod secrets;
 mod shrink;
 mod staleness;
 mod stopping;
+mod studies;
 mod swarm;
 mod sweep;
 mod systems;
