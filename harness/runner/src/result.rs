@@ -34,6 +34,11 @@ pub(crate) fn describe_with_figures(
 ) -> (Run, Vec<Figure>) {
     let RunRequest { scenario, design, variant, .. } = *request;
     let is_whole = !record.ended_early && !record.is_void();
+    let is_cut_short = record.phases.end_ns < record.phases.quiet_end_ns
+        && record
+            .doubts
+            .iter()
+            .any(|doubt| matches!(doubt, Doubt::TooLong(_) | Doubt::TooLarge(_)));
     let refusal = refusal(&record);
     let Record { recording, mut faults, phases, names, clients, doubts, logs, .. } = record;
     vacuity::count_open_operations(&recording.history, &mut faults, phases.end_ns);
@@ -101,7 +106,10 @@ pub(crate) fn describe_with_figures(
     if is_whole {
         measure(request, &mut run);
     }
-    let figures = match is_whole && request.figures {
+    if is_cut_short {
+        withdraw_objectives(&mut run);
+    }
+    let figures = match is_whole && !is_cut_short && request.figures {
         true => wrack_metrics::figures::of_run(scenario, design.info, &run),
         false => Vec::new(),
     };
@@ -126,6 +134,14 @@ fn measure(request: &RunRequest<'_>, run: &mut Run) {
     let (budget, alerts) = wrack_metrics::alerts::judge(request.scenario, run);
     run.slos.extend(budget);
     run.alerts = alerts;
+}
+
+/// The time after a run was stopped would count as an outage, and its operations not at all.
+fn withdraw_objectives(run: &mut Run) {
+    for slo in &mut run.slos {
+        (slo.met, slo.measured, slo.pooled) = (None, None, None);
+        slo.observed = "the run was stopped before the end of its load".into();
+    }
 }
 
 /// The command that runs a case, with a seed or ready to take one at its end.
