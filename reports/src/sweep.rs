@@ -77,6 +77,8 @@ pub struct SweepGroup {
     pub objectives: Vec<SweepObjective>,
     /// The distributions of its figures.
     pub metrics: Vec<MetricSummary>,
+    /// What makes these look better than the system is.
+    pub caveats: Vec<String>,
     /// A line for each group of errors of a running system.
     pub errors: Vec<String>,
     /// A line with the numbers of its places, and one for each.

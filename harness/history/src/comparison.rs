@@ -14,6 +14,8 @@ use crate::seed::Seed;
 pub struct Comparison {
     /// The title of the scenario.
     pub title: String,
+    /// Its story.
+    pub story: String,
     /// One or two.
     pub axes: Vec<ComparedKey>,
     /// Each combination of their values. The last axis changes fastest.
@@ -24,7 +26,7 @@ pub struct Comparison {
     pub rankings: Vec<Ranking>,
     /// With fewer seeds, no difference can be shown.
     pub seeds_needed: u64,
-    /// What makes the points less comparable, one line each.
+    /// What a reader must know about the settings, one line each.
     pub notes: Vec<String>,
     /// The result, for the exit code.
     pub standing: Standing,
@@ -60,6 +62,8 @@ pub struct Point {
     pub guarantees: BTreeMap<SmolStr, GuaranteeCounts>,
     /// Its objectives, and then other metrics.
     pub metrics: Vec<MetricSummary>,
+    /// What makes these look better than the system is, one line each.
+    pub caveats: Vec<String>,
     /// The index of an earlier point whose runs were the same in all seeds.
     pub same_runs_as: Option<usize>,
     /// The command of a run: the first that breaks a guarantee, or else the worst for an objective.

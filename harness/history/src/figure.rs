@@ -84,6 +84,12 @@ pub struct Quantiles {
 }
 
 impl Quantiles {
+    /// What should be small about an amount of this metric: of a share that should be high, the rest.
+    pub fn cost(&self, amount: Amount) -> Amount {
+        let rest = Amount { number: 1_000_000u64.saturating_sub(amount.number), ..amount };
+        if self.higher_is_better { rest } else { amount }
+    }
+
     /// All of them, in ascending order.
     pub fn amounts(&self) -> [Amount; 5] {
         [self.min, self.p5, self.median, self.p95, self.max]

@@ -58,7 +58,7 @@ pub struct Scenario {
     pub nodes: Vec<SmolStr>,
     /// The expected result of each variant, in the order of the file.
     pub variants: Vec<Expectation>,
-    /// The variant that runs in the place of `reference`. It is then the only one.
+    /// The variant that runs in the place of `reference`, and of `all`.
     pub chosen_variant: Option<SmolStr>,
     /// The alternatives of the file, in its order.
     pub alternatives: Vec<Alternative>,
@@ -147,7 +147,10 @@ impl Scenario {
 
     /// The name of the variant to run if a command asks for this one.
     pub fn variant_for<'a>(&'a self, asked: &'a str) -> &'a str {
-        self.chosen_variant.as_deref().filter(|_| asked == "reference").unwrap_or(asked)
+        self.chosen_variant
+            .as_deref()
+            .filter(|_| matches!(asked, "reference" | "all"))
+            .unwrap_or(asked)
     }
 
     /// The seeds to run if a command requests `asked`: the pinned one, if there is one.

@@ -5,6 +5,7 @@
 //! can therefore be resumed, and shards can be merged.
 
 pub mod call_sites;
+mod caveats;
 pub mod comparison;
 pub mod errors;
 mod figures;
@@ -26,6 +27,7 @@ use wrack_runner::swarm::{self, Coverage};
 use crate::group::{Group, GroupSummary};
 use crate::sweep::call_sites::SweepCallSites;
 use crate::sweep::errors::SweepErrors;
+pub use caveats::Caveat;
 use comparison::Verdicts;
 use figures::Figures;
 pub use findings::{Finding, Sightings};
@@ -54,6 +56,9 @@ pub struct GroupReport {
     pub simulated_ns: u64,
     /// The distribution of each objective and of the usual metrics.
     pub metrics: Vec<MetricSummary>,
+    /// What makes these look better than the system is, one line each.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub caveats: Vec<String>,
     /// The distinct findings.
     pub findings: Vec<Finding>,
     /// The kinds of faults that had an effect in no seed.
@@ -306,6 +311,7 @@ pub fn report(tallies: &[Tally]) -> Report {
         let ineffective = tally.faults.iter().filter(|(_, had_effect)| !**had_effect);
         GroupReport {
             metrics: tally.metrics(),
+            caveats: tally.figures.caveats(),
             findings: tally.sightings.findings(),
             ineffective: ineffective.map(|(kind, _)| kind.clone()).collect(),
             summary: GroupSummary { as_expected, ..GroupSummary::from(group) },

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_history::SmolStr;
 use wrack_history::comparison::{Boundary, Comparison, Point, Ranking};
 use wrack_history::figure::MetricSummary;
+use wrack_history::gameday::Standing;
 use wrack_plain_text::human::document;
 
 use super::figures;
@@ -13,42 +14,46 @@ use crate::{text, text_table};
 /// A sentence names this many points, and counts the others.
 const NAMED_MAX: usize = 8;
 /// A terminal shows all objectives, and other metrics up to this number of columns.
-const COLUMNS_MIN: usize = 4;
+const COLUMNS_MIN: usize = 5;
 
 /// The answer, a table of medians, the differences, and the commands of the first point with each result.
 pub fn human(comparison: &Comparison) -> String {
-    let mut lines = vec![format!("{}: {}", comparison.standing, answer(comparison))];
+    let mut lines = vec![match comparison.standing {
+        Standing::AsExpected => answer(comparison),
+        standing => format!("{standing}: {}", answer(comparison)),
+    }];
     lines.extend(breaks(comparison).iter().map(|line| format!("  {line}")));
     lines.extend([String::new(), format!("medians of {}:", seeds(comparison))]);
     lines.extend(text_table::plain(&table(comparison)).lines().map(|line| format!("  {line}")));
-    lines.push(String::new());
-    let (real, others): (Vec<_>, Vec<_>) =
-        comparison.rankings.iter().partition(|one| !one.worse.is_empty());
-    lines.extend(real.iter().map(|one| format!("{}: {}", one.metric, difference(comparison, one))));
-    if !others.is_empty() {
-        let names = Vec::from_iter(others.iter().map(|one| one.metric.as_str()));
-        lines.push(format!("no difference that the seeds support: {}", names.join(", ")));
-    }
+    lines.extend([String::new(), format!("differences between values of {}:", keys(comparison))]);
+    let rankings = columns(comparison).into_iter().filter_map(|it| ranking(comparison, &it.name));
+    lines.extend(rankings.map(|it| format!("  {}: {}", it.metric, difference(comparison, it))));
     lines.extend(notes(comparison).iter().map(|note| format!("note: {note}")));
     lines.push(String::new());
     let mut seen = BTreeSet::new();
     for point in comparison.points.iter().filter(|point| seen.insert(outcome(point))) {
         let what = if point.meets_everything.is_none() { "is unknown" } else { outcome(point) };
-        lines.extend(point.command.iter().map(|command| format!("a run that {what}: {command}")));
+        lines.extend(
+            point.command.iter().map(|command| format!("a run of a point that {what}: {command}")),
+        );
     }
     document(lines)
 }
 
+/// The metrics that a terminal shows.
+fn columns(comparison: &Comparison) -> Vec<&MetricSummary> {
+    let mut all = metrics(comparison);
+    let objectives = all.iter().filter(|metric| metric.objective.is_some()).count();
+    all.truncate(objectives.max(COLUMNS_MIN));
+    all
+}
+
 fn table(comparison: &Comparison) -> Vec<Vec<String>> {
-    let mut shown = metrics(comparison);
-    let is_uniform = |name: &str| ranking(comparison, name).is_none_or(|it| it.worse.is_empty());
-    shown.sort_by_key(|metric| metric.objective.is_none() && is_uniform(&metric.name));
-    shown.truncate(
-        shown.iter().filter(|metric| metric.objective.is_some()).count().max(COLUMNS_MIN),
-    );
+    let shown = columns(comparison);
     let keys = comparison.axes.iter().map(|axis| axis.key.clone());
-    let head =
-        keys.chain(shown.iter().map(|metric| metric.name.to_string())).chain(["result".into()]);
+    let head = keys
+        .chain(shown.iter().map(|metric| figures::heading(&metric.name)))
+        .chain(["result".into()]);
     let row = |point: &Point| {
         let median = |name: &str| {
             let metric = point.metric(name)?;
@@ -97,6 +102,11 @@ pub(crate) fn settings(comparison: &Comparison, point: &Point) -> String {
         .join(", ")
 }
 
+/// `design.lease`, or `(design.lease, client.attempts)`.
+pub(crate) fn keys(comparison: &Comparison) -> String {
+    tuple(comparison.axes.iter().map(|axis| axis.key.clone()).collect())
+}
+
 fn tuple(parts: Vec<String>) -> String {
     if parts.len() == 1 { parts.concat() } else { format!("({})", parts.join(", ")) }
 }
@@ -120,10 +130,9 @@ pub(crate) fn seeds(comparison: &Comparison) -> String {
 
 /// Which points meet everything.
 pub(crate) fn answer(comparison: &Comparison) -> String {
-    let Comparison { points, axes, .. } = comparison;
+    let (points, keys) = (&comparison.points, keys(comparison));
     let with = |result| Vec::from_iter(points.iter().filter(|it| it.meets_everything == result));
     let (good, all) = (with(Some(true)), points.len());
-    let keys = tuple(axes.iter().map(|axis| axis.key.clone()).collect());
     let answer = match good.len() {
         0 if with(None).is_empty() => format!("none of {all} points meets everything"),
         0 => format!("none of {all} points is known to meet everything"),
@@ -173,21 +182,26 @@ fn boundary(comparison: &Comparison, boundary: &Boundary) -> String {
 /// What the seeds show about a metric.
 pub(crate) fn difference(
     comparison: &Comparison,
-    Ranking { best, worse, undecided, .. }: &Ranking,
+    Ranking { metric, best, worse, undecided }: &Ranking,
 ) -> String {
     let named = |indexes: &[usize]| labels(indexes.iter().map(|index| &comparison.points[*index]));
+    let of_best = comparison.points[*best].metric(metric).and_then(|it| it.distribution);
     let best = named(&[*best]);
     match worse.len() {
+        0 if seeds_min(comparison) < comparison.seeds_needed => "too few seeds to tell".into(),
+        0 if of_best.is_some_and(|all| all.median.at_least) => {
+            "only lower bounds, which cannot be compared".into()
+        }
         0 => "no difference that the seeds support".into(),
         count if count > 1 && count + 1 == comparison.points.len() => {
             format!("{best} is better than all others")
         }
         _ if undecided.is_empty() => format!("{best} is better than {}", named(worse)),
         count if count <= undecided.len() => {
-            format!("{best} is shown to be better only than {}", named(worse))
+            format!("{best} is better than {}; no clear difference to the others", named(worse))
         }
         count => format!(
-            "{best} is better than {count} others, but not shown to be better than {}",
+            "{best} is better than {count} others; no clear difference to {}",
             named(undecided)
         ),
     }
@@ -239,27 +253,48 @@ pub(crate) fn notes(comparison: &Comparison) -> Vec<String> {
     if metrics(comparison).iter().all(|metric| metric.objective.is_none()) {
         notes.push("there is no objective, so only guarantees count: add an `[[slo]]`".into());
     }
-    let unchecked = guarantees(comparison).into_iter().filter(|code| {
-        points.iter().any(|point| point.seeds > 0 && !point.guarantees.contains_key(*code))
-    });
-    if let codes @ [_, ..] = &Vec::from_iter(unchecked)[..] {
-        notes.push(format!(
-            "each point is judged by its own guarantees; only some have {}",
-            text::names_of(codes)
-        ));
+    if ranking(comparison, "availability").is_some_and(|it| !it.worse.is_empty()) {
+        notes.push(
+            "a less available point can look faster, because latency leaves out quick failures"
+                .into(),
+        );
     }
+    notes.extend(notes_on_points(comparison));
+    notes.extend(same_runs(points));
+    notes
+}
+
+/// Each caveat, doubt and missing guarantee once, with the points that have it.
+fn notes_on_points(comparison: &Comparison) -> Vec<String> {
+    let (mut all, codes) = (BTreeMap::<String, Vec<&Point>>::new(), guarantees(comparison));
+    for point in &comparison.points {
+        let unchecked =
+            Vec::from_iter(codes.iter().filter(|code| !point.guarantees.contains_key(**code)));
+        let of_result = match point.meets_everything {
+            None => point.doubts.first().map(|doubt| format!("unknown: {doubt}")),
+            Some(true) if !unchecked.is_empty() => {
+                Some(format!("not checked for {}", text::names_of(&unchecked)))
+            }
+            Some(_) => None,
+        };
+        for note in point.caveats.iter().cloned().chain(of_result) {
+            all.entry(note).or_default().push(point);
+        }
+    }
+    let more = (all.len() > NAMED_MAX)
+        .then(|| "further notes stand beside each point in the report".into());
+    let line = |(note, points): (String, Vec<_>)| match points.len() == comparison.points.len() {
+        true => note,
+        false => format!("{}: {note}", labels(points)),
+    };
+    all.into_iter().take(NAMED_MAX).map(line).chain(more).collect()
+}
+
+fn same_runs(points: &[Point]) -> Option<String> {
     let mut alike = BTreeMap::<usize, Vec<&Point>>::new();
     for (earlier, point) in points.iter().filter_map(|it| Some((it.same_runs_as?, it))) {
         alike.entry(earlier).or_insert_with(|| vec![&points[earlier]]).push(point);
     }
-    if !alike.is_empty() {
-        let sets = text::first_few(alike.into_values().map(labels), NAMED_MAX);
-        notes.push(format!("these points had the very same runs: {}", sets.join("; ")));
-    }
-    let unknown = points.iter().filter(|point| point.meets_everything.is_none());
-    notes.extend(text::first_few(
-        unknown.map(|it| format!("{} is unknown: {}", label(it), it.doubts.join("; "))),
-        3,
-    ));
-    notes
+    let sets = text::first_few(alike.into_values().map(labels), NAMED_MAX);
+    (!sets.is_empty()).then(|| format!("these points had the very same runs: {}", sets.join("; ")))
 }

@@ -51,6 +51,14 @@ pub(crate) fn amount(Amount { number, at_least }: Amount, unit: Unit) -> String 
     if at_least { format!("≥ {words}") } else { words }
 }
 
+/// The name of a metric, with its unit if the number does not show it.
+pub(crate) fn heading(name: &str) -> String {
+    match wrack_scenario::metric_of(name) {
+        "db-reads" | "retry-amplification" | "write-amplification" => format!("{name} per 100"),
+        _ => name.into(),
+    }
+}
+
 /// The median in words.
 pub(crate) fn median(all: &Quantiles) -> String {
     amount(all.median, all.unit)
@@ -58,7 +66,8 @@ pub(crate) fn median(all: &Quantiles) -> String {
 
 /// The 5th to the 95th percentile in words.
 pub(crate) fn band(all: &Quantiles) -> String {
-    format!("{} to {}", amount(all.p5, all.unit), amount(all.p95, all.unit))
+    let [low, high] = [all.p5, all.p95].map(|one| amount(one, all.unit));
+    if low == high { low } else { format!("{low} to {high}") }
 }
 
 /// `only 3 seeds`, unless all have the figure.
@@ -75,7 +84,7 @@ pub(crate) fn row(metric: &MetricSummary, seeds: u64) -> Vec<String> {
         .objective
         .as_ref()
         .map(|it| format!("{} of {seeds} ({}%)", it.met, it.met * 100 / seeds.max(1)));
-    let mut cells = vec![format!("{}{remark}", metric.name)];
+    let mut cells = vec![format!("{}{remark}", heading(&metric.name))];
     cells.extend(amounts.unwrap_or_else(|| ["–"; 5].map(Into::into)));
     cells.extend([met.unwrap_or_default(), metric.worst_seed.to_string()]);
     cells

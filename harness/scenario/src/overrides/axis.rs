@@ -15,7 +15,13 @@ pub struct Axis(Vec<Override>);
 
 impl Axis {
     fn new(path: &[String], values: impl IntoIterator<Item = Value>) -> Self {
-        let all = values.into_iter().map(|value| Override { path: path.into(), value });
+        let typed = values.into_iter().map(|value| match value {
+            Value::Integer(_) | Value::Float(_) | Value::Boolean(_) if wants_text(path) => {
+                value.to_string().into()
+            }
+            value => value,
+        });
+        let all = typed.map(|value| Override { path: path.into(), value });
         let mut axis = Self(all.collect());
         if axis.magnitudes().is_some() {
             axis.0.sort_by_key(magnitude);
@@ -91,18 +97,22 @@ fn of_alternatives(all: &DeTable<'_>) -> Axis {
 
 /// Reads values between commas. Each is TOML, or else a text without quotes.
 pub(super) fn values(path: &[String], list: &str) -> Result<Vec<Value>, String> {
-    let wants_text = match path {
-        [key] => key == ALTERNATIVE,
-        [.., table, _] => matches!(table.as_str(), "args" | "environment" | "headers"),
-        [] => false,
-    };
     let (mut values, mut rest) = (Vec::new(), Some(list));
     while let Some(text) = rest {
-        let (value, end) = first_value(text, wants_text)?;
+        let (value, end) = first_value(text, wants_text(path))?;
         values.push(value);
         rest = text.get(end + 1..);
     }
     Ok(values)
+}
+
+/// Whether the key takes a text, even one that looks like a number.
+fn wants_text(path: &[String]) -> bool {
+    match path {
+        [key] => key == ALTERNATIVE,
+        [.., table, _] => matches!(table.as_str(), "args" | "environment" | "headers"),
+        [] => false,
+    }
 }
 
 /// The first value of a list, and the position of the comma or the end behind it.

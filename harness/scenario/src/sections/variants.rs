@@ -35,7 +35,7 @@ pub(crate) fn read(root: &mut Fields, base: &Settings, scope: &mut Scope) -> Vec
     entries.into_iter().filter_map(one).collect()
 }
 
-/// Reads the key `variant`, and keeps only that one. Without a section, it must be valid.
+/// Reads the key `variant`. Without a section, that variant must be valid.
 pub(crate) fn choose(
     root: &mut Fields,
     all: &mut Vec<Expectation>,
@@ -43,8 +43,7 @@ pub(crate) fn choose(
 ) -> Option<SmolStr> {
     let name = root.read("variant", value::name)?;
     root.accept(known(&name, root.place_of("variant"), scope.design?))?;
-    all.retain(|one| one.variant == name);
-    if all.is_empty() {
+    if all.iter().all(|one| one.variant != name) {
         all.push(valid(name.clone()));
     }
     Some(name)

@@ -20,11 +20,13 @@ use super::{SweepRecord, Tally};
 pub struct Grid {
     /// The title of the scenario.
     pub title: String,
+    /// Its story.
+    pub story: String,
     /// One or two.
     pub axes: Vec<ComparedKey>,
     /// Each combination of their values. The last axis changes fastest.
     pub points: Vec<GridPoint>,
-    /// What makes the points less comparable, one line each.
+    /// What a reader must know about the settings, one line each.
     pub notes: Vec<String>,
 }
 
@@ -94,6 +96,7 @@ impl Grid {
         let (rankings, seeds_needed) = ranking::all(&points, tallies);
         Comparison {
             title: self.title.clone(),
+            story: self.story.clone(),
             axes: self.axes.clone(),
             boundaries: self.boundaries(&points),
             standing: self.standing(&points, tallies),
@@ -174,6 +177,7 @@ fn point(planned: &GridPoint, tally: &Tally, earlier: &[Tally]) -> Point {
             doubts.is_empty().then_some(true)
         },
         doubts,
+        caveats: tally.figures.caveats(),
         guarantees: guarantees.clone(),
         same_runs_as: earlier.iter().position(|it| it.seeds() > 0 && it.verdicts.digest == *digest),
         command: shown.and_then(|seed| tally.command(seed)),

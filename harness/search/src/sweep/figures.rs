@@ -1,12 +1,12 @@
 //! The figures of all seeds of a group. Each is kept as one number, so quantiles are exact and do not depend on the order of runs.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::figure::{Amount, Attainment, Figure, MetricSummary, Quantiles};
 use wrack_history::{Seed, SmolStr};
 
-use super::SweepRecord;
+use super::{Caveat, SweepRecord};
 use crate::group::objective::{self, ObjectiveSummary};
 
 /// Collects figures and objectives, in any order.
@@ -17,6 +17,7 @@ pub(super) struct Figures {
     columns: BTreeMap<SmolStr, Column>,
     /// Also those of a broken variant, which its group does not judge.
     objectives: Vec<objective::Tally>,
+    caveats: BTreeSet<Caveat>,
 }
 
 /// The figures of one metric.
@@ -36,10 +37,21 @@ impl Figures {
             amounts.resize(self.seeds.len(), None);
             amounts.push(Some(figure.amount));
         }
+        self.caveats.extend(&record.caveats);
         self.seeds.push(record.seed.clone());
         for slo in &record.slos {
             objective::add(&mut self.objectives, (&record.seed, slo), false);
         }
+    }
+
+    /// The caveats of all seeds, in words.
+    pub fn caveats(&self) -> Vec<String> {
+        self.caveats.iter().map(|caveat| caveat.words().into()).collect()
+    }
+
+    /// Whether clients sent less while the system was slow, in any seed.
+    pub fn has_less_load(&self) -> bool {
+        self.caveats.iter().any(|caveat| caveat.changes_the_load())
     }
 
     /// Every seed that ran, with its figure of this name.

@@ -12,7 +12,7 @@ use wrack_runner::states::Moment;
 use wrack_runner::swarm;
 use wrack_scenario::Bound;
 
-use super::{Sighting, Signature};
+use super::{Caveat, Sighting, Signature};
 use crate::group::Outcome;
 use crate::sweep::call_sites::SweepCallSites;
 use crate::sweep::errors::SweepErrors;
@@ -49,6 +49,9 @@ pub struct SweepRecord {
     /// The figures of its objectives and of the usual metrics. Records of earlier versions have none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub figures: Vec<Figure>,
+    /// What makes them look better than the system is.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub caveats: BTreeSet<Caveat>,
     /// The verdict on each guarantee, by its code. Records of earlier versions have none.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub guarantees: BTreeMap<SmolStr, Verdict>,
@@ -128,6 +131,7 @@ impl SweepRecord {
             doubts: run.doubts.clone(),
             slos: run.slos.clone(),
             figures: Vec::new(),
+            caveats: Caveat::all_of(run),
             guarantees: guarantees(run),
             missed: missed.map(|slo| {
                 format!("{} is {}, and must be {}", slo.name, slo.observed, slo.objective)

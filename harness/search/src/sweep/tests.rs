@@ -19,6 +19,7 @@ fn record(seed: u64, verdict: Verdict) -> SweepRecord {
         doubts: Vec::new(),
         slos: Vec::new(),
         figures: Vec::new(),
+        caveats: BTreeSet::new(),
         guarantees: BTreeMap::new(),
         missed: None,
         pooled: None,

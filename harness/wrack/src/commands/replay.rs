@@ -39,7 +39,7 @@ pub fn replay(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Failur
     let mut scenario = rerun::read_scenario(&path, &text, designs)?;
     let seed = scenario.start_with(options.seed.as_ref());
     let (designs, scenario) = &again(designs, scenario, None)?;
-    let wanted = options.variant.as_deref().unwrap_or("reference");
+    let wanted = scenario.variant_for(options.variant.as_deref().unwrap_or("reference"));
     let variant = rerun::variant(scenario, wanted)?;
     let design = designs.of(scenario);
     let drawn = swarm::draw(scenario, design, seed);
@@ -155,6 +155,9 @@ fn show(run: &Run, options: &cli::Replay, notes: &[String]) -> Result<(), Failur
         let (Run { scenario, variant, verdict, .. }, seed) = (run, run.whole_seed());
         let variant = (variant != text::REFERENCE).then(|| format!(", variant {variant}"));
         writeln!(to, "{scenario}{}, seed {seed}: {verdict}", variant.unwrap_or_default())?;
+        for setting in &run.overrides {
+            writeln!(to, "set: {setting}")?;
+        }
         for line in notes {
             writeln!(to, "{line}")?;
         }

@@ -102,10 +102,9 @@ pub(super) fn cases<'a>(
     let mut cases = Vec::new();
     let mut without = Vec::new();
     for scenario in scenarios {
-        let known = scenario.variants.iter();
+        let (known, wanted) = (scenario.variants.iter(), scenario.variant_for(wanted));
         let before = cases.len();
-        let selected = known
-            .filter(|variant| wanted == "all" || variant.variant == scenario.variant_for(wanted));
+        let selected = known.filter(|variant| wanted == "all" || variant.variant == wanted);
         let is_placed = designs.get(&scenario.design).is_some_and(|one| one.abilities.is_black_box);
         if scenario.system().is_some() && !is_placed {
             let message =
@@ -121,7 +120,11 @@ pub(super) fn cases<'a>(
             let names: Vec<_> = scenario.variants.iter().map(|v| v.variant.as_str()).collect();
             let names = names.join(", ");
             let path = &scenario.path;
-            without.push(format!("{path} has no variant \"{wanted}\": it has {names}"));
+            let is_broken = design.info.variant(wanted).is_some_and(|info| info.broken);
+            let hint = (is_broken && scenarios.len() == 1)
+                .then(|| format!("; to run it anyway, use --set variant={wanted}"));
+            let hint = hint.unwrap_or_default();
+            without.push(format!("{path} has no variant \"{wanted}\": it has {names}{hint}"));
         }
     }
     if cases.is_empty() && !without.is_empty() {

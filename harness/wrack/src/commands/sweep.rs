@@ -121,8 +121,13 @@ fn smoke_test_all(cases: &[Case<'_>], seed: u64, work: &mut Work) -> Result<(), 
     for case in cases.iter().filter(|case| case.design.abilities.has_smoke_test) {
         let mut queue = Queue::serial();
         queue.push(SharedCase::of(*case).task(move |case| smoke_test_for_sweep(case, seed)));
-        work.wait_for(&mut queue, |_| format!("smoke test of {}", case.scenario.name))?
-            .transpose()?;
+        let status = format!("smoke test of {}", case.scenario.name);
+        if let Some(Err(failure)) = work.wait_for(&mut queue, |_| status.clone())? {
+            if cases.len() > 1 {
+                work.tell(&format!("the {status} failed: nothing was run\n"));
+            }
+            return Err(failure);
+        }
     }
     Ok(())
 }
@@ -293,6 +298,9 @@ impl Store<'_> {
         let next = || Some(schedule.cases[*schedule.turns.front()?].scenario.name.clone());
         let activity =
             self.examples.status().or_else(next).unwrap_or_else(|| "the last runs".into());
-        format!("{}: {activity}", counted(failures as u64, "failures"))
+        match schedule.plan.grid {
+            Some(_) => activity,
+            None => format!("{}: {activity}", counted(failures as u64, "failures")),
+        }
     }
 }

@@ -119,6 +119,7 @@ fn group_data(group: &GroupReport) -> SweepGroup {
         reasons: [&summary.reasons[..], &group.missing].concat(),
         objectives: summary.objectives.iter().map(objective_data).collect(),
         metrics: group.metrics.clone(),
+        caveats: group.caveats.clone(),
         errors: group.errors.lines(),
         places: group.places.lines(),
     }
@@ -168,6 +169,9 @@ fn human(report: &Report, advice: &dyn Fn(&GroupReport) -> Option<String>) -> St
         let is_whole = report.groups.len() <= WHOLE_TABLES_MAX;
         let metrics = group.metrics.iter().filter(|metric| is_whole || metric.objective.is_some());
         text += &wrack_reports::figures_human(&Vec::from_iter(metrics), *seeds);
+        for caveat in group.caveats.iter().filter(|_| is_whole) {
+            text += &format!("  note on the figures: {caveat}\n");
+        }
         for missing in &group.missing {
             text += &format!("  {missing}\n");
         }

@@ -176,5 +176,38 @@ fn an_alternative_can_be_a_broken_variant_and_its_name_stays_text() {
     let page = project.read("wrack-sweep/report.html");
     assert!(!page.contains("../<i>") && !page.contains("<u>"));
     assert!(project.read("wrack-sweep/figures.csv").contains("\n'=../<i>,1,"));
-    project.run("replay wrack-sweep/case/alternative==..__i_,tier=1/blind_rmw/0").prints("INVALID");
+    project
+        .run("replay wrack-sweep/case/alternative==..__i_,tier=1/blind_rmw/0")
+        .exits(0)
+        .prints("invalid");
+}
+
+#[test]
+fn figures_that_flatter_a_point_get_a_note_or_are_left_out() {
+    let project = Project::with(OBJECTIVE);
+    let sweep =
+        |settings: &str| project.run(&format!("sweep case.toml --seeds 0..2 --set {settings}"));
+    sweep("workload.pace=open,closed --out pace").prints("note: closed: with a closed pace");
+    let raft = "design={name='raft'} --set workload={name='register'} --set client.attempts=1";
+    sweep(&format!("{raft} --out start")).prints("failed before the system first served");
+    sweep("budget.events=1000,1000000").exits(2).prints("note: 1000: unknown");
+    assert_eq!(each(&project.comparison()["points"][0]["metrics"], "/distribution"), json!([null]));
+}
+
+#[test]
+fn a_comparison_says_where_a_guarantee_begins_to_break() {
+    let sweep = "sweep case.toml --set variant=blind_rmw --set workload.clients=8,1,6 --seeds 0..2";
+    let beginning = "linearizable breaks at 2 of 3 points, beginning at workload.clients = 6 (2 of 2 seeds, none at 1)";
+    Project::with("").run(sweep).exits(0).prints(beginning);
+}
+
+#[test]
+fn an_unexpected_anomaly_fails_a_comparison_even_if_another_point_is_good() {
+    let sweep = "sweep studies/designs --set alternative=crdt,raft --set fault.0.messages=peers --seeds 0..1 \
+                 --set phases.beyond_model=false --set variants.reference.expect=valid";
+    Project::with("")
+        .run(sweep)
+        .exits(1)
+        .prints("(NOT EXPECTED)")
+        .prints("1 of 2 points meets everything");
 }

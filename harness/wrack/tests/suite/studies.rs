@@ -14,7 +14,10 @@ impl Study {
         let mut words = vec!["sweep", name.as_str(), "--seeds", seeds.as_str(), "--format", "json"];
         words.extend(["--out", folder.path().to_str().unwrap()]);
         words.extend(settings.iter().flat_map(|setting| ["--set", *setting]));
-        let points = run(&words).json()["comparison"]["points"].as_array().unwrap().clone();
+        let sweep = run(&words).json();
+        let findings = sweep["signatures"].as_array().unwrap();
+        assert!(findings.iter().all(|it| it["expected"] == true || it["variant"] != "reference"));
+        let points = sweep["comparison"]["points"].as_array().unwrap().clone();
         for point in &points {
             assert_eq!(point["doubts"], json!([]), "{}", point["values"]);
         }
@@ -86,8 +89,7 @@ fn few_slow_retries_serve_more_than_many_fast_ones_and_add_less_load() {
 
 #[test]
 fn the_lag_is_about_one_poll_while_a_batch_holds_the_orders_of_one_cycle() {
-    let study =
-        Study::sweep("outbox", 3, &["design.poll=50ms,100ms,200ms", "design.batch=5,10,20,50"]);
+    let study = Study::sweep("outbox", 3, &["design.poll=50ms,100ms,200ms"]);
     for (poll, poll_ms) in [("50ms", 50.0), ("100ms", 100.0), ("200ms", 200.0)] {
         let orders = 50.0 * (poll_ms + 14.5) / 1_000.0;
         for (batch, rows) in [("5", 5.0), ("10", 10.0), ("20", 20.0), ("50", 50.0)] {

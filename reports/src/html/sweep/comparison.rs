@@ -11,11 +11,20 @@ use wrack_history::gameday::Standing;
 use super::{Head, figures, findings};
 use crate::html::mark::Mark;
 use crate::html::panel::{Audience, Panel};
+use crate::sweep::figures::{heading, median};
 use crate::sweep::{Sweep, SweepFinding, comparison as words};
 use crate::text;
 
 /// With more columns, a heat map takes the whole width.
 const NARROW_COLUMNS_MAX: usize = 6;
+/// Up to this number, the points of two keys also stand side by side.
+const SIDE_BY_SIDE_MAX: usize = 8;
+
+#[derive(Template)]
+#[template(path = "comparison-story.html")]
+struct Story<'a> {
+    story: &'a str,
+}
 
 #[derive(Template)]
 #[template(path = "comparison-charts.html")]
@@ -44,7 +53,19 @@ struct Points<'a> {
 
 impl<'a> Points<'a> {
     fn table(point: &'a Point) -> figures::Table<'a> {
-        figures::Table { name: words::label(point), metrics: &point.metrics, seeds: point.seeds }
+        figures::Table {
+            name: words::label(point),
+            metrics: &point.metrics,
+            caveats: &point.caveats,
+            seeds: point.seeds,
+        }
+    }
+
+    /// The guarantees that held in all its seeds.
+    fn kept(point: &Point) -> Option<String> {
+        let kept = point.guarantees.iter().filter(|(_, it)| it.broken + it.unknown == 0);
+        let codes = Vec::from_iter(kept.map(|(code, _)| code));
+        (!codes.is_empty()).then(|| text::names_of(&codes))
     }
 
     fn findings(&self, point: &Point) -> Vec<&SweepFinding> {
@@ -57,7 +78,7 @@ pub(super) fn head(comparison: &Comparison) -> Head {
     let remarks = words::breaks(comparison).into_iter().chain(notes);
     Head {
         mark: match comparison.standing {
-            Standing::AsExpected => Mark::good("AS EXPECTED"),
+            Standing::AsExpected => Mark::good("ANSWERED"),
             Standing::NotAsExpected => Mark::bad("NOT AS EXPECTED"),
             Standing::Open | Standing::Unknown => Mark::doubt("UNKNOWN"),
         },
@@ -76,12 +97,18 @@ pub(super) fn panels(sweep: &Sweep, comparison: &Comparison) -> Vec<Panel> {
     };
     let mut panels = match &comparison.axes[..] {
         [axis] if axis.magnitudes.is_some() => vec![charts, table()],
-        [_] => vec![table(), charts],
+        axes if axes.len() == 1 || comparison.points.len() <= SIDE_BY_SIDE_MAX => {
+            vec![table(), charts]
+        }
         _ => vec![
             Panel::new("results", "Results", Audience::Executive, grid::results(comparison)),
             charts,
         ],
     };
+    panels.insert(
+        0,
+        Panel::new("story", "", Audience::Executive, Story { story: &comparison.story }),
+    );
     panels.push(Panel::new(
         "points",
         "Each point and its runs",
@@ -102,7 +129,7 @@ fn charts(comparison: &Comparison) -> Charts {
     let mut all = Charts { charts: Vec::new(), class, legend, constant: Vec::new() };
     for metric in words::metrics(comparison) {
         match constant(comparison, metric).filter(|_| metric.objective.is_none()) {
-            Some(figure) => all.constant.push(format!("{} is {figure}", metric.name)),
+            Some(figure) => all.constant.push(format!("{} is {figure}", heading(&metric.name))),
             None => all.charts.push(chart(comparison, &metric.name)),
         }
     }
@@ -116,7 +143,7 @@ fn constant(comparison: &Comparison, metric: &MetricSummary) -> Option<String> {
         point.seeds == all.seeds
             && point.metric(&metric.name).is_some_and(|it| it.distribution == Some(all))
     };
-    comparison.points.iter().all(is_same).then(|| crate::sweep::figures::median(&all))
+    comparison.points.iter().all(is_same).then(|| median(&all))
 }
 
 fn chart(comparison: &Comparison, name: &str) -> Chart {
@@ -125,8 +152,11 @@ fn chart(comparison: &Comparison, name: &str) -> Chart {
             .map_or("<p>No seed has a figure.</p>".into(), |it| it.to_string()),
         _ => grid::heat_map(comparison, name).to_string(),
     };
-    let difference = words::ranking(comparison, name).map(|it| words::difference(comparison, it));
-    Chart { name: name.into(), bound: bound(comparison, name), drawing, difference }
+    // The shades of a heat map tell its differences.
+    let ranking = words::ranking(comparison, name)
+        .filter(|it| comparison.axes.len() == 1 || it.worse.is_empty());
+    let difference = ranking.map(|it| words::difference(comparison, it));
+    Chart { name: heading(name), bound: bound(comparison, name), drawing, difference }
 }
 
 /// The limit of a metric in words, if any point has one.

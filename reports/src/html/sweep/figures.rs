@@ -23,6 +23,7 @@ struct Figures<'a> {
 pub(super) struct Table<'a> {
     pub name: String,
     pub metrics: &'a [MetricSummary],
+    pub caveats: &'a [String],
     pub seeds: u64,
 }
 
@@ -52,6 +53,7 @@ pub(super) fn panel(sweep: &Sweep) -> Option<Panel> {
     let tables = Vec::from_iter(groups.map(|it| Table {
         name: it.name(),
         metrics: &it.metrics,
+        caveats: &it.caveats,
         seeds: it.seeds,
     }));
     let count = tables.len();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use wrack_history::SmolStr;
 use wrack_history::comparison::{Point, Ranking};
-use wrack_history::figure::Quantiles;
+use wrack_history::figure::{Amount, Quantiles};
 
 use super::sign_test;
 use crate::sweep::Tally;
@@ -37,13 +37,16 @@ fn ranking(
     tallies: &[Tally],
     chance_max: f64,
 ) -> Ranking {
-    // A lower bound, or the median of only some seeds, can look better than it is.
+    // A figure under less load, a lower bound, or the median of only some seeds can look better than it is.
     let badness = |&(index, all): &(usize, Quantiles)| {
-        let costs = match all.higher_is_better {
-            true => [all.median, all.p5].map(|amount| u64::MAX - amount.number),
-            false => [all.median, all.p95].map(|amount| amount.number),
-        };
-        (all.median.at_least, all.seeds < tallies[index].seeds(), costs)
+        let tails = [all.p5, all.p95].map(|amount| all.cost(amount).number);
+        let costs = (all.cost(all.median).number, tails.into_iter().max());
+        (
+            tallies[index].figures.has_less_load(),
+            all.median.at_least,
+            all.seeds < tallies[index].seeds(),
+            costs,
+        )
     };
     let (best, quantiles) =
         measured.iter().copied().min_by_key(badness).expect("there are several");
@@ -51,12 +54,8 @@ fn ranking(
     let is_worse = |other: &usize| {
         let seeds = tallies[*other].figures.by_seed(metric);
         let pairs = seeds.filter_map(|(seed, amount)| Some((*of_best.get(seed)?, amount)));
-        let pairs =
-            pairs.map(
-                |(best, other)| {
-                    if quantiles.higher_is_better { (other, best) } else { (best, other) }
-                },
-            );
+        let cost = |amount: Option<Amount>| amount.map(|amount| quantiles.cost(amount));
+        let pairs = pairs.map(|(best, other)| (cost(best), cost(other)));
         sign_test::chance_of_lower(pairs) <= chance_max
     };
     let others = measured.iter().map(|(index, _)| *index).filter(|index| *index != best);

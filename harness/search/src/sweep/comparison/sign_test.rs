@@ -4,17 +4,23 @@ use wrack_history::figure::Amount;
 
 /// The probability that the first of each pair is the lower one at least this often, if each is equally likely to be.
 ///
-/// Ties do not count. A pair whose order is unknown, because of a lower bound or a missing figure, counts against the first.
+/// A pair within 2 % is a tie, and does not count. One whose order is unknown, because of a lower bound or a missing figure,
+/// counts against the first.
 pub(super) fn chance_of_lower(
     pairs: impl Iterator<Item = (Option<Amount>, Option<Amount>)>,
 ) -> f64 {
     let (mut lower, mut all) = (0, 0);
     for (first, second) in pairs {
         let is_exact = first.is_none_or(|first| !first.at_least);
-        let is_lower =
-            first.zip(second).is_some_and(|(first, second)| first.number < second.number);
-        lower += u64::from(is_exact && is_lower);
-        all += u64::from(!(is_exact && first == second));
+        let (is_lower, is_close) = match (first, second) {
+            (Some(first), Some(second)) => {
+                let distance = first.number.abs_diff(second.number);
+                (first.number < second.number, distance <= first.number.max(second.number) / 50)
+            }
+            _ => (false, first == second),
+        };
+        lower += u64::from(is_exact && is_lower && !is_close);
+        all += u64::from(!(is_exact && is_close));
     }
     binomial_tail(lower, all)
 }
@@ -59,7 +65,7 @@ mod tests {
             (16.0 * chance_of_lower(pairs)).round()
         };
         assert_eq!(sixteenths((exact(1), bound(2))), 1.0);
-        assert_eq!([(exact(1), exact(1)), (None, None)].map(sixteenths), [2.0; 2]);
+        assert_eq!([(exact(100), exact(101)), (None, None)].map(sixteenths), [2.0; 2]);
         let against =
             [(bound(1), exact(2)), (bound(1), bound(1)), (exact(1), None), (exact(3), exact(2))];
         assert_eq!(against.map(sixteenths), [5.0; 4]);

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use wrack_history::comparison::ComparedKey;
+use wrack_plain_text::text;
 use wrack_runner::{Case, Catalogue};
 use wrack_scenario::{ALTERNATIVE, Axis, Override, Scenario, axes_in};
 use wrack_search::sweep::comparison::{Grid, GridPoint};
@@ -34,10 +35,13 @@ impl Settings {
     ///
     /// Errors: the comparison is too large, or does not fit the other options.
     pub fn new(options: &cli::Sweep, sources: &[Source]) -> Result<Self, Failure> {
-        let given = options.set.axes()?;
         let mut all = axes_of_file(sources)?;
-        all.retain(|axis| given.iter().all(|other| other.key() != axis.key()));
-        all.extend_from_slice(given);
+        for given in options.set.axes()? {
+            match all.iter_mut().find(|axis| axis.key() == given.key()) {
+                Some(axis) => axis.clone_from(given),
+                None => all.push(given.clone()),
+            }
+        }
         let (axes, fixed): (Vec<_>, Vec<_>) =
             all.into_iter().partition(|axis| axis.values().len() > 1);
         if !axes.is_empty() {
@@ -100,6 +104,7 @@ impl Settings {
         });
         Some(Grid {
             title: first.scenario.title.clone(),
+            story: first.scenario.story.clone(),
             axes: axes.collect(),
             notes: self.notes(cases),
             points,
@@ -123,8 +128,22 @@ impl Settings {
         let mut notes = BTreeSet::from_iter(scenarios().flat_map(Scenario::outranked_overrides));
         let compares = |section| self.axes.iter().any(|axis| axis.values()[0].section() == section);
         let first = cases[0].scenario;
+        let fixed = &first.overrides[..first.overrides.len() - self.axes.len()];
+        if !fixed.is_empty() {
+            let fixed = Vec::from_iter(fixed.iter().map(Override::to_string));
+            notes.insert(format!("all points have {}", text::list(&fixed)));
+        }
         let differences = [
-            ("workload", "workloads", scenarios().any(|it| it.workload != first.workload)),
+            (
+                "workload",
+                "workloads, or defaults of `workload.mix`",
+                scenarios().any(|it| it.workload != first.workload),
+            ),
+            (
+                "client",
+                "settings of clients",
+                scenarios().any(|it| it.client != first.client && it.design != first.design),
+            ),
             ("phases", "lengths", scenarios().any(|it| it.phases != first.phases)),
             ("slo", "objectives", scenarios().any(|it| it.slos != first.slos)),
         ];
@@ -171,6 +190,9 @@ fn verify_axes(axes: &[Axis]) -> Result<(), Failure> {
         return Err(Failure::input(format!(
             "{setting} repeats another value of the comparison: remove it"
         )));
+    }
+    if axes.iter().any(|axis| axis.key() == "seed") {
+        return Err(Failure::input("all points of a comparison have the same seeds: use --seeds"));
     }
     let sizes = axes.iter().map(|axis| format!("{} values of {}", axis.values().len(), axis.key()));
     let sizes = Vec::from_iter(sizes).join(" × ");

@@ -61,7 +61,7 @@ fn a_sweep_compares_the_settings_of_a_system_and_a_result_keeps_them() {
         assert!(!text.contains("hunter2") && !sweep.out.contains("hunter2"), "{file}");
     }
     run("run case.toml --system store.toml --set system.environment.DELAY_MS=60").exits(1);
-    run("replay wrack-out/case/reference/0").prints("MISSED");
+    run("replay wrack-out/case/reference/0").exits(0).prints("DELAY_MS=60");
     run("run case.toml --system store.toml --set design.nodes=5")
         .exits(65)
         .eprints("has no effect");

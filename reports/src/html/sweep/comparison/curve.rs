@@ -13,8 +13,10 @@ use crate::text;
 const LEFT: f64 = 58.0;
 const RIGHT: f64 = 376.0;
 const TOP: f64 = 10.0;
-const BOTTOM: f64 = 158.0;
-const CHARACTER_WIDTH: f64 = 6.5;
+const BOTTOM: f64 = 152.0;
+const CHARACTER_WIDTH: f64 = 7.0;
+const LABEL_CHARS_MAX: usize = 14;
+const LABEL_ROWS: [f64; 2] = [168.0, 181.0];
 /// Values are drawn to scale unless two are closer than this part of their average distance.
 const GAP_MIN: f64 = 0.25;
 
@@ -35,7 +37,7 @@ struct Column {
     x: f64,
     left: f64,
     right: f64,
-    label: String,
+    label: Option<(String, f64)>,
     tooltip: String,
     is_broken: bool,
     /// The heights of its quantiles, and of its limit.
@@ -94,7 +96,7 @@ fn height(scale: &Scale, number: u64) -> String {
 fn columns(comparison: &Comparison, name: &str, scale: &Scale) -> Vec<Column> {
     let places = places(&comparison.axes[0]);
     let labels = labels(&comparison.axes[0], &places);
-    let column = |(index, (point, label)): (usize, (&Point, String))| {
+    let column = |(index, (point, label)): (usize, (&Point, _))| {
         let (x, all) = (places[index], quantiles(point, name));
         let figure = all.map(|all| format!("{} ({})", figures::median(&all), figures::band(&all)));
         Column {
@@ -134,18 +136,15 @@ fn to_scale(axis: &ComparedKey) -> Option<Vec<f64>> {
     parts.windows(2).all(|pair| pair[1] - pair[0] >= gap_min).then_some(parts)
 }
 
-/// The label of each value. One that would overlap an earlier one is empty.
-fn labels(axis: &ComparedKey, places: &[f64]) -> Vec<String> {
-    let chars_max = ((RIGHT - LEFT) / places.len() as f64 / CHARACTER_WIDTH) as usize;
-    let mut free_from = 0.0;
+/// The label of each value with its height: in the first row that has room for it, if one has.
+fn labels(axis: &ComparedKey, places: &[f64]) -> Vec<Option<(String, f64)>> {
+    let mut free_from = [0.0; LABEL_ROWS.len()];
     let label = |(value, x): (&String, &f64)| {
-        let label = text::clip(value, chars_max.max(13));
+        let label = text::clip(value, LABEL_CHARS_MAX);
         let half = label.chars().count() as f64 * CHARACTER_WIDTH / 2.0 + 2.0;
-        if x - half < free_from {
-            return String::new();
-        }
-        free_from = x + half;
-        label
+        let row = free_from.iter().position(|from| *from <= x - half)?;
+        free_from[row] = x + half;
+        Some((label, LABEL_ROWS[row]))
     };
     axis.values.iter().zip(places).map(label).collect()
 }

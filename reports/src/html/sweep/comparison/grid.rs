@@ -1,7 +1,8 @@
-//! Tables whose cells lead to points: all figures side by side for one key, and heat maps for two.
+//! Tables whose cells lead to points: all figures side by side, and heat maps for two keys.
 
 use askama::Template;
 use wrack_history::comparison::{Comparison, GuaranteeCounts, Point};
+use wrack_scenario::ALTERNATIVE;
 
 use super::{bound, mark};
 use crate::html::mark::Mark;
@@ -39,12 +40,12 @@ struct Cell {
     miss: Option<String>,
 }
 
-/// A column for each value of the only key.
+/// A column for each point.
 pub(super) fn side_by_side(comparison: &Comparison) -> Grid {
     let results = cells(comparison, |point| Cell { details: Vec::new(), ..result(point) });
     let mut rows = vec![(("result".into(), None), results)];
     for metric in words::metrics(comparison) {
-        let heading = (metric.name.to_string(), bound(comparison, &metric.name));
+        let heading = (figures::heading(&metric.name), bound(comparison, &metric.name));
         rows.push((heading, shaded(comparison, &metric.name)));
     }
     for code in words::guarantees(comparison) {
@@ -56,7 +57,7 @@ pub(super) fn side_by_side(comparison: &Comparison) -> Grid {
     Grid {
         name: "All points".into(),
         down: "metric or guarantee".into(),
-        across: comparison.axes[0].key.clone(),
+        across: words::keys(comparison),
         columns: comparison.points.iter().map(heading).collect(),
         rows,
     }
@@ -64,7 +65,13 @@ pub(super) fn side_by_side(comparison: &Comparison) -> Grid {
 
 /// Which combinations of two keys meet everything.
 pub(super) fn results(comparison: &Comparison) -> Grid {
-    of_two_keys(comparison, "All points", cells(comparison, result))
+    let mut grid = of_two_keys(comparison, "All points", cells(comparison, result));
+    if grid.down == ALTERNATIVE {
+        for ((_, below), cells) in &mut grid.rows {
+            *below = comparison.points[cells[0].point].title.as_deref().map(text::paragraph);
+        }
+    }
+    grid
 }
 
 pub(super) fn heat_map(comparison: &Comparison, metric: &str) -> Grid {
@@ -115,7 +122,7 @@ fn figure(point: &Point, name: &str) -> Cell {
     let counted =
         |word, seeds| (seeds > 0).then(|| format!("{word} in {seeds} of {}", point.seeds));
     let details = [
-        (all.p5 != all.p95).then(|| figures::band(&all)),
+        Some(figures::band(&all)).filter(|band| *band != figures::median(&all)),
         figures::partial(metric, point.seeds),
         counted("unknown", unknown),
     ];
@@ -133,10 +140,11 @@ fn shaded(comparison: &Comparison, name: &str) -> Vec<Cell> {
     let Some(ranking) = words::ranking(comparison, name) else { return cells };
     let median = |index: usize| {
         let all = comparison.points[index].metric(name).and_then(|metric| metric.distribution);
-        all.map_or(0, |all| u128::from(all.median.number))
+        all.map_or(0, |all| u128::from(all.cost(all.median).number))
     };
     let distance = |index: &usize| median(*index).abs_diff(median(ranking.best));
-    let farthest = ranking.worse.iter().map(distance).max().unwrap_or(0);
+    // The strongest shade needs about twice the best cost, so that small differences look small.
+    let farthest = ranking.worse.iter().map(distance).fold(median(ranking.best), u128::max);
     for index in &ranking.worse {
         cells[*index].class =
             SHADES[(distance(index) * SHADES.len() as u128 / (farthest + 1)) as usize];

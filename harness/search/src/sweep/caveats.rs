@@ -1,0 +1,49 @@
+//! What makes the figures of a run look better than the system is.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use wrack_history::Run;
+use wrack_history::served::{Demand, Pacing, due};
+
+/// A reason to read the figures of a run with care.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Caveat {
+    /// Clients waited for their answers.
+    ClosedPace,
+    /// Clients could not keep the rate.
+    ReducedLoad,
+    /// More than 1 % of the operations failed before the figures begin.
+    SlowStart,
+}
+
+impl Caveat {
+    pub(super) fn all_of(run: &Run) -> BTreeSet<Self> {
+        let of_load = match Demand::pacing_of(run) {
+            Some(Pacing::Closed) => Some(Self::ClosedPace),
+            Some(Pacing::TooFast) => Some(Self::ReducedLoad),
+            _ => None,
+        };
+        let uncounted = due(run).filter(|one| !one.is_counted && !one.is_served).count() as u64;
+        let of_start = (uncounted * 100 > run.counts.total()).then_some(Self::SlowStart);
+        of_load.into_iter().chain(of_start).collect()
+    }
+
+    /// Whether the system got fewer operations while it was slow.
+    pub(super) fn changes_the_load(self) -> bool {
+        self != Self::SlowStart
+    }
+
+    pub(super) fn words(self) -> &'static str {
+        match self {
+            Self::ClosedPace => "with a closed pace, shares and latencies cannot show an outage",
+            Self::ReducedLoad => {
+                "in some seeds, clients could not keep the rate: raise `workload.sessions`"
+            }
+            Self::SlowStart => {
+                "in some seeds, more than 1% of the operations failed before the system first served, and are not counted"
+            }
+        }
+    }
+}
