@@ -13,6 +13,9 @@ import urllib.request
 
 # Panels that are empty if nothing happened.
 MAY_BE_EMPTY = {"Anomalies", "Faults", "Effect of each fault", "Firing alerts", "Objectives met"}
+# Panels that only some designs measure. One of the dashboards must have data for each.
+OF_SOME_DESIGNS = {"Event lag", "Replica lag", "Backlog", "Node roles", "Terms and epochs"}
+filled = set()
 
 
 def ready(url):
@@ -51,7 +54,9 @@ def check(url, path):
     for panel in dashboard["panels"]:
         for target in panel["targets"]:
             found = series(url, target, panel["interval"], first, last)
-            if not found and panel["title"] not in MAY_BE_EMPTY:
+            if found:
+                filled.add(panel["title"])
+            elif panel["title"] not in MAY_BE_EMPTY | OF_SOME_DESIGNS:
                 sys.exit(f"{path}: no data for {panel['title']}: {target['expr']}")
             points = [point for one in found for point in one.get("values", [])]
             if panel["title"].startswith("Operations per second") and max(float(value) for _, value in points) <= 0:
@@ -63,7 +68,9 @@ def check(url, path):
 def main(url, *dashboards):
     ready(url)
     queries = sum(check(url, path) for path in dashboards)
-    print(f"Prometheus returns data for all {queries} queries of {len(dashboards)} dashboards")
+    if OF_SOME_DESIGNS - filled:
+        sys.exit(f"no dashboard has data for {OF_SOME_DESIGNS - filled}")
+    print(f"Prometheus answers all {queries} queries of {len(dashboards)} dashboards")
 
 
 if __name__ == "__main__":

@@ -39,11 +39,14 @@ target = { role = "leader" }
 at = "2s"
 for = "2s"
 END
-    "$wrack" run "$folder/$length.toml" --out "$folder/runs" >/dev/null
-    result=$(dirname "$(find "$folder/runs" -path "*$length/reference/0/result.json")")
-    "$wrack" export openmetrics "$result" --out "$folder/$length.om"
-    "$wrack" export grafana "$result" --out "$folder/$length.json"
-    promtool tsdb create-blocks-from openmetrics "$folder/$length.om" "$folder/tsdb" >/dev/null
+done
+cp scenarios/projection/versions-go-back.toml "$folder/lag.toml"
+for name in 10s 1m 3h lag; do
+    "$wrack" run "$folder/$name.toml" --out "$folder/runs" >/dev/null
+    result=$(dirname "$(find "$folder/runs" -path "*$name/reference/0/result.json")")
+    "$wrack" export openmetrics "$result" --out "$folder/$name.om"
+    "$wrack" export grafana "$result" --out "$folder/$name.json"
+    promtool tsdb create-blocks-from openmetrics "$folder/$name.om" "$folder/tsdb" >/dev/null
 done
 
 port=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
@@ -52,4 +55,4 @@ prometheus --config.file="$folder/prometheus.yml" --storage.tsdb.path="$folder/t
     --web.listen-address="127.0.0.1:$port" >"$folder/prometheus.log" 2>&1 &
 server=$!
 trap 'kill "$server" 2>/dev/null || true' EXIT
-python3 "$(dirname "$0")/exports.py" "http://127.0.0.1:$port" "$folder"/{10s,1m,3h}.json
+python3 "$(dirname "$0")/exports.py" "http://127.0.0.1:$port" "$folder"/{10s,1m,3h,lag}.json

@@ -5,6 +5,7 @@
 //! bounded: the trace is only kept around anomalies, and the number of samples is fixed.
 
 mod counts;
+mod gauges;
 mod objectives;
 mod series;
 mod staleness;
@@ -25,14 +26,20 @@ use crate::narrator::{Timeline, cause, messages, story};
 const SAMPLES: u64 = 240;
 const STORIES_MAX: usize = 3;
 
-/// The charts, stories and causes of a run. Without a second run, only objectives have charts, from what the result keeps.
+/// The charts, stories and causes of a run. Without a second run, only objectives and gauges have charts, from what the result keeps.
 pub fn draw(case: Case<'_>, run: &Run) -> Picture {
     let has_second_run = case.is_cheap_to_repeat() && !run.judgements.is_empty();
     let picture = has_second_run.then(|| of_second_run(run, case)).flatten();
     let picture = picture.unwrap_or_else(|| {
         let scenario = &swarm::draw(case.scenario, case.design, run.seed);
-        let objectives = objectives::charts(run, Case { scenario, ..case }, &run.facts);
-        Picture { objectives, ..of_own_record(run, case) }
+        let drawn = Case { scenario, ..case };
+        let objectives = objectives::charts(run, drawn, &run.facts);
+        // The result of a design lacks facts that its guarantee needs.
+        let has_all_facts = case.design.abilities.is_black_box && !run.judgements.is_empty();
+        let promised = has_all_facts.then(|| staleness::of_guarantee(run, drawn, &run.facts));
+        let staleness = promised.flatten().unwrap_or_else(|| staleness::of_reads(run, drawn));
+        let series = gauges::measure(run, &run.facts, staleness);
+        Picture { objectives, series, ..of_own_record(run, case) }
     });
     Picture { logs: run.picture.logs.clone(), ..picture }
 }
@@ -71,7 +78,10 @@ fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
     }
     let facts = &record.recording.facts;
     let mut series = series::from_facts(facts, run, step_ns);
-    series.extend(staleness::to_series(run, case, facts, step_ns));
+    let promised = staleness::of_guarantee(run, case, facts);
+    series.extend(promised.iter().flat_map(|curve| staleness::to_series(run, curve, step_ns)));
+    let staleness = promised.unwrap_or_else(|| staleness::of_reads(run, case));
+    series.extend(gauges::measure(run, facts, staleness));
     series.extend(series::of_samples(record.samples));
     Some(Picture {
         series,

@@ -8,6 +8,7 @@ pub mod disk;
 pub mod errors;
 pub mod fact;
 pub mod fault;
+pub mod gauge;
 pub mod headline;
 pub mod human;
 pub mod log;

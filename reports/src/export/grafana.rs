@@ -18,6 +18,7 @@ const WINDOW: u64 = 4;
 pub fn dashboard(run: &Run) -> String {
     let step_s = openmetrics::ticks(run).step_ns().div_ceil(SECOND);
     let mut panels = panels(&format!("{}s", WINDOW * step_s));
+    panels.extend(gauges(step_s));
     for (number, panel) in panels.iter_mut().enumerate() {
         panel["id"] = json!(number + 1);
         panel["interval"] = json!(format!("{step_s}s"));
@@ -116,13 +117,31 @@ fn panels(window: &str) -> Vec<Value> {
         ),
         panel("timeseries", "Open operations", [6, 12, 6, 8], &[(of(&metric::OPEN), "open")]),
         panel("timeseries", "Anomalies", [12, 12, 12, 8], &anomalies),
-        panel("state-timeline", "Faults", [0, 20, 24, 6], &faults),
-        panel("state-timeline", "Node roles", [0, 26, 24, 8], &roles),
-        panel("state-timeline", "Running nodes", [0, 34, 12, 6], &running),
-        panel("timeseries", "Terms and epochs", [12, 34, 12, 6], &epochs),
-        panel("state-timeline", "Firing alerts", [0, 40, 12, 6], &alerts),
-        panel("table", "Effect of each fault", [12, 40, 12, 6], &[(of(&metric::FAULT_EFFECT), "")]),
+        panel("state-timeline", "Faults", [0, 28, 24, 6], &faults),
+        panel("state-timeline", "Node roles", [0, 34, 24, 8], &roles),
+        panel("state-timeline", "Running nodes", [0, 42, 12, 6], &running),
+        panel("timeseries", "Terms and epochs", [12, 42, 12, 6], &epochs),
+        panel("state-timeline", "Firing alerts", [0, 48, 12, 6], &alerts),
+        panel("table", "Effect of each fault", [12, 48, 12, 6], &[(of(&metric::FAULT_EFFECT), "")]),
     ]
+}
+
+/// The row of lag and staleness. Each point is the peak of its interval.
+fn gauges(step_s: u64) -> impl Iterator<Item = Value> {
+    let all = [
+        ("Event lag", metric::EVENT_LAG, "oldest event"),
+        ("Replica lag", metric::REPLICA_LAG, "lag {{node}}"),
+        ("Staleness", metric::STALENESS, "{{of}}"),
+        ("Backlog", metric::BACKLOG, "waiting"),
+    ];
+    all.into_iter().zip(0..).map(move |((title, metric, legend), column)| {
+        let query = format!("max_over_time({}{{{CHOSEN}}}[{step_s}s])", metric.name);
+        let mut panel = panel("timeseries", title, [6 * column, 20, 6, 8], &[(query, legend)]);
+        let unit = if metric.unit == "seconds" { "s" } else { "short" };
+        panel["description"] = json!(metric.help);
+        panel["fieldConfig"]["defaults"] = json!({ "unit": unit, "noValue": "not measured" });
+        panel
+    })
 }
 
 fn panel(kind: &str, title: &str, [x, y, w, h]: [u32; 4], queries: &[(String, &str)]) -> Value {

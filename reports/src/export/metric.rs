@@ -15,6 +15,10 @@ const fn metric(name: &'static str, kind: &'static str, help: &'static str) -> M
     Metric { name, kind, unit: "", help }
 }
 
+const fn age(name: &'static str, help: &'static str) -> Metric {
+    Metric { name, kind: "gauge", unit: "seconds", help }
+}
+
 pub(crate) const RUN: Metric =
     metric("wrack_run", "info", "The scenario, design and engine of the run.");
 pub(crate) const VERDICT: Metric =
@@ -68,3 +72,13 @@ pub(crate) const SLO_OBSERVED: Metric = metric(
 );
 pub(crate) const ALERT: Metric =
     metric("wrack_alert_firing", "gauge", "Whether a pair of burn-rate windows would be firing.");
+pub(crate) const EVENT_LAG: Metric =
+    age("wrack_event_lag_seconds", "Age of the oldest event that has not taken effect.");
+pub(crate) const REPLICA_LAG: Metric =
+    age("wrack_replica_lag_seconds", "Age of the oldest change that a replica or copy lacks.");
+pub(crate) const STALENESS: Metric = age(
+    "wrack_staleness_seconds",
+    "Age of the oldest acknowledged change that a read or a consumer lacks.",
+);
+pub(crate) const BACKLOG: Metric =
+    metric("wrack_backlog", "gauge", "Events in queues, or else changes that replicas lack.");

@@ -6,6 +6,8 @@
 //!
 //! Source: OpenMetrics 1.0. This writer exists because no crate writes timestamps of samples.
 
+mod gauges;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{Display, Write as _};
 
@@ -49,6 +51,7 @@ pub fn text(run: &Run) -> String {
     page.operations(run);
     page.demand(run);
     page.durations(run);
+    page.gauges(run);
     page.faults(run);
     page.nodes(run);
     page.objectives(run);

@@ -10,7 +10,9 @@ use wrack_history::alert::Alert;
 use wrack_history::catalogue::{MetricInfo, ParameterKind};
 use wrack_history::duration::SECOND;
 use wrack_history::gate::{Measured, Unit};
+use wrack_history::picture::Series;
 use wrack_history::{Catalogue, Fact, FactRecord, Run, TraceEvent, TraceKind, TypedTrace};
+use wrack_plain_text::gauge::Gauge;
 use wrack_reports::{csv, grafana, openmetrics, openslo, otlp};
 use wrack_scenario::{Bound, Objective, Slices, read_openslo};
 
@@ -31,6 +33,11 @@ fn everything() -> Run {
         Measured { number: 999_500, unit: Unit::PerMillion, higher_is_better: true, events: 300 };
     run.slos[0].measured = Some(measured);
     run.facts.push(FactRecord { ns: 30 * SECOND, node: 1, fact: Fact::Crashed });
+    for gauge in [Gauge::EventLag, Gauge::ReplicaLag, Gauge::Backlog, Gauge::Staleness] {
+        let (name, node) = (gauge.name().into(), (gauge == Gauge::ReplicaLag).then_some(1));
+        let points = vec![(10 * SECOND, 5), (20 * SECOND, 7)];
+        run.picture.series.push(Series { name, unit: gauge.unit(), node, points });
+    }
     run
 }
 

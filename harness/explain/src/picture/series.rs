@@ -15,7 +15,7 @@ const LAGS: [&str; 4] =
 /// The backlog is that of the first of these metrics with samples: of queues, or else of copies and replicas.
 const BACKLOGS: [&str; 2] = ["backlog", "replica-lag-positions"];
 /// The maximum number of nodes with their own series.
-const NODES_MAX: usize = 12;
+pub(super) const NODES_MAX: usize = 12;
 
 /// The lag of copies and events, and the backlog, from the samples of their metrics.
 pub(super) fn from_facts(facts: &[FactRecord], run: &Run, step_ns: u64) -> Vec<Series> {
@@ -31,13 +31,16 @@ pub(super) fn from_facts(facts: &[FactRecord], run: &Run, step_ns: u64) -> Vec<S
             all.extend(both.map(|series| Series { node: of_node[0].node, ..series }));
         }
     }
-    let mut backlogs = BACKLOGS.into_iter().map(|metric| sources.waiting(metric));
-    if let Some(backlog) = backlogs.find(|one| !one.values.is_empty()) {
+    if let Some(backlog) = backlog(&sources) {
         all.extend(with_gaps(series::BACKLOG, Unit::Count, &backlog.curve(end_ns).points));
     }
     let times = Vec::from_iter((1..=end_ns / step_ns).map(|sample| sample * step_ns));
     all.extend(counts::to_series(facts, run, &times));
     all
+}
+
+pub(super) fn backlog(sources: &MetricSources<'_>) -> Option<wrack_metrics::Samples> {
+    BACKLOGS.into_iter().map(|metric| sources.waiting(metric)).find(|one| !one.values.is_empty())
 }
 
 /// The samples that were taken during the run: clocks with an offset, and commit indices.
