@@ -17,6 +17,7 @@ use wrack_history::picture::{Budget, Burn};
 use wrack_history::run::Slo;
 use wrack_history::served::due;
 use wrack_history::setting::percent;
+use wrack_plain_text::text::share_rounded_up;
 use wrack_scenario::{Alerting, Scenario};
 
 use super::{Fold, Samples, clients};
@@ -189,7 +190,7 @@ impl<'a> Traffic<'a> {
         let spent = (u128::from(failed) * 1_000_000_000_000)
             .div_ceil(u128::from(total.max(1)) * u128::from(allowed.max(1)));
         let of_period = (spent * self.load_length_ns()).div_ceil((PERIOD_DAYS * DAY).into());
-        let [of_run, of_period] = [spent, of_period].map(share);
+        let [of_run, of_period] = [spent, of_period].map(share_rounded_up);
         let spent = u64::try_from(spent).unwrap_or(u64::MAX);
         let enough = total >= self.alerting.events_min;
         let objective = percent(self.alerting.objective_per_million);
@@ -280,14 +281,6 @@ impl<'a> Traffic<'a> {
         let errors = u128::from(self.errors[last] - self.errors[first]) * length * 1_000_000
             + outside * baseline;
         (errors, events)
-    }
-}
-
-/// A share of any size, rounded up: to whole percents from 10% on.
-fn share(per_million: u128) -> String {
-    match u32::try_from(per_million) {
-        Ok(small @ ..100_000) => percent(small.next_multiple_of(100)),
-        _ => format!("{}%", per_million.div_ceil(10_000)),
     }
 }
 

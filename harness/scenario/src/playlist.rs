@@ -4,6 +4,8 @@
 //! expected signals, and the conditions that end the day early. It is read as strictly as a
 //! scenario, and the scenarios that it names are read, too. `docs/scenario-files.md` describes the format.
 
+mod remedies;
+
 use std::ops::Range;
 
 use toml::de::DeTable;
@@ -19,6 +21,7 @@ use crate::reader::{File, read_file};
 use crate::scenario::{Expectation, Scenario};
 use crate::suggestion::position;
 use crate::{reader, value};
+pub use remedies::Remedy;
 
 /// The JSON Schema (draft 2020-12) of a playlist.
 ///
@@ -102,6 +105,8 @@ pub struct Step {
     pub question: String,
     /// The signals that the team should see.
     pub signals: Vec<Signal>,
+    /// What the team can choose to do about the incident.
+    pub remedies: Vec<Remedy>,
 }
 
 /// A signal that the team should see.
@@ -111,6 +116,17 @@ pub struct Signal {
     pub sign: Sign,
     /// For alerts: the maximum time from the first fault to the alert, in nanoseconds.
     pub within_ns: Option<u64>,
+}
+
+impl Signal {
+    /// Whether it announces a miss of the objective with this name. An alert implies that the error budget is spent.
+    pub fn allows_miss(&self, objective: &str) -> bool {
+        match &self.sign {
+            Sign::Slo(name) => name == objective || name == metric_of(objective),
+            Sign::Alert(_) => objective == ERROR_BUDGET,
+            _ => false,
+        }
+    }
 }
 
 /// A condition that ends the day early.
@@ -129,15 +145,15 @@ pub fn is_playlist(text: &str) -> bool {
     (has("step") || has("objective")) && !has("design") && !has("workload")
 }
 
-/// Reads the playlist `text` at `path`. `open` returns the scenario at a path in the playlist, or
-/// the reason why it cannot be read.
+/// Reads the playlist `text` at `path`. `open` returns the scenario at a path in the playlist, as the
+/// alternative of a name if it gets one, or the reason why it cannot be read.
 ///
 /// Errors: all mistakes of the file, each with its position.
 pub fn read_playlist(
     path: &str,
     text: &str,
     catalogue: &Catalogue,
-    open: impl Fn(&str) -> Result<Scenario, String>,
+    open: impl Fn(&str, Option<&str>) -> Result<Scenario, String>,
 ) -> Result<Playlist, Diagnostics> {
     let reading = Reading { catalogue, open: &open };
     let File { content: playlist, source, .. } =
@@ -177,9 +193,11 @@ fn role(mut fields: Fields) -> Option<Role> {
     Some(Role { name: name?, task: task?, person })
 }
 
+type Open<'a> = dyn Fn(&str, Option<&str>) -> Result<Scenario, String> + 'a;
+
 struct Reading<'a> {
     catalogue: &'a Catalogue,
-    open: &'a dyn Fn(&str) -> Result<Scenario, String>,
+    open: &'a Open<'a>,
 }
 
 impl Reading<'_> {
@@ -216,15 +234,22 @@ impl Reading<'_> {
         let signals = fields.list("signal").into_iter();
         let scenario = plan.as_ref().map(|plan| &plan.scenario);
         let signals = signals.filter_map(|one| self.signal(one, scenario)).collect();
+        let remedies = self.remedies(&mut fields, plan.as_ref()).unwrap_or_default();
         fields.finish();
         let plan = plan?;
         let title = title.unwrap_or_else(|| plan.scenario.title.clone());
-        Some(Step { title, plan, hidden, question, signals })
+        Some(Step { title, plan, hidden, question, signals, remedies })
+    }
+
+    fn remedies(&self, fields: &mut Fields, plan: Option<&Plan>) -> Option<Vec<Remedy>> {
+        let item = fields.get("remedies")?;
+        let file = value::words(fields.get("scenario")?).ok()?;
+        fields.accept(remedies::read(item, plan?, |name| (self.open)(&file, Some(name))))
     }
 
     fn plan(&self, fields: &mut Fields) -> Option<Plan> {
         let scenario = fields.read_required("scenario", |item| {
-            (self.open)(&value::words(item)?)
+            (self.open)(&value::words(item)?, None)
                 .map_err(|why| ParseError::new(item.span(), why, "cannot be run"))
         });
         let seeds = fields.read("seeds", policy::seeds).unwrap_or(0..1);
@@ -387,7 +412,7 @@ people = "A customer calls."
     const CALM: &str = "[variants.reference]\nexpect = \"valid\"\n[variants.stale_local_read]\nexpect = \"LIN\"\n[[slo]]\nmetric = \"availability\"\nat_least = \"99%\"\n[alert]\nobjective = \"99%\"";
 
     fn read(text: &str) -> Result<Playlist, Diagnostics> {
-        read_playlist("gamedays/a.toml", text, &catalogue(), |path| match path {
+        read_playlist("gamedays/a.toml", text, &catalogue(), |path, _| match path {
             "calm.toml" => Ok(crate::read("raft/calm.toml", &whole(CALM), &catalogue()).unwrap()),
             "plain.toml" => Ok(crate::read("raft/plain.toml", &whole(""), &catalogue()).unwrap()),
             other => Err(format!("{other}: no such file")),

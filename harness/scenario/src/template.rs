@@ -35,14 +35,14 @@ pub fn playlist_template(name: &str, scenario: &str) -> String {
         .replace("SCENARIO", &quoted(scenario))
 }
 
-/// The scenario for [`playlist_template`]: [`template`] with its broken variant.
+/// The scenario for [`playlist_template`]: [`template`] with its broken variant and two remedies.
 pub fn playlist_scenario_template(name: &str) -> String {
-    filled(name, BROKEN)
+    filled(name, BROKEN) + REMEDIES
 }
 
 const PLAYLIST: &str = r#"# A game day: several scenarios that a team runs together.
 # Before the day: wrack gameday brief THIS_FILE          (writes pages for the team and for the facilitator)
-# On the day:     wrack gameday run THIS_FILE            (runs everything; writes a report and gameday.json)
+# On the day:     wrack gameday run THIS_FILE            (runs everything; writes the dashboards and a report)
 # After the day:  wrack gameday postmortem THIS_FILE     (writes a page that the team completes)
 # While you edit: wrack gameday run THIS_FILE --watch
 # Keys that are commented out are optional. The team reads title, objective, roles and questions: keep answers out of them.
@@ -57,7 +57,7 @@ task = "Starts each step, keeps the time, ends the day if a stop condition holds
 
 [[role]]
 name = "on call"
-task = "Finds out what is wrong, and asks the facilitator for evidence."
+task = "Reads the dashboard, and finds out what is wrong."
 
 # What must hold before the first fault is injected. The team checks it …
 [[check]]
@@ -76,6 +76,7 @@ variant = "stale_local_read"
 seeds = "0..2"
 hidden = true                        # only the facilitator has the answer; else a click reveals it
 question = "Some users see values that were overwritten. What would you look at first?"
+remedies = ["step-down", "confirm-reads"]   # alternatives of the scenario; the team sees their titles
 
 # What the team should see: anomaly, slo, alert (with within = "30s"), or people.
 [[step.signal]]
@@ -98,6 +99,17 @@ const BROKEN: &str = r#"[variants.stale_local_read]
 expect = "LIN"
 share = "90%"
 follows = [{ code = "STALE", because = "the old leader serves reads from its local copy" }]
+"#;
+
+const REMEDIES: &str = r#"
+# The remedies of the game day. Each changes some settings, or the variant.
+[alternatives.step-down]
+title = "A leader steps down when it has not heard from a majority"
+design.check_quorum = true
+
+[alternatives.confirm-reads]
+title = "A leader asks a majority before each read"
+variant = "reference"
 "#;
 
 const TEMPLATE: &str = r#"# A scenario defines what runs, which faults are injected, and what should hold.

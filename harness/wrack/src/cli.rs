@@ -169,13 +169,13 @@ pub enum Command {
 #[derive(Debug, Subcommand)]
 pub enum Gameday {
     /// Write the briefing of the team, with symptoms only, and the page of the facilitator, with answers
-    Brief(GamedayPage),
-    /// Run the checks and every step, and write the report and gameday.json
+    Brief(GamedayBrief),
+    /// Run the checks and every step, and write the dashboards, the report and gameday.json
     ///
     /// The day ends early if a check fails or a stop condition holds; the output lists the steps that did not run.
     /// On a running system, each step is run once.
     Run(GamedayRun),
-    /// Write the post-mortem from the results of `run`: timeline, impact and actions
+    /// Write the post-mortem from the results of `run`: figures, charts, timeline and actions
     Postmortem(GamedayPage),
 }
 
@@ -193,6 +193,15 @@ pub struct GamedayPage {
     /// Rewrite the page each time the playlist or one of its scenarios is saved
     #[arg(long)]
     pub watch: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct GamedayBrief {
+    #[command(flatten)]
+    pub page: GamedayPage,
+    /// Running system of the day, if its scenarios have no design: a file, or a name of `wrack list systems`
+    #[arg(long, value_name = "SYSTEM")]
+    pub system: Option<PathBuf>,
 }
 
 #[derive(Debug, Args)]

@@ -4,6 +4,7 @@ use wrack_checkers::phrase;
 use wrack_history::duration::{MICROSECOND, MILLISECOND, SECOND};
 use wrack_history::fault::NO_EFFECT;
 use wrack_history::gameday::Sign;
+use wrack_history::setting::percent;
 use wrack_history::{NodeIndex, Operation, Outcome, Run};
 
 /// The default variant, and the only one of a running system.
@@ -87,6 +88,14 @@ pub fn short_duration(ns: u64) -> String {
         0..10 => format!("{whole}.{:02} {unit}", rest / (scale / 100)),
         10..100 => format!("{whole}.{} {unit}", rest / (scale / 10)),
         _ => format!("{} {unit}", count(whole)),
+    }
+}
+
+/// A share of any size, rounded up: to whole percents from 10% on.
+pub fn share_rounded_up(per_million: u128) -> String {
+    match u32::try_from(per_million) {
+        Ok(small @ ..100_000) => percent(small.next_multiple_of(100)),
+        _ => format!("{}%", per_million.div_ceil(10_000)),
     }
 }
 

@@ -5,6 +5,7 @@ use wrack_history::gameday::Sign;
 use wrack_history::shell;
 use wrack_scenario::{Check, Plan, Playlist, Role, Signal, Step, Stop};
 
+use super::Reader;
 use crate::html::frame::{self, Group};
 use crate::html::notes;
 use crate::html::panel::{Audience, Panel};
@@ -63,16 +64,16 @@ struct Stops {
 
 #[derive(Template)]
 #[template(path = "gameday-runbook.html")]
-struct Runbook<'a> {
-    stages: &'a [(&'static str, Vec<String>)],
+pub(super) struct Runbook<'a> {
+    pub stages: &'a [(&'static str, Vec<String>)],
 }
 
 /// A page before a game day: roles, preconditions, runbook, steps and stop conditions.
 ///
 /// Only the facilitator's page `has_answers`. That of the team contains nothing of the scenarios, except for the answer of a
-/// step that is not hidden, which a click reveals.
-pub fn page(playlist: &Playlist, has_answers: bool) -> String {
-    let mut panels = vec![head(playlist, has_answers)];
+/// step that is not hidden, which a click reveals. `flags` are appended to the command that runs the day.
+pub fn page(playlist: &Playlist, has_answers: bool, flags: Option<&str>) -> String {
+    let mut panels = vec![head(playlist, has_answers, flags.unwrap_or_default())];
     let roles = Roles { roles: &playlist.roles };
     panels.push(Panel::new("roles", "Roles", Audience::OnCall, roles));
     panels.push(checks(&playlist.checks, has_answers));
@@ -93,10 +94,10 @@ pub fn page(playlist: &Playlist, has_answers: bool) -> String {
     frame::page(&title, "gameday", vec![Group::apart(panels)])
 }
 
-fn head(playlist: &Playlist, has_answers: bool) -> Panel {
+fn head(playlist: &Playlist, has_answers: bool, flags: &str) -> Panel {
     let (program, path) = (shell::program(), shell::word(&playlist.path));
     let commands = vec![
-        ("Run", format!("{program} gameday run {path}")),
+        ("Run", format!("{program} gameday run {path}{flags}")),
         ("Afterwards", format!("{program} gameday postmortem {path}")),
     ];
     let Playlist { title, objective, .. } = playlist;
@@ -162,6 +163,7 @@ fn answer(step: &Step, signals: Vec<&Signal>) -> Answer {
         ("Design", text::case(&scenario.design, &variant.variant)),
         ("Expected", format!("{expected}; {runs}")),
         ("Faults", faults.join(", ")),
+        ("Remedies", Vec::from_iter(step.remedies.iter().map(|one| &*one.title)).join("; ")),
     ];
     Answer {
         title: text::clip(&step.title, 120),

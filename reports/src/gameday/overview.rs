@@ -1,10 +1,9 @@
 //! The summary of a game day: preconditions, and the result of each step.
 
 use askama::Template;
-use wrack_history::Run;
 use wrack_history::gameday::{GameDay, SignalSeen, Standing, StepDone};
 
-use super::{folded, mark};
+use super::{StepRuns, folded, mark};
 use crate::html::mark::Mark;
 use crate::html::panel::{Audience, Panel};
 use crate::text;
@@ -50,11 +49,11 @@ pub(super) fn checks(day: &GameDay) -> Option<Panel> {
 /// A folded panel with the outcome of each step. `panel_of` gets the step, its number and its run.
 pub(super) fn steps(
     day: &GameDay,
-    runs: &[(usize, Run)],
-    panel_of: impl Fn(&StepDone, usize, Option<&Run>) -> Panel,
+    runs: &[StepRuns],
+    panel_of: impl Fn(&StepDone, usize, Option<&StepRuns>) -> Panel,
 ) -> Vec<Panel> {
     let panel = |(place, step): (usize, &StepDone)| {
-        let run = runs.iter().find(|(of, _)| *of == place).map(|(_, run)| run);
+        let run = runs.iter().find(|runs| runs.index == place);
         let mark = match step.example_seed {
             Some(_) => mark(step.standing),
             None => Mark { kind: "none", word: "not run" },

@@ -3,10 +3,14 @@
 use askama::Template;
 use wrack_history::Run;
 use wrack_history::gameday::{GameDay, StepDone};
-use wrack_history::served::longest_recovery;
 
+use super::board::Board;
+use super::dashboard::Dashboard;
 use super::events::{self, Event};
-use super::{brief, overview, report};
+use super::figures::Figures;
+use super::remedies::Remedies;
+use super::reveal::{Faults, shades};
+use super::{StepRuns, brief, overview, report};
 use crate::html::context::RunContext;
 use crate::html::frame::{self, Group};
 use crate::html::mark::Mark;
@@ -22,6 +26,10 @@ struct After<'a> {
     question: &'a str,
     summary: Vec<(&'static str, String)>,
     signals: Vec<(Mark, String)>,
+    figures: Figures,
+    faults: Faults,
+    board: Board,
+    remedies: Remedies<'a>,
     moments: Vec<Event>,
     left_out: usize,
     objectives: Option<Objectives<'a>>,
@@ -33,11 +41,11 @@ struct After<'a> {
 #[template(path = "gameday-blanks.html")]
 struct Blanks;
 
-/// The post-mortem of a game day: for each step a timeline, objectives, alerts and recovery, with
+/// The post-mortem of a game day: for each step its figures, charts, remedies, objectives, timeline and alerts, with
 /// blank fields for what only the participants know.
 ///
 /// Bounds: at most 400 events of a step are listed; the others are counted.
-pub fn page(day: &GameDay, runs: &[(usize, Run)]) -> String {
+pub fn page(day: &GameDay, runs: &[StepRuns]) -> String {
     let commands = vec![("Repeat", day.replay.clone())];
     let head = brief::head_of("Post-mortem of a game day", &day.title, &day.objective, commands);
     let mut panels = vec![head, overview::summary(day)];
@@ -52,7 +60,8 @@ pub fn page(day: &GameDay, runs: &[(usize, Run)]) -> String {
     frame::page(&title, "gameday", vec![Group::apart(panels)])
 }
 
-fn after(step: &StepDone, number: usize, run: &Run) -> Panel {
+fn after(step: &StepDone, number: usize, runs: &StepRuns) -> Panel {
+    let (run, dashboard) = (&runs.run, Dashboard::of(&runs.run));
     let context = RunContext::of(run, "");
     let (moments, left_out) = events::events(&context);
     let body = After {
@@ -60,6 +69,10 @@ fn after(step: &StepDone, number: usize, run: &Run) -> Panel {
         question: &step.question,
         summary: described(step, run),
         signals: step.signals.iter().map(|signal| overview::described(signal, step)).collect(),
+        figures: Figures::of(run, &dashboard),
+        faults: Faults::of(run),
+        board: Board::new(&dashboard, &shades(run)).without_changes(),
+        remedies: Remedies::of(runs, &dashboard),
         moments,
         left_out,
         objectives: Objectives::of(&context),
@@ -70,11 +83,9 @@ fn after(step: &StepDone, number: usize, run: &Run) -> Panel {
     Panel::new(id, title, Audience::Executive, body).counted(text::clip(&step.title, 120))
 }
 
-/// The key facts of a step: result, cause, times of faults, anomalies, alerts and recovery.
+/// The key facts of a step: result, cause, times of faults and anomalies.
 fn described(step: &StepDone, run: &Run) -> Vec<(&'static str, String)> {
     let first_fault = run.faults.iter().filter_map(|fault| fault.injected_ns).min();
-    let called = step.alerts.iter().filter(|alert| alert.severity == "page");
-    let called = called.filter(|alert| alert.fired_ns.is_some()).min_by_key(|a| a.fired_ns);
     let healed = run.faults.iter().filter_map(|fault| fault.healed_ns).max();
     let after = |ns: u64| {
         let since = first_fault.and_then(|first| ns.checked_sub(first));
@@ -82,11 +93,6 @@ fn described(step: &StepDone, run: &Run) -> Vec<(&'static str, String)> {
         format!("{}{}", text::moment(ns), since.unwrap_or_default())
     };
     let unknown = || "not determined automatically: see the report of this run".into();
-    let page = match called {
-        Some(alert) => format!("{} ({})", after(alert.fired_ns.unwrap_or(0)), alert.windows),
-        None if step.alerts.is_empty() => "the scenario has no alerts".into(),
-        None => "none would have fired".into(),
-    };
     vec![
         ("Scenario", html::name(run)),
         ("Result", headline::statement(run)),
@@ -94,9 +100,7 @@ fn described(step: &StepDone, run: &Run) -> Vec<(&'static str, String)> {
         ("Cause", cause::leading(run).unwrap_or_else(unknown)),
         ("First fault", first_fault.map_or("none was injected".into(), text::moment)),
         ("First anomaly", diverged(run, after)),
-        ("First page alert", page),
         ("Last fault healed", healed.map_or("–".into(), after)),
-        ("Recovery", recovered(step, run)),
     ]
 }
 
@@ -104,25 +108,6 @@ fn described(step: &StepDone, run: &Run) -> Vec<(&'static str, String)> {
 fn diverged(run: &Run, after: impl Fn(u64) -> String) -> String {
     let Some(first) = summary::first_anomaly(run) else { return "none was found".into() };
     first.at_ns.map_or_else(|| "visible only in the complete history".into(), after)
-}
-
-/// The longest recovery from a fault, and when all alerts are resolved.
-fn recovered(step: &StepDone, run: &Run) -> String {
-    let fired = step.alerts.iter().filter_map(|alert| Some((alert.fired_ns?, alert)));
-    let fired: Vec<_> = fired.collect();
-    let over = fired.iter().map(|(fired, alert)| Some(fired + alert.recovered_after_ns?));
-    let alerts = match over.collect::<Option<Vec<u64>>>() {
-        _ if fired.is_empty() => None,
-        Some(over) => {
-            over.into_iter().max().map(|ns| format!("alerts are resolved at {}", text::moment(ns)))
-        }
-        None => Some("an alert is not resolved by the end of its windows".into()),
-    };
-    let recovery = longest_recovery(&run.history, run.clients).map(|recovery| recovery.to_string());
-    let is_stuck = run.anomalies().any(|anomaly| anomaly.code == "LIVE");
-    let stuck = is_stuck.then(|| "liveness is violated".to_owned());
-    let parts: Vec<String> = recovery.into_iter().chain(stuck).chain(alerts).collect();
-    if parts.is_empty() { "no fault was healed".into() } else { parts.join("; ") }
 }
 
 fn pages(step: &StepDone) -> Vec<[String; 4]> {

@@ -2,9 +2,11 @@
 
 use askama::Template;
 use wrack_history::gameday::{GameDay, StepDone};
-use wrack_history::{Run, shell};
+use wrack_history::shell;
 
-use super::{brief, overview};
+use super::dashboard::Dashboard;
+use super::remedies::Remedies;
+use super::{Reader, StepRuns, brief, overview};
 use crate::html::frame::{self, Group};
 use crate::html::mark::Mark;
 use crate::html::panel::{Audience, Panel};
@@ -17,13 +19,15 @@ struct Answer<'a> {
     title: Option<&'a str>,
     found: String,
     signals: Vec<(Mark, String)>,
+    number: usize,
+    remedies: Option<Remedies<'a>>,
     run: Option<Group>,
 }
 
-/// The report of a game day: a summary, and one run of each step. `runs` has indices of steps.
+/// The report of a game day: a summary, and one run of each step.
 ///
 /// Shape and bounds: as `html`, for each run.
-pub fn page(day: &GameDay, runs: &[(usize, Run)]) -> String {
+pub fn page(day: &GameDay, runs: &[StepRuns]) -> String {
     // The page has the same bytes in every folder, so it cannot contain the name of its own folder.
     let folder = if day.elsewhere { " --out FOLDER  # the folder of this page" } else { "" };
     let (program, playlist) = (shell::program(), shell::word(&day.playlist));
@@ -39,7 +43,8 @@ pub fn page(day: &GameDay, runs: &[(usize, Run)]) -> String {
     frame::page(&title, "gameday", vec![Group::apart(panels)])
 }
 
-pub(super) fn answer(step: &StepDone, number: usize, run: Option<&Run>) -> Panel {
+pub(super) fn answer(step: &StepDone, number: usize, runs: Option<&StepRuns>) -> Panel {
+    let run = runs.map(|runs| &runs.run);
     let id = format!("s{number}");
     let group =
         |run| Group { heading: format!("{id} "), ..html::group(run, None, &format!("{id}-")) };
@@ -47,6 +52,8 @@ pub(super) fn answer(step: &StepDone, number: usize, run: Option<&Run>) -> Panel
         title: run.is_none_or(|run| run.title != step.title).then_some(&step.title),
         found: overview::found(step),
         signals: step.signals.iter().map(|signal| overview::described(signal, step)).collect(),
+        number,
+        remedies: runs.map(|runs| Remedies::of(runs, &Dashboard::of(&runs.run))),
         run: run.map(group),
     };
     let panel = Panel::new(id, format!("Step {number}"), Audience::Executive, body);

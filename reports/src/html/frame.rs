@@ -7,7 +7,10 @@ use sha2::Digest;
 use super::panel::Panel;
 
 const STYLE: &str = concat!(
+    include_str!("../../templates/colors.css"),
     include_str!("../../templates/style.css"),
+    include_str!("../../templates/gameday-board.css"),
+    include_str!("../../templates/gameday-answers.css"),
     include_str!("../../templates/first-screen.css"),
     include_str!("../../templates/objectives.css"),
     include_str!("../../templates/timeline.css"),
@@ -80,7 +83,7 @@ pub(crate) fn page(title: &str, kind: &str, groups: Vec<Group>) -> String {
 }
 
 /// The SHA-256 hash in base64 of the text between the tags, as Content-Security-Policy expects it.
-fn hash(text: &str) -> String {
+pub(crate) fn hash(text: &str) -> String {
     base64::engine::general_purpose::STANDARD.encode(sha2::Sha256::digest(text))
 }
 

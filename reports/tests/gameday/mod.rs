@@ -4,14 +4,19 @@ use wrack_history::Run;
 use wrack_history::gameday::{
     CheckDone, GAMEDAY_FORMAT, GameDay, Sign, SignalSeen, Standing, StepDone, Stopped,
 };
-use wrack_reports::{gameday_postmortem, gameday_report};
+use wrack_reports::{RemedyRun, StepRuns, gameday_postmortem, gameday_report};
 
 use crate::sample;
 
 const HOSTILE: &str = "<script>alert('1')</script>\"'&";
 
-fn day(words: &str) -> (GameDay, Vec<(usize, Run)>) {
-    let runs = vec![(0, sample::invalid(300)), (1, sample::valid(300))];
+fn day(words: &str) -> (GameDay, Vec<StepRuns>) {
+    let remedies = [Ok(sample::valid(200)), Ok(Run::default()), Err(words.into())];
+    let remedies = remedies.map(|run| RemedyRun { title: words.into(), run }).into();
+    let runs = vec![
+        StepRuns { index: 0, run: sample::invalid(300), remedies },
+        StepRuns { index: 1, run: sample::valid(300), remedies: Vec::new() },
+    ];
     let signal = |sign, standing, at_ns| SignalSeen {
         sign,
         within_ns: Some(5_000_000_000),
@@ -38,8 +43,8 @@ fn day(words: &str) -> (GameDay, Vec<(usize, Run)>) {
         ..StepDone::default()
     };
     let steps = vec![
-        step(&runs[0].1),
-        step(&runs[1].1),
+        step(&runs[0].run),
+        step(&runs[1].run),
         StepDone { title: words.into(), standing: Standing::Open, ..StepDone::default() },
     ];
     let stopped = Some(Stopped { after_step: 2, because: words.into() });

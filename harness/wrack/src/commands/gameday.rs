@@ -1,21 +1,28 @@
 //! `wrack gameday`: writes the briefing, runs the day, and writes the post-mortem.
 
 mod day;
+mod plan;
 mod playlist;
+mod remedies;
+mod systems;
 
 use std::path::Path;
 
 use wrack_history::gameday::{GAMEDAY_FORMAT, GameDay};
 use wrack_history::shell;
+use wrack_reports::{GamedayReader, StepRuns};
 use wrack_runner::Catalogue;
+use wrack_scenario::{Given, Playlist};
 
-use super::{files, watch::watch};
-use crate::cli::{Gameday, GamedayPage};
+use super::system::{read_system, system_of};
+use super::{files, rerun, watch::watch};
+use crate::cli::{Gameday, GamedayBrief, GamedayPage};
 use crate::exit::{Exit, Failure};
 use crate::output::{print, read_text, write_file};
 use crate::results;
 use crate::source::{self, Source};
 pub use playlist::read;
+use playlist::read_for;
 
 /// The results of `run`, which `postmortem` reads.
 const JSON: &str = "gameday.json";
@@ -25,14 +32,14 @@ const REFRESH: &str = "<meta http-equiv=\"refresh\" content=\"2\">";
 /// Runs a command for game days, once or each time one of its files is saved.
 pub fn gameday(designs: &Catalogue, what: &Gameday) -> Result<Exit, Failure> {
     let page = match what {
-        Gameday::Brief(page) | Gameday::Postmortem(page) => page,
+        Gameday::Brief(GamedayBrief { page, .. }) | Gameday::Postmortem(page) => page,
         Gameday::Run(run) => &run.page,
     };
     if let Gameday::Run(run) = what {
         super::limit_jobs(run.jobs)?;
     }
     let once = || match what {
-        Gameday::Brief(page) => brief(designs, page),
+        Gameday::Brief(options) => brief(designs, options),
         Gameday::Run(run) => day::run(designs, run),
         Gameday::Postmortem(page) => postmortem(designs, page),
     };
@@ -48,15 +55,22 @@ pub fn gameday(designs: &Catalogue, what: &Gameday) -> Result<Exit, Failure> {
     watch(once, || playlist::files_of(designs, &playlist).chain(results.clone()).collect())
 }
 
-fn brief(designs: &Catalogue, page: &GamedayPage) -> Result<Exit, Failure> {
-    let playlist = read(designs, &files::one(&page.playlist, &designs.names())?)?;
-    write_page(page, "brief.html", wrack_reports::gameday_brief(&playlist, false))?;
-    write_page(page, "facilitator.html", wrack_reports::gameday_brief(&playlist, true))?;
+fn brief(
+    designs: &Catalogue,
+    GamedayBrief { page, system }: &GamedayBrief,
+) -> Result<Exit, Failure> {
+    let flag = system.as_ref().map(|path| format!(" --system {}", shell::word(path.display())));
+    let system = system.as_ref().map(|path| read_system(path, &[], designs)).transpose()?;
+    let given = Given { system: system.as_ref(), time: None };
+    let playlist = read_for(designs, &files::one(&page.playlist, &designs.names())?, given)?;
+    let html = |has_answers| wrack_reports::gameday_brief(&playlist, has_answers, flag.as_deref());
+    write_page(page, "brief.html", html(false))?;
+    write_page(page, "facilitator.html", html(true))?;
     Ok(Exit::AsExpected)
 }
 
 fn postmortem(designs: &Catalogue, page: &GamedayPage) -> Result<Exit, Failure> {
-    let playlist = read(designs, &files::one(&page.playlist, &designs.names())?)?;
+    let source = files::one(&page.playlist, &designs.names())?;
     let path = page.out.join(JSON);
     let shown = path.display();
     let playlist_word = shell::word(page.playlist.display());
@@ -66,27 +80,64 @@ fn postmortem(designs: &Catalogue, page: &GamedayPage) -> Result<Exit, Failure> 
         return Err(Failure::new(Exit::File, format!("{shown} does not exist: {first}")));
     }
     let text = read_text(&path)?;
-    let day: GameDay = serde_json::from_str(&text).map_err(|error| {
+    let unreadable = |error: serde_json::Error| {
         let place = format!("{shown}:{}:{}", error.line(), error.column());
         Failure::input(format!("{place}: this version of Wrack cannot read the file: {error}"))
-    })?;
+    };
+    let day: GameDay = serde_json::from_str(&text).map_err(unreadable)?;
     if day.format != GAMEDAY_FORMAT {
         let message = format!("{shown}: format {} is unknown: {first}", day.format);
         return Err(Failure::input(message));
     }
-    if day.playlist_hash != playlist.hash {
+    let remedies: remedies::Stored = serde_json::from_str(&text).map_err(unreadable)?;
+    let mut runs = Vec::new();
+    for (index, step) in day.steps.iter().enumerate() {
+        if let Some(folder) = &step.result {
+            let run = results::read(&page.out.join(folder))?;
+            runs.push(StepRuns { index, run, remedies: remedies.read(index, &page.out)? });
+        }
+    }
+    if day.playlist_hash != read_as_run(designs, &source, &runs)?.hash {
         let message = "the playlist or one of its scenarios has changed since the day was run";
         let playlist = page.playlist.display();
         return Err(Failure::input(format!("{playlist}: {message}: run it again: {command}")));
     }
-    let mut runs = Vec::new();
-    for (index, step) in day.steps.iter().enumerate() {
-        if let Some(folder) = &step.result {
-            runs.push((index, results::read(&page.out.join(folder))?));
-        }
-    }
     write_page(page, "postmortem.html", wrack_reports::gameday_postmortem(&day, &runs))?;
     Ok(Exit::AsExpected)
+}
+
+/// Reads a playlist for the system of its results, without which its scenarios may be incomplete.
+fn read_as_run(
+    designs: &Catalogue,
+    source: &Source,
+    runs: &[StepRuns],
+) -> Result<Playlist, Failure> {
+    match runs.iter().find(|runs| !runs.run.system_source.is_empty()) {
+        Some(StepRuns { run, .. }) => {
+            read_for(designs, source, rerun::given(run, system_of(run, designs)?.as_ref()))
+        }
+        None => read(designs, source),
+    }
+}
+
+/// Writes both pages of each step, also of one that did not run: no page of an earlier day may stand for it. They do not
+/// reload with `--watch`, which would reset their time.
+fn write_step_pages(
+    out: &Path,
+    playlist: &Playlist,
+    day: &GameDay,
+    runs: &[StepRuns],
+) -> Result<(), Failure> {
+    for (index, done) in day.steps.iter().enumerate() {
+        let runs = runs.iter().find(|runs| runs.index == index);
+        let write = |reader: GamedayReader, html: String| {
+            write_file(&out.join(reader.file(index + 1)), |to| to.write_all(html.as_bytes()))
+        };
+        write(GamedayReader::Team, wrack_reports::gameday_dashboard(playlist, index, runs))?;
+        let with_answer = wrack_reports::gameday_facilitator(playlist, index, done, runs);
+        write(GamedayReader::Facilitator, with_answer)?;
+    }
+    Ok(())
 }
 
 fn write_page(page: &GamedayPage, name: &str, html: String) -> Result<(), Failure> {

@@ -32,7 +32,7 @@ use super::rerun::scenario_of;
 use crate::cli;
 use crate::exit::Failure;
 
-pub use description::{all, system_of};
+pub use description::{all, read as read_system, system_of};
 pub use placement::Placement;
 
 /// Returns the run if the system started.

@@ -2,21 +2,25 @@
 
 use std::path::Path;
 
+use serde::Serialize;
 use wrack_history::gameday::{
-    CheckDone, GAMEDAY_FORMAT, GameDay, Part, Sign, Standing, StepDone, StopWatched, Stopped,
+    CheckDone, GAMEDAY_FORMAT, GameDay, Part, Standing, StepDone, StopWatched, Stopped,
 };
-use wrack_history::run::Slo;
 use wrack_history::{Run, shell};
-use wrack_runner::{Case, Catalogue, engines};
-use wrack_scenario::{Plan, Playlist, Step};
+use wrack_plain_text::headline;
+use wrack_reports::{GamedayReader, RemedyRun, StepRuns};
+use wrack_runner::{Catalogue, engines};
+use wrack_scenario::{Plan, Playlist, Signal, Step};
 use wrack_search::gameday::{signals, stopped};
 use wrack_search::group::{Group, GroupSummary};
 
+use super::plan::{self, PlanRuns};
 use super::playlist::read_for;
-use super::{JSON, write_html};
+use super::systems::{Placed, place, place_remedies};
+use super::{JSON, remedies, write_html, write_step_pages};
 use crate::cli::{self, Format, GamedayPage};
 use crate::commands::system::{Placement, flags};
-use crate::commands::work::{self, Terms, Work, unless_interrupted};
+use crate::commands::work::{Terms, Work, unless_interrupted};
 use crate::commands::{files, with_engine};
 use crate::exit::{Exit, Failure, shortfalls};
 use crate::output::print;
@@ -30,55 +34,22 @@ pub fn run(designs: &Catalogue, run: &cli::GamedayRun) -> Result<Exit, Failure> 
     let placement = Placement::new(designs, &run.running, paths, &page.out)?;
     let mut playlist =
         read_for(designs, &files::one(&page.playlist, &designs.names())?, placement.given())?;
-    let designs = &place(&placement, &run.running, designs, &mut playlist)?;
+    let steps = playlist.steps.iter_mut();
+    let placed = steps.map(|step| place_remedies(&placement, designs, step)).collect();
+    let designs = &place(&placement, designs, &mut playlist)?;
     let day = new_day(&playlist, run);
     // The team may see the terminal.
     let is_secret = playlist.steps.iter().any(|step| step.hidden);
     let work = Work::begin(Terms { is_secret, ..Terms::default() });
-    let mut day = DayRun { designs, page, format, work, day, runs: Vec::new() };
+    let (runs, remedies) = Default::default();
+    let mut day = DayRun { designs, placed, page, format, work, day, runs, remedies };
     if !run.on.engine.deterministic {
         day.print(format!("on {}: not deterministic", run.on.engine.name))?;
     }
     day.run_checks(&playlist)?;
     day.run_steps(&playlist)?;
+    write_step_pages(&page.out, &playlist, &day.day, &day.runs)?;
     day.finish()
-}
-
-/// Replaces the designs of all checks and steps by running systems. In real time each of these runs once, because it takes
-/// as long as its scenario.
-fn place(
-    placement: &Placement<'_>,
-    running: &cli::Running,
-    designs: &Catalogue,
-    playlist: &mut Playlist,
-) -> Result<Catalogue, Failure> {
-    let of_checks = playlist.checks.iter_mut().filter_map(|check| check.plan.as_mut());
-    let of_steps = playlist.steps.iter_mut().map(|step| &mut step.plan);
-    let plans: Vec<&mut Plan> = of_checks.chain(of_steps).collect();
-    let scenarios = plans.iter().map(|plan| plan.scenario.clone()).collect();
-    let (designs, placed) = placement.place(designs, scenarios)?;
-    for (plan, scenario) in plans.into_iter().zip(placed) {
-        let abilities = designs.of(&scenario).abilities;
-        if abilities.is_black_box {
-            plan.variant = scenario.variants[0].clone();
-            if !abilities.must_repeat {
-                plan.seeds.end = plan.seeds.start + 1;
-            }
-        }
-        plan.scenario = scenario;
-    }
-    if running.system.is_some() {
-        // An anomaly of a broken variant is no signal of the system that takes its place.
-        for step in &mut playlist.steps {
-            let expected = step.plan.variant.anomaly.clone();
-            let is_its = |sign: &Sign| match sign {
-                Sign::Anomaly(code) => Some(code) == expected.as_ref(),
-                _ => true,
-            };
-            step.signals.retain(|signal| is_its(&signal.sign));
-        }
-    }
-    Ok(designs)
 }
 
 /// The results of a day before its first check.
@@ -116,12 +87,23 @@ fn new_day(playlist: &Playlist, run: &cli::GamedayRun) -> GameDay {
 
 struct DayRun<'a> {
     designs: &'a Catalogue,
+    /// For each remedy of each step.
+    placed: Vec<Vec<Placed>>,
     page: &'a GamedayPage,
     format: Format,
     work: Work,
     day: GameDay,
-    /// The example run of each step, with the index of the step.
-    runs: Vec<(usize, Run)>,
+    runs: Vec<StepRuns>,
+    remedies: remedies::Stored,
+}
+
+/// The content of `gameday.json`.
+#[derive(Serialize)]
+struct Json<'a> {
+    #[serde(flatten)]
+    day: &'a GameDay,
+    #[serde(flatten)]
+    remedies: &'a remedies::Stored,
 }
 
 impl DayRun<'_> {
@@ -135,7 +117,7 @@ impl DayRun<'_> {
         for check in &playlist.checks {
             let (standing, found) = match &check.plan {
                 None => (Standing::Open, "the team checks this".into()),
-                Some(plan) => match self.run_unless_interrupted(plan)? {
+                Some(plan) => match self.run_unless_interrupted(plan, &[])? {
                     Some(PlanRuns { group, .. }) => (group.standing, group_line(&group)),
                     None => (Standing::Unknown, "not run".into()),
                 },
@@ -156,8 +138,12 @@ impl DayRun<'_> {
     }
 
     /// The runs of a check or step. A signal stops the day instead.
-    fn run_unless_interrupted(&mut self, plan: &Plan) -> Result<Option<PlanRuns>, Failure> {
-        let runs = unless_interrupted(run_plan(&mut self.work, self.designs, plan))?;
+    fn run_unless_interrupted(
+        &mut self,
+        plan: &Plan,
+        signals: &[Signal],
+    ) -> Result<Option<PlanRuns>, Failure> {
+        let runs = unless_interrupted(plan::run(&mut self.work, self.designs, plan, signals))?;
         if runs.is_none() {
             self.stop(self.day.steps.len(), "the command was interrupted".into())?;
         }
@@ -176,7 +162,7 @@ impl DayRun<'_> {
         for (index, step) in playlist.steps.iter().enumerate() {
             let runs = match self.day.stopped {
                 Some(_) => None,
-                None => self.run_unless_interrupted(&step.plan)?,
+                None => self.run_unless_interrupted(&step.plan, &step.signals)?,
             };
             let Some(PlanRuns { group, runs, example, mut example_run }) = runs else {
                 let title = if step.hidden { "hidden" } else { &step.title };
@@ -188,23 +174,79 @@ impl DayRun<'_> {
             let of_signals = seen.iter().map(|signal| signal.standing);
             let of_signals = of_signals.filter(|standing| *standing != Standing::Open).max();
             let standing = group.standing.max(of_signals.unwrap_or_default());
-            let folder = results::folder_of(&example_run);
-            results::write(&mut example_run, &self.page.out.join(&folder))?;
+            let folder = self.write_result(&mut example_run)?;
             let done = StepDone {
                 found: group.found,
                 standing,
                 signals: seen,
                 example_seed: Some(example_run.seed),
-                result: Some(folder.display().to_string()),
+                result: Some(folder),
                 slos: example_run.slos.clone(),
                 alerts: example_run.alerts.clone(),
                 ..not_run(step)
             };
             self.print_step(index + 1, &done, &group)?;
             self.day.steps.push(done);
-            self.runs.push((index, example_run));
-            if let Some(because) = stopped(&playlist.stops, standing, &runs) {
+            let stop = stopped(&playlist.stops, standing, &runs);
+            let runs = StepRuns { index, run: example_run, remedies: Vec::new() };
+            self.run_remedies(step, runs, stop.is_some())?;
+            if let Some(because) = stop {
                 self.stop(index + 1, because)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes the result of the current step, and returns its folder. No two steps share one.
+    fn write_result(&self, run: &mut Run) -> Result<String, Failure> {
+        let mut folder = results::folder_of(run).display().to_string();
+        if self.day.steps.iter().any(|step| step.result.as_ref() == Some(&folder)) {
+            folder = format!("step-{}/{folder}", self.day.steps.len() + 1);
+        }
+        results::write(run, &self.page.out.join(&folder))?;
+        Ok(folder)
+    }
+
+    /// Once a stop condition holds, no further fault reaches a running system.
+    fn run_remedies(
+        &mut self,
+        step: &Step,
+        mut runs: StepRuns,
+        stops: bool,
+    ) -> Result<(), Failure> {
+        for (remedy, placed) in step.remedies.iter().zip(&self.placed[runs.index]) {
+            let run = match placed {
+                Err(why) => Err(why.clone()),
+                Ok(_) if stops && remedy.plan.scenario.system().is_some() => {
+                    Err("a stop condition ended the day".into())
+                }
+                Ok(designs) => remedies::run(&mut self.work, designs, remedy, runs.run.seed),
+            };
+            if !step.hidden {
+                let result = run.as_ref().map_or_else(
+                    |why| format!("not run: {why}"),
+                    |run| headline::line(run, "with the same seed"),
+                );
+                self.print(format!("        remedy: {} → {result}", remedy.title))?;
+            }
+            runs.remedies.push(RemedyRun { title: remedy.title.clone(), run });
+        }
+        self.remedies.write(step, &mut runs, &self.page.out)?;
+        self.runs.push(runs);
+        Ok(())
+    }
+
+    fn print_step_pages(&self) -> Result<(), Failure> {
+        for (word, reader) in
+            [("team", GamedayReader::Team), ("answers", GamedayReader::Facilitator)]
+        {
+            let first = self.page.out.join(reader.file(1));
+            match self.runs.len() {
+                0 => (),
+                1 => self.print(format!("{word:8}{}", first.display()))?,
+                last => {
+                    self.print(format!("{word:8}{} to {}", first.display(), reader.file(last)))?
+                }
             }
         }
         Ok(())
@@ -250,9 +292,11 @@ impl DayRun<'_> {
         let html = wrack_reports::gameday_report(&self.day, &self.runs);
         let report = self.page.out.join("report.html");
         write_html(self.page, &report, html)?;
-        results::write_json(&self.page.out.join(JSON), &self.day)?;
+        let json = Json { day: &self.day, remedies: &self.remedies };
+        results::write_json(&self.page.out.join(JSON), &json)?;
         match self.format {
             Format::Human => {
+                self.print_step_pages()?;
                 let playlist = shell::word(self.page.playlist.display());
                 let out = match self.day.elsewhere {
                     true => format!(" --out {}", shell::word(self.page.out.display())),
@@ -263,7 +307,7 @@ impl DayRun<'_> {
                 self.print(format!("report  {}\n{next}", report.display()))?;
             }
             Format::Json => {
-                let json = serde_json::to_string_pretty(&self.day).expect("a day is plain data");
+                let json = serde_json::to_string_pretty(&json).expect("a day is plain data");
                 print(json + "\n")?;
             }
         }
@@ -276,55 +320,9 @@ impl DayRun<'_> {
     }
 }
 
-struct PlanRuns {
-    group: Group,
-    /// All runs, reduced to what signals and stop conditions need.
-    runs: Vec<Run>,
-    /// The index of the example in `runs`.
-    example: usize,
-    /// The complete example, which the reports describe.
-    example_run: Run,
-}
-
-/// Runs all seeds of a check or step. The example is the first run with the expected anomaly, otherwise the first that
-/// is not as expected, otherwise the first with an expected miss, otherwise the first.
-///
-/// Errors: a running system did not start.
-fn run_plan(work: &mut Work, designs: &Catalogue, plan: &Plan) -> Result<PlanRuns, Failure> {
-    let Plan { scenario, variant, seeds } = plan;
-    let case = Case { scenario, design: designs.of(scenario), variant };
-    let mut group = Group::for_case(case);
-    let mut runs = Vec::new();
-    let mut best: Option<(u8, usize, Run)> = None;
-    for run in work.runs(case, seeds.clone(), |case, seed| case.observed(seed)) {
-        let run = run?;
-        let standing = group.add(&run);
-        let is_missed = |slo: &Slo| slo.met == Some(false) && variant.misses.contains(&slo.name);
-        let rank = match (run.found(), standing) {
-            (true, _) => 3,
-            (false, Standing::AsExpected) => u8::from(run.slos.iter().any(is_missed)),
-            (false, _) => 2,
-        };
-        let reduced = reduced(&run);
-        if best.as_ref().is_none_or(|(before, ..)| rank > *before) {
-            best = Some((rank, runs.len(), run));
-        }
-        runs.push(reduced);
-    }
-    let (_, example, mut example_run) = best.expect("a range of seeds is never empty");
-    work::draw(case, &mut example_run);
-    Ok(PlanRuns { group, runs, example, example_run })
-}
-
-/// The part of a run that signals and stop conditions need.
-fn reduced(run: &Run) -> Run {
-    let (judgements, slos) = (run.judgements.clone(), run.slos.clone());
-    Run { judgements, slos, alerts: run.alerts.clone(), ..Run::default() }
-}
-
 fn not_run(step: &Step) -> StepDone {
     let Plan { scenario, variant, seeds } = &step.plan;
-    let open = |signal: &wrack_scenario::Signal| wrack_history::gameday::SignalSeen {
+    let open = |signal: &Signal| wrack_history::gameday::SignalSeen {
         sign: signal.sign.clone(),
         within_ns: signal.within_ns,
         standing: Standing::Open,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 
 use wrack_runner::Catalogue;
-use wrack_scenario::{Given, Playlist, Scenario, read_playlist};
+use wrack_scenario::{Given, Override, Playlist, Scenario, read_playlist, with_overrides};
 
 use crate::commands::files;
 use crate::exit::Failure;
@@ -24,11 +24,12 @@ pub fn read_for(
 ) -> Result<Playlist, Failure> {
     let text = files::text(playlist)?;
     let shown = playlist.path().display().to_string();
-    let known = RefCell::new(BTreeMap::<Source, Result<Scenario, String>>::new());
-    let open = |file: &str| {
+    let known = RefCell::new(BTreeMap::<_, Result<Scenario, String>>::new());
+    let open = |file: &str, alternative: Option<&str>| {
         let source = scenario_source(designs, playlist, file)?;
         let mut known = known.borrow_mut();
-        known.entry(source.clone()).or_insert_with(|| scenario(designs, &source, given)).clone()
+        let entry = known.entry((source.clone(), alternative.map(str::to_owned)));
+        entry.or_insert_with(|| scenario(designs, &source, alternative, given)).clone()
     };
     read_playlist(&shown, &text, &designs.names(), open).map_err(|diagnostics| {
         anstream::eprintln!("{}", diagnostics.render(true));
@@ -36,11 +37,21 @@ pub fn read_for(
     })
 }
 
-fn scenario(designs: &Catalogue, source: &Source, given: Given<'_>) -> Result<Scenario, String> {
+fn scenario(
+    designs: &Catalogue,
+    source: &Source,
+    alternative: Option<&str>,
+    given: Given<'_>,
+) -> Result<Scenario, String> {
     let names = designs.names();
     let text = files::scenario_text(source, &names).map_err(|failure| failure.message)?;
+    let text = with_overrides(&text, alternative.map(Override::alternative).as_slice());
     let shown = source.path().display().to_string();
-    wrack_scenario::read_for(&shown, &text, &names, given).map_err(|diagnostics| {
+    let read = |given| wrack_scenario::read_for(&shown, &text, &names, given);
+    // A remedy that only suits the design does not keep the day from running on a system.
+    let for_design =
+        |mistakes| alternative.and_then(|_| read(Given::default()).ok()).ok_or(mistakes);
+    read(given).or_else(for_design).map_err(|diagnostics| {
         anstream::eprintln!("{}", diagnostics.render(true));
         format!("{shown} has errors, which are printed separately")
     })
@@ -74,7 +85,7 @@ fn resolve(playlist: &Path, file: &str) -> PathBuf {
 pub fn files_of(designs: &Catalogue, playlist: &Source) -> impl Iterator<Item = PathBuf> + use<> {
     let opened = RefCell::new(vec![playlist.clone()]);
     let text = playlist.text().unwrap_or_default();
-    let note = |file: &str| {
+    let note = |file: &str, _: Option<&str>| {
         opened.borrow_mut().extend(scenario_source(designs, playlist, file));
         Err(String::new())
     };

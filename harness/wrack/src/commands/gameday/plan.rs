@@ -1,0 +1,82 @@
+//! Runs the seeds of a check or step, and selects the one that the pages show.
+
+use wrack_history::Run;
+use wrack_history::gameday::Standing;
+use wrack_history::run::Slo;
+use wrack_runner::{Case, Catalogue};
+use wrack_scenario::{Plan, Signal};
+use wrack_search::gameday::shown;
+use wrack_search::group::{Group, Outcome};
+
+use crate::commands::work::{self, Work};
+use crate::exit::Failure;
+
+pub struct PlanRuns {
+    pub group: Group,
+    /// All runs, reduced to what signals and stop conditions need.
+    pub runs: Vec<Run>,
+    /// The index of the example in `runs`.
+    pub example: usize,
+    /// The complete example, which the reports describe.
+    pub example_run: Run,
+}
+
+/// Runs all seeds of a check or step. The example is the first run with the expected anomaly, otherwise the first that
+/// is not as expected, otherwise the first with an expected miss, otherwise the first. Among equals, it is the one
+/// that shows most signals.
+///
+/// Errors: a running system did not start.
+pub fn run(
+    work: &mut Work,
+    designs: &Catalogue,
+    plan: &Plan,
+    signals: &[Signal],
+) -> Result<PlanRuns, Failure> {
+    let Plan { scenario, variant, seeds } = plan;
+    let case = Case { scenario, design: designs.of(scenario), variant };
+    let mut group = Group::for_case(case);
+    let mut announced = scenario.objective_names();
+    announced.retain(|name| {
+        !variant.misses.contains(name) && signals.iter().any(|it| it.allows_miss(name))
+    });
+    let mut tolerant = variant.clone();
+    tolerant.misses.extend(announced.iter().cloned());
+    let case = Case { variant: &tolerant, ..case };
+    let (mut runs, mut best) = (Vec::new(), None::<((u8, usize), usize, Run)>);
+    for run in work.runs(case, seeds.clone(), |case, seed| case.observed(seed)) {
+        let mut run = run?;
+        let standing = group.add(without_misses(&mut run, &announced));
+        let is_missed = |slo: &Slo| slo.met == Some(false) && variant.misses.contains(&slo.name);
+        let rank = match (run.found(), standing) {
+            (true, _) => 3,
+            (false, Standing::AsExpected) => u8::from(run.slos.iter().any(is_missed)),
+            (false, _) => 2,
+        };
+        let seen = signals.iter().filter_map(|it| shown(&it.sign, it.within_ns, &run));
+        let rank = (rank, seen.count());
+        let reduced = reduced(&run);
+        if best.as_ref().is_none_or(|(before, ..)| rank > *before) {
+            best = Some((rank, runs.len(), run));
+        }
+        runs.push(reduced);
+    }
+    let (_, example, mut example_run) = best.expect("a range of seeds is never empty");
+    work::draw(case, &mut example_run);
+    Ok(PlanRuns { group, runs, example, example_run })
+}
+
+/// The outcome without the misses that signals announce: the signals judge those. A signal can stand for several
+/// objectives, so the run expects only those misses that it has.
+fn without_misses(run: &mut Run, announced: &[String]) -> Outcome {
+    let mut outcome = Outcome::from(&*run);
+    outcome.slos.retain(|slo| slo.met != Some(false) || !announced.contains(&slo.name));
+    let is_judged = |name: &String| outcome.slos.iter().any(|slo| slo.name == *name);
+    run.expected_misses.retain(|name| !(announced.contains(name) && is_judged(name)));
+    outcome
+}
+
+/// The part of a run that signals and stop conditions need.
+fn reduced(run: &Run) -> Run {
+    let (judgements, slos) = (run.judgements.clone(), run.slos.clone());
+    Run { judgements, slos, alerts: run.alerts.clone(), ..Run::default() }
+}

@@ -1,0 +1,184 @@
+//! The figures of an incident: time to detect, time to recover, and the budget spent.
+//!
+//! Alerts, budget and recovery are those of the run. The metric `recovery` begins at the heal, so it is 0 after a failover
+//! and for an incident of lag. The time to recover therefore lasts from the first fault until the last symptom.
+
+use askama::Template;
+use wrack_history::served::{
+    Demand, Pacing, availability, due, longest_recovery, time_without_service,
+};
+use wrack_history::setting::percent;
+use wrack_history::{Run, Verdict};
+
+use super::board::axis::time;
+use super::dashboard::{Dashboard, alerts};
+use super::symptoms::{self, Symptom};
+use crate::text;
+
+pub(super) const TIME_TO_RECOVER: &str = "Time to recover";
+const BUDGET: &str = "error-budget";
+const NO_ALERT: &str = "the scenario has no [alert]";
+
+#[derive(Template)]
+#[template(path = "gameday-figures.html")]
+pub(super) struct Figures(pub Vec<(&'static str, Figure)>);
+
+/// A number, or a word that says why there is none, and what it counts.
+#[derive(Clone, PartialEq, Eq)]
+pub(super) struct Figure {
+    pub value: String,
+    pub note: String,
+}
+
+impl Figures {
+    pub fn of(run: &Run, dashboard: &Dashboard) -> Self {
+        let symptoms = symptoms::all(run, dashboard);
+        Self(vec![
+            ("Time to detect", time_to_detect(run, dashboard)),
+            (TIME_TO_RECOVER, time_to_recover(run, &symptoms)),
+            ("Error budget spent", budget(run)),
+            ("First symptom", first_symptom(run, &symptoms)),
+            ("Recovery after the heal", recovery(run)),
+            ("Time without service", without_service(run)),
+        ])
+    }
+}
+
+impl Figure {
+    pub fn new(value: impl Into<String>, note: impl Into<String>) -> Self {
+        Self { value: value.into(), note: note.into() }
+    }
+}
+
+fn first_fault_ns(run: &Run) -> Option<u64> {
+    run.faults.iter().filter_map(|fault| fault.injected_ns).min()
+}
+
+/// Without a page or a ticket, a chart that passes its limit detects the incident.
+fn time_to_detect(run: &Run, dashboard: &Dashboard) -> Figure {
+    let alert = first_alert(run);
+    let is_silent = alerts::of(run).iter().all(|alert| alert.fired_ns.is_none());
+    let Some(fault_ns) = first_fault_ns(run).filter(|_| is_silent) else { return alert };
+    let later = symptoms::above_limits(dashboard).filter(|one| one.from_ns > fault_ns);
+    let Some(first) = later.min_by_key(|one| one.from_ns) else { return alert };
+    let note =
+        format!("from the first fault until the dashboard shows {}; {}", first.words, alert.note);
+    Figure::new(time(first.from_ns - fault_ns), note)
+}
+
+/// The time until the first page, or until the first ticket if no page fires.
+fn first_alert(run: &Run) -> Figure {
+    let all = alerts::of(run);
+    if all.is_empty() {
+        let budget = run.slos.iter().find(|slo| slo.name == BUDGET);
+        let why = budget.map(|slo| format!("alerts cannot be judged: {}", slo.observed));
+        return Figure::new("unknown", why.unwrap_or_else(|| no_budget(run).into()));
+    }
+    let source = match run.alerts.is_empty() {
+        true => format!("; {NO_ALERT}, so its objective of availability applies"),
+        false => String::new(),
+    };
+    let fired = all.iter().filter_map(|alert| Some((alert.fired_ns?, alert)));
+    let Some((ns, alert)) = fired.min_by_key(|(ns, alert)| (alert.severity != "page", *ns)) else {
+        return Figure::new("never detected", format!("no page or ticket fired{source}"));
+    };
+    let what = format!("the {} at {}", alert.severity, text::moment(ns));
+    match (alert.detected_after_ns, first_fault_ns(run)) {
+        (Some(after_ns @ 1..), first_ns) if first_ns.is_none_or(|first_ns| first_ns <= ns) => {
+            let start = if first_ns.is_some() { "fault" } else { "error" };
+            let note = format!("from the first {start} until {what}{source}");
+            Figure::new(time(after_ns), note)
+        }
+        _ => Figure::new("unknown", format!("{what} fired before any fault{source}")),
+    }
+}
+
+fn recovery(run: &Run) -> Figure {
+    let Some(recovery) = longest_recovery(&run.history, run.clients) else {
+        return match first_fault_ns(run) {
+            Some(_) => Figure::new("unknown", "no fault was healed while clients asked"),
+            None => Figure::new("does not apply", "no fault was injected"),
+        };
+    };
+    let figure = match (recovery.clients, recovery.is_over) {
+        (0, _) => Figure::new("0 s", "no client was without service at the heal"),
+        (_, false) => Figure::new("never recovered", recovery.to_string()),
+        (_, true) => Figure::new(text::short_duration(recovery.took_ns), recovery.to_string()),
+    };
+    match run.anomalies().any(|anomaly| anomaly.code == "LIVE") && recovery.is_over {
+        true => Figure::new("not in full", format!("liveness is violated; {recovery}")),
+        false => figure,
+    }
+}
+
+fn budget(run: &Run) -> Figure {
+    if let Some(slo) = run.slos.iter().find(|slo| slo.name == BUDGET) {
+        let Some(spent) = slo.measured.filter(|_| slo.met.is_some()) else {
+            return Figure::new("unknown", &slo.observed);
+        };
+        let note = format!("of the budget of this run: {}", slo.observed);
+        return Figure::new(text::share_rounded_up(spent.number.into()), note);
+    }
+    if Demand::pacing_of(run).is_none_or(|pacing| pacing == Pacing::TooFast) {
+        return Figure::new("unknown", no_budget(run));
+    }
+    let (served, all) = availability(due(run));
+    let note = format!("{} of {all} failed; {NO_ALERT}", all - served);
+    let Some(budget) = &run.picture.budget else { return Figure::new("unknown", note) };
+    let objective = budget.objective_per_million;
+    let allowed = u128::from(all) * u128::from(1_000_000u32.saturating_sub(objective));
+    let spent = (u128::from(all - served) * 1_000_000_000_000).div_ceil(allowed.max(1));
+    let note = format!("{note}, so its objective of {} availability applies", percent(objective));
+    Figure::new(text::share_rounded_up(spent), note)
+}
+
+/// Why a run has no objective for its budget.
+fn no_budget(run: &Run) -> &'static str {
+    if run.demand.is_some() { NO_ALERT } else { "the run has no figures of its load" }
+}
+
+fn no_symptom() -> Figure {
+    Figure::new("no symptom", "no error, no outage, and no chart above a limit")
+}
+
+fn first_symptom(run: &Run, all: &[Symptom]) -> Figure {
+    let Some(first) = all.iter().min_by_key(|one| one.from_ns) else { return no_symptom() };
+    let distance = first_fault_ns(run).map(|ns| {
+        let side = if first.from_ns > ns { "after" } else { "before" };
+        format!(", {} {side} the first fault", time(first.from_ns.abs_diff(ns)))
+    });
+    let note = format!("{}{}", first.words, distance.unwrap_or_default());
+    Figure::new(format!("at {}", time(first.from_ns)), note)
+}
+
+fn time_to_recover(run: &Run, all: &[Symptom]) -> Figure {
+    let last = all.iter().max_by_key(|one| (one.lasts, one.to_ns));
+    let Some(Symptom { from_ns, to_ns, lasts, words }) = last else { return no_symptom() };
+    let end = format!("the last symptom at {}: {words}", time(*to_ns));
+    let damage = if run.verdict == Verdict::Invalid { "; a guarantee was violated" } else { "" };
+    match first_fault_ns(run).filter(|ns| ns <= to_ns) {
+        None => Figure::new("unknown", format!("no fault precedes {end}")),
+        Some(ns) if ns > *from_ns => {
+            let value =
+                if *lasts { "unknown".into() } else { format!("at most {}", time(to_ns - ns)) };
+            Figure::new(value, format!("{end}, as before the first fault{damage}"))
+        }
+        Some(_) if *lasts => {
+            Figure::new("never recovered", format!("{words} at the end of the load"))
+        }
+        Some(ns) => {
+            Figure::new(time(to_ns - ns), format!("from the first fault until {end}{damage}"))
+        }
+    }
+}
+
+fn without_service(run: &Run) -> Figure {
+    if run.history.operations.is_empty() {
+        return Figure::new("unknown", "no operation was recorded");
+    }
+    let outages = time_without_service(run);
+    let lasts = outages.last().is_some_and(|last| last.to_ns >= run.phases.quiet_end_ns);
+    let total = time(outages.iter().map(|one| one.to_ns - one.from_ns).sum());
+    let note = "stretches of over a second in which no operation ends ok";
+    Figure::new(if lasts { format!("at least {total}") } else { total }, note)
+}

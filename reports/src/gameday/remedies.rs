@@ -1,0 +1,129 @@
+//! What each remedy of a step would have changed with the same seed: guarantees, figures, objectives and charts.
+
+use askama::Template;
+use wrack_history::run::Slo;
+use wrack_history::{Run, Verdict};
+use wrack_plain_text::objective;
+
+use super::board::axis::Axis;
+use super::board::plot::Plot;
+use super::dashboard::{Chart, Dashboard, Line};
+use super::figures::{Figure, Figures, TIME_TO_RECOVER};
+use super::reveal::{Faults, shades};
+use super::{RemedyRun, StepRuns};
+use crate::{headline, summary, text};
+
+#[derive(Template)]
+#[template(path = "gameday-remedies.html")]
+pub(super) struct Remedies<'a> {
+    seed: String,
+    not_deterministic: bool,
+    /// The title of each, and its comparison or why it did not run.
+    all: Vec<(&'a str, Result<Comparison<'a>, &'a str>)>,
+}
+
+struct Comparison<'a> {
+    statement: String,
+    rows: Vec<Row>,
+    faults: Faults,
+    plots: Vec<Plot>,
+    replay: &'a str,
+}
+
+struct Row {
+    name: String,
+    /// As played, and with the remedy.
+    figures: [Figure; 2],
+}
+
+#[derive(Clone, Copy)]
+struct Side<'a> {
+    run: &'a Run,
+    dashboard: &'a Dashboard,
+}
+
+impl<'a> Remedies<'a> {
+    pub fn of(StepRuns { run, remedies, .. }: &'a StepRuns, dashboard: &Dashboard) -> Self {
+        let one = |remedy: &'a RemedyRun| {
+            let compared = remedy.run.as_ref().map(|it| compare(Side { run, dashboard }, it));
+            (remedy.title.as_str(), compared.map_err(String::as_str))
+        };
+        Self {
+            seed: run.whole_seed().to_string(),
+            not_deterministic: run.not_deterministic,
+            all: remedies.iter().map(one).collect(),
+        }
+    }
+}
+
+fn compare<'a>(played: Side<'_>, run: &'a Run) -> Comparison<'a> {
+    let remedy = Side { run, dashboard: &Dashboard::of(run) };
+    let is_same = !run.not_deterministic && run.trace_hash == played.run.trace_hash;
+    let same = if is_same { "It changes no event of this run. " } else { "" };
+    let rows = rows([played, remedy]);
+    let recovery = rows.iter().find(|row| row.name == TIME_TO_RECOVER).expect("each run has it");
+    let [before, after] = recovery.figures.each_ref().map(|figure| &figure.value);
+    Comparison {
+        statement: format!(
+            "{same}{TIME_TO_RECOVER}: {before} → {after}. {}",
+            headline::statement(run)
+        ),
+        rows,
+        faults: Faults::of(run),
+        plots: plots([played, remedy]),
+        replay: &run.replay,
+    }
+}
+
+fn rows(sides: [Side<'_>; 2]) -> Vec<Row> {
+    let mut rows = Vec::<Row>::new();
+    for (column, side) in sides.into_iter().enumerate() {
+        for (name, figure) in figures(side) {
+            let index = rows.iter().position(|row| row.name == name).unwrap_or_else(|| {
+                rows.push(Row { name, figures: [(); 2].map(|()| Figure::new("not measured", "")) });
+                rows.len() - 1
+            });
+            rows[index].figures[column] = figure;
+        }
+    }
+    rows
+}
+
+fn figures(Side { run, dashboard }: Side<'_>) -> Vec<(String, Figure)> {
+    let of_objective = |slo: &Slo| {
+        let word = slo.met.map_or("unknown", |is_met| if is_met { "met" } else { "missed" });
+        let note = format!("{}; must be {}", objective::observed(slo), slo.objective);
+        (format!("Objective {}", slo.name), Figure::new(word, note))
+    };
+    let all = [("Guarantees", guarantees(run))].into_iter().chain(Figures::of(run, dashboard).0);
+    let all = all.map(|(name, figure)| (name.into(), figure));
+    all.chain(run.slos.iter().map(of_objective)).collect()
+}
+
+fn guarantees(run: &Run) -> Figure {
+    let deciding = run.judgements.iter().filter(|one| one.verdict == run.verdict);
+    let names = text::names_of(&Vec::from_iter(deciding.map(|one| &one.code)));
+    match run.verdict {
+        Verdict::Valid if run.judgements.is_empty() => Figure::new("none promised", ""),
+        Verdict::Valid => Figure::new("kept", names),
+        Verdict::Invalid => Figure::new("broken", names),
+        Verdict::Unknown => Figure::new("unknown", summary::doubts(run).join("; ")),
+    }
+}
+
+/// Each chart that either run has, with one line for each run.
+fn plots([played, remedy]: [Side<'_>; 2]) -> Vec<Plot> {
+    let sides = [("with the remedy", remedy.dashboard), ("as played", played.dashboard)];
+    let end_ns = played.dashboard.intervals.end_ns().max(remedy.dashboard.intervals.end_ns());
+    let axis = Axis::new(end_ns, &shades(remedy.run));
+    let plot = |chart: &Chart| {
+        let lines = sides.map(|(name, dashboard)| {
+            let values = dashboard.chart(chart.title).map(Chart::combined).unwrap_or_default();
+            (Line { name: name.into(), values }, dashboard.intervals)
+        });
+        Plot::with_lines(chart, &lines.each_ref().map(|(line, it)| (line, *it)), &axis)
+    };
+    let is_new = |chart: &&Chart| played.dashboard.chart(chart.title).is_none();
+    let new = remedy.dashboard.charts.iter().filter(is_new);
+    played.dashboard.charts.iter().chain(new).map(plot).collect()
+}

@@ -1,0 +1,63 @@
+//! The answer on the facilitator's page of a step: faults, cause, figures and remedies.
+
+use askama::Template;
+use wrack_history::Run;
+use wrack_history::gameday::StepDone;
+
+use super::StepRuns;
+use super::board::axis::Shade;
+use super::dashboard::Dashboard;
+use super::figures::Figures;
+use super::remedies::Remedies;
+use crate::plot::band::{Band, bands};
+use crate::{cause, headline, html, text};
+
+#[derive(Template)]
+#[template(path = "gameday-reveal.html")]
+pub(super) struct Reveal<'a> {
+    number: usize,
+    pub title: &'a str,
+    pub faults: Faults,
+    about: Vec<(&'static str, String)>,
+    replay: &'a str,
+    figures: Figures,
+    remedies: Remedies<'a>,
+}
+
+/// The legend of the [`shades`].
+#[derive(Template)]
+#[template(path = "gameday-faults.html")]
+pub(super) struct Faults(Vec<Band>);
+
+impl<'a> Reveal<'a> {
+    pub fn new(done: &'a StepDone, runs: &'a StepRuns, dashboard: &Dashboard) -> Self {
+        let run = &runs.run;
+        let mut about = vec![
+            ("Story", text::paragraph(&run.story)),
+            ("Scenario", html::name(run)),
+            ("Result", format!("{} The step is {}.", headline::statement(run), done.standing)),
+        ];
+        about.extend(cause::leading(run).map(|cause| ("Cause", cause)));
+        Self {
+            number: runs.index + 1,
+            title: &done.title,
+            faults: Faults::of(run),
+            about,
+            replay: &run.replay,
+            figures: Figures::of(run, dashboard),
+            remedies: Remedies::of(runs, dashboard),
+        }
+    }
+}
+
+impl Faults {
+    pub fn of(run: &Run) -> Self {
+        Self(bands(run))
+    }
+}
+
+/// The faults of a run, for its charts.
+pub(super) fn shades(run: &Run) -> Vec<Shade> {
+    let shade = |Band { label, from_ns, to_ns, .. }| Shade { label, from_ns, to_ns };
+    bands(run).into_iter().map(shade).collect()
+}
