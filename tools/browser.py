@@ -418,6 +418,42 @@ def keeps_answers(browser, brief):
     browser.send("Emulation.setEmulatedMedia", media="")
 
 
+def plays(browser, page):
+    """Moves the time of a dashboard. Its owner crashes at 12 s, and a page fires before 20 s."""
+    browser.open(page, scripts=False)
+    check("down" in browser.text(".changes li") and not browser.count("button"), "without scripts the run is not whole")
+    browser.open(page)
+    for now, has_begun in [("10.5 s", False), ("20.5 s", True)]:
+        for _ in range(2):
+            browser.key("ArrowRight", shift=True)
+        check(browser.text("#now") == now, f"arrows lead to {browser.text('#now')}, not to {now}")
+        for media in ("print", "screen"):
+            browser.send("Emulation.setEmulatedMedia", media=media)
+            signs = ["down" in browser.text(".changes li, .states b"), "Page" in browser.text("#firing"),
+                     " s" in browser.text(".plots figure:nth-child(3) .value-axis")]
+            check(signs == [has_begun] * 3, f"{media}, at {now}: node, page and scale show {signs}")
+        drawn = max(browser.each("path.values", "e.getBBox().x + e.getBBox().width"))
+        check(abs(drawn / 1000 * 60 - float(now[:-2])) < 0.1, f"at {now} the lines end at {drawn}")
+    browser.key(" ", code="Space")
+    browser.evaluate("new Promise(done => setTimeout(done, 600))")
+    check(browser.text("#now") != now, "Space does not play")
+    browser.click("[data-key=end]")
+    check((browser.text("#now"), browser.text("#play span")) == ("60 s", "Play"), "a click does not lead to the end")
+
+
+def reveals_faults(browser, page, axe):
+    browser.open(page)
+    browser.key("End")
+    check("crash" not in browser.evaluate("document.body.innerText"), "the answer shows before it is revealed")
+    check(not any(browser.each(".fault-spans", "e.getBoundingClientRect().width")), "a fault is drawn before it is revealed")
+    browser.key("r")
+    check(browser.count("#played .fault-spans") == browser.count("#played .area") > 5, "a chart lacks the fault")
+    browser.click(".remedy summary")
+    check(browser.count(".remedy path.values"), "a remedy has no charts")
+    audit(browser, axe, page.stem)
+    check(not browser.complaints(), f"{page.stem}: {browser.complaints()}")
+
+
 @contextlib.contextmanager
 def started(chromium):
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as profile:
@@ -457,6 +493,8 @@ def main():
         reveals_steps(browser, named["gameday-report"])
         keeps_notes(browser, named["gameday-brief"], named["gameday-postmortem"])
         keeps_answers(browser, named["gameday-brief"])
+        plays(browser, named["dashboard-1"])
+        reveals_faults(browser, named["facilitator-1"], axe)
     print(f"{len(pages)} pages tested in {time.monotonic() - began:.0f} s; screenshots in {artifacts}")
     sys.exit(1 if failures else 0)
 

@@ -35,5 +35,9 @@ done
 cp "$folder/day/brief.html" "$folder/gameday-brief.html"
 cp "$folder/day/report.html" "$folder/gameday-report.html"
 cp "$folder/day/postmortem.html" "$folder/gameday-postmortem.html"
+# The first step of this day is enough.
+awk '/^\[\[step]]/ && seen++ { exit } 1' scenarios/gamedays/on-call.toml >"$folder/on-call.toml"
+"$wrack" gameday run "$folder/on-call.toml" --out "$folder/on-call" >/dev/null
 python3 tools/browser.py "$browser" "$folder/axe/package/axe.min.js" "$artifacts" \
-    "$folder"/{stale-local-read,missed,check,sweep,gameday-brief,gameday-report,gameday-postmortem}.html
+    "$folder"/{stale-local-read,missed,check,sweep,gameday-brief,gameday-report,gameday-postmortem}.html \
+    "$folder"/on-call/{dashboard,facilitator}-1.html

@@ -1,5 +1,7 @@
 //! Game days: the briefing, the day, the post-mortem, and conditions that end a day early.
 
+mod play;
+
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -66,7 +68,7 @@ fn the_example_day_is_planned_run_and_written_up() {
     }
     go("run", &second);
     go("postmortem", &second);
-    for name in ["report.html", "gameday.json", "postmortem.html"] {
+    for name in ["report.html", "gameday.json", "postmortem.html", "facilitator-1.html"] {
         let read = |out: &str| std::fs::read(format!("{out}/{name}")).unwrap();
         assert_eq!(read(&first), read(&second), "{name} differs");
     }
@@ -131,7 +133,7 @@ fn no_built_in_briefing_names_a_scenario_a_variant_or_a_fault() {
             let scenario: serde_json::Value = toml::from_str(&read(root().join(file))).unwrap();
             let faults = scenario["fault"].as_array().into_iter().flatten().map(|one| &one["kind"]);
             for answer in faults.chain([&step["scenario"], &step["variant"], &scenario["title"]]) {
-                assert!(!brief.contains(answer.as_str().unwrap()), "{answer}");
+                assert!(!brief.contains(answer.as_str().unwrap_or("reference")), "{answer}");
             }
         }
     }
@@ -163,6 +165,7 @@ fn a_stop_condition_ends_the_day_and_skipped_steps_are_listed() {
     ran.exits(2).prints("stopped: no-lost-updates violated: enough seen");
     assert_eq!(json(&path)["stopped"]["after_step"], 1);
     ran.prints("step 2  not run");
+    assert!(left(&path, "dashboard-2.html").contains("This step did not run"));
 }
 
 #[test]

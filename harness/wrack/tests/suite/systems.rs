@@ -360,6 +360,10 @@ scenario = "short.toml"
             });
         }
     });
+    let dashboard = fs::read_to_string(path.join("gameday/dashboard-1.html")).unwrap();
+    assert!(dashboard.contains("Latency over time") && !dashboard.contains("partition"));
+    let postmortem = ["gameday", "postmortem", "./day.toml", "--out", "gameday"];
+    assert_eq!(run(program(path, false), &postmortem).code, 0);
 }
 
 /// During a read of the fixed example, a newer entry reaches only the member that reads. Later reads of other members

@@ -1,0 +1,198 @@
+//! Playing a day: expected misses, dashboards, the figures of the post-mortem, and remedies.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+use tempfile::TempDir;
+
+use super::{day, go, json, left, step};
+use crate::program::{inside, read_json, root, run, write, write_scenario};
+
+/// Events wait from 4 s to 10 s, and no client notices.
+const LAG: &str = r#"
+design = { name = "outbox" }
+workload = { name = "append-set", mix = { add = 4, read = 1 } }
+minimum = { overlapping_pairs = 0, open_in_fault = 0 }
+fault = [{ kind = "relay-down", at = "4s", for = "6s" }]
+phases = { faults = "12s", quiet = "8s" }
+slo = [
+    { metric = "event-lag", at_most = "2s" },
+    { metric = "event-lag", quantile = "p50", at_most = "2s" },
+]
+[alternatives.sooner]
+title = "Call <b>sooner</b>"
+fault.0.for = "1s"
+"#;
+
+/// All operations fail from 4 s to 12 s, which is 40% of the run.
+const OUTAGE: &str = r#"
+design = { name = "outbox" }
+workload = { name = "append-set", rate = "100/s", mix = { add = 4, read = 1 } }
+minimum = { overlapping_pairs = 0 }
+client = { attempts = 1, timeout = "100ms" }
+fault = [{ kind = "crash", target = "orders", at = "4s", for = "8s" }]
+phases = { faults = "12s", quiet = "8s" }
+alert = { objective = "99.99%" }
+"#;
+
+const LAG_SIGNAL: &str = "[[step.signal]]\nslo = \"event-lag\"";
+const PAGE_SIGNAL: &str = "[[step.signal]]\nalert = \"page\"";
+
+/// A day with one hidden step.
+fn hidden(scenario: &str, more: &str) -> (TempDir, PathBuf) {
+    let folder = tempfile::tempdir().unwrap();
+    write_scenario(&folder, "case.toml", scenario);
+    let path = day(folder.path(), &step("case", &format!("hidden = true\n{more}")));
+    (folder, path)
+}
+
+fn postmortem(path: &Path) -> String {
+    go("run", path, &[]).exits(0).prints("as expected: hidden");
+    go("postmortem", path, &[]).exits(0);
+    left(path, "postmortem.html")
+}
+
+fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
+    text.split_once(start).expect(start).1.split_once(end).expect(end).0
+}
+
+fn figure<'a>(page: &'a str, name: &str) -> &'a str {
+    between(page, &format!("<dt>{name}</dt><dd><b>"), "</b>")
+}
+
+#[track_caller]
+fn is_near(text: &str, expected: f64, tolerance: f64) {
+    let number: f64 = text.trim_matches(|it: char| !it.is_ascii_digit()).parse().expect(text);
+    assert!((number - expected).abs() <= tolerance, "{text} is not near {expected}");
+}
+
+#[test]
+fn a_miss_is_as_expected_only_if_a_signal_announces_it() {
+    let (_folder, path) = hidden(LAG, LAG_SIGNAL);
+    assert!(!go("run", &path, &[]).exits(0).out.contains("case"));
+    assert!(!left(&path, "report.html").to_lowercase().contains("not as expected"));
+    let strict = format!("{OUTAGE}slo = [{{ metric = \"availability\", at_least = \"99%\" }}]");
+    let lenient = LAG.replace("\"2s\"", "\"20s\"");
+    for (scenario, signal) in [(LAG, ""), (&strict, PAGE_SIGNAL), (&lenient, LAG_SIGNAL)] {
+        let (_folder, path) = hidden(scenario, signal);
+        go("run", &path, &[]).exits(1).prints("NOT AS EXPECTED: Run case");
+    }
+}
+
+#[test]
+fn the_figures_of_an_outage_follow_from_its_scenario() {
+    let (_folder, path) = hidden(OUTAGE, PAGE_SIGNAL);
+    let page = postmortem(&path);
+    // A page needs errors for 14.4 times 0.01% of an hour, and each is known after its timeout.
+    is_near(figure(&page, "Time to detect"), 5.184 + 0.1, 0.15);
+    is_near(figure(&page, "Time to recover"), 8.05, 0.1);
+    is_near(figure(&page, "Time without service"), 8.0, 0.1);
+    let spent = figure(&page, "Error budget spent");
+    is_near(spent, 40.0 / 0.0001, 5_000.0);
+    assert!(json(&path)["steps"][0]["slos"][0]["observed"].as_str().unwrap().starts_with(spent));
+    let dashboard = left(&path, "dashboard-1.html");
+    let firing = between(&dashboard, "role=\"status\" data-texts=\"", "\"");
+    assert_eq!(firing.split('|').position(|alerts| alerts.contains("Page")), Some(9_284 / 200));
+}
+
+#[test]
+fn what_did_not_happen_has_no_number() {
+    let lasting = OUTAGE.replace(", for = \"8s\"", "").replace("99.99%", "10%");
+    let (_folder, path) =
+        hidden(&lasting.replace("quiet =", "stays_down = [\"orders\"], quiet ="), "");
+    go("run", &path, &[]);
+    go("postmortem", &path, &[]).exits(0);
+    let page = left(&path, "postmortem.html");
+    let figures = ["Time to detect", "Time to recover", "Recovery after the heal"]
+        .map(|it| figure(&page, it));
+    assert_eq!(figures, ["never detected", "never recovered", "unknown"]);
+}
+
+#[test]
+fn lag_grows_with_time_on_the_dashboard_and_in_the_export() {
+    let (folder, path) = hidden(LAG, LAG_SIGNAL);
+    let page = postmortem(&path);
+    assert_eq!(figure(&page, "Error budget spent"), "unknown");
+    assert!(page.contains("event lag above 2 s; the scenario has no [alert]"));
+    is_near(figure(&page, "Time to detect"), 2.0, 0.5);
+    is_near(figure(&page, "First symptom"), 6.0, 0.5);
+    is_near(figure(&page, "Time to recover"), 6.5, 0.5);
+    let dashboard = left(&path, "dashboard-1.html");
+    let lags =
+        Vec::from_iter(between(&dashboard, "oldest event <b data-texts=\"", "\"").split('|'));
+    let result = format!("out/{}", json(&path)["steps"][0]["result"].as_str().unwrap());
+    let export = run(&["export", "openmetrics", &inside(&folder, &result)]).out;
+    let sample = |metric: &str, second: usize| {
+        let end = format!(" {second}.0");
+        let line = export.lines().find(|it| it.starts_with(metric) && it.ends_with(&end));
+        between(line.expect(metric), "} ", " ")
+    };
+    for second in [6, 9] {
+        let waited = second as f64 - 4.0;
+        is_near(lags[second * lags.len() / 20 - 1], waited, 0.25);
+        is_near(sample("wrack_event_lag_seconds", second), waited, 0.25);
+        is_near(sample("wrack_backlog", second), waited * 40.0, 20.0);
+        is_near(sample("wrack_staleness_seconds", second), 0.0, 0.0);
+    }
+    assert!(!export.contains("wrack_replica_lag_seconds{"));
+}
+
+#[test]
+fn a_remedy_runs_with_the_seed_of_its_step_and_its_command_repeats_it() {
+    let (folder, path) =
+        hidden(LAG, &format!("seeds = \"7..9\"\nremedies = [\"sooner\"]\n{LAG_SIGNAL}"));
+    postmortem(&path);
+    for name in ["dashboard-1.html", "facilitator-1.html", "report.html", "postmortem.html"] {
+        let page = left(&path, name);
+        assert!(page.contains("Call &#60;b&#62;sooner") && !page.contains("<b>sooner"), "{name}");
+        assert_eq!(page.contains("<td><b>met</b>"), name != "dashboard-1.html", "{name}");
+    }
+    let remedy = &json(&path)["remedies"][0];
+    let stored = format!("out/{}/result.json", remedy["result"].as_str().unwrap());
+    let stored = read_json(folder.path().join(stored));
+    assert_eq!(stored["seed"], 7);
+    let out = inside(&folder, "again");
+    let words = remedy["replay"].as_str().unwrap().split(' ').skip(1);
+    let again = run(&Vec::from_iter(words.chain(["--format", "json", "--out", &out]))).json();
+    assert_eq!(again["runs"][0]["trace_hash"], stored["trace_hash"]);
+    let text = std::fs::read_to_string(&path).unwrap();
+    for (names, message) in
+        [("\"soner\"", "did you mean `sooner`?"), ("\"sooner\", \"sooner\"", "twice")]
+    {
+        write(&folder, "day.toml", text.replace("\"sooner\"", names));
+        go("brief", &path, &[]).exits(65).eprints("day.toml:8:").eprints(message);
+    }
+}
+
+/// One day with correct designs and one with broken variants, or all days with `WRACK_ALL_CASES`.
+#[test]
+fn no_dashboard_of_a_built_in_day_has_an_answer_in_its_source() {
+    for entry in std::fs::read_dir(root().join("scenarios/gamedays")).unwrap() {
+        let (folder, path) = (tempfile::tempdir().unwrap(), entry.unwrap().path());
+        let is_sampled = path.ends_with("on-call.toml") || path.ends_with("state-recovery.toml");
+        if !is_sampled && std::env::var_os("WRACK_ALL_CASES").is_none() {
+            continue;
+        }
+        run(&["gameday", "run", path.to_str().unwrap(), "--out", &inside(&folder, "")]).exits(0);
+        let day = read_json(folder.path().join("gameday.json"));
+        for (step, number) in day["steps"].as_array().unwrap().iter().zip(1..) {
+            let read = |name: &str| std::fs::read_to_string(folder.path().join(name)).unwrap();
+            let result = folder.path().join(step["result"].as_str().unwrap()).join("result.json");
+            let (page, result) = (read(&format!("dashboard-{number}.html")), read_json(result));
+            assert!(page.contains("Latency over time"));
+            let page = page.to_lowercase().replace("default", "");
+            for answer in answers(step, &result) {
+                assert!(!page.contains(&answer.to_lowercase()), "{path:?}, {number}: {answer}");
+            }
+        }
+    }
+}
+
+fn answers<'a>(step: &'a Value, result: &'a Value) -> impl Iterator<Item = &'a str> {
+    let keys = ["scenario", "variant", "title", "story", "hypothesis", "trace_hash", "verdict"];
+    let kinds = result["faults"].as_array().unwrap().iter().map(|fault| &fault["kind"]);
+    let values = kinds.chain(keys.map(|key| &result[key])).chain([&step["title"]]);
+    let words = ["fault", "variant", "seed", "cause", "anomal", "heal", "quiet", "crash", "pause"];
+    // A chart has the name of this fault.
+    values.map(|value| value.as_str().unwrap()).chain(words).filter(|word| *word != "latency")
+}
