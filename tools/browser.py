@@ -8,6 +8,7 @@ The script controls the browser over its debugging pipe, so it needs only Python
 
 usage: browser.py CHROMIUM AXE ARTIFACTS PAGE...
        browser.py --pictures CHROMIUM PAGE FIRST_SCREEN.png [TIMELINE.png]
+       browser.py --tall-picture CHROMIUM PAGE PICTURE.png
 """
 
 import base64
@@ -465,6 +466,22 @@ def started(chromium):
             browser.process.wait()
 
 
+def leads_to_runs(browser, page):
+    """Checks that the keyboard leads from the second point of a comparison to the command of its run."""
+    browser.open(page)
+    browser.evaluate("document.querySelector('.compared-metrics a[href=\"#point-2\"]').focus()")
+    browser.key("Enter")
+    browser.evaluate("new Promise(done => requestAnimationFrame(() => setTimeout(done, 100)))")
+    shown = browser.text(".compared-point[open]:has(#point-2) dl code")
+    check("--set client.attempts=" in shown, f"{page.stem}: a point leads to {shown!r}")
+
+
+def take_tall_picture(chromium, page, picture):
+    with started(chromium) as browser:
+        browser.open(pathlib.Path(page).resolve(), size=(DESK[0], 1250))
+        browser.picture(pathlib.Path(picture), whole=False)
+
+
 def take_pictures(chromium, page, first_screen, timeline=None):
     with started(chromium) as browser:
         browser.open(pathlib.Path(page).resolve())
@@ -477,6 +494,8 @@ def take_pictures(chromium, page, first_screen, timeline=None):
 def main():
     if sys.argv[1] == "--pictures":
         return take_pictures(*sys.argv[2:])
+    if sys.argv[1] == "--tall-picture":
+        return take_tall_picture(*sys.argv[2:])
     chromium, axe, artifacts, *pages = sys.argv[1:]
     artifacts = pathlib.Path(artifacts)
     artifacts.mkdir(parents=True, exist_ok=True)
@@ -490,6 +509,8 @@ def main():
                 in_every_mode(browser, page, axe, artifacts)
         explore(browser, named["stale-local-read"], axe, artifacts)
         shows_a_miss(browser, named["missed"], axe, artifacts)
+        leads_to_runs(browser, named["curves"])
+        leads_to_runs(browser, named["heat-maps"])
         reveals_steps(browser, named["gameday-report"])
         keeps_notes(browser, named["gameday-brief"], named["gameday-postmortem"])
         keeps_answers(browser, named["gameday-brief"])

@@ -28,6 +28,9 @@ sed 's/^at_least = .*/at_least = "99.9%"/' "$raft" >"$folder/strict.toml"
 find "$folder/strict" -name report.html -exec cp {} "$folder/missed.html" ';'
 "$wrack" sweep "$raft" --variant stale_local_read --seeds 0..4 --out "$folder/sweep" >/dev/null
 cp "$folder/sweep/report.html" "$folder/sweep.html"
+"$wrack" sweep studies/retries --set client.backoff=400ms --seeds 0..2 --out "$folder/curves" >/dev/null
+"$wrack" sweep studies/retries --seeds 0..1 --out "$folder/heat-maps" >/dev/null
+for name in curves heat-maps; do cp "$folder/$name/report.html" "$folder/$name.html"; done
 "$wrack" check harness/importers/tests/data/etcd-stale.log --model cas-register --report "$folder/check.html" >/dev/null || [ $? = 1 ]
 for page in brief run postmortem; do
     "$wrack" gameday "$page" "$day" --out "$folder/day" >/dev/null
@@ -39,5 +42,5 @@ cp "$folder/day/postmortem.html" "$folder/gameday-postmortem.html"
 awk '/^\[\[step]]/ && seen++ { exit } 1' scenarios/gamedays/on-call.toml >"$folder/on-call.toml"
 "$wrack" gameday run "$folder/on-call.toml" --out "$folder/on-call" >/dev/null
 python3 tools/browser.py "$browser" "$folder/axe/package/axe.min.js" "$artifacts" \
-    "$folder"/{stale-local-read,missed,check,sweep,gameday-brief,gameday-report,gameday-postmortem}.html \
+    "$folder"/{stale-local-read,missed,check,sweep,curves,heat-maps,gameday-brief,gameday-report,gameday-postmortem}.html \
     "$folder"/on-call/{dashboard,facilitator}-1.html

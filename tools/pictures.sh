@@ -17,3 +17,8 @@ cd "$folder"
 sed '0,/^at_least = .*/s//at_least = "95%"/' "$tools/../scenarios/raft/leader-isolated.toml" >strict.toml
 WRACK_PROGRAM=wrack "$wrack" run strict.toml --out . >/dev/null || [ $? = 1 ]
 python3 "$tools/browser.py" --pictures chromium strict/reference/0/report.html "$pictures/missed.png"
+
+for study in designs lease retries outbox; do
+    WRACK_PROGRAM=wrack "$wrack" sweep "studies/$study" --out "$study" >/dev/null
+    python3 "$tools/browser.py" --tall-picture chromium "$study/report.html" "$pictures/study-$study.png"
+done

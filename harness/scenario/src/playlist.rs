@@ -262,7 +262,7 @@ impl Reading<'_> {
         let scenario = scenario?;
         let name = match variant {
             Some(item) => fields.keep("variant", value::name(item))?,
-            None => SmolStr::new_static("reference"),
+            None => scenario.variant_for("reference").into(),
         };
         let names: Vec<_> = scenario.variants.iter().map(|one| one.variant.as_str()).collect();
         let what = format!("variant of `{}`", scenario.name);

@@ -16,7 +16,7 @@ use crate::sweep::{Sweep, SweepFinding, comparison as words};
 use crate::text;
 
 /// With more columns, a heat map takes the whole width.
-const NARROW_COLUMNS_MAX: usize = 6;
+const NARROW_COLUMNS_MAX: usize = 5;
 /// Up to this number, the points of two keys also stand side by side.
 const SIDE_BY_SIDE_MAX: usize = 8;
 

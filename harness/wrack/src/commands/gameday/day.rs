@@ -31,15 +31,16 @@ pub fn run(designs: &Catalogue, run: &cli::GamedayRun) -> Result<Exit, Failure> 
     let designs = &with_engine(designs, run.on.engine)?;
     let (page, format) = (&run.page, run.format);
     let paths = std::slice::from_ref(&page.playlist);
-    let placement = Placement::new(designs, &run.running, paths, &page.out)?;
+    let mut placement = Placement::new(designs, &run.running, paths, &page.out)?;
     let mut playlist =
         read_for(designs, &files::one(&page.playlist, &designs.names())?, placement.given())?;
+    // The team may see the terminal.
+    let is_secret = playlist.steps.iter().any(|step| step.hidden);
+    placement.is_secret = is_secret;
     let steps = playlist.steps.iter_mut();
     let placed = steps.map(|step| place_remedies(&placement, designs, step)).collect();
     let designs = &place(&placement, designs, &mut playlist)?;
     let day = new_day(&playlist, run);
-    // The team may see the terminal.
-    let is_secret = playlist.steps.iter().any(|step| step.hidden);
     let work = Work::begin(Terms { is_secret, ..Terms::default() });
     let (runs, remedies) = Default::default();
     let mut day = DayRun { designs, placed, page, format, work, day, runs, remedies };

@@ -29,6 +29,8 @@ pub struct Placement<'a> {
     paths: &'a [PathBuf],
     /// The output folder.
     out: &'a Path,
+    /// Whether the terminal must not reveal the faults of the scenarios.
+    pub is_secret: bool,
 }
 
 impl<'a> Placement<'a> {
@@ -41,7 +43,7 @@ impl<'a> Placement<'a> {
         paths: &'a [PathBuf],
         out: &'a Path,
     ) -> Result<Self, Failure> {
-        let mut placement = Self { subject: None, running, paths, out };
+        let mut placement = Self { subject: None, running, paths, out, is_secret: false };
         if let Some(path) = &running.system {
             let subject = placement.subject_of(description::read(path, &[], designs)?)?;
             if isolates_command(&subject) {
@@ -144,7 +146,14 @@ impl<'a> Placement<'a> {
             isolate(if self.subject.is_some() { &[] } else { self.paths })?;
         }
         let left_out: BTreeSet<_> = subjects().flat_map(|subject| &subject.left_out).collect();
-        left_out.iter().for_each(|what| files::print_once(format_args!("left out: {what}")));
+        for what in left_out {
+            let what = if self.is_secret {
+                "parts of the scenarios, which the report names"
+            } else {
+                what
+            };
+            files::print_once(format_args!("left out: {what}"));
+        }
         for line in fitted.iter().flat_map(Scenario::outranked_overrides) {
             files::print_once(format_args!("warning: {line}"));
         }

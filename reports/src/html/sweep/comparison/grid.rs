@@ -120,7 +120,7 @@ fn figure(point: &Point, name: &str) -> Cell {
     };
     let (missed, unknown) = metric.objective.as_ref().map_or((0, 0), |it| (it.missed, it.unknown));
     let counted =
-        |word, seeds| (seeds > 0).then(|| format!("{word} in {seeds} of {}", point.seeds));
+        |word, seeds| (seeds > 0).then(|| format!("{word} {seeds}/{}", point.seeds));
     let details = [
         Some(figures::band(&all)).filter(|band| *band != figures::median(&all)),
         figures::partial(metric, point.seeds),
@@ -140,14 +140,16 @@ fn shaded(comparison: &Comparison, name: &str) -> Vec<Cell> {
     let Some(ranking) = words::ranking(comparison, name) else { return cells };
     let median = |index: usize| {
         let all = comparison.points[index].metric(name).and_then(|metric| metric.distribution);
-        all.map_or(0, |all| u128::from(all.cost(all.median).number))
+        all.map_or(0, |all| all.cost(all.median).number)
     };
     let distance = |index: &usize| median(*index).abs_diff(median(ranking.best));
-    // The strongest shade needs about twice the best cost, so that small differences look small.
-    let farthest = ranking.worse.iter().map(distance).fold(median(ranking.best), u128::max);
+    let farthest = ranking.worse.iter().map(distance).max().unwrap_or(0);
+    // Shades follow the factor over the best cost. The strongest needs about 2, so that small differences look small.
+    let base = Some(median(ranking.best)).filter(|cost| *cost > 0).unwrap_or(farthest.max(1));
+    let logarithm = |distance: u64| libm::log1p(distance as f64 / base as f64);
     for index in &ranking.worse {
-        cells[*index].class =
-            SHADES[(distance(index) * SHADES.len() as u128 / (farthest + 1)) as usize];
+        let strength = logarithm(distance(index)) / logarithm(farthest.max(base));
+        cells[*index].class = SHADES[(strength * (SHADES.len() - 1) as f64).round() as usize];
     }
     cells
 }
