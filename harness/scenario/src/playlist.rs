@@ -119,11 +119,16 @@ pub struct Signal {
 }
 
 impl Signal {
-    /// Whether it announces a miss of the objective with this name. An alert implies that the error budget is spent.
+    /// Whether it announces a miss of the objective with this name. Alerts, the error budget and the availability
+    /// count the same failures, so each announces the others.
     pub fn allows_miss(&self, objective: &str) -> bool {
+        let counts_failures = |name| [ERROR_BUDGET, "availability"].contains(&metric_of(name));
         match &self.sign {
+            Sign::Slo(name) if metric_of(name) != metric_of(objective) => {
+                counts_failures(name) && counts_failures(objective)
+            }
             Sign::Slo(name) => name == objective || name == metric_of(objective),
-            Sign::Alert(_) => objective == ERROR_BUDGET,
+            Sign::Alert(_) => counts_failures(objective),
             _ => false,
         }
     }
@@ -360,7 +365,7 @@ fn alerting(item: &Item, scenario: Option<&Scenario>) -> Result<(), ParseError> 
     match scenario {
         Some(scenario) if scenario.alert.is_none() => {
             let title = format!("`{}` has no `[alert]` section", scenario.name);
-            let mistake = ParseError::new(item.span(), title, "can never fire");
+            let mistake = ParseError::new(item.span(), title, "a signal needs it");
             Err(mistake.help("add an `[alert]` section with an `objective` to the scenario"))
         }
         _ => Ok(()),

@@ -26,7 +26,13 @@ pub fn shown(sign: &Sign, within_ns: Option<u64>, run: &Run) -> Option<Option<u6
                 within_ns.is_none_or(|within| after.is_some_and(|after| after <= within))
             };
             let fired = fired.filter(|alert| in_time(alert.detected_after_ns));
-            fired.filter_map(|alert| alert.fired_ns).min().map(Some)
+            // An alert that fired before the first fault has not detected it in any time.
+            let fault_ns = within_ns.and(run.faults.iter().filter_map(|it| it.injected_ns).min());
+            fired
+                .filter_map(|alert| alert.fired_ns)
+                .filter(|ns| Some(*ns) >= fault_ns)
+                .min()
+                .map(Some)
         }
         Sign::Standing(_) | Sign::People(_) => None,
     }

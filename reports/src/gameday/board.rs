@@ -66,7 +66,8 @@ fn notes(
         "Clients send less while they wait, so errors and latency understate an outage.";
     let notes = [
         Some(format!(
-            "Each value covers {}. A number after a role is its term or epoch.",
+            "Each value covers {}. A number after a role is its term or epoch. A node that does not run is down. \
+             An alert of the error budget goes on for minutes after the last error.",
             axis::time(intervals.length_ns)
         )),
         clients.is_empty().then(|| "No operation was recorded.".into()),

@@ -1,5 +1,7 @@
 //! The events of a post-mortem, with the signals that monitoring would have shown.
 
+use std::collections::BTreeMap;
+
 use wrack_history::{Fact, Run};
 use wrack_plain_text::members;
 use wrack_plain_text::order::{self, Entry};
@@ -34,7 +36,10 @@ pub(super) fn events(context: &RunContext<'_>) -> (Vec<Event>, usize) {
     faults(context, &mut rows);
     anomalies(context.run, &mut rows);
     healed(context.run, &mut rows);
-    rows.extend(signals::seen(context).into_iter().map(saw));
+    // Alerts resolve after the run only if the service is assumed to work again.
+    let has_recovered = never_restarted(context.run).is_empty();
+    let is_shown = |signal: &Signal| has_recovered || signal.ns <= context.run.phases.end_ns;
+    rows.extend(signals::seen(context).into_iter().filter(is_shown).map(saw));
     nodes(context.run, &mut rows);
     let left_out = rows.len().saturating_sub(EVENTS_MAX);
     rows.truncate(EVENTS_MAX);
@@ -45,9 +50,20 @@ pub(super) fn events(context: &RunContext<'_>) -> (Vec<Event>, usize) {
 fn healed(run: &Run, rows: &mut Vec<Event>) {
     let heal_ns = run.phases.heal_ns;
     if heal_ns > 0 {
-        let words = "all faults are healed; clients continue".into();
+        let words = match &never_restarted(run)[..] {
+            [] => "all faults are healed; clients continue".into(),
+            down => format!("the fault phase ends; still down at the end: {}", text::list(down)),
+        };
         rows.push(happened(heal_ns, "node", "phase", words));
     }
+}
+
+fn never_restarted(run: &Run) -> Vec<String> {
+    let changes =
+        run.facts.iter().filter(|one| matches!(one.fact, Fact::Booted { .. } | Fact::Crashed));
+    let mut last = BTreeMap::from_iter(changes.map(|one| (one.node, &one.fact)));
+    last.retain(|_, fact| matches!(fact, Fact::Crashed));
+    last.into_keys().map(|node| text::node(run, node)).collect()
 }
 
 fn happened(ns: u64, kind: &'static str, word: &'static str, text: String) -> Event {
@@ -73,6 +89,10 @@ fn faults(context: &RunContext<'_>, rows: &mut Vec<Event>) {
 
 fn nodes(run: &Run, rows: &mut Vec<Event>) {
     let changes = run.facts.iter().filter(|one| fact::is_change(&one.fact));
+    // Wrack itself pauses the clients that make the final reads.
+    let servers = run.nodes.len().saturating_sub(run.clients as usize);
+    let changes =
+        changes.filter(|one| usize::from(one.node) < servers || one.ns < run.phases.quiet_end_ns);
     for entry in order::merge(changes, &run.events) {
         match entry {
             Entry::Event(event) => {

@@ -1,9 +1,10 @@
 //! The figures of an incident: time to detect, time to recover, and the budget spent.
 //!
 //! Alerts, budget and recovery are those of the run. The metric `recovery` begins at the heal, so it is 0 after a failover
-//! and for an incident of lag. The time to recover therefore lasts from the first fault until the last symptom.
+//! and for an incident of lag. The time to recover therefore lasts from the fault until the last symptom.
 
 use askama::Template;
+use wrack_history::duration::SECOND;
 use wrack_history::served::{
     Demand, Pacing, availability, due, longest_recovery, time_without_service,
 };
@@ -16,6 +17,8 @@ use super::symptoms::{self, Symptom};
 use crate::text;
 
 pub(super) const TIME_TO_RECOVER: &str = "Time to recover";
+/// A fault that was healed this long before the first symptom has not begun the incident, if a later one can have.
+const HARMLESS_AFTER_NS: u64 = 5 * SECOND;
 const BUDGET: &str = "error-budget";
 const NO_ALERT: &str = "the scenario has no [alert]";
 
@@ -33,8 +36,9 @@ pub(super) struct Figure {
 impl Figures {
     pub fn of(run: &Run, dashboard: &Dashboard) -> Self {
         let symptoms = symptoms::all(run, dashboard);
+        let start_ns = start_ns(run, &symptoms);
         Self(vec![
-            ("Time to detect", time_to_detect(run, dashboard)),
+            ("Time to detect", time_to_detect(run, dashboard, start_ns)),
             (TIME_TO_RECOVER, time_to_recover(run, &symptoms)),
             ("Error budget spent", budget(run)),
             ("First symptom", first_symptom(run, &symptoms)),
@@ -54,20 +58,37 @@ fn first_fault_ns(run: &Run) -> Option<u64> {
     run.faults.iter().filter_map(|fault| fault.injected_ns).min()
 }
 
+/// When the incident began: with the first fault that did not pass without a symptom.
+fn start_ns(run: &Run, all: &[Symptom]) -> Option<u64> {
+    let Some(shown_ns) = all.iter().map(|one| one.from_ns).min() else {
+        return first_fault_ns(run);
+    };
+    let recent = run.faults.iter().filter(|fault| {
+        let healed_ns = fault.healed_ns.filter(|ns| Some(*ns) > fault.injected_ns);
+        healed_ns.is_none_or(|ns| ns + HARMLESS_AFTER_NS > shown_ns)
+    });
+    let start_ns = recent.filter_map(|fault| fault.injected_ns).filter(|ns| *ns <= shown_ns).min();
+    start_ns.or_else(|| first_fault_ns(run))
+}
+
 /// Without a page or a ticket, a chart that passes its limit detects the incident.
-fn time_to_detect(run: &Run, dashboard: &Dashboard) -> Figure {
-    let alert = first_alert(run);
+fn time_to_detect(run: &Run, dashboard: &Dashboard, start_ns: Option<u64>) -> Figure {
+    let alert = first_alert(run, start_ns);
     let is_silent = alerts::of(run).iter().all(|alert| alert.fired_ns.is_none());
-    let Some(fault_ns) = first_fault_ns(run).filter(|_| is_silent) else { return alert };
+    let Some(fault_ns) = start_ns.filter(|_| is_silent) else { return alert };
     let later = symptoms::above_limits(dashboard).filter(|one| one.from_ns > fault_ns);
     let Some(first) = later.min_by_key(|one| one.from_ns) else { return alert };
-    let note =
-        format!("from the first fault until the dashboard shows {}; {}", first.words, alert.note);
+    let note = format!(
+        "from the fault at {} until the dashboard shows {}; {}",
+        time(fault_ns),
+        first.words,
+        alert.note
+    );
     Figure::new(time(first.from_ns - fault_ns), note)
 }
 
 /// The time until the first page, or until the first ticket if no page fires.
-fn first_alert(run: &Run) -> Figure {
+fn first_alert(run: &Run, start_ns: Option<u64>) -> Figure {
     let all = alerts::of(run);
     if all.is_empty() {
         let budget = run.slos.iter().find(|slo| slo.name == BUDGET);
@@ -80,14 +101,17 @@ fn first_alert(run: &Run) -> Figure {
     };
     let fired = all.iter().filter_map(|alert| Some((alert.fired_ns?, alert)));
     let Some((ns, alert)) = fired.min_by_key(|(ns, alert)| (alert.severity != "page", *ns)) else {
-        return Figure::new("never detected", format!("no page or ticket fired{source}"));
+        let word = if start_ns.is_some() { "never detected" } else { "no alert" };
+        return Figure::new(word, format!("no page or ticket fired{source}"));
     };
     let what = format!("the {} at {}", alert.severity, text::moment(ns));
-    match (alert.detected_after_ns, first_fault_ns(run)) {
-        (Some(after_ns @ 1..), first_ns) if first_ns.is_none_or(|first_ns| first_ns <= ns) => {
-            let start = if first_ns.is_some() { "fault" } else { "error" };
-            let note = format!("from the first {start} until {what}{source}");
-            Figure::new(time(after_ns), note)
+    match (start_ns, alert.detected_after_ns) {
+        (Some(start_ns), _) if start_ns < ns => Figure::new(
+            time(ns - start_ns),
+            format!("from the fault at {} until {what}{source}", time(start_ns)),
+        ),
+        (None, Some(after_ns @ 1..)) => {
+            Figure::new(time(after_ns), format!("from the first error until {what}{source}"))
         }
         _ => Figure::new("unknown", format!("{what} fired before any fault{source}")),
     }
@@ -143,9 +167,9 @@ fn no_symptom() -> Figure {
 
 fn first_symptom(run: &Run, all: &[Symptom]) -> Figure {
     let Some(first) = all.iter().min_by_key(|one| one.from_ns) else { return no_symptom() };
-    let distance = first_fault_ns(run).map(|ns| {
+    let distance = start_ns(run, all).map(|ns| {
         let side = if first.from_ns > ns { "after" } else { "before" };
-        format!(", {} {side} the first fault", time(first.from_ns.abs_diff(ns)))
+        format!(", {} {side} the fault", time(first.from_ns.abs_diff(ns)))
     });
     let note = format!("{}{}", first.words, distance.unwrap_or_default());
     Figure::new(format!("at {}", time(first.from_ns)), note)
@@ -156,7 +180,7 @@ fn time_to_recover(run: &Run, all: &[Symptom]) -> Figure {
     let Some(Symptom { from_ns, to_ns, lasts, words }) = last else { return no_symptom() };
     let end = format!("the last symptom at {}: {words}", time(*to_ns));
     let damage = if run.verdict == Verdict::Invalid { "; a guarantee was violated" } else { "" };
-    match first_fault_ns(run).filter(|ns| ns <= to_ns) {
+    match start_ns(run, all).filter(|ns| ns <= to_ns) {
         None => Figure::new("unknown", format!("no fault precedes {end}")),
         Some(ns) if ns > *from_ns => {
             let value =
@@ -166,9 +190,10 @@ fn time_to_recover(run: &Run, all: &[Symptom]) -> Figure {
         Some(_) if *lasts => {
             Figure::new("never recovered", format!("{words} at the end of the load"))
         }
-        Some(ns) => {
-            Figure::new(time(to_ns - ns), format!("from the first fault until {end}{damage}"))
-        }
+        Some(ns) => Figure::new(
+            time(to_ns - ns),
+            format!("from the fault at {} until {end}{damage}", time(ns)),
+        ),
     }
 }
 

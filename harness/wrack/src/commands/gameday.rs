@@ -137,6 +137,12 @@ fn write_step_pages(
         let with_answer = wrack_reports::gameday_facilitator(playlist, index, done, runs);
         write(GamedayReader::Facilitator, with_answer)?;
     }
+    for reader in [GamedayReader::Team, GamedayReader::Facilitator] {
+        let further = (day.steps.len() + 1..).map(|number| out.join(reader.file(number)));
+        for path in further.take_while(|path| path.is_file()) {
+            std::fs::remove_file(&path).map_err(|error| Failure::file(path.display(), error))?;
+        }
+    }
     Ok(())
 }
 

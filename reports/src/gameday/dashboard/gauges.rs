@@ -63,7 +63,7 @@ pub(super) fn of_nodes(run: &Run, intervals: Intervals) -> Vec<Chart> {
     let applied = applied.into_iter().map(Line::without_leading_zeros).collect();
     let hits = lines(run, intervals, Gauge::CacheHits, "hits");
     let mut charts = vec![
-        Chart::new("Changes applied", "by node", Quantity::Rate, applied),
+        Chart::new("Changes applied", "without copies", Quantity::Rate, applied),
         Chart::new("Cache hits", "of reads at a cache", Quantity::PerMillion, hits),
     ];
     charts.extend(COUNTERS.map(|(incident, title)| {

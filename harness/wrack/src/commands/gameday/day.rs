@@ -4,10 +4,11 @@ use std::path::Path;
 
 use serde::Serialize;
 use wrack_history::gameday::{
-    CheckDone, GAMEDAY_FORMAT, GameDay, Part, Standing, StepDone, StopWatched, Stopped,
+    CheckDone, GAMEDAY_FORMAT, GameDay, Part, Sign, Standing, StepDone, StopWatched, Stopped,
 };
 use wrack_history::{Run, shell};
 use wrack_plain_text::headline;
+use wrack_plain_text::text::moment;
 use wrack_reports::{GamedayReader, RemedyRun, StepRuns};
 use wrack_runner::{Catalogue, engines};
 use wrack_scenario::{Plan, Playlist, Signal, Step};
@@ -271,7 +272,15 @@ impl DayRun<'_> {
                     format!("        seen: {what}, in {} of {} seeds", signal.seeds, done.seeds)
                 }
                 _ => {
-                    format!("        NOT SEEN: {what}, in {} of {} seeds", signal.seeds, done.seeds)
+                    let alike = done
+                        .alerts
+                        .iter()
+                        .filter(|it| signal.sign == Sign::Alert(it.severity.as_str().into()));
+                    let fired = alike.filter_map(|alert| alert.fired_ns).min();
+                    let fired =
+                        fired.map(|ns| format!("; in the run shown, it fired at {}", moment(ns)));
+                    let (seen, fired) = (signal.seeds, fired.unwrap_or_default());
+                    format!("        NOT SEEN: {what}, in {seen} of {} seeds{fired}", done.seeds)
                 }
             })?;
         }

@@ -78,5 +78,11 @@ fn without_misses(run: &mut Run, announced: &[String]) -> Outcome {
 /// The part of a run that signals and stop conditions need.
 fn reduced(run: &Run) -> Run {
     let (judgements, slos) = (run.judgements.clone(), run.slos.clone());
-    Run { judgements, slos, alerts: run.alerts.clone(), ..Run::default() }
+    Run {
+        judgements,
+        slos,
+        faults: run.faults.clone(),
+        alerts: run.alerts.clone(),
+        ..Run::default()
+    }
 }

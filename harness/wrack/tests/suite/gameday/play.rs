@@ -72,6 +72,11 @@ fn a_miss_is_as_expected_only_if_a_signal_announces_it() {
     assert!(!go("run", &path, &[]).exits(0).out.contains("case"));
     assert!(!left(&path, "report.html").to_lowercase().contains("not as expected"));
     let strict = format!("{OUTAGE}slo = [{{ metric = \"availability\", at_least = \"99%\" }}]");
+    for signal in [PAGE_SIGNAL, "[[step.signal]]\nslo = \"availability\""] {
+        let (_folder, path) = hidden(&strict, signal);
+        go("run", &path, &[]).exits(0);
+    }
+    let strict = format!("{OUTAGE}slo = [{{ metric = \"failover-time\", at_most = \"1s\" }}]");
     let lenient = LAG.replace("\"2s\"", "\"20s\"");
     for (scenario, signal) in [(LAG, ""), (&strict, PAGE_SIGNAL), (&lenient, LAG_SIGNAL)] {
         let (_folder, path) = hidden(scenario, signal);
@@ -106,6 +111,22 @@ fn what_did_not_happen_has_no_number() {
     let figures = ["Time to detect", "Time to recover", "Recovery after the heal"]
         .map(|it| figure(&page, it));
     assert_eq!(figures, ["never detected", "never recovered", "unknown"]);
+    assert!(page.contains("still down at the end: orders") && !page.contains("reader is paused"));
+}
+
+#[test]
+fn a_page_before_the_fault_has_not_detected_it() {
+    let noisy = OUTAGE.replace("\"99.99%\"", "\"99.99%\", baseline_errors = \"1%\"");
+    let (_folder, path) = hidden(&noisy, &format!("{PAGE_SIGNAL}\nwithin = \"10s\""));
+    go("run", &path, &[]).exits(1).prints("NOT SEEN").prints("it fired at 0.0");
+}
+
+#[test]
+fn a_fault_without_a_symptom_does_not_begin_the_incident() {
+    let faults = "at = '8s', for = '4s' }, { kind = 'relay-down', at = '1s', for = '1s'";
+    let outage = OUTAGE.replace("at = \"4s\", for = \"8s\"", faults);
+    let (_folder, path) = hidden(&outage, "[[step.signal]]\nslo = \"error-budget\"");
+    is_near(figure(&postmortem(&path), "Time to recover"), 4.05, 0.1);
 }
 
 #[test]

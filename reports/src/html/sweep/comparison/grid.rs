@@ -119,8 +119,7 @@ fn figure(point: &Point, name: &str) -> Cell {
         return Cell { details: vec!["no figure".into()], ..Cell::default() };
     };
     let (missed, unknown) = metric.objective.as_ref().map_or((0, 0), |it| (it.missed, it.unknown));
-    let counted =
-        |word, seeds| (seeds > 0).then(|| format!("{word} {seeds}/{}", point.seeds));
+    let counted = |word, seeds| (seeds > 0).then(|| format!("{word} {seeds}/{}", point.seeds));
     let details = [
         Some(figures::band(&all)).filter(|band| *band != figures::median(&all)),
         figures::partial(metric, point.seeds),
