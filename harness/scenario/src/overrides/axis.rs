@@ -63,7 +63,9 @@ impl FromStr for Axis {
     fn from_str(argument: &str) -> Result<Self, String> {
         let expected = "expected KEY=VALUE, such as design.lease=5s or fault.0.for=10s";
         let (key, list) = argument.split_once('=').ok_or(expected)?;
-        match &listed(&format!("set = [{{ {key} = 0 }}]"))[..] {
+        let text = format!("set = [{{ {key} = 0 }}]");
+        DeTable::parse(&text).map_err(|_| expected)?;
+        match &listed(&text)[..] {
             [Override { path, .. }] => Ok(Self::new(path, values(path, list)?)),
             _ => Err(expected.into()),
         }

@@ -196,7 +196,8 @@ fn figures_that_flatter_a_point_get_a_note_or_are_left_out() {
 
 #[test]
 fn a_comparison_says_where_a_guarantee_begins_to_break() {
-    let sweep = "sweep case.toml --set variant=blind_rmw --set workload.clients=8,1,6 --seeds 0..2";
+    let sweep = "sweep case.toml --set variant=blind_rmw --set workload.clients=8,1,6 --seeds 0..2 \
+                 --set workload.sessions=1 --set minimum={reads=1,ok_operations=1,overlapping_pairs=0}";
     let beginning = "linearizable breaks at 2 of 3 points, beginning at workload.clients = 6 (2 of 2 seeds, none at 1)";
     Project::with("").run(sweep).exits(0).prints(beginning);
 }
