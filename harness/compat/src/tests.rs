@@ -117,6 +117,7 @@ fn a_program_whose_line_looks_like_one_of_wrack_stays_its_author() {
         change: DiskChange::Creation,
         files: vec!["wal".into()],
         reason: LossReason::NoSync,
+        read: None,
     };
     let picture = Picture {
         logs: vec![

@@ -13,7 +13,9 @@ use smol_str::SmolStr;
 
 use crate::NodeIndex;
 use crate::stack::{FaultBacktrace, Passed};
-pub use disk::{Damage, DiskChange, FileLength, LossReason, LostChange, SyncOutcome};
+pub use disk::{
+    Damage, DiskChange, FileAccess, FileLength, LaterRead, LossReason, LostChange, SyncOutcome,
+};
 pub use log::{HttpAction, HttpFault, LogEntry, LogLine, Stall};
 pub use member::{Exit, ExitStatus, MemberEvent, refusing};
 pub use monitored::{Assertion, ErrorClass, Errors, Mention, Row, Sampled, Settling};

@@ -108,7 +108,7 @@ impl Rewrite for Damage {
 
 impl Rewrite for LostChange {
     fn rewrite(&mut self, change: Change<'_>) {
-        let Self { ns: _, change: _, files, reason: _ } = self;
+        let Self { ns: _, change: _, files, reason: _, read: _ } = self;
         files.rewrite(change);
     }
 }

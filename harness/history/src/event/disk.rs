@@ -57,6 +57,34 @@ pub struct LostChange {
     pub files: Vec<SmolStr>,
     /// Why it was not durable.
     pub reason: LossReason,
+    /// How the member came upon the loss afterwards. `None` if it never did, or replaced the file first.
+    #[serde(default)]
+    pub read: Option<LaterRead>,
+}
+
+/// The most direct access of a member to a file that a power failure has changed, and the first one of its kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LaterRead {
+    /// Nanoseconds since the run began.
+    pub ns: u64,
+    /// What the member did.
+    pub access: FileAccess,
+}
+
+/// How a program learns about a file. A later variant is stronger evidence that it depends on the file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum FileAccess {
+    /// It lists the folder in which a name has changed.
+    Listed,
+    /// It finds the file by its name, or opens it for reading, and reads nothing.
+    Found,
+    /// It maps the file into its memory. Whether it then loads or only stores is unknown.
+    Mapped,
+    /// It looks for the file in vain.
+    Missed,
+    /// It reads the file, which may be empty.
+    Read,
 }
 
 /// What a program does to its files.

@@ -126,7 +126,7 @@ impl LossDescriber<'_> {
         let files = entries.iter().map(|entry| self.entry(entry)).collect();
         let attempt = entries.iter().find_map(|entry| self.attempt(entry.folder, at));
         let reason = attempt.unwrap_or(LossReason::NoSync);
-        (at.tick, LostChange { ns: at.ns, change, files, reason })
+        (at.tick, LostChange { ns: at.ns, change, files, reason, read: None })
     }
 
     fn of_contents(
@@ -144,7 +144,10 @@ impl LossDescriber<'_> {
                 }
                 _ => self.attempt(inode, at).unwrap_or(LossReason::NoSync),
             };
-            Some((at.tick, LostChange { ns: at.ns, change, files: vec![name.into()], reason }))
+            Some((
+                at.tick,
+                LostChange { ns: at.ns, change, files: vec![name.into()], reason, read: None },
+            ))
         };
         let [before, after] = lost.lengths;
         let length = FileLength { before, after };
