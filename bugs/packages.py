@@ -12,6 +12,8 @@ import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "wrack-bugs"
+
 
 class Failure(Exception):
     """The benchmark cannot go on. The text says why."""

@@ -4,8 +4,6 @@ Words after `--` go to `wrack sweep`.
 """
 
 import argparse
-import os
-import shutil
 import signal
 import sys
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -14,13 +12,12 @@ from threading import Event
 
 import known
 from known import Bug, Subject
-from packages import Failure, install
-from search import SEEDS, Outcome, Search
+from packages import CACHE, Failure, install
+from search import SEEDS, Outcome, Search, program
 from table import Row, effort, table
 
 
 def parse(words: list[str]) -> argparse.Namespace:
-    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "wrack-bugs"
     parser = argparse.ArgumentParser(description=__doc__)
 
     def option(name: str, default: object, meaning: str) -> None:
@@ -36,7 +33,7 @@ def parse(words: list[str]) -> argparse.Namespace:
     option("--control-budget", 300.0, "the same for each control; 0 leaves them out")
     option("--jobs", 1, "searches side by side")
     option("--results", Path("wrack-bugs"), "folder of finished searches")
-    option("--cache", cache, "folder of packages")
+    option("--cache", CACHE, "folder of packages")
     option("--list", known.HERE / "list.toml", "the list of bugs")
     end = words.index("--") if "--" in words else len(words)
     options = parser.parse_intermixed_args(words[:end])
@@ -65,9 +62,7 @@ def install_all(bugs: list[Bug], cache: Path) -> dict[Subject, Path]:
 
 
 def measure(bugs: list[Bug], options: argparse.Namespace, stop: Event) -> list[Row]:
-    wrack = shutil.which(options.wrack)
-    if not wrack:
-        raise Failure(f"there is no program {options.wrack}: install Wrack, or give --wrack FILE")
+    wrack = program(options.wrack)
     folders = install_all(bugs, options.cache)
     # From here on, a signal lets the sweeps end in order.
     for number in (signal.SIGINT, signal.SIGTERM):
@@ -79,7 +74,7 @@ def measure(bugs: list[Bug], options: argparse.Namespace, stop: Event) -> list[R
         is_control = subject is bug.control
         name = f"{bug.name}/{'control' if is_control else 'search'}-{seed}"
         outcome = Search(
-            wrack=Path(wrack).absolute(),
+            wrack=wrack,
             flags=options.flags,
             system=subject.system,
             packages=folders[subject],

@@ -11,12 +11,14 @@ from pathlib import Path
 from threading import Event
 from typing import Any
 
-from packages import environment
+from packages import Failure, environment
 from processor import Meter
 
 # The ranges of two searches begin this far apart.
 SEEDS = 10_000
 SAMPLE_S = 0.1
+# What a sweep leaves in its folder.
+OUTPUT, RUNS = "output.txt", "sweep/runs.jsonl"
 
 
 @dataclass
@@ -74,19 +76,9 @@ class Search:
 
     def run(self, stop: Event) -> Outcome:
         seeds = f"{self.first_seed}..{self.first_seed + SEEDS}"
-        words = [str(self.wrack), "sweep", "--system", str(self.system), "--time", "virtual"]
-        words += ["--seeds", seeds, "--jobs", "1", "--out", "sweep", *self.flags]
-        log = self.folder / "output.txt"
-        with log.open("w") as output:
-            sweep = subprocess.Popen(
-                words,
-                cwd=self.folder,
-                env=environment(self.packages),
-                stdin=subprocess.DEVNULL,
-                stdout=output,
-                stderr=output,
-                start_new_session=True,
-            )
+        flags = ("--seeds", seeds, *self.flags)
+        sweep = start(self.wrack, self.system, flags, self.packages, self.folder)
+        log = self.folder / OUTPUT
         try:
             outcome = self.watch(sweep, stop)
         finally:
@@ -98,7 +90,7 @@ class Search:
 
     def watch(self, sweep: subprocess.Popen[bytes], stop: Event) -> Outcome:
         outcome, meter = Outcome(), Meter(sweep.pid)
-        runs, position = self.folder / "sweep/runs.jsonl", 0
+        runs, position = self.folder / RUNS, 0
         while not stop.wait(SAMPLE_S):
             outcome.cpu_s = meter.seconds()
             if outcome.cpu_s >= self.budget_s:
@@ -110,6 +102,28 @@ class Search:
             if outcome.code or has_ended:
                 break
         return outcome
+
+
+def program(name: str) -> Path:
+    if not (wrack := shutil.which(name)):
+        raise Failure(f"there is no program {name}: install Wrack, or give --wrack FILE")
+    return Path(wrack).absolute()
+
+
+def start(
+    wrack: Path, system: Path, flags: tuple[str, ...], packages: Path, folder: Path
+) -> subprocess.Popen[bytes]:
+    words = [str(wrack), "sweep", "--system", str(system), "--time", "virtual"]
+    with (folder / OUTPUT).open("w") as output:
+        return subprocess.Popen(
+            [*words, "--jobs", "1", "--out", "sweep", *flags],
+            cwd=folder,
+            env=environment(packages),
+            stdin=subprocess.DEVNULL,
+            stdout=output,
+            stderr=output,
+            start_new_session=True,
+        )
 
 
 def complete_lines(file: Path, position: int) -> list[bytes]:

@@ -41,9 +41,13 @@ def of_control(outcome: Outcome) -> str:
     return f"{'no anomaly' if outcome.runs > outcome.unknown else '**unknown**'}: {effort(outcome)}"
 
 
+def markdown(head: list[str], rows: list[list[str]]) -> str:
+    lines = [head, ["---"] * len(head), *rows]
+    return "".join(f"| {' | '.join(cells)} |\n" for cells in lines)
+
+
 def table(rows: list[Row], first_seeds: list[int]) -> str:
     head = ["bug", *(f"from seed {seed}" for seed in first_seeds), "other anomalies", "control"]
-    lines = [head, ["---"] * len(head), *(row.cells() for row in rows)]
     found = sum(row.is_found() for row in rows)
     total = f"Found in more than half of their searches: {found} of {len(rows)}."
-    return "".join(f"| {' | '.join(cells)} |\n" for cells in lines) + f"\n{total}\n"
+    return markdown(head, [row.cells() for row in rows]) + f"\n{total}\n"
