@@ -1,6 +1,9 @@
 //! Sends the connections that other members open to a member to one port of its host, as `REDIRECT` of Linux would.
 //!
 //! The switch changes the port in each segment of such a connection, on its way in and on its way back.
+//!
+//! The relay at that port reaches the member through a hairpin: it connects to the address of the caller, and the switch returns
+//! these segments to the host with their addresses swapped. So the member sees the caller's address and port.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -17,6 +20,16 @@ const FROM_PORT: usize = 0;
 const TO_PORT: usize = 2;
 const CHECKSUM: usize = 16;
 
+/// The offset in a frame of the addresses of its sender and its receiver.
+const ADDRESSES: usize = PREAMBLE + ETHERNET + 12;
+
+/// A frame between a relay and its member.
+pub(crate) struct Hairpinned {
+    pub frame: Vec<u8>,
+    pub caller: Ipv4Addr,
+    pub is_for_member: bool,
+}
+
 /// The diversions of all hosts, by their addresses.
 #[derive(Default)]
 pub(crate) struct Diversions(pub BTreeMap<Ipv4Addr, Diversion>);
@@ -28,6 +41,8 @@ pub(crate) struct Diversion {
     sockets: Vec<File>,
     /// The port that each caller has asked for.
     pub meant: BTreeMap<SocketAddrV4, u16>,
+    /// For what a port of the host sends to a caller, the port of the host that gets it instead, and whether that is the member's.
+    hairpins: BTreeMap<(u16, SocketAddrV4), (u16, bool)>,
 }
 
 impl Diversion {
@@ -35,33 +50,38 @@ impl Diversion {
     pub fn new(port: u16, callers: Vec<Ipv4Addr>) -> io::Result<Self> {
         let mut sockets = vec![File::open("/proc/thread-self/net/tcp")?];
         sockets.extend(File::open("/proc/thread-self/net/tcp6"));
-        Ok(Self { port, callers, sockets, meant: BTreeMap::new() })
+        Ok(Self { port, callers, sockets, meant: BTreeMap::new(), hairpins: BTreeMap::new() })
     }
 
     /// Source: proc_net(5). Listening sockets come first, and have the state `0A`.
-    fn is_served(&self, port: u16) -> bool {
-        let port = format!(":{port:04X}");
+    fn is_served(&self, address: SocketAddrV4) -> bool {
+        // An address of IPv6 that includes one of IPv4 ends like that.
+        let endings = [0, u32::from_ne_bytes(address.ip().octets())]
+            .map(|ip| format!("{ip:08X}:{:04X}", address.port()));
+        let is_it = |own: &str| endings.iter().any(|ending| own.ends_with(ending));
         self.sockets.iter().any(|mut list| {
             let _ = list.rewind();
             // With a small buffer, the kernel does not go on to search for all connections.
             let lines = BufReader::with_capacity(64, list).lines().map_while(Result::ok).skip(1);
             let mut listening =
                 lines.take_while(|line| line.split_whitespace().nth(3) == Some("0A"));
-            listening
-                .any(|line| line.split_whitespace().nth(1).is_some_and(|own| own.ends_with(&port)))
+            listening.any(|line| line.split_whitespace().nth(1).is_some_and(is_it))
         })
     }
 
     /// Decides about a new connection. One that no program would accept is still refused.
-    fn open(&mut self, caller: SocketAddrV4, port: u16) {
+    fn open(&mut self, caller: SocketAddrV4, to: SocketAddrV4) {
+        let port = to.port();
         // A connection from the same port of the caller to another one may still be open.
-        if self.meant.get(&caller).is_some_and(|other| *other != port) {
+        let is_free = self.meant.get(&caller).is_none_or(|other| *other == port);
+        if is_free && self.callers.contains(caller.ip()) && self.is_served(to) {
+            self.meant.insert(caller, port);
             return;
         }
-        match self.callers.contains(caller.ip()) && self.is_served(port) {
-            true => self.meant.insert(caller, port),
-            false => self.meant.remove(&caller),
-        };
+        self.hairpins.remove(&(port, caller));
+        if is_free {
+            self.meant.remove(&caller);
+        }
     }
 }
 
@@ -71,12 +91,34 @@ impl Diversions {
         let Segment { at, from, to, flags } = Segment::of(frame)?;
         let diversion = self.0.get_mut(to.ip())?;
         if flags & (SYN | ACK) == SYN {
-            diversion.open(from, to.port());
+            diversion.open(from, to);
         }
         diversion.meant.get(&from).filter(|port| **port == to.port())?;
         let mut frame = frame.to_vec();
         set_port(&mut frame, at, (TO_PORT, diversion.port));
         Some(frame)
+    }
+
+    pub fn add_hairpin(&mut self, port: u16, [caller, member]: [SocketAddrV4; 2]) -> Option<()> {
+        let diversion = self.0.get_mut(member.ip()).filter(|one| one.port != member.port())?;
+        diversion.hairpins.extend([
+            ((port, caller), (member.port(), true)),
+            ((member.port(), caller), (port, false)),
+        ]);
+        Some(())
+    }
+
+    /// What returns to a host in the place of a frame that it has sent.
+    pub fn hairpin(&self, frame: &[u8]) -> Option<Hairpinned> {
+        let Segment { at, from, to, .. } = Segment::of(frame)?;
+        let diversion = self.0.get(from.ip())?;
+        let (port, is_for_member) = *diversion.hairpins.get(&(from.port(), to))?;
+        let mut frame = frame.to_vec();
+        // No checksum depends on the order of the addresses.
+        frame[ADDRESSES..][..8].rotate_left(4);
+        set_port(&mut frame, at, (FROM_PORT, to.port()));
+        set_port(&mut frame, at, (TO_PORT, port));
+        Some(Hairpinned { frame, caller: *to.ip(), is_for_member })
     }
 
     /// Changes a frame that a host has sent.

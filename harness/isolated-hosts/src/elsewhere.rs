@@ -91,6 +91,10 @@ impl Hosts {
         match self.0 {}
     }
 
+    pub fn hairpin(&self, _: u16, _: [SocketAddrV4; 2]) -> io::Result<()> {
+        match self.0 {}
+    }
+
     pub fn touched(&self, _: FaultHandle) -> u64 {
         match self.0 {}
     }

@@ -11,7 +11,7 @@ use wrack_sim::network::{FaultHandle, Network, Routed, RuleId, Stop};
 use wrack_sim::{MessageClass, NodeId};
 
 use crate::address::Plan;
-use crate::diversion::Diversions;
+use crate::diversion::{Diversions, Hairpinned};
 use crate::health::Health;
 use crate::port::PREAMBLE;
 use crate::reset;
@@ -41,6 +41,8 @@ pub(crate) struct Fabric {
     pub health: Health,
     pub is_over: bool,
     pub diversions: Diversions,
+    /// The frames between relays and their members, which are due at once.
+    pub hairpinned: Vec<(NodeId, Vec<u8>)>,
     pub tap: Option<Tap>,
     plan: Plan,
     flights: BinaryHeap<Reverse<Flight>>,
@@ -60,6 +62,7 @@ impl Fabric {
             health: Health::default(),
             is_over: false,
             diversions: Diversions::default(),
+            hairpinned: Vec::new(),
             tap: None,
             plan,
             flights: BinaryHeap::new(),
@@ -83,6 +86,9 @@ impl Fabric {
     /// Accepts a frame from a host, and writes the hardware address of the receiver into it.
     pub fn take(&mut self, from: NodeId, frame: &mut [u8], now_ns: u64) {
         self.health.frames += 1;
+        if let Some(hairpinned) = self.diversions.hairpin(frame) {
+            return self.send_back(from, frame, hairpinned);
+        }
         self.diversions.outward(frame);
         let address = frame.get(TO_ADDRESS..TO_ADDRESS + 4).and_then(|bytes| bytes.try_into().ok());
         let Some(address) = address.map(<[u8; 4]>::into) else { return };
@@ -96,6 +102,24 @@ impl Fabric {
             for to in self.plan.ids().filter(|to| *to != from) {
                 self.send((from, to), Arc::clone(&frame), now_ns);
             }
+        }
+    }
+
+    /// A cut of the caller's link stops these frames too, so that the member's own timers notice it.
+    fn send_back(&mut self, host: NodeId, sent: &[u8], hairpinned: Hairpinned) {
+        let Some(caller) = self.plan.host(hairpinned.caller) else { return };
+        let link = if hairpinned.is_for_member { (caller, host) } else { (host, caller) };
+        let class = self.class(link.0, link.1);
+        let frame = match self.network.stopped(link, || class) {
+            Some(Stop { rule, fault, is_held: false }) => {
+                self.touch(fault);
+                reset::answer(sent).filter(|_| self.refusing.contains(&rule))
+            }
+            _ => Some(hairpinned.frame),
+        };
+        if let Some(mut frame) = frame {
+            frame[TO_HARDWARE..TO_HARDWARE + 6].copy_from_slice(&Plan::hardware(host));
+            self.hairpinned.push((host, frame));
         }
     }
 

@@ -154,6 +154,14 @@ impl Hosts {
             .diversions(|all| all.0.get(&self.address(member))?.meant.get(&caller).copied())
     }
 
+    /// Turns the connection from this port of a diverted member to a caller into one from that caller to the member.
+    ///
+    /// Errors: no connections to that address of the member are diverted.
+    pub fn hairpin(&self, port: u16, [caller, member]: [SocketAddrV4; 2]) -> io::Result<()> {
+        let added = self.switch().diversions(|all| all.add_hairpin(port, [caller, member]));
+        added.ok_or(io::ErrorKind::ConnectionRefused.into())
+    }
+
     /// The number of frames that the fault has affected so far.
     pub fn touched(&self, fault: FaultHandle) -> u64 {
         self.switch().touched(fault)

@@ -44,6 +44,9 @@ impl Shared {
 
     /// Delivers all frames that are due.
     fn deliver(&self, fabric: &mut Fabric) {
+        for (to, frame) in fabric.hairpinned.drain(..) {
+            fabric.health.lost += u64::from(!self.ports[to.index()].send(&frame));
+        }
         while let Some((to, frame)) = fabric.due(self.now_ns()) {
             let diverted = fabric.diversions.inward(&frame);
             if !self.ports[to.index()].send(diverted.as_deref().unwrap_or(&frame)) {

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{io, thread};
 
+use tokio::net::TcpSocket;
 use wrack_driver::Transfer;
 use wrack_history::SmolStr;
 use wrack_history::event::EventKind;
@@ -84,6 +85,15 @@ pub(crate) trait Hosting: Send + Sync {
     /// The port to which a caller has opened a diverted connection, if that does not show it.
     fn meant_port(&self, _: NodeId, _caller: SocketAddr) -> Option<u16> {
         None
+    }
+
+    /// Binds a socket on the host of a diverted member so that the member takes it for a caller. Returns where it must connect.
+    fn bind_as_caller(
+        &self,
+        socket: &TcpSocket,
+        [caller, member]: [SocketAddr; 2],
+    ) -> io::Result<SocketAddr> {
+        socket.bind(caller).and(Ok(member))
     }
 
     /// Pauses or resumes a member. Returns false if that is left to a signal or a command.

@@ -3,15 +3,18 @@
 //! ```text
 //! caller ── link, with its faults ──▶ relay on the member's host ──▶ the member, at the port that the caller meant
 //! ```
-//! Bytes pass unchanged, and answers are not parsed. So streams and other protocols work as before.
+//! The member sees the address and the port of the caller. What no fault affects passes unchanged, in any protocol.
 
+mod callee;
 mod connection;
+mod end;
 mod faults;
-mod request;
+mod framing;
 
 use std::io::{self, PipeWriter, Write};
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
 use tokio::net::TcpListener;
@@ -23,7 +26,8 @@ use crate::cluster::net::Net;
 use crate::cluster::provider::Provider;
 use crate::cluster::server::Server;
 use crate::context::SystemContext;
-use connection::{Callee, Connection};
+use callee::Callee;
+use end::End;
 pub(crate) use faults::Faults;
 
 /// The pause after a connection could not be accepted, for example for lack of descriptors.
@@ -43,6 +47,7 @@ pub(crate) struct Inner {
     net: Net,
     host: NodeId,
     address: String,
+    spare_ports_used: AtomicUsize,
     output: PipeWriter,
     context: SystemContext,
 }
@@ -59,6 +64,7 @@ impl Relay {
             net: Net::clone(net),
             host: NodeId(member as u16),
             address: context.addresses[member].clone(),
+            spare_ports_used: AtomicUsize::new(0),
             output,
             context: context.clone(),
         };
@@ -114,10 +120,11 @@ async fn accept(listener: std::net::TcpListener, relay: Arc<Inner>) -> io::Resul
                 Some(_) => Callee::Provider,
                 None => {
                     let port = relay.net.meant_port(relay.host, from).unwrap_or(own.port());
-                    Callee::Member(SocketAddr::new(own.ip(), port))
+                    Callee::Member { address: SocketAddr::new(own.ip(), port), caller: from }
                 }
             };
-            Connection::open(caller, callee, relay).await?.carry().await
+            connection::carry(End::of(caller)?, callee, relay).await;
+            io::Result::Ok(())
         });
     }
 }

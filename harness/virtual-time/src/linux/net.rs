@@ -351,7 +351,7 @@ impl Net {
     pub fn deliver(&mut self, now: u64) {
         while let Some(due) = self.events.first_entry().filter(|due| due.key().ns <= now) {
             match due.remove() {
-                Event::Arrival(packet) => match self.obstacle(packet.link) {
+                Event::Arrival(packet) => match self.obstacle(self.link_for_cuts(&packet)) {
                     Some(delivery) => self.suffer(delivery, packet, now),
                     None => self.arrive(packet, now),
                 },
@@ -389,7 +389,7 @@ impl Net {
     fn arrive(&mut self, Packet { link, addresses, port, payload }: Packet, now: u64) {
         let answer = match payload {
             Payload::Segment(segment) => {
-                self.arrive_segment(link.to, addresses, segment, now).map(Payload::Segment)
+                self.arrive_segment(link, addresses, segment, now).map(Payload::Segment)
             }
             Payload::Datagram(datagram) => self
                 .arrive_datagram(link.to, Datagram { arrived_ns: now, ..datagram })

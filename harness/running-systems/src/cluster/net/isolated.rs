@@ -4,6 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use tokio::net::TcpSocket;
 use wrack_driver::Transfer;
 use wrack_isolated_hosts::{Health, Hosts, Process, Program, Shown, Tapped, check_clocks};
 use wrack_sim::NodeId;
@@ -73,6 +74,14 @@ impl Hosting for Isolated {
     fn meant_port(&self, member: NodeId, caller: SocketAddr) -> Option<u16> {
         let SocketAddr::V4(caller) = caller else { return None };
         self.0.meant_port(member, caller)
+    }
+
+    fn bind_as_caller(&self, socket: &TcpSocket, ends: [SocketAddr; 2]) -> io::Result<SocketAddr> {
+        let [SocketAddr::V4(caller), SocketAddr::V4(member)] = ends else {
+            return Err(io::ErrorKind::Unsupported.into());
+        };
+        socket.bind((*member.ip(), 0).into())?;
+        self.0.hairpin(socket.local_addr()?.port(), [caller, member]).and(Ok(caller.into()))
     }
 
     fn tap(&self) -> Vec<Transfer> {

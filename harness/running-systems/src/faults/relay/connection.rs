@@ -1,174 +1,207 @@
-//! One connection through a relay.
+//! One connection through a relay. Bytes, closes and resets pass as they come, in each direction by itself.
 
 use std::io;
-use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use hyper::StatusCode;
-use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncWrite, AsyncWriteExt, BufReader, copy_buf, sink};
-use tokio::net::TcpStream;
-
-use super::Inner;
-use super::faults::Action;
-use super::request::{self, Head};
-use crate::cluster::provider;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout_at};
 use wrack_history::event::HttpFault;
 
-/// The bytes that are under way between a relay and its provider.
-const PIPE_BYTES: usize = 64 << 10;
+use super::Inner;
+use super::callee::Callee;
+use super::end::{End, Reader, Writer};
+use super::faults::Action;
+use super::framing::{Beginning, Framing, Head, interim_length};
+use crate::cluster::provider;
 
-#[derive(Clone, Copy)]
-pub(super) enum Callee {
-    Member(SocketAddr),
-    Provider,
-}
+/// How long a request at which a fault aims is held for the rest of its head.
+const HEAD_WITHIN: Duration = Duration::from_millis(100);
 
-pub(super) struct Connection {
-    caller: End,
-    callee: End,
-    to: Callee,
+struct Connection {
     relay: Arc<Inner>,
+    state: Mutex<State>,
 }
 
-struct End {
-    from: Reader,
-    to: Writer,
+#[derive(Default)]
+struct State {
+    framing: Framing,
+    /// What happens when the next final answer begins.
+    action: Option<Action>,
+    /// The request so far, if it is to be duplicated.
+    copy: Vec<u8>,
+    /// Whether the next answer is that to a copy. The caller has had the interim answers already.
+    awaits_copy: bool,
+    is_half_closed: bool,
 }
 
-type Reader = BufReader<Box<dyn AsyncRead + Send + Unpin>>;
-type Writer = Box<dyn AsyncWrite + Send + Unpin>;
-
-/// A request that a fault affects. Only its head has been read.
-struct Hit {
-    head: Head,
-    bytes: Vec<u8>,
-    action: Action,
+/// Why bytes no longer pass.
+enum Stop {
+    Closed,
+    Status(u16, Head),
+    Lose(watch::Receiver<()>),
+    Duplicate,
 }
 
-impl End {
-    fn new(stream: impl AsyncRead + AsyncWrite + Send + 'static) -> Self {
-        let (from, to) = tokio::io::split(stream);
-        Self { from: BufReader::new(Box::new(from)), to: Box::new(to) }
-    }
-
-    async fn connect(callee: Callee, relay: &Arc<Inner>) -> io::Result<Self> {
-        match callee {
-            Callee::Member(address) => {
-                let stream = TcpStream::connect(address).await?;
-                stream.set_nodelay(true).map(|()| Self::new(stream))
+/// Carries a connection until both sides have closed it, or one has reset it.
+pub(super) async fn carry(mut caller: End, mut to: Callee, relay: Arc<Inner>) {
+    let connection = Connection { relay, state: Mutex::default() };
+    while let Ok(mut callee) = to.connect(&connection.relay).await {
+        let Ok(stop) = connection.pass(&mut caller, &mut callee).await else {
+            callee.reset();
+            break;
+        };
+        if !matches!(stop, Stop::Closed) {
+            tokio::spawn(callee.discard());
+        }
+        match stop {
+            Stop::Closed => return,
+            Stop::Status(status, head) => {
+                return connection.refuse(caller, status, &head).await.unwrap_or_default();
             }
-            Callee::Provider => {
-                let (own, other) = tokio::io::duplex(PIPE_BYTES);
-                tokio::spawn(provider::serve(other, Arc::clone(relay)));
-                Ok(Self::new(own))
-            }
+            Stop::Lose(mut healed) => tokio::select! {
+                biased;
+                _ = healed.changed() => return,
+                () = caller.drain() => return,
+            },
+            // The callee may close a connection after one request.
+            Stop::Duplicate => to = to.with_spare_port(&connection.relay),
         }
     }
-
-    /// Sends a request, and waits until its answer begins.
-    async fn execute(&mut self, request: &[u8]) -> io::Result<()> {
-        self.to.write_all(request).await?;
-        self.from.fill_buf().await.map(drop)
-    }
-
-    /// Reads the answer to its end, so that the callee notices nothing.
-    async fn discard(mut self) -> io::Result<u64> {
-        self.to.shutdown().await?;
-        copy_buf(&mut self.from, &mut sink()).await
-    }
+    caller.reset();
 }
 
 impl Connection {
-    pub async fn open(caller: TcpStream, to: Callee, relay: Arc<Inner>) -> io::Result<Self> {
-        caller.set_nodelay(true)?;
-        Ok(Self { caller: End::new(caller), callee: End::connect(to, &relay).await?, to, relay })
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Carries requests and answers until one side closes the connection.
-    pub async fn carry(mut self) -> io::Result<()> {
-        while let Some(Hit { head, bytes, action }) = self.pass().await? {
-            self.relay.log_fault(HttpFault {
-                method: head.method.as_str().into(),
-                path: head.path.as_str().into(),
-                action: action.kind(),
-            });
-            if head.is_expecting {
-                self.caller.to.write_all(b"HTTP/1.1 100 Continue\r\n\r\n").await?;
-            }
-            let mut request = request::without_expectation(&bytes);
-            head.copy_body(&mut self.caller.from, &mut request).await?;
-            match action {
-                Action::Status(status) => {
-                    return self.caller.to.write_all(&answer(status, &head)).await;
-                }
-                Action::Lose(mut healed) => {
-                    self.callee.execute(&request).await?;
-                    tokio::spawn(self.callee.discard());
-                    let mut nowhere = sink();
-                    tokio::select! {
-                        biased;
-                        _ = healed.changed() => return Ok(()),
-                        _ = copy_buf(&mut self.caller.from, &mut nowhere) => return Ok(()),
-                    }
-                }
-                Action::Delay(delay) => {
-                    self.callee.execute(&request).await?;
-                    tokio::time::sleep(delay).await;
-                }
-                Action::Duplicate => {
-                    self.callee.execute(&request).await?;
-                    // The callee may close a connection after one request.
-                    let second = End::connect(self.to, &self.relay).await?;
-                    tokio::spawn(std::mem::replace(&mut self.callee, second).discard());
-                    self.callee.to.write_all(&request).await?;
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Lets bytes pass in both directions, until a fault affects a request or the connection ends.
-    async fn pass(&mut self) -> io::Result<Option<Hit>> {
-        let Self { caller, callee, relay, .. } = self;
-        let mut answers = std::pin::pin!(copy_buf(&mut callee.from, &mut caller.to));
+    async fn pass(&self, caller: &mut End, callee: &mut End) -> io::Result<Stop> {
+        let ((requests, to_caller), (answers, to_callee)) = (caller.split(), callee.split());
+        self.state().is_half_closed = false;
         tokio::select! {
             biased;
-            ended = &mut answers => ended.map(|_| None),
-            hit = pass_requests(&mut caller.from, &mut callee.to, relay) => match hit {
-                Ok(Some(hit)) => Ok(Some(hit)),
-                // The callee may have answered without reading all of the request.
-                _ => {
-                    let _ = callee.to.shutdown().await;
-                    answers.await.map(|_| None)
-                }
-            },
+            stop = self.pass_answers(answers, to_caller) => stop,
+            stop = self.pass_requests(requests, to_callee) => stop,
         }
+    }
+
+    async fn pass_requests(&self, mut from: Reader<'_>, mut to: Writer<'_>) -> io::Result<Stop> {
+        let copy = std::mem::take(&mut self.state().copy);
+        to.write(&copy).await?;
+        while let Some(mut bytes) = from.next().await? {
+            let is_idle = self.state().framing.is_idle();
+            let head = if is_idle { self.head(&mut from, &mut bytes).await? } else { None };
+            if let Some(stop) = self.note_request(head, &bytes) {
+                return Ok(stop);
+            }
+            to.write(&bytes).await?;
+        }
+        self.pass_close(from, to).await
+    }
+
+    /// The head with which these bytes begin. If a fault aims at it, its rest is added to them.
+    async fn head(&self, from: &mut Reader<'_>, bytes: &mut Vec<u8>) -> io::Result<Option<Head>> {
+        let deadline = Instant::now() + HEAD_WITHIN;
+        loop {
+            match Beginning::of(bytes) {
+                Beginning::Head(head) => return Ok(Some(head)),
+                Beginning::Partial { method, path } if self.relay.faults.aim_at(&method, &path) => {
+                }
+                _ => return Ok(None),
+            }
+            match timeout_at(deadline, from.next()).await.unwrap_or(Ok(None))? {
+                Some(more) => bytes.extend(more),
+                None => return Ok(None),
+            }
+        }
+    }
+
+    /// Lets the faults decide about a request that begins with these bytes.
+    fn note_request(&self, head: Option<Head>, bytes: &[u8]) -> Option<Stop> {
+        let mut state = self.state();
+        state.framing.note_request(bytes);
+        // A fault would affect the later requests of a pipeline, too.
+        if let Some(head) = head.filter(|_| !state.framing.is_pipelined()) {
+            state.action = self.choose(&head);
+            if let Some(Action::Status(status)) = state.action {
+                return Some(Stop::Status(status, head));
+            }
+        }
+        if matches!(state.action, Some(Action::Duplicate)) {
+            state.copy.extend(bytes);
+        }
+        None
+    }
+
+    fn choose(&self, head: &Head) -> Option<Action> {
+        if self.relay.provider.is_some() && head.path.starts_with(provider::OWN) {
+            return None;
+        }
+        let action = self.relay.faults.choose(head)?;
+        let (method, path) = (head.method.as_str().into(), head.path.as_str().into());
+        self.relay.log_fault(HttpFault { method, path, action: action.kind() });
+        Some(action)
+    }
+
+    async fn pass_answers(&self, mut from: Reader<'_>, mut to: Writer<'_>) -> io::Result<Stop> {
+        while let Some(mut bytes) = from.next().await? {
+            while self.state().is_affected()
+                && let Some(length) = interim_length(&bytes)
+            {
+                if !self.state().awaits_copy {
+                    to.write(&bytes[..length]).await?;
+                }
+                bytes.drain(..length);
+            }
+            let action = if bytes.is_empty() { None } else { self.state().take_action() };
+            match action {
+                Some(Action::Delay(delay)) => sleep(delay).await,
+                Some(Action::Lose(healed)) => return Ok(Stop::Lose(healed)),
+                Some(Action::Duplicate) => return Ok(Stop::Duplicate),
+                Some(Action::Status(_)) | None => {}
+            }
+            to.write(&bytes).await?;
+            self.state().framing.note_answer(&bytes);
+        }
+        self.pass_close(from, to).await
+    }
+
+    async fn pass_close(&self, mut from: Reader<'_>, mut to: Writer<'_>) -> io::Result<Stop> {
+        to.shut().await;
+        let is_closed = std::mem::replace(&mut self.state().is_half_closed, true);
+        if is_closed { Ok(Stop::Closed) } else { Err(from.failure().await) }
+    }
+
+    /// Reads the rest of a request, and answers it in the place of the callee.
+    async fn refuse(&self, mut caller: End, status: u16, head: &Head) -> io::Result<()> {
+        let (mut from, mut to) = caller.split();
+        if head.is_expecting {
+            to.write(b"HTTP/1.1 100 Continue\r\n\r\n").await?;
+        }
+        while self.state().framing.is_within_body() {
+            let Some(bytes) = from.next().await? else { return Ok(()) };
+            self.state().framing.note_request(&bytes);
+        }
+        to.write(&answer(status, head)).await
     }
 }
 
-async fn pass_requests(
-    from: &mut Reader,
-    to: &mut Writer,
-    relay: &Inner,
-) -> io::Result<Option<Hit>> {
-    loop {
-        let mut bytes = Vec::new();
-        let Some(head) = request::head(from, &mut bytes).await? else {
-            to.write_all(&bytes).await?;
-            break;
-        };
-        let is_query = relay.provider.is_some() && head.path.starts_with(provider::OWN);
-        if !is_query && let Some(action) = relay.faults.choose(&head) {
-            return Ok(Some(Hit { head, bytes, action }));
-        }
-        to.write_all(&bytes).await?;
-        head.copy_body(from, to).await?;
-        // The caller does not wait for answers, so a fault could not tell which one belongs to its request.
-        if !from.buffer().is_empty() {
-            break;
-        }
+impl State {
+    fn is_affected(&self) -> bool {
+        self.action.is_some() || self.awaits_copy
     }
-    copy_buf(from, to).await.map(|_| None)
+
+    /// A copy with further requests in it is dropped: no fault has chosen those.
+    fn take_action(&mut self) -> Option<Action> {
+        let is_duplicate = matches!(self.action, Some(Action::Duplicate));
+        self.awaits_copy = is_duplicate && !self.framing.is_pipelined();
+        if is_duplicate && !self.awaits_copy {
+            (self.action, self.copy) = Default::default();
+        }
+        self.action.take()
+    }
 }
 
 fn answer(status: u16, request: &Head) -> Vec<u8> {

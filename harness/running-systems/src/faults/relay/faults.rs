@@ -13,7 +13,7 @@ use wrack_scenario::system::matches;
 use wrack_sim::Stream;
 use wrack_sim::network::FaultHandle;
 
-use super::request::Head;
+use super::framing::Head;
 use crate::shared::Shared;
 
 const TOO_MANY_REQUESTS: u16 = 429;
@@ -54,6 +54,11 @@ impl Faults {
 
     pub fn heal(&self, fault: FaultHandle) {
         self.lock().remove(&fault);
+    }
+
+    /// Whether a fault may affect such a request.
+    pub(super) fn aim_at(&self, method: &str, path: &str) -> bool {
+        self.lock().values().any(|one| matches(http_failure::request(&one.settings), method, path))
     }
 
     /// What the first fault that affects this request does to it. That counts as its effect, also if the request is work in

@@ -130,6 +130,9 @@ pub fn bind(caller: &mut Caller<'_>, call: SetAddress) -> Outcome {
     if socket.connection.is_none() && socket.backlog.is_none() {
         handle = renew_if_spent(caller, call.fd, handle)?;
     }
+    if caller.is_wrack() && caller.net().bind_as_caller(handle.id, address) {
+        return DONE;
+    }
     caller.net().bind(&handle, address, now).and(DONE)
 }
 

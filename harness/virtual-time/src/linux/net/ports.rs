@@ -12,6 +12,7 @@ use rustix::io::{Errno, Result};
 use rustix::net::SocketAddrUnix;
 use wrack_sim::chance::Digest;
 
+use super::diversion::Role;
 use super::{Handle, Net, Socket, SocketId};
 
 /// The ports that a host chooses itself.
@@ -22,6 +23,7 @@ const LOWEST: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 0)
 pub(super) struct Port {
     pub host: usize,
     pub is_datagram: bool,
+    pub is_of_relay: bool,
     pub number: u16,
 }
 
@@ -50,7 +52,12 @@ pub(super) struct Ports {
 
 impl Socket {
     pub(super) fn port(&self, number: u16) -> Port {
-        Port { host: self.host, is_datagram: self.kind.is_datagram, number }
+        Port {
+            host: self.host,
+            is_datagram: self.kind.is_datagram,
+            is_of_relay: self.role == Role::Relay,
+            number,
+        }
     }
 
     /// Whether the address `own` of this socket includes another one.

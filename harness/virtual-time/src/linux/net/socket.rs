@@ -9,6 +9,7 @@ use rustix::fs::{FileType, Stat, fstat};
 use rustix::io::{Errno, Result};
 use rustix::net::{AddressFamily, SocketFlags, SocketType, socket_with, sockopt};
 
+use super::diversion::Role;
 use super::options::{Name, Options, Shape};
 use super::readiness_proxy::ReadinessProxy;
 use super::tcp::{Backlog, Connection};
@@ -37,6 +38,7 @@ pub struct Kind {
 pub struct Socket {
     pub host: usize,
     pub kind: Kind,
+    pub(super) role: Role,
     pub(super) local: Option<SocketAddr>,
     /// The address that it was bound to, with the port 0 if the host chose that.
     pub(super) bound: Option<SocketAddr>,

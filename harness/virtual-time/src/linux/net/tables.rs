@@ -115,7 +115,7 @@ impl Net {
         let mut all = self.all_bound();
         all.retain(|id| kind.is_datagram || self[*id].backlog.is_some());
         all.extend(self.ports.connected.values());
-        all.retain(|id| self[*id].host == host && self[*id].kind == kind);
+        all.retain(|id| self[*id].host == host && self[*id].kind == kind && !self.is_of_relay(*id));
         all
     }
 

@@ -19,10 +19,11 @@ pub use connection::{Connection, State};
 pub(super) use segment::Segment;
 pub use settings::{RECEIVE_BYTES, SEND_BYTES};
 
+use super::diversion::Role;
 use super::ports::{Addresses, Port};
 use super::readiness_proxy::ReadinessProxy;
 use super::socket::{OWN_FLAGS, own_socket};
-use super::{Event, Handle, Net, Packet, Payload, Socket, SocketId};
+use super::{Event, Handle, Link, Net, Packet, Payload, Socket, SocketId};
 use crate::linux::thread::NEVER;
 use segment::{Content, NUMBERS};
 use settings::Settings;
@@ -55,7 +56,7 @@ impl Socket {
         Some((self.port(addresses.from.port()), addresses))
     }
 
-    fn has_room_in_backlog(&self) -> bool {
+    pub(super) fn has_room_in_backlog(&self) -> bool {
         self.backlog.as_ref().is_some_and(|backlog| backlog.waiting.len() <= backlog.length)
     }
 
@@ -306,6 +307,7 @@ impl Net {
         self.set_timer(id, due_ns);
         let port = if is_server { addresses.from.port() } else { addresses.to.port() };
         let Ok(link) = self.link(host, addresses.to.ip()) else { return };
+        let link = if self[id].role == Role::Relayed { Link { to: host, ..link } } else { link };
         for segment in segments {
             self.send(Packet { link, addresses, port, payload: Payload::Segment(segment) }, now);
         }
@@ -330,25 +332,32 @@ impl Net {
     /// A segment has reached a host. Returns the answer if no socket takes it.
     pub(super) fn arrive_segment(
         &mut self,
-        host: usize,
+        link: Link,
         addresses: Addresses,
         segment: Segment,
         now: u64,
     ) -> Option<Segment> {
-        let port = Port { host, is_datagram: false, number: addresses.to.port() };
-        if let Some(&id) = self.ports.connected.get(&(port, addresses.reversed())) {
+        let host = link.to;
+        if let Some(id) = self.connection_for(link, addresses) {
+            // A probe must reach the far side of a relay, which may have forgotten the connection.
+            if segment.content == Content::Probe
+                && self[id].role == Role::Relay
+                && let Some(other) = self.sender(host, addresses, Role::Relay)
+            {
+                self.change(other, now, |connection| connection.signal(Content::Probe, now));
+            }
             if !(segment.is_request() && self[id].state() == State::TimeWait) {
                 self.hand_over(id, segment, now);
                 return None;
             }
             self.change(id, now, |connection| connection.end(State::Closed));
         }
-        let listener = segment.is_request().then(|| self.acceptor(port, addresses)).flatten();
-        let Some(listener) = listener else { return segment.refusal() };
+        let listener = segment.is_request().then(|| self.acceptor(link, addresses)).flatten();
+        let Some((listener, role)) = listener else { return segment.refusal() };
         if self[listener].has_room_in_backlog() {
             let (kind, options) = (self[listener].kind, self[listener].options.clone());
             let listener = Some(listener);
-            let socket = Socket { host, kind, options, listener, ..Socket::default() };
+            let socket = Socket { host, kind, role, options, listener, ..Socket::default() };
             let id = self.add(Socket { was_reported: true, is_spent: true, ..socket });
             self.begin_connection(id, addresses.reversed(), Some(&segment), now);
             self.push(id, now);

@@ -182,7 +182,12 @@ impl Net {
 
     /// A datagram has reached a host. Returns it if no socket takes it.
     pub(super) fn arrive_datagram(&mut self, host: usize, datagram: Datagram) -> Option<Datagram> {
-        let port = Port { host, is_datagram: true, number: datagram.addresses.to.port() };
+        let port = Port {
+            host,
+            is_datagram: true,
+            is_of_relay: false,
+            number: datagram.addresses.to.port(),
+        };
         let Some(id) = self.receiver(port, datagram.addresses) else { return Some(datagram) };
         let Socket { mailbox, options, proxy, .. } = &mut self[id];
         let used_bytes = mailbox.used_bytes + OVERHEAD_BYTES + datagram.bytes.len();
@@ -200,7 +205,7 @@ impl Net {
     /// ICMP has told a host that no socket took its datagram. Source: `__udp4_lib_err`.
     pub(super) fn arrive_unreachable(&mut self, host: usize, datagram: Datagram) {
         let Addresses { from, to } = datagram.addresses;
-        let port = Port { host, is_datagram: true, number: from.port() };
+        let port = Port { host, is_datagram: true, is_of_relay: false, number: from.port() };
         let Some(id) = self.receiver(port, datagram.addresses.reversed()) else { return };
         let (path, socket) = (self.path(id), &mut self[id]);
         let keeps_errors = socket.option_for(to, [libc::IP_RECVERR, libc::IPV6_RECVERR]) != 0;
