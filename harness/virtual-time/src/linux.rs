@@ -120,10 +120,16 @@ fn repeat(
         let resume_config = ResumeConfig { saves_before_ns: None, ..machine.resume_config.clone() };
         return repeat(machine, resume_config, resume_configs, deliver, earlier_ns);
     }
+    let spoiled = snapshot.verify_reusable(&machine).err().map(|why| why.to_string());
     // To free it would copy its pages.
     std::mem::forget(snapshot);
     let report = report(machine, halt)?;
-    deliver(Report { snapshot: Some(Ok(restored)), cpu_ns: earlier_ns + report.cpu_ns, ..report })
+    deliver(Report {
+        snapshot: Some(Ok(restored)),
+        spoiled,
+        cpu_ns: earlier_ns + report.cpu_ns,
+        ..report
+    })
 }
 
 fn report(mut machine: Machine, halt: io::Result<Halt>) -> io::Result<Report> {

@@ -213,6 +213,8 @@ pub struct Report {
     pub cpu_ns: u64,
     /// If snapshots were tried: the last one from which the run has continued, or else why the run has not taken place.
     pub snapshot: Option<Result<Restored, String>>,
+    /// Why no further run can continue from that snapshot.
+    pub spoiled: Option<String>,
     /// What the director wrote to its standard output, or why it did not finish.
     pub output: Option<Vec<u8>>,
     /// Why the run was given up.

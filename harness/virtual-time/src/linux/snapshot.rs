@@ -4,12 +4,14 @@
 //! no copy: for each run it forks, and the fork builds the programs anew, under their old ids.
 //! Whatever has no place in a snapshot is an error that names it.
 
+mod attributes;
 mod contents;
 mod descriptions;
 mod epolls;
 mod memory;
 mod model_descriptors;
 mod mounts;
+mod nameless;
 mod namespaces;
 mod process;
 mod remote_syscalls;
@@ -111,12 +113,13 @@ impl Snapshot {
         ModelDescriptors::verify_complete(machine)?;
         let last = text::number(&fs::read_to_string(LAST_ID)?, 10)? as i32;
         let mut survey = Survey::new()?;
-        let director = Process::save_all(machine, &mut survey)?;
+        let (director, mapped) = Process::save_all(machine, &mut survey)?;
         let own = ModelDescriptors::save(machine, &mut survey)?;
         let writable = |path| fs::File::options().read(true).write(true).open(path);
         let [clock, last_id] = [writable(CLOCK_FILE)?, writable(LAST_ID)?].map(Into::into);
         let (clock, last_id) = (survey.keep(clock)?, (survey.keep(last_id)?, last));
         let mounts = Mounts::save(machine, &survey)?;
+        mapped.verify_restorable(machine, &mounts)?;
         let descriptions = survey.finish(&mounts)?;
         let ids = machine.threads.alive().map(|thread| thread.tid).collect();
         Ok(Self { mounts, descriptions, own, director, clock, last_id, ids })
@@ -167,7 +170,17 @@ impl Snapshot {
             .build(director, first)?;
         epolls.iter().try_for_each(|(id, epoll)| epoll.verify(opened.get(*id)))?;
         set_last_id(self.last_id.1)?;
+        machine.file_status.changed.clear();
         machine.follow_restore(&renumbered)
+    }
+
+    /// Errors: the run has changed something that the next restore would not take back.
+    pub fn verify_reusable(&self, machine: &Machine) -> io::Result<()> {
+        let changed = &machine.file_status.changed;
+        if changed.iter().any(|(device, _)| machine.devices.contains(device)) {
+            return refuse("a run has changed a file of the machine, such as one in `{here}`");
+        }
+        self.descriptions.verify_unchanged(|id| changed.contains(&id))
     }
 }
 

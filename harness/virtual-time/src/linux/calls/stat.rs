@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::{fs, io};
 
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 use rustix::fs::{FileType, Stat, major, makedev, minor};
 use rustix::io::Result;
 use syscalls::Sysno;
@@ -27,6 +27,8 @@ pub struct FileStatus {
     /// The devices that were mounted then.
     old_devices: BTreeSet<u64>,
     times: FxHashMap<FileId, Times>,
+    /// The files and folders with a name that programs have changed since the last restore.
+    pub changed: FxHashSet<FileId>,
     /// The numbers of all devices, and of their files.
     devices: FxHashMap<u64, u64>,
     inodes: FxHashMap<FileId, u64>,
@@ -69,6 +71,7 @@ impl FileStatus {
             start: (created.st_ctime as u64, created.st_ctime_nsec),
             old_devices: old.map(|mount| mount.device).collect(),
             times: FxHashMap::default(),
+            changed: FxHashSet::default(),
             devices: FxHashMap::default(),
             inodes: FxHashMap::default(),
             forgotten: (0, 0),
@@ -101,6 +104,9 @@ impl FileStatus {
 
     /// The times of a file, which a call is about to change.
     pub fn times_of(&mut self, stat: &Stat, now: Time) -> &mut Times {
+        if stat.st_nlink > 0 && matches!(kind(stat), FileType::RegularFile | FileType::Directory) {
+            self.changed.insert((stat.st_dev, stat.st_ino));
+        }
         let modified = [stat.st_mtime as u64, stat.st_mtime_nsec];
         let first = self.first_times(self.is_of_this_run(stat), stat.st_mode, modified, now);
         self.times.entry((stat.st_dev, stat.st_ino)).or_insert(first)

@@ -1,11 +1,12 @@
-//! The contents of a file in memory, with its holes.
+//! The contents of a file in memory, with its holes and its extended attributes.
 
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt};
 
-use rustix::fs::{FallocateFlags, SeekFrom, fallocate, flistxattr, seek};
+use rustix::fs::{FallocateFlags, SeekFrom, fallocate, seek};
 
+use super::attributes::Attributes;
 use super::refuse;
 
 const BLOCK: u64 = 512;
@@ -17,17 +18,11 @@ pub struct Contents {
     blocks: u64,
     /// All but the holes, by offsets.
     extents: Vec<(u64, Vec<u8>)>,
+    attributes: Attributes,
 }
 
 impl Contents {
     pub fn of(file: &File) -> io::Result<Self> {
-        let mut names = [0; 256];
-        let count = flistxattr(file, &mut names).unwrap_or(0);
-        let is_own =
-            |name: &[u8]| name.starts_with(b"user.") && !name.starts_with(b"user.overlay.");
-        if names[..count].split(|byte| *byte == 0).any(is_own) {
-            return refuse("it has extended attributes");
-        }
         let (mut extents, mut next) = (Vec::new(), 0);
         while let Ok(start) = seek(file, SeekFrom::Data(next)) {
             next = seek(file, SeekFrom::Hole(start))?;
@@ -36,7 +31,12 @@ impl Contents {
             extents.push((start, bytes));
         }
         let status = file.metadata()?;
-        Ok(Self { length: status.len(), blocks: status.blocks(), extents })
+        Ok(Self {
+            length: status.len(),
+            blocks: status.blocks(),
+            extents,
+            attributes: Attributes::of(file)?,
+        })
     }
 
     pub fn bytes(&self) -> usize {
@@ -50,6 +50,7 @@ impl Contents {
             return Ok(());
         }
         let file = open(true)?;
+        self.attributes.put_back(&file)?;
         file.set_len(0).and_then(|()| file.set_len(self.length))?;
         self.extents.iter().try_for_each(|(start, bytes)| file.write_all_at(bytes, *start))?;
         if file.metadata()?.blocks() < self.blocks {

@@ -11,11 +11,11 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{self as at, Mode, OFlags, Stat};
 
-use super::FileId;
-use super::contents::Contents;
 use super::epolls::Epoll;
+use super::nameless::Nameless;
 use super::sockets::Sockets;
 use super::text::Text;
+use super::{FileId, refuse};
 pub use open::Opened;
 pub use survey::{Found, Holder, Survey};
 
@@ -42,7 +42,7 @@ enum Source {
     /// It stays as it is.
     Kept(OwnedFd),
     /// The same file is opened again. One without a name gets its contents back.
-    File(OwnedFd, Option<Contents>),
+    File(OwnedFd, Option<Nameless>),
     /// The file that is then at this path below a root.
     Path(Id, PathBuf),
     Pipe(FileId),
@@ -64,9 +64,25 @@ struct Pipe {
 }
 
 impl Descriptions {
+    /// Errors: a file that all runs share has changed while it had a name.
+    pub fn verify_unchanged(&self, has_changed: impl Fn(FileId) -> bool) -> io::Result<()> {
+        for description in &self.all {
+            if let Source::File(file, nameless) = &description.source
+                && has_changed(id_of(&at::fstat(file)?))
+            {
+                let path = std::fs::read_link(link_of(file))?;
+                return refuse(match nameless {
+                    Some(_) => "a run has given a name to a file that had none (O_TMPFILE)".into(),
+                    None => format!("a run has changed {}, which no snapshot has", path.display()),
+                });
+            }
+        }
+        Ok(())
+    }
+
     pub fn bytes(&self) -> usize {
         let of = |it: &Description| match &it.source {
-            Source::File(_, Some(contents)) => contents.bytes(),
+            Source::File(_, Some(nameless)) => nameless.contents.bytes(),
             _ => 0,
         };
         self.all.iter().map(of).sum()

@@ -4,18 +4,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io;
 use std::ops::Range;
-use std::os::unix::fs::FileExt;
-use std::path::Path;
+use std::os::unix::fs::{DirEntryExt, FileExt};
+use std::path::{Path, PathBuf};
 
 use rustix::fs::{MemfdFlags, Mode, OFlags, memfd_create, openat};
 use syscalls::Sysno;
 use wrack_isolated_hosts::Mapping;
 use wrack_tracee::{Clock, Tid};
 
-use super::descriptions::{Holder, Id, Opened, Survey, below_root, id_of, reopen};
+use super::descriptions::{Holder, Id, Opened, Survey, below_root, id_of, link_of, reopen};
+use super::mounts::Mounts;
 use super::remote_syscalls::RemoteSyscalls;
 use super::text::Text;
 use super::{FileId, refuse};
+use crate::linux::machine::Machine;
 use crate::linux::memory::word;
 
 const PAGE: u64 = 4_096;
@@ -180,7 +182,30 @@ impl Area {
     }
 }
 
+/// A name that the file of a mapping still has beside its removed one, as after `sem_open`.
+fn other_name(mapping: &Mapping, root: &Path) -> Option<PathBuf> {
+    let folder = root.join(below_root(Path::new(&mapping.path).parent()?));
+    let entry = folder.read_dir().ok()?.flatten().find(|entry| entry.ino() == mapping.inode)?;
+    let is_it = id_of(&rustix::fs::lstat(entry.path()).ok()?) == (mapping.device, mapping.inode);
+    is_it.then(|| entry.path())
+}
+
 impl Mapped {
+    /// Errors: after a restore, a mapping would show what other runs have stored, or no longer its file.
+    pub fn verify_restorable(&self, machine: &Machine, mounts: &Mounts) -> io::Result<()> {
+        if self.copies.keys().any(|id| mounts.path_of(*id).is_some()) {
+            return refuse(
+                "a program has mapped a file that now has a name only in another folder",
+            );
+        }
+        let is_of_machine =
+            |id: &FileId| machine.devices.contains(&id.0) && !self.copies.contains_key(id);
+        match self.files.keys().any(|(id, writes)| *writes && is_of_machine(id)) {
+            true => refuse("a program has mapped a file of the machine for writing"),
+            false => Ok(()),
+        }
+    }
+
     fn file(
         &mut self,
         area: &Area,
@@ -192,16 +217,19 @@ impl Mapped {
         let flags = if writes { OFlags::RDWR } else { OFlags::RDONLY };
         let is_nameless = path.ends_with(" (deleted)");
         let is_open = survey.all().find(|(_, found)| is_nameless && id_of(&found.stat) == id);
-        if is_nameless && is_open.is_none() {
+        let root = link_of(survey.get(holder.root));
+        let other_name = is_nameless.then(|| other_name(&area.mapping, &root)).flatten();
+        if is_nameless && is_open.is_none() && other_name.is_none() {
             self.copy(area, process)?;
         }
         if let Some(known) = self.files.get(&(id, writes)) {
             return Ok(*known);
         }
-        let file = match is_open {
-            Some((_, found)) => reopen(&found.file, flags)?.into(),
-            None if is_nameless => reopen(&self.copies[&id].0, flags)?.into(),
-            None => {
+        let file = match (is_open, other_name) {
+            (None, Some(path)) => rustix::fs::open(path, flags | OFlags::CLOEXEC, Mode::empty())?,
+            (Some((_, found)), _) => reopen(&found.file, flags)?.into(),
+            _ if is_nameless => reopen(&self.copies[&id].0, flags)?.into(),
+            _ => {
                 // In an overlay, `stat` can show another device.
                 let root = survey.root_for(path.as_ref(), holder, |(_, found)| found == *inode)?;
                 openat(

@@ -1,6 +1,7 @@
 //! What the kernel keeps for a process, and how it is saved.
 
 mod build;
+mod owner;
 mod settings;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,6 +24,7 @@ use crate::linux::life::WRACK;
 use crate::linux::machine::Machine;
 use crate::linux::memory::bytes_of;
 pub use build::Builder;
+use owner::Owner;
 use settings::Settings;
 
 pub struct Process {
@@ -43,6 +45,7 @@ pub struct Process {
     /// Whether it has the filter of a container that began as root.
     has_identity: bool,
     descriptors: Vec<Descriptor>,
+    owners: Vec<Owner>,
     settings: Settings,
     memory: Memory,
 }
@@ -51,6 +54,8 @@ struct Descriptor {
     number: RawFd,
     file: Id,
     ends_at_exec: bool,
+    /// Whether its file has `O_ASYNC`.
+    sends_signals: bool,
     /// Lines such as `1: POSIX ADVISORY WRITE 7 00:1f:9 0 EOF`.
     locks: Vec<String>,
 }
@@ -63,8 +68,8 @@ fn namespace(process: impl std::fmt::Display, kind: &str) -> io::Result<std::pat
 }
 
 impl Process {
-    /// Returns the director.
-    pub fn save_all(machine: &Machine, survey: &mut Survey) -> io::Result<Self> {
+    /// Returns the director, and the files of all mappings.
+    pub fn save_all(machine: &Machine, survey: &mut Survey) -> io::Result<(Self, Mapped)> {
         let (mut open, mut parents) = (Open::new(), BTreeMap::new());
         for pid in machine.threads.matching(|thread| thread.tid == thread.pid) {
             let thread = &machine.threads[pid];
@@ -81,7 +86,7 @@ impl Process {
             Some((orphan, _)) => {
                 refuse(format!("{}, which a client has started, has no parent", orphan.program))
             }
-            None => Ok(director),
+            None => Ok((director, saver.mapped)),
         }
     }
 
@@ -111,6 +116,7 @@ fn descriptors(
             number,
             file: survey.add(copy, holder)?,
             ends_at_exec: info.number("flags:", 8)? & libc::O_CLOEXEC as u64 != 0,
+            sends_signals: info.number("flags:", 8)? & libc::O_ASYNC as u64 != 0,
             locks: info.all("lock:").map(Into::into).collect(),
         })
     };
@@ -194,6 +200,7 @@ impl Saver<'_> {
                 .transpose()?,
             has_identity: !thread.is_wrack
                 && thread.container.as_ref().is_some_and(|it| it.identity.is_some()),
+            owners: Owner::save_all(&first, &descriptors)?,
             settings: Settings::save(&first, &threads[0].status)?,
             memory: Memory::save(pid, &holder, survey, &mut self.mapped)?,
             children: Vec::new(),

@@ -185,10 +185,12 @@ impl Socket {
         let mut polled = [PollFd::new(file, PollFlags::ERR)];
         poll(&mut polled, Some(&Timespec::default()))?;
         let is_reset = polled[0].revents().contains(PollFlags::ERR);
+        let has_empty_messages =
+            kind != SocketType::STREAM && !is_of_network && !state.is_shut_for_reading;
         let receive = || {
             let mut bytes = vec![0; 2 * FILLER_BYTES];
             let (length, _) = net::recv(file, &mut bytes[..], RecvFlags::DONTWAIT).ok()?;
-            (length > 0).then(|| bytes[..length].to_vec())
+            (length > 0 || has_empty_messages).then(|| bytes[..length].to_vec())
         };
         let mut unread = Vec::from_iter(std::iter::from_fn(receive));
         match unread.concat().len() {

@@ -13,6 +13,7 @@ use rustix::fs::{
     Timestamps,
 };
 
+use super::attributes::Attributes;
 use super::contents::Contents;
 use super::descriptions::{id_of, link_of};
 use super::{FileId, Renumbered, refuse};
@@ -39,8 +40,9 @@ struct Entry {
 }
 
 enum Body {
-    /// A folder, a socket or a named pipe.
+    /// A socket or a named pipe.
     Nothing,
+    Folder(Attributes),
     File(Contents),
     Link(CString),
     /// A further name of the file at this path.
@@ -81,6 +83,9 @@ impl Tree {
                 _ if *first != path => Body::Name(first.clone()),
                 FileType::RegularFile => {
                     Body::File(named(&path, Contents::of(&tree.open(&path, OFlags::RDONLY)?))?)
+                }
+                FileType::Directory => {
+                    Body::Folder(Attributes::of(&tree.open(&path, OFlags::DIRECTORY)?)?)
                 }
                 FileType::Symlink => Body::Link(at::readlinkat(&tree.root, &path, Vec::new())?),
                 _ => Body::Nothing,
@@ -226,7 +231,7 @@ impl Tree {
             let created = self.at(path, |folder, name| match body {
                 Body::Link(target) => at::symlinkat(target, folder, name),
                 Body::Name(first) => at::linkat(root, first, folder, name, AtFlags::empty()),
-                _ if kind(status) == FileType::Directory => at::mkdirat(folder, name, Mode::RWXU),
+                Body::Folder(_) => at::mkdirat(folder, name, Mode::RWXU),
                 _ => at::mknodat(folder, name, kind(status), Mode::RUSR, 0),
             });
             named(path, created)?;
@@ -240,6 +245,9 @@ impl Tree {
             contents.put_back(|writes| {
                 self.open(path, if writes { OFlags::RDWR } else { OFlags::RDONLY })
             })?;
+        }
+        if let Body::Folder(attributes) = body {
+            attributes.put_back(&self.open(path, OFlags::DIRECTORY)?)?;
         }
         let present = self.status(path)?;
         if present.stx_mode != status.stx_mode {

@@ -93,14 +93,12 @@ impl Description {
         pipes: &BTreeMap<FileId, [OwnedFd; 2]>,
         sockets: &mut BTreeMap<FileId, OwnedFd>,
     ) -> io::Result<OwnedFd> {
-        // `O_TMPFILE` includes `O_DIRECTORY`.
-        let flags = self.flags - OFlags::TMPFILE;
+        // `O_TMPFILE` includes `O_DIRECTORY`. `O_ASYNC` has an effect only through `fcntl`.
+        let flags = self.flags - OFlags::TMPFILE - OFlags::ASYNC;
         Ok(match &self.source {
             Source::Kept(file) => file.try_clone()?,
-            Source::File(file, contents) => {
-                let open =
-                    |writes| reopen(file, if writes { OFlags::RDWR } else { OFlags::RDONLY });
-                contents.iter().try_for_each(|contents| contents.put_back(open))?;
+            Source::File(file, nameless) => {
+                nameless.iter().try_for_each(|nameless| nameless.put_back(file))?;
                 reopen(file, flags)?.into()
             }
             Source::Path(root, path) => {

@@ -12,11 +12,10 @@ use rustix::pipe::fcntl_getpipe_size;
 
 use super::{
     Description, Descriptions, Id, Pipe, Source, below_root, handle, id_of, info_of, link_of,
-    reopen,
 };
-use crate::linux::snapshot::contents::Contents;
 use crate::linux::snapshot::epolls::Epoll;
 use crate::linux::snapshot::mounts::Mounts;
+use crate::linux::snapshot::nameless::Nameless;
 use crate::linux::snapshot::sockets::Sockets;
 use crate::linux::snapshot::{FileId, refuse, text};
 
@@ -168,8 +167,7 @@ impl Survey {
                 return refuse("no snapshot has such files");
             }
             FileType::RegularFile if stat.st_nlink == 0 => {
-                let contents = Contents::of(&reopen(file, OFlags::RDONLY)?)?;
-                Source::File(handle(link_of(file))?, Some(contents))
+                Source::File(handle(link_of(file))?, Some(Nameless::of(file)?))
             }
             FileType::RegularFile | FileType::Directory
                 if mounts.path_of(id_of(stat)).is_some() =>
@@ -191,6 +189,9 @@ fn pipe(found: &Found, flags: OFlags, pipes: &mut BTreeMap<FileId, Pipe>) -> io:
     let pipe = pipes.entry(id_of(&found.stat)).or_default();
     pipe.size = fcntl_getpipe_size(&found.file)?;
     let mut unread = vec![0; ioctl_fionread(&found.file)? as usize];
+    if flags.contains(OFlags::DIRECT) {
+        return refuse("a program has a pipe of packets (O_DIRECT)");
+    }
     if !unread.is_empty() && !flags.contains(OFlags::WRONLY) {
         read(&found.file, &mut unread)?;
         pipe.unread = unread;

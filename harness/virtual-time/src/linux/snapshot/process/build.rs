@@ -95,6 +95,7 @@ impl<'a> Builder<'a> {
             .zip(&threads)
             .try_for_each(|(saved, new)| saved.restore(new, first, opened))?;
         self.hand_over(&saved.descriptors, &process)?;
+        saved.owners.iter().try_for_each(|owner| owner.restore(&process))?;
         saved.settings.restrict(&process, &self.director.settings)?;
         saved.threads.iter().zip(threads).try_for_each(|(saved, new)| saved.release(new))
     }
