@@ -51,6 +51,7 @@ impl Case<'_> {
     }
 
     /// Like [`run`](Self::run), without the second run that shows whether an anomaly in virtual time repeats.
+    /// A system may continue from a snapshot, so the anomaly does not count yet.
     pub fn tried(self, seed: u64) -> Run {
         run_case(self, seed, TraceLevel::Hash, Purpose::Trial).0
     }
@@ -72,7 +73,7 @@ impl Case<'_> {
         run_case(self, seed, TraceLevel::Hash, Purpose::Finding).0
     }
 
-    /// Like [`tried`](Self::tried), and also returns the states and functions that the run reached.
+    /// Like [`tried`](Self::tried), but an anomaly is confirmed from a cold start. Also returns the states and functions that the run reached.
     pub fn explore(self, seed: u64) -> (Run, Reached) {
         run_case(self, seed, TraceLevel::Hash, Purpose::Search)
     }
@@ -136,6 +137,7 @@ fn run_case(case: Case<'_>, seed: u64, trace: TraceLevel, purpose: Purpose) -> (
         functions: is_swept,
         figures: is_swept || purpose == Purpose::EarlySweep,
         is_one_of_many: !matches!(purpose, Purpose::Result | Purpose::Observation),
+        is_trial: purpose == Purpose::Trial,
         early: matches!(purpose, Purpose::Finding | Purpose::EarlySweep)
             && looked_for
             && is_promised(),

@@ -34,6 +34,8 @@ pub struct RunRequest<'a> {
     pub figures: bool,
     /// Whether it is one of many runs, so that a system may continue from a snapshot.
     pub is_one_of_many: bool,
+    /// Whether it only guides a search, so that a finding after a restore is not confirmed from a cold start.
+    pub is_trial: bool,
     /// Whether the run can stop as soon as it is not linearizable.
     pub early: bool,
     /// Whether the final reads wait for all timers of the design.
@@ -64,6 +66,7 @@ impl<'a> RunRequest<'a> {
             functions: false,
             figures: false,
             is_one_of_many: false,
+            is_trial: false,
             early: false,
             has_overtime: false,
         }

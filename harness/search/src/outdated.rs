@@ -22,8 +22,8 @@ pub fn renew(scenario: &mut Scenario, design: &DesignEntry) {
     let broken = scenario.variants.iter().find(|variant| variant.anomaly.is_some());
     let case = Case { scenario, design, variant: broken.unwrap_or(&scenario.variants[0]) };
     let shows_anomaly = |seed: &u64| match broken {
-        Some(_) => case.tried(*seed).found(),
-        None => case.tried(*seed).verdict == Verdict::Invalid,
+        Some(_) => case.until_found(*seed).found(),
+        None => case.until_found(*seed).verdict == Verdict::Invalid,
     };
     if shows_anomaly(&kept) {
         return;

@@ -113,11 +113,17 @@ pub fn shrink(
 ) -> Result<Shrunk, NoStory> {
     let mut shrinker = Shrinker::start(scenario, design, catalogue, goal, budget)?;
     let written = shrinker.best.clone();
-    if !shrinker.begin(&written)? {
-        return Err(NoStory::Lost);
+    for confirms_each in [false, true] {
+        shrinker.confirms_each = confirms_each;
+        if !shrinker.begin(&written)? {
+            break;
+        }
+        shrinker.search();
+        if shrinker.confirm() {
+            return Ok(shrinker.finish());
+        }
     }
-    shrinker.search();
-    Ok(shrinker.finish())
+    Err(NoStory::Lost)
 }
 
 /// The complete run as a scenario with explicit operations and faults.
@@ -138,7 +144,7 @@ pub fn write_down(
         }
         shrinker.named_targets();
     }
-    Ok(shrinker.finish())
+    shrinker.confirm().then(|| shrinker.finish()).ok_or(NoStory::Lost)
 }
 
 /// The complete run as a scenario, with the minimums and objectives of the original.
@@ -196,6 +202,8 @@ struct Shrinker<'a> {
     reference: Option<(Expectation, BTreeSet<SmolStr>)>,
     /// Whether the anomaly needs the faults: it does not appear without them.
     needs_faults: bool,
+    /// Whether each candidate must show the anomaly from a cold start, and not only the result.
+    confirms_each: bool,
     best: Scenario,
     /// The run of `best`.
     run: Run,
@@ -240,6 +248,7 @@ impl<'a> Shrinker<'a> {
             budget,
             reference: reference.filter(|(_, shown)| !shown.contains(&goal.code)),
             needs_faults: !codes(&without_faults(&best), variant).contains(&goal.code),
+            confirms_each: false,
             best,
             before: Size::from_run(scenario, &run),
             run,
@@ -247,15 +256,20 @@ impl<'a> Shrinker<'a> {
         })
     }
 
+    /// Whether the best scenario shows the anomaly from a cold start. The cause of a costly run needs its trace in words.
+    fn confirm(&mut self) -> bool {
+        if self.design.abilities.is_costly {
+            self.run = self.case(&self.best).traced(self.goal.seed, TraceLevel::Texts);
+        }
+        self.run.anomalies().any(|anomaly| anomaly.code == self.goal.code)
+    }
+
     fn finish(mut self) -> Shrunk {
         let finished = !self.is_over();
         let after = Size::from_run(&self.best, &self.run);
-        let is_traced = match self.design.abilities.is_costly {
-            true => !(self.budget.is_over)(),
-            false => self.run.history.operations.len() <= story::STEPS_MAX,
-        };
-        if is_traced {
-            // Only a trace in words has the delayed requests of a small story, and the cause of a costly run.
+        if !self.design.abilities.is_costly && self.run.history.operations.len() <= story::STEPS_MAX
+        {
+            // Only a trace in words has the delayed requests of a small story.
             self.run = self.case(&self.best).traced(self.goal.seed, TraceLevel::Texts);
         }
         self.run.picture.why = wrack_explain::narrator::cause::find_all(
@@ -363,7 +377,8 @@ impl<'a> Shrinker<'a> {
     /// show the anomaly, or shows an additional unexpected one.
     fn attempt(&self, candidate: &Scenario) -> Option<(Scenario, Run)> {
         let read = as_file(candidate, self.catalogue).ok()?;
-        let run = self.case(&read).tried(self.goal.seed);
+        let (case, seed) = (self.case(&read), self.goal.seed);
+        let run = if self.confirms_each { case.swept(seed).0 } else { case.tried(seed) };
         let shows = run.anomalies().any(|anomaly| anomaly.code == self.goal.code);
         // In a short run of a system, the final reads show what later changes had covered.
         let is_uncovered =

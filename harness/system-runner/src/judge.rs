@@ -1,5 +1,8 @@
 //! Judges a run of real programs: like any other run, and then by what only they show.
 
+mod confirm;
+
+use wrack_history::event::EventKind;
 use wrack_runner::RunRequest;
 use wrack_runner::judge::{JudgedRecord, judge_record};
 use wrack_sim::TraceLevel;
@@ -8,6 +11,16 @@ use crate::supervised::{power_failures, witness};
 use crate::system::{self, SystemRecord};
 
 pub(crate) fn execute_and_judge(request: &RunRequest<'_>) -> JudgedRecord {
+    let repeats_anomaly = request.trace == TraceLevel::Hash && !request.is_one_of_many;
+    let (judged, is_restored) = execute(request, repeats_anomaly);
+    if is_restored && !request.is_trial && !confirm::findings(&judged).is_empty() {
+        return confirm::from_cold_start(request, &judged);
+    }
+    judged
+}
+
+/// Also returns whether the run has continued from a snapshot.
+fn execute(request: &RunRequest<'_>, repeats_anomaly: bool) -> (JudgedRecord, bool) {
     let SystemRecord { record, report } = system::execute(request);
     let mut judged = judge_record(request, record);
     if !judged.record.is_void() {
@@ -16,14 +29,32 @@ pub(crate) fn execute_and_judge(request: &RunRequest<'_>) -> JudgedRecord {
         system::excuse(system, &mut judged.record, &mut judged.judgements);
         if let Some(report) = &report {
             power_failures::explain(request, report, &judged.judgements, &mut judged.record);
-            if judged.is_invalid() && request.trace == TraceLevel::Hash && !request.is_one_of_many {
+            if judged.is_invalid() && repeats_anomaly {
                 witness::repeat(request, report, &mut judged.record);
             }
         }
         system::add_trails(system, &judged.judgements, &mut judged.record);
     }
     annotate_anomalies(request, &mut judged);
-    judged
+    if !confirm::findings(&judged).is_empty() {
+        judged.record.note(relay_note(request));
+    }
+    (judged, report.is_some_and(|report| report.snapshot.is_some()))
+}
+
+/// What the members can notice of their relays, apart from the faults.
+fn relay_note(request: &RunRequest<'_>) -> Option<EventKind> {
+    let system = &system::subject(request).system;
+    let members = system::relayed(request).into_iter();
+    let members = members.filter(|member| system.kind_of(*member).provider.is_none());
+    let names = Vec::from_iter(members.map(|member| system.nodes[member].as_str())).join(", ");
+    let does = match system.is_supervised {
+        true => "acknowledges and buffers their data",
+        false => "accepts them beyond the backlog, buffers their data and answers TCP keep-alive",
+    };
+    let note =
+        format!("connections of members to {names} pass the relay of HTTP faults, which {does}");
+    (!names.is_empty()).then(|| EventKind::Note(note.into()))
 }
 
 /// Adds to each anomaly how long the final reads waited, and which members answered.

@@ -40,6 +40,7 @@ pub use director::begin;
 use director::{Input, Job, Ran, Task};
 use layout::Layout;
 use script::Script;
+pub(crate) use supervisors::distrust_snapshots;
 pub use supervisors::snapshots;
 pub use witness::changed_programs;
 
@@ -144,7 +145,7 @@ fn perform<T: DeserializeOwned>(
     }
     let (scenario, system) = (request.scenario, &subject(request).system);
     let (mut wanted, mut loops) = (commands::programs(system), Vec::new());
-    let budget = supervisors::budget()?;
+    let budget = supervisors::budget(system)?;
     let (mut report, layout) = loop {
         let layout = Layout::new(system, &wanted);
         let (mut input, resume_config, script) = input(request, task, layout, &loops, budget > 0)?;

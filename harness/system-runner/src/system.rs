@@ -239,7 +239,7 @@ fn setup(request: &RunRequest<'_>, start: &Start) -> Setup {
 }
 
 /// The members that faults of HTTP can affect.
-fn relayed(request: &RunRequest<'_>) -> Vec<usize> {
+pub(crate) fn relayed(request: &RunRequest<'_>) -> Vec<usize> {
     let faults = request.scenario.faults.iter().map(|entry| &entry.fault);
     let faults = faults.filter(|fault| matches!(fault.kind.as_str(), EXTERNAL_API | HTTP_FAILURE));
     let is_aimed_at = |name| {

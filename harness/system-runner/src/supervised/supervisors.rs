@@ -5,10 +5,12 @@ mod totals;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
+use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use wrack_driver::Refusal;
 use wrack_runner::parallel;
+use wrack_scenario::System;
 use wrack_virtual_time::{Report, ResumeConfig, SNAPSHOT_MB};
 
 use super::director::Input;
@@ -30,6 +32,8 @@ struct Pool {
     idle: Vec<(Start, Supervisor)>,
     /// The starts for which a snapshot has failed, and why.
     unfit: BTreeMap<Start, String>,
+    /// The descriptions of the systems in which a restore has changed a run, and how.
+    distrusted: BTreeMap<PathBuf, String>,
     /// The scripts of the latest runs.
     scripts: VecDeque<(Start, Script)>,
     /// Whether a run had branches. These return to the starts of any earlier seeds.
@@ -40,6 +44,7 @@ struct Pool {
 static POOL: Mutex<Pool> = Mutex::new(Pool {
     idle: Vec::new(),
     unfit: BTreeMap::new(),
+    distrusted: BTreeMap::new(),
     scripts: VecDeque::new(),
     has_branches: false,
     totals: Totals::NONE,
@@ -51,13 +56,24 @@ fn pool() -> MutexGuard<'static, Pool> {
 
 /// Lines about the snapshots of this process: what they took, and why runs had none.
 pub fn snapshots() -> String {
-    pool().totals.to_string()
+    let pool = pool();
+    let distrusted =
+        pool.distrusted.values().map(|why| format!("{why}; later runs had no snapshot\n"));
+    pool.totals.to_string() + &distrusted.collect::<String>()
+}
+
+/// Lets all later runs of a system start from nothing.
+pub(crate) fn distrust_snapshots(system: &System, why: &str) {
+    pool().distrusted.entry(system.path.clone()).or_insert_with(|| why.into());
 }
 
 /// The bytes for the snapshots that wait. With 0, there are none at all.
 ///
 /// Errors: the variable is no number.
-pub(super) fn budget() -> Result<u64, Refusal> {
+pub(super) fn budget(system: &System) -> Result<u64, Refusal> {
+    if pool().distrusted.contains_key(&system.path) {
+        return Ok(0);
+    }
     let value = std::env::var_os(SNAPSHOT_MB).unwrap_or_default();
     let megabytes = match value.to_string_lossy().trim() {
         "" => USUAL_MB,
@@ -145,7 +161,13 @@ fn from_snapshot(
     let mut pool = pool();
     pool.totals.note(restored, is_new);
     pool.has_branches |= !resume_config.branches.is_empty();
-    let dismissed = pool.put(start, supervisor, budget);
+    let dismissed = match &report.spoiled {
+        Some(why) => {
+            pool.unfit.insert(start, input.layout.recognisable(why));
+            vec![(start, supervisor)]
+        }
+        None => pool.put(start, supervisor, budget),
+    };
     // To end them takes time.
     drop((pool, dismissed));
     Ok(report)

@@ -50,6 +50,9 @@ impl Reduction {
         let outcome = unless_interrupted(ended)?.flatten().transpose()?.unwrap_or_else(|| {
             let best = look().take()?;
             work.tell("left out: the cause, because the command had to end\n");
+            if rerun.design().abilities.is_costly {
+                work.tell("run the scenario to confirm it from a cold start\n");
+            }
             Some(Ok(best))
         });
         work.tell(&snapshots());

@@ -4,6 +4,8 @@ mod causes;
 mod functions;
 mod kernel;
 mod power;
+mod relay;
+mod restores;
 mod search;
 mod secrets;
 mod snapshots;

@@ -1,0 +1,51 @@
+//! Repeats a run from a cold start if it has a finding after a restore.
+
+use std::collections::BTreeSet;
+
+use wrack_history::Verdict;
+use wrack_history::event::EventKind;
+use wrack_runner::RunRequest;
+use wrack_runner::judge::JudgedRecord;
+
+use super::execute;
+use crate::supervised::distrust_snapshots;
+use crate::system::subject;
+
+/// A broken guarantee with its code, or a member that has exited by itself.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Finding<'a> {
+    Anomaly(&'a str),
+    Exit(u16),
+}
+
+pub(super) fn findings(judged: &JudgedRecord) -> BTreeSet<Finding<'_>> {
+    let broken = judged.judgements.iter().filter(|one| one.verdict == Verdict::Invalid);
+    let exits = judged.record.events.iter().filter(|event| event.exit().is_some());
+    let exits = exits.map(|event| Finding::Exit(event.node));
+    broken.map(|one| Finding::Anomaly(&one.code)).chain(exits).collect()
+}
+
+/// Returns the run from a cold start. If that differs, a second one tells whether the snapshot is the reason.
+pub(super) fn from_cold_start(request: &RunRequest<'_>, restored: &JudgedRecord) -> JudgedRecord {
+    let run = || execute(&RunRequest { is_one_of_many: false, ..*request }, false).0;
+    let hash = |judged: &JudgedRecord| judged.record.recording.trace_hash;
+    let mut cold = run();
+    let is_confirmed = findings(restored).is_subset(&findings(&cold));
+    if is_confirmed && hash(restored) == hash(&cold) {
+        return cold;
+    }
+    let seed = request.scenario.whole_seed(request.seed);
+    let difference = match is_confirmed {
+        true => format!("seed {seed} took another course after a restore than from a cold start"),
+        false => format!("seed {seed} had a finding only after a restore, which does not count"),
+    };
+    let why = match hash(&run()) == hash(&cold) {
+        true => format!("{difference}: this is a bug in Wrack's snapshots"),
+        false => {
+            format!("{difference}: the system is NOT deterministic, two cold starts differ too")
+        }
+    };
+    distrust_snapshots(&subject(request).system, &why);
+    cold.record.note([EventKind::Note(why.into())]);
+    cold
+}
